@@ -125,7 +125,7 @@ function troubles() {
       end: restart(one),
     },
     {
-      alerts: ['QuorateWritesRefused'],
+      alerts: ['QuorateWritesRejected'],
       cause: async () => {
         for (const node of [one, two]) {
           await node.stop();

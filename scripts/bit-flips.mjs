@@ -36,7 +36,7 @@ const { QuorateError } = await built('wire/errors.js');
 const CHUNK_BYTES = 4_096;
 const ENTRY_BYTES = 1_000;
 const ENTRIES = 40;
-const REFUSALS = ['CORRUPT', 'RECOVERING', 'FORMAT_UNSUPPORTED'];
+const REJECTIONS = ['CORRUPT', 'RECOVERING', 'FORMAT_UNSUPPORTED'];
 const voters = ['n1', 'n2', 'n3'].filter(isNodeId);
 const membership = { voters, outgoing: [], learners: [] };
 
@@ -121,7 +121,7 @@ async function snapshot({ snapshots }, index, term) {
     terms: [],
     clusterTimeMs: 1,
     revision: index,
-    floor: 0,
+    compactRevision: 0,
     digest: 'd'.repeat(32),
   };
   await writer.finish({ clusterId: 'c'.repeat(32), last, term: 1, membership, ...more });
@@ -156,7 +156,7 @@ async function judge(copy) {
     const isLess = snapshots.every((each) => each.endsWith('CORRUPT') || before.snapshots.includes(each));
     return isLess ? 'a snapshot is refused, the log is intact' : 'WRONG, another snapshot';
   } catch (error) {
-    if (QuorateError.is(error) && REFUSALS.includes(error.code)) return error.code;
+    if (QuorateError.is(error) && REJECTIONS.includes(error.code)) return error.code;
     return `WRONG, ${String(error)}`;
   }
 }
@@ -205,7 +205,7 @@ async function inDirectory(disk, look) {
     });
     return await look(directory, await directory.openLog(membership));
   })();
-  // Prevents an unhandled rejection. The caller gets the error from the promise itself.
+  // Prevents an unhandled rejection. The principal gets the error from the promise itself.
   opening.catch(() => {});
   await kernel.run(2_000);
   return await opening;

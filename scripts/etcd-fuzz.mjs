@@ -1,10 +1,10 @@
 /**
- * Sends generated requests to Quorate and to etcd, and compares the answers: `npm run fuzz:etcd -- --calls 1000000`
+ * Sends generated requests to Quorate and to etcd, and compares the responses: `npm run fuzz:etcd -- --calls 1000000`
  *
  *   --calls N   default 100,000
  *   --seed S    random and printed by default
  *
- * Prints the number of calls. Exits with 1 and prints the requests if answers differ, or if a call gets no answer.
+ * Prints the number of calls. Exits with 1 and prints the requests if answers differ, or if a call gets no response.
  * Both servers sync each write, so `TMPDIR=/dev/shm` makes the run faster.
  */
 import { spawnSync } from 'node:child_process';

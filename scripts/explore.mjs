@@ -2,15 +2,15 @@
  * Explores every order of events of the real raft core within large bounds, and prints its progress:
  *
  *   npm run build && node --max-old-space-size=6000 scripts/explore.mjs --minutes 5
- *   node scripts/explore.mjs --campaigns 2 --crashes 1 --proposals 1 --termMax 2
+ *   node scripts/explore.mjs --campaigns 2 --crashes 1 --proposals 1 --maxTerm 2
  *
  * Exits with 1 and prints a shortest sequence of events if an invariant is violated.
  */
 import { parseArgs } from 'node:util';
 
 /**
- * @typedef {import('../src/sim/explore/index.ts').Bounds} Bounds
- * @typedef {import('../src/sim/explore/index.ts').Report} Report
+ * @typedef {import('../src/sim/explore/index.ts').ExplorationBounds} Bounds
+ * @typedef {import('../src/sim/explore/index.ts').ExplorationReport} Report
  */
 
 const MINUTE_MS = 60_000;
@@ -20,7 +20,7 @@ const { values: flags } = parseArgs({
     minutes: { type: 'string', default: '5' },
     states: { type: 'string', default: '8000000' },
     nodes: { type: 'string', default: '3' },
-    termMax: { type: 'string', default: '2' },
+    maxTerm: { type: 'string', default: '2' },
     proposals: { type: 'string', default: '2' },
     campaigns: { type: 'string', default: '2' },
     heartbeats: { type: 'string', default: '0' },
@@ -36,7 +36,7 @@ const { explore } = await import(new URL('../dist/sim/explore/index.js', import.
 /** @type {Bounds} */
 const bounds = {
   nodes: flags.nodes === '2' ? 2 : 3,
-  termMax: Number(flags.termMax),
+  maxTerm: Number(flags.maxTerm),
   proposals: Number(flags.proposals),
   campaigns: Number(flags.campaigns),
   heartbeats: Number(flags.heartbeats),
@@ -49,14 +49,14 @@ const endAt = startedAt + Number(flags.minutes) * MINUTE_MS;
 say(JSON.stringify(bounds));
 const report = explore(bounds, {
   states: Number(flags.states),
-  isEnough: () => Date.now() > endAt,
+  shouldStop: () => Date.now() > endAt,
   onProgress: print,
 });
 print(report);
 say(report.complete ? 'complete: there are no other states within these bounds' : 'not complete');
 if (report.finding !== null) {
-  say(`${report.finding.law}, after ${report.finding.depth} steps:`);
-  for (const line of report.finding.story) say(`  ${line}`);
+  say(`${report.finding.invariant}, after ${report.finding.depth} steps:`);
+  for (const line of report.finding.trace) say(`  ${line}`);
   process.exitCode = 1;
 }
 

@@ -81,11 +81,11 @@ try {
     ['a flipped bit in each snapshot', [n3], async (node) => await flip(node, /snapshot/u)],
     ['a flipped bit in the identity', [n6], async (node) => await flip(node, /^quorate\.identity$/u)],
   ];
-  for (const [name, nodes, harm] of scenarios.filter(([each]) => each.includes(values.only))) {
+  for (const [name, nodes, fault] of scenarios.filter(([each]) => each.includes(values.only))) {
     for (const node of nodes) {
       await written();
       await node.kill9();
-      await harm(node);
+      await fault(node);
       await timed(name, node, async () => await node.start());
     }
   }

@@ -67,7 +67,7 @@ async function soak(env) {
           firstSeed: firstSeed + lane,
           seedStep: lanes,
           untilMs,
-          scenariosMax: values.replay === undefined ? 1_000_000 : 1,
+          maxScenarios: values.replay === undefined ? 1_000_000 : 1,
           file: path.join(folder, `lane-${lane}.jsonl`),
         }),
       ),

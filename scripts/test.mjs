@@ -25,7 +25,7 @@ import { TIERS } from './suite/tiers.mjs';
 
 const ROOT = path.resolve(import.meta.dirname, '..');
 /** The minimum version in `engines.node`. */
-const NODE_MIN = /** @type {const} */ ([20, 19]);
+const MIN_NODE = /** @type {const} */ ([20, 19]);
 const TESTED = TIERS.filter(({ campaign }) => campaign !== true);
 const USAGE = `usage: npm test -- [--full] [--strict] [TIER...]
 
@@ -52,7 +52,7 @@ async function main() {
   const options = parseOptions();
   if (typeof options === 'number') return options;
   if (!nodeIsSupported(process.versions.node)) {
-    print(`Quorate needs Node ${NODE_MIN.join('.')} or newer; this is ${process.versions.node}.`);
+    print(`Quorate needs Node ${MIN_NODE.join('.')} or newer; this is ${process.versions.node}.`);
     print('0 passed, 1 failed');
     return 1;
   }
@@ -217,7 +217,7 @@ function execute(program, args, env = {}) {
 /** @param {string} version */
 function nodeIsSupported(version) {
   const [major = 0, minor = 0] = version.split('.').map(Number);
-  return major > NODE_MIN[0] || (major === NODE_MIN[0] && minor >= NODE_MIN[1]);
+  return major > MIN_NODE[0] || (major === MIN_NODE[0] && minor >= MIN_NODE[1]);
 }
 
 /** @param {string} title */

@@ -21,8 +21,8 @@ groups:
           summary: "{{ $labels.job }} has no leader: writes and reads fail"
           runbook: docs/operations.md#no-leader
 
-      - alert: QuorateWritesRefused
-        expr: max by (job) (quorate_refuses_growth) == 1
+      - alert: QuorateWritesRejected
+        expr: max by (job) (quorate_rejects_growth) == 1
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -40,7 +40,7 @@ groups:
       - alert: QuorateStatesDiffer
         expr: |
           quorate_integrity_undecided == 1
-          or quorate_contested_members > 0
+          or quorate_duplicate_members > 0
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -120,7 +120,7 @@ groups:
           runbook: docs/operations.md#a-disk-is-filling
 
       - alert: QuorateMemoryFilling
-        expr: quorate_heap_survived_bytes / quorate_heap_limit_bytes > 0.6
+        expr: quorate_heap_live_bytes / quorate_heap_limit_bytes > 0.6
         for: 10m
         labels: { severity: warning }
         annotations:

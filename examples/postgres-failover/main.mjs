@@ -69,7 +69,7 @@ async function run() {
 async function failOver(db, writer, primary) {
   await writer.more(ROWS_BEFORE);
   const changes = db.watch(PRIMARY_KEY);
-  await changes.begun();
+  await changes.started();
   const killedAt = performance.now();
   const say = (/** @type {string} */ fact, at = performance.now()) =>
     console.log(`${seconds(at - killedAt).padStart(7)}  ${fact}`);

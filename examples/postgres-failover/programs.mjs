@@ -12,7 +12,7 @@ import {
 } from '../../scripts/engine/system-packages.mjs';
 import { Leftovers } from '../../scripts/support/leftovers.mjs';
 
-const PRINTED_MAX = 3_000;
+const MAX_PRINTED = 3_000;
 
 /** Runs Debian's programs in a temporary folder. They end with this process, and the folder is removed. */
 export class Programs {
@@ -48,7 +48,7 @@ export class Programs {
     this.#leftovers.born(child.pid);
     child.once('exit', () => this.#leftovers.gone(child.pid));
     child.stderr.on('data', (text) => {
-      this.#printed.set(name, `${this.#printed.get(name) ?? ''}${text}`.slice(-PRINTED_MAX));
+      this.#printed.set(name, `${this.#printed.get(name) ?? ''}${text}`.slice(-MAX_PRINTED));
     });
     // The program can end before it has read everything.
     child.stdin.on('error', () => {});

@@ -19,6 +19,6 @@ async function passes(key, limit, windowMs) {
 }
 
 for (;;) {
-  console.log((await passes('limits/api', 5n, 1_000)) ? 'passed' : 'refused');
+  console.log((await passes('limits/api', 5n, 1_000)) ? 'passed' : 'rejected');
   await setTimeout(20);
 }

@@ -50,7 +50,7 @@ export const attack = {
       for (const [method, message] of GRPC_REQUESTS) {
         const stream = session.request({ ':method': 'POST', ':path': `/etcdserverpb.${method}` });
         await once(stream.end(withPrefix(message)), 'response');
-        // The answer to a watch has no end.
+        // The response to a watch has no end.
         if (method.startsWith('Watch')) stream.close();
         else await once(stream.resume(), 'end');
       }

@@ -10,7 +10,7 @@ const { encodeClientMessages } = await import(
 );
 
 const PAUSE_MS = 20;
-/** The share of connections that never read their answers. */
+/** The share of connections that never read their responses. */
 const DEAF_SHARE = 0.3;
 
 /** @type {import('../support/attack.mjs').Attack} */

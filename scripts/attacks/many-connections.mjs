@@ -5,7 +5,7 @@ const VALUE = new Uint8Array(100);
 
 /** @type {import('../support/attack.mjs').Attack} */
 export const attack = {
-  title: 'one caller that writes over a hundred connections',
+  title: 'one principal that writes over a hundred connections',
   full: { connections: 100, inFlight: 100, forMs: 20_000 },
   small: { connections: 100, inFlight: 30, forMs: 3_000 },
   async run({ leader, size, localAddress, signal }) {

@@ -6,7 +6,7 @@ const TTL_MS = 2 ** 40;
 
 /** @type {import('../support/attack.mjs').Attack} */
 export const attack = {
-  title: 'one caller that grants 100,000 leases',
+  title: 'one principal that grants 100,000 leases',
   full: { leases: 200_000, lingerMs: 5_000 },
   async run({ size, ...target }) {
     await writeAll(
@@ -18,7 +18,7 @@ export const attack = {
       size.lingerMs,
     );
     const honest = await connect(target.cluster.endpoints, { timeoutMs: 30_000 });
-    // Rejects where no lease is left for another caller.
+    // Rejects where no lease is left for another principal.
     const lock = await honest.lock('honest');
     await lock.release();
     await honest.close();

@@ -14,7 +14,7 @@ for (const name of ['kv', 'lease', 'watch', 'lock'])
 
 const LANES = 4;
 const CALLS_EACH = 20;
-const ANSWER_MS = 50;
+const RESPONSE_MS = 50;
 
 const key = 'YQ==';
 const keys = { key, range_end: 'Yg==' };
@@ -75,9 +75,9 @@ export const attack = {
         const session = connect(`http://${leader.client}`, { createConnection: () => connectTcp(target) });
         session.on('error', () => {});
         const calls = Array.from({ length: CALLS_EACH }, () => call(random, session, target));
-        await pause(random.below(2 * ANSWER_MS));
+        await pause(random.below(2 * RESPONSE_MS));
         for (const each of calls) if (random.below(2) === 0) each.destroy();
-        await pause(ANSWER_MS);
+        await pause(RESPONSE_MS);
         for (const each of [...calls, session]) each.destroy();
       }
     };

@@ -12,7 +12,7 @@ const SUBPROTOCOLS = { client: 'quorate.client.v1', peer: 'quorate.peer.v1' };
 const LANES = 8;
 const FRAMES_EACH = 20;
 /** If a node has not closed a connection after this time, it has ignored the message. */
-const ANSWER_MS = 50;
+const RESPONSE_MS = 50;
 
 /** @type {import('../support/attack.mjs').Attack} */
 export const attack = {
@@ -62,7 +62,7 @@ async function sendFrames(random, kind, address, localAddress, frames) {
     if (hello !== undefined && random.below(10) > 0) socket.send(hello);
     for (let count = 0; count < FRAMES_EACH; count += 1) socket.send(mutatedFrame(random, random.of(frames)));
   });
-  await Promise.race([ended, pause(ANSWER_MS)]);
+  await Promise.race([ended, pause(RESPONSE_MS)]);
   socket.terminate();
 }
 
@@ -76,6 +76,6 @@ async function sendRequests(random, address, localAddress) {
   socket.on('error', () => {});
   socket.resume();
   for (let count = 0; count < 3; count += 1) socket.write(mutatedRequest(random, address));
-  await Promise.race([ended, pause(ANSWER_MS)]);
+  await Promise.race([ended, pause(RESPONSE_MS)]);
   socket.destroy();
 }

@@ -23,7 +23,7 @@ if (!Number.isSafeInteger(operationCount) || operationCount < 1) {
 }
 
 /** @type {Checkers} */
-const { checkBlackBox, checkReplay, judge } = await import(
+const { checkBlackBox, checkReplay, checkLinearizability } = await import(
   new URL('../../dist/sim/linearizability/index.js', import.meta.url).href
 );
 
@@ -74,7 +74,7 @@ function execution(count, keyCount, clientCount) {
         session: 0n,
         sequence: 0,
         acknowledgedThrough: 0,
-        caller: /** @type {const} */ ('node'),
+        principal: /** @type {const} */ ('node'),
         operation,
       };
       log.push({ index: log.length + 1, term: 1, clusterTimeMs: at, requests: [request] });
@@ -124,5 +124,5 @@ measure('replay', [operationCount, 1, 50], ({ history, log }) => checkReplay(his
 measure('replay', [operationCount, 1_000, 50], ({ history, log }) => checkReplay(history, log).type);
 measure('search', [some, 1, 5], ({ history }) => checkBlackBox(history).type);
 measure('search', [some, 100, 50], ({ history }) => checkBlackBox(history).type);
-measure('both', [some, 1, 50], ({ history, log }) => judge(history, log).verdict);
+measure('both', [some, 1, 50], ({ history, log }) => checkLinearizability(history, log).verdict);
 process.stdout.write(`${table(rows)}\n`);

@@ -43,9 +43,9 @@ export class Inspector {
   /** One request at a time. @param {string} method @param {object} [params] */
   async #ask(method, params = {}) {
     this.#count += 1;
-    const answer = once(this.#socket, 'message');
+    const response = once(this.#socket, 'message');
     this.#socket.send(JSON.stringify({ id: this.#count, method, params }));
-    const [data] = await answer;
+    const [data] = await response;
     const { error, result } = JSON.parse(String(data));
     if (error !== undefined) throw new Error(`${method}: ${error.message}`);
     return result;

@@ -106,7 +106,7 @@ function turns(machine, count) {
 
 /**
  * Includes the cost of trimming the history, if there is any.
- * @param {StateMachine} machine @param {import('../../src/kv/index.ts').Request[]} requests
+ * @param {StateMachine} machine @param {import('../../src/kv/index.ts').CommittedRequest[]} requests
  */
 function applied(machine, requests) {
   const cpu = process.cpuUsage();
@@ -114,7 +114,7 @@ function applied(machine, requests) {
   const hasHistory = 'cleanUp' in machine;
   if (hasHistory && machine.appliedIndex % 100 === 0 && machine.revision > HISTORY_KEPT) {
     const revision = machine.revision - HISTORY_KEPT;
-    if (revision > machine.history.floor) {
+    if (revision > machine.history.compactRevision) {
       machine.apply(machine.appliedIndex + 1, 0, [request({ type: 'compact', revision })]);
     }
   }
@@ -147,7 +147,7 @@ function request(operation) {
     session: 0n,
     sequence: 0,
     acknowledgedThrough: 0,
-    caller: /** @type {const} */ ('node'),
+    principal: /** @type {const} */ ('node'),
     operation,
   };
 }

@@ -18,7 +18,7 @@ import { figure, table } from '../support/figures.mjs';
 const KEY_BYTES = 16;
 const VALUE_BYTES = 256;
 const WRITES_IN_BLOCK = 100;
-const PAGE = { pageRecordsMax: 1_000, pageBytesMax: 1 << 20 };
+const PAGE = { maxPageRecords: 1_000, maxPageBytes: 1 << 20 };
 
 const { values: flags } = parseArgs({
   options: { keys: { type: 'string', default: '1000000' }, budget: { type: 'string', default: '0' } },
@@ -56,7 +56,7 @@ function newMachine() {
   const cold = new ScratchFile(path.join(tmpdir(), `quorate-bench-${process.pid}`));
   return kv.createStateMachine(undefined, {
     ...kv.ALL_IN_MEMORY,
-    beyond: { budgetBytes, cold },
+    spill: { budgetBytes, cold },
   });
 }
 
@@ -94,7 +94,7 @@ function scans(what, keysOnly) {
     what,
     pages,
     () => void machine.query(scanOf({ keysOnly, start: start() }), PAGE),
-    PAGE.pageRecordsMax,
+    PAGE.maxPageRecords,
   );
 }
 
@@ -156,7 +156,7 @@ function request(operation) {
     session: 0n,
     sequence: 0,
     acknowledgedThrough: 0,
-    caller: /** @type {const} */ ('node'),
+    principal: /** @type {const} */ ('node'),
     operation,
   };
 }

@@ -137,24 +137,24 @@ function driverFor(number) {
 /** Sends the next request as soon as the last one is answered. @param {Driver} driver */
 async function askAnew(driver) {
   while (!isOver()) {
-    // After an immediate refusal, this lets the event loop read answers. Otherwise the loop would never yield.
+    // After an immediate rejection, this lets the event loop read answers. Otherwise the loop would never yield.
     if (!(await request(driver))) await new Promise((resolve) => setImmediate(resolve));
   }
 }
 
 /**
  * Limits unanswered requests to those that begin within one timeout; further ones count as offered and refused. Also
- * limits the requests of one turn to those of ten milliseconds: otherwise a generator that is late would never read an
- * answer.
+ * limits the requests of one turn to those of ten milliseconds: otherwise a generator that is late would never read a
+ * response.
  */
 async function openLoop() {
   const startedAt = performance.now();
-  const unansweredMax = Math.max(1_000, (order.perSecond * order.timeoutMs) / 1_000);
+  const maxUnanswered = Math.max(1_000, (order.perSecond * order.timeoutMs) / 1_000);
   let due = 0;
   while (!isOver()) {
     const dueByNow = ((performance.now() - startedAt) / 1_000) * order.perSecond;
     for (const until = Math.min(dueByNow, due + order.perSecond / 100); due < until && !isOver(); due += 1) {
-      if (tally.begun - tally.settled < unansweredMax) void request(driverFor(due));
+      if (tally.begun - tally.settled < maxUnanswered) void request(driverFor(due));
       else if (tally.measuring) tally.offered += 1;
     }
     // Sleeps at low rates, because the measured processes need the processors.
@@ -174,7 +174,7 @@ function request(driver) {
   if (tally.measuring) tally.offered += 1;
   const key = nextKey();
   const begunAt = performance.now();
-  return operationFor(driver, number, key).then(() => answered(key, begunAt), refused);
+  return operationFor(driver, number, key).then(() => answered(key, begunAt), rejected);
 }
 
 /** @param {number} key @param {number} begunAt */
@@ -189,7 +189,7 @@ function answered(key, begunAt) {
   return true;
 }
 
-function refused() {
+function rejected() {
   tally.settled += 1;
   if (tally.measuring) tally.failed += 1;
   return false;

@@ -27,7 +27,7 @@ const MIB = 1_024 * 1_024;
 const TXN_BYTES = 512 * 1_024;
 const LANES = 32;
 const GETS = 50_000;
-const RESTART_MAX_MS = 300_000;
+const MAX_RESTART_MS = 300_000;
 
 const { values: flags } = parseArgs({
   options: {
@@ -175,7 +175,7 @@ async function restart(node, limit) {
       const { keyCount: count, role } = await node.status();
       return count === keyCount && role === 'leader' ? true : undefined;
     },
-    RESTART_MAX_MS,
+    MAX_RESTART_MS,
   );
 }
 

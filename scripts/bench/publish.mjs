@@ -41,7 +41,7 @@ export async function publish(run) {
 /** @param {Run} run @param {Workload} workload @param {import('./figure-names.mjs').FigureName} name */
 function panelOf(run, workload, name) {
   const bars = contendersOf(run)
-    .filter((contender) => CONTENDERS[contender]?.isFloor !== true)
+    .filter((contender) => CONTENDERS[contender]?.isBaseline !== true)
     .map((contender) => ({ name: contender, values: valuesOf(run, workload.name, contender, name) }))
     .filter((bar) => bar.values.length > 0);
   return { title: `${workload.name}: ${workload.about}`, unit: FIGURES[name], bars };

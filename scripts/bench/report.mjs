@@ -12,7 +12,7 @@ import { WORKLOADS } from './workloads.mjs';
 /** Ratios are relative to this contender. */
 const BASELINE = 'etcd';
 /** Above this share of the processors for other processes, figures are unreliable. */
-const OTHERS_PERCENT_MAX = 10;
+const MAX_OTHERS_PERCENT = 10;
 
 /** @param {Run} run */
 export function report(run) {
@@ -91,7 +91,7 @@ function othersIn(run) {
 
 /** @param {readonly number[]} others */
 function countBusy(others) {
-  return others.filter((each) => each > OTHERS_PERCENT_MAX).length;
+  return others.filter((each) => each > MAX_OTHERS_PERCENT).length;
 }
 
 /** The share of windows with unreliable figures. @param {Run} run */
@@ -113,7 +113,7 @@ function warnings(run) {
     ...(busy === 0
       ? []
       : [
-          `**The machine was busy**: in ${busy} of ${others.length} windows others used more than ${OTHERS_PERCENT_MAX} % of the processors (median ${figure(median(others))} %).`,
+          `**The machine was busy**: in ${busy} of ${others.length} windows others used more than ${MAX_OTHERS_PERCENT} % of the processors (median ${figure(median(others))} %).`,
         ]),
     ...failures.map((failure) => `**Failed**: ${failure}`),
   ];

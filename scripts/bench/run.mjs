@@ -18,7 +18,7 @@ import { WORKLOADS } from './workloads.mjs';
  */
 
 /** The largest share of busy windows. A single busy window does not change a median. */
-const BUSY_SHARE_MAX = 0.1;
+const MAX_BUSY_SHARE = 0.1;
 const WARM_UP_MS = 12_000;
 
 const HELP = `npm run bench -- [options]
@@ -67,7 +67,7 @@ if (flags.publish && run.samples.every((sample) => 'error' in sample)) {
 }
 if (flags.publish) {
   const busy = busyShare(run);
-  if (busy > BUSY_SHARE_MAX && !flags['even-busy']) {
+  if (busy > MAX_BUSY_SHARE && !flags['even-busy']) {
     const kept = flags.json ?? flags.from;
     const advice = `Run it again when nothing else runs${kept === undefined ? '' : `, or publish ${kept} with --even-busy`}.`;
     process.stderr.write(
@@ -169,7 +169,7 @@ async function measure(name, contender, workloads, repeat, samples) {
  */
 async function readyFor(name, contender, first) {
   const instance = await contender.start(first.nodes);
-  if (first.ownInstance || contender.isFloor) return instance;
+  if (first.ownInstance || contender.isBaseline) return instance;
   try {
     await fill(name, contender, instance);
     return instance;

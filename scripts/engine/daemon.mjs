@@ -25,7 +25,7 @@ const HOST = `unix://${RUN_DIR}/docker.sock`;
 const READY = 'API listen on';
 const LINES_KEPT = 40;
 /** A socket can accept connections although its engine hangs. */
-const ANSWER_TIMEOUT_MS = 20_000;
+const RESPONSE_TIMEOUT_MS = 20_000;
 
 /**
  * Returns the engine that is running, or null if `startEngine` can start one. Otherwise throws `EngineMissing`.
@@ -50,7 +50,7 @@ async function askEngine() {
       advice: 'Docker is not installed. Install and start it, and add this user to the group docker.',
     };
   try {
-    await run('docker', ['version', '--format', '{{.Server.Version}}'], { timeoutMs: ANSWER_TIMEOUT_MS });
+    await run('docker', ['version', '--format', '{{.Server.Version}}'], { timeoutMs: RESPONSE_TIMEOUT_MS });
     const host = await run('docker', ['context', 'inspect', '--format', '{{.Endpoints.docker.Host}}']);
     return { host: process.env['DOCKER_HOST'] ?? host.trim(), stop: async () => {} };
   } catch (error) {

@@ -46,7 +46,7 @@ export interface Network {
   delay?(link: Link, ms: number, jitterMs: number): Done;
   halfOpen(link: Link): Done;
   cut(link: Link): Done;
-  loseReplies(node: FaultNode): Done;
+  loseResponses(node: FaultNode): Done;
   heal(): Done;
   proof(): readonly LinkProof[] | Promise<readonly LinkProof[]>;
   close(): Promise<void>;
@@ -79,5 +79,5 @@ export interface Runner {
   stop(): Done;
   pause(): Done;
   resume(): Done;
-  wasHarmed(): void;
+  wasFaulted(): void;
 }

@@ -205,8 +205,8 @@ export class Cluster {
   }
 
   /** @param {FaultNode} node */
-  async loseReplies(node) {
-    await this.#network.loseReplies(node);
+  async loseResponses(node) {
+    await this.#network.loseResponses(node);
   }
 
   /** @param {FaultNode} node */
@@ -258,32 +258,32 @@ export class Cluster {
 
   /** @param {FaultNode} node @param {number} ms */
   async clockJump(node, ms) {
-    this.#harm(node).jumpClock(ms);
+    this.#faultsOf(node).jumpClock(ms);
   }
 
   /** @param {FaultNode} node @param {number} percent */
   async clockDrift(node, percent) {
-    this.#harm(node).setClockFaster(percent);
+    this.#faultsOf(node).setClockFaster(percent);
   }
 
   /** @param {FaultNode} node @param {number} nth @param {'before' | 'after'} when */
   async crashAtSync(node, nth, when) {
-    this.#harm(node).setCrash(nth, when);
+    this.#faultsOf(node).setCrash(nth, when);
   }
 
   /** @param {FaultNode} node */
   async failSync(node) {
-    this.#harm(node).setSync('fails');
+    this.#faultsOf(node).setSync('fails');
   }
 
   /** @param {FaultNode} node */
   async lieAboutSync(node) {
-    this.#harm(node).setSync('lies');
+    this.#faultsOf(node).setSync('lies');
   }
 
   /** @param {FaultNode} node @param {number} ms */
   async stallSync(node, ms) {
-    this.#harm(node).setStall(ms);
+    this.#faultsOf(node).setStall(ms);
   }
 
   async heal() {
@@ -322,10 +322,10 @@ export class Cluster {
   }
 
   /** Counts a fault of the node's machine, and returns the machine. @param {FaultNode} node */
-  #harm(node) {
+  #faultsOf(node) {
     const { machine } = this.backend.host(node);
     if (machine === null) throw new Error(`the machine of ${node.id} cannot be made to fail here`);
-    this.#runner(node).wasHarmed();
+    this.#runner(node).wasFaulted();
     return machine;
   }
 }

@@ -98,7 +98,7 @@ export class LocalNode extends SupervisedProcess {
     await this.start([...this.args, ...args]);
   }
 
-  /** @param {number} [timeoutMs] less where others wait for the answer of a node that may hang */
+  /** @param {number} [timeoutMs] less where others wait for the response of a node that may hang */
   async status(timeoutMs = STATUS_TIMEOUT_MS) {
     return await readStatus({ client: this.addresses.client, tls: this.tls }, timeoutMs);
   }

@@ -31,27 +31,27 @@ export class ProcessHost {
     if (this.#busyFile === undefined) throw new Error(`${this.node.id} has not loaded busy-loop.mjs`);
     await writeFile(this.#busyFile, String(ms));
     this.node.signal('SIGUSR2');
-    this.node.wasHarmed();
+    this.node.wasFaulted();
   }
 
   /** @param {number} leavingBytes */
   async fillDisk(leavingBytes) {
     if (this.#disk === null) throw new Error(`${this.node.id} has no disk of its own`);
     await this.#disk.leave(leavingBytes);
-    this.node.wasHarmed();
+    this.node.wasFaulted();
   }
 
   async powerCut() {
     if (this.machine === null) throw new Error(`the machine of ${this.node.id} cannot be made to fail here`);
     if (this.node.alive) await this.node.kill9();
     await this.machine.forgetUnsynced(this.node.dataDir);
-    this.node.wasHarmed();
+    this.node.wasFaulted();
   }
 
   async wipe() {
     if (this.node.alive) await this.node.kill9();
     await rm(this.node.dataDir, { recursive: true });
-    this.node.wasHarmed();
+    this.node.wasFaulted();
   }
 
   async heal() {

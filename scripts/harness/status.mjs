@@ -26,11 +26,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
  * @property {string} digest
  * @property {number | null} freeBytes
  * @property {readonly string[]} shortOfSpace
- * @property {boolean} refusesGrowth
+ * @property {boolean} rejectsGrowth
  * @property {{ budgetBytes: number, memoryBytes: number, coldBytes: number }} values
  * @property {readonly { id: string, peer: string, linked: boolean }[]} members
- * @property {readonly string[]} settingsDiffer
- * @property {readonly string[]} contested
+ * @property {readonly string[]} settingMismatches
+ * @property {readonly string[]} duplicateIds
  * @property {readonly { peer: string, index: number, stopped: string | null, message: string }[]} forks
  * @property {number} connections
  * @property {Readonly<Record<string, number>>} unauthenticated
@@ -63,8 +63,8 @@ export async function initWhile(node, started) {
   const state = { isSettled: false };
   const repeating = (async () => {
     while (!state.isSettled) {
-      const answer = await ask(node, 'POST', '/v1/init?minUptimeMs=0', failed.signal).catch(() => null);
-      if (answer !== null) return;
+      const response = await ask(node, 'POST', '/v1/init?minUptimeMs=0', failed.signal).catch(() => null);
+      if (response !== null) return;
       await sleep(INIT_AGAIN_MS);
     }
   })();

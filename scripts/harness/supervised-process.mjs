@@ -12,7 +12,7 @@ import { waitFor } from '../support/wait-for.mjs';
  * @property {string} [cwd]
  */
 
-const LOG_LINES_MAX = 4_000;
+const MAX_LOG_LINES = 4_000;
 /** Not a guarantee, only a timeout. A start can be slow on a busy machine. */
 const START_TIMEOUT_MS = 60_000;
 const STOP_TIMEOUT_MS = 15_000;
@@ -30,7 +30,7 @@ export class SupervisedProcess {
   /** @type {number | null} */
   #exitCode = null;
   #paused = false;
-  #count = { starts: 0, kills: 0, pauses: 0, harmed: 0 };
+  #count = { starts: 0, kills: 0, pauses: 0, faulted: 0 };
 
   /** @param {string} id @param {import('./process-group.mjs').ProcessGroup} group */
   constructor(id, group) {
@@ -150,8 +150,8 @@ export class SupervisedProcess {
   }
 
   /** Counts a fault of the process's clock, disk or data for `proof`. */
-  wasHarmed() {
-    this.#count.harmed += 1;
+  wasFaulted() {
+    this.#count.faulted += 1;
   }
 
   /** The newest lines of the log. @param {number} [lines] */
@@ -162,7 +162,7 @@ export class SupervisedProcess {
   /** @param {string} line */
   #note(line) {
     this.log.push(line);
-    if (this.log.length > LOG_LINES_MAX) this.log.splice(0, LOG_LINES_MAX / 2);
+    if (this.log.length > MAX_LOG_LINES) this.log.splice(0, MAX_LOG_LINES / 2);
   }
 }
 

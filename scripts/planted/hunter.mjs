@@ -29,15 +29,15 @@ import { SeedProcess, seedRange } from './run-seeds.mjs';
  * misses with 3.5e-5, and one of 80 such hunts misses in 0.3 % of the runs. A hunt ends at the first violation, so only
  * a miss uses the whole budget.
  */
-const SIMULATOR_SEEDS_MAX = 200;
+const MAX_SIMULATOR_SEEDS = 200;
 /**
  * The most runs of a file of property tests, each with another seed for its hundreds of cases. If a run finds the bug
  * with the chance 0.5, all of them miss it with 1e-6. Unit tests are deterministic and run once.
  */
-const PROPERTY_SEEDS_MAX = 20;
+const MAX_PROPERTY_SEEDS = 20;
 const MINUTES = 0.5;
 /** A planted bug can cause an endless loop, which the timeout of a test cannot interrupt. */
-const TEST_FILE_MS_MAX = 300_000;
+const MAX_TEST_FILE_MS = 300_000;
 const VITEST = path.join(ROOT, 'node_modules', 'vitest', 'vitest.mjs');
 const CONFIG = path.join(import.meta.dirname, 'vitest.config.mjs');
 
@@ -62,10 +62,10 @@ export class Hunter {
     const { finder } = bug;
     if ('nothing' in finder) return { type: 'unhunted', why: finder.nothing };
     if ('test' in finder) {
-      const runs = finder.test.startsWith('test/property/') ? (budget ?? PROPERTY_SEEDS_MAX) : 1;
+      const runs = finder.test.startsWith('test/property/') ? (budget ?? MAX_PROPERTY_SEEDS) : 1;
       return await runTests(bug, finder.test, seedRange(this.#firstSeed, runs));
     }
-    const seeds = seedRange(this.#firstSeed, budget ?? SIMULATOR_SEEDS_MAX);
+    const seeds = seedRange(this.#firstSeed, budget ?? MAX_SIMULATOR_SEEDS);
     const jobs = seeds.map((seed) => ({ seed, minutes: MINUTES, ...finder.simulator }));
     const build = await Build.edited(editsOf(bug), this.#soundEntry);
     const runner = new SeedProcess(build.entry);
@@ -91,7 +91,7 @@ export class Hunter {
       const key = JSON.stringify(job);
       if (!this.#controls.has(key)) this.#controls.set(key, this.#passWithoutBug(job));
       await this.#controls.get(key);
-      return { type: 'found', by: 'simulator', what: outcome.breach, seed: job.seed, tries: index + 1 };
+      return { type: 'found', by: 'simulator', what: outcome.signature, seed: job.seed, tries: index + 1 };
     }
     return { type: 'missed', why: `${jobs.length} seeds from ${this.#firstSeed} on violate no invariant` };
   }
@@ -151,7 +151,7 @@ async function reportOf(bug, file, seed) {
   try {
     /** @type {Error | null} */
     const cause = await new Promise((resolve) => {
-      execFile(process.execPath, args, { cwd: ROOT, env, timeout: TEST_FILE_MS_MAX }, resolve);
+      execFile(process.execPath, args, { cwd: ROOT, env, timeout: MAX_TEST_FILE_MS }, resolve);
     });
     const text = await readFile(report, 'utf8').catch(() => {
       throw new Error(`vitest wrote no report for ${file} with ${bug?.name ?? 'no bug'}`, { cause });

@@ -16,7 +16,7 @@ import { createInterface } from 'node:readline';
  * @typedef {Options & { readonly seed: number }} Job
  * @typedef {{ readonly type: 'held', readonly seed: number, readonly result: RunResult, readonly cpuMs: number }} Held
  * @typedef {{
- *   readonly type: 'broken', readonly seed: number, readonly breach: string, readonly message: string,
+ *   readonly type: 'broken', readonly seed: number, readonly signature: string, readonly message: string,
  *   readonly cpuMs: number,
  * }} Broken
  * @typedef {{ readonly type: 'stuck', readonly seed: number, readonly why: string }} Stuck
@@ -24,12 +24,12 @@ import { createInterface } from 'node:readline';
  */
 
 const CHILD = path.join(import.meta.dirname, 'seeds-child.mjs');
-const HEAP_MB_MAX = 1_024;
+const MAX_HEAP_MB = 1_024;
 /**
  * The longest time without a result before an event counts as endless. Without a bug, even a slow machine needs far
  * less.
  */
-const SILENCE_MS_MAX = 300_000;
+const MAX_SILENCE_MS = 300_000;
 
 /** A process that runs one seed after another. Later seeds run faster, because V8 has compiled the code by then. */
 export class SeedProcess {
@@ -40,7 +40,7 @@ export class SeedProcess {
 
   /** @param {string} entry `quorate/testing` of a build */
   constructor(entry) {
-    const args = [`--max-old-space-size=${HEAP_MB_MAX}`, '--max-semi-space-size=64', CHILD, entry];
+    const args = [`--max-old-space-size=${MAX_HEAP_MB}`, '--max-semi-space-size=64', CHILD, entry];
     this.#child = spawn(process.execPath, args);
     this.#ended = new Promise((resolve) => this.#child.once('close', resolve));
     // A write fails if the process has ended. `run` reports that.
@@ -54,9 +54,9 @@ export class SeedProcess {
   /** The outcome is `stuck` if the process ends or hangs; it then runs no more seeds. @param {Job} job @returns {Promise<Outcome>} */
   async run(job) {
     const silence = setTimeout(() => {
-      this.#complaint = `it printed nothing for ${SILENCE_MS_MAX / 1_000} s`;
+      this.#complaint = `it printed nothing for ${MAX_SILENCE_MS / 1_000} s`;
       this.#child.kill('SIGKILL');
-    }, SILENCE_MS_MAX);
+    }, MAX_SILENCE_MS);
     this.#child.stdin.write(`${JSON.stringify(job)}\n`);
     const line = await this.#lines.next();
     clearTimeout(silence);

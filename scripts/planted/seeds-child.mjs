@@ -5,7 +5,7 @@
 import { createInterface } from 'node:readline';
 
 /** @type {typeof import('../../src/sim/index.ts')} */
-const { HARM_KINDS, runSeed } = await import(process.argv[2] ?? '');
+const { FAULT_KINDS, runSeed } = await import(process.argv[2] ?? '');
 
 for await (const line of createInterface({ input: process.stdin })) {
   /** @type {import('./run-seeds.mjs').Job} */
@@ -34,7 +34,7 @@ function planOf({ minutes, size, load, snapshots, reads, watches, locks, extras,
 
 /** @param {string} name */
 function kindOf(name) {
-  const kind = HARM_KINDS.find((each) => each.replaceAll(' ', '-') === name);
+  const kind = FAULT_KINDS.find((each) => each.replaceAll(' ', '-') === name);
   if (kind === undefined) throw new Error(`there is no fault ${name}`);
   return kind;
 }
@@ -45,15 +45,15 @@ function told(seed, verdict) {
     case 'held':
       return { type: 'held', seed, result: verdict.result };
     case 'broken': {
-      const { breach, error } = verdict;
+      const { signature, error } = verdict;
       const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
-      return { type: 'broken', seed, breach, message: message.slice(0, 2_000) };
+      return { type: 'broken', seed, signature, message: message.slice(0, 2_000) };
     }
     case 'not repeatable':
       return {
         type: 'broken',
         seed,
-        breach: 'a seed always gives the same history',
+        signature: 'a seed always gives the same history',
         message: verdict.hashes.join(' and '),
       };
   }

@@ -27,12 +27,12 @@ import { missedIn, Writers } from './writers.mjs';
  * @property {readonly string[]} complaints about each of them, and about nodes that do not serve or do not agree
  */
 
-const LOAD_MS_MAX = 1_500;
+const MAX_LOAD_MS = 1_500;
 /**
  * On an idle machine, nodes start faster than this. So some power cuts happen while the nodes open their logs, and some
  * later.
  */
-const RETURN_MS_MAX = 1_000;
+const MAX_RETURN_MS = 1_000;
 const AGAIN_SHARE = 0.3;
 
 /** @param {MachineRoom} room @param {Plan} plan @param {(verdict: Verdict) => void} tell each, once it is known */
@@ -56,8 +56,8 @@ export async function playPowerCuts(room, { cuts, nodes, seed, noFsync = false }
 
 /** @param {Site} site @param {Writers} writers @param {(what: string) => number} draw */
 async function playRound(site, writers, draw) {
-  const afterMs = Math.round(LOAD_MS_MAX * draw('load'));
-  const againAfterMs = draw('again') < AGAIN_SHARE ? Math.round(RETURN_MS_MAX * draw('return')) : null;
+  const afterMs = Math.round(MAX_LOAD_MS * draw('load'));
+  const againAfterMs = draw('again') < AGAIN_SHARE ? Math.round(MAX_RETURN_MS * draw('return')) : null;
   const { notes, left } = await cutUnderLoad(site, writers, afterMs);
   const after = againAfterMs === null ? left : await cutOnReturn(left, againAfterMs);
   try {

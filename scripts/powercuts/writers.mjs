@@ -42,7 +42,7 @@ export class Writers {
     await waitFor('an acknowledged write', isFirst, PATIENCE_MS);
   }
 
-  /** Resolves when every write has its answer. */
+  /** Resolves when every write has its response. */
   async rest() {
     this.#running = false;
     await Promise.all(this.#lanes);

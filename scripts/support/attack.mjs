@@ -59,9 +59,9 @@ const WARM_UP_MS = { full: 15_000, small: 1_000 };
 const BEFORE_MS = 2_000;
 
 /** Limits that no attack may exceed (docs/limits.md). */
-const TURN_MS_MAX = 100;
-const SHARE_MIN = 1 / 3;
-const PEAK_MIB_MAX = 1_536;
+const MAX_TURN_MS = 100;
+const MIN_SHARE = 1 / 3;
+const MAX_PEAK_MIB = 1_536;
 
 /**
  * Returns one sentence for each limit of docs/limits.md that was exceeded and that holds on a machine of any speed.
@@ -70,7 +70,7 @@ const PEAK_MIB_MAX = 1_536;
 export function faultsOf({ ended, peakMiB }) {
   return [
     ...ended.map((each) => `a node ended: ${each}`),
-    ...(peakMiB > PEAK_MIB_MAX ? [`a node used ${peakMiB} MiB of memory`] : []),
+    ...(peakMiB > MAX_PEAK_MIB ? [`a node used ${peakMiB} MiB of memory`] : []),
   ];
 }
 
@@ -81,8 +81,8 @@ export function faultsOf({ ended, peakMiB }) {
 export function missesOf({ elections, longestTurnMs: turnMs, share }, { fillsStore = false }) {
   return [
     ...(elections > 0 && !fillsStore ? [`the leader changed: ${elections} new terms`] : []),
-    ...(turnMs > TURN_MS_MAX ? [`a turn of the event loop took ${turnMs} ms of processor time`] : []),
-    ...(share < SHARE_MIN && !fillsStore
+    ...(turnMs > MAX_TURN_MS ? [`a turn of the event loop took ${turnMs} ms of processor time`] : []),
+    ...(share < MIN_SHARE && !fillsStore
       ? [`honest clients kept ${Math.round(100 * share)} % of their throughput`]
       : []),
   ];
@@ -157,14 +157,14 @@ async function measure(attack, { size, tls }, attacker) {
     const ended = cluster.nodes.filter((node) => !node.alive).map((node) => `${node.id}:\n${node.tail(20)}`);
     const peaks = await Promise.all(cluster.alive.map(({ pid }) => peakResidentMiB(pid)));
     const statuses = ended.length > 0 ? [] : await cluster.wholeAgain();
-    const refusals = statuses.flatMap((status) => Object.values(status.unauthenticated));
+    const rejections = statuses.flatMap((status) => Object.values(status.unauthenticated));
     if (ended.length === 0 && attack.fillsStore !== true) await honest.served();
     return {
       ended,
       elections: Math.max(term, ...statuses.map((status) => status.term)) - term,
       longestTurnMs: await longestTurnMs(turns, beganAt),
       peakMiB: Math.round(Math.max(...peaks)),
-      unauthenticated: refusals.reduce((sum, count) => sum + count, 0),
+      unauthenticated: rejections.reduce((sum, count) => sum + count, 0),
       share: during / before,
     };
   } finally {

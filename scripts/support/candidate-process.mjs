@@ -4,7 +4,7 @@
  * refused, and then becomes a candidate again. Prints JSON lines to standard output:
  *
  *   {"led": 42}       the first write was acknowledged
- *   {"refused": 42}   a write was too late: FENCED
+ *   {"rejected": 42}   a write was too late: FENCED
  */
 import { setTimeout as pause } from 'node:timers/promises';
 
@@ -23,7 +23,7 @@ async function stand() {
   }
 }
 
-/** Ignores `lost`, so that only the store prevents late writes. @param {import('quorate').Hold} leadership */
+/** Ignores `lost`, so that only the store prevents late writes. @param {import('quorate').LockHandle} leadership */
 async function lead(leadership) {
   const { token } = leadership;
   for (let told = false; ; await pause(WRITE_EVERY_MS)) {
@@ -33,7 +33,7 @@ async function lead(leadership) {
       told = true;
     } catch (error) {
       if (!QuorateError.is(error)) throw error;
-      if (error.code === 'FENCED') return say({ refused: token });
+      if (error.code === 'FENCED') return say({ rejected: token });
     }
   }
 }

@@ -30,7 +30,7 @@ export class ElectionTrial {
   /** In the order of their messages. @type {Leader[]} */
   #leaders = [];
   /** Tokens with which a write was too late. @type {Set<number>} */
-  #refused = new Set();
+  #rejected = new Set();
 
   /** @param {Cluster} cluster @param {Plan} plan */
   constructor(cluster, plan) {
@@ -63,7 +63,7 @@ export class ElectionTrial {
     if (fault === 'killed') this.#launch();
     else {
       program.child.kill('SIGCONT');
-      await waitFor('the stale leader refused', () => this.#refused.has(token) || undefined, PATIENCE_MS);
+      await waitFor('the stale leader refused', () => this.#rejected.has(token) || undefined, PATIENCE_MS);
     }
     await this.#allStand();
     return tookMs;
@@ -107,10 +107,10 @@ export class ElectionTrial {
     this.#leftovers.born(child.pid);
     child.once('exit', () => this.#leftovers.gone(child.pid));
     createInterface({ input: child.stdout }).on('line', (line) => {
-      /** @type {{ led?: number, refused?: number }} */
-      const { led, refused } = JSON.parse(line);
+      /** @type {{ led?: number, rejected?: number }} */
+      const { led, rejected } = JSON.parse(line);
       if (led !== undefined) this.#leaders.push({ token: led, program: { child } });
-      if (refused !== undefined) this.#refused.add(refused);
+      if (rejected !== undefined) this.#rejected.add(rejected);
     });
   }
 

@@ -16,7 +16,7 @@ const built = async (name) => await import(new URL(`../../dist/${name}`, import.
 
 /** The number of batches that the watermark may miss when a node crashes. The other nodes detect their loss. */
 const WINDOW_WRITES = 2;
-const REFUSALS = ['CORRUPT', 'RECOVERING', 'FORMAT_UNSUPPORTED'];
+const REJECTIONS = ['CORRUPT', 'RECOVERING', 'FORMAT_UNSUPPORTED'];
 
 /** @type {readonly Damage[]} */
 const DAMAGES = [
@@ -58,14 +58,14 @@ export async function damageFiles({ folder, id, isClosed, times, seed }) {
   return outcomes;
 }
 
-/** @param {string} copy @param {string} id @param {Found} before @param {number} lostMax @returns {Promise<string>} */
-async function judge(copy, id, before, lostMax) {
+/** @param {string} copy @param {string} id @param {Found} before @param {number} maxLost @returns {Promise<string>} */
+async function judge(copy, id, before, maxLost) {
   /** @type {typeof import('../../src/wire/errors.ts')} */
   const { QuorateError } = await built('wire/errors.js');
   try {
     const after = await look(copy, id);
     const lost = before.writes - after.writes;
-    if (lost > lostMax) return `WRONG, ${lost} writes are missing without an error`;
+    if (lost > maxLost) return `WRONG, ${lost} writes are missing without an error`;
     for (const [index, digest] of after.digests)
       if (before.digests.get(index) !== digest) return `WRONG, another entry ${index}`;
     if (lost <= 0 && after.digests.size !== before.digests.size) return 'WRONG, entries are missing';
@@ -76,7 +76,7 @@ async function judge(copy, id, before, lostMax) {
       ? 'the last writes before the kill are missing, which other nodes detect'
       : 'the same log';
   } catch (error) {
-    if (QuorateError.is(error) && REFUSALS.includes(error.code)) return error.code;
+    if (QuorateError.is(error) && REJECTIONS.includes(error.code)) return error.code;
     return `WRONG, ${String(error)}`;
   }
 }

@@ -5,12 +5,12 @@ import { createServer } from 'node:net';
  * Below the systems' range for outgoing connections (Linux from 32768, macOS from 49152), so that a killed node's port
  * is still free when the node restarts.
  */
-const PORT_MIN = 20_000;
-const PORT_MAX = 31_999;
+const MIN_PORT = 20_000;
+const MAX_PORT = 31_999;
 /** Parallel tests use separate ranges of ports, for the same reason. */
 const LANES = 8;
-const LANE_PORTS = Math.floor((PORT_MAX - PORT_MIN + 1) / LANES);
-const LANE_MIN = PORT_MIN + LANE_PORTS * (Number(process.env['VITEST_POOL_ID'] ?? 0) % LANES);
+const LANE_PORTS = Math.floor((MAX_PORT - MIN_PORT + 1) / LANES);
+const MIN_LANE = MIN_PORT + LANE_PORTS * (Number(process.env['VITEST_POOL_ID'] ?? 0) % LANES);
 /** A demo also uses ports after its first one, in steps of ten. */
 const ROW_PORTS = 100;
 
@@ -22,7 +22,7 @@ export async function freePorts(count) {
   /** @type {Set<number>} */
   const ports = new Set();
   while (ports.size < count) {
-    const port = LANE_MIN + Math.floor(Math.random() * (LANE_PORTS - ROW_PORTS));
+    const port = MIN_LANE + Math.floor(Math.random() * (LANE_PORTS - ROW_PORTS));
     if (!ports.has(port) && (await isFree(port))) ports.add(port);
   }
   return [...ports];

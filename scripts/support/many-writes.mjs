@@ -13,7 +13,7 @@ const { encodeOperation } = await import(new URL('operations/operation-codec.js'
 
 const TIMEOUT_MS = 30_000;
 /** The number of unanswered requests per connection. */
-const EACH_MAX = 1_000;
+const MAX_EACH = 1_000;
 const REST_MS = 50;
 
 /** A frame with these writes, whose ids follow `firstId`. @param {readonly Operation[]} operations */
@@ -37,9 +37,9 @@ export function frameOf(operations, firstId = 1) {
  */
 export async function writeAll({ leader, localAddress, signal }, operations, lingerMs) {
   const sockets = [];
-  for (let from = 0; from < operations.length && !signal.aborted; from += EACH_MAX) {
+  for (let from = 0; from < operations.length && !signal.aborted; from += MAX_EACH) {
     const socket = await connectRaw(leader.client, localAddress);
-    socket.send(frameOf(operations.slice(from, from + EACH_MAX)));
+    socket.send(frameOf(operations.slice(from, from + MAX_EACH)));
     sockets.push(socket);
     await pause(REST_MS);
   }

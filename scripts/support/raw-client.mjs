@@ -30,7 +30,7 @@ export function uint(value, length) {
 }
 
 /**
- * Connects and sends the hello. The node's answers are read and ignored.
+ * Connects and sends the hello. The node's responses are read and ignored.
  * @param {string} address `host:port` @param {string} localAddress
  */
 export async function connectRaw(address, localAddress) {

@@ -18,7 +18,7 @@ export function reportOf(accounts) {
     nodeMinutes: sum(accounts, ({ faultSeconds, nodes }) => faultSeconds * nodes) / 60,
     operations: sum(accounts, ({ operations }) => operations),
     answered: sum(accounts, ({ answered }) => answered),
-    refused: sum(accounts, ({ refused }) => refused),
+    rejected: sum(accounts, ({ rejected }) => rejected),
     unknown: sum(accounts, ({ unknown }) => unknown),
     leaderChanges: sum(accounts, ({ leaderChanges }) => leaderChanges),
     faults: faultsOf(accounts),
@@ -50,7 +50,7 @@ export function tableOf(report) {
   return [
     `${report.scenarios} scenarios (${inWords(report.ofNodes)})`,
     `${report.clusterMinutes.toFixed(1)} cluster-minutes with faults, ${report.nodeMinutes.toFixed(1)} node-minutes`,
-    `${report.operations} operations: ${report.answered} answered, ${report.refused} refused, ${report.unknown} unknown`,
+    `${report.operations} operations: ${report.answered} answered, ${report.rejected} refused, ${report.unknown} unknown`,
     `${report.leaderChanges} leader changes; served ${report.servedAfterHealMs} ms after a heal at worst; this machine was ${report.machineLateMs} ms late at worst`,
     `  ${'fault'.padEnd(36)}   made  shown`,
     ...faults,

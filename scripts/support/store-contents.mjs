@@ -10,6 +10,6 @@ export async function contentsOf(db) {
   const leases = [];
   for await (const { id, ttlMs } of db.leases.list()) leases.push({ id: String(id), ttlMs });
   const fences = [];
-  for await (const { prefix, line } of db.fences.list()) fences.push({ prefix, line });
+  for await (const { prefix, waitQueue } of db.fences.list()) fences.push({ prefix, waitQueue });
   return { entries, leases, fences };
 }

@@ -1,20 +1,20 @@
 /**
  * The one interface through which requests enter a node. The adapter of a protocol (WebSocket, HTTP or etcd) opens a
- * `Connection`, sends typed requests over it, and gets typed responses through its `Adapter`. Checks, limits, rights,
- * the audit trail, backpressure and memory accounting are all behind this interface, so they are the same for every
- * protocol.
+ * `ApiConnection`, sends typed requests over it, and gets typed responses through its `ProtocolAdapter`. Checks,
+ * limits, rights, the audit trail, backpressure and memory accounting are all behind this interface, so they are the
+ * same for every protocol.
  *
- *   adapter ── send, unsentChanged, holdsRequests, close ──► node
+ *   adapter ── send, onUnsentBytesChanged, setBufferedRequestBytes, close ──► node
  *           ◄── deliver, setSlow, close, interrupt, terminate ──
  */
-import type { Caller } from '../kv/contract/caller.ts';
+import type { Principal } from '../kv/contract/principal.ts';
 import type { QuorateError } from '../wire/errors.ts';
 import type { ReceivedMessage, ServerMessage } from '../wire/messages/client-protocol.ts';
-import type { WatchEvent } from '../wire/messages/watch-events.ts';
+import type { WireWatchEvent } from '../wire/messages/watch-events.ts';
 
 /** The client for which an adapter opens a connection. */
 export interface ClientInfo {
-  readonly caller: Caller;
+  readonly principal: Principal;
   /** The client's IP address, for the audit trail. Missing for requests of the node itself. */
   readonly address?: string | undefined;
   /**
@@ -27,33 +27,33 @@ export interface ClientInfo {
 /** The form of the message `events` that a client in the node's process gets. Its events are not encoded. */
 export interface WatchChanges extends Omit<Extract<ServerMessage, { type: 'events' }>, 'type' | 'events'> {
   readonly type: 'changes';
-  readonly events: readonly WatchEvent[];
+  readonly events: readonly WireWatchEvent[];
   /** The estimated size of the events, which counts against the flow-control window of each watch. */
   readonly bytes: number;
 }
 
-export type NodeResponse = ServerMessage | WatchChanges;
+export type ApiResponse = ServerMessage | WatchChanges;
 
 /** The node's end of a connection. The adapter calls these methods. */
-export interface Connection {
+export interface ApiConnection {
   /** True once the node has decided to close the connection. It then ignores further requests. */
   readonly isClosing: boolean;
   /** Passes requests to the node's event loop. Must not be called from within `Adapter.deliver`. */
   send(requests: readonly ReceivedMessage[]): void;
   /** Reports that `Adapter.unsentBytes` has changed outside of `Adapter.deliver`. */
-  unsentChanged(): void;
+  onUnsentBytesChanged(): void;
   /** Sets the memory that the adapter holds for requests of this client, such as those that have partly arrived. */
-  holdsRequests(bytes: number): void;
+  setBufferedRequestBytes(bytes: number): void;
   /** Reports that the connection has ended, whichever side has ended it. The node abandons its requests and watches. */
   close(): void;
 }
 
 /** The adapter's end of a connection. The node calls these methods. */
-export interface Adapter {
+export interface ProtocolAdapter {
   /** The bytes of responses that the client has not read yet. While there are too many, the node holds back others. */
   readonly unsentBytes: number;
   /** Takes the responses of one event-loop turn, in order. `bytes` is their estimated size; 0 for a WebSocket. */
-  deliver(responses: readonly NodeResponse[], bytes: number): void;
+  deliver(responses: readonly ApiResponse[], bytes: number): void;
   /** Reports that the client has fallen behind in reading its responses, or has caught up. */
   setSlow?(isSlow: boolean): void;
   /** Ends the connection after the delivered responses, because the client has broken a rule or was rejected. */
@@ -65,7 +65,7 @@ export interface Adapter {
 }
 
 /** Opens a connection to the node. Throws a `QuorateError` if the node does not serve. */
-export type OpenConnection = (client: ClientInfo, adapter: Adapter) => Connection;
+export type OpenConnection = (client: ClientInfo, adapter: ProtocolAdapter) => ApiConnection;
 
 /** `OpenConnection` for one particular client. */
-export type Connect = (adapter: Adapter) => Connection;
+export type Connect = (adapter: ProtocolAdapter) => ApiConnection;

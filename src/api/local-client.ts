@@ -2,45 +2,49 @@
  * Offers a connection to the node as promises and callbacks. The HTTP and etcd adapters and the node's own tasks use
  * it. It gives each request an id, and routes each response to the code that waits for it.
  */
-import type { AnyQueryResult, Operation, Reply } from '../kv/contract/operation.ts';
+import type { AnyQueryResult, Operation, OperationResponse } from '../kv/contract/operation.ts';
 import { QuorateError } from '../wire/errors.ts';
 import { fromFailedMessage, fromFailure } from '../wire/failures.ts';
 import type { ClientMessage, RequestId, ServerMessage } from '../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../wire/operations/operation-codec.ts';
-import type { Adapter, Connect, Connection, NodeResponse, WatchChanges } from './connection.ts';
+import type { ProtocolAdapter, Connect, ApiConnection, ApiResponse, WatchChanges } from './connection.ts';
 
-type Fields<Type extends ClientMessage['type']> = Omit<Extract<ClientMessage, { type: Type }>, 'type' | 'id'>;
-type Failed = Extract<ServerMessage, { type: 'failed' }>;
+type MessageFields<Type extends ClientMessage['type']> = Omit<
+  Extract<ClientMessage, { type: Type }>,
+  'type' | 'id'
+>;
+type LocalFailure = Extract<ServerMessage, { type: 'failed' }>;
 
-export interface ReadResponse extends Omit<Extract<ServerMessage, { type: 'answer' }>, 'type' | 'id'> {
+export interface LocalReadResponse
+  extends Omit<Extract<ServerMessage, { type: 'readResponse' }>, 'type' | 'id'> {
   readonly result: Exclude<AnyQueryResult, { type: 'failure' }>;
 }
 
-export interface WriteResponse {
+export interface LocalWriteResponse {
   readonly term: number;
-  readonly reply: Exclude<Reply, { type: 'failure' }>;
+  readonly response: Exclude<OperationResponse, { type: 'failure' }>;
 }
 
 /** A message from the node to a watch: events, a progress notification, or a failure that ends the watch. */
-export type WatchMessage = Extract<ServerMessage, { type: 'progress' }> | WatchChanges | Failed;
+export type LocalWatchMessage = Extract<ServerMessage, { type: 'progress' }> | WatchChanges | LocalFailure;
 
 /** Reads and writes. Both reject with a `QuorateError` if the node or the state machine rejects the request. */
 export interface KvClient {
-  read(request: Fields<'read'>): Promise<ReadResponse>;
-  write(request: { readonly operation: Operation; readonly timeoutMs: number }): Promise<WriteResponse>;
+  read(request: MessageFields<'read'>): Promise<LocalReadResponse>;
+  write(request: { readonly operation: Operation; readonly timeoutMs: number }): Promise<LocalWriteResponse>;
 }
 
-interface Pending {
+interface PendingLocalCall {
   readonly type: 'read' | 'write' | 'watch';
-  readonly listener: (response: NodeResponse) => void;
+  readonly listener: (response: ApiResponse) => void;
 }
 
 const MAX_ID = 2 ** 32 - 1;
 
-export class LocalClient implements KvClient, Adapter {
+export class LocalClient implements KvClient, ProtocolAdapter {
   /** null if the node has rejected the connection. */
-  protected readonly connection: Connection | null = null;
-  readonly #pending = new Map<RequestId, Pending>();
+  protected readonly connection: ApiConnection | null = null;
+  readonly #pending = new Map<RequestId, PendingLocalCall>();
   #lastId = 0;
   #closedBy: QuorateError | null = null;
 
@@ -63,29 +67,29 @@ export class LocalClient implements KvClient, Adapter {
     return this.#pending.size;
   }
 
-  async read({ timeoutMs, level, minRevision, query }: Fields<'read'>): Promise<ReadResponse> {
+  async read({ timeoutMs, level, minRevision, query }: MessageFields<'read'>): Promise<LocalReadResponse> {
     const id = this.#nextId();
     const response = await this.#call({ type: 'read', id, timeoutMs, level, minRevision, query });
-    if (response.type !== 'answer') throw unexpected('read', response);
+    if (response.type !== 'readResponse') throw unexpectedResponseError('read', response);
     const { result } = response;
     if (result.type === 'failure') throw fromFailure(result.failure);
     return { ...response, result };
   }
 
-  async write({ operation, timeoutMs }: Parameters<KvClient['write']>[0]): Promise<WriteResponse> {
+  async write({ operation, timeoutMs }: Parameters<KvClient['write']>[0]): Promise<LocalWriteResponse> {
     // The log stores an operation in this encoding, and the node checks exactly the bytes that it will store.
     const encoded = encodeOperation(operation);
     const id = this.#nextId();
     const request = { type: 'write', id, timeoutMs, session: 0n, sequence: 0, operation: encoded } as const;
     const response = await this.#call(request);
-    if (response.type !== 'written') throw unexpected('write', response);
-    const { reply, term } = response;
+    if (response.type !== 'writeResponse') throw unexpectedResponseError('write', response);
+    const { response: reply, term } = response;
     if (reply.type === 'failure') throw fromFailure(reply.failure);
-    return { reply, term };
+    return { response: reply, term };
   }
 
   /** Starts a watch that passes its messages to `listener`. Returns its id, for `credit` and `cancel`. */
-  watch(request: Fields<'watch'>, listener: (response: WatchMessage) => void): RequestId {
+  watch(request: MessageFields<'watch'>, listener: (response: LocalWatchMessage) => void): RequestId {
     const id = this.#nextId();
     // Put the new properties before the spread, because V8 11 is slow at adding one after it has copied an object.
     this.#open({ type: 'watch', id, ...request }, (response) => {
@@ -99,8 +103,8 @@ export class LocalClient implements KvClient, Adapter {
     if (this.#pending.has(id)) this.connection?.send([{ type: 'credit', id, bytes }]);
   }
 
-  askProgress(id: RequestId): void {
-    if (this.#pending.has(id)) this.connection?.send([{ type: 'askProgress', id }]);
+  requestProgress(id: RequestId): void {
+    if (this.#pending.has(id)) this.connection?.send([{ type: 'requestProgress', id }]);
   }
 
   cancel(id: RequestId): void {
@@ -118,8 +122,8 @@ export class LocalClient implements KvClient, Adapter {
     return 0;
   }
 
-  deliver(responses: readonly NodeResponse[], _bytes: number): void {
-    for (const response of responses) for (const id of idsOf(response)) this.dispatch(id, response);
+  deliver(responses: readonly ApiResponse[], _bytes: number): void {
+    for (const response of responses) for (const id of requestIdsOf(response)) this.dispatch(id, response);
   }
 
   close(): void {
@@ -137,8 +141,8 @@ export class LocalClient implements KvClient, Adapter {
   }
 
   /** Passes a response to the request `id`, unless that has ended. */
-  protected dispatch(id: RequestId, response: NodeResponse): void {
-    if (response.type === 'failed' && id === 0) return this.#rejected(response);
+  protected dispatch(id: RequestId, response: ApiResponse): void {
+    if (response.type === 'failed' && id === 0) return this.#onConnectionRejected(response);
     const pending = this.#pending.get(id);
     if (pending === undefined) return;
     if (pending.type !== 'watch' || response.type === 'failed') this.#pending.delete(id);
@@ -151,19 +155,19 @@ export class LocalClient implements KvClient, Adapter {
   }
 
   /** Returns a failure for each pending request. A write gets the outcome `unknown`, because it may still commit. */
-  protected failuresOfPending(reason: QuorateError): readonly Failed[] {
+  protected failuresOfPending(reason: QuorateError): readonly LocalFailure[] {
     return Array.from(this.#pending, ([id, { type }]) =>
-      failed(id, reason, type === 'write' ? 'unknown' : 'not-applied'),
+      toFailedMessage(id, reason, type === 'write' ? 'unknown' : 'not-applied'),
     );
   }
 
   /** Handles the node's rejection of the whole connection, which precedes all requests. None of them was applied. */
-  #rejected(response: Failed): void {
+  #onConnectionRejected(response: LocalFailure): void {
     this.#closedBy = fromFailedMessage(response);
     for (const id of this.#pending.keys()) this.dispatch(id, { ...response, id });
   }
 
-  async #call(request: Extract<ClientMessage, { type: 'read' | 'write' }>): Promise<NodeResponse> {
+  async #call(request: Extract<ClientMessage, { type: 'read' | 'write' }>): Promise<ApiResponse> {
     return await new Promise((resolve, reject) => {
       this.#open(request, (response) =>
         response.type === 'failed' ? reject(fromFailedMessage(response)) : resolve(response),
@@ -171,8 +175,11 @@ export class LocalClient implements KvClient, Adapter {
     });
   }
 
-  #open(request: Extract<ClientMessage, { type: Pending['type'] }>, listener: Pending['listener']): void {
-    if (this.#closedBy !== null) return listener(failed(request.id, this.#closedBy, 'not-applied'));
+  #open(
+    request: Extract<ClientMessage, { type: PendingLocalCall['type'] }>,
+    listener: PendingLocalCall['listener'],
+  ): void {
+    if (this.#closedBy !== null) return listener(toFailedMessage(request.id, this.#closedBy, 'not-applied'));
     this.#pending.set(request.id, { type: request.type, listener });
     this.connection?.send([request]);
   }
@@ -188,7 +195,7 @@ export class LocalClient implements KvClient, Adapter {
 export const CLOSED: QuorateError = new QuorateError('UNAVAILABLE', 'the node has closed the connection');
 
 /** Returns the ids of the requests that a response is for. */
-export function idsOf(response: NodeResponse): readonly RequestId[] {
+export function requestIdsOf(response: ApiResponse): readonly RequestId[] {
   if (response.type === 'changes') return response.ids;
   return 'id' in response ? [response.id] : [];
 }
@@ -198,10 +205,14 @@ export function asQuorateError(error: unknown): QuorateError {
   return new QuorateError('INTERNAL', error instanceof Error ? error.message : String(error));
 }
 
-function failed(id: RequestId, { code, message, details }: QuorateError, outcome: Failed['outcome']): Failed {
+function toFailedMessage(
+  id: RequestId,
+  { code, message, details }: QuorateError,
+  outcome: LocalFailure['outcome'],
+): LocalFailure {
   return { type: 'failed', id, code, message, outcome, details };
 }
 
-function unexpected(request: 'read' | 'write', { type }: NodeResponse): QuorateError {
-  return new QuorateError('INTERNAL', `a ${request} was answered with ${type}`);
+function unexpectedResponseError(request: 'read' | 'write', { type }: ApiResponse): QuorateError {
+  return new QuorateError('INTERNAL', `unexpected response to a ${request}: ${type}`);
 }

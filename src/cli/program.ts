@@ -1,52 +1,54 @@
 /** The whole command line: parsing, help and exit codes. The code of a command is loaded when it runs. */
 import { Command, CommanderError } from 'commander';
 import { QuorateError } from '../server/cli-exports.ts';
-import { addAccess } from './access/command.ts';
-import { addAccessToken, addCerts } from './certs/command.ts';
-import { addClientFlags, readClientFlags, withClient } from './command/client-session.ts';
-import { addDemo } from './demo/command.ts';
-import { addDoctor } from './doctor/command.ts';
-import { addDrill } from './drill/command.ts';
+import { addAccessCommands } from './access/command.ts';
+import { addAccessTokenCommand, addCertsCommand } from './certs/command.ts';
+import { addClientFlags, readClientFlags, withClient } from './command/client-flags.ts';
+import { addDemoCommand } from './demo/command.ts';
+import { addDoctorCommand } from './doctor/command.ts';
+import { addDrillCommands } from './drill/command.ts';
 import { EXIT, exitCodeOf } from './terminal/exit-codes.ts';
-import { describeFailure, hasColor, toQuorateError } from './terminal/failure.ts';
-import { addHolding, addLockStatus } from './holding/command.ts';
-import { addInit } from './init/command.ts';
-import { addInspect } from './inspect/command.ts';
+import { formatError, hasColor, toQuorateError } from './terminal/format-error.ts';
+import { addLockAndElectCommands, addLockStatusCommand } from './lock/command.ts';
+import { addInitCommand } from './init/command.ts';
+import { addInspectCommands } from './inspect/command.ts';
 import type { Io } from './terminal/io.ts';
-import { addSim } from './sim/command.ts';
-import { addSnapshot } from './snapshot/command.ts';
-import { addConfig, addStart } from './start/command.ts';
-import { addStatus } from './status/command.ts';
-import { nobodyReads, Stopping } from './terminal/stopping.ts';
-import { addTop } from './top/command.ts';
-import { addMember } from './member/command.ts';
-import { addTransfer } from './transfer/command.ts';
-import { configureParsing, helpAsFlag, usageError } from './command/parsing.ts';
-import { PACKAGE_VERSION } from '../server/contract/package-files.ts';
-import type { RunWithSession } from './command/session.ts';
-import { addKeyCommands } from './data/commands.ts';
+import { addSimCommand } from './sim/command.ts';
+import { addSnapshotCommands } from './snapshot/command.ts';
+import { addConfigCommands, addStartCommand } from './start/command.ts';
+import { addStatusCommand } from './status/command.ts';
+import { stdoutClosed, StopSignals } from './terminal/stop-signals.ts';
+import { addTopCommand } from './top/command.ts';
+import { addMemberCommands } from './member/command.ts';
+import { addTransferCommand } from './transfer/command.ts';
+import { configureParsing, rewriteHelpCommand, toUsageError } from './command/parsing.ts';
+import { PACKAGE_VERSION } from '../server/host/package-files.ts';
+import type { RunWithClient } from './command/context.ts';
+import { addDataCommands } from './data/commands.ts';
 
 /** Runs one command line and returns the exit code. Never throws. */
-export async function run(argv: readonly string[], io: Io): Promise<number> {
+export async function runCli(argv: readonly string[], io: Io): Promise<number> {
   let code: number = EXIT.ok;
   const program = buildProgram(io, (ended) => {
     code = ended;
   });
   try {
-    await program.parseAsync(helpAsFlag(program, argv), { from: 'user' });
+    await program.parseAsync(rewriteHelpCommand(program, argv), { from: 'user' });
     return code;
   } catch (thrown) {
     if (thrown instanceof CommanderError && thrown.exitCode === 0) return EXIT.ok;
     const error =
-      thrown instanceof CommanderError ? usageError(thrown, helpFor(program, argv)) : toQuorateError(thrown);
+      thrown instanceof CommanderError
+        ? toUsageError(thrown, usageHint(program, argv))
+        : toQuorateError(thrown);
     io.stderr.write(
-      describeFailure(error, wantsJson(argv, io), hasColor(io.stderr, io.env), endpointsIn(argv)),
+      formatError(error, wantsJson(argv, io), hasColor(io.stderr, io.env), findEndpointsFlag(argv)),
     );
     return exitCodeOf(error);
   }
 }
 
-export function buildProgram(io: Io, ends: (code: number) => void): Command {
+export function buildProgram(io: Io, setExitCode: (code: number) => void): Command {
   const program = new Command('quorate')
     .description(
       'A replicated key-value store: three or five nodes, available while a majority is running.\n' +
@@ -59,48 +61,50 @@ export function buildProgram(io: Io, ends: (code: number) => void): Command {
     .addHelpText('after', PROGRAM_HELP);
   // Configure parsing before adding the commands, because they inherit the configuration when they are created.
   configureParsing(program, io);
-  const runWithSession: RunWithSession = async (command, use) => {
-    await interruptible((interrupt) => withClient(command, io, { interrupt, ends }, use));
+  const runWithSession: RunWithClient = async (command, use) => {
+    await runInterruptible((interrupt) => withClient(command, io, { interrupt, setExitCode }, use));
   };
   program.commandsGroup('Run a cluster:');
-  addDemo(program, io, ends);
-  addStart(program, io, ends);
-  addInit(program, io);
-  addStatus(program, io, ends);
-  addDoctor(program, io, ends);
-  addTop(program, io, ends);
-  addTransfer(program, io);
-  addDrill(program, runWithSession, (command) => readClientFlags(command, io).reach).forEach(addClientFlags);
-  addMember(program, io);
-  addConfig(program, io);
-  addCerts(program, io);
-  addAccessToken(program, io);
-  addAccess(program, io, ends);
-  addSim(program, io, ends);
+  addDemoCommand(program, io, setExitCode);
+  addStartCommand(program, io, setExitCode);
+  addInitCommand(program, io);
+  addStatusCommand(program, io, setExitCode);
+  addDoctorCommand(program, io, setExitCode);
+  addTopCommand(program, io, setExitCode);
+  addTransferCommand(program, io);
+  addDrillCommands(program, runWithSession, (command) => readClientFlags(command, io).connection).forEach(
+    addClientFlags,
+  );
+  addMemberCommands(program, io);
+  addConfigCommands(program, io);
+  addCertsCommand(program, io);
+  addAccessTokenCommand(program, io);
+  addAccessCommands(program, io, setExitCode);
+  addSimCommand(program, io, setExitCode);
   program.commandsGroup('Back up, restore and examine data:');
-  addSnapshot(program, io, interruptible);
-  addInspect(program, io);
+  addSnapshotCommands(program, io, runInterruptible);
+  addInspectCommands(program, io);
   program.commandsGroup('Read and write:');
-  addKeyCommands(program, runWithSession).forEach(addClientFlags);
+  addDataCommands(program, runWithSession).forEach(addClientFlags);
   program.commandsGroup('Coordinate programs:');
-  addHolding(program, io, ends);
-  addClientFlags(addLockStatus(program, runWithSession));
+  addLockAndElectCommands(program, io, setExitCode);
+  addClientFlags(addLockStatusCommand(program, runWithSession));
   return program;
 }
 
 /** Runs a task with a signal that aborts on SIGTERM, SIGINT or SIGHUP, or when its output is no longer read. */
-async function interruptible(task: (interrupt: AbortSignal) => Promise<void>): Promise<void> {
-  using stopping = new Stopping();
+async function runInterruptible(task: (interrupt: AbortSignal) => Promise<void>): Promise<void> {
+  using stopping = new StopSignals();
   const interrupt = new AbortController();
-  void stopping.asked.then(() => interrupt.abort());
+  void stopping.received.then(() => interrupt.abort());
   try {
     await task(interrupt.signal);
   } catch (error) {
     // If standard output was closed by its reader, ignore the errors of calls that were aborted as a result.
-    if (nobodyReads.aborted && isGivenUp(error)) return;
-    if (nobodyReads.aborted) throw error;
+    if (stdoutClosed.aborted && isCancellation(error)) return;
+    if (stdoutClosed.aborted) throw error;
     // An interrupted call can fail in many ways. The user only needs to know that it was interrupted.
-    if (interrupt.signal.aborted) throw interrupted(error);
+    if (interrupt.signal.aborted) throw toInterruptedError(error);
     throw error;
   }
 }
@@ -109,7 +113,7 @@ async function interruptible(task: (interrupt: AbortSignal) => Promise<void>): P
  * Returns an ABORTED error for an interrupted command. It copies the outcome and the operation id from `cause`, so that
  * the user can run `quorate resolve` to learn whether an interrupted write took effect.
  */
-function interrupted(cause: unknown): QuorateError {
+function toInterruptedError(cause: unknown): QuorateError {
   if (!QuorateError.is(cause))
     return new QuorateError('ABORTED', 'interrupted', { outcome: 'unknown', cause });
   const { outcome, details } = cause;
@@ -118,45 +122,45 @@ function interrupted(cause: unknown): QuorateError {
   return new QuorateError('ABORTED', 'interrupted', { outcome, cause, ...known });
 }
 
-function isGivenUp(error: unknown): boolean {
+function isCancellation(error: unknown): boolean {
   return !QuorateError.is(error) || error.code === 'ABORTED' || error.code === 'CLOSED';
 }
 
 /** Returns the hint for a usage error: which `--help` to read, or that options belong after the command. */
-function helpFor(program: Command, argv: readonly string[]): string {
+function usageHint(program: Command, argv: readonly string[]): string {
   const path = [program.name()];
   let { commands } = program;
   for (const word of argv[0] === 'help' ? argv.slice(1) : argv) {
-    const command = named(commands, word);
+    const command = findCommand(commands, word);
     if (command === undefined) break;
     path.push(word);
     ({ commands } = command);
   }
   // Detect options before the command, as in `quorate --endpoints … get k`. Users expect that order from other tools.
-  const late = path.length === 1 ? argv.find((word) => named(commands, word) !== undefined) : undefined;
+  const late = path.length === 1 ? argv.find((word) => findCommand(commands, word) !== undefined) : undefined;
   if (late !== undefined) return `options come after the command: quorate ${late} …`;
   return `${path.join(' ')} --help lists the ${commands.length === 0 ? 'options' : 'commands'}`;
 }
 
-function named(commands: readonly Command[], word: string): Command | undefined {
+function findCommand(commands: readonly Command[], word: string): Command | undefined {
   return commands.find((command) => command.name() === word);
 }
 
 /** Whether errors should be printed as JSON. It scans the raw arguments, because parsing them may be what failed. */
 function wantsJson(argv: readonly string[], io: Io): boolean {
-  const line = linesOf(argv);
+  const line = joinArguments(argv);
   // Find the last `-o` or `--output` flag. Match only format names, because in `snapshot restore` the value of
   // `--output` is a folder.
   const given = [...line.matchAll(/^(?:-o=?|--output=|-o\n|--output\n)(table|json|raw)$/gm)].at(-1)?.[1];
   return (given ?? io.env['QUORATE_OUTPUT']) === 'json';
 }
 
-function endpointsIn(argv: readonly string[]): string | undefined {
-  return [...linesOf(argv).matchAll(/^--endpoints[=\n](.+)$/gm)].at(-1)?.[1];
+function findEndpointsFlag(argv: readonly string[]): string | undefined {
+  return [...joinArguments(argv).matchAll(/^--endpoints[=\n](.+)$/gm)].at(-1)?.[1];
 }
 
 /** Returns the arguments before `--`, one on each line. */
-function linesOf(argv: readonly string[]): string {
+function joinArguments(argv: readonly string[]): string {
   return argv.slice(0, argv.includes('--') ? argv.indexOf('--') : argv.length).join('\n');
 }
 

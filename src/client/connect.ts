@@ -1,37 +1,41 @@
 import { DEFAULT_ENDPOINTS, formatEndpoint, isSecure, parseEndpoints } from '../wire/names/endpoints.ts';
 import { QuorateError } from '../wire/errors.ts';
-import { connectOptions, shown } from './arguments/checked-options.ts';
+import { checkConnectOptions, describeValue } from './arguments/checked-options.ts';
 import { Db } from './db.ts';
-import { Driver } from './requests/driver.ts';
+import { EngineDriver } from './requests/driver.ts';
 import type { ConnectOptions } from './arguments/options.ts';
 import type { Platform } from './requests/platform.ts';
 
 /** The platform-independent part of `connect`. */
-export async function connectOn(platform: Platform, url: string, options: ConnectOptions): Promise<Db> {
-  const { timeoutMs, signal, lazy, tls, accessToken, ...engine } = connectOptions(options);
-  const seeds = new Set(parseEndpoints(textOf(url)).map(formatEndpoint));
+export async function connectWithPlatform(
+  platform: Platform,
+  url: string,
+  options: ConnectOptions,
+): Promise<Db> {
+  const { timeoutMs, signal, lazy, tls, accessToken, ...engine } = checkConnectOptions(options);
+  const seeds = new Set(parseEndpoints(checkUrl(url)).map(formatEndpoint));
   // Use TLS whenever a certificate or an access token is given, so that credentials are never sent in plain text.
   const isSafe = isSecure(url) || tls !== null || accessToken !== null;
   const credentials = isSafe ? { tls: tls ?? {}, token: accessToken } : null;
-  const driver = new Driver(platform, { ...engine, seeds: [...seeds] }, credentials);
-  if (!lazy) await firstWelcome(driver, timeoutMs, signal);
+  const driver = new EngineDriver(platform, { ...engine, seeds: [...seeds] }, credentials);
+  if (!lazy) await awaitFirstHandshake(driver, timeoutMs, signal);
   return new Db(driver, timeoutMs, platform.who());
 }
 
 /** Checks that the URL is a string, since JavaScript callers can pass any value. */
-function textOf(url: string): string {
+function checkUrl(url: string): string {
   if (typeof url === 'string') return url;
-  const message = `the URL must be a string such as "${DEFAULT_ENDPOINTS}", not ${shown(url)}`;
+  const message = `the URL must be a string such as "${DEFAULT_ENDPOINTS}", not ${describeValue(url)}`;
   throw new QuorateError('INVALID_ARGUMENT', message);
 }
 
-async function firstWelcome(
-  driver: Driver,
+async function awaitFirstHandshake(
+  driver: EngineDriver,
   timeoutMs: number,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   try {
-    await driver.call({ kind: 'greeting' }, { timeoutMs, signal });
+    await driver.call({ kind: 'connect' }, { timeoutMs, signal });
   } catch (error) {
     await driver.close();
     throw error;

@@ -1,30 +1,35 @@
 import type { QuorateError } from '../wire/errors.ts';
-import { Calls } from './requests/calls.ts';
-import { checkNames, wholeNumber } from './arguments/checked-options.ts';
-import { PLAIN } from './arguments/codec.ts';
+import { RequestSender } from './requests/request-sender.ts';
+import { checkOptionNames, checkInteger } from './arguments/checked-options.ts';
+import { IDENTITY_CODEC } from './arguments/codec.ts';
 import { Barrier, Gate } from './coordination/barrier.ts';
 import { Election } from './coordination/election.ts';
-import { Fences, type Verification } from './coordination/fences.ts';
-import { Guards } from './coordination/guards.ts';
-import { attempted, Hold, type HoldOptions, type Tools } from './coordination/hold.ts';
-import { lineText, ticketText, turn } from './coordination/line.ts';
+import { Fences, type VerifyResult } from './coordination/fences.ts';
+import { LockKeyMonitor } from './coordination/lock-key-monitor.ts';
+import {
+  acquireWithLease,
+  LockHandle,
+  type LockOptions,
+  type CoordinationContext,
+} from './coordination/lock-handle.ts';
+import { waitQueuePrefixText, sequentialKeyText, waitUntilFirst } from './coordination/wait-queue.ts';
 import { lockStatus, type LockStatus } from './coordination/lock-status.ts';
 import { Queue } from './coordination/queue.ts';
 import { Semaphore } from './coordination/semaphore.ts';
-import type { Driver } from './requests/driver.ts';
+import type { EngineDriver } from './requests/driver.ts';
 import type { EngineStatus } from './engine/engine.ts';
 import { Keyspace } from './keyspace/keyspace.ts';
 import type { Lease } from './leases/lease.ts';
 import { Leases } from './leases/leases.ts';
-import type { CallOptions, Grant, GrantOptions } from './arguments/options.ts';
-import { type CompactResult, replyOf } from './requests/replies.ts';
-import { type ResolvedWrite, resolveWrite, sequenceOf } from './requests/resolve.ts';
+import type { CallOptions, LockToken, GrantOptions } from './arguments/options.ts';
+import { type CompactResult, writeResponseOf } from './requests/responses.ts';
+import { type ResolvedWrite, resolveWrite, parseWriteId } from './requests/resolve.ts';
 import { Sessions } from './leases/sessions.ts';
 import type { Value } from './arguments/values.ts';
-import { View } from './arguments/view.ts';
+import { KeyspaceView } from './arguments/keyspace-view.ts';
 
 /** The cluster as the nodes last described it, and this client's connections to it. */
-export type Status = EngineStatus;
+export type ClientStatus = EngineStatus;
 
 const NO_OPTIONS = {};
 
@@ -34,8 +39,8 @@ const NO_OPTIONS = {};
  * events.
  */
 export class Db extends Keyspace<Value, Uint8Array> implements AsyncDisposable {
-  readonly #calls: Calls;
-  readonly #tools: Tools;
+  readonly #calls: RequestSender;
+  readonly #context: CoordinationContext;
   /** Grants, renews, inspects and revokes leases by id. For a lease that renews itself, use `db.lease`. */
   readonly leases: Leases;
   /** Manages fenced key prefixes, under which every write must carry the current fencing token of a lock. */
@@ -44,14 +49,20 @@ export class Db extends Keyspace<Value, Uint8Array> implements AsyncDisposable {
   readonly sessions: Sessions;
 
   /** Internal: programs call `connect` instead. */
-  constructor(driver: Driver, timeoutMs: number, who: string) {
-    const calls = new Calls(driver, timeoutMs);
-    super(calls, new View(() => driver.limits ?? NO_OPTIONS, PLAIN));
+  constructor(driver: EngineDriver, timeoutMs: number, who: string) {
+    const calls = new RequestSender(driver, timeoutMs);
+    super(calls, new KeyspaceView(() => driver.limits ?? NO_OPTIONS, IDENTITY_CODEC));
     this.#calls = calls;
     this.leases = new Leases(calls);
     this.fences = new Fences(calls);
     this.sessions = new Sessions(calls);
-    this.#tools = { store: this, calls, leases: this.leases, guards: new Guards(this, calls), who };
+    this.#context = {
+      store: this,
+      calls,
+      leases: this.leases,
+      monitor: new LockKeyMonitor(this, calls),
+      who,
+    };
   }
 
   /**
@@ -60,10 +71,13 @@ export class Db extends Keyspace<Value, Uint8Array> implements AsyncDisposable {
    * automatically, by default after an hour or a million revisions.
    */
   async compact(revision: number, options: CallOptions = NO_OPTIONS): Promise<CompactResult> {
-    checkNames('call', options);
-    const operation = { type: 'compact', revision: wholeNumber('revision', revision, 1) } as const;
-    const { floor, revision: present } = replyOf('compact', await this.#calls.write(options, operation));
-    return { floor, revision: present };
+    checkOptionNames('call', options);
+    const operation = { type: 'compact', revision: checkInteger('revision', revision, 1) } as const;
+    const { compactRevision, revision: present } = writeResponseOf(
+      'compact',
+      await this.#calls.write(options, operation),
+    );
+    return { compactRevision, revision: present };
   }
 
   /**
@@ -71,7 +85,7 @@ export class Db extends Keyspace<Value, Uint8Array> implements AsyncDisposable {
    * it are deleted.
    */
   async lease(options: GrantOptions): Promise<Lease> {
-    return await this.leases.keep(options);
+    return await this.leases.grantRenewed(options);
   }
 
   /**
@@ -81,27 +95,32 @@ export class Db extends Keyspace<Value, Uint8Array> implements AsyncDisposable {
    *   await using lock = await db.lock('jobs/nightly');
    *   await db.put('jobs/nightly/state', 'done', { fence: lock });
    */
-  async lock(name: string, options: HoldOptions = NO_OPTIONS): Promise<Hold> {
-    const line = lineText('lock', name);
-    return await attempted(this.#tools, line, options, async (attempt) => {
-      const token = await turn(this.#tools, line, attempt.who, attempt);
-      return new Hold(this.#tools, { line, token, ticket: ticketText(line, token), lease: attempt.lease });
+  async lock(name: string, options: LockOptions = NO_OPTIONS): Promise<LockHandle> {
+    const waitQueue = waitQueuePrefixText('lock', name);
+    return await acquireWithLease(this.#context, waitQueue, options, async (attempt) => {
+      const token = await waitUntilFirst(this.#context, waitQueue, attempt.who, attempt);
+      return new LockHandle(this.#context, {
+        waitQueue,
+        token,
+        sequentialKey: sequentialKeyText(waitQueue, token),
+        lease: attempt.lease,
+      });
     });
   }
 
   /** Returns the holder of a lock and the programs that wait for it. */
   async lockStatus(name: string, options: CallOptions = NO_OPTIONS): Promise<LockStatus> {
-    return await lockStatus(this.#tools, name, options);
+    return await lockStatus(this.#context, name, options);
   }
 
   /** Returns a handle for the leader election with this name. Sends no request. */
   election(name: string): Election {
-    return new Election(this.#tools, name);
+    return new Election(this.#context, name);
   }
 
   /** Returns a lock that up to `permits` programs can hold at once. All programs must pass the same `permits`. */
   semaphore(name: string, permits: number): Semaphore {
-    return new Semaphore(this.#tools, name, permits);
+    return new Semaphore(this.#context, name, permits);
   }
 
   /**
@@ -111,31 +130,31 @@ export class Db extends Keyspace<Value, Uint8Array> implements AsyncDisposable {
   barrier(name: string): Gate;
   barrier(name: string, parties: number): Barrier;
   barrier(name: string, parties?: number): Gate | Barrier {
-    return parties === undefined ? new Gate(this.#tools, name) : new Barrier(this.#tools, name, parties);
+    return parties === undefined ? new Gate(this.#context, name) : new Barrier(this.#context, name, parties);
   }
 
   /** Returns a work queue that gives each item to one worker at a time. If a worker dies, another gets its item. */
   queue(name: string): Queue {
-    return new Queue(this.#tools, name);
+    return new Queue(this.#context, name);
   }
 
   /** Checks whether a fencing token still belongs to the lock's holder. Use it to protect resources outside Quorate. */
-  async verify(grant: Grant, options: CallOptions = NO_OPTIONS): Promise<Verification> {
+  async verify(grant: LockToken, options: CallOptions = NO_OPTIONS): Promise<VerifyResult> {
     return await this.fences.verify(grant, options);
   }
 
   /**
    * Looks up whether a write that failed with outcome `unknown` was applied. Pass the write's error, or the error's
-   * `details.operation`. If the answer is `not-applied`, the write can no longer take effect. Rejects with
+   * `details.operation`. If the response is `not-applied`, the write can no longer take effect. Rejects with
    * SESSION_EXPIRED or SEQUENCE_ACKNOWLEDGED if the cluster has already discarded the outcome.
    */
   async resolve(operation: QuorateError | string, options: CallOptions = NO_OPTIONS): Promise<ResolvedWrite> {
-    checkNames('call', options);
-    return await resolveWrite(this.#calls.driver, sequenceOf(operation), this.#calls.limits(options));
+    checkOptionNames('call', options);
+    return await resolveWrite(this.#calls.driver, parseWriteId(operation), this.#calls.limits(options));
   }
 
   /** Returns what this client knows about the cluster. Sends no request. */
-  status(): Status {
+  status(): ClientStatus {
     return this.#calls.driver.status();
   }
 
@@ -146,7 +165,7 @@ export class Db extends Keyspace<Value, Uint8Array> implements AsyncDisposable {
    * watches, leaders and jobs finish. The leases that this client renews are revoked, which releases its locks.
    */
   async close(): Promise<void> {
-    await this.leases.endAll();
+    await this.leases.revokeAll();
     await this.#calls.driver.close();
   }
 

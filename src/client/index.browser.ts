@@ -1,17 +1,17 @@
 /** The SDK's entry point for browsers. It uses the browser's built-in WebSocket. */
 /// <reference lib="esnext.disposable" preserve="true" />
 import { QuorateError } from '../wire/errors.ts';
-import { connectOn } from './connect.ts';
+import { connectWithPlatform } from './connect.ts';
 import type { Db } from './db.ts';
 import type { ConnectOptions } from './arguments/options.ts';
-import { offered, platformWith } from './requests/platform.ts';
+import { offeredSubprotocols, createBasePlatform } from './requests/platform.ts';
 import type { OpenSocket, Platform } from './requests/platform.ts';
 
-export * from './public-names.ts';
+export * from './exports.ts';
 
 /**
  * Connects to a cluster: `await connect('quorate://a:7400,b:7400,c:7400')`. Resolves when all addresses have answered
- * or failed, and at most 250 ms after the first answer. Rejects with WRONG_CLUSTER if they lead to two clusters, and
+ * or failed, and at most 250 ms after the first response. Rejects with WRONG_CLUSTER if they lead to two clusters, and
  * with UNAVAILABLE if no node answers within `timeoutMs`. Rejects with UNAUTHENTICATED, WRONG_CLUSTER or
  * PROTOCOL_MISMATCH as soon as all nodes have refused.
  *
@@ -22,7 +22,7 @@ export async function connect(url: string, options: ConnectOptions = {}): Promis
   if (options.tls !== undefined) {
     throw new QuorateError('INVALID_ARGUMENT', 'omit tls in a browser');
   }
-  return await connectOn(browser, url, options);
+  return await connectWithPlatform(browser, url, options);
 }
 
 /** The subset of the browser's WebSocket class that this file uses. */
@@ -43,7 +43,7 @@ declare class WebSocket {
 const UNAUTHORIZED = 3000;
 
 const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) => {
-  const socket = new WebSocket(url, offered(subprotocol, credentials));
+  const socket = new WebSocket(url, offeredSubprotocols(subprotocol, credentials));
   socket.binaryType = 'arraybuffer';
   socket.addEventListener('open', () => events.opened());
   socket.addEventListener('message', ({ data }) => {
@@ -73,7 +73,7 @@ function isBuffer(data: unknown): data is ArrayBuffer {
 
 const { clearTimeout, performance, queueMicrotask, setTimeout } = globalThis;
 const browser: Platform = {
-  ...platformWith({ clearTimeout, performance, setTimeout }),
+  ...createBasePlatform({ clearTimeout, performance, setTimeout }),
   openSocket,
   endOfTurn: (run) => queueMicrotask(run),
   // oxlint-disable-next-line no-console -- a page has no other channel for warnings

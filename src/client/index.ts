@@ -8,60 +8,60 @@ import { clearTimeout, setImmediate, setTimeout } from 'node:timers';
 import { runInNewContext } from 'node:vm';
 import { type ClientOptions, WebSocket } from 'ws';
 
-import { SERVER_FRAME_BYTES_MAX } from '../wire/defaults.ts';
+import { MAX_SERVER_FRAME_BYTES } from '../wire/defaults.ts';
 import type { ErrorCode } from '../wire/errors.ts';
 import { isBytes } from '../wire/bytes/is-bytes.ts';
-import { tlsFailure } from '../wire/tls-failures.ts';
-import { connectOn } from './connect.ts';
+import { fromTlsError } from '../wire/tls-failures.ts';
+import { connectWithPlatform } from './connect.ts';
 import type { Db } from './db.ts';
-import { lookup } from './host-names.ts';
+import { lookup } from './dns-lookup.ts';
 import type { ConnectOptions, TlsOptions } from './arguments/options.ts';
-import { offered, platformWith } from './requests/platform.ts';
-import type { OpenSocket, Platform, Socket } from './requests/platform.ts';
+import { offeredSubprotocols, createBasePlatform } from './requests/platform.ts';
+import type { OpenSocket, Platform, ClientSocket } from './requests/platform.ts';
 import { readTlsFolder } from './tls-folder.ts';
 
-export * from './public-names.ts';
+export * from './exports.ts';
 
 /**
  * Connects to a cluster: `await connect('quorate://a:7400,b:7400,c:7400')`. A `quorates://` URL enables TLS. Resolves
- * when all addresses have answered or failed, and at most 250 ms after the first answer. Rejects with WRONG_CLUSTER if
- * they lead to two clusters, and with UNAVAILABLE if no node answers within `timeoutMs`. Rejects with UNAUTHENTICATED,
- * WRONG_CLUSTER or PROTOCOL_MISMATCH as soon as all nodes have refused.
+ * when all addresses have answered or failed, and at most 250 ms after the first response. Rejects with WRONG_CLUSTER
+ * if they lead to two clusters, and with UNAVAILABLE if no node answers within `timeoutMs`. Rejects with
+ * UNAUTHENTICATED, WRONG_CLUSTER or PROTOCOL_MISMATCH as soon as all nodes have refused.
  */
 export async function connect(url: string, options: ConnectOptions = {}): Promise<Db> {
   // Read the certificate folder now, so that a wrong path is reported before any connection is attempted.
   if (typeof options.tls === 'string') readTlsFolder(options.tls);
-  return await connectOn(node, url, options);
+  return await connectWithPlatform(node, url, options);
 }
 
 /** `ws` passes these options on to `net.connect`, although its types do not list them. */
 const TCP_OPTIONS = { lookup };
 
 const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) => {
-  const tls = credentials === null ? {} : certificates(credentials.tls);
-  const socket = new WebSocket(url, offered(subprotocol, credentials), {
+  const tls = credentials === null ? {} : loadCertificates(credentials.tls);
+  const socket = new WebSocket(url, offeredSubprotocols(subprotocol, credentials), {
     ...tls,
     ...TCP_OPTIONS,
     perMessageDeflate: false,
-    maxPayload: SERVER_FRAME_BYTES_MAX,
+    maxPayload: MAX_SERVER_FRAME_BYTES,
     finishRequest: (request) => {
-      request.once('socket', endUnlessConnected);
+      request.once('socket', enforceConnectTimeout);
       request.end();
     },
     // WebSocket masking protects proxies from bytes chosen by untrusted web pages (RFC 6455 §10.3). A Node.js program
     // is not such a page, so it uses a mask of zeros, which saves the masking work.
     generateMask: (mask) => mask.fill(0),
   });
-  const end = new End();
-  // Listen only once `ws` does. An earlier listener would swallow a refusal that arrives together with the upgrade.
+  const end = new CloseReason();
+  // Listen only once `ws` does. An earlier listener would swallow a rejection that arrives together with the upgrade.
   socket.on('upgrade', ({ socket: tcp }) =>
-    socket.once('open', () => tcp.on('data', () => events.stirred())),
+    socket.once('open', () => tcp.on('data', () => events.onBytes())),
   );
   socket.on('unexpected-response', (_request, { statusCode = 0, statusMessage = '' }) => {
-    const refusal = REFUSALS[statusCode];
-    end.because(
-      refusal === undefined ? `HTTP status ${statusCode}: ${statusMessage}` : statusMessage,
-      refusal,
+    const rejection = REJECTIONS[statusCode];
+    end.record(
+      rejection === undefined ? `HTTP status ${statusCode}: ${statusMessage}` : statusMessage,
+      rejection,
     );
     socket.terminate();
   });
@@ -72,15 +72,15 @@ const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) =>
   });
   // Only record the error here. `ws` always emits `close` afterwards, and the `close` handler reports the error.
   socket.on('error', (error) => {
-    const failure = tlsFailure(error, tls.ca !== undefined);
-    end.because(failure?.message ?? messageOf(error), failure?.code);
+    const failure = fromTlsError(error, tls.ca !== undefined);
+    end.record(failure?.message ?? messageOf(error), failure?.code);
   });
   socket.on('close', () => events.closed(end.reason, end.code));
   return new NodeSocket(socket);
 };
 
 /** Maps the HTTP statuses with which a node refuses a connection to error codes. */
-const REFUSALS: Readonly<Record<number, ErrorCode>> = {
+const REJECTIONS: Readonly<Record<number, ErrorCode>> = {
   401: 'UNAUTHENTICATED',
   // The node does not accept the host name in the URL as one of its own names.
   403: 'INVALID_ARGUMENT',
@@ -88,12 +88,12 @@ const REFUSALS: Readonly<Record<number, ErrorCode>> = {
 };
 
 /** Records why a connection was closed. If several reasons are reported, the first is kept. */
-class End {
+class CloseReason {
   reason = 'the connection was closed';
   code: ErrorCode = 'UNAVAILABLE';
   #isKnown = false;
 
-  because(reason: string, code: ErrorCode = 'UNAVAILABLE'): void {
+  record(reason: string, code: ErrorCode = 'UNAVAILABLE'): void {
     if (this.#isKnown) return;
     this.#isKnown = true;
     this.reason = reason;
@@ -101,7 +101,7 @@ class End {
   }
 }
 
-function certificates(tls: string | TlsOptions): ClientOptions {
+function loadCertificates(tls: string | TlsOptions): ClientOptions {
   const { ca, cert, key } = typeof tls === 'string' ? readTlsFolder(tls) : tls;
   return { ca, cert, key };
 }
@@ -109,20 +109,20 @@ function certificates(tls: string | TlsOptions): ClientOptions {
 /** Timeout for the TCP handshake. After this time, a new attempt is faster than waiting for TCP to retransmit. */
 const CONNECT_MS = 2_000;
 
-function endUnlessConnected(socket: TcpSocket): void {
+function enforceConnectTimeout(socket: TcpSocket): void {
   // After the timeout, wait one more event-loop turn before destroying the socket. The connection may have been
   // established while this process was too busy to notice.
-  const look = (): void =>
+  const check = (): void =>
     void setImmediate(() => {
       if (socket.connecting) socket.destroy(new Error(`no connection within ${CONNECT_MS} ms`));
     });
-  setTimeout(look, CONNECT_MS).unref();
+  setTimeout(check, CONNECT_MS).unref();
 }
 
 /** Timeout for the WebSocket closing handshake, which a hung node never answers. The socket is then destroyed. */
-const FAREWELL_MS = 500;
+const CLOSE_TIMEOUT_MS = 500;
 
-class NodeSocket implements Socket {
+class NodeSocket implements ClientSocket {
   readonly #socket: WebSocket;
 
   constructor(socket: WebSocket) {
@@ -137,7 +137,7 @@ class NodeSocket implements Socket {
   close(): void {
     if (this.#socket.readyState === WebSocket.CLOSED) return;
     this.#socket.close();
-    setTimeout(() => this.#socket.terminate(), FAREWELL_MS).unref();
+    setTimeout(() => this.#socket.terminate(), CLOSE_TIMEOUT_MS).unref();
   }
 }
 
@@ -155,7 +155,7 @@ function messageOf(error: Error): string {
 const calls = tracingChannel<unknown, object>('quorate.call');
 
 const node: Platform = {
-  ...platformWith({ performance, setTimeout, clearTimeout }),
+  ...createBasePlatform({ performance, setTimeout, clearTimeout }),
   // The `Date` of a new context is real even if a program's test has faked the global one before it loads the SDK.
   wallNow: runInNewContext('Date.now'),
   openSocket,

@@ -10,9 +10,9 @@ import type { TlsOptions } from './arguments/options.ts';
  * certificate and key may both be absent, because a client with an access token needs neither.
  */
 export function readTlsFolder(folder: string): TlsOptions {
-  const ca = textOf(folder, TLS_FILES.ca);
-  const cert = textOf(folder, TLS_FILES.cert);
-  const key = textOf(folder, TLS_FILES.key);
+  const ca = readOptionalFile(folder, TLS_FILES.ca);
+  const cert = readOptionalFile(folder, TLS_FILES.cert);
+  const key = readOptionalFile(folder, TLS_FILES.key);
   if (ca !== undefined && (cert === undefined) === (key === undefined)) return { ca, cert, key };
   const message = existsSync(folder)
     ? `${folder} has no certificates for TLS`
@@ -21,7 +21,7 @@ export function readTlsFolder(folder: string): TlsOptions {
   throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
 }
 
-function textOf(folder: string, name: string): string | undefined {
+function readOptionalFile(folder: string, name: string): string | undefined {
   try {
     return readFileSync(path.join(folder, name), 'utf8');
   } catch (cause) {

@@ -1,64 +1,63 @@
 /** The dashboard's entry point. Polls every node once a second and renders the results. */
-import { readStatus } from '../health/status.ts';
+import { parseStatus } from '../health/status.ts';
 import { Charts } from './views/charts.ts';
-import { Cluster, type Member } from './data/cluster.ts';
-import { happeningsIn } from './data/events.ts';
-import { happeningsView } from './views/events-view.ts';
+import { ClusterTracker, type MemberView } from './data/cluster.ts';
+import { mergeEvents } from './data/events.ts';
 import { startKeysPanel } from './views/keys-panel.ts';
-import { NodeAccess } from './data/node-access.ts';
+import { NodeHttpClient } from './data/node-http-client.ts';
 import { linksView, nodesView } from './views/nodes-view.ts';
-import { paint } from './views/paint.ts';
-import { Past } from './data/past.ts';
-import { readPast } from './data/past-report.ts';
-import { reignsIn } from './data/leader-periods.ts';
-import { leadersView, minutesShown, timelineOf } from './views/timeline-view.ts';
-import { verdictOf, type Verdict } from './data/verdict.ts';
-import { findingsView, verdictView } from './views/verdict-view.ts';
+import { patchChildren } from './views/patch-dom.ts';
+import { EventHistory } from './data/event-history.ts';
+import { parseEventsReport } from './data/events-report.ts';
+import { toLeaderPeriods } from './data/leader-periods.ts';
+import { eventsView, leadersView, minutesShown, timelineOf } from './views/timeline-view.ts';
+import { summarizeHealth, type HealthSummary } from './data/health-summary.ts';
+import { findingsView, summaryView } from './views/summary-view.ts';
 
-const ASK_EVERY_MS = 1_000;
-const HAPPENINGS_SHOWN = 40;
+const POLL_INTERVAL_MS = 1_000;
+const EVENTS_SHOWN = 40;
 
-const nodes = new NodeAccess();
-const cluster = new Cluster();
-const past = new Past();
+const nodes = new NodeHttpClient();
+const cluster = new ClusterTracker();
+const eventHistory = new EventHistory();
 /** The form in which the user enters an access token. */
-const identity = partAs('identity', HTMLFormElement);
-const charts = new Charts(partAs('charts', HTMLElement), show);
+const identity = typedElementById('identity', HTMLFormElement);
+const charts = new Charts(typedElementById('charts', HTMLElement), render);
 /** The addresses with a request in flight. A slow node is not polled again before it has answered. */
-const asked = new Set<string | null>();
+const inFlight = new Set<string | null>();
 
 /**
  * Polls one node. The node that served the page is a special case: its `address` is always null, and its `id` is null
  * until it has responded once.
  */
-async function ask(id: string | null, address: string | null): Promise<void> {
+async function pollNode(id: string | null, address: string | null): Promise<void> {
   const fromMs = Date.now();
-  const answer = await nodes.read(address, 'v1/status');
+  const response = await nodes.read(address, 'v1/status');
   const period = { fromMs, untilMs: Date.now() };
   const now = performance.now();
-  const report = 'json' in answer ? readStatus(answer.json) : null;
+  const report = 'json' in response ? parseStatus(response.json) : null;
   const node = report?.id ?? id;
   const isFirst = cluster.home === null;
-  if (report !== null && address === null) cluster.heardHome(report, now, period);
-  else if (report !== null && id !== null) cluster.heard(id, report, now, period);
-  else cluster.missed(id, 'silence' in answer ? answer.silence : 'refusing', now);
-  // The first answer reveals the addresses of the other nodes, so poll them at once.
-  if (isFirst && report !== null) askAll();
-  show();
-  if (report === null || node === null || cluster.isForeign(report)) return;
-  await askForPast(node, address);
-  show();
+  if (report !== null && address === null) cluster.recordHomeStatus(report, now, period);
+  else if (report !== null && id !== null) cluster.recordStatus(id, report, now, period);
+  else cluster.recordFailure(id, 'failure' in response ? response.failure : 'rejecting', now);
+  // The first response reveals the addresses of the other nodes, so poll them at once.
+  if (isFirst && report !== null) pollAll();
+  render();
+  if (report === null || node === null || cluster.isOtherCluster(report)) return;
+  await pollEvents(node, address);
+  render();
 }
 
-async function askForPast(node: string, address: string | null): Promise<void> {
+async function pollEvents(node: string, address: string | null): Promise<void> {
   const sentAt = performance.now();
-  const answer = await nodes.read(address, `v1/events?sinceMs=${past.sinceMs(node)}`);
-  const heardAt = performance.now();
-  const report = 'json' in answer ? readPast(answer.json, node, { sentAt, heardAt }) : null;
-  if (report !== null && !past.heard(node, report, heardAt)) await askForPast(node, address);
+  const response = await nodes.read(address, `v1/events?sinceMs=${eventHistory.sinceMs(node)}`);
+  const receivedAt = performance.now();
+  const report = 'json' in response ? parseEventsReport(response.json, node, { sentAt, receivedAt }) : null;
+  if (report !== null && !eventHistory.add(node, report, receivedAt)) await pollEvents(node, address);
 }
 
-function askAll(): void {
+function pollAll(): void {
   // Send no requests while the page is hidden, as in a background tab.
   if (document.hidden) return;
   const wanted: readonly (readonly [string | null, string | null])[] = [
@@ -66,43 +65,52 @@ function askAll(): void {
     ...cluster.addresses,
   ];
   for (const [id, address] of wanted) {
-    if (asked.has(address)) continue;
-    asked.add(address);
-    void ask(id, address).finally(() => asked.delete(address));
+    if (inFlight.has(address)) continue;
+    inFlight.add(address);
+    void pollNode(id, address).finally(() => inFlight.delete(address));
   }
 }
 
-function show(): void {
+function render(): void {
   const now = performance.now();
   const { members } = cluster;
-  const verdict = verdictOf(cluster);
-  const { leader, term } = verdict;
-  const since = leaderSince(members, verdict, now);
+  const summary = summarizeHealth(cluster);
+  const { leader, term } = summary;
+  const since = leaderSince(members, summary, now);
   const present = leader === null || since === null ? null : { leader, term, from: since };
-  const reigns = reignsIn(past.events, present);
+  const periods = toLeaderPeriods(eventHistory.events, present);
   const name = members.find((each) => each.report !== null)?.report?.cluster ?? '';
-  document.title = `${verdict.headline}${name === '' ? '' : ` · ${name}`}`;
-  document.documentElement.dataset['tone'] = verdict.tone;
-  paint(part('name'), [name]);
+  document.title = `${summary.headline}${name === '' ? '' : ` · ${name}`}`;
+  document.documentElement.dataset['tone'] = summary.tone;
+  patchChildren(elementById('name'), [name]);
   identity.hidden = !cluster.needsToken;
-  paint(part('verdict'), verdictView(verdict, members, since, now));
-  paint(part('findings'), findingsView(verdict.findings));
-  paint(part('nodes'), nodesView(members, leader, now));
-  paint(part('links'), linksView(members));
-  const minutes = minutesShown(past.knownSince, now);
-  paint(part('span'), [`The last ${minutes === 1 ? 'minute' : `${minutes} minutes`}`]);
-  paint(part('leaders'), [leadersView(reigns, now, charts.show(timelineOf(past, reigns, now)))]);
-  paint(part('happenings'), happeningsView(happeningsIn(past.events).slice(0, HAPPENINGS_SHOWN), timeOfDay));
+  patchChildren(elementById('summary'), summaryView(summary, members, since, now));
+  patchChildren(elementById('findings'), findingsView(summary.findings));
+  patchChildren(elementById('nodes'), nodesView(members, leader, now));
+  patchChildren(elementById('links'), linksView(members));
+  const minutes = minutesShown(eventHistory.knownSince, now);
+  patchChildren(elementById('span'), [`The last ${minutes === 1 ? 'minute' : `${minutes} minutes`}`]);
+  patchChildren(elementById('leaders'), [
+    leadersView(periods, now, charts.show(timelineOf(eventHistory, periods, now))),
+  ]);
+  patchChildren(
+    elementById('events'),
+    eventsView(mergeEvents(eventHistory.events).slice(0, EVENTS_SHOWN), timeOfDay),
+  );
 }
 
 /**
  * Returns when the current leader took over, as a `performance.now()` time; null if there is no leader or the time is
  * unknown.
  */
-function leaderSince(members: readonly Member[], { leader, term }: Verdict, now: number): number | null {
+function leaderSince(
+  members: readonly MemberView[],
+  { leader, term }: HealthSummary,
+  now: number,
+): number | null {
   const knowing = members.find(
     ({ condition, report }) =>
-      condition === 'answers' && report?.term === term && report.leader === leader && report.ledForMs >= 0,
+      condition === 'responding' && report?.term === term && report.leader === leader && report.ledForMs >= 0,
   );
   return knowing?.report ? now - knowing.report.ledForMs : null;
 }
@@ -111,37 +119,37 @@ function timeOfDay(at: number): string {
   return new Date(Date.now() - (performance.now() - at)).toLocaleTimeString();
 }
 
-function part(id: string): Element {
+function elementById(id: string): Element {
   const found = document.getElementById(id);
-  if (found === null) throw new Error(`the page has no part ${id}`);
+  if (found === null) throw new Error(`the page has no element with id ${id}`);
   return found;
 }
 
-function partAs<T extends Element>(id: string, kind: new () => T): T {
-  const found = part(id);
+function typedElementById<T extends Element>(id: string, kind: new () => T): T {
+  const found = elementById(id);
   if (found instanceof kind) return found;
-  throw new Error(`${id} is no ${kind.name}`);
+  throw new Error(`element ${id} is not an ${kind.name}`);
 }
 
 identity.addEventListener('submit', (event) => {
   event.preventDefault();
-  nodes.identify(partAs('token', HTMLInputElement).value);
-  askAll();
+  nodes.setToken(typedElementById('token', HTMLInputElement).value);
+  pollAll();
 });
 startKeysPanel(
   {
-    form: partAs('find', HTMLFormElement),
-    prefix: partAs('prefix', HTMLInputElement),
-    keys: part('keys'),
-    value: part('value'),
+    form: typedElementById('find', HTMLFormElement),
+    prefix: typedElementById('prefix', HTMLInputElement),
+    keys: elementById('keys'),
+    value: elementById('value'),
   },
   async (path) => {
-    const answering = cluster.members.filter(({ condition }) => condition === 'answers');
+    const answering = cluster.members.filter(({ condition }) => condition === 'responding');
     const node = answering.find(({ id }) => id === cluster.home) ?? answering[0];
     const address = node === undefined || node.id === cluster.home ? null : node.address;
-    return { node: node?.id ?? '', answer: await nodes.read(address, path) };
+    return { node: node?.id ?? '', response: await nodes.read(address, path) };
   },
 );
-document.addEventListener('visibilitychange', askAll);
-setInterval(askAll, ASK_EVERY_MS);
-askAll();
+document.addEventListener('visibilitychange', pollAll);
+setInterval(pollAll, POLL_INTERVAL_MS);
+pollAll();

@@ -1,5 +1,5 @@
 /** The entry point of the etcd adapter. */
 export { EtcdAdapter } from './adapter.ts';
 export { EtcdError, GRPC } from './contract/status.ts';
-export type { Admit, ClusterActions, EtcdCluster, EtcdNode, Sender } from './contract/node.ts';
-export type { OpenAccount } from './contract/call-meter.ts';
+export type { IdentifySender, ClusterActions, EtcdCluster, EtcdNode, CallSender } from './contract/node.ts';
+export type { OpenMemoryAccount } from './contract/call-meter.ts';

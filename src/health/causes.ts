@@ -4,13 +4,13 @@
  */
 
 /** `critical`: clients are affected now. `warning`: an operator has to act. `note`: nothing has to be done. */
-export type Level = 'critical' | 'warning' | 'note';
+export type Severity = 'critical' | 'warning' | 'note';
 
 interface CauseInfo {
-  readonly level: Level;
+  readonly level: Severity;
   /**
-   * Set if `quorate status --check` fails with this finding: the cluster is not whole, so an operator must not take down
-   * another node. Other findings, such as a slow disk, must not block the restart that may mend them.
+   * Set if `quorate status --check` fails with this finding: the cluster is not whole, so an operator must not take
+   * down another node. Other findings, such as a slow disk, must not block the restart that may mend them.
    */
   readonly check?: 'fails' | 'fails if the node answers';
   readonly meaning: string;
@@ -126,16 +126,16 @@ const TABLE = {
     meaning: 'The certificate of a node, or its CA, expires within 30 days.',
   },
   'disk-filling': { level: 'warning', meaning: 'A disk will soon have less free space than its reserve.' },
-  'caller-crowds': {
+  'quota-reached': {
     level: 'warning',
-    meaning: 'A caller has reached its limit of sessions, leases or fences, or a table is nearly full.',
+    meaning: 'A principal has reached its limit of sessions, leases or fences, or a table is nearly full.',
   },
   'writes-fenced': {
     level: 'warning',
     meaning: 'Writes without a fencing token are refused, because their prefix is bound to a lock.',
   },
   'clock-off': { level: 'warning', meaning: 'The time of day of a node differs from that of the others.' },
-  'rules-refused': {
+  'rules-invalid': {
     level: 'warning',
     meaning: 'The file with the access rules of a node is not valid: the last valid rules remain.',
   },
@@ -181,12 +181,12 @@ const TABLE = {
   },
 } as const satisfies Record<string, CauseInfo>;
 
-export type Cause = keyof typeof TABLE;
+export type FindingCause = keyof typeof TABLE;
 
-export const CAUSES: Readonly<Record<Cause, CauseInfo>> = TABLE;
+export const CAUSES: Readonly<Record<FindingCause, CauseInfo>> = TABLE;
 
 export interface Finding {
-  readonly cause: Cause;
+  readonly cause: FindingCause;
   /** The affected nodes. */
   readonly nodes: readonly string[];
   /** One sentence that describes the problem, with the measured values. */
@@ -196,15 +196,15 @@ export interface Finding {
 }
 
 const ORDER = Object.keys(CAUSES);
-const LEVELS: readonly Level[] = ['critical', 'warning', 'note'];
+const LEVELS: readonly Severity[] = ['critical', 'warning', 'note'];
 
-export function worstFirst(findings: readonly Finding[]): readonly Finding[] {
+export function sortBySeverity(findings: readonly Finding[]): readonly Finding[] {
   const rank = ({ cause }: Finding): number =>
     LEVELS.indexOf(CAUSES[cause].level) * ORDER.length + ORDER.indexOf(cause);
   return findings.toSorted((a, b) => rank(a) - rank(b));
 }
 
 /** Whether an operator has to act. */
-export function isAlarm({ cause }: Pick<Finding, 'cause'>): boolean {
+export function needsAction({ cause }: Pick<Finding, 'cause'>): boolean {
   return CAUSES[cause].level !== 'note';
 }

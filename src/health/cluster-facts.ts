@@ -1,14 +1,14 @@
 /** Derives from the statuses what several checks need: which voters answer, which node leads, and the quorum. */
-import { type ClusterReport, membersIn, type NodeReport, statusesOf, votersIn } from './report.ts';
-import { isLinked, type KnownStatus, type Member } from './status.ts';
+import { type ClusterReport, currentMembers, type NodeReport, statusesOf, currentVoters } from './report.ts';
+import { isLinked, type ParsedStatus, type StatusMember } from './status.ts';
 
 /** A voter that answered the status request. */
-export interface Present extends NodeReport {
-  readonly status: KnownStatus;
+export interface RespondingVoter extends NodeReport {
+  readonly status: ParsedStatus;
 }
 
 /** A voter that did not answer the status request. */
-export interface Absent extends NodeReport {
+export interface UnreachableVoter extends NodeReport {
   /** The answering voters that are connected to this one. */
   readonly linkedBy: readonly string[];
 }
@@ -16,20 +16,20 @@ export interface Absent extends NodeReport {
 /** The input of the checks. `present`, `absent` and `size` include only voters. */
 export interface ClusterFacts {
   readonly report: ClusterReport;
-  readonly present: readonly Present[];
-  readonly absent: readonly Absent[];
+  readonly present: readonly RespondingVoter[];
+  readonly absent: readonly UnreachableVoter[];
   readonly size: number;
   /** The number of voters that are a majority. */
   readonly needed: number;
   /** The leader's id, even if the observer cannot reach the leader; null if there is none. */
   readonly leader: string | null;
   /** The members as the leader reports them; empty if no leader answers. */
-  readonly seenByLeader: readonly Member[];
+  readonly seenByLeader: readonly StatusMember[];
 }
 
-export function factsOf(report: ClusterReport): ClusterFacts {
-  const voters = votersIn(report);
-  const present = voters.filter((node): node is Present => node.status !== null);
+export function toClusterFacts(report: ClusterReport): ClusterFacts {
+  const voters = currentVoters(report);
+  const present = voters.filter((node): node is RespondingVoter => node.status !== null);
   const absent = voters.flatMap((node) => {
     if (node.status !== null) return [];
     // A learner's links count too: it may be the only node that answers.
@@ -50,12 +50,12 @@ export function factsOf(report: ClusterReport): ClusterFacts {
     size: voters.length,
     needed: Math.floor(voters.length / 2) + 1,
     leader: report.leader ?? followed?.leader ?? null,
-    seenByLeader: report.leader === null ? [] : membersIn(report),
+    seenByLeader: report.leader === null ? [] : currentMembers(report),
   };
 }
 
 /** Returns the voters that can take part in an election, as far as the statuses show. */
-export function availableIn({ present, absent }: ClusterFacts): readonly NodeReport[] {
+export function availableVoters({ present, absent }: ClusterFacts): readonly NodeReport[] {
   const inService = present.filter(
     ({ status }) => (status.phase === 'serving' || status.phase === 'stopping') && !isRejoining(status),
   );
@@ -63,8 +63,8 @@ export function availableIn({ present, absent }: ClusterFacts): readonly NodeRep
 }
 
 /** Returns the available voters that acknowledge the leader's entries. */
-export function replicatingIn(facts: ClusterFacts): readonly NodeReport[] {
-  return availableIn(facts).filter(({ id, status }) => {
+export function replicatingVoters(facts: ClusterFacts): readonly NodeReport[] {
+  return availableVoters(facts).filter(({ id, status }) => {
     const seen = facts.seenByLeader.find((member) => member.id === id);
     if (seen?.linked === false || seen?.isStalled === true) return false;
     return status === null || (status.leader === facts.leader && !status.isBehind);
@@ -75,6 +75,6 @@ export function replicatingIn(facts: ClusterFacts): readonly NodeReport[] {
  * Whether the node runs under the name of a voter, and has not got its vote back after it lost its data. A node without
  * a leader is not judged: after a restart it may not know yet that its vote is committed.
  */
-export function isRejoining({ hasVote, leader }: KnownStatus): boolean {
+export function isRejoining({ hasVote, leader }: ParsedStatus): boolean {
   return hasVote === false && leader !== null;
 }

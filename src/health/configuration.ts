@@ -1,63 +1,70 @@
 /** Finds problems in how the cluster is operated: versions, settings, placement, certificates, access and backups. */
 import { isLoopback } from '../wire/names/networks.ts';
 import type { Finding } from './causes.ts';
-import { DEMO, onMachine, renewLine } from './commands.ts';
-import { duration } from './figures.ts';
-import type { ClusterFacts, Present } from './cluster-facts.ts';
+import { DEMO_CLUSTER_NAME, withMachineComment, renewCertificatesCommand } from './commands.ts';
+import { formatDuration } from './format.ts';
+import type { ClusterFacts, RespondingVoter } from './cluster-facts.ts';
 import { threshold } from './thresholds.ts';
 
-export function versions({ present }: ClusterFacts): readonly Finding[] {
-  const by = byValue(present, ({ status }) => status.version);
+export function checkVersions({ present }: ClusterFacts): readonly Finding[] {
+  const by = groupNodesBy(present, ({ status }) => status.version);
   if (by.size < 2) return [];
   const [oldest] = [...by.keys()].toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }));
   const nodes = by.get(oldest ?? '') ?? [];
-  const command = onMachine(nodes.join(', '), 'quorate --version');
-  return [{ cause: 'versions-differ', nodes, what: `versions differ: ${listed(by)}`, command }];
+  const command = withMachineComment(nodes.join(', '), 'quorate --version');
+  return [{ cause: 'versions-differ', nodes, what: `versions differ: ${formatGroups(by)}`, command }];
 }
 
-export function settings({ present, absent }: ClusterFacts): readonly Finding[] {
+export function checkSettingsMatch({ present, absent }: ClusterFacts): readonly Finding[] {
   const names = new Set(present.flatMap(({ status }) => Object.keys(status.settings)));
   const compared = [...names].toSorted().flatMap((name): readonly Finding[] => {
     // Group the nodes by their value of this setting. Nodes whose version does not have the setting are left out.
-    const by = byValue(present, ({ status }) => status.settings[name]);
+    const by = groupNodesBy(present, ({ status }) => status.settings[name]);
     if (by.size < 2) return [];
     const [fewest = []] = [...by.values()].toSorted((a, b) => a.length - b.length);
-    const command = onMachine(fewest.join(', '), 'quorate config print');
-    return [{ cause: 'settings-differ', nodes: fewest, what: `${name} differs: ${listed(by)}`, command }];
+    const command = withMachineComment(fewest.join(', '), 'quorate config print');
+    return [
+      { cause: 'settings-differ', nodes: fewest, what: `${name} differs: ${formatGroups(by)}`, command },
+    ];
   });
   if (compared.length > 0 || absent.length === 0) return compared;
   // The nodes also compare their settings in the handshake, which covers a node that the observer cannot reach.
-  const [what] = present.flatMap(({ status }) => status.settingsDiffer);
+  const [what] = present.flatMap(({ status }) => status.settingMismatches);
   if (what === undefined) return [];
   return [
     { cause: 'settings-differ', nodes: [], what, command: 'quorate config print   # on both machines' },
   ];
 }
 
-export function accessRules({ present }: ClusterFacts): readonly Finding[] {
-  const refused = present.flatMap(({ id, status }): readonly Finding[] => {
+export function checkAccessRules({ present }: ClusterFacts): readonly Finding[] {
+  const rejected = present.flatMap(({ id, status }): readonly Finding[] => {
     const fault = status.accessRules?.fault ?? null;
     if (fault === null) return [];
     const what = `${id} keeps its last valid access rules: ${fault}`;
     return [
-      { cause: 'rules-refused', nodes: [id], what, command: onMachine(id, 'quorate access check FILE') },
+      {
+        cause: 'rules-invalid',
+        nodes: [id],
+        what,
+        command: withMachineComment(id, 'quorate access check FILE'),
+      },
     ];
   });
-  // Leave out nodes with an invalid rules file: they are already reported as `rules-refused`.
+  // Leave out nodes with an invalid rules file: they are already reported as `rules-invalid`.
   const sound = present.filter(({ status }) => (status.accessRules?.fault ?? null) === null);
-  const by = byValue(sound, ({ status }) => status.accessRules?.digest ?? 'none');
-  if (by.size < 2) return refused;
+  const by = groupNodesBy(sound, ({ status }) => status.accessRules?.digest ?? 'none');
+  if (by.size < 2) return rejected;
   const [fewest = []] = [...by.values()].toSorted((a, b) => a.length - b.length);
-  const command = onMachine(fewest.join(', '), 'quorate access check FILE');
-  const what = `the access rules differ: ${listed(by)}`;
-  return [...refused, { cause: 'rules-differ', nodes: fewest, what, command }];
+  const command = withMachineComment(fewest.join(', '), 'quorate access check FILE');
+  const what = `the access rules differ: ${formatGroups(by)}`;
+  return [...rejected, { cause: 'rules-differ', nodes: fewest, what, command }];
 }
 
 /**
  * Reports a host that runs so many voters that its failure would cost the cluster its quorum. Hosts are identified by
  * their peer address, so a machine with two addresses counts as two hosts.
  */
-export function machines({ present, size }: ClusterFacts): readonly Finding[] {
+export function checkPlacement({ present, size }: ClusterFacts): readonly Finding[] {
   const members = present[0]?.status.members.filter(({ role }) => role === 'voter') ?? [];
   const by = new Map<string, string[]>();
   for (const { id, peer } of members) by.set(hostOf(peer), [...(by.get(hostOf(peer)) ?? []), id]);
@@ -68,7 +75,7 @@ export function machines({ present, size }: ClusterFacts): readonly Finding[] {
   const command = 'quorate start --help';
   if (isLoopback(host)) {
     // A demo runs all nodes on one machine on purpose.
-    if (present[0]?.status.cluster === DEMO) return [];
+    if (present[0]?.status.cluster === DEMO_CLUSTER_NAME) return [];
     const what = 'all nodes run on this machine, which is good only for tests: start each on its own machine';
     return [{ cause: 'on-loopback', nodes: [], what, command }];
   }
@@ -76,7 +83,7 @@ export function machines({ present, size }: ClusterFacts): readonly Finding[] {
   return [{ cause: 'one-machine', nodes, what, command }];
 }
 
-export function exposure({ present }: ClusterFacts): readonly Finding[] {
+export function checkInsecureAccess({ present }: ClusterFacts): readonly Finding[] {
   const open = present.filter(({ client, status }) => status.insecure && !isLoopback(hostOf(client)));
   if (open.length === 0) return [];
   const addresses = open.map(({ client }) => client).join(', ');
@@ -87,11 +94,11 @@ export function exposure({ present }: ClusterFacts): readonly Finding[] {
 /**
  * Reports an overdue backup. If a node has recorded no backup, its uptime is used as the time since the last backup.
  */
-export function backups({ present, absent }: ClusterFacts): readonly Finding[] {
+export function checkBackups({ present, absent }: ClusterFacts): readonly Finding[] {
   const ages = present.map(({ status }) => status.backupMsAgo ?? status.uptimeMs);
   const ageMs = Math.min(...ages);
   if (absent.length > 0 || ageMs < threshold('backupMs')) return [];
-  const what = `no snapshot was saved for ${duration(ageMs)}`;
+  const what = `no snapshot was saved for ${formatDuration(ageMs)}`;
   return [
     { cause: 'backup-overdue', nodes: [], what, command: 'quorate snapshot save "$(date +%F).snapshot"' },
   ];
@@ -109,10 +116,10 @@ const END_OF_LIFE: Readonly<Record<string, string>> = {
 };
 
 /**
- * Finds nodes on a Node.js that gets no more security fixes, each by its own time of day. A version that is not in the table
- * is newer, and counts as supported.
+ * Finds nodes on a Node.js that gets no more security fixes, each by its own time of day. A version that is not in the
+ * table is newer, and counts as supported.
  */
-export function nodejs({ present }: ClusterFacts): readonly Finding[] {
+export function checkNodejsVersion({ present }: ClusterFacts): readonly Finding[] {
   return Object.entries(END_OF_LIFE).flatMap(([major, end]): readonly Finding[] => {
     const nodes = present
       .filter(({ status }) => status.nodejs?.startsWith(`${major}.`) === true)
@@ -120,13 +127,13 @@ export function nodejs({ present }: ClusterFacts): readonly Finding[] {
       .map(({ id }) => id);
     if (nodes.length === 0) return [];
     const what = `Node.js ${major} on ${nodes.join(', ')} has had no security fixes since ${end}: install a current LTS release`;
-    const command = onMachine(nodes.join(', '), 'node --version');
+    const command = withMachineComment(nodes.join(', '), 'node --version');
     return [{ cause: 'nodejs-outdated', nodes, what, command }];
   });
 }
 
 /** Finds certificates that have expired or soon will. Without a valid certificate, a node cannot serve or start. */
-export function certificates(facts: ClusterFacts): readonly Finding[] {
+export function checkCertificates(facts: ClusterFacts): readonly Finding[] {
   const dated = facts.present.flatMap((node) => {
     const { certificateValidMs: validMs } = node.status;
     return validMs === null ? [] : [{ ...node, validMs }];
@@ -134,16 +141,16 @@ export function certificates(facts: ClusterFacts): readonly Finding[] {
   const ended = dated.filter(({ validMs }) => validMs <= 0);
   const ending = dated.filter(({ validMs }) => validMs > 0 && validMs < threshold('certificateMs'));
   const soonestMs = Math.min(...ending.map(({ validMs }) => validMs));
-  const command = renewLine(facts);
+  const command = renewCertificatesCommand(facts);
   return [
-    ...about('certificate-ended', ended, 'has expired: clients and nodes refuse it', command),
-    ...about('certificate-ends', ending, `expires in ${duration(soonestMs)}`, command),
+    ...certificateFinding('certificate-ended', ended, 'has expired: clients and nodes refuse it', command),
+    ...certificateFinding('certificate-ends', ending, `expires in ${formatDuration(soonestMs)}`, command),
   ];
 }
 
-function about(
+function certificateFinding(
   cause: Finding['cause'],
-  found: readonly Present[],
+  found: readonly RespondingVoter[],
   how: string,
   command: string,
 ): readonly Finding[] {
@@ -152,9 +159,9 @@ function about(
   return [{ cause, nodes, what: `the certificate of ${nodes.join(', ')} ${how}`, command }];
 }
 
-function byValue(
-  nodes: readonly Present[],
-  valueOf: (node: Present) => string | undefined,
+function groupNodesBy(
+  nodes: readonly RespondingVoter[],
+  valueOf: (node: RespondingVoter) => string | undefined,
 ): ReadonlyMap<string, readonly string[]> {
   const by = new Map<string, readonly string[]>();
   for (const node of nodes) {
@@ -164,7 +171,7 @@ function byValue(
   return by;
 }
 
-function listed(by: ReadonlyMap<string, readonly string[]>): string {
+function formatGroups(by: ReadonlyMap<string, readonly string[]>): string {
   return [...by].map(([value, ids]) => `${value} on ${ids.join(', ')}`).join('; ');
 }
 

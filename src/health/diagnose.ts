@@ -1,24 +1,33 @@
-/** Decides from the statuses of its nodes how healthy a cluster is. Every command and the dashboard show this result. */
-import { type Cause, CAUSES, type Finding, worstFirst } from './causes.ts';
-import { availableIn, type ClusterFacts, factsOf, replicatingIn } from './cluster-facts.ts';
-import { STOP_OTHER_CLUSTER, twoClusters, unfounded } from './clusters.ts';
+/**
+ * Decides from the statuses of its nodes how healthy a cluster is. Every command and the dashboard show this result.
+ */
+import { type FindingCause, CAUSES, type Finding, sortBySeverity } from './causes.ts';
+import { availableVoters, type ClusterFacts, toClusterFacts, replicatingVoters } from './cluster-facts.ts';
+import { STOP_OTHER_CLUSTER, describeTwoClusters, checkInitialized } from './cluster-identity.ts';
 import {
-  accessRules,
-  backups,
-  certificates,
-  exposure,
-  machines,
-  nodejs,
-  settings,
-  versions,
+  checkAccessRules,
+  checkBackups,
+  checkCertificates,
+  checkInsecureAccess,
+  checkPlacement,
+  checkNodejsVersion,
+  checkSettingsMatch,
+  checkVersions,
 } from './configuration.ts';
-import { links } from './links.ts';
-import { clocks, memory, space, speed } from './machines.ts';
-import { changing, forked, missing, quorum, unfit, wrongStates } from './members.ts';
+import { checkLinks } from './links.ts';
+import { checkClockSkew, checkMemory, checkDiskSpace, checkLatencies } from './resources.ts';
+import {
+  checkMembershipChanges,
+  checkForks,
+  checkUnreachableVoters,
+  checkQuorum,
+  checkRespondingVoters,
+  checkStateIntegrity,
+} from './members.ts';
 import { type ClusterReport, statusesOf } from './report.ts';
-import { crowds, fences } from './tables.ts';
+import { checkTableQuotas, checkFencedWrites } from './table-quotas.ts';
 
-export interface Health extends Pick<ClusterFacts, 'leader' | 'size' | 'needed'> {
+export interface ClusterHealth extends Pick<ClusterFacts, 'leader' | 'size' | 'needed'> {
   /** All findings, the worst first. */
   readonly findings: readonly Finding[];
   /** The findings with which `quorate status --check` fails. */
@@ -30,50 +39,52 @@ export interface Health extends Pick<ClusterFacts, 'leader' | 'size' | 'needed'>
 }
 
 const CHECKS: readonly ((facts: ClusterFacts) => readonly Finding[])[] = [
-  forked,
-  quorum,
-  missing,
-  unfit,
-  wrongStates,
-  changing,
-  links,
-  speed,
-  space,
-  memory,
-  crowds,
-  fences,
-  clocks,
-  certificates,
-  accessRules,
-  settings,
-  versions,
-  nodejs,
-  machines,
-  exposure,
-  backups,
+  checkForks,
+  checkQuorum,
+  checkUnreachableVoters,
+  checkRespondingVoters,
+  checkStateIntegrity,
+  checkMembershipChanges,
+  checkLinks,
+  checkLatencies,
+  checkDiskSpace,
+  checkMemory,
+  checkTableQuotas,
+  checkFencedWrites,
+  checkClockSkew,
+  checkCertificates,
+  checkAccessRules,
+  checkSettingsMatch,
+  checkVersions,
+  checkNodejsVersion,
+  checkPlacement,
+  checkInsecureAccess,
+  checkBackups,
 ];
 
-export function diagnose(report: ClusterReport): Health {
-  const facts = factsOf(report);
+export function diagnose(report: ClusterReport): ClusterHealth {
+  const facts = toClusterFacts(report);
   const { leader, size, needed } = facts;
-  const findings = worstFirst(findingsIn(facts));
+  const findings = sortBySeverity(runChecks(facts));
   const failedChecks = findings.filter((finding) => failsCheck(finding, report));
-  const available = availableIn(facts).length;
+  const available = availableVoters(facts).length;
   const spare =
-    leader === null || available < needed ? null : Math.max(0, replicatingIn(facts).length - needed);
+    leader === null || available < needed ? null : Math.max(0, replicatingVoters(facts).length - needed);
   return { findings, failedChecks, leader, size, needed, available, spare };
 }
 
 /** The checks assume one cluster. With several or none, they would blame the network for the missing connections. */
-function findingsIn(facts: ClusterFacts): readonly Finding[] {
+function runChecks(facts: ClusterFacts): readonly Finding[] {
   const { report } = facts;
-  const conflict = twoClusters(report.nodes);
+  const conflict = describeTwoClusters(report.nodes);
   if (conflict !== null) {
     const nodes = [...new Set(statusesOf(report.nodes).map(({ id }) => id))];
     return [{ cause: 'two-clusters', nodes, what: conflict, command: STOP_OTHER_CLUSTER }];
   }
-  const waiting = unfounded(report);
-  return waiting.length > 0 ? [...waiting, ...certificates(facts)] : CHECKS.flatMap((check) => check(facts));
+  const waiting = checkInitialized(report);
+  return waiting.length > 0
+    ? [...waiting, ...checkCertificates(facts)]
+    : CHECKS.flatMap((check) => check(facts));
 }
 
 function failsCheck({ cause, nodes }: Finding, report: ClusterReport): boolean {
@@ -84,11 +95,11 @@ function failsCheck({ cause, nodes }: Finding, report: ClusterReport): boolean {
 }
 
 /** Returns why `quorate status --check` fails, or null if it passes. */
-export function unhealthy(report: ClusterReport): string | null {
-  return sentencesOf(diagnose(report).failedChecks);
+export function unhealthyReason(report: ClusterReport): string | null {
+  return joinFindings(diagnose(report).failedChecks);
 }
 
-const REFUSE_WRITES: ReadonlySet<Cause> = new Set([
+const REJECT_WRITES: ReadonlySet<FindingCause> = new Set([
   'not-founded',
   'no-quorum',
   'no-leader',
@@ -97,11 +108,11 @@ const REFUSE_WRITES: ReadonlySet<Cause> = new Set([
 ]);
 
 /** Returns why the cluster accepts no writes at the moment, or null if it does. */
-export function refusesWrites(report: ClusterReport): string | null {
-  return sentencesOf(diagnose(report).findings.filter(({ cause }) => REFUSE_WRITES.has(cause)));
+export function writeRejectionReason(report: ClusterReport): string | null {
+  return joinFindings(diagnose(report).findings.filter(({ cause }) => REJECT_WRITES.has(cause)));
 }
 
 /** Joins the sentences without their commands, and so without the colon that introduces a command. */
-function sentencesOf(findings: readonly Finding[]): string | null {
+function joinFindings(findings: readonly Finding[]): string | null {
   return findings.length === 0 ? null : findings.map(({ what }) => what.replace(/:$/u, '')).join('; ');
 }

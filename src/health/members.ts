@@ -1,16 +1,22 @@
 /** Finds members that are missing or not working, and reports what that means for the quorum. */
 import type { Finding } from './causes.ts';
-import type { Absent, ClusterFacts, Present } from './cluster-facts.ts';
-import { availableIn, isRejoining, replicatingIn } from './cluster-facts.ts';
-import { STOP_OTHER_CLUSTER } from './clusters.ts';
-import { DATA, onMachine, reachLine, renewLine, startLine } from './commands.ts';
-import { duration } from './figures.ts';
-import { membersIn, NO_ANSWER, type NodeReport, statusesOf } from './report.ts';
+import type { UnreachableVoter, ClusterFacts, RespondingVoter } from './cluster-facts.ts';
+import { availableVoters, isRejoining, replicatingVoters } from './cluster-facts.ts';
+import { STOP_OTHER_CLUSTER } from './cluster-identity.ts';
+import {
+  DATA_DIR_PLACEHOLDER,
+  withMachineComment,
+  probePeerCommand,
+  renewCertificatesCommand,
+  startNodeCommand,
+} from './commands.ts';
+import { formatDuration } from './format.ts';
+import { currentMembers, NO_RESPONSE, type NodeReport, statusesOf } from './report.ts';
 import { threshold } from './thresholds.ts';
 
-export function quorum(facts: ClusterFacts): readonly Finding[] {
+export function checkQuorum(facts: ClusterFacts): readonly Finding[] {
   const { present, size, needed, leader } = facts;
-  const available = availableIn(facts);
+  const available = availableVoters(facts);
   if (available.length < needed) {
     const empty = present.filter(({ status }) => status.clusterId === null).map(({ id }) => id);
     const lost =
@@ -18,7 +24,7 @@ export function quorum(facts: ClusterFacts): readonly Finding[] {
         ? `. ${empty.join(', ')} have no data: start them with their former directories, or follow docs/operations.md#lose-a-majority`
         : '';
     const what = `no majority, so there are no writes: ${available.length} of ${size} nodes are available, and ${needed} are needed${lost}`;
-    return [{ cause: 'no-quorum', what, ...lackingFrom(facts, available) }];
+    return [{ cause: 'no-quorum', what, ...missingVotersAndCommand(facts, available) }];
   }
   if (leader === null) {
     const what = `there is no leader, although ${available.length} of ${size} nodes are available: their logs show which nodes are connected`;
@@ -33,40 +39,42 @@ export function quorum(facts: ClusterFacts): readonly Finding[] {
       'a cluster of 2 stops when one node fails, and if a disk is lost it has to be restored by hand: add a third node';
     return [{ cause: 'two-nodes', nodes: [], what, command: 'quorate member --help' }];
   }
-  const replicating = replicatingIn(facts);
+  const replicating = replicatingVoters(facts);
   if (replicating.length > needed) return [];
   const what =
     replicating.length === needed
       ? `if one more node fails, the cluster stops: ${needed} of ${size} nodes are available, and ${needed} are needed`
       : `writes wait until ${needed} of ${size} nodes keep up with the leader ${leader}; now it is ${replicating.length}`;
-  return [{ cause: 'quorum-at-risk', what, ...lackingFrom(facts, replicating) }];
+  return [{ cause: 'quorum-at-risk', what, ...missingVotersAndCommand(facts, replicating) }];
 }
 
 /** Returns the voters that are not in `counted`, and the command that is recommended for the first of them. */
-function lackingFrom(
+function missingVotersAndCommand(
   facts: ClusterFacts,
   counted: readonly NodeReport[],
 ): Pick<Finding, 'nodes' | 'command'> {
   const nodes = [...facts.present, ...facts.absent].flatMap((node) =>
     counted.includes(node) ? [] : node.id,
   );
-  const own = [...missing(facts), ...unfit(facts)].find((finding) => finding.nodes[0] === nodes[0]);
+  const own = [...checkUnreachableVoters(facts), ...checkRespondingVoters(facts)].find(
+    (finding) => finding.nodes[0] === nodes[0],
+  );
   return { nodes, command: own?.command ?? 'quorate status' };
 }
 
-export function missing(facts: ClusterFacts): readonly Finding[] {
+export function checkUnreachableVoters(facts: ClusterFacts): readonly Finding[] {
   // The first response of a node may still be on its way, which is no finding if the node is known to run.
   const failed = facts.absent.filter(({ error, linkedBy }) => error !== null || linkedBy.length === 0);
-  return failed.map((node) => absence(facts, node));
+  return failed.map((node) => absentMemberFinding(facts, node));
 }
 
-function absence(facts: ClusterFacts, node: Absent): Finding {
+function absentMemberFinding(facts: ClusterFacts, node: UnreachableVoter): Finding {
   const { id, client, error, linkedBy } = node;
   const nodes = [id];
   const at = client === '' ? '' : ` at ${client}`;
   if (error?.includes('CERT_HAS_EXPIRED') === true) {
     const what = `the certificate of ${id} has expired: clients and nodes refuse it`;
-    return { cause: 'certificate-ended', nodes, what, command: renewLine(facts) };
+    return { cause: 'certificate-ended', nodes, what, command: renewCertificatesCommand(facts) };
   }
   if (node.otherClusterId !== undefined) {
     const what = `${id}${at} belongs to another cluster, ${node.otherClusterId}`;
@@ -88,16 +96,26 @@ function absence(facts: ClusterFacts, node: Absent): Finding {
   }
   if (rejection !== undefined) {
     const what = `the handshake with ${id} is rejected: ${rejection.message}`;
-    return { cause: 'node-cut-off', nodes, what, command: onMachine(id, 'quorate config print') };
+    return { cause: 'node-cut-off', nodes, what, command: withMachineComment(id, 'quorate config print') };
   }
   if (node.isRunning === true) {
     const what = `${id} runs${at}, but no node is connected to it, and it rejects the status request (${error})`;
-    return { cause: 'node-cut-off', nodes, what, command: reachLine(facts, facts.present[0]?.id ?? id, id) };
+    return {
+      cause: 'node-cut-off',
+      nodes,
+      what,
+      command: probePeerCommand(facts, facts.present[0]?.id ?? id, id),
+    };
   }
-  if (error === NO_ANSWER) {
+  if (error === NO_RESPONSE) {
     const what = `${id} does not answer${at}: its process is paused or hangs, or its machine is down`;
     // The suggested SIGCONT is safe: it resumes a paused process and has no effect on a running one.
-    return { cause: 'node-silent', nodes, what, command: onMachine(id, `pkill -CONT -f -- '--id ${id} '`) };
+    return {
+      cause: 'node-silent',
+      nodes,
+      what,
+      command: withMachineComment(id, `pkill -CONT -f -- '--id ${id} '`),
+    };
   }
   const why =
     client === '' || error === null
@@ -107,13 +125,15 @@ function absence(facts: ClusterFacts, node: Absent): Finding {
     cause: 'node-gone',
     nodes,
     what: `${id} is not reachable: ${why}`,
-    command: startLine(facts, id),
+    command: startNodeCommand(facts, id),
   };
 }
 
-/** Reports each member without a vote, to show an operator why `quorate member add` or `remove` has not finished yet. */
-export function changing({ report }: ClusterFacts): readonly Finding[] {
-  const members = membersIn(report);
+/**
+ * Reports each member without a vote, to show an operator why `quorate member add` or `remove` has not finished yet.
+ */
+export function checkMembershipChanges({ report }: ClusterFacts): readonly Finding[] {
+  const members = currentMembers(report);
   return report.nodes.flatMap(({ id, error }): readonly Finding[] => {
     const role = members.find((member) => member.id === id)?.role;
     if (role === undefined || role === 'voter') return [];
@@ -130,21 +150,26 @@ export function changing({ report }: ClusterFacts): readonly Finding[] {
   });
 }
 
-export function unfit(facts: ClusterFacts): readonly Finding[] {
+export function checkRespondingVoters(facts: ClusterFacts): readonly Finding[] {
   return facts.present.flatMap((node) => [
-    ...unready(facts, node),
-    ...cutOff(facts, node),
-    ...behind(facts, node),
+    ...checkPhase(facts, node),
+    ...checkFollowsLeader(facts, node),
+    ...checkReplicationLag(facts, node),
   ]);
 }
 
-function unready(facts: ClusterFacts, { id, status }: Present): readonly Finding[] {
+function checkPhase(facts: ClusterFacts, { id, status }: RespondingVoter): readonly Finding[] {
   const { phase, waitingFor, uptimeMs } = status;
   const state = `${id} is ${phase}${waitingFor === '' ? '' : `: ${waitingFor}`}`;
   if (phase === 'stalled') {
     const what = `${state}, so it stores and serves nothing`;
     return [
-      { cause: 'disk-stalled', nodes: [id], what, command: onMachine(id, 'dmesg | tail; iostat -x 1 3') },
+      {
+        cause: 'disk-stalled',
+        nodes: [id],
+        what,
+        command: withMachineComment(id, 'dmesg | tail; iostat -x 1 3'),
+      },
     ];
   }
   if (phase === 'recovering' || isRejoining(status)) {
@@ -158,13 +183,16 @@ function unready(facts: ClusterFacts, { id, status }: Present): readonly Finding
   if (phase === 'serving' || (phase === 'forked' && status.forks.length > 0)) return [];
   if (phase !== 'starting' || uptimeMs < threshold('startingMs'))
     return [{ cause: 'node-not-serving', nodes: [id], what: state, command: 'quorate status' }];
-  const what = `${id} has been starting for ${duration(uptimeMs)}: ${waitingFor}`;
-  const unheard = status.members.find(({ linked }) => !linked);
-  const command = unheard === undefined ? onMachine(id, `df -h ${DATA}`) : reachLine(facts, id, unheard.id);
+  const what = `${id} has been starting for ${formatDuration(uptimeMs)}: ${waitingFor}`;
+  const unlinked = status.members.find(({ linked }) => !linked);
+  const command =
+    unlinked === undefined
+      ? withMachineComment(id, `df -h ${DATA_DIR_PLACEHOLDER}`)
+      : probePeerCommand(facts, id, unlinked.id);
   return [{ cause: 'node-starting', nodes: [id], what, command }];
 }
 
-function cutOff(facts: ClusterFacts, { id, status }: Present): readonly Finding[] {
+function checkFollowsLeader(facts: ClusterFacts, { id, status }: RespondingVoter): readonly Finding[] {
   const { leader, seenByLeader } = facts;
   if (leader === null || status.phase !== 'serving' || isRejoining(status) || status.forks.length > 0)
     return [];
@@ -173,10 +201,13 @@ function cutOff(facts: ClusterFacts, { id, status }: Present): readonly Finding[
   if (status.leader === leader && !isUnlinked) return [];
   const view = status.leader === null ? 'has no leader' : `follows ${status.leader}`;
   const what = `${leader} leads, but ${id} ${status.leader === leader ? 'is not connected to it as a voter' : view}`;
-  return [{ cause: 'node-cut-off', nodes: [id], what, command: reachLine(facts, id, leader) }];
+  return [{ cause: 'node-cut-off', nodes: [id], what, command: probePeerCommand(facts, id, leader) }];
 }
 
-function behind({ present, seenByLeader }: ClusterFacts, { id, status }: Present): readonly Finding[] {
+function checkReplicationLag(
+  { present, seenByLeader }: ClusterFacts,
+  { id, status }: RespondingVoter,
+): readonly Finding[] {
   if (status.phase !== 'serving') return [];
   const committed = Math.max(...present.map((each) => each.status.commitIndex));
   const lag = committed - status.appliedIndex;
@@ -196,7 +227,7 @@ function behind({ present, seenByLeader }: ClusterFacts, { id, status }: Present
 }
 
 /** Reports each node that has stopped because of a fork. If none has yet, reports any one fork. */
-export function forked({ report }: ClusterFacts): readonly Finding[] {
+export function checkForks({ report }: ClusterFacts): readonly Finding[] {
   const all = statusesOf(report.nodes).flatMap(({ forks }) => forks);
   const byNode = new Map(all.filter(({ stopped }) => stopped !== null).map((fork) => [fork.stopped, fork]));
   return (byNode.size > 0 ? [...byNode.values()] : all.slice(0, 1)).map(({ stopped, message }) => ({
@@ -206,19 +237,19 @@ export function forked({ report }: ClusterFacts): readonly Finding[] {
     command:
       stopped === null
         ? 'quorate status'
-        : `${onMachine(stopped, `quorate snapshot save ${stopped}.snapshot --data ${DATA}`)}, after stopping it`,
+        : `${withMachineComment(stopped, `quorate snapshot save ${stopped}.snapshot --data ${DATA_DIR_PLACEHOLDER}`)}, after stopping it`,
   }));
 }
 
-export function wrongStates({ present }: ClusterFacts): readonly Finding[] {
+export function checkStateIntegrity({ present }: ClusterFacts): readonly Finding[] {
   const undecided = present.flatMap(({ status: { integrity } }): readonly Finding[] => {
     if (integrity.undecided === null) return [];
     // The nodes' states differ, and it is unknown which is correct. A running node refuses to back up a state that may
     // be wrong, so the recommended command reads the data directory of a stopped node.
-    const command = `quorate snapshot save NODE.snapshot --data ${DATA}   # for each node, after stopping it; then decide which to restore`;
+    const command = `quorate snapshot save NODE.snapshot --data ${DATA_DIR_PLACEHOLDER}   # for each node, after stopping it; then decide which to restore`;
     return [{ cause: 'state-undecided', nodes: [], what: integrity.undecided, command }];
   });
-  const contested = [...new Set(present.flatMap(({ status }) => status.contested))].map((id): Finding => {
+  const duplicates = [...new Set(present.flatMap(({ status }) => status.duplicateIds))].map((id): Finding => {
     const what = `two processes run as ${id}, one of them with a copy of its data: stop one of them`;
     return {
       cause: 'node-contested',
@@ -227,5 +258,5 @@ export function wrongStates({ present }: ClusterFacts): readonly Finding[] {
       command: `pgrep -af -- '--id ${id} '   # on each machine that may run it`,
     };
   });
-  return [...undecided.slice(0, 1), ...contested];
+  return [...undecided.slice(0, 1), ...duplicates];
 }

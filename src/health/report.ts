@@ -1,16 +1,16 @@
 /** What an observer (a command or the dashboard) has learned about the nodes of a cluster. */
-import type { KnownStatus, Member } from './status.ts';
+import type { ParsedStatus, StatusMember } from './status.ts';
 
 /** The result of the status request to one member. */
 export interface NodeReport {
   readonly id: string;
   /** The node's client address; empty if it is unknown. */
   readonly client: string;
-  readonly status: KnownStatus | null;
+  readonly status: ParsedStatus | null;
   /** Why the status request failed; null if it succeeded, or has not ended yet. */
   readonly error: string | null;
   /** When the request was sent and answered, in milliseconds since 1970. */
-  readonly asked?: { readonly fromMs: number; readonly untilMs: number } | undefined;
+  readonly requestTime?: { readonly fromMs: number; readonly untilMs: number } | undefined;
   /** True if a process at the address has responded, but has rejected the request. */
   readonly isRunning?: boolean;
   /** Set if a node of another cluster answers at the address: the id of that cluster. */
@@ -18,11 +18,14 @@ export interface NodeReport {
 }
 
 /** The `error` of a node that does not answer before the timeout. */
-export const NO_ANSWER = 'no answer in time';
+export const NO_RESPONSE = 'no response in time';
 
 export interface ClusterReport {
   readonly nodes: readonly NodeReport[];
-  /** The node that has answered that it leads in `term`. `Health.leader` also knows a leader that is out of reach. */
+  /**
+   * The node that has answered that it leads in `term`. `ClusterHealth.leader` also knows a leader that is out of
+   * reach.
+   */
   readonly leader: string | null;
   /** The highest term of any node. A leader of a lower term is ignored: it is isolated, and has been replaced. */
   readonly term: number;
@@ -35,7 +38,7 @@ export function clusterReportOf(nodes: readonly NodeReport[]): ClusterReport {
   return { nodes, leader, term };
 }
 
-export function statusesOf(nodes: readonly NodeReport[]): readonly KnownStatus[] {
+export function statusesOf(nodes: readonly NodeReport[]): readonly ParsedStatus[] {
   return nodes.flatMap(({ status }) => status ?? []);
 }
 
@@ -43,15 +46,15 @@ export function statusesOf(nodes: readonly NodeReport[]): readonly KnownStatus[]
  * Returns the leader's list of members. If there is no leader, returns the list of the node with the highest applied
  * index, because a node that is behind may still list a removed member.
  */
-export function membersIn({ nodes, leader }: ClusterReport): readonly Member[] {
+export function currentMembers({ nodes, leader }: ClusterReport): readonly StatusMember[] {
   const up = statusesOf(nodes);
   const [furthest] = up.toSorted((one, other) => other.appliedIndex - one.appliedIndex);
   return (up.find(({ id }) => id === leader) ?? furthest)?.members ?? [];
 }
 
 /** Returns the voters. A learner, or a member that is being removed, does not count for a majority. */
-export function votersIn(report: ClusterReport): readonly NodeReport[] {
-  const members = membersIn(report);
+export function currentVoters(report: ClusterReport): readonly NodeReport[] {
+  const members = currentMembers(report);
   // No node has reported a membership, so treat every node as a voter.
   if (members.length === 0) return report.nodes;
   const voters = new Set(members.flatMap(({ id, role }) => (role === 'voter' ? [id] : [])));
@@ -65,8 +68,8 @@ export function votersIn(report: ClusterReport): readonly NodeReport[] {
  * - the Raft role for a voter that is serving clients
  * - the phase, such as `starting`, for any other voter
  */
-export function stateOf(report: ClusterReport, { id, status }: NodeReport): string {
-  const part = membersIn(report).find((member) => member.id === id)?.role ?? 'voter';
+export function displayStateOf(report: ClusterReport, { id, status }: NodeReport): string {
+  const part = currentMembers(report).find((member) => member.id === id)?.role ?? 'voter';
   if (part !== 'voter' && status?.role !== 'leader') return part;
   if (status === null) return 'down';
   return status.phase === 'serving' ? status.role : status.phase;

@@ -23,7 +23,7 @@ const timesSchema = v.looseObject({ count: v.number(), medianMs: v.number(), slo
 const tableSchema = v.looseObject({
   count: v.number(),
   max: v.number(),
-  largest: v.nullable(v.looseObject({ caller: v.string(), count: v.number() })),
+  largest: v.nullable(v.looseObject({ principal: v.string(), count: v.number() })),
 });
 
 const statusSchema = v.looseObject({
@@ -52,9 +52,9 @@ const statusSchema = v.looseObject({
   freeBytes: numberOrNull,
   reserveBytes: v.optional(v.number(), 0),
   shortOfSpace: strings,
-  heap: v.nullish(v.looseObject({ survivedBytes: v.number(), limitBytes: v.number() }), null),
+  heap: v.nullish(v.looseObject({ liveBytes: v.number(), limitBytes: v.number() }), null),
   shortOfMemory: strings,
-  refusesGrowth: flag,
+  rejectsGrowth: flag,
   values: v.optional(v.looseObject({ memoryBytes: v.number(), coldBytes: v.number() }), {
     memoryBytes: 0,
     coldBytes: 0,
@@ -64,49 +64,51 @@ const statusSchema = v.looseObject({
       sessions: tableSchema,
       leases: tableSchema,
       fences: tableSchema,
-      fencedOff: v.nullable(v.looseObject({ prefix: v.string(), caller: v.string(), msAgo: v.number() })),
+      lastFencedWrite: v.nullable(
+        v.looseObject({ prefix: v.string(), principal: v.string(), msAgo: v.number() }),
+      ),
     }),
     null,
   ),
   members: v.array(memberSchema),
   membersIndex: v.optional(v.number(), 0),
-  recent: v.nullish(v.looseObject({ syncs: timesSchema, wakes: timesSchema }), null),
+  recent: v.nullish(v.looseObject({ syncs: timesSchema, timerDelays: timesSchema }), null),
   leaderChanges: v.optional(
     v.array(
-      v.looseObject({ leader: v.string(), term: v.number(), msAgo: v.number(), withoutMs: v.number() }),
+      v.looseObject({ leader: v.string(), term: v.number(), msAgo: v.number(), leaderlessMs: v.number() }),
     ),
     [],
   ),
   settings: v.optional(v.record(v.string(), v.string()), {}),
-  settingsDiffer: strings,
+  settingMismatches: strings,
   rejectedPeers: v.optional(
     v.array(v.looseObject({ peer: v.string(), code: v.string(), message: v.string() })),
     [],
   ),
-  contested: strings,
+  duplicateIds: strings,
   forks: v.optional(v.array(v.looseObject({ stopped: v.nullable(v.string()), message: v.string() })), []),
   insecure: flag,
   accessRules: v.nullish(v.looseObject({ digest: v.string(), fault: v.nullable(v.string()) }), null),
   certificateValidMs: numberOrNull,
   uptimeMs: v.optional(v.number(), 0),
   backupMsAgo: numberOrNull,
-  wallClock: v.nullish(v.looseObject({ nowMs: v.number(), setByMs: v.number() }), null),
+  wallClock: v.nullish(v.looseObject({ nowMs: v.number(), adjustedByMs: v.number() }), null),
 });
 
-export type KnownStatus = v.InferOutput<typeof statusSchema>;
-export type Member = KnownStatus['members'][number];
+export type ParsedStatus = v.InferOutput<typeof statusSchema>;
+export type StatusMember = ParsedStatus['members'][number];
 
 /** Returns null if the JSON is not the status of a node. */
-export function readStatus(json: unknown): KnownStatus | null {
+export function parseStatus(json: unknown): ParsedStatus | null {
   const parsed = v.safeParse(statusSchema, json);
   return parsed.success ? parsed.output : null;
 }
 
 /** Whether the node reports a connection to member `to`. */
-export function isLinked({ members }: KnownStatus, to: string): boolean {
+export function isLinked({ members }: ParsedStatus, to: string): boolean {
   return members.some(({ id, linked }) => id === to && linked);
 }
 
-export function isShort({ id, shortOfSpace }: KnownStatus): boolean {
+export function isLowOnDisk({ id, shortOfSpace }: ParsedStatus): boolean {
   return shortOfSpace.includes(id);
 }

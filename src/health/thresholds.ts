@@ -8,7 +8,7 @@ interface Threshold {
 }
 
 const THRESHOLDS = {
-  lookAgainMs: {
+  recheckMs: {
     what: 'time between two checks',
     value: 1_000,
     unit: 'ms',
@@ -56,7 +56,7 @@ const THRESHOLDS = {
     unit: 'ms, median',
     why: 'Two heartbeats. Two busy cores make it a few milliseconds; elections begin at 300.',
   },
-  samplesMin: {
+  minSamples: {
     what: 'measurements count',
     value: 10,
     unit: 'times a minute',
@@ -69,10 +69,10 @@ const THRESHOLDS = {
     why: 'A node is short of space at one reserve, so half of the remaining space is left by then.',
   },
   freeShare: {
-    what: 'a table that callers share is nearly full, below',
+    what: 'a table that principals share is nearly full, below',
     value: 0.1,
     unit: 'of it free',
-    why: 'A caller may have at most as many as are free, and a new caller may need hundreds.',
+    why: 'A principal may have at most as many as are free, and a new principal may need hundreds.',
   },
   fencedMs: {
     what: 'writes were refused by a fence within the last',

@@ -1,16 +1,16 @@
 import { accessesOf, rangeOf } from '../ops/access.ts';
 import { isWrite } from '../ops/index.ts';
-import { answerRead } from './records/answer.ts';
+import { runRead } from './records/reads.ts';
 import { invariant } from './contract/assert.ts';
-import { Capture, type StateCapture } from './state/capture.ts';
-import { ChangeLog, type ChangePlace } from './records/changes.ts';
-import { ALL_IN_MEMORY, type StateMemory } from './rows/cold-blocks.ts';
+import { CopyOnWriteCapture, type StateCapture } from './state/capture.ts';
+import { ChangeLog, type ChangePosition } from './records/changes.ts';
+import { ALL_IN_MEMORY, type MemoryOptions } from './rows/cold-blocks.ts';
 import type { HistoryInfo } from './history/compaction.ts';
-import { answerFenceQuery } from './fences/fence.ts';
+import { runFenceQuery } from './fences/fence.ts';
 import { textRange } from './tables/key-text.ts';
-import { answerLeaseQuery } from './leases/lease.ts';
-import { type Beginning, beginNewCluster } from './state/new-cluster.ts';
-import type { Caller } from './contract/caller.ts';
+import { runLeaseQuery } from './leases/lease.ts';
+import { type NewClusterIdentity, beginNewCluster } from './state/new-cluster.ts';
+import type { Principal } from './contract/principal.ts';
 import type {
   AnyQuery,
   AnyQueryResult,
@@ -22,7 +22,7 @@ import type {
   Operation,
   Query,
   QueryResult,
-  Reply,
+  OperationResponse,
   Revision,
   SessionQuery,
   SessionResult,
@@ -30,14 +30,14 @@ import type {
 } from './contract/operation.ts';
 import { performEntry } from './operations/perform.ts';
 import { isFenceQuery, isLeaseQuery, isSessionQuery } from './contract/query-kinds.ts';
-import type { PageLimits, Request } from './contract/request.ts';
+import type { PageLimits, CommittedRequest } from './contract/request.ts';
 import { SESSION_LIMITS, type SessionLimits } from './sessions/session-table.ts';
-import { answerSessionQuery } from './sessions/session.ts';
-import type { StateMachine, TableUses } from './state-machine.ts';
-import { State } from './state/state.ts';
-import { answerTxn, TXN_PAGE } from './operations/txn.ts';
-import { allOf, type Steps } from './entry/unfinished-entry.ts';
-import type { ValueStatus } from './rows/value-blocks.ts';
+import { runSessionQuery } from './sessions/session.ts';
+import type { StateMachine, TableOccupancies } from './state-machine.ts';
+import { KvState } from './state/state.ts';
+import { runReadTxn, TXN_PAGE_LIMITS } from './operations/txn.ts';
+import { runToCompletion, type Resumable } from './entry/unfinished-entry.ts';
+import type { ValueStorageStats } from './rows/value-blocks.ts';
 
 /**
  * The default for the `term` argument of `apply`. No leader has term 0, so with this default `leaseExpire` and
@@ -45,31 +45,31 @@ import type { ValueStatus } from './rows/value-blocks.ts';
  */
 const NO_TERM = 0;
 /**
- * `cleanUp(eventsMax)` frees up to `eventsMax` history events, and examines up to `eventsMax * LOOKS_PER_EVENT` values
- * for defragmentation. With this ratio, both jobs take about equally long.
+ * `cleanUp(maxEvents)` frees up to `maxEvents` history events, and examines up to `maxEvents * DEFRAG_COST_PER_EVENT`
+ * values for defragmentation. With this ratio, both jobs take about equally long.
  */
-const LOOKS_PER_EVENT = 10;
+const DEFRAG_COST_PER_EVENT = 10;
 
 /**
  * Creates an empty state machine. Only tests should override `sessionLimits`, because all nodes must use the same
- * limits. `memory` may differ between nodes: no reply or digest depends on it.
+ * limits. `memory` may differ between nodes: no response or digest depends on it.
  */
 export function createStateMachine(
   sessionLimits: SessionLimits = SESSION_LIMITS,
-  memory: StateMemory = ALL_IN_MEMORY,
+  memory: MemoryOptions = ALL_IN_MEMORY,
 ): StateMachine {
-  return machineOf(new State(sessionLimits, memory));
+  return wrapState(new KvState(sessionLimits, memory));
 }
 
-export function machineOf(state: State): StateMachine {
-  return new Machine(state);
+export function wrapState(state: KvState): StateMachine {
+  return new KvStateMachine(state);
 }
 
-class Machine implements StateMachine {
+class KvStateMachine implements StateMachine {
   readonly changes: ChangeLog;
-  readonly #state: State;
+  readonly #state: KvState;
 
-  constructor(state: State) {
+  constructor(state: KvState) {
     this.#state = state;
     this.changes = new ChangeLog(state.tables.records, state.tables.history, state.unfinished);
   }
@@ -94,55 +94,61 @@ class Machine implements StateMachine {
     return this.#state.tables.sessions.size;
   }
 
-  apply(index: number, clusterTimeMs: number, requests: readonly Request[], term = NO_TERM): Reply[] {
-    const replies = this.begin(index, clusterTimeMs, requests, term);
-    while (replies.length < requests.length) this.advance(1);
-    return replies;
+  apply(
+    index: number,
+    clusterTimeMs: number,
+    requests: readonly CommittedRequest[],
+    term = NO_TERM,
+  ): OperationResponse[] {
+    const responses = this.begin(index, clusterTimeMs, requests, term);
+    while (responses.length < requests.length) this.advance(1);
+    return responses;
   }
 
   begin(
     index: number,
     clusterTimeMs: number,
-    requests: readonly Request[],
+    requests: readonly CommittedRequest[],
     term: number,
     isAwaited: (ordinal: number) => boolean = () => true,
-  ): Reply[] {
-    const replies: Reply[] = [];
+  ): OperationResponse[] {
+    const responses: OperationResponse[] = [];
     this.#state.unfinished.finish();
     this.#state.beginEntry(index, clusterTimeMs, term);
-    this.#state.unfinished.begin(performEntry(this.#state, requests, replies, isAwaited));
-    return replies;
+    this.#state.unfinished.begin(performEntry(this.#state, requests, responses, isAwaited));
+    return responses;
   }
 
   get isUnfinished(): boolean {
-    return this.#state.unfinished.isThere;
+    return this.#state.unfinished.hasWork;
   }
 
-  advance(stepsMax: number): number {
-    return this.#state.unfinished.advance(stepsMax);
+  advance(maxSteps: number): number {
+    return this.#state.unfinished.advance(maxSteps);
   }
 
-  keysOf(operation: Operation | TxnStep): number {
+  estimateKeyCount(operation: Operation | TxnStep): number {
     const { records, leases } = this.#state.tables;
     const within = (range: KeyRange): number => (range.end === null ? 0 : records.count(textRange(range)));
     if (operation.type === 'txn') {
-      const ofSteps = (steps: readonly TxnStep[]): number => sum(steps.map((step) => this.keysOf(step)));
+      const ofSteps = (steps: readonly TxnStep[]): number =>
+        sum(steps.map((step) => this.estimateKeyCount(step)));
       const compared = sum(operation.when.map(({ target }) => within(target)));
       return compared + Math.max(ofSteps(operation.do), ofSteps(operation.otherwise));
     }
     if (isWrite(operation)) return sum(accessesOf(operation).map((access) => within(rangeOf(access))));
     if (operation.type === 'leaseRevoke') return leases.find(operation.id)?.keys.size ?? 0;
     if (operation.type !== 'scan' || operation.countOnly) return 0;
-    return Math.min(within(operation.range), TXN_PAGE.pageRecordsMax);
+    return Math.min(within(operation.range), TXN_PAGE_LIMITS.maxPageRecords);
   }
 
-  get tableUses(): TableUses {
+  get tableOccupancies(): TableOccupancies {
     const { sessions, leases, fences } = this.#state.tables;
     return {
-      sessions: sessions.shares.use,
-      leases: leases.shares.use,
-      fences: fences.shares.use,
-      fencedOff: fences.fencedOff,
+      sessions: sessions.quotas.usage,
+      leases: leases.quotas.usage,
+      fences: fences.quotas.usage,
+      lastFencedWrite: fences.lastFencedWrite,
     };
   }
 
@@ -150,8 +156,8 @@ class Machine implements StateMachine {
     return this.#state.tables.leases.size;
   }
 
-  leaseOwner(id: bigint): Caller | null {
-    return this.#state.tables.leases.find(id)?.owner.caller ?? null;
+  leaseOwner(id: bigint): Principal | null {
+    return this.#state.tables.leases.find(id)?.owner.principal ?? null;
   }
 
   leasesDue(clusterTimeMs: number, max: number): bigint[] {
@@ -170,41 +176,41 @@ class Machine implements StateMachine {
   query(query: SessionQuery, limits: PageLimits): SessionResult;
   query(query: AnyQuery, limits: PageLimits): AnyQueryResult;
   query(query: AnyQuery, limits: PageLimits): AnyQueryResult {
-    return allOf(this.#ask(query, limits));
+    return runToCompletion(this.#runQuery(query, limits));
   }
 
-  ask(query: Query, limits: PageLimits): Steps<QueryResult>;
-  ask(query: AnyQuery, limits: PageLimits): Steps<AnyQueryResult>;
-  ask(query: AnyQuery, limits: PageLimits): Steps<AnyQueryResult> {
-    const work = this.#ask(query, limits);
-    return 'next' in work ? this.#whileItStands(work) : work;
+  queryInSteps(query: Query, limits: PageLimits): Resumable<QueryResult>;
+  queryInSteps(query: AnyQuery, limits: PageLimits): Resumable<AnyQueryResult>;
+  queryInSteps(query: AnyQuery, limits: PageLimits): Resumable<AnyQueryResult> {
+    const work = this.#runQuery(query, limits);
+    return 'next' in work ? this.#assertUnchangedBetweenSteps(work) : work;
   }
 
-  *#whileItStands<T>(work: Generator<unknown, T>): Generator<unknown, T> {
+  *#assertUnchangedBetweenSteps<T>(work: Generator<unknown, T>): Generator<unknown, T> {
     const index = this.appliedIndex;
     for (;;) {
-      invariant(index === this.appliedIndex, 'nothing is applied while a query is answered in steps');
+      invariant(index === this.appliedIndex, 'no entry may be applied while a query runs in steps');
       const { done, value } = work.next();
       if (done === true) return value;
       yield;
     }
   }
 
-  #ask(query: AnyQuery, limits: PageLimits): Steps<AnyQueryResult> {
+  #runQuery(query: AnyQuery, limits: PageLimits): Resumable<AnyQueryResult> {
     this.#state.unfinished.finish();
-    if (isLeaseQuery(query)) return answerLeaseQuery(this.#state, query, limits);
-    if (isFenceQuery(query)) return answerFenceQuery(this.#state, query, limits);
-    if (isSessionQuery(query)) return answerSessionQuery(this.#state, query, limits);
+    if (isLeaseQuery(query)) return runLeaseQuery(this.#state, query, limits);
+    if (isFenceQuery(query)) return runFenceQuery(this.#state, query, limits);
+    if (isSessionQuery(query)) return runSessionQuery(this.#state, query, limits);
     const view = this.#state.view();
-    return query.type === 'txn' ? answerTxn(view, query) : answerRead(view, query, limits);
+    return query.type === 'txn' ? runReadTxn(view, query) : runRead(view, query, limits);
   }
 
   get history(): HistoryInfo {
     this.#state.unfinished.finish();
     const { tables, revision, clusterTimeMs, times } = this.#state;
-    const { floor, events } = tables.history;
+    const { compactRevision, events } = tables.history;
     return {
-      floor,
+      compactRevision,
       revision,
       clusterTimeMs,
       eventCount: events.next - events.front,
@@ -212,14 +218,14 @@ class Machine implements StateMachine {
     };
   }
 
-  cleanUp(eventsMax: number, before: ChangePlace = Number.POSITIVE_INFINITY): number {
+  cleanUp(maxEvents: number, before: ChangePosition = Number.POSITIVE_INFINITY): number {
     this.#state.unfinished.finish();
     const { history, records } = this.#state.tables;
-    records.packing.advance(eventsMax * LOOKS_PER_EVENT);
-    return history.cleanUp(Math.min(eventsMax, before - history.events.front));
+    records.defragmenter.advance(maxEvents * DEFRAG_COST_PER_EVENT);
+    return history.cleanUp(Math.min(maxEvents, before - history.events.front));
   }
 
-  get values(): ValueStatus {
+  get values(): ValueStorageStats {
     return this.#state.values.status;
   }
 
@@ -234,10 +240,10 @@ class Machine implements StateMachine {
 
   capture(): StateCapture {
     this.#state.unfinished.finish();
-    return new Capture(this.#state);
+    return new CopyOnWriteCapture(this.#state);
   }
 
-  beginNewCluster(beginning: Beginning): void {
+  beginNewCluster(beginning: NewClusterIdentity): void {
     this.#state.unfinished.finish();
     beginNewCluster(this.#state, beginning);
   }

@@ -6,23 +6,23 @@
  * does not know the age of its history, and may keep that history for up to one extra retention period.
  */
 import { invariant, unreachable } from './contract/assert.ts';
-import { ALL_IN_MEMORY, type StateMemory } from './rows/cold-blocks.ts';
+import { ALL_IN_MEMORY, type MemoryOptions } from './rows/cold-blocks.ts';
 import { IdMap } from './tables/id-map.ts';
 import { keyText } from './tables/key-text.ts';
 import { NO_LEASE } from '../ops/records.ts';
-import { machineOf } from './machine.ts';
+import { wrapState } from './machine.ts';
 import type { Revision } from './contract/operation.ts';
-import { EMPTY_STORE } from './entry/progress.ts';
+import { EMPTY_STORE_REVISION } from './entry/apply-progress.ts';
 import { SESSION_LIMITS, type SessionLimits } from './sessions/session-table.ts';
 import type { StateMachine } from './state-machine.ts';
 import type { ScalarsRow, StateRow, TableRows } from './contract/state-row.ts';
-import { State } from './state/state.ts';
+import { KvState } from './state/state.ts';
 
 export class StateRestorer {
-  readonly #state: State;
+  readonly #state: KvState;
   #scalars: ScalarsRow | null = null;
   /** The revision of the last replayed change. */
-  #revision: Revision = EMPTY_STORE;
+  #revision: Revision = EMPTY_STORE_REVISION;
   /**
    * Leases that no longer exist, but that old records in the snapshot refer to. They are recreated temporarily so that
    * history can be replayed, and `finish` removes them again.
@@ -30,8 +30,8 @@ export class StateRestorer {
   readonly #endedLeases = new IdMap<bigint, true>();
 
   /** `sessionLimits` must be the limits of the state machine from which the snapshot was taken. */
-  constructor(sessionLimits: SessionLimits = SESSION_LIMITS, memory: StateMemory = ALL_IN_MEMORY) {
-    this.#state = new State(sessionLimits, memory);
+  constructor(sessionLimits: SessionLimits = SESSION_LIMITS, memory: MemoryOptions = ALL_IN_MEMORY) {
+    this.#state = new KvState(sessionLimits, memory);
   }
 
   /** Adds the next row of the snapshot. Throws if the row contradicts earlier rows. */
@@ -42,17 +42,17 @@ export class StateRestorer {
         this.#scalars = row;
         break;
       case 'lease':
-        leases.grant(row, row.caller);
+        leases.grant(row, row.principal);
         break;
       case 'session':
-      case 'answered':
+      case 'storedResponse':
         this.#addToSessions(row);
         break;
       case 'fence':
         fences.set(row);
         break;
       case 'record':
-        this.#reviveLease(row.record.lease);
+        this.#ensureLease(row.record.lease);
         records.restore(row.record);
         break;
       case 'put':
@@ -71,24 +71,27 @@ export class StateRestorer {
       sessions.acknowledge(row.id, row.acknowledgedThrough);
       return;
     }
-    invariant(sessions.find(row.session) !== null, 'a reply is kept by a session');
-    sessions.keep(row.session, row.sequence, row.reply);
+    invariant(
+      sessions.find(row.session) !== null,
+      'a stored response in a snapshot must follow the row of its session',
+    );
+    sessions.storeResponse(row.session, row.sequence, row.response);
   }
 
   #replay(row: TableRows['history']): void {
     const { records } = this.#state.tables;
-    invariant(row.revision >= this.#revision, 'history is told in its order');
+    invariant(row.revision >= this.#revision, 'the history rows of a snapshot must be in revision order');
     this.#revision = row.revision;
     const text = keyText(row.key);
     if (row.type === 'delete') {
       records.remove(text, records.rowOf(text), row.revision);
       return;
     }
-    this.#reviveLease(row.lease);
+    this.#ensureLease(row.lease);
     records.put(text, records.find(text), row.key, row.value, row.revision, row.lease);
   }
 
-  #reviveLease(id: bigint): void {
+  #ensureLease(id: bigint): void {
     const { leases } = this.#state.tables;
     if (id === NO_LEASE || leases.find(id) !== null) return;
     leases.grant({ id, ttlMs: 0, deadlineMs: 0, isInherited: false }, 'node');
@@ -104,15 +107,19 @@ export class StateRestorer {
   finish(): StateMachine {
     const { leases, history } = this.#state.tables;
     const scalars = this.#scalars;
-    invariant(scalars !== null, 'a state has scalars');
+    invariant(scalars !== null, 'a snapshot must have a scalars row');
     // Check that no history is missing: replaying the snapshot's changes must end at the snapshot's revision. A
     // snapshot whose history is fully compacted has no changes and is exempt. This occurs after a restore from a
     // backup.
-    const isWithoutPast = this.#revision === EMPTY_STORE && scalars.floor >= scalars.revision;
-    invariant(isWithoutPast || scalars.revision === this.#revision, 'history goes on to the present');
+    const hasNoHistory =
+      this.#revision === EMPTY_STORE_REVISION && scalars.compactRevision >= scalars.revision;
+    invariant(
+      hasNoHistory || scalars.revision === this.#revision,
+      'the history of a snapshot must end at its revision',
+    );
     for (const [id] of this.#endedLeases) leases.remove(id);
-    if (scalars.floor > history.floor) history.compact(scalars.floor);
+    if (scalars.compactRevision > history.compactRevision) history.compact(scalars.compactRevision);
     this.#state.restore(scalars);
-    return machineOf(this.#state);
+    return wrapState(this.#state);
   }
 }

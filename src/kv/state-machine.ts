@@ -1,10 +1,10 @@
-import type { Caller } from './contract/caller.ts';
-import type { TableUse } from './tables/caller-shares.ts';
-import type { Beginning } from './state/new-cluster.ts';
+import type { Principal } from './contract/principal.ts';
+import type { TableOccupancy } from './tables/principal-quotas.ts';
+import type { NewClusterIdentity } from './state/new-cluster.ts';
 import type { StateCapture } from './state/capture.ts';
-import type { ChangeLog, ChangePlace } from './records/changes.ts';
+import type { ChangeLog, ChangePosition } from './records/changes.ts';
 import type { HistoryInfo } from './history/compaction.ts';
-import type { FencedOff } from './fences/fence-table.ts';
+import type { FencedWrite } from './fences/fence-table.ts';
 import type {
   AnyQuery,
   AnyQueryResult,
@@ -15,19 +15,19 @@ import type {
   Operation,
   Query,
   QueryResult,
-  Reply,
+  OperationResponse,
   Revision,
   SessionQuery,
   SessionResult,
 } from './contract/operation.ts';
-import type { PageLimits, Request } from './contract/request.ts';
-import type { Steps } from './entry/unfinished-entry.ts';
-import type { ValueStatus } from './rows/value-blocks.ts';
+import type { PageLimits, CommittedRequest } from './contract/request.ts';
+import type { Resumable } from './entry/unfinished-entry.ts';
+import type { ValueStorageStats } from './rows/value-blocks.ts';
 
 /**
- * The replicated state machine: it applies log entries and returns replies. It is deterministic: it uses no randomness
- * and no I/O, and its only clock is the timestamps in the entries (cluster time). So the same entries produce the same
- * replies and digests on every node.
+ * The replicated state machine: it applies log entries and returns responses. It is deterministic: it uses no
+ * randomness and no I/O, and its only clock is the timestamps in the entries (cluster time). So the same entries
+ * produce the same responses and digests on every node.
  */
 export interface StateMachine {
   /** The index of the last applied entry; 0 before the first. */
@@ -39,53 +39,58 @@ export interface StateMachine {
   readonly leaseCount: number;
   readonly sessionCount: number;
   /** How full the tables of sessions, leases and fences are. Reading it is O(n) in the number of client identities. */
-  readonly tableUses: TableUses;
+  readonly tableOccupancies: TableOccupancies;
 
   /**
-   * Applies the requests of one entry in order and returns their replies. `index` must be `appliedIndex + 1`. `term` is
-   * the entry's term; if it is omitted, `leaseExpire` and `sessionExpire` do nothing.
+   * Applies the requests of one entry in order and returns their responses. `index` must be `appliedIndex + 1`. `term`
+   * is the entry's term; if it is omitted, `leaseExpire` and `sessionExpire` do nothing.
    */
-  apply(index: number, clusterTimeMs: number, requests: readonly Request[], term?: number): Reply[];
+  apply(
+    index: number,
+    clusterTimeMs: number,
+    requests: readonly CommittedRequest[],
+    term?: number,
+  ): OperationResponse[];
 
   /**
-   * Like `apply`, but may return before a long entry is fully executed. The returned array then holds only the replies
-   * so far. Call `advance` to continue the entry and to append the remaining replies to that array.
+   * Like `apply`, but may return before a long entry is fully executed. The returned array then holds only the
+   * responses so far. Call `advance` to continue the entry and to append the remaining responses to that array.
    *
-   * `isAwaited` is called at the start of each request, and returns whether a client of this node waits for the reply.
-   * If no client waits, the values in the reply may be replaced by zeros of the same length.
+   * `isAwaited` is called at the start of each request, and returns whether a client of this node waits for the
+   * response. If no client waits, the values in the response may be replaced by zeros of the same length.
    */
   begin(
     index: number,
     clusterTimeMs: number,
-    requests: readonly Request[],
+    requests: readonly CommittedRequest[],
     term: number,
     isAwaited?: (ordinal: number) => boolean,
-  ): Reply[];
+  ): OperationResponse[];
 
   /**
    * Whether the last log entry is only partly executed, so that `advance` must continue it. In that state:
    *
    * - Methods that read the tables finish the entry first, however long that takes.
-   * - Replies that were already returned are final.
+   * - Responses that were already returned are final.
    * - `revision` and the counts are provisional, because a transaction may still fail and be rolled back.
    */
   readonly isUnfinished: boolean;
 
-  /** Continues a partly executed entry for at most `stepsMax` steps of about 2 µs. Returns the number of steps run. */
-  advance(stepsMax: number): number;
+  /** Continues a partly executed entry for at most `maxSteps` steps of about 2 µs. Returns the number of steps run. */
+  advance(maxSteps: number): number;
 
   /**
    * Estimates the cost of an operation, as the number of keys that it would delete, compare or scan if it ran now.
    * Counts only the keys in ranges and the keys of a revoked lease; single keys count as 0. For a transaction, counts
    * the branch with more keys. Unlike most reads, this method leaves a partly executed log entry unfinished.
    */
-  keysOf(operation: Operation): number;
+  estimateKeyCount(operation: Operation): number;
 
   /**
    * Returns the identity of the client that a lease was granted to, or null if there is no such lease. Unlike most
    * reads, this does not first finish a partly executed entry.
    */
-  leaseOwner(id: bigint): Caller | null;
+  leaseOwner(id: bigint): Principal | null;
 
   /**
    * Returns leases whose deadline has passed at `clusterTimeMs`, which may be later than the last applied entry's
@@ -103,7 +108,7 @@ export interface StateMachine {
    */
   sessionsDue(clusterTimeMs: number, max: number): bigint[];
 
-  /** Answers a query. `pageBytesMax` and `pageRecordsMax` limit the page of a scan. */
+  /** Answers a query. `maxPageBytes` and `maxPageRecords` limit the page of a scan. */
   query(query: Query, limits: PageLimits): QueryResult;
   query(query: LeaseQuery, limits: PageLimits): LeaseResult;
   query(query: FenceQuery, limits: PageLimits): FenceResult;
@@ -114,26 +119,26 @@ export interface StateMachine {
    * Like `query`, but for a transaction or a read of a past revision it returns a generator, which works in steps of
    * about 2 µs. No log entry may be applied until the generator has finished.
    */
-  ask(query: Query, limits: PageLimits): Steps<QueryResult>;
-  ask(query: AnyQuery, limits: PageLimits): Steps<AnyQueryResult>;
+  queryInSteps(query: Query, limits: PageLimits): Resumable<QueryResult>;
+  queryInSteps(query: AnyQuery, limits: PageLimits): Resumable<AnyQueryResult>;
 
-  /** A summary of the stored history. The leader passes it to `compactionDue` to decide what to compact. */
+  /** A summary of the stored history. The leader passes it to `dueCompactRevision` to decide what to compact. */
   readonly history: HistoryInfo;
 
   /** The ordered log of key changes from which watches are served. */
   readonly changes: ChangeLog;
 
   /**
-   * Reclaims memory, without affecting any reply or digest. Call this method when the node is idle.
+   * Reclaims memory, without affecting any response or digest. Call this method when the node is idle.
    *
-   * - Frees at most `eventsMax` history events (key changes) that compaction has made unreadable, at about 0.1 µs each,
+   * - Frees at most `maxEvents` history events (key changes) that compaction has made unreadable, at about 0.1 µs each,
    *   and returns how many were freed. Events at position `before` or later are kept.
    * - Spends about as much time again on defragmenting the storage of values (rows/value-blocks.ts).
    */
-  cleanUp(eventsMax: number, before?: ChangePlace): number;
+  cleanUp(maxEvents: number, before?: ChangePosition): number;
 
   /** Statistics of value storage on this node: the bytes in memory and on disk, and the number of reads from each. */
-  readonly values: ValueStatus;
+  readonly values: ValueStorageStats;
 
   /**
    * Returns the hash of the replicated state as 32 lower-case hex digits. Barring hash collisions, two nodes have equal
@@ -151,15 +156,15 @@ export interface StateMachine {
    * Turns a state loaded from a backup into the initial state of a new cluster (new-cluster.ts). Never call it in a
    * running node.
    */
-  beginNewCluster(beginning: Beginning): void;
+  beginNewCluster(beginning: NewClusterIdentity): void;
 
   /** Frees the values stored on disk. The state machine must not be used afterwards. */
   close(): void;
 }
 
-export interface TableUses {
-  readonly sessions: TableUse;
-  readonly leases: TableUse;
-  readonly fences: TableUse;
-  readonly fencedOff: FencedOff | null;
+export interface TableOccupancies {
+  readonly sessions: TableOccupancy;
+  readonly leases: TableOccupancy;
+  readonly fences: TableOccupancy;
+  readonly lastFencedWrite: FencedWrite | null;
 }

@@ -8,9 +8,9 @@ import { defineOp } from './spec.ts';
 export const compact = defineOp({
   tag: 4,
   since: 2,
-  lane: 'normal',
-  who: 'admin',
+  priority: 'normal',
+  permission: 'admin',
   request: { revision: 'revision' },
-  /** `floor` is the oldest revision that can be read. */
-  reply: { floor: 'count' },
+  /** `compactRevision` is the oldest revision that can be read. */
+  response: { compactRevision: 'count' },
 });

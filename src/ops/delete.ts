@@ -4,13 +4,13 @@ import { defineWrite } from './spec.ts';
 export const remove = defineWrite({
   tag: 2,
   since: 2,
-  lane: 'normal',
+  priority: 'normal',
   request: {
     target: 'target',
     /** Allowed only if `target` is a single key. A range delete with conditions is refused before it enters the log. */
     conditions: 'conditions',
     returnPrevious: 'returnPrevious',
   },
-  reply: { deleted: 'count', previous: 'records' },
+  response: { deleted: 'count', previous: 'records' },
   touches: ({ target }) => [{ does: 'delete', key: target.start, end: target.end }],
 });

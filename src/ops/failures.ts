@@ -9,14 +9,14 @@ import type { KvRecord, Revision } from './records.ts';
  *   token:ci            the name of the access token
  *   address:10.0.0.7    the IP address of a client that has neither a certificate nor a token
  *
- * `wire/names/callers.ts` creates and validates these strings.
+ * `wire/names/principals.ts` creates and validates these strings.
  */
-export type ClientCaller = `cert:${string}` | `token:${string}` | `address:${string}`;
+export type ClientPrincipal = `cert:${string}` | `token:${string}` | `address:${string}`;
 
 /** The sender of a request: a client's identity, or `node` for a node's own request, such as a lease expiry. */
-export type Caller = ClientCaller | 'node';
+export type Principal = ClientPrincipal | 'node';
 
-export interface FailureReply {
+export interface FailureResponse {
   readonly type: 'failure';
   readonly revision: Revision;
   readonly failure: Failure;
@@ -31,13 +31,13 @@ export type Failure =
   /** A step of a transaction failed, so no step took effect. `at` is the step's path, such as `do[1].otherwise[0]`. */
   | { readonly code: 'TXN_FAILED'; readonly at: string; readonly cause: StepFailure };
 
-/** The client has used up its quota of sessions, leases or fenced prefixes (caller-shares.ts). */
-export type QuotaFailure = TooMany<'TOO_MANY_SESSIONS' | 'TOO_MANY_LEASES' | 'TOO_MANY_FENCES'>;
+/** The client has used up its quota of sessions, leases or fenced prefixes (principal-quotas.ts). */
+export type QuotaFailure = QuotaExceeded<'TOO_MANY_SESSIONS' | 'TOO_MANY_LEASES' | 'TOO_MANY_FENCES'>;
 
-type TooMany<Code extends string> = Code extends string
+type QuotaExceeded<Code extends string> = Code extends string
   ? {
       readonly code: Code;
-      readonly caller: Caller;
+      readonly principal: Principal;
       /** How many sessions, leases or fenced prefixes (depending on `code`) this client already has. */
       readonly own: number;
       readonly free: number;
@@ -53,14 +53,16 @@ export type StepFailure =
   | { readonly code: 'FENCED'; readonly current: Revision | null }
   | { readonly code: 'NOT_A_COUNTER' }
   | { readonly code: 'COUNTER_OVERFLOW'; readonly value: bigint }
-  /** The requested revision was removed by compaction. `floor` is the oldest revision that can still be read. */
-  | { readonly code: 'COMPACTED'; readonly floor: Revision }
+  /**
+   * The requested revision was removed by compaction. `compactRevision` is the oldest revision that can still be read.
+   */
+  | { readonly code: 'COMPACTED'; readonly compactRevision: Revision }
   /** The requested revision does not exist yet. `revision` is the store's current revision. */
   | { readonly code: 'FUTURE_REVISION'; readonly revision: Revision }
   | { readonly code: 'LEASE_NOT_FOUND'; readonly lease: bigint }
   /** A step of a transaction changes a key that an earlier step has already changed. */
   | { readonly code: 'DUPLICATE_KEY' }
-  /** The records in the result exceed the size limit for one reply, which is `limit` bytes. */
+  /** The records in the result exceed the size limit for one response, which is `limit` bytes. */
   | { readonly code: 'RESULT_TOO_LARGE'; readonly limit: number };
 
 /**
@@ -69,12 +71,12 @@ export type StepFailure =
  */
 export type SessionFailure =
   /** The session was opened by another client identity, `owner`. */
-  | { readonly code: 'SESSION_NOT_OWNED'; readonly owner: Caller }
+  | { readonly code: 'SESSION_NOT_OWNED'; readonly owner: Principal }
   /** The session does not exist: it expired or was closed. */
   | { readonly code: 'SESSION_EXPIRED' }
-  /** The client has already acknowledged the reply to this request, so the session no longer stores the reply. */
+  /** The client has already acknowledged the response to this request, so the session no longer stores the response. */
   | { readonly code: 'SEQUENCE_ACKNOWLEDGED'; readonly acknowledgedThrough: number }
   /** The client has cancelled this request with a `resolve` operation, so the request is never executed. */
   | { readonly code: 'RESOLVED_NEVER' }
-  /** The session stores too many or too large replies. The client must acknowledge some and then retry. */
+  /** The session stores too many or too large responses. The client must acknowledge some and then retry. */
   | { readonly code: 'TOO_MANY_UNACKNOWLEDGED'; readonly acknowledgedThrough: number };

@@ -1,8 +1,8 @@
 /**
  * Operations for fencing, which keeps a former lock holder from writing.
  *
- * A lock is a wait queue of keys under one prefix, called its line. Each client in the queue has a ticket: a key that
- * ends with the revision that created it. The client with the first ticket holds the lock, and that ticket's create
+ * A lock is a wait queue of keys under one prefix. Each client in the queue has a sequential key: a key that
+ * ends with the revision that created it. The client with the first sequential key holds the lock, and its create
  * revision is the fencing token. So every holder has a higher token than all earlier holders.
  *
  *   ~lock/nightly#0000000000000042   holds the lock; the token is 42
@@ -12,24 +12,24 @@
  * every write under that prefix must carry a token. A cluster that was restored from a backup accepts only the tokens
  * that it has issued itself.
  *
- * These operations create no revision, so the `revision` of their replies is the store's current one.
+ * These operations create no revision, so the `revision` of their responses is the store's current one.
  */
 import { defineOp } from './spec.ts';
 
 /**
- * Makes writes under `prefix` require the fencing token of the lock whose wait queue is under `line`. Replaces any
+ * Makes writes under `prefix` require the fencing token of the lock whose wait queue is under `waitQueue`. Replaces any
  * earlier fence on that prefix.
  */
 export const fenceSet = defineOp({
   tag: 15,
   since: 2,
-  lane: 'normal',
-  who: 'admin',
-  request: { prefix: 'fencedPrefix', line: 'key' },
-  reply: {},
+  priority: 'normal',
+  permission: 'admin',
+  request: { prefix: 'fencedPrefix', waitQueue: 'key' },
+  response: {},
   // If one began with the other, a client could need the lock's token to add its own key to the wait queue.
-  check: ({ prefix, line }) =>
-    prefix.every((byte, at) => byte === (line[at] ?? byte))
+  check: ({ prefix, waitQueue }) =>
+    prefix.every((byte, at) => byte === (waitQueue[at] ?? byte))
       ? 'the fenced prefix must not overlap the keys of its own lock or election'
       : null,
 });
@@ -38,9 +38,9 @@ export const fenceSet = defineOp({
 export const fenceRemove = defineOp({
   tag: 16,
   since: 2,
-  lane: 'normal',
-  who: 'admin',
+  priority: 'normal',
+  permission: 'admin',
   request: { prefix: 'key' },
   /** `removed` is false if the prefix was not fenced. */
-  reply: { removed: 'bool' },
+  response: { removed: 'bool' },
 });

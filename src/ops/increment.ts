@@ -4,11 +4,11 @@ import { defineWrite } from './spec.ts';
 export const increment = defineWrite({
   tag: 3,
   since: 2,
-  lane: 'sheddable',
+  priority: 'sheddable',
   commutes: true,
   request: { key: 'key', by: 'int64' },
-  reply: { value: 'int64' },
-  // The reply has the sum, so an increment also reads its key.
+  response: { value: 'int64' },
+  // The response has the sum, so an increment also reads its key.
   touches: ({ key }) => [
     { does: 'write', key, keepsSize: true },
     { does: 'read', key },

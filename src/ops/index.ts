@@ -1,7 +1,7 @@
 /** The table of all operations, and the types that are derived from it. */
 import { compact } from './compact.ts';
 import { remove } from './delete.ts';
-import type { FailureReply } from './failures.ts';
+import type { FailureResponse } from './failures.ts';
 import { fenceRemove, fenceSet } from './fences.ts';
 import { increment } from './increment.ts';
 import { leaseExpire, leaseGrant, leaseRenew, leaseRevoke } from './leases.ts';
@@ -9,7 +9,7 @@ import { put } from './put.ts';
 import type { Read, ReadResult } from './reads.ts';
 import type { Revision } from './records.ts';
 import { resolve, sessionClose, sessionExpire, sessionOpen, sessionRenew } from './sessions.ts';
-import type { OpSpec, PlainFieldTypes, PlainReplyFieldTypes, Values } from './spec.ts';
+import type { OpSpec, PlainFieldTypes, PlainResponseFieldTypes, OpFieldValues } from './spec.ts';
 import { type Txn, txn } from './txn.ts';
 
 /** Every operation under its `type`, in the order of the tags. */
@@ -41,36 +41,37 @@ export interface FieldTypes extends PlainFieldTypes {
   steps: readonly TxnStep[];
 }
 
-export interface ReplyFieldTypes extends PlainReplyFieldTypes {
+export interface ResponseFieldTypes extends PlainResponseFieldTypes {
   results: readonly StepResult[];
   resolution: Resolution;
 }
 
 /** Merges an intersection into one object type, which is easier to read in the compiler's messages. */
-type Merged<T> = { [K in keyof T]: T[K] };
+type Simplify<T> = { [K in keyof T]: T[K] };
 
-type Operations = {
+type OperationsByName = {
   [N in OpName]: N extends 'txn'
     ? TxnOperation
-    : Merged<{ readonly type: N } & Values<Ops[N]['request'], FieldTypes>>;
+    : Simplify<{ readonly type: N } & OpFieldValues<Ops[N]['request'], FieldTypes>>;
 };
-type Replies = {
-  [N in OpName]: Merged<
-    { readonly type: N; readonly revision: Revision } & Values<Ops[N]['reply'], ReplyFieldTypes>
+type ResponsesByName = {
+  [N in OpName]: Simplify<
+    { readonly type: N; readonly revision: Revision } & OpFieldValues<Ops[N]['response'], ResponseFieldTypes>
   >;
 };
 
-export type OperationOf<N extends OpName> = Operations[N];
-export type ReplyOf<N extends OpName> = Replies[N];
+export type OperationOf<N extends OpName> = OperationsByName[N];
+export type ResponseOf<N extends OpName> = ResponsesByName[N];
 
 export type Operation = OperationOf<OpName>;
 /**
- * The reply to an applied operation. `revision` is the revision of the change, or the current one if nothing changed.
+ * The response to an applied operation. `revision` is the revision of the change, or the current one if nothing
+ * changed.
  */
-export type Reply = ReplyOf<OpName> | FailureReply;
+export type OperationResponse = ResponseOf<OpName> | FailureResponse;
 
 export type WriteOperation = OperationOf<WriteName>;
-export type WriteReply = ReplyOf<WriteName>;
+export type WriteResponse = ResponseOf<WriteName>;
 export type PutOperation = OperationOf<'put'>;
 export type DeleteOperation = OperationOf<'delete'>;
 export type IncrementOperation = OperationOf<'increment'>;
@@ -87,31 +88,33 @@ export type DataOperation = Exclude<Operation, SessionOperation>;
 
 export type TxnOperation = Txn<TxnStep>;
 export type TxnStep = WriteOperation | Read | TxnOperation;
-export type TxnReply = ReplyOf<'txn'>;
-export type StepResult = WriteReply | ReadResult | TxnReply;
+export type TxnResponse = ResponseOf<'txn'>;
+export type StepResult = WriteResponse | ReadResult | TxnResponse;
 
 /** A transaction that only reads is a query and does not enter the log. */
 export type ReadTxn = Txn<ReadStep>;
 export type ReadStep = Read | ReadTxn;
 
-export type Resolution = { readonly type: 'applied'; readonly reply: Reply } | { readonly type: 'never' };
+export type Resolution =
+  | { readonly type: 'applied'; readonly response: OperationResponse }
+  | { readonly type: 'never' };
 
-/** What a handler returns: the reply, or a generator that works in steps and then returns the reply. */
-export type Handled<N extends OpName> =
-  | ReplyOf<N>
-  | FailureReply
-  | Generator<unknown, ReplyOf<N> | FailureReply>;
+/** What a handler returns: the response, or a generator that works in steps and then returns the response. */
+export type HandlerResult<N extends OpName> =
+  | ResponseOf<N>
+  | FailureResponse
+  | Generator<unknown, ResponseOf<N> | FailureResponse>;
 
 /** A table with a function for each of the operations `Names`. A missing or wrongly typed row does not compile. */
-export type Handlers<State, Names extends OpName> = {
-  readonly [N in Names]: (state: State, operation: OperationOf<N>) => Handled<N>;
+export type OperationHandlers<State, Names extends OpName> = {
+  readonly [N in Names]: (state: State, operation: OperationOf<N>) => HandlerResult<N>;
 };
 
 /** The same table for code that treats all operations alike. */
 export const SPECS: Readonly<Record<OpName, OpSpec>> = OPS;
 
 export function isRead(step: Operation | TxnStep): step is Read {
-  return step.type === 'get' || step.type === 'scan' || step.type === 'past';
+  return step.type === 'get' || step.type === 'scan' || step.type === 'historical';
 }
 
 export function isWrite(step: Operation | TxnStep): step is WriteOperation {
@@ -119,10 +122,10 @@ export function isWrite(step: Operation | TxnStep): step is WriteOperation {
 }
 
 /** Returns the feature level that a cluster needs for the operation. Both branches of a transaction count. */
-export function levelOf(step: Operation | TxnStep): number {
+export function featureLevelOf(step: Operation | TxnStep): number {
   if (isRead(step)) return 0;
   const { since } = OPS[step.type];
   return step.type === 'txn'
-    ? Math.max(since, ...step.do.map(levelOf), ...step.otherwise.map(levelOf))
+    ? Math.max(since, ...step.do.map(featureLevelOf), ...step.otherwise.map(featureLevelOf))
     : since;
 }

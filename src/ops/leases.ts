@@ -11,20 +11,20 @@ import { defineOp } from './spec.ts';
 export const leaseGrant = defineOp({
   tag: 11,
   since: 2,
-  lane: 'normal',
-  who: 'writer',
+  priority: 'normal',
+  permission: 'writer',
   request: { id: 'int64', ttlMs: 'ttlMs' },
-  reply: { lease: 'int64', ttlMs: 'count' },
+  response: { lease: 'int64', ttlMs: 'count' },
 });
 
 export const leaseRenew = defineOp({
   tag: 12,
   since: 2,
-  lane: 'renewal',
-  who: 'owner',
+  priority: 'renewal',
+  permission: 'owner',
   request: { ids: 'renewedIds' },
   /** `ttlsMs` has the remaining time of each lease, in the order of the request; 0 for a lease that does not exist. */
-  reply: { ttlsMs: 'counts' },
+  response: { ttlsMs: 'counts' },
 });
 
 /**
@@ -34,11 +34,11 @@ export const leaseRenew = defineOp({
 export const leaseRevoke = defineOp({
   tag: 13,
   since: 2,
-  lane: 'normal',
-  who: 'owner',
+  priority: 'normal',
+  permission: 'owner',
   endsLeases: true,
   request: { id: 'int64' },
-  reply: { deleted: 'count' },
+  response: { deleted: 'count' },
 });
 
 /**
@@ -49,10 +49,10 @@ export const leaseRevoke = defineOp({
 export const leaseExpire = defineOp({
   tag: 14,
   since: 2,
-  lane: 'expiry',
-  who: 'leader',
+  priority: 'expiry',
+  permission: 'leader',
   endsLeases: true,
   request: { term: 'count', ids: 'ids' },
   /** `expired` lists the leases that were removed. `deleted` is the number of keys that were deleted with them. */
-  reply: { expired: 'ids', deleted: 'count' },
+  response: { expired: 'ids', deleted: 'count' },
 });

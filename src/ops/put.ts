@@ -4,7 +4,7 @@ import { defineWrite } from './spec.ts';
 export const put = defineWrite({
   tag: 1,
   since: 2,
-  lane: 'sheddable',
+  priority: 'sheddable',
   request: {
     key: 'key',
     /** The new value, or `keep` to leave the current value unchanged. With `keep` the key must exist. */
@@ -20,8 +20,8 @@ export const put = defineWrite({
      * If set, the put appends its revision to the key as 16 digits, like a sequential node in ZooKeeper. The resulting
      * key is always new, so such a put must not have conditions.
      */
-    ticket: 'ticket',
+    sequential: 'sequential',
   },
-  reply: { previous: 'record' },
-  touches: ({ key, ticket }) => [{ does: 'write', key, isPrefix: ticket }],
+  response: { previous: 'record' },
+  touches: ({ key, sequential }) => [{ does: 'write', key, isPrefix: sequential }],
 });

@@ -1,7 +1,7 @@
 /** The reads of records, and their results. A read is a query of its own, or a step of a transaction. */
 import type { Bytes, KeyRange, KvRecord, Revision } from './records.ts';
 
-export type Read = GetQuery | ScanQuery | PastQuery;
+export type Read = GetQuery | ScanQuery | HistoricalQuery;
 
 /** Reads several keys at one revision. The result has a record or null for each key, in the order of `keys`. */
 export interface GetQuery {
@@ -24,8 +24,8 @@ export interface ScanQuery {
  * A get or scan at an earlier revision. Revision 0 means the current revision. For a consistent paginated scan, request
  * every page at the revision of the first page.
  */
-export interface PastQuery {
-  readonly type: 'past';
+export interface HistoricalQuery {
+  readonly type: 'historical';
   readonly revision: Revision;
   readonly read: GetQuery | ScanQuery;
   /**
@@ -42,7 +42,7 @@ export interface RevisionFilter {
   readonly maxCreateRevision: Revision;
 }
 
-export type ReadResult = GetResult | ScanResult | PastResult;
+export type ReadResult = GetResult | ScanResult | HistoricalResult;
 
 export interface GetResult {
   readonly type: 'get';
@@ -63,8 +63,8 @@ export interface ScanResult {
  * that did not exist at that revision. So more pages may follow an empty page, and a count may cover only part of the
  * range.
  */
-export interface PastResult {
-  readonly type: 'past';
+export interface HistoricalResult {
+  readonly type: 'historical';
   readonly result: GetResult | ScanResult;
   /**
    * The last key that the scan examined, which need not be in the result. The next page starts beyond this key, in the

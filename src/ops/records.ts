@@ -38,11 +38,11 @@ export type Condition =
 
 /**
  * A fencing token sent with a write, and the lock that the token belongs to. The token is valid while it equals the
- * create revision of the first key in the lock's wait queue. `line` is the key prefix of that queue.
+ * create revision of the first key in the lock's wait queue. `waitQueue` is the key prefix of that queue.
  */
 export interface Fence {
   /** The key prefix of the lock's wait queue; never empty. */
-  readonly line: Bytes;
+  readonly waitQueue: Bytes;
   readonly token: Revision;
 }
 

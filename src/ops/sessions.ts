@@ -1,50 +1,50 @@
 /**
- * Operations on client sessions, which deduplicate requests. A request with a session id and a sequence number takes effect
- * once, even if it appears in the log several times. Session operations themselves are not deduplicated. Repeating them
- * is harmless, except that a repeated `sessionOpen` creates a second session, which expires unused.
+ * Operations on client sessions, which deduplicate requests. A request with a session id and a sequence number takes
+ * effect once, even if it appears in the log several times. Session operations themselves are not deduplicated.
+ * Repeating them is harmless, except that a repeated `sessionOpen` creates a second session, which expires unused.
  *
  * A session belongs to the client identity that opened it. All clients without a certificate or token count as one
- * owner (`isSameOwner`), so they could use each other's sessions. To prevent that, a client chooses a secret when it opens
- * a session. A session therefore has two identifiers:
+ * owner (`isSameOwner`), so they could use each other's sessions. To prevent that, a client chooses a secret when it
+ * opens a session. A session therefore has two identifiers:
  *
  *   number   public   the log position of its `sessionOpen`   shown by `sessionList`; the owner can close by number
  *   id       secret   number XOR secret                       used for everything else
  *
- * These operations create no revision, so the `revision` of their replies is the store's current one.
+ * These operations create no revision, so the `revision` of their responses is the store's current one.
  */
 import { defineOp } from './spec.ts';
 
 /**
- * Opens a session, which expires if it is not renewed within `ttlMs` (at most `SESSION_TTL_MS_MAX`). `secret` is 63
+ * Opens a session, which expires if it is not renewed within `ttlMs` (at most `MAX_SESSION_TTL_MS`). `secret` is 63
  * random bits that make the session's id unguessable; 0 if omitted.
  */
 export const sessionOpen = defineOp({
   tag: 6,
   since: 2,
-  lane: 'keepAlive',
-  who: 'writer',
+  priority: 'keepAlive',
+  permission: 'writer',
   request: { ttlMs: 'sessionTtlMs', secret: 'secret' },
-  reply: { session: 'int64' },
+  response: { session: 'int64' },
 });
 
 export const sessionRenew = defineOp({
   tag: 7,
   since: 2,
-  lane: 'renewal',
-  who: 'owner',
+  priority: 'renewal',
+  permission: 'owner',
   request: { ids: 'renewedIds' },
   /** `ttlsMs` has the remaining time of each session, in the order of the request; 0 for an unknown session. */
-  reply: { ttlsMs: 'counts' },
+  response: { ttlsMs: 'counts' },
 });
 
-/** Closes a session and drops its stored replies. `id` is either the session's secret id or its public number. */
+/** Closes a session and drops its stored responses. `id` is either the session's secret id or its public number. */
 export const sessionClose = defineOp({
   tag: 8,
   since: 2,
-  lane: 'normal',
-  who: 'owner',
+  priority: 'normal',
+  permission: 'owner',
   request: { id: 'int64' },
-  reply: { closed: 'bool' },
+  response: { closed: 'bool' },
 });
 
 /**
@@ -55,18 +55,18 @@ export const sessionClose = defineOp({
 export const sessionExpire = defineOp({
   tag: 9,
   since: 2,
-  lane: 'expiry',
-  who: 'leader',
+  priority: 'expiry',
+  permission: 'leader',
   request: { term: 'count', ids: 'ids' },
-  reply: { expired: 'ids' },
+  response: { expired: 'ids' },
 });
 
-/** Asks whether a request was applied. If it was not, cancels it, so that the answer stays true. */
+/** Asks whether a request was applied. If it was not, cancels it, so that the response stays true. */
 export const resolve = defineOp({
   tag: 10,
   since: 2,
-  lane: 'normal',
-  who: 'owner',
+  priority: 'normal',
+  permission: 'owner',
   request: { session: 'int64', sequence: 'count' },
-  reply: { resolution: 'resolution' },
+  response: { resolution: 'resolution' },
 });

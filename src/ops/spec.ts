@@ -20,16 +20,16 @@ export interface PlainFieldTypes {
   target: KeyRange;
   /** The handler checks them. They need the right to read the written keys, because a CONFLICT has the record. */
   conditions: readonly Condition[];
-  /** Whether the reply has the replaced records. If set, it needs the right to read the written keys. */
+  /** Whether the response has the replaced records. If set, it needs the right to read the written keys. */
   returnPrevious: boolean;
   fence: Fence;
   valueOrKeep: Bytes | 'keep';
   lease: bigint | 'keep';
-  ticket: true;
+  sequential: true;
   compares: readonly Compare[];
   /** A time to live, from 100 to 2^40 milliseconds. */
   ttlMs: number;
-  /** A time to live of at most `SESSION_TTL_MS_MAX`. */
+  /** A time to live of at most `MAX_SESSION_TTL_MS`. */
   sessionTtlMs: number;
   /** An integer of 63 bits. */
   secret: bigint;
@@ -40,8 +40,8 @@ export interface PlainFieldTypes {
   fencedPrefix: Bytes;
 }
 
-/** The types of a reply's fields. Stored data is returned only as records, because replies are limited by them. */
-export interface PlainReplyFieldTypes {
+/** The types of a response's fields. Stored data is returned only as records, because responses are limited by them. */
+export interface PlainResponseFieldTypes {
   count: number;
   counts: readonly number[];
   int64: bigint;
@@ -51,20 +51,22 @@ export interface PlainReplyFieldTypes {
   records: readonly KvRecord[];
 }
 
-/** Maps the name of each field to its type. The types that contain other operations or replies are in index.ts. */
-export type Fields = Readonly<Record<string, keyof PlainFieldTypes | 'steps'>>;
-export type ReplyFields = Readonly<Record<string, keyof PlainReplyFieldTypes | 'results' | 'resolution'>>;
+/** Maps the name of each field to its type. The types that contain other operations or responses are in index.ts. */
+export type RequestFields = Readonly<Record<string, keyof PlainFieldTypes | 'steps'>>;
+export type ResponseFields = Readonly<
+  Record<string, keyof PlainResponseFieldTypes | 'results' | 'resolution'>
+>;
 
 /** A request may omit the fields of these types. */
-export type OptionalType = 'fence' | 'lease' | 'ticket' | 'secret';
+export type OptionalType = 'fence' | 'lease' | 'sequential' | 'secret';
 
 /** The object that the fields `F` describe. */
-export type Values<F, Types = PlainFieldTypes> = {
+export type OpFieldValues<F, Types = PlainFieldTypes> = {
   readonly [K in keyof F as F[K] extends OptionalType ? never : K]: Types[F[K] & keyof Types];
 } & { readonly [K in keyof F as F[K] extends OptionalType ? K : never]?: Types[F[K] & keyof Types] };
 
 /** Keys that a request reads or changes. Rights, audit, fences and the checks of transactions are derived from them. */
-export type Access =
+export type KeyAccess =
   | {
       readonly does: 'write';
       readonly key: Bytes;
@@ -75,7 +77,7 @@ export type Access =
       readonly keepsSize?: true;
     }
   | {
-      /** `read` means that the reply, or a failure, reveals something about the stored records. */
+      /** `read` means that the response, or a failure, reveals something about the stored records. */
       readonly does: 'read' | 'delete';
       readonly key: Bytes;
       /** The end of a range that begins at `key`, as in `KeyRange`. */
@@ -87,17 +89,17 @@ export type Access =
  * How an operation is treated under load. A write that adds data can be retried later. A write that frees something or
  * keeps something alive must get through.
  *
- *   lane        under overload    processed                               counts towards the in-flight limit for
+ *   priority    under overload    processed                               counts towards the in-flight limit for
  *   sheddable   may be rejected   in the order of the client's requests   requests
  *   normal      never rejected    in the order of the client's requests   requests
  *   keepAlive   never rejected    in the order of the client's requests   renewals
  *   renewal     never rejected    before everything else                  renewals
  *   expiry      the leader's own  after all pending renewals
  */
-export type Lane = 'sheddable' | 'normal' | 'keepAlive' | 'renewal' | 'expiry';
+export type OperationPriority = 'sheddable' | 'normal' | 'keepAlive' | 'renewal' | 'expiry';
 
 /**
- * Who may send an operation if there are access rules.
+ * Which principals may send an operation if there are access rules.
  *
  *   keys     a principal with the rights to all keys that the request touches
  *   writer   a principal that may write some key. For leases and sessions: they take memory, and serve only writes
@@ -105,49 +107,49 @@ export type Lane = 'sheddable' | 'normal' | 'keepAlive' | 'renewal' | 'expiry';
  *   admin    a principal with the right `all`, because the operation affects all clients. It is always audited
  *   leader   no client, with or without rules
  */
-export type Who = 'keys' | 'writer' | 'owner' | 'admin' | 'leader';
+export type Permission = 'keys' | 'writer' | 'owner' | 'admin' | 'leader';
 
 export interface OperationLimits {
-  readonly keyBytesMax: number;
-  readonly valueBytesMax: number;
+  readonly maxKeyBytes: number;
+  readonly maxValueBytes: number;
 }
 
-export interface OpSpec<Q = Fields, R = ReplyFields, Request = object> {
+export interface OpSpec<Q = RequestFields, R = ResponseFields, Args = object> {
   /** The number of the operation in the log and on the wire, up to 255. It must never change. */
   readonly tag: number;
   /** The feature level that introduced the operation. Nodes reject it until the cluster has this level. */
   readonly since: number;
-  readonly lane: Lane;
-  readonly who: Who;
+  readonly priority: OperationPriority;
+  readonly permission: Permission;
   /** The fields of the request, in the order of their bytes. */
   readonly request: Q;
-  /** The fields of the reply, in the order of their bytes. Every reply also has `type` and `revision`. */
-  readonly reply: R;
+  /** The fields of the response, in the order of their bytes. Every response also has `type` and `revision`. */
+  readonly response: R;
   /**
    * Returns why the request is invalid, or null. For rules that the field types do not express. It also runs when an
    * entry is read from the log, without limits, so a later version must not make it stricter.
    */
-  check?(request: Request, limits: OperationLimits): string | null;
+  check?(request: Args, limits: OperationLimits): string | null;
   /** The operation deletes the keys of leases, so it may take long although it names no key. */
   readonly endsLeases?: true;
   /** The order of two such operations on one key does not matter, so the SDK may retry one after the other. */
   readonly commutes?: true;
 }
 
-export interface WriteSpec<Q, R, Request> extends OpSpec<Q, R, Request> {
-  /** Returns every key that the handler changes or reveals. Conditions and fences are added by `touchesOf`. */
-  touches(request: Request): readonly [Access, ...Access[]];
+export interface WriteSpec<Q, R, Args> extends OpSpec<Q, R, Args> {
+  /** Returns every key that the handler changes or reveals. Conditions and fences are added by `touchedKeysOf`. */
+  touches(request: Args): readonly [KeyAccess, ...KeyAccess[]];
 }
 
 /** Requires that the fields of the common header are named after their types, because they are found by name. */
-type WellNamed<Q> = {
+type CheckedHeaderFields<Q> = {
   readonly [K in keyof Q]: Q[K] extends 'conditions' | 'returnPrevious' | 'fence' ? K : unknown;
 };
 
 /** Describes an operation that changes no record by its key. */
-export function defineOp<const Q extends Fields, const R extends ReplyFields>(
-  spec: OpSpec<Q, R, Values<Q>>,
-): OpSpec<Q, R, Values<Q>> {
+export function defineOp<const Q extends RequestFields, const R extends ResponseFields>(
+  spec: OpSpec<Q, R, OpFieldValues<Q>>,
+): OpSpec<Q, R, OpFieldValues<Q>> {
   return spec;
 }
 
@@ -155,8 +157,10 @@ export function defineOp<const Q extends Fields, const R extends ReplyFields>(
  * Describes an operation that changes records. It can be a step of a transaction, and gets the optional field `fence`:
  * with a fencing token, it takes effect only if that is the token of the lock's current holder.
  */
-export function defineWrite<const Q extends Fields, const R extends ReplyFields>(
-  spec: Omit<WriteSpec<Q, R, Values<Q>>, 'who' | 'endsLeases'> & { readonly request: WellNamed<Q> },
-): WriteSpec<Q & { readonly fence: 'fence' }, R, Values<Q>> {
-  return { ...spec, who: 'keys', request: { ...spec.request, fence: 'fence' } };
+export function defineWrite<const Q extends RequestFields, const R extends ResponseFields>(
+  spec: Omit<WriteSpec<Q, R, OpFieldValues<Q>>, 'permission' | 'endsLeases'> & {
+    readonly request: CheckedHeaderFields<Q>;
+  },
+): WriteSpec<Q & { readonly fence: 'fence' }, R, OpFieldValues<Q>> {
+  return { ...spec, permission: 'keys', request: { ...spec.request, fence: 'fence' } };
 }

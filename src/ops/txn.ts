@@ -18,10 +18,10 @@ export interface Txn<Step> {
 export const txn = defineOp({
   tag: 5,
   since: 2,
-  lane: 'sheddable',
-  who: 'keys',
+  priority: 'sheddable',
+  permission: 'keys',
   request: { when: 'compares', do: 'steps', otherwise: 'steps' },
-  reply: {
+  response: {
     /** Whether all comparisons of the transaction were true, so that its `do` branch was executed. */
     succeeded: 'bool',
     /** One result for each executed step. */

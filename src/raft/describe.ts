@@ -1,11 +1,11 @@
 import { unreachable } from './contract/assert.ts';
 import type { Entry } from './contract/entry.ts';
-import type { Leadership, Settled, Write } from './contract/io.ts';
+import type { LeadershipStatus, RaftResult, LogWrite } from './contract/io.ts';
 import type { Message } from './contract/message.ts';
-import type { MemberId, Position } from './contract/types.ts';
+import type { MemberId, LogPosition } from './contract/types.ts';
 
 /** Describes messages and events in one line, for logs, traces and tests. A position is written `index@term`. */
-export function describePosition(position: Position): string {
+export function describePosition(position: LogPosition): string {
   return `${position.index}@${position.term}`;
 }
 
@@ -22,36 +22,36 @@ export function describeContent(message: Message): string {
   switch (message.type) {
     case 'preVote':
       return `pre-vote request, log ends at ${describePosition(message.last)}`;
-    case 'preVoteReply':
-      return message.granted ? 'pre-vote granted' : `pre-vote refused${logEnd(message.ahead)}`;
+    case 'preVoteResponse':
+      return message.granted ? 'pre-vote granted' : `pre-vote refused${describeLogEnd(message.ahead)}`;
     case 'vote':
       return `vote request${message.reason === 'transfer' ? ' (leadership transfer)' : ''}, log ends at ${describePosition(message.last)}`;
-    case 'voteReply':
+    case 'voteResponse':
       return message.granted ? 'vote granted' : 'vote refused';
     case 'append':
-      return `append after ${describePosition(message.prev)}: ${describeRange(message.entries)}, commit ${message.commit}${barrier(message.readSeq)}`;
-    case 'appendReply':
+      return `append after ${describePosition(message.prev)}: ${describeRange(message.entries)}, commit ${message.commit}${describeReadBarrier(message.readSeq)}`;
+    case 'appendResponse':
       return message.result.accepted
-        ? `log matches up to ${message.result.match}${barrier(message.readSeq)}`
-        : `log does not match at ${message.result.prevIndex}, try ${describePosition(message.result.hint)}${barrier(message.readSeq)}`;
+        ? `log matches up to ${message.result.match}${describeReadBarrier(message.readSeq)}`
+        : `log does not match at ${message.result.prevIndex}, try ${describePosition(message.result.hint)}${describeReadBarrier(message.readSeq)}`;
     case 'installSnapshot':
-      return `snapshot offer, log begins after ${describePosition(message.base)}${barrier(message.readSeq)}`;
+      return `snapshot offer, log begins after ${describePosition(message.base)}${describeReadBarrier(message.readSeq)}`;
     case 'timeoutNow':
       return `timeout now (leadership transfer), log ends at ${describePosition(message.last)}`;
     case 'pull':
       return `pull request for entries after ${describePosition(message.after)}`;
-    case 'pullReply':
-      return `pull reply after ${describePosition(message.prev)}: ${describeRange(message.entries)}`;
+    case 'pullResponse':
+      return `pull response after ${describePosition(message.prev)}: ${describeRange(message.entries)}`;
     default:
       return unreachable(message);
   }
 }
 
-function logEnd(ahead: Position | null): string {
+function describeLogEnd(ahead: LogPosition | null): string {
   return ahead === null ? '' : `, log ends at ${describePosition(ahead)}`;
 }
 
-function barrier(readSeq: number): string {
+function describeReadBarrier(readSeq: number): string {
   return readSeq === 0 ? '' : `, read barrier ${readSeq}`;
 }
 
@@ -62,7 +62,7 @@ function describeRange(entries: readonly Entry[]): string {
   return first === last ? describeEntry(first) : `${describeEntry(first)} … ${describeEntry(last)}`;
 }
 
-export function describeWrite(write: Write): string {
+export function describeWrite(write: LogWrite): string {
   const parts: string[] = [];
   if (write.hardState !== null) {
     const { term, votedFor } = write.hardState;
@@ -73,7 +73,7 @@ export function describeWrite(write: Write): string {
   return `write #${write.seq}: ${parts.join('; ')}`;
 }
 
-export function describeLeadership(id: MemberId, { term, leader, role }: Leadership): string {
+export function describeLeadership(id: MemberId, { term, leader, role }: LeadershipStatus): string {
   switch (role) {
     case 'leader':
       return `leads term ${term}`;
@@ -90,19 +90,19 @@ export function describeLeadership(id: MemberId, { term, leader, role }: Leaders
   }
 }
 
-export function describeSettled(settled: Settled): string {
-  switch (settled.type) {
+export function describeResult(result: RaftResult): string {
+  switch (result.type) {
     case 'proposed':
-      return `proposal ${settled.ref} appended at ${describePosition({ index: settled.first, term: settled.term })}`;
-    case 'refused':
-      return `proposal ${settled.ref} refused: ${settled.reason}${settled.leader === null ? '' : `, leader ${settled.leader}`}`;
+      return `proposal ${result.ref} appended at ${describePosition({ index: result.first, term: result.term })}`;
+    case 'rejected':
+      return `proposal ${result.ref} refused: ${result.reason}${result.leader === null ? '' : `, leader ${result.leader}`}`;
     case 'readable':
-      return `read ${settled.ref} can be answered at index ${settled.index}`;
+      return `read ${result.ref} can be answered at index ${result.index}`;
     case 'unreadable':
-      return `read ${settled.ref} must be retried${settled.leader === null ? '' : ` at ${settled.leader}`}`;
+      return `read ${result.ref} must be retried${result.leader === null ? '' : ` at ${result.leader}`}`;
     case 'transferred':
-      return `transfer ${settled.ref} ${settled.ok ? 'succeeded' : 'failed'}`;
+      return `transfer ${result.ref} ${result.ok ? 'succeeded' : 'failed'}`;
     default:
-      return unreachable(settled);
+      return unreachable(result);
   }
 }

@@ -1,27 +1,26 @@
 import { unreachable } from './contract/assert.ts';
-import { onPullReply } from './elections/catch-up.ts';
-import type { Core } from './state/core.ts';
+import type { Role } from './contract/io.ts';
+import type { Append, Message, PullResponse } from './contract/message.ts';
+import type { LogPosition, MemberId, Millis } from './contract/types.ts';
+import { onPullResponse } from './elections/catch-up.ts';
 import {
-  reasonToKeepLeader,
   onPreVote,
-  onPreVoteReply,
+  onPreVoteResponse,
   onTimeoutNow,
   onVote,
-  onVoteReply,
+  onVoteResponse,
+  reasonToKeepLeader,
 } from './elections/election.ts';
-import { onAppend, onInstallSnapshot } from './replication/follower.ts';
-import type { Role } from './contract/io.ts';
-import { onAppendReply } from './replication/leader.ts';
-import type { Message } from './contract/message.ts';
+import { becomeFollower } from './elections/role-transitions.ts';
 import { onPull } from './elections/serve-pull.ts';
-import { becomeFollower } from './elections/transitions.ts';
-import type { MemberId, Millis } from './contract/types.ts';
-import { contradictsCommitted, isWellFormed } from './well-formed.ts';
+import { onAppend, onInstallSnapshot } from './replication/follower.ts';
+import { onAppendResponse } from './replication/leader.ts';
+import type { RaftState } from './state/raft-state.ts';
 
-type MessageOf<T extends Message['type']> = Extract<Message, { readonly type: T }>;
+type MessageOfType<T extends Message['type']> = Extract<Message, { readonly type: T }>;
 
-type Handlers = {
-  readonly [T in Message['type']]: (core: Core, message: MessageOf<T>, now: Millis) => void;
+type MessageHandlers = {
+  readonly [T in Message['type']]: (core: RaftState, message: MessageOfType<T>, now: Millis) => void;
 };
 
 /** Handler for messages that are irrelevant by now: late, duplicated, or meant for a role that has ended. */
@@ -31,90 +30,90 @@ function ignore(): void {}
  * The handler for each role and message type. A handler runs only after the message's term has been checked. The type
  * annotation makes a missing handler a compile error.
  */
-const HANDLERS: { readonly [R in Role]: Handlers } = {
+const HANDLERS: { readonly [R in Role]: MessageHandlers } = {
   follower: {
     preVote: onPreVote,
-    preVoteReply: ignore,
+    preVoteResponse: ignore,
     vote: onVote,
-    voteReply: ignore,
+    voteResponse: ignore,
     append: onAppend,
-    appendReply: ignore,
+    appendResponse: ignore,
     installSnapshot: onInstallSnapshot,
     timeoutNow: onTimeoutNow,
     pull: onPull,
-    pullReply: ignore,
+    pullResponse: ignore,
   },
   preCandidate: {
     preVote: onPreVote,
-    preVoteReply: onPreVoteReply,
+    preVoteResponse: onPreVoteResponse,
     vote: onVote,
-    voteReply: ignore,
+    voteResponse: ignore,
     append: onAppend,
-    appendReply: ignore,
+    appendResponse: ignore,
     installSnapshot: onInstallSnapshot,
     timeoutNow: ignore,
     pull: onPull,
-    pullReply: onPullReply,
+    pullResponse: onPullResponse,
   },
   candidate: {
     preVote: onPreVote,
-    preVoteReply: ignore,
+    preVoteResponse: ignore,
     vote: onVote,
-    voteReply: onVoteReply,
+    voteResponse: onVoteResponse,
     append: onAppend,
-    appendReply: ignore,
+    appendResponse: ignore,
     installSnapshot: onInstallSnapshot,
     timeoutNow: ignore,
     pull: onPull,
-    pullReply: ignore,
+    pullResponse: ignore,
   },
   leader: {
     preVote: onPreVote,
-    preVoteReply: ignore,
+    preVoteResponse: ignore,
     vote: onVote,
-    voteReply: ignore,
+    voteResponse: ignore,
     append: ignore,
-    appendReply: onAppendReply,
+    appendResponse: onAppendResponse,
     installSnapshot: ignore,
     timeoutNow: ignore,
     pull: ignore,
-    pullReply: ignore,
+    pullResponse: ignore,
   },
 };
 
-export function deliver(core: Core, message: Message, now: Millis): void {
+export function dispatchMessage(core: RaftState, message: Message, now: Millis): void {
   if (!isWellFormed(message, core.id)) {
     core.malformed += 1;
     return;
   }
-  if (message.term < core.term) return answerOlder(core, message);
+  if (message.term < core.term) return rejectStaleTerm(core, message);
   if (contradictsCommitted(core, message)) {
     core.malformed += 1;
     return;
   }
-  if (message.term > core.term && !admitNewer(core, message, now)) return;
+  if (message.term > core.term && !handleHigherTerm(core, message, now)) return;
   const handlers = HANDLERS[core.role.kind];
   switch (message.type) {
     case 'preVote':
       return handlers.preVote(core, message, now);
-    case 'preVoteReply':
-      return handlers.preVoteReply(core, message, now);
+    case 'preVoteResponse':
+      return handlers.preVoteResponse(core, message, now);
     case 'vote':
       return handlers.vote(core, message, now);
-    case 'voteReply':
-      return handlers.voteReply(core, message, now);
+    case 'voteResponse':
+      return handlers.voteResponse(core, message, now);
     case 'append':
       return handlers.append(core, message, now);
-    case 'appendReply':
-      return handlers.appendReply(core, message, now);
+    case 'appendResponse':
+      return handlers.appendResponse(core, message, now);
     case 'installSnapshot':
       return handlers.installSnapshot(core, message, now);
     case 'timeoutNow':
       return handlers.timeoutNow(core, message, now);
     case 'pull':
       return handlers.pull(core, message, now);
-    case 'pullReply':
-      return handlers.pullReply(core, message, now);
+    case 'pullResponse':
+      return handlers.pullResponse(core, message, now);
   }
 }
 
@@ -126,15 +125,15 @@ export function deliver(core: Core, message: Message, now: Millis): void {
  * - While this node hears from its leader, it ignores requests for votes and for entries (`pull`), and returns false. A
  *   vote request that is part of a leadership transfer is never ignored.
  */
-function admitNewer(core: Core, message: Message, now: Millis): boolean {
+function handleHigherTerm(core: RaftState, message: Message, now: Millis): boolean {
   switch (message.type) {
     case 'preVote':
       return true;
-    case 'preVoteReply':
+    case 'preVoteResponse':
       if (!message.granted) enterTerm(core, message, null, now);
       return true;
     case 'vote':
-      if (message.reason === 'election' && keepsLeader(core, message, now)) return false;
+      if (message.reason === 'election' && shouldIgnoreCampaign(core, message, now)) return false;
       enterTerm(core, message, null, now);
       return true;
     case 'append':
@@ -143,12 +142,12 @@ function admitNewer(core: Core, message: Message, now: Millis): boolean {
       enterTerm(core, message, message.from, now);
       return true;
     case 'pull':
-      if (keepsLeader(core, message, now)) return false;
+      if (shouldIgnoreCampaign(core, message, now)) return false;
       enterTerm(core, message, null, now);
       return true;
-    case 'voteReply':
-    case 'appendReply':
-    case 'pullReply':
+    case 'voteResponse':
+    case 'appendResponse':
+    case 'pullResponse':
       enterTerm(core, message, null, now);
       return true;
     default:
@@ -157,7 +156,7 @@ function admitNewer(core: Core, message: Message, now: Millis): boolean {
 }
 
 function enterTerm(
-  core: Core,
+  core: RaftState,
   { type, term, from: peer }: Message,
   leader: MemberId | null,
   now: Millis,
@@ -169,7 +168,7 @@ function enterTerm(
   becomeFollower(core, term, leader, now);
 }
 
-function keepsLeader(core: Core, { type, term, from: peer }: Message, now: Millis): boolean {
+function shouldIgnoreCampaign(core: RaftState, { type, term, from: peer }: Message, now: Millis): boolean {
   const reason = reasonToKeepLeader(core, peer, now);
   if (reason === null) return false;
   core.options.explain?.(
@@ -179,22 +178,22 @@ function keepsLeader(core: Core, { type, term, from: peer }: Message, now: Milli
   return true;
 }
 
-/** Refuses a request from an older term. The refusal carries the current term, which the sender then adopts. */
-function answerOlder(core: Core, message: Message): void {
+/** Refuses a request from an older term. The rejection carries the current term, which the sender then adopts. */
+function rejectStaleTerm(core: RaftState, message: Message): void {
   const head = { from: core.id, to: message.from, term: core.term };
   switch (message.type) {
     case 'preVote':
-      core.outbox.push({ type: 'preVoteReply', ...head, granted: false, ahead: null });
+      core.outbox.push({ type: 'preVoteResponse', ...head, granted: false, ahead: null });
       return;
     case 'vote':
-      core.outbox.push({ type: 'voteReply', ...head, granted: false });
+      core.outbox.push({ type: 'voteResponse', ...head, granted: false });
       return;
     case 'append':
     case 'installSnapshot':
-      // Reply with 0 instead of echoing `readSeq` and `sentAt`. The sender may have become leader of the current term
+      // Respond with 0 instead of echoing `readSeq` and `sentAt`. The sender may have become leader of the current term
       // since it sent the request. `readSeq` restarts in each term, so an old value could wrongly confirm a new read.
       core.outbox.push({
-        type: 'appendReply',
+        type: 'appendResponse',
         ...head,
         result: { accepted: false, prevIndex: 0, hint: { index: 0, term: 0 } },
         readSeq: 0,
@@ -203,18 +202,48 @@ function answerOlder(core: Core, message: Message): void {
       return;
     case 'pull':
       core.outbox.push({
-        type: 'pullReply',
+        type: 'pullResponse',
         ...head,
-        asked: message.after,
+        after: message.after,
         prev: { index: 0, term: 0 },
         entries: [],
       });
       return;
-    case 'preVoteReply':
-    case 'voteReply':
-    case 'appendReply':
+    case 'preVoteResponse':
+    case 'voteResponse':
+    case 'appendResponse':
     case 'timeoutNow':
-    case 'pullReply':
+    case 'pullResponse':
       return;
   }
+}
+
+/** Whether the message is consistent with the protocol. Never throws. The caller drops and counts invalid messages. */
+function isWellFormed(message: Message, self: MemberId): boolean {
+  if (message.to !== self || message.from === self) return false;
+  if (message.type === 'installSnapshot') return message.base.term <= message.term;
+  return (message.type !== 'append' && message.type !== 'pullResponse') || areEntriesContiguous(message);
+}
+
+/** Whether the entries follow `prev` without a gap, and their terms neither decrease nor exceed the message's term. */
+function areEntriesContiguous(message: Append | PullResponse): boolean {
+  let { index, term } = message.prev;
+  for (const entry of message.entries) {
+    if (entry.index !== index + 1 || entry.term < term) return false;
+    ({ index, term } = entry);
+  }
+  return term <= message.term;
+}
+
+/**
+ * Whether the sender has another entry where this node has a committed one. The caller drops the message, because its
+ * later entries continue another history. A leader of this or a later term has such an entry only if voters have lost
+ * data (Leader Completeness, Raft §5.4.3). A voter that answers a `pull` may have one from a deposed leader.
+ */
+function contradictsCommitted({ log, committed }: RaftState, message: Message): boolean {
+  const differs = ({ index, term }: LogPosition): boolean =>
+    index <= committed && (log.termAt(index) ?? term) !== term;
+  if (message.type === 'installSnapshot') return differs(message.base);
+  if (message.type !== 'append' && message.type !== 'pullResponse') return false;
+  return differs(message.prev) || (message.prev.index < committed && message.entries.some(differs));
 }

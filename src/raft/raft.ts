@@ -1,41 +1,49 @@
 import type { MembershipAt } from './contract/membership.ts';
-import { takeApply, onApplyFetched } from './replication/apply.ts';
+import { takeEntriesToApply, onApplyFetched } from './replication/apply.ts';
 import { invariant, unreachable } from './contract/assert.ts';
 import { startElectionTimer } from './elections/campaign-timer.ts';
-import type { Core } from './state/core.ts';
-import { deliver } from './dispatch.ts';
+import type { RaftState } from './state/raft-state.ts';
+import { dispatchMessage } from './dispatch.ts';
 import { onElectionTimer, onVoteDurable, sendElectionMessages } from './elections/election.ts';
 import type { Entry } from './contract/entry.ts';
 import { fingerprintOf } from './state/fingerprint.ts';
 import { acknowledgeAppends, takeSnapshotOffer } from './replication/follower.ts';
-import type { DurableState, Fetch, Input, Leadership, Output, RaftOptions, Write } from './contract/io.ts';
-import { advanceCommit, checkQuorum, propose, quorumContact, read } from './replication/leader.ts';
-import { onArriving, onLink } from './elections/link.ts';
+import type {
+  DurableState,
+  LogFetch,
+  RaftInput,
+  LeadershipStatus,
+  RaftOutput,
+  RaftOptions,
+  LogWrite,
+} from './contract/io.ts';
+import { advanceCommit, checkQuorum, propose, lastQuorumContactAt, startRead } from './replication/leader.ts';
+import { onPartialMessage, onLinkChange } from './elections/link-events.ts';
 import { RaftLog } from './log/log.ts';
-import { onPaused } from './elections/pause.ts';
-import { Pace } from './state/pace.ts';
-import { reconfigure, takeMembers } from './members/reconfigure.ts';
-import { onPeerFetched, Replication, voidCompactedOrders } from './replication/replication.ts';
-import { onPullFetched, orderPulled } from './elections/serve-pull.ts';
-import { Silences } from './state/silences.ts';
-import { checkState } from './laws/state-laws.ts';
-import { type RaftStatus, statusOf, uncommittedBytes } from './status.ts';
-import { nextWake } from './elections/timing.ts';
+import { onPaused } from './elections/process-pause.ts';
+import { DiskLatencyEstimator } from './state/disk-latency.ts';
+import { reconfigure, takeMembershipChange } from './members/reconfigure.ts';
+import { onPeerFetched, Replication, cancelCompactedFetches } from './replication/replication.ts';
+import { onPullFetched, fetchForPull } from './elections/serve-pull.ts';
+import { HeartbeatGaps } from './state/heartbeat-gaps.ts';
+import { checkState } from './invariants/state-invariants.ts';
+import { type RaftStatus, raftStatusOf, uncommittedBytes } from './status.ts';
+import { nextWakeAt } from './elections/deadlines.ts';
 import {
-  abdicateWhenStuck,
-  offerLeadership,
-  retireWhenLeft,
-  transfer,
-  watchHandover,
-} from './elections/transfer.ts';
+  stepDownIfStalled,
+  sendTimeoutNow,
+  stepDownIfRemoved,
+  transferLeadership,
+  checkTransferOutcome,
+} from './elections/leadership-transfer.ts';
 import {
-  type Before,
-  checkThoroughly,
+  type PreviousState,
+  checkExpensiveInvariants,
   checkTransition,
-  newBefore,
-  remember,
-} from './laws/transition-laws.ts';
-import { newFollower } from './elections/transitions.ts';
+  newPreviousState,
+  captureState,
+} from './invariants/transition-invariants.ts';
+import { newFollower } from './elections/role-transitions.ts';
 import type { LogIndex, LogOutline, Millis, TermRun, WriteSeq } from './contract/types.ts';
 import { WriteQueue } from './log/write-queue.ts';
 
@@ -46,14 +54,14 @@ import { WriteQueue } from './log/write-queue.ts';
  * an acknowledgement only after the matching write is durable. So the caller cannot send either too early.
  */
 export class Raft {
-  readonly #core: Core;
-  readonly #before: Before;
-  readonly #thorough: boolean;
+  readonly #core: RaftState;
+  readonly #before: PreviousState;
+  readonly #checksAllInvariants: boolean;
 
-  private constructor(core: Core) {
+  private constructor(core: RaftState) {
     this.#core = core;
-    this.#before = newBefore(core);
-    this.#thorough = core.options.checkInvariants === 'all';
+    this.#before = newPreviousState(core);
+    this.#checksAllInvariants = core.options.checkInvariants === 'all';
   }
 
   /**
@@ -72,54 +80,54 @@ export class Raft {
   ): Raft {
     checkOptions(options);
     checkDurable(durable, restoredThrough);
-    const core = coreFrom(options, durable, restoredThrough, now);
+    const core = createRaftState(options, durable, restoredThrough, now);
     startElectionTimer(core, now);
     return new Raft(core);
   }
 
   /** Processes one input and updates the state. Call `step` any number of times, then call `drain` for the output. */
-  step(input: Input, now: Millis): void {
+  step(input: RaftInput, now: Millis): void {
     const core = this.#core;
-    remember(this.#before, core);
+    captureState(this.#before, core);
     if (input.type === 'paused') onPaused(core, input.forMs, now);
-    watchHandover(core, now);
+    checkTransferOutcome(core, now);
     if (core.role.kind === 'leader') checkQuorum(core, core.role, now);
-    if (core.role.kind === 'leader') abdicateWhenStuck(core, core.role, now);
-    take(core, input, now);
-    watchHandover(core, now);
-    retireWhenLeft(core, now);
+    if (core.role.kind === 'leader') stepDownIfStalled(core, core.role, now);
+    handleInput(core, input, now);
+    checkTransferOutcome(core, now);
+    stepDownIfRemoved(core, now);
     checkTransition(this.#before, core);
     checkState(core);
-    if (this.#thorough) checkThoroughly(this.#before, core);
+    if (this.#checksAllInvariants) checkExpensiveInvariants(this.#before, core);
   }
 
   /** Returns everything that is safe to send, persist or apply now. Later calls do not return the same items again. */
-  drain(now: Millis): Output {
+  drain(now: Millis): RaftOutput {
     const core = this.#core;
-    const fetches: Fetch[] = [];
+    const fetches: LogFetch[] = [];
     const persist = takeWrite(core, now);
     sendElectionMessages(core);
     acknowledgeAppends(core, now);
-    if (core.role.kind === 'leader') new Replication(core, core.role, now, fetches).toAll();
-    offerLeadership(core, now);
-    orderPulled(core, fetches);
-    const apply: readonly Entry[] = takeApply(core, fetches);
+    if (core.role.kind === 'leader') new Replication(core, core.role, now, fetches).broadcast();
+    sendTimeoutNow(core, now);
+    fetchForPull(core, fetches);
+    const apply: readonly Entry[] = takeEntriesToApply(core, fetches);
     evictTail(core);
-    const { outbox: messages, settled, forgetful } = core;
-    const wakeAt = nextWake(core, now);
+    const { outbox: messages, results, regressedPeers } = core;
+    const wakeAt = nextWakeAt(core, now);
     core.outbox = [];
-    core.settled = [];
-    core.forgetful = [];
+    core.results = [];
+    core.regressedPeers = [];
     return {
       persist,
       messages,
       apply,
       fetches,
-      settled,
-      forgetful,
+      results,
+      regressedPeers,
       snapshotFrom: takeSnapshotOffer(core),
-      members: takeMembers(core),
-      leadership: takeLeadership(core),
+      members: takeMembershipChange(core),
+      leadership: takeLeadershipChange(core),
       wakeAt,
     };
   }
@@ -145,8 +153,8 @@ export class Raft {
   }
 
   outline(now: Millis): LogOutline {
-    const { term, log, committed, role, leader, leaderHeardAt, options } = this.#core;
-    const heardAt = role.kind === 'leader' ? this.quorumHeardAt(now) : leaderHeardAt;
+    const { term, log, committed, role, leader, leaderContactAt, options } = this.#core;
+    const contactAt = role.kind === 'leader' ? this.quorumContactAt(now) : leaderContactAt;
     return {
       term,
       terms: log.termsThrough(log.lastIndex),
@@ -154,26 +162,26 @@ export class Raft {
       committed,
       voters: log.membershipAt(committed).membership.voters,
       votersIndex: log.votersIndexAt(committed),
-      hasLeader: leader !== null && now - heardAt < options.electionTimeoutMaxMs,
+      hasLeader: leader !== null && now - contactAt < options.maxElectionTimeoutMs,
     };
   }
 
   status(): RaftStatus {
-    return statusOf(this.#core);
+    return raftStatusOf(this.#core);
   }
 
   /**
    * Returns the factor, from 1 to 3, by which election timeouts are currently multiplied. The factor rises when
-   * heartbeats are often delayed although the leader is alive (silences.ts).
+   * heartbeats are often delayed although the leader is alive (heartbeat-gaps.ts).
    */
-  patience(now: Millis): number {
-    return this.#core.silences.patience(now);
+  timeoutMultiplier(now: Millis): number {
+    return this.#core.heartbeatGaps.timeoutMultiplier(now);
   }
 
   /** Returns the latest time at which a quorum is known to have been alive; `now` if this node does not lead. */
-  quorumHeardAt(now: Millis): Millis {
+  quorumContactAt(now: Millis): Millis {
     const { role } = this.#core;
-    return role.kind === 'leader' ? quorumContact(this.#core, role, now) : now;
+    return role.kind === 'leader' ? lastQuorumContactAt(this.#core, role, now) : now;
   }
 
   /**
@@ -184,14 +192,14 @@ export class Raft {
   }
 }
 
-function take(core: Core, input: Input, now: Millis): void {
+function handleInput(core: RaftState, input: RaftInput, now: Millis): void {
   switch (input.type) {
     case 'wake':
       return core.role.kind === 'leader' ? undefined : onElectionTimer(core, now);
     case 'paused':
       return; // `step` has handled it before it checked the leader's timeouts.
     case 'message':
-      return deliver(core, input.message, now);
+      return dispatchMessage(core, input.message, now);
     case 'persisted':
       return onPersisted(core, input.through, now);
     case 'applied':
@@ -201,58 +209,59 @@ function take(core: Core, input: Input, now: Millis): void {
     case 'propose':
       return propose(core, input, now);
     case 'read':
-      return read(core, input.ref);
+      return startRead(core, input.ref);
     case 'transfer':
-      return transfer(core, input.ref, input.to, now);
+      return transferLeadership(core, input.ref, input.to, now);
     case 'reconfigure':
       return reconfigure(core, input, now);
     case 'fetched':
       if (core.fetches.applyFetch === input.fetch) return onApplyFetched(core, input.entries);
-      if (core.serving?.fetch === input.fetch) return onPullFetched(core, core.serving, input.entries);
+      if (core.pendingPull?.fetch === input.fetch)
+        return onPullFetched(core, core.pendingPull, input.entries);
       return onPeerFetched(core, input.fetch, input.entries);
     case 'link':
-      return onLink(core, input.peer, input.up, now);
+      return onLinkChange(core, input.peer, input.up, now);
     case 'arriving':
-      return onArriving(core, input.peer, now);
+      return onPartialMessage(core, input.peer, now);
     default:
       return unreachable(input);
   }
 }
 
-function onPersisted(core: Core, through: WriteSeq, now: Millis): void {
+function onPersisted(core: RaftState, through: WriteSeq, now: Millis): void {
   const { inFlight, oldestIssuedAt } = core.writes;
   core.writes.acknowledge(through);
-  const isNews = core.writes.inFlight < inFlight;
-  if (isNews && oldestIssuedAt !== null) core.pace.observe(now - oldestIssuedAt, now);
+  const hasAdvanced = core.writes.inFlight < inFlight;
+  if (hasAdvanced && oldestIssuedAt !== null) core.diskLatency.observe(now - oldestIssuedAt, now);
   onVoteDurable(core, now);
   if (core.role.kind === 'leader') advanceCommit(core, core.role, now);
 }
 
-function onApplied(core: Core, through: LogIndex): void {
+function onApplied(core: RaftState, through: LogIndex): void {
   core.applied = Math.max(core.applied, through);
 }
 
-function onCompacted(core: Core, base: LogIndex): void {
-  invariant(base <= core.applied, 'only what is applied is compacted');
+function onCompacted(core: RaftState, base: LogIndex): void {
+  invariant(base <= core.applied, 'entries must be applied before they are compacted');
   if (base <= core.log.baseIndex) return;
   core.log.compact(base);
-  voidCompactedOrders(core);
+  cancelCompactedFetches(core);
 }
 
 /**
  * Returns the unwritten changes to the term, vote and log as one atomic write. Returns null if nothing has changed, or
  * if too many writes are in flight.
  */
-function takeWrite(core: Core, now: Millis): Write | null {
-  if (core.writes.inFlight >= core.options.writesInFlightMax) return null;
+function takeWrite(core: RaftState, now: Millis): LogWrite | null {
+  if (core.writes.inFlight >= core.options.maxWritesInFlight) return null;
   const { lastHardState } = core.writes;
-  const renewed = lastHardState.term !== core.term || lastHardState.votedFor !== core.votedFor;
-  if (!renewed && !core.log.hasUnwritten()) return null;
-  const hardState = renewed ? { term: core.term, votedFor: core.votedFor } : lastHardState;
+  const hasChanged = lastHardState.term !== core.term || lastHardState.votedFor !== core.votedFor;
+  if (!hasChanged && !core.log.hasUnwritten()) return null;
+  const hardState = hasChanged ? { term: core.term, votedFor: core.votedFor } : lastHardState;
   const { truncateFrom, append } = core.log.takeUnwritten();
   return {
     seq: core.writes.issue(hardState, core.log.lastIndex, now),
-    hardState: renewed ? hardState : null,
+    hardState: hasChanged ? hardState : null,
     truncateFrom,
     append,
     commitHint: core.committed,
@@ -260,76 +269,84 @@ function takeWrite(core: Core, now: Millis): Write | null {
 }
 
 /**
- * Evicts applied and durable entries from memory, down to `tailBytesMax`. A node that does not lead keeps only a
+ * Evicts applied and durable entries from memory, down to `maxTailBytes`. A node that does not lead keeps only a
  * quarter of that, because it replicates no entries. If it is elected, it reads older entries from disk.
  */
-function evictTail({ log, applied, writes, options, role }: Core): void {
-  const { tailBytesMax } = options;
+function evictTail({ log, applied, writes, options, role }: RaftState): void {
+  const { maxTailBytes } = options;
   log.evict(
     Math.min(applied, writes.durable.index),
-    role.kind === 'leader' ? tailBytesMax : tailBytesMax / 4,
+    role.kind === 'leader' ? maxTailBytes : maxTailBytes / 4,
   );
 }
 
-function takeLeadership(core: Core): Leadership | null {
+function takeLeadershipChange(core: RaftState): LeadershipStatus | null {
   const { announced } = core;
   const role = core.role.kind;
   if (announced.term === core.term && announced.leader === core.leader && announced.role === role)
     return null;
-  const isHandover = core.leader === null && core.handoverTerm === core.term;
-  core.announced = { term: core.term, leader: core.leader, role, isHandover };
+  const isTransfer = core.leader === null && core.transferTerm === core.term;
+  core.announced = { term: core.term, leader: core.leader, role, isTransfer };
   return core.announced;
 }
 
-function coreFrom(options: RaftOptions, durable: DurableState, restoredThrough: LogIndex, now: Millis): Core {
+function createRaftState(
+  options: RaftOptions,
+  durable: DurableState,
+  restoredThrough: LogIndex,
+  now: Millis,
+): RaftState {
   const { hardState } = durable;
   return {
     options,
     id: options.id,
     log: new RaftLog(durable),
     writes: new WriteQueue(hardState, durable.last.index),
-    pace: new Pace(options),
-    silences: new Silences(options),
+    diskLatency: new DiskLatencyEstimator(options),
+    heartbeatGaps: new HeartbeatGaps(options),
     term: hardState.term,
     votedFor: hardState.votedFor,
     leader: null,
     role: newFollower(now),
     committed: Math.max(durable.commitHint, restoredThrough),
-    handedOut: restoredThrough,
+    applying: restoredThrough,
     applied: restoredThrough,
-    leaderHeardAt: -Infinity,
-    leaderHeardIn: 0,
+    leaderContactAt: -Infinity,
+    leaderContactTerm: 0,
     leaderSentAt: -Infinity,
     campaign: { reason: 'timeout', at: Infinity },
     graceUntil: -Infinity,
-    roundsAlone: 0,
-    gaveWayIn: null,
+    leaderlessRounds: 0,
+    yieldedInTerm: null,
     linksDown: new Set(),
-    handover: null,
-    handoverTerm: null,
+    transfer: null,
+    transferTerm: null,
     fetches: { lastId: 0, applyFetch: null, applyEntries: [] },
-    serving: null,
+    pendingPull: null,
     outbox: [],
-    settled: [],
-    forgetful: [],
-    announced: { term: hardState.term, leader: null, role: 'follower', isHandover: false },
+    results: [],
+    regressedPeers: [],
+    announced: { term: hardState.term, leader: null, role: 'follower', isTransfer: false },
     announcedMembers: null,
     malformed: 0,
   };
 }
 
 function checkDurable({ hardState, base, last, commitHint }: DurableState, restoredThrough: LogIndex): void {
-  invariant(commitHint <= last.index, 'the commit index in storage is inside the log');
-  invariant(base.index <= restoredThrough, 'the snapshot reaches as far as the base');
-  invariant(restoredThrough <= last.index, 'the log reaches as far as the state machine');
-  invariant(last.term <= hardState.term, 'storage holds no entry of a later term');
+  invariant(commitHint <= last.index, 'the stored commit index must not exceed the last index');
+  invariant(base.index <= restoredThrough, 'the snapshot must cover all compacted entries');
+  invariant(restoredThrough <= last.index, 'the log must reach the last index of the snapshot');
+  invariant(last.term <= hardState.term, 'the term of the last stored entry must not exceed the stored term');
 }
 
 function checkOptions(options: RaftOptions): void {
-  const { heartbeatMs, electionTimeoutMinMs, electionTimeoutMaxMs } = options;
-  invariant(heartbeatMs > 0, 'the heartbeat interval is positive');
-  invariant(electionTimeoutMinMs > heartbeatMs, 'the election timeout is longer than the heartbeat interval');
-  invariant(electionTimeoutMaxMs >= electionTimeoutMinMs, 'the election timeout range is not empty');
-  invariant(options.writesInFlightMax >= 1, 'a write may be in flight');
-  invariant(options.windowMessages >= 1, 'a window admits a message');
+  const { heartbeatMs, minElectionTimeoutMs, maxElectionTimeoutMs } = options;
+  invariant(heartbeatMs > 0, 'heartbeatMs must be positive');
+  invariant(minElectionTimeoutMs > heartbeatMs, 'minElectionTimeoutMs must exceed heartbeatMs');
+  invariant(
+    maxElectionTimeoutMs >= minElectionTimeoutMs,
+    'maxElectionTimeoutMs must be at least minElectionTimeoutMs',
+  );
+  invariant(options.maxWritesInFlight >= 1, 'maxWritesInFlight must be at least 1');
+  invariant(options.windowMessages >= 1, 'windowMessages must be at least 1');
 }

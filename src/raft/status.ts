@@ -1,8 +1,8 @@
-import type { Core, Leader } from './state/core.ts';
+import type { RaftState, Leader } from './state/raft-state.ts';
 import type { Role } from './contract/io.ts';
 import type { Membership } from './contract/membership.ts';
 import { mayReconfigure } from './members/reconfigure.ts';
-import type { LogIndex, MemberId, Millis, Position, Term } from './contract/types.ts';
+import type { LogIndex, MemberId, Millis, LogPosition, Term } from './contract/types.ts';
 
 /** A copy of the core's state, for operators and tests. */
 export interface RaftStatus {
@@ -14,8 +14,8 @@ export interface RaftStatus {
   /** When this node last heard its leader; only meaningful for a follower. */
   readonly leaderHeardAt: Millis;
   /** The index and term of the last compacted entry. */
-  readonly base: Position;
-  readonly last: Position;
+  readonly base: LogPosition;
+  readonly last: LogPosition;
   readonly durableIndex: LogIndex;
   /** The term that is synced to disk. A snapshot made in a later term must not be stored yet (see `Raft.restore`). */
   readonly durableTerm: Term;
@@ -59,7 +59,7 @@ export interface PeerStatus {
   readonly linkUp: boolean;
 }
 
-export function statusOf(core: Core): RaftStatus {
+export function raftStatusOf(core: RaftState): RaftStatus {
   const leader = core.role.kind === 'leader' ? core.role : null;
   return {
     id: core.id,
@@ -67,7 +67,7 @@ export function statusOf(core: Core): RaftStatus {
     term: core.term,
     votedFor: core.votedFor,
     leader: core.leader,
-    leaderHeardAt: core.leaderHeardAt,
+    leaderHeardAt: core.leaderContactAt,
     base: core.log.base,
     last: core.log.last,
     durableIndex: core.writes.durable.index,
@@ -82,26 +82,26 @@ export function statusOf(core: Core): RaftStatus {
     writesInFlight: core.writes.inFlight,
     uncommittedBytes: uncommittedBytes(core),
     readsPending: leader?.reads.pending ?? 0,
-    transferTarget: core.handover?.to ?? null,
+    transferTarget: core.transfer?.to ?? null,
     mayReconfigure: mayReconfigure(core),
-    peers: leader === null ? [] : peersOf(core, leader),
+    peers: leader === null ? [] : peerStatuses(core, leader),
     malformed: core.malformed,
   };
 }
 
-function leaderCommitted({ role, committed, log, term }: Core): LogIndex | null {
-  const told = role.kind === 'follower' ? role.leaderCommitted : committed;
-  if (told === null) return null;
-  const index = Math.max(committed, told);
+function leaderCommitted({ role, committed, log, term }: RaftState): LogIndex | null {
+  const reported = role.kind === 'follower' ? role.leaderCommitted : committed;
+  if (reported === null) return null;
+  const index = Math.max(committed, reported);
   return index > log.lastIndex || log.termAt(index) === term ? index : null;
 }
 
 /** Returns the size of the uncommitted proposals, in bytes; 0 unless this node leads. */
-export function uncommittedBytes({ role }: Core): number {
-  return role.kind === 'leader' ? role.backlog.bytes : 0;
+export function uncommittedBytes({ role }: RaftState): number {
+  return role.kind === 'leader' ? role.uncommitted.bytes : 0;
 }
 
-function peersOf(core: Core, leader: Leader): readonly PeerStatus[] {
+function peerStatuses(core: RaftState, leader: Leader): readonly PeerStatus[] {
   const peers: PeerStatus[] = [];
   for (const peer of leader.peers.values()) {
     peers.push({

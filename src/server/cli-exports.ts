@@ -3,7 +3,7 @@
  * folder may not import `wire` directly. This file loads neither the SDK nor the node, so that usage errors are printed
  * quickly.
  */
-export { printable, shellWord, UNSEEN } from '../wire/bytes/printable.ts';
+export { printable, shellQuote, CONTROL_CHARACTERS } from '../wire/bytes/printable.ts';
 export { DEFAULT_CLIENT_PORT, DEFAULT_TIMEOUT_MS, INIT_MIN_UPTIME_MS, TLS_FILES } from '../wire/defaults.ts';
 export { DEFAULT_ENDPOINTS, formatEndpoint, isSecure, parseEndpoints } from '../wire/names/endpoints.ts';
 export { ERROR_CODES, QuorateError } from '../wire/errors.ts';
@@ -11,9 +11,9 @@ export type { ErrorCode, ErrorDetails } from '../wire/errors.ts';
 export {
   DRILLS_PREFIX,
   FAILOVERS_PREFIX,
-  NODE_RECORDS,
-  NODE_RECORDS_MAX,
+  NODE_RECORD_PREFIXES,
+  MAX_NODE_RECORDS,
 } from '../wire/keys/node-records.ts';
 export { nameOf } from '../wire/names/member-id.ts';
-export { tlsFailure } from '../wire/tls-failures.ts';
-export { ORDER_HEADER } from '../wire/versions.ts';
+export { fromTlsError } from '../wire/tls-failures.ts';
+export { ADMIN_REQUEST_HEADER } from '../wire/versions.ts';

@@ -10,9 +10,12 @@
 import type { Membership, MembershipAt } from '../raft/contract/membership.ts';
 import { QuorateError } from '../wire/errors.ts';
 import type { Genesis } from '../wire/messages/peer-protocol.ts';
-import type { VersionRange } from '../wire/versions.ts';
+import { FEATURE_LEVELS, type VersionRange } from '../wire/versions.ts';
+import { assertFeatureLevel, wrongNodeError } from './contract/errors.ts';
+import { chainStart } from './contract/hash-chain.ts';
+import type { DirectoryHandle, Disk, KeyValueEngine, LogStore } from './contract/interfaces.ts';
 import {
-  assertNothingPromised,
+  assertLogNeverWritten,
   diskError,
   folderError,
   hasSnapshots,
@@ -20,27 +23,29 @@ import {
   LOST_FOLDER,
 } from './directory/folder.ts';
 import {
+  decodeIdentity,
+  type IdentityRecord,
   encodeIdentity,
-  type Forked,
-  genesisOf,
+  type ForkPoint,
   IDENTITY_FILE,
-  type Identity,
+  newIdentity,
+  normalizeGenesis,
+  type ReplacedDirectory,
 } from './directory/identity.ts';
-import { makeIdentity, readIdentity } from './directory/identity-file.ts';
-import type { Disk, KeyValueEngine, LogStore, Place } from './contract/interfaces.ts';
+import {
+  decodePeerWriteCounts,
+  encodePeerWriteCounts,
+  PEER_WRITE_COUNTS_FILE,
+  type PeerWriteCounts,
+} from './directory/peer-write-counts.ts';
+import { hasOtherVoters, isDataLoss, readReplacedDirectory } from './directory/replacement.ts';
 import { LOCAL_DISK } from './disk/local-disk.ts';
 import { openLog } from './log/log-opening.ts';
 import type { DurableLog } from './log/log-store.ts';
-import {
-  decodeRemembered,
-  encodeRemembered,
-  REMEMBERED_FILE,
-  type RememberedWrites,
-} from './directory/remembered-writes.ts';
-import { hasOthers, isLoss, replacedIn } from './directory/replacement.ts';
+import { initialWatermarkFile, WATERMARK_FILE } from './log/watermark-slots.ts';
+import type { Schedule } from './log/watermark.ts';
 import { SNAPSHOT_CHUNK_BYTES, type SnapshotManifest, type SnapshotStore } from './snapshots/interfaces.ts';
 import { SnapshotFiles } from './snapshots/snapshot-files.ts';
-import type { Schedule } from './log/watermark.ts';
 
 export interface DataDirectoryOptions {
   readonly path: string;
@@ -78,16 +83,16 @@ export interface DataDirectoryOptions {
  * FORMAT_UNSUPPORTED, CORRUPT or IO_FAILED.
  */
 export async function openDataDirectory(options: DataDirectoryOptions): Promise<DataDirectory> {
-  const place = (options.disk ?? LOCAL_DISK).at(options.path);
+  const handle = (options.disk ?? LOCAL_DISK).at(options.path);
   try {
-    return await openPlace(place, options).catch(async (error: unknown) => {
-      const known = await readIdentity(place, options.nodeId, options.levels).catch(() => null);
-      if (!isLoss(error) || !hasOthers(known, options.hasPeers === true)) throw error;
-      await place.setAside();
-      return await openPlace(place, options, error.message);
+    return await openOrCreate(handle, options).catch(async (error: unknown) => {
+      const known = await readIdentity(handle, options.nodeId, options.levels).catch(() => null);
+      if (!isDataLoss(error) || !hasOtherVoters(known, options.hasPeers === true)) throw error;
+      await handle.quarantineData();
+      return await openOrCreate(handle, options, error.message);
     });
   } catch (error) {
-    throw folderError(place.path, error);
+    throw folderError(handle.path, error);
   }
 }
 
@@ -95,34 +100,38 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
  * Opens or creates the data directory. If it replaces an unusable directory, the parameter `lost` says why the old data
  * was unusable, and the new identity file records that reason.
  */
-async function openPlace(
-  place: Place,
+async function openOrCreate(
+  handle: DirectoryHandle,
   options: DataDirectoryOptions,
   lost = 'its data was not usable',
 ): Promise<DataDirectory> {
-  const names = await place.list();
-  const kind = inspectFolder(place.path, names);
-  const known = kind === 'ours' ? await readIdentity(place, options.nodeId, options.levels) : null;
-  if (kind === 'unfinished renewal') await place.setAside();
-  else if (kind !== 'ours') await assertNothingPromised(place);
+  const names = await handle.list();
+  const kind = inspectFolder(handle.path, names);
+  const known = kind === 'ours' ? await readIdentity(handle, options.nodeId, options.levels) : null;
+  if (kind === 'unfinished renewal') await handle.quarantineData();
+  else if (kind !== 'ours') await assertLogNeverWritten(handle);
 
-  await place.make();
-  const warnings = [...(await place.closeToOthers())];
-  const isAlone = known !== null && known.genesis !== null && !hasOthers(known, false);
-  const damaged = (message: string): void => void warnings.push(message);
-  const engine = await place.openLog({ createIfMissing: known === null, ...(isAlone ? { damaged } : {}) });
+  await handle.create();
+  const warnings = [...(await handle.restrictPermissions())];
+  const isAlone = known !== null && known.genesis !== null && !hasOtherVoters(known, false);
+  const onHarmlessDamage = (message: string): void => void warnings.push(message);
+  const engine = await handle.openLog({
+    createIfMissing: known === null,
+    ...(isAlone ? { onHarmlessDamage } : {}),
+  });
   try {
-    const found = await readIdentity(place, options.nodeId, options.levels);
-    const replaces = kind === 'unfinished renewal' ? await replacedIn(place, lost) : null;
-    const identity = found ?? (await makeIdentity(place, options.nodeId, options.randomBytes, replaces));
+    const found = await readIdentity(handle, options.nodeId, options.levels);
+    const replaces = kind === 'unfinished renewal' ? await readReplacedDirectory(handle, lost) : null;
+    const identity = found ?? (await createIdentity(handle, options.nodeId, options.randomBytes, replaces));
     // The subfolder `lost/` holds unusable old data, which the node deletes when it rejoins its cluster. If the node
     // has rejoined and `lost/` still exists, a crash interrupted that step, so delete the subfolder now.
-    if (identity.genesis !== null && names?.includes(LOST_FOLDER) === true) await place.removeAside();
-    const remembered = await place.files.read(REMEMBERED_FILE);
+    if (identity.genesis !== null && names?.includes(LOST_FOLDER) === true)
+      await handle.removeQuarantinedData();
+    const peerWriteCounts = await handle.files.read(PEER_WRITE_COUNTS_FILE);
     return new DataDirectory({
       identity,
-      remembered: remembered === null ? {} : decodeRemembered(remembered),
-      place,
+      peerWriteCounts: peerWriteCounts === null ? {} : decodePeerWriteCounts(peerWriteCounts),
+      handle,
       engine,
       options,
       warnings,
@@ -134,10 +143,10 @@ async function openPlace(
   }
 }
 
-interface Parts {
-  readonly identity: Identity;
-  readonly remembered: RememberedWrites;
-  readonly place: Place;
+interface DataDirectoryParts {
+  readonly identity: IdentityRecord;
+  readonly peerWriteCounts: PeerWriteCounts;
+  readonly handle: DirectoryHandle;
   readonly engine: KeyValueEngine;
   readonly options: DataDirectoryOptions;
   readonly warnings: readonly string[];
@@ -149,29 +158,29 @@ interface Parts {
 }
 
 export class DataDirectory {
-  readonly #parts: Parts;
+  readonly #parts: DataDirectoryParts;
   #snapshots: SnapshotFiles;
   readonly #warnings: string[];
   #engine: KeyValueEngine;
-  #identity: Identity;
-  #remembered: RememberedWrites;
+  #identity: IdentityRecord;
+  #peerWriteCounts: PeerWriteCounts;
   #log: DurableLog | null = null;
   #saving: Promise<void> = Promise.resolve();
 
-  constructor(parts: Parts) {
+  constructor(parts: DataDirectoryParts) {
     this.#parts = parts;
     this.#engine = parts.engine;
     this.#identity = parts.identity;
-    this.#remembered = parts.remembered;
+    this.#peerWriteCounts = parts.peerWriteCounts;
     this.#warnings = [...parts.warnings];
     this.#snapshots = this.#snapshotFiles(parts.hadSnapshots);
   }
 
-  #snapshotFiles(hadSome: boolean): SnapshotFiles {
-    const { place, options } = this.#parts;
+  #snapshotFiles(hadSnapshots: boolean): SnapshotFiles {
+    const { handle, options } = this.#parts;
     return new SnapshotFiles({
-      place,
-      hadSome,
+      directory: handle,
+      hadSnapshots,
       clusterId: () => this.#identity.genesis?.clusterId ?? null,
       chunkBytes: options.snapshotChunkBytes ?? SNAPSHOT_CHUNK_BYTES,
       warn: (message) => this.#warnings.push(message),
@@ -180,13 +189,13 @@ export class DataDirectory {
 
   /**
    * The number of durable writes that each peer last reported, as read from disk at startup. A peer that now reports a
-   * lower number has had its disk rolled back. Empty after `renew` has replaced the data directory.
+   * lower number has had its disk rolled back. Empty after `replaceWithEmpty` has replaced the data directory.
    */
-  get remembered(): RememberedWrites {
-    return this.#remembered;
+  get peerWriteCounts(): PeerWriteCounts {
+    return this.#peerWriteCounts;
   }
 
-  get identity(): Identity {
+  get identity(): IdentityRecord {
     return this.#identity;
   }
 
@@ -195,7 +204,7 @@ export class DataDirectory {
     return this.#warnings;
   }
 
-  /** The snapshot store. Usable after `openLog`, except while `close` or `renew` is running. */
+  /** The snapshot store. Usable after `openLog`, except while `close` or `replaceWithEmpty` is running. */
   get snapshots(): SnapshotStore {
     return this.#snapshots;
   }
@@ -207,10 +216,10 @@ export class DataDirectory {
   async saveGenesis(genesis: Genesis): Promise<void> {
     const known = this.#identity.genesis;
     if (known !== null) {
-      if (JSON.stringify(known) === JSON.stringify(genesisOf(genesis))) return;
+      if (JSON.stringify(known) === JSON.stringify(normalizeGenesis(genesis))) return;
       throw new QuorateError('WRONG_CLUSTER', `this node belongs to cluster ${known.clusterId} already`);
     }
-    await this.#save({ genesis: genesisOf(genesis) });
+    await this.#save({ genesis: normalizeGenesis(genesis) });
   }
 
   /** Stores the membership, so that the next start can connect to the members before the log is read. */
@@ -225,71 +234,74 @@ export class DataDirectory {
    * Also deletes the subfolder `lost/`, which holds this node's unusable old data. That data is no longer needed: a
    * majority has committed `membership`, so that majority also has all earlier committed entries.
    */
-  async takePlace(genesis: Genesis, membership: MembershipAt): Promise<void> {
+  async saveJoined(genesis: Genesis, membership: MembershipAt): Promise<void> {
     const memberSince = membership.index;
-    await this.#save({ genesis: genesisOf(genesis), membership, memberSince, replaces: null });
-    await this.#withDisk(() => this.#parts.place.removeAside());
+    await this.#save({ genesis: normalizeGenesis(genesis), membership, memberSince, replaces: null });
+    await this.#wrapDiskErrors(() => this.#parts.handle.removeQuarantinedData());
   }
 
   /** Whether the cluster has other nodes from which lost data could be fetched again. */
-  get hasOthers(): boolean {
-    return hasOthers(this.#identity, this.#parts.options.hasPeers === true);
+  get hasOtherVoters(): boolean {
+    return hasOtherVoters(this.#identity, this.#parts.options.hasPeers === true);
   }
 
   /**
    * Gives up this node's data: moves it to the subfolder `lost/`, records `reason`, and creates an empty directory with
    * a new random id. The node must then join the cluster as a new member. The log and snapshots must not be in use.
    */
-  async renew(reason: string): Promise<void> {
-    const { place, options } = this.#parts;
+  async replaceWithEmpty(reason: string): Promise<void> {
+    const { handle, options } = this.#parts;
     await this.#saving;
-    await this.#withDisk(async () => {
+    await this.#wrapDiskErrors(async () => {
       await this.#log?.close();
       await this.#engine.close();
-      place.close();
-      await place.setAside();
+      handle.close();
+      await handle.quarantineData();
       this.#log = null;
-      this.#engine = await place.openLog({ createIfMissing: true });
-      const replaces = await replacedIn(place, reason);
-      this.#identity = await makeIdentity(place, options.nodeId, options.randomBytes, replaces);
+      this.#engine = await handle.openLog({ createIfMissing: true });
+      const replaces = await readReplacedDirectory(handle, reason);
+      this.#identity = await createIdentity(handle, options.nodeId, options.randomBytes, replaces);
       this.#snapshots = this.#snapshotFiles(false);
-      this.#remembered = {};
+      this.#peerWriteCounts = {};
     });
   }
 
   /**
    * Marks this node's snapshots as unusable. Called when this node's state machine has diverged from that of the
-   * majority. The mark is stored on disk until `trust` clears it.
+   * majority. The mark is stored on disk until `trustOnlySnapshot` clears it.
    */
-  async distrust(reason: string): Promise<void> {
+  async markSnapshotsUntrusted(reason: string): Promise<void> {
     await this.#save({ distrusted: reason });
   }
 
   /**
-   * Clears the mark with which `distrust` declared this node's snapshots unusable. First deletes all snapshots except
-   * `snapshot`, which must come from a node with the correct state. The caller must close the log before this call.
+   * Clears the mark with which `markSnapshotsUntrusted` declared this node's snapshots unusable. First deletes all
+   * snapshots except `snapshot`, which must come from a node with the correct state. The caller must close the log
+   * before this call.
    */
-  async trust(snapshot: SnapshotManifest): Promise<void> {
-    await this.#withDisk(() => this.#snapshots.keepOnly(new Set([snapshot.id])));
+  async trustOnlySnapshot(snapshot: SnapshotManifest): Promise<void> {
+    await this.#wrapDiskErrors(() => this.#snapshots.deleteAllExcept(new Set([snapshot.id])));
     await this.#save({ distrusted: null });
   }
 
   /** Records for good that this directory has another history than its cluster. The data stays as it is. */
-  async saveForked(forked: Forked): Promise<void> {
+  async saveForked(forked: ForkPoint): Promise<void> {
     await this.#save({ forked });
   }
 
-  async saveRemembered(remembered: RememberedWrites): Promise<void> {
-    const { files } = this.#parts.place;
-    await this.#withDisk(() => files.replace(REMEMBERED_FILE, encodeRemembered(remembered)));
+  async savePeerWriteCounts(peerWriteCounts: PeerWriteCounts): Promise<void> {
+    const { files } = this.#parts.handle;
+    await this.#wrapDiskErrors(() =>
+      files.replace(PEER_WRITE_COUNTS_FILE, encodePeerWriteCounts(peerWriteCounts)),
+    );
   }
 
   /** Writes a change to the identity file. Calls are serialized, and each builds on the result of the previous call. */
-  async #save(change: Partial<Identity>): Promise<void> {
+  async #save(change: Partial<IdentityRecord>): Promise<void> {
     const saving = this.#saving.then(() =>
-      this.#withDisk(async () => {
+      this.#wrapDiskErrors(async () => {
         const identity = { ...this.#identity, ...change };
-        await this.#parts.place.files.replace(IDENTITY_FILE, encodeIdentity(identity));
+        await this.#parts.handle.files.replace(IDENTITY_FILE, encodeIdentity(identity));
         this.#identity = identity;
       }),
     );
@@ -297,9 +309,9 @@ export class DataDirectory {
     await saving;
   }
 
-  async #withDisk(work: () => Promise<void>): Promise<void> {
+  async #wrapDiskErrors(work: () => Promise<void>): Promise<void> {
     await work().catch((error: unknown) => {
-      throw diskError(this.#parts.place.path, error);
+      throw diskError(this.#parts.handle.path, error);
     });
   }
 
@@ -312,17 +324,17 @@ export class DataDirectory {
     // After a failed write, LevelDB may acknowledge writes that it then loses. Only a new process may open it again.
     if (this.#log?.failure) throw this.#log.failure;
     if (this.#log !== null && !this.#log.isReleased) throw new Error('the log is open already');
-    const { place, options } = this.#parts;
+    const { handle, options } = this.#parts;
     this.#log = await openLog({
       engine: this.#engine,
-      files: place.files,
+      files: handle.files,
       snapshots: this.#snapshots,
       incarnation: this.#identity.incarnation,
       genesisMembership,
       schedule: options.schedule,
       warn: (message) => this.#warnings.push(message),
     }).catch((error: unknown) => {
-      throw diskError(place.path, error);
+      throw diskError(handle.path, error);
     });
     return this.#log;
   }
@@ -333,8 +345,34 @@ export class DataDirectory {
       await this.#log?.close();
     } finally {
       await this.#saving;
-      this.#parts.place.close();
+      this.#parts.handle.close();
       await this.#engine.close();
     }
   }
+}
+
+/** Reads the identity file; null if it does not exist. Rejects with CORRUPT, WRONG_NODE or FORMAT_UNSUPPORTED. */
+async function readIdentity(
+  directory: DirectoryHandle,
+  nodeId: string,
+  levels: VersionRange = FEATURE_LEVELS,
+): Promise<IdentityRecord | null> {
+  const record = await directory.files.read(IDENTITY_FILE);
+  if (record === null) return null;
+  const identity = decodeIdentity(record, directory.path);
+  if (identity.nodeId !== nodeId) throw wrongNodeError(directory.path, identity.nodeId, nodeId);
+  assertFeatureLevel(identity.membership?.membership ?? {}, levels, directory.path);
+  return identity;
+}
+
+async function createIdentity(
+  { files }: DirectoryHandle,
+  nodeId: string,
+  randomBytes: (count: number) => Uint8Array,
+  replaces: ReplacedDirectory | null = null,
+): Promise<IdentityRecord> {
+  const identity = newIdentity(nodeId, randomBytes, replaces);
+  await files.replace(WATERMARK_FILE, initialWatermarkFile(chainStart(identity.incarnation)));
+  await files.replace(IDENTITY_FILE, encodeIdentity(identity));
+  return identity;
 }

@@ -1,25 +1,25 @@
 export { DataDirectory, type DataDirectoryOptions, openDataDirectory } from './data-directory.ts';
-export { firstBytes } from './contract/first-bytes.ts';
-export type { Forked, Identity } from './directory/identity.ts';
+export { takeUpToBytes } from './contract/page-limit.ts';
+export type { ForkPoint, IdentityRecord } from './directory/identity.ts';
 export type {
-  CheckPlace,
+  LogCheckCursor,
   Disk,
   EngineBatch,
   EngineRecord,
   FileEngine,
   KeyValueEngine,
   LogCheck,
-  LogFolder,
+  LogFolderStatus,
   LogStore,
   OpenEngineOptions,
-  Place,
+  DirectoryHandle,
 } from './contract/interfaces.ts';
 export { LOCAL_DISK } from './disk/local-disk.ts';
 export { type OpenLogOptions, openLog } from './log/log-opening.ts';
 export {
   type IncomingSnapshot,
   SNAPSHOT_CHUNK_BYTES,
-  type SnapshotFacts,
+  type SnapshotMetadata,
   type SnapshotManifest,
   type SnapshotStore,
   type SnapshotWriter,
@@ -28,13 +28,13 @@ export {
   chunkRange,
   decodeManifest,
   encodeManifest,
-  isOfSameEntry,
-  isSoundChunk,
-  lastIndexIn,
+  haveSameLastIndex,
+  isValidChunk,
+  snapshotLastIndex,
 } from './snapshots/manifest.ts';
-export { assertLevel } from './contract/refusals.ts';
-export { isLoss } from './directory/replacement.ts';
-export { isOutOfDescriptors } from './disk/free-descriptor.ts';
+export { assertFeatureLevel } from './contract/errors.ts';
+export { isDataLoss } from './directory/replacement.ts';
+export { isOutOfDescriptors } from './disk/descriptor-retry.ts';
 export { ScratchFile } from './disk/scratch-file.ts';
-export type { RememberedWrites } from './directory/remembered-writes.ts';
+export type { PeerWriteCounts } from './directory/peer-write-counts.ts';
 export type { Schedule } from './log/watermark.ts';

@@ -1,13 +1,19 @@
-export type { HttpRefusal } from './listener/admission.ts';
+export type { HttpRejection } from './listener/header-checks.ts';
 export { systemClock } from './sockets/clock.ts';
 export type { Cancel, Clock } from './sockets/clock.ts';
 export { dialWebSocket } from './sockets/dial-socket.ts';
 export type { DialledSocket, DialPeer, FrameSocket } from './sockets/frame-socket.ts';
-export { dials, judgeHello, ownHello, SETTINGS_MUST_BE_EQUAL } from './peers/handshake.ts';
-export type { Members, OwnSide, PeerIdentity, Refused, Verdict } from './peers/handshake.ts';
-export type { LinkCounters, LinkEnd } from './peers/link-owner.ts';
-export { certificateOf, nodeNamed, peerContext } from './sockets/keys.ts';
-export type { Keys, Shown } from './sockets/keys.ts';
+export { shouldDial, checkHello, createHello, SETTINGS_MUST_BE_EQUAL } from './peers/handshake.ts';
+export type {
+  MemberIncarnations,
+  HandshakeContext,
+  PeerIdentity,
+  HandshakeRejected,
+  HandshakeResult,
+} from './peers/handshake.ts';
+export type { LinkCounters, LinkCloseReason } from './peers/link-owner.ts';
+export { certificateOf, nodeIdOfCertificate, createPeerTlsContext } from './sockets/tls-keys.ts';
+export type { TlsKeys, PresentedCertificate } from './sockets/tls-keys.ts';
 export { listen } from './listener/listener.ts';
 export type { Listener } from './listener/listener.ts';
 export { LISTENER_LIMITS } from './listener/listener-options.ts';
@@ -22,14 +28,14 @@ export type {
   KnownMembers,
   LinkWarning,
   RejectedPeer,
-  PeerAddress,
+  PeerEndpoint,
   PeerLinksHandlers,
   PeerLinksOptions,
   PeerLinksStats,
   PeerStats,
 } from './peers/peer-links-io.ts';
-export { PlaceSeeker } from './peers/place-seeker.ts';
-export type { PlaceSeekerHandlers } from './peers/place-seeker.ts';
-export { SecureDials } from './sockets/secure-dials.ts';
-export type { PeerTrust } from './sockets/secure-dials.ts';
+export { JoinRequester } from './peers/join-requester.ts';
+export type { JoinRequesterHandlers } from './peers/join-requester.ts';
+export { TlsDialler } from './sockets/tls-dialler.ts';
+export type { PeerTrust } from './sockets/tls-dialler.ts';
 export { CLOSE_GOING_AWAY, CLOSE_POLICY, closeWith } from './sockets/socket-options.ts';

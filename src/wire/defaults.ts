@@ -8,44 +8,44 @@ const MIB = 1024 * KIB;
 /** The client port that is used if an address has none, as in `quorate://host`. */
 export const DEFAULT_CLIENT_PORT = 7400;
 
-/** The highest value of the setting `keyBytesMax`. No store has a longer key. */
-export const LONGEST_KEY_BYTES = 4_096;
+/** The highest value of the setting `maxKeyBytes`. No store has a longer key. */
+export const KEY_BYTES_HARD_LIMIT = 4_096;
 
 export const DEFAULT_LIMITS = {
   /** Maximum size of a key, in bytes; 16 to 4,096. Every node keeps all keys in memory. */
-  keyBytesMax: 4 * KIB,
+  maxKeyBytes: 4 * KIB,
   /** Maximum size of a value, in bytes; 1 to 8 MiB. A large value delays all later entries in the log. */
-  valueBytesMax: 1 * MIB,
+  maxValueBytes: 1 * MIB,
   /** Maximum size of a request, in bytes; 1 KiB to 16 MiB. The default, as in etcd, fits the largest value and key. */
-  requestBytesMax: 1.5 * MIB,
+  maxRequestBytes: 1.5 * MIB,
   /** Maximum number of records in a page of a scan; 1 to 10,000. A page is served in one turn of the event loop. */
-  pageRecordsMax: 1_000,
+  maxPageRecords: 1_000,
   /** Maximum size of a page of a scan, in bytes; 1 KiB to 16 MiB. A page always has at least one record. */
-  pageBytesMax: 1 * MIB,
+  maxPageBytes: 1 * MIB,
   /** Maximum number of client connections to one node; 1 to 100,000. The OS limit for open files also applies. */
-  connectionsMax: 10_000,
+  maxConnections: 10_000,
   /**
    * Maximum number of requests in flight on one connection; 1 to 65,536. The limit keeps one client from occupying the
    * whole node. Concurrent requests share a disk sync, so a lower limit would reduce a busy client's throughput.
    */
-  inFlightPerConnectionMax: 1_024,
+  maxInFlightPerConnection: 1_024,
   /**
    * Maximum number of watches on one connection; 1 to 65,536. Each watch costs the node about a hundred bytes, and a
    * message for each change.
    */
-  watchesPerConnectionMax: 1_024,
+  maxWatchesPerConnection: 1_024,
   /**
-   * Memory that a node may use for clients, in bytes; 1 MiB to 1 TiB. It covers answers that clients have not read yet,
-   * requests, open etcd calls, and watches. This default is for a machine with 4 GiB or more.
+   * Memory that a node may use for clients, in bytes; 1 MiB to 1 TiB. It covers responses that clients have not read
+   * yet, requests, open etcd calls, and watches. This default is for a machine with 4 GiB or more.
    */
   clientMemoryBytes: 768 * MIB,
 } as const;
 
 /**
- * Upper limit for the number of keys in one read, and for the setting `pageRecordsMax`. A node does not fully decode a
+ * Upper limit for the number of keys in one read, and for the setting `maxPageRecords`. A node does not fully decode a
  * longer list of keys.
  */
-export const KEYS_IN_READ_MAX = 10_000;
+export const MAX_KEYS_IN_READ = 10_000;
 
 /** How much history a node keeps. A change is compacted once it exceeds any of the limits. */
 export const DEFAULT_HISTORY = {
@@ -53,7 +53,7 @@ export const DEFAULT_HISTORY = {
   keptMs: 3_600_000,
   /** How many revisions of history are kept; 1 to 1,000,000,000. */
   keptRevisions: 1_000_000,
-  /** How many bytes of writes the history spans; 1 MiB to 1 TiB. A small disk lowers this (history-keeper.ts). */
+  /** How many bytes of writes the history spans; 1 MiB to 1 TiB. A small disk lowers this (auto-compactor.ts). */
   keptBytes: KIB * KIB * KIB,
 } as const;
 
@@ -61,8 +61,8 @@ export const DEFAULT_HISTORY = {
 const FRAME_OVERHEAD_BYTES = 512 * KIB;
 
 /** Returns the size limit of a client's frame, in bytes: the maximum request size plus overhead; 2 MiB by default. */
-export function clientFrameBytesMax(requestBytesMax: number): number {
-  return requestBytesMax + FRAME_OVERHEAD_BYTES;
+export function maxClientFrameBytes(maxRequestBytes: number): number {
+  return maxRequestBytes + FRAME_OVERHEAD_BYTES;
 }
 
 /**
@@ -70,21 +70,21 @@ export function clientFrameBytesMax(requestBytesMax: number): number {
  * bytes. Without this limit, 2 MiB of empty lists would block a node for half a second; with it, the worst case is
  * 30 ms. For comparison, a typical request has about ten elements, and the longest accepted key list has 10,000.
  */
-export const CLIENT_FRAME_ELEMENTS_MAX = 131_072;
+export const MAX_CLIENT_FRAME_ELEMENTS = 131_072;
 
 /**
  * Returns the size limit of a frame between nodes, in bytes; 4 MiB by default. A frame must fit a log entry that
  * contains the largest request, plus the other messages that are sent in the same event-loop turn.
  */
-export function peerFrameBytesMax(requestBytesMax: number): number {
-  return 2 * requestBytesMax + 2 * FRAME_OVERHEAD_BYTES;
+export function maxPeerFrameBytes(maxRequestBytes: number): number {
+  return 2 * maxRequestBytes + 2 * FRAME_OVERHEAD_BYTES;
 }
 
 /**
  * Maximum size of a frame that the SDK accepts from a node, in bytes. It must fit a full page of a scan, and also all
- * the answers that a node sends to one client in one event-loop turn.
+ * the responses that a node sends to one client in one event-loop turn.
  */
-export const SERVER_FRAME_BYTES_MAX: number = 64 * MIB;
+export const MAX_SERVER_FRAME_BYTES: number = 64 * MIB;
 
 /** Default timeout of a client call, in milliseconds, including all retries. A call's `timeoutMs` overrides it. */
 export const DEFAULT_TIMEOUT_MS = 5_000;

@@ -14,12 +14,12 @@ export const ERROR_CODES = {
   CONFLICT: { retryable: false, outcome: 'not-applied' },
   FENCED: { retryable: false, outcome: 'not-applied' },
   LOCK_LOST: { retryable: false, outcome: 'unknown' },
-  DRILL_REFUSED: { retryable: true, outcome: 'not-applied' },
-  INIT_REFUSED: { retryable: false, outcome: 'not-applied' },
+  DRILL_REJECTED: { retryable: true, outcome: 'not-applied' },
+  INIT_REJECTED: { retryable: false, outcome: 'not-applied' },
   NOT_FOUNDED: { retryable: true, outcome: 'not-applied' },
   NOT_FOUND: { retryable: false, outcome: 'not-applied' },
   NO_QUORUM: { retryable: true, outcome: 'not-applied' },
-  TRANSFER_REFUSED: { retryable: true, outcome: 'not-applied' },
+  TRANSFER_REJECTED: { retryable: true, outcome: 'not-applied' },
   TOO_STALE: { retryable: true, outcome: 'not-applied' },
   TIMEOUT: { retryable: true, outcome: 'unknown' },
   UNAVAILABLE: { retryable: true, outcome: 'not-applied' },
@@ -81,15 +81,16 @@ export const ERROR_MEANINGS = {
   CONFLICT: 'A condition of the write did not hold.',
   FENCED: "The write's fencing token is missing or stale.",
   LOCK_LOST: 'The lock or leadership was lost, so the command that needed it was ended (CLI only).',
-  DRILL_REFUSED:
+  DRILL_REJECTED:
     'The cluster could not tolerate a drill now, or drills are not allowed on this node (CLI and HTTP only).',
-  INIT_REFUSED: 'No cluster was founded, because an empty node knows of a cluster that exists (init only).',
+  INIT_REJECTED: 'No cluster was founded, because an empty node knows of a cluster that exists (init only).',
   NOT_FOUNDED: 'No cluster has been founded yet: a node is missing, or has other settings (init only).',
   NOT_FOUND: 'The key or fence does not exist (CLI and HTTP only).',
   NO_QUORUM: 'This node is not connected to a leader that has a majority.',
-  TRANSFER_REFUSED: 'Leadership was not transferred: no suitable node can take over now (CLI and HTTP only).',
+  TRANSFER_REJECTED:
+    'Leadership was not transferred: no suitable node can take over now (CLI and HTTP only).',
   TOO_STALE: 'This node cannot prove that its state is as recent as the bounded read requires; see ageMs.',
-  TIMEOUT: 'The deadline passed before an answer arrived.',
+  TIMEOUT: 'The deadline passed before a response arrived.',
   UNAVAILABLE: 'No endpoint could be reached.',
   OVERLOADED: 'The node or the queue in the client is full; retry after retryAfterMs.',
   NO_SPACE: 'Too many nodes lack disk space or memory for writes that grow the store; deletes are accepted.',
@@ -100,27 +101,29 @@ export const ERROR_MEANINGS = {
   KEY_TOO_LARGE: 'The key is longer than the limit.',
   VALUE_TOO_LARGE: 'The value is longer than the limit.',
   REQUEST_TOO_LARGE: 'The request is larger than the limit.',
-  RESULT_TOO_LARGE: 'The result is larger than the limit for one answer; ask for fewer records.',
+  RESULT_TOO_LARGE: 'The result is larger than the limit for one response; ask for fewer records.',
   VALUE_INVALID: "The program's codec cannot decode the stored value.",
   NOT_A_COUNTER: 'The value is not a decimal 64-bit integer.',
   COUNTER_OVERFLOW: 'The sum does not fit in 64 bits.',
-  COMPACTED: 'The requested revision was removed from history; floor is the oldest one that is left.',
+  COMPACTED:
+    'The requested revision was removed from history; compactRevision is the oldest one that is left.',
   FUTURE_REVISION: 'The requested revision does not exist yet.',
   DUPLICATE_KEY: 'A transaction writes one key twice.',
   TOO_MANY_OPERATIONS: 'The transaction has more operations than the limit.',
   LEASE_NOT_FOUND: 'The lease does not exist: it expired, was revoked, or never was.',
   LEASE_EXISTS: 'A lease with the requested id already exists.',
-  TOO_MANY_SESSIONS: 'The caller has reached its limit of sessions, which depends on how many are free.',
-  TOO_MANY_LEASES: 'The caller has reached its limit of leases, which depends on how many are free.',
-  TOO_MANY_FENCES: 'The caller has reached its limit of fenced prefixes, which depends on how many are free.',
+  TOO_MANY_SESSIONS: 'The principal has reached its limit of sessions, which depends on how many are free.',
+  TOO_MANY_LEASES: 'The principal has reached its limit of leases, which depends on how many are free.',
+  TOO_MANY_FENCES:
+    'The principal has reached its limit of fenced prefixes, which depends on how many are free.',
   SESSION_EXPIRED:
     'The session has ended, so this attempt did nothing. An earlier attempt may have been applied.',
-  SESSION_NOT_OWNED: 'The session belongs to another caller. Whether the write was applied is unknown.',
-  SEQUENCE_ACKNOWLEDGED: 'The client acknowledged this reply earlier, so the session no longer stores it.',
+  SESSION_NOT_OWNED: 'The session belongs to another principal. Whether the write was applied is unknown.',
+  SEQUENCE_ACKNOWLEDGED: 'The client acknowledged this response earlier, so the session no longer stores it.',
   RESOLVED_NEVER: 'A call of resolve() has cancelled this write, so it will never be applied.',
-  TOO_MANY_UNACKNOWLEDGED: 'The session stores too many replies that the client has not acknowledged.',
+  TOO_MANY_UNACKNOWLEDGED: 'The session stores too many responses that the client has not acknowledged.',
   UNAUTHENTICATED: 'The certificate or access token is missing or not accepted.',
-  PERMISSION_DENIED: 'The access rules do not give the caller the right that the request needs.',
+  PERMISSION_DENIED: 'The access rules do not give the principal the right that the request needs.',
   WRONG_CLUSTER: 'The other side, or the data directory, belongs to another cluster.',
   HISTORY_FORKED: 'Two histories exist under one cluster id, because data was replaced by an older copy.',
   WRONG_NODE: 'The node at this address has another id than expected.',
@@ -159,7 +162,7 @@ export interface ErrorDetails {
   /** What the user can do about the error; printed after `hint:`. */
   readonly hint?: string;
   /** The oldest revision that can be read. */
-  readonly floor?: number;
+  readonly compactRevision?: number;
   /** The current revision of the store. */
   readonly revision?: number;
   /** The path of the transaction step that failed, such as `do[1].otherwise[0]`. */
@@ -217,7 +220,7 @@ export class QuorateError extends Error {
  * Creates an error without a stack trace. An overloaded node creates thousands of errors for refused requests. Their
  * stack traces are of no use, and capturing one takes ten times as long as the rest of creating the error.
  */
-export function untraced(make: () => QuorateError): QuorateError {
+export function withoutStackTrace(make: () => QuorateError): QuorateError {
   const { stackTraceLimit } = Error;
   // Use `Reflect.set`, which does not throw if the application has frozen `Error`. The error then keeps its stack
   // trace.

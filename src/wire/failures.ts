@@ -1,4 +1,4 @@
-/** Converts a node's `failed` messages and the state machine's failure replies into `QuorateError`s. */
+/** Converts a node's `failed` messages and the state machine's failure responses into `QuorateError`s. */
 import type { Failure, QuotaFailure } from '../kv/contract/operation.ts';
 import { QuorateError } from './errors.ts';
 import type { ErrorCode, ErrorDetails, Outcome } from './errors.ts';
@@ -18,16 +18,18 @@ export function fromFailedMessage(failed: {
 export function fromFailure(failure: Failure): QuorateError {
   switch (failure.code) {
     case 'CONFLICT':
-      return conflict(failure.current?.modRevision ?? 0);
+      return conflictError(failure.current?.modRevision ?? 0);
     case 'FENCED':
-      return fenced(failure.current ?? 0);
+      return fencedError(failure.current ?? 0);
     case 'NOT_A_COUNTER':
       return new QuorateError('NOT_A_COUNTER', 'the value is not a decimal 64-bit integer');
     case 'COUNTER_OVERFLOW':
       return new QuorateError('COUNTER_OVERFLOW', `${failure.value} plus the amount does not fit in 64 bits`);
     case 'COMPACTED': {
-      const { floor } = failure;
-      return new QuorateError('COMPACTED', `history begins at revision ${floor}`, { details: { floor } });
+      const { compactRevision } = failure;
+      return new QuorateError('COMPACTED', `history begins at revision ${compactRevision}`, {
+        details: { compactRevision },
+      });
     }
     case 'DUPLICATE_KEY':
       return new QuorateError('DUPLICATE_KEY', 'an earlier operation of the transaction writes the key');
@@ -51,7 +53,7 @@ export function fromFailure(failure: Failure): QuorateError {
     case 'TOO_MANY_SESSIONS':
     case 'TOO_MANY_LEASES':
     case 'TOO_MANY_FENCES':
-      return tooMany(failure);
+      return quotaError(failure);
     case 'SESSION_EXPIRED': {
       const hint = 'read the key: the write may have been applied';
       const message = 'the session has expired or was closed';
@@ -63,13 +65,13 @@ export function fromFailure(failure: Failure): QuorateError {
       return new QuorateError('SESSION_NOT_OWNED', message, { details: { hint } });
     }
     case 'SEQUENCE_ACKNOWLEDGED': {
-      const message = `replies up to sequence ${failure.acknowledgedThrough} are acknowledged`;
+      const message = `responses up to sequence ${failure.acknowledgedThrough} are acknowledged`;
       return new QuorateError('SEQUENCE_ACKNOWLEDGED', message);
     }
     case 'RESOLVED_NEVER':
       return new QuorateError('RESOLVED_NEVER', 'the write was cancelled');
     case 'TOO_MANY_UNACKNOWLEDGED': {
-      const message = `too many replies after sequence ${failure.acknowledgedThrough} are not acknowledged`;
+      const message = `too many responses after sequence ${failure.acknowledgedThrough} are not acknowledged`;
       return new QuorateError('TOO_MANY_UNACKNOWLEDGED', message);
     }
     case 'FUTURE_REVISION': {
@@ -87,14 +89,14 @@ const TABLES = {
   TOO_MANY_FENCES: { rows: 'fenced prefixes', list: 'quorate fence list' },
 } as const satisfies Record<QuotaFailure['code'], unknown>;
 
-function tooMany({ code, caller, own, free, limit }: QuotaFailure): QuorateError {
+function quotaError({ code, principal, own, free, limit }: QuotaFailure): QuorateError {
   const { rows, list } = TABLES[code];
-  const message = `${caller} has ${own} ${rows}, and may not have more while ${free} of ${limit} are free`;
-  const hint = `end those that are not needed (${list}), or raise callerWeights`;
+  const message = `${principal} has ${own} ${rows}, and may not have more while ${free} of ${limit} are free`;
+  const hint = `end those that are not needed (${list}), or raise principalWeights`;
   return new QuorateError(code, message, { details: { limit, actual: own, hint } });
 }
 
-function fenced(current: number): QuorateError {
+function fencedError(current: number): QuorateError {
   const holder = current === 0 ? 'no program holds the lock' : `the current token is ${current}`;
   const hint = 'write with the token of the lock (quorate fence list)';
   return new QuorateError('FENCED', `the fencing token of the write is missing or stale: ${holder}`, {
@@ -102,7 +104,7 @@ function fenced(current: number): QuorateError {
   });
 }
 
-function conflict(currentRevision: number): QuorateError {
+function conflictError(currentRevision: number): QuorateError {
   const found = currentRevision === 0 ? 'the key does not exist' : `the key has revision ${currentRevision}`;
   const details = { currentRevision };
   return new QuorateError('CONFLICT', `the condition does not hold: ${found}`, { details });

@@ -15,7 +15,7 @@ const CERTIFICATE_FAULTS: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Describes a certificate error as a phrase that completes "the certificate …". Returns null for other error codes. */
-export function certificateFault(code: string): string | null {
+export function describeCertificateError(code: string): string | null {
   const found = CERTIFICATE_FAULTS.find(([codes]) => codes.test(code));
   return found === undefined ? null : `${found[1]} (${code})`;
 }
@@ -24,17 +24,20 @@ export function certificateFault(code: string): string | null {
  * Converts a TLS error into a `QuorateError`. Returns null for other errors, which are usually network failures.
  * `isCaGiven` is false if the client has no CA certificate configured and trusts only public CAs.
  */
-export function tlsFailure(error: Error, isCaGiven = true): QuorateError | null {
+export function fromTlsError(error: Error, isCaGiven = true): QuorateError | null {
   if (QuorateError.is(error)) return error;
   const code = 'code' in error ? String(error.code) : '';
   if (!isCaGiven && UNKNOWN_ISSUER.test(code)) {
     const message = `the certificate of the server is signed by an unknown CA (${code}): pass the ca.crt of the cluster`;
-    return unauthenticated(message, error);
+    return unauthenticatedError(message, error);
   }
-  const fault = certificateFault(code);
-  if (fault !== null) return unauthenticated(`the certificate of the server ${fault}`, error);
+  const fault = describeCertificateError(code);
+  if (fault !== null) return unauthenticatedError(`the certificate of the server ${fault}`, error);
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
-    return unauthenticated(`the certificate of the server is for another host name: ${error.message}`, error);
+    return unauthenticatedError(
+      `the certificate of the server is for another host name: ${error.message}`,
+      error,
+    );
   }
   if (code !== 'EPROTO' && !code.startsWith('ERR_SSL_')) return null;
   // Parse the TLS alert from the message, because the error has no field for OpenSSL's reason.
@@ -44,6 +47,6 @@ export function tlsFailure(error: Error, isCaGiven = true): QuorateError | null 
   return new QuorateError('PROTOCOL_MISMATCH', message, { cause: error });
 }
 
-function unauthenticated(message: string, cause: Error): QuorateError {
+function unauthenticatedError(message: string, cause: Error): QuorateError {
   return new QuorateError('UNAUTHENTICATED', message, { cause });
 }

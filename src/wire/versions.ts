@@ -4,7 +4,7 @@
  * A decoder rejects any message, field, error code or error detail that it does not know, so every addition needs a new
  * version. A node sends a client only what their negotiated protocol version defines. It sends a peer only what the
  * cluster's feature level (the version that all members have agreed on) defines. A new operation needs only a feature
- * level, because a client gets its reply only if it has sent it.
+ * level, because a client gets its response only if it has sent it.
  */
 export interface VersionRange {
   readonly min: number;
@@ -18,13 +18,13 @@ export const CLIENT_PROTOCOL: VersionRange = { min: 1, max: 1 };
  * The feature levels that this release supports. A feature level is a version of the peer protocol and data formats
  * (docs/storage.md#feature-levels). It is named after the release that introduced it: 2 is 0.2, and 1000 is 1.0.
  */
-export const LEVELS: VersionRange = { min: 2, max: 2 };
+export const FEATURE_LEVELS: VersionRange = { min: 2, max: 2 };
 
 /** The feature level (the version of the peer protocol and data formats) with which a new cluster starts. */
-export const FIRST_LEVEL = 2;
+export const INITIAL_FEATURE_LEVEL = 2;
 
 /** Returns the Quorate release that introduced a feature level; for example, `0.2` for level 2. */
-export function versionOf(level: number): string {
+export function releaseOfLevel(level: number): string {
   return `${Math.floor(level / 1000)}.${level % 1000}`;
 }
 
@@ -32,9 +32,9 @@ export function versionOf(level: number): string {
  * Returns null if the feature level (format version) `level` is in the supported range, `min` to `max`. Otherwise
  * returns a phrase for an error message that names the required release, such as "Quorate 0.3 or later".
  */
-export function versionFor(level: number, { min, max }: VersionRange): string | null {
-  if (level > max) return `Quorate ${versionOf(level)} or later`;
-  return level < min ? `a version of Quorate that still supports ${versionOf(level)}` : null;
+export function describeRequiredRelease(level: number, { min, max }: VersionRange): string | null {
+  if (level > max) return `Quorate ${releaseOfLevel(level)} or later`;
+  return level < min ? `a version of Quorate that still supports ${releaseOfLevel(level)}` : null;
 }
 
 /**
@@ -55,7 +55,7 @@ export const TOKEN_SUBPROTOCOL = 'quorate.token.';
  * An HTTP header that is required on administrative requests, which affect a node or the whole cluster. Its value is
  * ignored. It prevents cross-site request forgery, because a web page cannot add a header without a CORS preflight.
  */
-export const ORDER_HEADER = 'quorate-request';
+export const ADMIN_REQUEST_HEADER = 'quorate-request';
 
 /** Returns the highest version that both sides support, or null if there is none. */
 export function negotiate(own: VersionRange, other: VersionRange): number | null {

@@ -13,7 +13,7 @@ import type { connect } from '../../src/client/index.browser.ts';
 import { found, record, ScriptedNode, written } from '../unit/client/scripted-node.ts';
 
 /** A page loads this before it can show anything, so an increase must be a deliberate decision. */
-const GZIP_KIB_MAX = 54;
+const MAX_GZIP_KIB = 54;
 
 interface Sdk {
   readonly connect: typeof connect;
@@ -85,7 +85,7 @@ function kib(bytes: number): string {
 test('the bundle is small enough for a page', () => {
   const packed = gzipSync(code).length;
   process.stdout.write(`browser bundle: ${kib(code.length)} minified, ${kib(packed)} with gzip\n`);
-  expect(packed).toBeLessThan(GZIP_KIB_MAX * 1024);
+  expect(packed).toBeLessThan(MAX_GZIP_KIB * 1024);
 });
 
 test('the bundle reads and writes with the WebSocket of a browser', async () => {
@@ -107,7 +107,7 @@ test('the bundle reads and writes with the WebSocket of a browser', async () => 
 
 test('a page sends its token as a subprotocol and only over TLS, and gets a close code if it is refused', async () => {
   const dialled: (readonly [string, readonly string[]])[] = [];
-  class Refusing extends EventTarget {
+  class Rejecting extends EventTarget {
     constructor(url: string, protocols: string[]) {
       super();
       dialled.push([url, protocols]);
@@ -119,7 +119,7 @@ test('a page sends its token as a subprotocol and only over TLS, and gets a clos
     }
     close(): void {}
   }
-  vi.stubGlobal('WebSocket', Refusing);
+  vi.stubGlobal('WebSocket', Rejecting);
   const sdk = await loaded();
   const call = sdk.connect('quorate://10.0.0.1:7400', { accessToken: 'a-b_c' });
   await expect(call).rejects.toMatchObject({ code: 'UNAUTHENTICATED' });

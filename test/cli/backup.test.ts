@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { openBackup } from '../../src/server/backups/read-backup.ts';
-import { readState } from '../../src/server/backups/new-cluster.ts';
+import { loadBackupState } from '../../src/server/backups/new-cluster.ts';
 import { WITHOUT_VALUES } from '../../src/server/inspection/offline-state.ts';
 import { SNAPSHOT_CHUNK_BYTES } from '../../src/storage/index.ts';
 import { startCluster } from '../support/cluster.ts';
@@ -63,12 +63,12 @@ test('a snapshot is saved at the target of a link, and replaces only files', { t
   execFileSync('mkfifo', [at('pipe')]);
   await symlink('pipe', at('link to a pipe'));
   await symlink('nothing', at('link to nothing'));
-  const refused = { code: 2, out: '', err: expect.stringContaining('error[INVALID_ARGUMENT]') };
+  const rejected = { code: 2, out: '', err: expect.stringContaining('error[INVALID_ARGUMENT]') };
   // No process listens there. The command must fail before it contacts a node.
   const nobody = ['--endpoints', 'quorate://127.0.0.1:9'];
   for (const name of ['pipe', 'link to a pipe', 'link to nothing', 'n1']) {
-    expect(await quorate(['snapshot', 'save', at(name), ...nobody]), name).toMatchObject(refused);
-    expect(await quorate(['snapshot', 'verify', at(name)]), name).toMatchObject(refused);
+    expect(await quorate(['snapshot', 'save', at(name), ...nobody]), name).toMatchObject(rejected);
+    expect(await quorate(['snapshot', 'verify', at(name)]), name).toMatchObject(rejected);
   }
   expect((await lstat(at('pipe'))).isFIFO()).toBe(true);
 });
@@ -158,8 +158,8 @@ test('each flipped bit of a backup is refused with the number of the chunk, and 
   const edges = [data, data + backup.manifest.bytes].flatMap((at) => [8 * at - 1, 8 * at]);
   for (const bit of [...edges, ...drawn]) {
     const named = await spoil(bit);
-    const refusal = expect(readState(spoilt, WITHOUT_VALUES), `bit ${bit}`).rejects;
-    await refusal.toMatchObject({ code: 'CORRUPT', message: expect.stringContaining(named) });
+    const rejection = expect(loadBackupState(spoilt, WITHOUT_VALUES), `bit ${bit}`).rejects;
+    await rejection.toMatchObject({ code: 'CORRUPT', message: expect.stringContaining(named) });
   }
 
   const named = await spoil((data + 1) * 8);

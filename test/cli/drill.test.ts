@@ -32,7 +32,7 @@ test('nodes that do not allow drills refuse them, and report that setting', asyn
   const { code, out, err } = await drill(cluster);
   expect({ code, out }).toEqual({ code: 1, out: '' });
   expect(err).toMatch(
-    /^error\[DRILL_REFUSED\]: no drill now: drills are not allowed on n\d\nhint: .*--drills/,
+    /^error\[DRILL_REJECTED\]: no drill now: drills are not allowed on n\d\nhint: .*--drills/,
   );
   expect(await order((await cluster.leader()).client)).toMatchObject({ status: 409 });
 });
@@ -123,7 +123,7 @@ test('a command that is killed during a drill leaves a cluster that recovers by 
 
   const second = await drill(cluster);
   expect(second.code).toBe(1);
-  expect(second.err).toContain('DRILL_REFUSED');
+  expect(second.err).toContain('DRILL_REJECTED');
 
   await cluster.wholeAgain();
   expect(await countOf(cluster, RECORDS)).toBe(1);

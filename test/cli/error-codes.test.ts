@@ -8,7 +8,7 @@ import { Cluster } from '../../scripts/harness/cluster.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { connect, json, QuorateError } from '../../src/client/index.ts';
 import { IDENTITY_FILE } from '../../src/storage/directory/identity.ts';
-import { seal } from '../../src/storage/contract/sealed.ts';
+import { writeChecksumHeader } from '../../src/storage/contract/checksum-header.ts';
 import { WATERMARK_FILE } from '../../src/storage/log/watermark-slots.ts';
 import { ERROR_CODES } from '../../src/wire/errors.ts';
 import { startCluster, type Database } from '../support/cluster.ts';
@@ -20,7 +20,7 @@ type Calls = Readonly<Record<string, (db: Database) => Promise<unknown>>>;
 const MIB = 1024 * 1024;
 
 /** Codes that a call of the SDK can cause in a healthy cluster. */
-const REFUSED: Calls = {
+const REJECTED: Calls = {
   CONFLICT: (db) => db.put('text', 'x', { ifAbsent: true }),
   INVALID_ARGUMENT: (db) => db.put('', 'x'),
   KEY_TOO_LARGE: (db) => db.get('k'.repeat(5_000)),
@@ -46,17 +46,17 @@ const REFUSED: Calls = {
 const ELSEWHERE: Readonly<Record<string, string>> = {
   NOT_FOUND: 'test/cli/keys.test.ts',
   LOCK_LOST: 'test/cli/lock.test.ts',
-  DRILL_REFUSED: 'test/cli/drill.test.ts',
-  INIT_REFUSED: 'test/process/second-cluster.test.ts',
+  DRILL_REJECTED: 'test/cli/drill.test.ts',
+  INIT_REJECTED: 'test/process/second-cluster.test.ts',
   NOT_FOUNDED: 'test/cli/init.test.ts',
-  TRANSFER_REFUSED: 'test/cli/transfer.test.ts',
+  TRANSFER_REJECTED: 'test/cli/transfer.test.ts',
   NO_QUORUM: 'test/faults/minority.test.ts',
   NO_SPACE: 'test/process/disk-space.test.ts',
   IO_FAILED: 'test/process/last-words.test.ts',
   SESSION_NOT_OWNED: 'test/unit/kv/session-owners.test.ts',
   SHUTTING_DOWN: 'test/unit/client/skin.test.ts',
-  TOO_MANY_FENCES: 'test/unit/kv/caller-shares.test.ts',
-  TOO_MANY_SESSIONS: 'test/unit/kv/caller-shares.test.ts',
+  TOO_MANY_FENCES: 'test/unit/kv/principal-quotas.test.ts',
+  TOO_MANY_SESSIONS: 'test/unit/kv/principal-quotas.test.ts',
   TOO_STALE: 'test/unit/server/read-levels.test.ts',
   TOO_MANY_LEASES: 'test/unit/client/sessions.test.ts',
   PROTOCOL_MISMATCH: 'test/unit/client/skin.test.ts',
@@ -66,7 +66,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   PERMISSION_DENIED: 'test/process/access-rules.test.ts',
   HISTORY_FORKED: 'test/unit/client/engine-histories.test.ts',
   WRONG_NODE: 'test/cli/start.test.ts',
-  INCARNATION_FENCED: 'test/unit/server/place-search.test.ts',
+  INCARNATION_FENCED: 'test/unit/server/join-scheduler.test.ts',
   EPOCH_FENCED: 'test/unit/server/cluster-members.test.ts',
   CONFIG_INVALID: 'test/cli/start.test.ts',
   RESOURCE_UNAVAILABLE: 'test/process/surroundings.test.ts',
@@ -78,7 +78,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
 /** The codes of the tests below. */
 const HERE = new Set<string>();
 
-test('every refusal of a healthy cluster reaches the caller under its own code', async () => {
+test('every rejection of a healthy cluster reaches the principal under its own code', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const db = await cluster.connect();
   await db.put('text', 'x');
@@ -87,7 +87,7 @@ test('every refusal of a healthy cluster reaches the caller under its own code',
   await db.leases.grant({ id: 7n, ttlMs: 60_000 });
   const { revision } = await db.put('text', 'y');
   await db.compact(revision);
-  for (const [code, call] of Object.entries(REFUSED)) {
+  for (const [code, call] of Object.entries(REJECTED)) {
     expect(await codeOf(call(db)), code).toBe(code);
     HERE.add(code);
   }
@@ -132,7 +132,7 @@ test('a node that ends because of a damaged or failing disk reports that', async
   await node.stop();
   const damages = {
     FORMAT_UNSUPPORTED: async (folder: string) =>
-      await rewrite(path.join(folder, IDENTITY_FILE), (record) => seal(record, 99)),
+      await rewrite(path.join(folder, IDENTITY_FILE), (record) => writeChecksumHeader(record, 99)),
     RECOVERING: async (folder: string) =>
       await rewrite(path.join(folder, WATERMARK_FILE), (slots) => slots.fill(0)),
     CORRUPT: async (folder: string) => await rm(path.join(folder, 'log', 'CURRENT')),

@@ -3,13 +3,13 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 
 import type { Operation } from '../../src/kv/contract/operation.ts';
-import { lineOf, ticketKey } from '../../src/wire/keys/ticket-prefixes.ts';
+import { waitQueuePrefix, toSequentialKey } from '../../src/wire/keys/wait-queue-keys.ts';
 import { planCluster, startCluster, type Cluster } from '../support/cluster.ts';
 import { WireClient } from '../support/wire-client.ts';
 import { quorate } from './cli-process.ts';
 
 const LOCK = 'nightly';
-const LINE = lineOf('lock', LOCK);
+const WAIT_QUEUE = waitQueuePrefix('lock', LOCK);
 
 const fenced = (current: number) => ({ code: 'FENCED', details: { current } });
 
@@ -17,12 +17,12 @@ test('a backup keeps all fences, and no token of the old cluster is valid in the
   await using old = await startCluster({ nodes: 1 });
   const db = await old.connect();
   await db.fences.set('jobs/', { lock: LOCK });
-  const before = await takeTicket(old);
+  const before = await putSequentialKey(old);
   await db.put('jobs/state', 'before', { fence: { lock: LOCK, token: before } });
   const file = path.join(old.backend.folder, 'saved');
   expect(await quorate(['snapshot', 'save', file, '--endpoints', old.endpoints])).toMatchObject({ code: 0 });
   // The old cluster continues, and grants a token that is not in the backup.
-  const later = await takeTicket(old);
+  const later = await putSequentialKey(old);
   await leave(old, before);
   await db.put('jobs/state', 'later', { fence: { lock: LOCK, token: later } });
 
@@ -49,7 +49,7 @@ test('a backup keeps all fences, and no token of the old cluster is valid in the
   await expect(other.put('jobs/state', 'no token')).rejects.toMatchObject(fenced(0));
   await expect(other.delete({ prefix: 'jobs/' })).rejects.toMatchObject(fenced(0));
   await expect(write(later)).rejects.toMatchObject(fenced(0));
-  const next = await takeTicket(fresh);
+  const next = await putSequentialKey(fresh);
   expect(next, 'above whatever the old cluster can have granted').toBeGreaterThan(later);
   await expect(write(before)).rejects.toMatchObject(fenced(0));
   await leave(fresh, before);
@@ -58,21 +58,21 @@ test('a backup keeps all fences, and no token of the old cluster is valid in the
   await write(next);
 });
 
-/** Takes a ticket and returns its token. */
-async function takeTicket(cluster: Cluster): Promise<number> {
-  const plain = { conditions: [], returnPrevious: false, ticket: true } as const;
-  return await written(cluster, { type: 'put', key: LINE, value: new Uint8Array(0), ...plain });
+/** Creates a sequential key and returns its token. */
+async function putSequentialKey(cluster: Cluster): Promise<number> {
+  const plain = { conditions: [], returnPrevious: false, sequential: true } as const;
+  return await written(cluster, { type: 'put', key: WAIT_QUEUE, value: new Uint8Array(0), ...plain });
 }
 
 async function leave(cluster: Cluster, token: number): Promise<void> {
-  const target = { start: ticketKey(LINE, token), end: null };
+  const target = { start: toSequentialKey(WAIT_QUEUE, token), end: null };
   await written(cluster, { type: 'delete', target, conditions: [], returnPrevious: false });
 }
 
 async function written(cluster: Cluster, operation: Operation): Promise<number> {
   const client = await WireClient.open(cluster.nodes[0] ?? expect.unreachable());
-  const { reply } = await client.write(operation);
+  const { response } = await client.write(operation);
   client.close();
-  expect(reply.type).toBe(operation.type);
-  return reply.revision;
+  expect(response.type).toBe(operation.type);
+  return response.revision;
 }

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 
 import { startArgs } from '../../scripts/harness/local-node.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
-import { lineFor, newToken } from '../../src/server/access/tokens.ts';
+import { formatTokenLine, newToken } from '../../src/server/access/tokens.ts';
 import { type Cluster, type LocalNode, planCluster } from '../support/cluster.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
 import { type Ended, quorate, Running } from './cli-process.ts';
@@ -135,7 +135,7 @@ test(
       path.join(folder, name),
     );
     const token = newToken();
-    await writeFile(tokens, lineFor('ci', token));
+    await writeFile(tokens, formatTokenLine('ci', token));
     await writeFile(rules, 'token:ci all\ncert:client all\ncert:viewer observe\n');
     const certs = path.join(folder, 'certs');
     await quorate(['certs', '--output', certs, '--peers', cluster.backend.peers, '--clients', 'viewer,ci']);
@@ -159,9 +159,9 @@ test(
       .split('\n')
       .map((line) => JSON.parse(line));
     expect(records.filter(({ operation }) => operation === 'init')).toMatchObject([
-      { caller: 'token:ci', outcome: 'not-applied', code: 'PERMISSION_DENIED' },
-      { caller: 'cert:viewer', outcome: 'not-applied', code: 'PERMISSION_DENIED' },
-      { caller: 'cert:client', outcome: 'applied' },
+      { principal: 'token:ci', outcome: 'not-applied', code: 'PERMISSION_DENIED' },
+      { principal: 'cert:viewer', outcome: 'not-applied', code: 'PERMISSION_DENIED' },
+      { principal: 'cert:client', outcome: 'applied' },
     ]);
   },
 );

@@ -145,12 +145,12 @@ describe('without a majority', () => {
     await third.kill9();
     const endpoints = `quorate://${first.client}`;
     // If the machine stalls, the deadline passes before the command has heard the reason.
-    const refused = await waitFor('a result other than a timeout', async () => {
+    const rejected = await waitFor('a result other than a timeout', async () => {
       const result = await quorate(['get', 'before', '--endpoints', endpoints, '--timeout', '2s']);
       return /^error\[(?:TIMEOUT|UNAVAILABLE)\]/u.test(result.err) ? undefined : result;
     });
-    expect(refused.err).toMatch(/^error\[NO_QUORUM\]/);
-    expect(refused).toMatchObject({ code: 5, out: '' });
+    expect(rejected.err).toMatch(/^error\[NO_QUORUM\]/);
+    expect(rejected).toMatchObject({ code: 5, out: '' });
     expect(await ok('get', 'before', '--level', 'local', '--endpoints', endpoints)).toBe('one');
     const status = await quorate(['status', '--check', '-o', 'table'], { env });
     expect(status.code).toBe(7);

@@ -21,7 +21,7 @@ const LOAD = { inFlight: 64, milestones: [] };
 const saveStopped = (file: string, { dataDir }: LocalNode, ...more: readonly string[]) =>
   quorate(['snapshot', 'save', file, '--data', dataDir, ...more]);
 
-const refused = (code: number, name: string, hint: string) => ({
+const rejected = (code: number, name: string, hint: string) => ({
   code,
   out: '',
   err: expect.stringMatching(new RegExp(`^error\\[${name}\\]: .*\\nhint: .*${hint}`)),
@@ -123,20 +123,22 @@ test('a directory that is in use, damaged or invalid is refused with a specific 
   if (node === undefined) expect.unreachable('there are nodes');
   const before = await readdir(folder);
   const file = path.join(folder, 'rescued');
-  expect(await saveStopped(file, node)).toMatchObject(refused(1, 'DATA_LOCKED', 'stop the node'));
+  expect(await saveStopped(file, node)).toMatchObject(rejected(1, 'DATA_LOCKED', 'stop the node'));
   await Promise.all(cluster.nodes.map((each) => each.kill9()));
 
   const inside = path.join(node.dataDir, 'quorate.identity');
-  expect(await saveStopped(inside, node)).toMatchObject(refused(2, 'INVALID_ARGUMENT', 'path of a new file'));
+  expect(await saveStopped(inside, node)).toMatchObject(
+    rejected(2, 'INVALID_ARGUMENT', 'path of a new file'),
+  );
   const none = await quorate(['snapshot', 'save', file, '--data', path.join(folder, 'elsewhere')]);
-  expect(none).toMatchObject(refused(1, 'DATA_DIR_UNUSABLE', 'Name the folder'));
+  expect(none).toMatchObject(rejected(1, 'DATA_DIR_UNUSABLE', 'Name the folder'));
   const both = await saveStopped(file, node, '--endpoints', cluster.endpoints);
-  expect(both).toMatchObject(refused(2, 'INVALID_ARGUMENT', 'quorate snapshot save --help'));
+  expect(both).toMatchObject(rejected(2, 'INVALID_ARGUMENT', 'quorate snapshot save --help'));
 
   const logs = (await readdir(path.join(node.dataDir, 'log'))).filter((name) => name.endsWith('.log'));
   await Promise.all(logs.map((name) => rm(path.join(node.dataDir, 'log', name))));
   expect(await saveStopped(file, node)).toMatchObject(
-    refused(7, 'RECOVERING', `quorate inspect log ${node.dataDir}`),
+    rejected(7, 'RECOVERING', `quorate inspect log ${node.dataDir}`),
   );
   expect(await readdir(folder)).toEqual(before);
 });

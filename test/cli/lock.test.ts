@@ -3,7 +3,7 @@ import { hostname } from 'node:os';
 import { expect, test } from 'vitest';
 
 import { planCluster, startCluster, type Database } from '../support/cluster.ts';
-import { standing } from '../support/lines.ts';
+import { standing } from '../support/wait-queues.ts';
 import { quorate, Running } from './cli-process.ts';
 
 const SAYS_WHAT_IT_IS = `
@@ -94,8 +94,8 @@ test('the output shows which process has the lock and which ones wait for it', a
     await holder.prints(/"name":"jobs"/u);
     await using second = new Running(['lock', 'jobs', '--who', 'CI job 7', ...at, ...node(SAYS_WHAT_IT_IS)]);
     await standing(db, '~lock/jobs#', 2);
-    // Older clients created tickets without such a text.
-    await db.put('~lock/jobs#', '', { ticket: true, lease: await db.leases.grant({ ttlMs: 60_000 }) });
+    // Older clients created sequential keys without such a text.
+    await db.put('~lock/jobs#', '', { sequential: true, lease: await db.leases.grant({ ttlMs: 60_000 }) });
 
     const [first, ...others] = (await show('table')).out.trimEnd().split('\n').slice(1);
     expect(first).toMatch(new RegExp(`^holds  ${hostname()} pid ${holder.pid}  \\d+ +-?\\d+ +\\d+ ms$`, 'u'));

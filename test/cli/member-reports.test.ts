@@ -19,24 +19,26 @@ async function asked({ client }: LocalNode, path: string, body?: object): Promis
   return response.ok ? JSON.parse(text) : response.status;
 }
 
-/** Returns the names in a list of either API, or the status code of a refusal. */
-function namesIn(answer: Listed | number): string | number {
-  return typeof answer === 'number' ? answer : answer.members.map(({ id, name }) => id ?? name ?? '?').join();
+/** Returns the names in a list of either API, or the status code of a rejection. */
+function namesIn(response: Listed | number): string | number {
+  return typeof response === 'number'
+    ? response
+    : response.members.map(({ id, name }) => id ?? name ?? '?').join();
 }
 
 /** Returns what the nodes list at this moment: over HTTP, and over the etcd API with both kinds of request. */
 async function lists(nodes: readonly LocalNode[]): Promise<readonly (string | number)[]> {
-  const answers = nodes.flatMap((node) => [
+  const responses = nodes.flatMap((node) => [
     asked(node, '/v3/cluster/member/list', { linearizable: true }),
     asked(node, '/v3/cluster/member/list', {}),
     asked(node, '/v1/members'),
   ]);
-  return [...new Set((await Promise.all(answers)).map(namesIn))];
+  return [...new Set((await Promise.all(responses)).map(namesIn))];
 }
 
 async function etcdIdOf(node: LocalNode, name: string | undefined): Promise<string | undefined> {
-  const answer = await asked(node, '/v3/cluster/member/list', {});
-  return typeof answer === 'number' ? undefined : answer.members.find((each) => each.name === name)?.ID;
+  const response = await asked(node, '/v3/cluster/member/list', {});
+  return typeof response === 'number' ? undefined : response.members.find((each) => each.name === name)?.ID;
 }
 
 test('a change of members is answered when it is committed, and every node lists it from then on', async () => {
@@ -64,7 +66,7 @@ test('a change of members is answered when it is committed, and every node lists
 
   // Changes that are asked for at the same time wait for each other.
   const changes = ['add=n7', 'add=n8', 'add=n8'].map((change) => asked(leader, `/v1/members?${change}`, {}));
-  for (const answer of await Promise.all(changes)) expect(namesIn(answer)).toBe(names);
+  for (const response of await Promise.all(changes)) expect(namesIn(response)).toBe(names);
   for (const id of ['n7', 'n8']) await asked(leader, `/v1/members?remove=${id}`, {});
 
   // The leader steps down at the commit, so the others learn of the commit only from their next leader.

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { METRICS } from '../../src/server/status/families.ts';
+import { METRICS } from '../../src/server/status/metric-definitions.ts';
 import { startCluster } from '../support/cluster.ts';
 
 /** Returns the values of all lines by their names and labels. */
@@ -34,8 +34,8 @@ test('a node reports its work to Prometheus', async () => {
   expect(absent).toEqual(['quorate_certificate_valid_seconds', 'quorate_unauthenticated_total']);
   expect(metrics.get('quorate_is_leader')).toBe(1);
   expect(metrics.get('quorate_keys')).toBe(1);
-  expect(metrics.get('quorate_refusals_total{code="CONFLICT"}')).toBe(1);
-  expect(metrics.get('quorate_refusals_total{code="FUTURE_REVISION"}')).toBe(1);
+  expect(metrics.get('quorate_rejections_total{code="CONFLICT"}')).toBe(1);
+  expect(metrics.get('quorate_rejections_total{code="FUTURE_REVISION"}')).toBe(1);
   expect(metrics.get('quorate_request_seconds_count{kind="read"}')).toBeGreaterThanOrEqual(1);
   expect(metrics.get('quorate_request_seconds_count{kind="write"}')).toBeGreaterThanOrEqual(2);
   expect(metrics.get('quorate_log_write_seconds_count')).toBeGreaterThanOrEqual(2);

@@ -9,7 +9,7 @@ import { expect, test } from 'vitest';
 
 import { buildMachineFaults } from '../../scripts/support/machine-faults.mjs';
 import { createStateMachine } from '../../src/kv/index.ts';
-import { enterDirectory, judgeStart } from '../../src/server/inspection/data-at-rest.ts';
+import { openOfflineDirectory, checkStart } from '../../src/server/inspection/offline-directory.ts';
 import { Machine } from '../support/faults/machine.ts';
 import { put, Store } from '../unit/kv/store.ts';
 import { backupOf } from '../unit/server/backups/backup-files.ts';
@@ -38,8 +38,8 @@ test('a restore that is killed at any sync leaves complete directories or none, 
       const { code, signal } = await quorate(args, { env: machine.env });
       const there = (await readdir(output).catch(() => [])).filter((name) => MEMBERS.includes(name));
       for (const id of there) {
-        await using place = await enterDirectory(path.join(output, id));
-        expect(await judgeStart(place), `${id}, killed at sync ${nth}`).toEqual({ verdict: 'sound' });
+        await using place = await openOfflineDirectory(path.join(output, id));
+        expect(await checkStart(place), `${id}, killed at sync ${nth}`).toEqual({ verdict: 'sound' });
       }
       if (signal === null) {
         expect([code, there]).toEqual([0, MEMBERS]);

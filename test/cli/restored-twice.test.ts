@@ -22,7 +22,7 @@ async function restored(file: string, old: Cluster, folder: string): Promise<Clu
   return await fresh.startOrDispose();
 }
 
-/** Calls a method of etcd's API, and returns the first line of the answer that has `wanted`. */
+/** Calls a method of etcd's API, and returns the first line of the response that has `wanted`. */
 async function etcd(cluster: Cluster, method: string, request: object, wanted = '{'): Promise<unknown> {
   const url = `http://${(await cluster.leader()).client}/v3/${method}`;
   const { body } = await fetch(url, { method: 'POST', body: JSON.stringify(request) });
@@ -81,13 +81,18 @@ test('no holder from before a restore can use its token or its lease, also after
   await using next = await other.lock('short');
   expect(next.token, 'the old lease has ended by itself').toBeGreaterThan(short.token);
   await fresh.restart(await fresh.leader());
-  for (const { line, token } of holds) {
-    const fence = { line, token };
-    await expect(other.put('k', 'v', { fence }), line).rejects.toMatchObject({ code: 'FENCED' });
-    await expect(other.txn({ do: [{ delete: 'k', fence }] }), line).rejects.toMatchObject({ code: 'FENCED' });
-    expect(await other.verify(fence), line).toEqual({ holds: false, current: undefined });
+  for (const { waitQueue, token } of holds) {
+    const fence = { waitQueue, token };
+    await expect(other.put('k', 'v', { fence }), waitQueue).rejects.toMatchObject({ code: 'FENCED' });
+    await expect(other.txn({ do: [{ delete: 'k', fence }] }), waitQueue).rejects.toMatchObject({
+      code: 'FENCED',
+    });
+    expect(await other.verify(fence), waitQueue).toEqual({ holds: false, current: undefined });
   }
-  expect((await other.lockStatus('x')).holder, 'its ticket keeps the next holder waiting').toBeDefined();
+  expect(
+    (await other.lockStatus('x')).holder,
+    'its sequential key keeps the next holder waiting',
+  ).toBeDefined();
   await expect(other.leases.renew(BigInt(lease))).rejects.toMatchObject({ code: 'LEASE_NOT_FOUND' });
   expect(await etcd(fresh, 'lease/keepalive', { ID: lease })).not.toHaveProperty('result.TTL');
   const notFound = { message: 'etcdserver: requested lease not found' };

@@ -65,10 +65,10 @@ test('two commands create all certificates for a cluster and its clients, and wi
   expect(await quorate(['status'], { env: shown })).toMatchObject({ code: 0 });
   const wrong = `${token}x`;
   for (const command of [['get', 'a'], ['status']]) {
-    const refused = await quorate(command, { env: { ...env, QUORATE_ACCESS_TOKEN: wrong } });
-    expect(refused).toMatchObject({ code: 1, err: expect.stringContaining('error[UNAUTHENTICATED]') });
-    expect(refused.err).toContain('the access token is unknown');
-    expect(refused.err).not.toContain(wrong);
+    const rejected = await quorate(command, { env: { ...env, QUORATE_ACCESS_TOKEN: wrong } });
+    expect(rejected).toMatchObject({ code: 1, err: expect.stringContaining('error[UNAUTHENTICATED]') });
+    expect(rejected.err).toContain('the access token is unknown');
+    expect(rejected.err).not.toContain(wrong);
   }
   for (const command of [['get', 'a'], ['status']]) {
     const lacksCa = await quorate([...command, ...endpoints], { env: { QUORATE_ACCESS_TOKEN: token } });

@@ -52,7 +52,7 @@ testOverTrials(
     stopped.pause();
     expect(await transfer('--to', stopped.id)).toMatchObject({
       code: 5,
-      err: expect.stringContaining('error[TRANSFER_REFUSED]: '),
+      err: expect.stringContaining('error[TRANSFER_REJECTED]: '),
     });
     stopped.resume();
     // The leader has closed its connection to the paused node, and needs that node for a majority after the kill. A
@@ -62,10 +62,10 @@ testOverTrials(
     await cluster.wholeAgain();
     await killed.kill9();
     const { code, err } = await transfer('--to', killed.id);
-    expect({ code, err }).toEqual({ code: 5, err: expect.stringContaining('error[TRANSFER_REFUSED]: ') });
+    expect({ code, err }).toEqual({ code: 5, err: expect.stringContaining('error[TRANSFER_REJECTED]: ') });
     // A busy machine can cause an election.
     bound(() =>
-      expect(err).toContain(`error[TRANSFER_REFUSED]: ${killed.id} is not reachable from ${leader.id}`),
+      expect(err).toContain(`error[TRANSFER_REJECTED]: ${killed.id} is not reachable from ${leader.id}`),
     );
     const { id } = await cluster.leader();
     bound(() => expect(id).toBe(leader.id));

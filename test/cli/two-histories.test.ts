@@ -10,7 +10,7 @@ import { startCluster } from '../support/cluster.ts';
 import { quorate } from './cli-process.ts';
 import { planRestored } from './restored-cluster.ts';
 
-/** Returns the error of `connect`, or the warning if a busy machine has delayed a node's answer beyond the wait. */
+/** Returns the error of `connect`, or the warning if a busy machine has delayed a node's response beyond the wait. */
 async function conflictOf(url: string): Promise<unknown> {
   try {
     await using db = await connect(url);
@@ -82,9 +82,9 @@ test('a client loses its lock and writes nothing if its cluster returns with an 
   await cluster.kill9(node);
   await rm(node.dataDir, { recursive: true });
   await cp(copy, node.dataDir, { recursive: true });
-  const refused = db.put('next', 'write', { timeoutMs: 30_000 }).catch((error: unknown) => error);
+  const rejected = db.put('next', 'write', { timeoutMs: 30_000 }).catch((error: unknown) => error);
   await cluster.startAll();
-  expect(await refused).toMatchObject({ code: 'HISTORY_FORKED', outcome: 'not-applied' });
+  expect(await rejected).toMatchObject({ code: 'HISTORY_FORKED', outcome: 'not-applied' });
   expect(lock.lost.reason).toMatchObject({ code: 'HISTORY_FORKED' });
   await expect(db.lock('y')).rejects.toMatchObject({ code: 'HISTORY_FORKED' });
   expect(await (await cluster.connect()).getMany(['lost', 'next'])).toEqual([undefined, undefined]);

@@ -8,20 +8,20 @@ import type { Edit } from '../../scripts/planted/edits.mjs';
 export const NEXT_VERSION: readonly Edit[] = [
   {
     file: 'src/client/engine/connections.ts',
-    find: 'endpoint.welcomed(link);',
-    replace: `endpoint.welcomed(link);
+    find: 'endpoint.onWelcome(link);',
+    replace: `endpoint.onWelcome(link);
     if (welcome.protocol >= 2) this.#outbox.add(connection, { type: 'invented' });`,
   },
   {
     file: 'src/server/clients/connections.ts',
-    find: "if (this.#leaving) this.#ports.toClient(connection, { type: 'goodbye' });",
-    replace: `if (answer.protocol >= 2) this.#ports.toClient(connection, { type: 'invented' });
-    if (this.#leaving) this.#ports.toClient(connection, { type: 'goodbye' });`,
+    find: "if (this.#isDraining) this.#ports.sendToClient(connection, { type: 'goodbye' });",
+    replace: `if (response.protocol >= 2) this.#ports.sendToClient(connection, { type: 'invented' });
+    if (this.#isDraining) this.#ports.sendToClient(connection, { type: 'goodbye' });`,
   },
   {
     file: 'src/wire/messages/client-codec.ts',
-    find: 'askProgress: { tag: 7, fields: { id: requestId } },',
-    replace: 'askProgress: { tag: 7, fields: { id: requestId } }, invented: { tag: 99, fields: {} },',
+    find: 'requestProgress: { tag: 7, fields: { id: requestId } },',
+    replace: 'requestProgress: { tag: 7, fields: { id: requestId } }, invented: { tag: 99, fields: {} },',
   },
   {
     file: 'src/wire/messages/client-codec.ts',
@@ -31,14 +31,14 @@ export const NEXT_VERSION: readonly Edit[] = [
   },
   {
     file: 'src/server/cluster/peers.ts',
-    find: "import { Founding } from './founding.ts';",
+    find: "import { BootstrapRunner } from './bootstrap-runner.ts';",
     replace: `import { cluster } from '../../wire/log/envelope.ts';
-import { Founding } from './founding.ts';`,
+import { BootstrapRunner } from './founding.ts';`,
   },
   {
     file: 'src/server/cluster/peers.ts',
-    find: 'this.members.changed(change, this.#links);',
-    replace: 'this.members.changed(change, this.#links); cluster.level = this.members.level;',
+    find: 'this.members.onMembershipChanged(change, this.#links);',
+    replace: 'this.members.onMembershipChanged(change, this.#links); cluster.level = this.members.level;',
   },
   {
     file: 'src/server/cluster/peers.ts',
@@ -58,7 +58,7 @@ import { Founding } from './founding.ts';`,
   },
   {
     file: 'src/wire/log/envelope.ts',
-    find: 'if (format !== ENVELOPE_FORMAT) throw new Error(`envelope format ${format} is not known here`);',
+    find: 'if (format !== ENVELOPE_FORMAT) throw new Error(`unknown envelope format ${format}`);',
     replace:
       'if (format !== ENVELOPE_FORMAT && format !== INVENTED_FORMAT) throw new Error(`envelope format ${format} is not known here`);',
   },
@@ -74,7 +74,7 @@ import { Founding } from './founding.ts';`,
   },
   {
     file: 'src/wire/versions.ts',
-    find: 'export const LEVELS: VersionRange = { min: 2, max: 2 };',
-    replace: 'export const LEVELS: VersionRange = { min: 2, max: 3 };',
+    find: 'export const FEATURE_LEVELS: VersionRange = { min: 2, max: 2 };',
+    replace: 'export const FEATURE_LEVELS: VersionRange = { min: 2, max: 3 };',
   },
 ];

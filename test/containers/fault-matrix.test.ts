@@ -17,7 +17,7 @@ const scenarios = ROWS.flatMap((row) =>
 );
 
 for (const scenario of scenarios.filter(
-  ({ row, secondsMax }) => SAMPLE.has(row) && secondsMax === undefined,
+  ({ row, maxSeconds }) => SAMPLE.has(row) && maxSeconds === undefined,
 )) {
   testScenario(scenario, startInContainers, {
     tags: [

@@ -9,7 +9,7 @@ import { startCluster, type Containers } from './support/cluster.ts';
 import { testOverTrials, type Bound } from '../support/trials.ts';
 
 const DEADLINE_MS = 2_000;
-/** The time from the deadline until the caller gets the error on a busy machine. */
+/** The time from the deadline until the principal gets the error on a busy machine. */
 const SLACK_MS = 300;
 
 testOverTrials(
@@ -31,8 +31,8 @@ testOverTrials(
     await waitFor('another leader', async () => ((await cluster.leader()) === old ? undefined : true));
     await db.put('during', 'two');
     report(`the others went on after ${milliseconds(performance.now() - since)}`);
-    await expectRefusal(bound, () => alone.put('lost', 'never', { timeoutMs: DEADLINE_MS }));
-    await expectRefusal(bound, () => alone.get('before', { timeoutMs: DEADLINE_MS }));
+    await expectRejection(bound, () => alone.put('lost', 'never', { timeoutMs: DEADLINE_MS }));
+    await expectRejection(bound, () => alone.get('before', { timeoutMs: DEADLINE_MS }));
 
     const leader = await cluster.leader();
     expect(leader).not.toBe(old);
@@ -73,7 +73,7 @@ async function expectOneStore(cluster: Cluster<Containers>): Promise<void> {
   }
 }
 
-async function expectRefusal(bound: Bound, call: () => Promise<unknown>): Promise<void> {
+async function expectRejection(bound: Bound, call: () => Promise<unknown>): Promise<void> {
   const since = performance.now();
   const error: unknown = await call().then(
     () => null,

@@ -46,19 +46,19 @@ test('a node with a full disk ends and restarts when there is space, and a wiped
   await waitFor('the others go on', async () => await db.put('after', 'three'));
 });
 
-test('a write whose reply is lost takes effect, and its client gets an unknown result', async () => {
+test('a write whose response is lost takes effect, and its client gets an unknown result', async () => {
   await using cluster = await startCluster({ nodes: 3 });
   const { victim, others } = await cast(cluster);
   const unheard = await cluster.connect({ only: [victim], discover: false, timeoutMs: 1_500 });
   const db = await cluster.connect({ only: others, discover: false });
   await unheard.put('before', 'one');
 
-  await cluster.loseReplies(victim);
+  await cluster.loseResponses(victim);
   const error: unknown = await unheard.put('unheard', 'two').then(
     () => null,
     (thrown: unknown) => thrown,
   );
-  if (!QuorateError.is(error)) throw new Error('a lost reply was heard', { cause: error });
+  if (!QuorateError.is(error)) throw new Error('a lost response was heard', { cause: error });
   expect(error.outcome).toBe('unknown');
   expect((await db.get('unheard'))?.text()).toBe('two');
   const { links } = await cluster.proof();

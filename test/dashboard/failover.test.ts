@@ -7,7 +7,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Cluster } from '../../scripts/harness/cluster.mjs';
 import { connect } from '../../src/client/index.ts';
-import { lineFor, newToken } from '../../src/server/access/tokens.ts';
+import { formatTokenLine, newToken } from '../../src/server/access/tokens.ts';
 import { quorate } from '../cli/cli-process.ts';
 import { planCluster } from '../support/cluster.ts';
 import { TestAuthority, writeKeys } from '../support/test-authority.ts';
@@ -44,7 +44,7 @@ test('keys can be found with the keyboard, and a value with HTML is shown as tex
   await using db = await connect(cluster.endpoints);
   await db.put('page/<b>', '<img src=x onerror="document.title = 1">');
   const node = `http://${cluster.nodes[0]?.client}/`;
-  // After this answer the node has the key, and the page needs no other request.
+  // After this response the node has the key, and the page needs no other request.
   await fetch(`${node}v1/kv/page`);
   const { page, complaints } = await open(node);
   await page.focus('#prefix');
@@ -71,9 +71,9 @@ test('charts show the values at the cursor, and a period can be selected by drag
   await page.mouse.move(x + 0.99 * width, y + 20);
   await page.mouse.up();
   const allOfIt = '[style*="left: 0%; width: 100%"]';
-  await page.locator(`#leaders .reign${allOfIt}`).waitFor();
+  await page.locator(`#leaders .period${allOfIt}`).waitFor();
   await chart.dblclick();
-  await page.locator(`#leaders .reign:not(${allOfIt})`).waitFor();
+  await page.locator(`#leaders .period:not(${allOfIt})`).waitFor();
   expect(complaints).toEqual([]);
 });
 
@@ -91,7 +91,7 @@ test('a page of another origin cannot read from a node', async () => {
   const told = await page.evaluate(`fetch(${JSON.stringify(status)}).then(() => 'told', () => 'refused')`);
   await page.close();
   stranger.close();
-  expect(told).toBe('refused');
+  expect(told).toBe('rejected');
 });
 
 test('when the node that served the page is killed, the page shows the next leader, and the old node when it returns', async () => {
@@ -110,14 +110,14 @@ test('when the node that served the page is killed, the page shows the next lead
   const next = await cluster.leader();
   await reads(page, `${next.id} has led for`, '.leads');
   await reads(page, `${old.id} is not reachable`, '#findings');
-  await reads(page, new RegExp(`${next.id} leads after .* without a leader`, 'u'), '#happenings');
+  await reads(page, new RegExp(`${next.id} leads after .* without a leader`, 'u'), '#events');
 
   await old.start();
   await reads(page, 'Serves, and tolerates one more failure', '.headline');
 
   // A page that is opened now must also show earlier events.
   const late = await open(`http://${next.client}/`);
-  await reads(late.page, `The leader ${old.id} was lost`, '#happenings');
+  await reads(late.page, `The leader ${old.id} was lost`, '#events');
   expect([...complaints, ...late.complaints]).toEqual([]);
 });
 
@@ -130,7 +130,7 @@ test('with TLS, the page asks for a token, sends it to every node, and continues
   const authority = new TestAuthority(hosts);
   const token = newToken();
   const tokens = path.join(backend.folder, 'access-tokens');
-  await writeFile(tokens, lineFor('reader', token));
+  await writeFile(tokens, formatTokenLine('reader', token));
   // The harness needs this certificate for `init`.
   await writeKeys(path.join(backend.folder, 'certs', 'client'), authority.keys('client', 'client'));
   await Promise.all(

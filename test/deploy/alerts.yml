@@ -20,12 +20,12 @@ tests:
   - name: the disks of a majority are full, then keys are deleted
     interval: 1m
     input_series:
-      - { series: 'quorate_refuses_growth{job="quorate",instance="n1"}', values: "0x5 1x10 0x20" }
+      - { series: 'quorate_rejects_growth{job="quorate",instance="n1"}', values: "0x5 1x10 0x20" }
     promql_expr_test:
       - expr: *firing
         eval_time: 10m
         exp_samples:
-          - { labels: '{alertname="QuorateWritesRefused"}', value: 1 }
+          - { labels: '{alertname="QuorateWritesRejected"}', value: 1 }
       - { expr: *firing, eval_time: 20m, exp_samples: [] }
 
   - name: a node stops because the history has forked, then it is emptied
@@ -42,7 +42,7 @@ tests:
   - name: two processes run as one node, then one is stopped
     interval: 1m
     input_series:
-      - { series: 'quorate_contested_members{job="quorate",instance="n1"}', values: "0x5 1x10 0x20" }
+      - { series: 'quorate_duplicate_members{job="quorate",instance="n1"}', values: "0x5 1x10 0x20" }
       - { series: 'quorate_integrity_undecided{job="quorate",instance="n1"}', values: "0x40" }
     promql_expr_test:
       - expr: *firing
@@ -186,7 +186,7 @@ tests:
   - name: keys take 65 % of the heap
     interval: 1m
     input_series:
-      - { series: 'quorate_heap_survived_bytes{job="quorate",instance="n1"}', values: "100x5 650x20 300x20" }
+      - { series: 'quorate_heap_live_bytes{job="quorate",instance="n1"}', values: "100x5 650x20 300x20" }
       - { series: 'quorate_heap_limit_bytes{job="quorate",instance="n1"}', values: "1000x50" }
     promql_expr_test:
       - expr: *firing

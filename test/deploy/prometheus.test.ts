@@ -10,7 +10,7 @@ import { expect, test } from 'vitest';
 import { run } from '../../scripts/engine/command.mjs';
 import { freeAddresses } from '../../scripts/support/free-ports.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
-import { METRICS } from '../../src/server/status/families.ts';
+import { METRICS } from '../../src/server/status/metric-definitions.ts';
 import { planCluster } from '../support/cluster.ts';
 import { brokenLinks } from '../tidy/references.ts';
 import { readText, ROOT } from '../tidy/repository.ts';
@@ -62,9 +62,9 @@ test('Prometheus reads a node behind TLS, and accepts every query of the alerts 
   ]);
   const ask = async (query: string): Promise<readonly unknown[]> => {
     const url = `http://${address}/api/v1/query?query=${encodeURIComponent(query)}`;
-    const answer: unknown = await (await fetch(url)).json();
-    expect(answer, query).toMatchObject({ status: 'success' });
-    return resultOf(answer);
+    const response: unknown = await (await fetch(url)).json();
+    expect(response, query).toMatchObject({ status: 'success' });
+    return resultOf(response);
   };
   await waitFor('the node is read', async () => {
     const up = await ask('up{job="quorate"} == 1').catch((cause: unknown) => {
@@ -80,7 +80,7 @@ test('Prometheus reads a node behind TLS, and accepts every query of the alerts 
     const found = await Promise.all(
       queries.map(async (query) => ((await ask(query)).length > 0 ? [] : [query])),
     );
-    const empty = found.flat().filter((query) => !query.includes('ALERTS') && !query.includes('refusals'));
+    const empty = found.flat().filter((query) => !query.includes('ALERTS') && !query.includes('rejections'));
     if (empty.length > 0) throw new Error(`no data for ${empty.join('\n')}`);
     return true;
   });
@@ -92,8 +92,8 @@ test('alerts use only existing metrics', () => {
   expect(used.filter((name) => !known.has(name))).toEqual([]);
 });
 
-function resultOf(answer: unknown): readonly unknown[] {
-  const { data } = Object(answer);
+function resultOf(response: unknown): readonly unknown[] {
+  const { data } = Object(response);
   const { result } = Object(data);
   return Array.isArray(result) ? result : [];
 }

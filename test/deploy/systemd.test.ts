@@ -30,8 +30,8 @@ test('a node runs as a systemd service, and is restarted unless only an operator
   await machine.run(`${CLIENT} quorate put kept yes --timeout 30s`);
   const pid = await machine.property('MainPID');
   // The limit for open files must not exceed that of this container.
-  const filesMax = Math.min(65_536, Number(await machine.run('ulimit -H -n')));
-  expect(await machine.run(`grep 'open files' /proc/${pid}/limits`)).toContain(` ${filesMax} `);
+  const maxFiles = Math.min(65_536, Number(await machine.run('ulimit -H -n')));
+  expect(await machine.run(`grep 'open files' /proc/${pid}/limits`)).toContain(` ${maxFiles} `);
   expect(await machine.run(`stat --format %U /proc/${pid}`)).toBe('quorate\n');
 
   await machine.run('systemctl kill --signal KILL quorate');

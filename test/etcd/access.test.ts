@@ -1,6 +1,6 @@
 /**
  * Clients of etcd use a real node with TLS, access tokens, access rules and an audit trail. The tests share the node, so
- * each has its own callers for refusals, and reads the trail up to its own last record.
+ * each has its own principals for rejections, and reads the trail up to its own last record.
  */
 import { once } from 'node:events';
 import { constants } from 'node:http2';
@@ -38,7 +38,7 @@ afterAll(async () => await node[Symbol.asyncDispose]());
 /** `operation` is its name in the audit trail. */
 type Row = readonly [method: string, request: Fields, operation: string];
 
-/** Each table has at most ten rows, because further refusals of a caller are only counted. */
+/** Each table has at most ten rows, because further rejections of a principal are only counted. */
 const ON_OTHER_KEYS: readonly Row[] = [
   ['KV/Range', { 1: 'app/', 2: 'other0', 9: 1 }, 'scan'],
   ['KV/Put', { 1: 'other/a', 2: 'x' }, 'put'],
@@ -66,7 +66,7 @@ const ON_THE_CLUSTER: readonly Row[] = [
   ['Maintenance/Defragment', {}, 'Maintenance/Defragment'],
 ];
 
-test('a caller uses only its own keys and leases, and the trail has each write and refusal', async () => {
+test('a principal uses only its own keys and leases, and the trail has each write and rejection', async () => {
   expect(await node.call('ops', 'Lease/LeaseGrant', { 1: 120, 2: 7 })).toBe('OK');
   expect(await node.call('ops', 'KV/Put', { 1: 'other/a', 2: 'a secret', 3: 7 })).toBe('OK');
   expect(await node.call('app', 'KV/Put', { 1: 'app/a', 2: 'a secret' })).toBe('OK');
@@ -83,15 +83,15 @@ test('a caller uses only its own keys and leases, and the trail has each write a
   expect(await node.call('stranger', 'Lease/LeaseGrant', { 1: 120 })).toBe(DENIED);
 
   const trail = await node.trailUntil('token:stranger');
-  const refused = { audit: 'refused', address: '127.0.0.1', outcome: 'not-applied' };
+  const rejected = { audit: 'rejected', address: '127.0.0.1', outcome: 'not-applied' };
   expect(trail).toMatchObject([
-    { audit: 'write', caller: 'token:ops', keys: ['other/a'] },
-    { audit: 'write', caller: 'token:app', address: '127.0.0.1', keys: ['app/a'], outcome: 'applied' },
-    ...ON_OTHER_KEYS.map(([, , operation]) => ({ ...refused, caller: 'token:app', operation })),
-    { ...refused, caller: 'token:reader', operation: 'leaseRevoke', target: 'lease 7 of token:ops' },
-    { ...refused, caller: 'token:reader', operation: 'watch', keys: ['other/a'] },
-    { ...refused, caller: 'token:reader', operation: 'put', keys: ['app/a'] },
-    { ...refused, caller: 'token:stranger', operation: 'leaseGrant' },
+    { audit: 'write', principal: 'token:ops', keys: ['other/a'] },
+    { audit: 'write', principal: 'token:app', address: '127.0.0.1', keys: ['app/a'], outcome: 'applied' },
+    ...ON_OTHER_KEYS.map(([, , operation]) => ({ ...rejected, principal: 'token:app', operation })),
+    { ...rejected, principal: 'token:reader', operation: 'leaseRevoke', target: 'lease 7 of token:ops' },
+    { ...rejected, principal: 'token:reader', operation: 'watch', keys: ['other/a'] },
+    { ...rejected, principal: 'token:reader', operation: 'put', keys: ['app/a'] },
+    { ...rejected, principal: 'token:stranger', operation: 'leaseGrant' },
   ]);
   expect(JSON.stringify(trail)).not.toContain('secret');
 });
@@ -104,7 +104,7 @@ test('an open watch ends when the rules no longer allow it', async () => {
   await watch.receives(DENIED);
   expect(await node.trailUntil('token:watcher')).toMatchObject([
     { audit: 'write' },
-    { audit: 'refused', caller: 'token:watcher', operation: 'watch', keys: ['app/watched'] },
+    { audit: 'rejected', principal: 'token:watcher', operation: 'watch', keys: ['app/watched'] },
   ]);
 });
 
@@ -114,9 +114,9 @@ test('actions on the cluster need their right, and are in the trail', async () =
   expect(await node.call('ops', 'KV/Compact', { 1: 1 })).toBe('OK');
   expect(await node.call('ops', 'Maintenance/Snapshot')).toBe('OK');
   expect(await node.call('ops', 'Cluster/MemberAdd', { 1: 'https://n9@10.0.0.9:7401' })).toBe('OK');
-  const done = { audit: 'admin', caller: 'token:ops', address: '127.0.0.1' };
+  const done = { audit: 'admin', principal: 'token:ops', address: '127.0.0.1' };
   expect(await node.trailUntil('add n9')).toMatchObject([
-    ...ON_THE_CLUSTER.map(([, , operation]) => ({ audit: 'refused', caller: 'token:writer', operation })),
+    ...ON_THE_CLUSTER.map(([, , operation]) => ({ audit: 'rejected', principal: 'token:writer', operation })),
     { ...done, operation: 'compact', outcome: 'applied' },
     { ...done, operation: 'snapshot', outcome: 'applied' },
     { ...done, operation: 'members', target: 'add n9', outcome: 'applied' },
@@ -134,8 +134,8 @@ test('calls without a token and failed logins are refused, counted and in the tr
   await node.call('app', 'KV/Put', { 1: 'app/last' });
 
   const trail = await node.trailUntil('app/last');
-  const refused = { audit: 'refused', caller: 'address:127.0.0.1', code: 'UNAUTHENTICATED' };
-  expect(trail).toMatchObject([refused, refused, refused, refused, { audit: 'write' }]);
+  const rejected = { audit: 'rejected', principal: 'address:127.0.0.1', code: 'UNAUTHENTICATED' };
+  expect(trail).toMatchObject([rejected, rejected, rejected, rejected, { audit: 'write' }]);
   expect(JSON.stringify(trail)).not.toContain('secret');
   const status = await node.http('ops', '/v1/status');
   expect(JSON.parse(status.text)).toMatchObject({ unauthenticated: { none: 2, token: 2 } });
@@ -156,9 +156,9 @@ test('calls that began before their token was revoked have no effect afterwards'
   expect(await put.end({ 1: 'app/late' })).toBe(REVOKED);
   expect(await lock.status).toBe(REVOKED);
   await Promise.all([put.closed, renewals.closed, lock.closed]);
-  // The node removes the waiting client from the line of the lock.
+  // The node removes the waiting client from the wait queue of the lock.
   expect(await node.trailUntil('app/lock/2')).toContainEqual(
-    expect.objectContaining({ audit: 'write', caller: 'token:former', outcome: 'applied' }),
+    expect.objectContaining({ audit: 'write', principal: 'token:former', outcome: 'applied' }),
   );
   const late = await node.http('ops', '/v3/kv/range', { key: base64('app/late') });
   expect(JSON.parse(late.text)).not.toHaveProperty('kvs');
@@ -184,6 +184,6 @@ test('behind a proxy, the trail has the address of each client that uses a token
   for (const address of addresses)
     await node.http('app', '/v3/kv/put', { key: base64(`app/${address}`) }, address);
   expect(await node.trailUntil('app/10.0.0.8')).toMatchObject(
-    addresses.map((address) => ({ caller: 'token:app', address })),
+    addresses.map((address) => ({ principal: 'token:app', address })),
   );
 });

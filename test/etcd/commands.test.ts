@@ -155,13 +155,13 @@ test('members are listed, added and removed', async () => {
   const [leaving] = await cluster.followers();
   if (leaving === undefined) throw new Error('no follower');
   const number = await numberOf(cluster, leaving);
-  const refused = [
+  const rejected = [
     [['member', 'promote', number], 'can only promote a learner member'],
     [['member', 'update', number, '--peer-urls=http://10.0.0.9:1'], 'its address itself'],
     [['member', 'add', 'n4', '--peer-urls=http://10.0.0.4:7401'], 'given member URLs are invalid'],
     [['member', 'remove', '1234'], 'member not found'],
   ] as const;
-  for (const [args, reason] of refused)
+  for (const [args, reason] of rejected)
     expect(await etcdctl(cluster, args)).toMatchObject({ code: 1, output: expect.stringContaining(reason) });
   const [added] = await all(cluster, 'member add n4 --peer-urls=http://n4@10.0.0.4:7401');
   expect(added).toContain('added to cluster');

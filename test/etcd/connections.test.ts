@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 
 import { expect, test } from 'vitest';
 
-import { lineFor, newToken } from '../../src/server/access/tokens.ts';
+import { formatTokenLine, newToken } from '../../src/server/access/tokens.ts';
 import { planCluster, startCluster } from '../support/cluster.ts';
 
 const ENVIRONMENT = { ...process.env, ETCDCTL_API: '3' };
@@ -35,19 +35,21 @@ test('a watch ends when the access token of its client is revoked', { tags: ['et
   const [node = expect.unreachable('one node')] = cluster.nodes;
   const tokens = path.join(cluster.backend.folder, 'access-tokens');
   const [token, other] = [newToken(), newToken()];
-  await writeFile(tokens, `${lineFor('ci', token)}\n${lineFor('other', other)}\n`, { mode: 0o600 });
+  await writeFile(tokens, `${formatTokenLine('ci', token)}\n${formatTokenLine('other', other)}\n`, {
+    mode: 0o600,
+  });
   await node.start([...node.args, '--access-tokens', tokens]);
   const authority = path.join(cluster.backend.clientKeys ?? '', 'ca.crt');
   const session = connect(`https://${node.client}`, { ca: await readFile(authority) });
   const [revoked, kept] = [await watching(session, { token }), await watching(session, { token: other })];
   const ended = once(revoked, 'trailers');
   // A file that is written in place is empty for a moment, which could revoke both tokens.
-  await writeFile(`${tokens}.new`, `${lineFor('other', other)}\n`, { mode: 0o600 });
+  await writeFile(`${tokens}.new`, `${formatTokenLine('other', other)}\n`, { mode: 0o600 });
   await rename(`${tokens}.new`, tokens);
   const [status] = await ended;
   expect(status).toMatchObject({ 'grpc-message': 'etcdserver: invalid auth token' });
   const changed = once(kept, 'data');
-  // `etcdctl` gets the token as the answer to its name and password.
+  // `etcdctl` gets the token as the response to its name and password.
   const user = ['--user', `other:${other}`];
   const server = [`--endpoints=https://${node.client}`, `--cacert=${authority}`];
   await promisify(execFile)('etcdctl', [...server, ...user, 'put', 'w', '1'], { env: ENVIRONMENT });

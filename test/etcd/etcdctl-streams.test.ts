@@ -20,7 +20,7 @@ test('etcdctl watches, holds a lock, leads an election and keeps a lease', async
   using holder = new RunningEtcdctl(nodes, 'lock', 'l');
   await waitFor('the lock', () => (holder.output.startsWith('l/') ? true : undefined));
   using waiting = new RunningEtcdctl(nodes, 'lock', 'l', 'echo', 'locked');
-  await waitFor('two in the line', async () => ((await linesOf('l/')) === 2 ? true : undefined));
+  await waitFor('two in the wait queue', async () => ((await linesOf('l/')) === 2 ? true : undefined));
   expect(waiting.output).toBe('');
   holder.interrupt();
   await waiting.says('locked\n');

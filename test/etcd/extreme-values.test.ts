@@ -1,19 +1,19 @@
-/** A request with extreme values gets an answer on every way in, and the other requests of its connection do too. */
+/** A request with extreme values gets a response on every way in, and the other requests of its connection do too. */
 import { once } from 'node:events';
 import { pack } from 'msgpackr';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
 import { Cluster } from '../../scripts/harness/cluster.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
-import { SERVER_FRAME_BYTES_MAX } from '../../src/wire/defaults.ts';
+import { MAX_SERVER_FRAME_BYTES } from '../../src/wire/defaults.ts';
 import { decodeServerFrame } from '../../src/wire/messages/client-codec.ts';
 import { encodeOperation } from '../../src/wire/operations/operation-codec.ts';
-import { ORDER_HEADER } from '../../src/wire/versions.ts';
+import { ADMIN_REQUEST_HEADER } from '../../src/wire/versions.ts';
 import { EtcdConnection } from '../support/etcd/connection.ts';
 import { MEMBER_ADD, PUT, RANGE, type Rpc, TXN, WATCH } from '../support/etcd/methods.ts';
 import { greetedSocket } from '../support/wire-client.ts';
 import { exact, type Fields } from './fuzz/requests.ts';
-import { answerOf } from './fuzz/transports.ts';
+import { responseOf } from './fuzz/transports.ts';
 import { bytes, keys, ops, put } from './support/requests.ts';
 
 const MAX = 2n ** 63n - 1n;
@@ -76,12 +76,12 @@ const CASES: readonly (readonly [string, Rpc<unknown, unknown>, Fields, RegExp])
 
 test.for(CASES)('%s is answered over gRPC and as JSON', async ([, rpc, request, expected]) => {
   for (const via of ['gRPC', 'JSON'] as const) {
-    const [, answer] = await Promise.all([
+    const [, response] = await Promise.all([
       grpc.call(RANGE, keys('a')),
-      answerOf({ address, grpc }, { rpc, via, request }),
+      responseOf({ address, grpc }, { rpc, via, request }),
       grpc.call(PUT, put('c')),
     ]);
-    expect(JSON.stringify(answer)).toMatch(expected);
+    expect(JSON.stringify(response)).toMatch(expected);
   }
 });
 
@@ -97,7 +97,7 @@ test('a watch of the far future, as grpc-proxy opens it, has the current revisio
   stream.send({ create_request: { key: bytes('w'), start_revision: MAX - 2n, watch_id: MAX } });
   stream.send({ create_request: { key: bytes('w'), watch_id: MAX - 1n } });
   const seen: unknown[] = [];
-  for await (const { watch_id: id, events, header: head } of stream.answers) {
+  for await (const { watch_id: id, events, header: head } of stream.responses) {
     seen.push([id, head?.revision, events.length]);
     if (seen.length === 2) await grpc.call(PUT, put('w'));
     if (seen.length === 3) stream.send({ progress_request: {} });
@@ -136,7 +136,7 @@ test('over a WebSocket, a request with an invalid field fails, and the others of
   const socket = await greetedSocket(address);
   const heard = new Map<number, string>();
   socket.on('message', (data: Buffer) => {
-    const frame = decodeServerFrame(data, { frameBytesMax: SERVER_FRAME_BYTES_MAX });
+    const frame = decodeServerFrame(data, { maxFrameBytes: MAX_SERVER_FRAME_BYTES });
     for (const each of frame.ok ? frame.value : [])
       if ('id' in each) heard.set(each.id, each.type === 'failed' ? each.code : each.type);
   });
@@ -144,8 +144,8 @@ test('over a WebSocket, a request with an invalid field fails, and the others of
   for (const last of [read(9, 0), read(9, 0, [GET, Array<Buffer>(20).fill(LONG.subarray(0, 4_096))])]) {
     heard.clear();
     socket.send(pack([...invalid, last]));
-    await waitFor('the answers', () => heard.has(9) || heard.has(0) || undefined);
-    expect([...heard.values()]).toEqual([...invalid.map(() => 'INVALID_ARGUMENT'), 'answer']);
+    await waitFor('the responses', () => heard.has(9) || heard.has(0) || undefined);
+    expect([...heard.values()]).toEqual([...invalid.map(() => 'INVALID_ARGUMENT'), 'readResponse']);
   }
   // Without an id there is no request that could fail.
   socket.send(pack([read(0, 0)]));
@@ -153,7 +153,7 @@ test('over a WebSocket, a request with an invalid field fails, and the others of
   expect(heard.get(0)).toBe('FRAME_INVALID');
 });
 
-test('every number in a request to /v1 gets an answer or a client error', async () => {
+test('every number in a request to /v1 gets a response or a client error', async () => {
   const numbers = [-MAX - 2n, -1n, 0n, 2n ** 31n, 2n ** 53n - 1n, 2n ** 53n, MAX, MAX + 1n];
   const targets = [
     ...['atRevision', 'timeoutMs', 'level=bounded&maxStalenessMs'].map((name) => `GET kv/a?${name}`),
@@ -167,7 +167,7 @@ test('every number in a request to /v1 gets an answer or a client error', async 
     for (const number of numbers) {
       const response = await fetch(`http://${address}/v1/${path}=${number}`, {
         method,
-        headers: { [ORDER_HEADER]: '1' },
+        headers: { [ADMIN_REQUEST_HEADER]: '1' },
       });
       expect(response.status, `${target}=${number}: ${await response.text()}`).toBeLessThan(500);
     }

@@ -5,15 +5,15 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 
-import { BY_GRPC_PATH } from '../../src/etcd/methods/table.ts';
-import { REFUSALS } from './fuzz/differences.ts';
+import { METHODS_BY_GRPC_PATH } from '../../src/etcd/methods/table.ts';
+import { REJECTIONS } from './fuzz/differences.ts';
 import { Fuzzer } from './fuzz/fuzzer.ts';
 import { Comparison } from './support/comparison.ts';
 
 const CALLS = Number(process.env['FUZZ_CALLS'] ?? 700);
 const SEED = Number(process.env['FUZZ_SEED'] ?? 46);
 
-test('requests of every method with extreme values get the answers of etcd', {
+test('requests of every method with extreme values get the responses of etcd', {
   timeout: 90_000 + 50 * CALLS,
 }, async () => {
   await using both = await Comparison.start();
@@ -34,10 +34,10 @@ test('requests of every method with extreme values get the answers of etcd', {
     if ('FUZZ_CALLS' in process.env) process.stdout.write(`${lines.join('\n')}\n`);
   }
   expect(fuzzer.differences.slice(0, 5)).toEqual([]);
-  expect([...BY_GRPC_PATH.keys()].filter((path) => !fuzzer.calls.has(path))).toEqual([]);
+  expect([...METHODS_BY_GRPC_PATH.keys()].filter((path) => !fuzzer.calls.has(path))).toEqual([]);
 });
 
-test('each refusal that the fuzzer accepts has a row in docs/etcd.md', () => {
+test('each rejection that the fuzzer accepts has a row in docs/etcd.md', () => {
   const page = readFileSync(new URL('../../docs/etcd.md', import.meta.url), 'utf8');
-  expect(REFUSALS.map(({ row }) => row).filter((row) => !page.includes(`\n| ${row} |`))).toEqual([]);
+  expect(REJECTIONS.map(({ row }) => row).filter((row) => !page.includes(`\n| ${row} |`))).toEqual([]);
 });

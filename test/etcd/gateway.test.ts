@@ -14,18 +14,18 @@ test('keys, leases and transactions are used in JSON over HTTP', async () => {
   const lease = '7777777777777777777';
   expect(await post(node, '/v3/lease/grant', `{"TTL": 60, "ID": ${lease}}`)).toMatchObject({
     status: 200,
-    answer: { ID: lease, TTL: '60' },
+    response: { ID: lease, TTL: '60' },
   });
   const created = {
     compare: [{ key: KEY, target: 'CREATE', result: 'EQUAL', create_revision: 0 }],
     success: [{ request_put: { key: KEY, value: VALUE, lease } }],
     failure: [{ request_range: { key: KEY } }],
   };
-  expect((await post(node, '/v3/kv/txn', created)).answer).toMatchObject({ succeeded: true });
+  expect((await post(node, '/v3/kv/txn', created)).response).toMatchObject({ succeeded: true });
   const second = await post(node, '/v3beta/kv/txn', created);
   // Values of zero are left out, and clients rely on it.
-  expect(second.answer).not.toHaveProperty('succeeded');
-  expect(second.answer).toMatchObject({
+  expect(second.response).not.toHaveProperty('succeeded');
+  expect(second.response).toMatchObject({
     responses: [{ response_range: { kvs: [{ key: KEY, value: VALUE, version: '1', lease }], count: '1' } }],
   });
   const db = await cluster.connect();
@@ -38,27 +38,30 @@ test('errors have the texts and codes of etcd', async () => {
   const noKey = 'etcdserver: key is not provided';
   expect(await post(node, '/v3/kv/range', '')).toEqual({
     status: 400,
-    answer: { error: noKey, message: noKey, code: 3 },
+    response: { error: noKey, message: noKey, code: 3 },
   });
   expect(await post(node, '/v3/lease/revoke', { ID: '5' })).toMatchObject({
     status: 404,
-    answer: { code: 5 },
+    response: { code: 5 },
   });
-  expect(await post(node, '/v3/kv/range', '{"key":"Zg')).toMatchObject({ status: 400, answer: { code: 3 } });
+  expect(await post(node, '/v3/kv/range', '{"key":"Zg')).toMatchObject({
+    status: 400,
+    response: { code: 3 },
+  });
   expect(await post(node, '/v3/kv/nothing', {})).toMatchObject({ status: 404 });
 });
 
 test('a stream answers each message before the next one is sent', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const node = await cluster.leader();
-  const { answer } = await post(node, '/v3/lease/grant', { TTL: 60 });
+  const { response } = await post(node, '/v3/lease/grant', { TTL: 60 });
   const stream = request(`http://${node.client}/v3/lease/keepalive`, { method: 'POST', agent: new Agent() });
-  stream.write(JSON.stringify({ ID: idIn(answer) }));
+  stream.write(JSON.stringify({ ID: idIn(response) }));
   const lines = await new Promise<AsyncIterator<unknown>>((resolve, reject) => {
     stream.once('error', reject);
     stream.once('response', (response) => resolve(response[Symbol.asyncIterator]()));
   });
-  expect(parsed(await lines.next())).toMatchObject({ result: { ID: idIn(answer), TTL: '60' } });
+  expect(parsed(await lines.next())).toMatchObject({ result: { ID: idIn(response), TTL: '60' } });
   stream.write('{"ID": "5"}');
   expect(parsed(await lines.next())).toMatchObject({ result: { ID: '5' } });
   stream.end();
@@ -72,8 +75,8 @@ test('clients find out the version, the health and the addresses of all members'
   expect(await version.json()).toMatchObject({ etcdcluster: expect.stringMatching(/^3\.\d+\.\d+$/u) });
   const health = await fetch(`http://${node.client}/health`);
   expect(await health.json()).toMatchObject({ health: 'true' });
-  const { answer } = await post(node, '/v3/cluster/member/list', {});
-  expect(answer).toMatchObject({
+  const { response } = await post(node, '/v3/cluster/member/list', {});
+  expect(response).toMatchObject({
     members: cluster.nodes.map(({ id, client }) => ({ name: id, clientURLs: [`http://${client}`] })),
   });
 });
@@ -83,15 +86,15 @@ async function post(
   node: LocalNode,
   path: string,
   message: unknown,
-): Promise<{ readonly status: number; readonly answer: unknown }> {
+): Promise<{ readonly status: number; readonly response: unknown }> {
   const body = typeof message === 'string' ? message : JSON.stringify(message);
   const response = await fetch(`http://${node.client}${path}`, { method: 'POST', body });
   const text = await response.text();
-  return { status: response.status, answer: text.startsWith('{') ? JSON.parse(text) : text };
+  return { status: response.status, response: text.startsWith('{') ? JSON.parse(text) : text };
 }
 
-function idIn(answer: unknown): string {
-  return String(Object(answer).ID);
+function idIn(response: unknown): string {
+  return String(Object(response).ID);
 }
 
 function parsed({ value }: IteratorResult<unknown>): unknown {

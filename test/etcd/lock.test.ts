@@ -12,7 +12,7 @@ async function grant(connection: EtcdConnection, ...ids: readonly bigint[]): Pro
   for (const ID of ids) await connection.call(rpc.GRANT, { ID, TTL: 60 });
 }
 
-test('a lock passes to the next one in the line, but not to a client that has gone', async () => {
+test('a lock passes to the next one in the wait queue, but not to a client that has gone', async () => {
   await using cluster = await startCluster();
   const db = await cluster.connect();
   const places = async (count: number): Promise<void> => {
@@ -51,7 +51,7 @@ test('observers see every leader of an election and what it proclaims', async ()
   observation.send({ name });
   const observed: string[] = [];
   const observing = (async () => {
-    for await (const { kv } of observation.answers) observed.push(textOf(kv?.value));
+    for await (const { kv } of observation.responses) observed.push(textOf(kv?.value));
   })().catch(() => {});
   const seen = async (...values: readonly string[]): Promise<void> => {
     await waitFor(values.join(), () => (observed.length >= values.length ? true : undefined));

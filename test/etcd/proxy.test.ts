@@ -34,7 +34,7 @@ test('through grpc-proxy every put succeeds, and a watch reports each', async ()
     stream.send({ create_request: keys('a') });
     const values = Array.from({ length: 65 }, (_, at) => String(at));
     const seen: string[] = [];
-    for await (const { created, events } of stream.answers) {
+    for await (const { created, events } of stream.responses) {
       if (created) for (const value of values) await client.call(PUT, put('a', value));
       seen.push(...events.map(({ kv }) => Buffer.from(kv?.value ?? []).toString()));
       if (seen.length >= values.length) break;

@@ -77,7 +77,7 @@ test('all events of a large revision are in one response, unless the client acce
     const stream = connection.open(WATCH);
     stream.send({ create_request: { ...range, prev_kv: true, fragment } });
     const counts: number[] = [];
-    for await (const response of stream.answers) {
+    for await (const response of stream.responses) {
       if (response.created) await connection.call(DELETE, range);
       else counts.push(response.events.length);
       if (!response.created && !response.fragment) break;
@@ -100,7 +100,7 @@ test('a watch ends when its node has lost the majority, so that the client creat
   const plain = connection.open(WATCH);
   for (const stream of [requiring, plain]) {
     stream.send({ create_request: ALL });
-    expect((await stream.answers[Symbol.asyncIterator]().next()).value).toMatchObject({ created: true });
+    expect((await stream.responses[Symbol.asyncIterator]().next()).value).toMatchObject({ created: true });
   }
   await Promise.all([leader, ...others].map(async (node) => await node.kill9()));
   expect(await requiring.status).toEqual({ code: 14, message: 'etcdserver: no leader' });

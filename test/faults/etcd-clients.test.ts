@@ -1,5 +1,5 @@
 /**
- * Clients of etcd's API while leaders fail: no answer is impossible, and a watch misses nothing.
+ * Clients of etcd's API while leaders fail: no response is impossible, and a watch misses nothing.
  * @module-tag long
  */
 import { setImmediate as turn } from 'node:timers/promises';
@@ -19,19 +19,19 @@ const CLIENTS = 6;
 const KEYS = ['etcd/a', 'etcd/b', 'etcd/c'];
 const KILLS = 3;
 /** Before and after each fault. */
-const ANSWERS = 100;
+const RESPONSES = 100;
 
-test('every answer to clients of etcd is possible while leaders fail, and a watch reports every change once', async () => {
+test('every response to clients of etcd is possible while leaders fail, and a watch reports every change once', async () => {
   await using cluster = await startCluster();
   const clients = Array.from(
     { length: CLIENTS },
     (_, at) => new RecordedClient(`c${at}`, () => nodeFor(cluster, at)),
   );
   const history = (): readonly ClientOperation[] => clients.flatMap((client) => client.history);
-  const answers = (): number => history().filter(({ outcome }) => outcome.type === 'ok').length;
-  const moreAnswers = async (): Promise<void> => {
-    const enough = answers() + ANSWERS;
-    await waitFor('more answers', () => (answers() >= enough ? true : undefined));
+  const responses = (): number => history().filter(({ outcome }) => outcome.type === 'ok').length;
+  const moreResponses = async (): Promise<void> => {
+    const enough = responses() + RESPONSES;
+    await waitFor('more answers', () => (responses() >= enough ? true : undefined));
   };
   using followed = new FollowedRange('etcd/', () => nodeFor(cluster, 0));
   const end = new AbortController();
@@ -44,10 +44,10 @@ test('every answer to clients of etcd is possible while leaders fail, and a watc
   const work = clients.map(keepBusy);
 
   for (let kill = 0; kill < KILLS; kill += 1) {
-    await moreAnswers();
+    await moreResponses();
     const leader = await cluster.leader();
     await leader.kill9();
-    await moreAnswers();
+    await moreResponses();
     await leader.start();
   }
   const leader = await cluster.leader();
@@ -59,7 +59,7 @@ test('every answer to clients of etcd is possible while leaders fail, and a watc
   const late = new RecordedClient('late', () => nodeFor(cluster, 0));
   clients.push(late);
   work.push(keepBusy(late));
-  await moreAnswers();
+  await moreResponses();
   // The leader was replaced. It gets these requests before it learns of the writes since then.
   const reads = readers.map(async (reader, at) => await reader.get(KEYS[at] ?? ''));
   await turn();
@@ -76,7 +76,7 @@ test('every answer to clients of etcd is possible while leaders fail, and a watc
   followed[Symbol.dispose]();
   expect(await complaintsOfLogs(cluster, history())).toEqual([]);
   const unknown = history().filter(({ outcome }) => outcome.type === 'unknown').length;
-  report(`${history().length} calls, ${unknown} without an answer, ${followed.reopened} times a new watch`);
+  report(`${history().length} calls, ${unknown} without a response, ${followed.reopened} times a new watch`);
   for (const client of clients) client[Symbol.dispose]();
 });
 
@@ -107,11 +107,11 @@ function revisionOf({ outcome }: ClientOperation): number {
 /** Whether the operation has certainly changed a key. */
 function isChange({ outcome }: ClientOperation): boolean {
   if (outcome.type !== 'ok' || !('type' in outcome.output)) return false;
-  const reply = outcome.output;
+  const response = outcome.output;
   return (
-    reply.type === 'put' ||
-    (reply.type === 'delete' && reply.deleted > 0) ||
-    (reply.type === 'txn' && reply.succeeded)
+    response.type === 'put' ||
+    (response.type === 'delete' && response.deleted > 0) ||
+    (response.type === 'txn' && response.succeeded)
   );
 }
 

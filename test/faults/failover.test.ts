@@ -7,8 +7,8 @@ import { testOverTrials } from '../support/trials.ts';
 
 /** In each trial. `npm run failover` prints the distribution over twenty. */
 const FAILOVERS = 3;
-const KILL_MAX_MS = 1_000;
-const STOP_MAX_MS = 200;
+const MAX_KILL_MS = 1_000;
+const MAX_STOP_MS = 200;
 
 testOverTrials('after the leader is killed, a write is acknowledged within a second', {}, async (bound) => {
   await using cluster = await startCluster({ nodes: 3 });
@@ -18,7 +18,7 @@ testOverTrials('after the leader is killed, a write is acknowledged within a sec
   for (let count = 0; count < FAILOVERS; count += 1) failoversMs.push(await killLeaderTrial(cluster, db));
   report(`kill -9 to the first acknowledged write: ${failoversMs.map(milliseconds).join(', ')}`);
   expect((await db.get('failover/warm'))?.text()).toBe('x');
-  for (const failoverMs of failoversMs) bound(() => expect(failoverMs).toBeLessThan(KILL_MAX_MS));
+  for (const failoverMs of failoversMs) bound(() => expect(failoverMs).toBeLessThan(MAX_KILL_MS));
 });
 
 testOverTrials(
@@ -35,7 +35,7 @@ testOverTrials(
           `longest gap ${milliseconds(longestGapMs)}`,
       );
       expect(felt.errors).toEqual([]);
-      bound(() => expect(slowestWriteMs).toBeLessThan(STOP_MAX_MS));
+      bound(() => expect(slowestWriteMs).toBeLessThan(MAX_STOP_MS));
     }
   },
 );

@@ -18,7 +18,7 @@ const FAULTS_OF_THE_SHIM = new Set<FaultName>(['clockJump', 'failSync']);
 const scenarios = ROWS.flatMap((row) => (row.type === 'scenario' ? [row.scenario] : []));
 
 for (const scenario of scenarios.filter(
-  ({ row, secondsMax }) => SAMPLE.has(row) && secondsMax === undefined,
+  ({ row, maxSeconds }) => SAMPLE.has(row) && maxSeconds === undefined,
 )) {
   const needsShim = scenario.needs.some((fault) => FAULTS_OF_THE_SHIM.has(fault));
   testScenario(scenario, (plan) => Cluster.start(withFaults(plan)), {

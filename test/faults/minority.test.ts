@@ -7,7 +7,7 @@ import { milliseconds, report } from '../support/report.ts';
 import { testOverTrials, type Bound } from '../support/trials.ts';
 
 const DEADLINE = { timeoutMs: 2_000 };
-/** Time from the deadline until the caller gets the error on a busy machine. */
+/** Time from the deadline until the principal gets the error on a busy machine. */
 const SLACK_MS = 300;
 
 testOverTrials(
@@ -66,7 +66,7 @@ async function expectNoDecision(
 }
 
 async function expectNoQuorum(bound: Bound, what: string, call: () => Promise<unknown>): Promise<void> {
-  const { error, elapsedMs } = await refusal(call);
+  const { error, elapsedMs } = await rejection(call);
   report(`${what} ${error.code} (${error.outcome}) after ${milliseconds(elapsedMs)}`);
   // If the machine stalls, the deadline passes before the client has heard the reason.
   expect(['NO_QUORUM', 'TIMEOUT'], what).toContain(error.code);
@@ -84,7 +84,7 @@ async function expectRecovery(cluster: Cluster, db: Database): Promise<void> {
   expect((await db.get('after'))?.text()).toBe('three');
 }
 
-async function refusal(
+async function rejection(
   call: () => Promise<unknown>,
 ): Promise<{ readonly error: QuorateError; readonly elapsedMs: number }> {
   const startedAt = performance.now();

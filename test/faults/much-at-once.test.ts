@@ -14,8 +14,8 @@ const READS = 600;
 const DELETIONS = 60;
 const PROGRAMS = 12;
 const WRITES_EACH = 20;
-/** A node uses about 85 MiB before. Holding all answers would take another `READS` MiB. */
-const PEAK_MIB_MAX = 350;
+/** A node uses about 85 MiB before. Holding all responses would take another `READS` MiB. */
+const MAX_PEAK_MIB = 350;
 
 testOverTrials(
   'hundreds of large concurrent reads all succeed, without much memory and without a leader change',
@@ -30,11 +30,11 @@ testOverTrials(
     expect(entries.every((entry) => entry?.value.length === MIB)).toBe(true);
     const after = await leader.status();
     bound(() => expect(after.term).toBe(term));
-    expect((await peakResidentBytes(leader.pid)) / MIB).toBeLessThan(PEAK_MIB_MAX);
+    expect((await peakResidentBytes(leader.pid)) / MIB).toBeLessThan(MAX_PEAK_MIB);
   },
 );
 
-test('many large values are deleted at once, and each answer contains the deleted value', async () => {
+test('many large values are deleted at once, and each response contains the deleted value', async () => {
   await using cluster = await startCluster();
   const db = await cluster.connect({ timeoutMs: 20_000 });
   const keys = Array.from({ length: DELETIONS }, (_, place) => `large ${place}`);

@@ -15,8 +15,8 @@ import { withFaults } from '../support/faults/with-faults.ts';
 const PATIENT = { timeoutMs: 30_000 };
 
 /** Returns the code with which a call fails. If the machine stalls, the deadline passes before the reason arrives. */
-async function refusal(call: () => Promise<unknown>): Promise<string> {
-  return await waitFor('a refusal', async () => {
+async function rejection(call: () => Promise<unknown>): Promise<string> {
+  return await waitFor('a rejection', async () => {
     const result = await call().catch((error: unknown) => error);
     return QuorateError.is(result) && result.code !== 'TIMEOUT' ? result.code : undefined;
   });
@@ -46,12 +46,12 @@ test('two of five nodes are cut off with the leader: each side gives its clients
     (await leader.status()).role === 'leader' ? undefined : true,
   );
   const soon = { timeoutMs: 1_000 };
-  const refusals = await Promise.all([
-    refusal(() => cutOff.put('lost', 'x', soon)),
-    refusal(() => cutOff.get('key', soon)),
-    refusal(() => cutOff.get('key', { ...soon, level: 'bounded', maxStalenessMs: 100 })),
+  const rejections = await Promise.all([
+    rejection(() => cutOff.put('lost', 'x', soon)),
+    rejection(() => cutOff.get('key', soon)),
+    rejection(() => cutOff.get('key', { ...soon, level: 'bounded', maxStalenessMs: 100 })),
   ]);
-  expect(refusals).toEqual(['NO_QUORUM', 'NO_QUORUM', 'TOO_STALE']);
+  expect(rejections).toEqual(['NO_QUORUM', 'NO_QUORUM', 'TOO_STALE']);
   expect((await cutOff.get('key', { level: 'local' }))?.text()).toBe('before');
 
   const next = await everywhere.lock('job');

@@ -33,26 +33,28 @@ test('a leader that resumes after its replacement returns no stale read and ackn
   await direct.write(put('k', 'new'));
   old.resume();
 
-  const [readAnswers, writeAnswers] = await settled;
-  const answered = readAnswers.filter((each) => each.status === 'fulfilled').map((each) => each.value);
-  for (const answer of answered) expect(valueIn(answer)).toBe('new');
+  const [createReadResponses, writeResponses] = await settled;
+  const answered = createReadResponses
+    .filter((each) => each.status === 'fulfilled')
+    .map((each) => each.value);
+  for (const response of answered) expect(valueIn(response)).toBe('new');
   const acknowledged: string[] = [];
-  const refused: string[] = [];
-  writeAnswers.forEach((each, index) => {
+  const rejected: string[] = [];
+  writeResponses.forEach((each, index) => {
     if (each.status === 'fulfilled') {
       // If it acknowledges a write, the new leader has committed it.
       expect(each.value.term).toBeGreaterThanOrEqual(term);
       acknowledged.push(`late/${index}`);
     } else if (QuorateError.is(each.reason) && each.reason.outcome === 'not-applied') {
-      refused.push(`late/${index}`);
+      rejected.push(`late/${index}`);
     }
   });
   report(
     `of ${REQUESTS} reads ${answered.length} answered, all new; of ${REQUESTS} writes ${acknowledged.length} ` +
-      `acknowledged by term ${term} or later, ${refused.length} refused, the rest unknown`,
+      `acknowledged by term ${term} or later, ${rejected.length} refused, the rest unknown`,
   );
   for (const key of acknowledged) expect(valueIn(await direct.read(get(key)))).toBe('x');
-  for (const key of refused) expect(valueIn(await direct.read(get(key)))).toBeNull();
+  for (const key of rejected) expect(valueIn(await direct.read(get(key)))).toBeNull();
 
   // It is a normal follower now.
   const awake = await WireClient.open(old);

@@ -31,7 +31,7 @@ testOverTrials(
   },
 );
 
-test('a paused watch gets all events from history; if that was trimmed, it is notified and continues from the floor', async () => {
+test('a paused watch gets all events from history; if that was trimmed, it is notified and continues from the compact revision', async () => {
   await using cluster = await startCluster();
   expectTruth(await farBehind(cluster, 10));
 });

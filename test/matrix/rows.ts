@@ -46,7 +46,12 @@ import {
   tornWrite,
 } from '../support/scenarios/directories.ts';
 import { atOnce, nonsense, tooMuch } from '../support/scenarios/hostile-clients.ts';
-import { directoryTwice, nodeTwice, settingsDiffer, wrongCluster } from '../support/scenarios/operators.ts';
+import {
+  directoryTwice,
+  nodeTwice,
+  settingMismatches,
+  wrongCluster,
+} from '../support/scenarios/operators.ts';
 import {
   clockDrifts,
   leasesAcrossFailover,
@@ -132,7 +137,7 @@ export const ROWS: readonly Row[] = [
   processes(directoryTwice, BESIDE),
   processes(nodeTwice, BESIDE),
   processes(wrongCluster, BESIDE),
-  processes(settingsDiffer, BESIDE),
+  processes(settingMismatches, BESIDE),
   waits(49, 'a membership change during a partition', 'a scenario'),
   waits(50, 'removing the leader, a dead node, all in turn', 'a scenario'),
   both(rollingRestart),

@@ -92,8 +92,11 @@ test('only the public entry points can be imported', async () => {
      };
      console.log(JSON.stringify(await Promise.all(${JSON.stringify([...entries, ...hidden])}.map(tell))));`,
   );
-  const answers: unknown = JSON.parse(await installed.run('node', ['--no-warnings', 'resolve.mjs']));
-  expect(answers).toEqual([...entries.map(() => 'ok'), ...hidden.map(() => 'ERR_PACKAGE_PATH_NOT_EXPORTED')]);
+  const responses: unknown = JSON.parse(await installed.run('node', ['--no-warnings', 'resolve.mjs']));
+  expect(responses).toEqual([
+    ...entries.map(() => 'ok'),
+    ...hidden.map(() => 'ERR_PACKAGE_PATH_NOT_EXPORTED'),
+  ]);
 });
 
 test('the installed command prints its version', async () => {

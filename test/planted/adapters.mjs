@@ -3,7 +3,7 @@ export const ADAPTERS = [
   {
     name: 'adapter-etcd-header-ahead-of-records',
     harm: 'A range that needs several reads has the revision of the last one in its header. A client that watches from there misses changes.',
-    file: 'src/etcd/calls/kv/snapshot.ts',
+    file: 'src/etcd/calls/kv/revision-reader.ts',
     find: 'if (this.revision === 0) this.revision = revision;',
     replace: 'this.revision = revision;',
     finder: { test: 'test/unit/etcd/range-header.test.ts' },

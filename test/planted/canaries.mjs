@@ -5,8 +5,8 @@ export const LOCAL_READS = {
   name: 'canary-local-reads',
   harm: 'Canary: a node answers linearizable reads at once from its own state, like local reads. A disconnected leader, or a node that is behind, returns old values.',
   file: 'src/server/reads/read-path.ts',
-  find: 'this.#fresh.push(request); }',
-  replace: 'this.#answer(request, 0); }',
+  find: 'this.#unconfirmed.push(request); }',
+  replace: 'this.#respond(request, 0); }',
 };
 
 /** @type {import('./bug.mjs').Mistake} */
@@ -19,7 +19,7 @@ export const NO_CHECK_QUORUM = {
   also: [
     {
       file: 'src/raft/raft.ts',
-      find: "if (core.role.kind === 'leader') abdicateWhenStuck(core, core.role, now);",
+      find: "if (core.role.kind === 'leader') stepDownIfStalled(core, core.role, now);",
       replace: '',
     },
   ],

@@ -2,24 +2,24 @@
 export const CLIENT = [
   {
     name: 'client-answers-by-kind',
-    harm: "The SDK assigns an answer to the newest request of a matching type, not to the request that it names. Callers get each other's values.",
+    harm: "The SDK assigns a response to the newest request of a matching type, not to the request that it names. Principals get each other's values.",
     file: 'src/client/engine/requests.ts',
-    find: 'const asked = this.#open.inFlight(link, message.id);',
+    find: 'const inFlight = this.#open.inFlight(link, message.id);',
     replace: `const waiting = this.#open.allInFlight(link);
-    const asked = waiting.findLast((other) => answers(other, message));`,
+    const inFlight = waiting.findLast((other) => matchesRequest(other, message));`,
     finder: { simulator: { snapshots: 'never' } },
   },
   {
     name: 'client-cache-age-from-answer',
-    harm: 'The age of a near-cache is measured from the answer with the revision instead of from the request. A write that was acknowledged in between is missing in a cache that claims to contain it.',
-    file: 'src/client/watch/freshness.ts',
-    find: 'this.#open = { askedAt, revision };',
-    replace: 'this.#open = { askedAt: this.#calls.driver.now(), revision };',
+    harm: 'The age of a near-cache is measured from the response with the revision instead of from the request. A write that was acknowledged in between is missing in a cache that claims to contain it.',
+    file: 'src/client/watch/cache-age.ts',
+    find: 'this.#open = { sentAt, revision };',
+    replace: 'this.#open = { sentAt: this.#calls.driver.now(), revision };',
     finder: { test: 'test/unit/client/near-cache.test.ts' },
   },
   {
     name: 'client-deadline-has-five-seconds',
-    harm: 'A call with a short deadline takes up to five seconds. The caller gets its timeout error too late.',
+    harm: 'A call with a short deadline takes up to five seconds. The principal gets its timeout error too late.',
     file: 'src/client/engine/state/request.ts',
     find: 'deadline: now + timeoutMs,',
     replace: 'deadline: now + Math.max(timeoutMs, 5_000),',
@@ -28,11 +28,10 @@ export const CLIENT = [
   {
     name: 'client-gives-up-and-stays',
     harm: 'A client that stops waiting for a lock stays in the queue, so no client behind it ever gets the lock.',
-    file: 'src/client/coordination/hold.ts',
-    find: `await calls.awaited(lease.end(), FAREWELL);
-      if (!lease.lost.aborted && !isTooLate(error)) throw error;`,
-    replace: `if (!lease.lost.aborted && !isTooLate(error)) throw error;
-      await calls.awaited(lease.end(), FAREWELL);`,
+    file: 'src/client/coordination/lock-handle.ts',
+    find: 'await calls.waitAtMost(lease.end(), CLEANUP_LIMITS); if (!lease.lost.aborted && !isLeaseOrSessionGone(error)) throw error;',
+    replace: `if (!lease.lost.aborted && !isLeaseOrSessionGone(error)) throw error;
+      await calls.waitAtMost(lease.end(), CLEANUP_LIMITS);`,
     finder: { test: 'test/unit/client/coordination/lock.test.ts' },
   },
   {
@@ -46,14 +45,14 @@ export const CLIENT = [
   {
     name: 'client-outage-is-overload',
     harm: 'While no node is reachable, the SDK assumes that its queue moves as slowly as before. New requests are refused as overload instead of being served a moment later.',
-    file: 'src/client/engine/queues/queue-pace.ts',
-    find: 'return isKnown && !this.#isStalled(now) ? (waiting * elapsedMs) / this.#left : waiting / BEST_PER_MS;',
-    replace: 'return isKnown ? (waiting * elapsedMs) / this.#left : waiting / BEST_PER_MS;',
+    file: 'src/client/engine/queues/queue-wait-estimator.ts',
+    find: 'return isKnown && !this.#isStalled(now) ? (waiting * elapsedMs) / this.#dequeued : waiting / DEFAULT_DEQUEUES_PER_MS;',
+    replace: 'return isKnown ? (waiting * elapsedMs) / this.#dequeued : waiting / DEFAULT_DEQUEUES_PER_MS;',
     finder: { test: 'test/unit/client/overload.test.ts' },
   },
   {
     name: 'client-refusal-settles-all',
-    harm: 'A write that is refused because of overload is reported as not applied, although an earlier attempt may have been applied. The caller repeats it, and it takes effect twice.',
+    harm: 'A write that is refused because of overload is reported as not applied, although an earlier attempt may have been applied. The principal repeats it, and it takes effect twice.',
     file: 'src/client/engine/requests.ts',
     find: 'else this.#markUnknown(request);',
     replace: `else this.#markUnknown(request);
@@ -78,15 +77,15 @@ export const CLIENT = [
   },
   {
     name: 'client-session-acknowledges-what-is-open',
-    harm: 'A client acknowledges all numbers below the one that it sends, including those without a reply. The results of these writes can no longer be found out.',
-    file: 'src/client/engine/state/sequences.ts',
+    harm: 'A client acknowledges all numbers below the one that it sends, including those without a response. The results of these writes can no longer be found out.',
+    file: 'src/client/engine/state/sequence-window.ts',
     find: 'return this.#through === 0 ? null : sequence - Math.min(this.#through, sequence - 1);',
     replace: 'return sequence === 1 ? null : 1;',
     finder: { simulator: { snapshots: 'never' } },
   },
   {
     name: 'client-session-lets-go-of-unknown',
-    harm: 'A write with an unknown result counts as settled, so the cluster deletes its reply before the client can ask for it.',
+    harm: 'A write with an unknown result counts as settled, so the cluster deletes its response before the client can ask for it.',
     file: 'src/client/engine/sessions/session-writes.ts',
     find: 'slot.unknown();',
     replace: 'slot.settled();',
@@ -112,26 +111,23 @@ export const CLIENT = [
     name: 'client-session-repeats-after-its-end',
     harm: 'A write of a session that has expired is sent again in the next session, although it may have been applied in the first one.',
     file: 'src/client/engine/sessions/session-writes.ts',
-    find: "return request.outcomeUnknown ? 'final' : 'anew';",
-    replace: "return 'anew';",
+    find: "return request.outcomeUnknown ? 'final' : 'renumber';",
+    replace: "return 'renumber';",
     finder: { test: 'test/unit/client/engine-sessions.test.ts' },
   },
   {
     name: 'client-timeout-says-not-applied',
-    harm: 'A write without an answer is reported as not applied when its deadline passes. The caller repeats it, and it takes effect twice.',
+    harm: 'A write without a response is reported as not applied when its deadline passes. The principal repeats it, and it takes effect twice.',
     file: 'src/client/engine/state/failures.ts',
-    find: `return isWrite(request) && (request.outcomeUnknown || request.place.at === 'inFlight')
-    ? 'unknown'
-    : 'not-applied';`,
+    find: "return isWrite(request) && (request.outcomeUnknown || request.phase.at === 'inFlight') ? 'unknown' : 'not-applied';",
     replace: "return isWrite(request) && request.attempts > 1 ? 'unknown' : 'not-applied';",
     finder: { simulator: { snapshots: 'never', load: 'light' } },
   },
   {
     name: 'client-turn-without-ticket',
     harm: 'A client takes a lock when no other client is before it in the queue, without checking that it is still in the queue itself.',
-    file: 'src/client/coordination/line.ts',
-    find: `const [own, before] = last.entries;
-    if (own?.key !== mine) throw new QuorateError('LEASE_NOT_FOUND', \`the ticket \${mine} is gone\`);`,
+    file: 'src/client/coordination/wait-queue.ts',
+    find: "const [own, before] = last.entries; if (own?.key !== mine) throw new QuorateError('LEASE_NOT_FOUND', `the sequential key ${mine} is gone`);",
     replace: 'const before = last.entries.find(({ key }) => key !== mine);',
     finder: { test: 'test/unit/client/coordination/lock.test.ts' },
   },
@@ -147,7 +143,7 @@ export const CLIENT = [
     name: 'client-watch-keeps-cut-revision',
     harm: 'When a node is lost in the middle of a revision, the SDK keeps the events that it has received. The next node sends the revision from its beginning, so events arrive twice.',
     file: 'src/client/engine/state/open-watch.ts',
-    find: 'this.#parts = null; }',
+    find: 'this.#partial = null; }',
     replace: '}',
     finder: { test: 'test/unit/client/engine-watches.test.ts' },
   },
@@ -156,7 +152,7 @@ export const CLIENT = [
     harm: 'When a node is lost in the middle of a revision, the watch continues after that revision. All of its events are missing.',
     file: 'src/client/engine/state/open-watch.ts',
     find: 'this.attachment = null;',
-    replace: 'this.attachment = null; if (this.#parts !== null) this.next = this.#parts.revision + 1;',
+    replace: 'this.attachment = null; if (this.#partial !== null) this.next = this.#partial.revision + 1;',
     finder: { test: 'test/unit/client/engine-watches.test.ts' },
   },
   {
@@ -164,7 +160,7 @@ export const CLIENT = [
     harm: "The events after a snapshot begin with later writes. Writes that happened while the snapshot's pages were read are missing.",
     file: 'src/client/watch/watch.ts',
     find: 'this.#open(plan, from, Infinity);',
-    replace: `const late = (await this.#calls.presentBeforeWrites(plan.range.start, plan.limits)) + 1;
+    replace: `const late = (await this.#calls.readRevisionBeforeWrites(plan.range.start, plan.limits)) + 1;
         this.#open(plan, late, Infinity);`,
     finder: { test: 'test/unit/client/watch.test.ts' },
   },
@@ -180,15 +176,15 @@ export const CLIENT = [
     name: 'client-accepts-older-history',
     harm: 'A client goes on with a cluster that has lost writes which the client has seen, and keeps its locks.',
     file: 'src/client/engine/requests.ts',
-    find: 'request.seenBefore = this.#seen.revision;',
+    find: 'request.seenBefore = this.#history.revision;',
     replace: 'request.seenBefore = 0;',
     finder: { simulator: { load: 'light', kinds: ['older-copies'], size: 3 } },
   },
   {
     name: 'client-writes-before-checking',
-    harm: 'After an outage a client writes to a cluster that has lost its earlier writes, and learns that only from the reply.',
+    harm: 'After an outage a client writes to a cluster that has lost its earlier writes, and learns that only from the response.',
     file: 'src/client/engine/requests.ts',
-    find: "if (link === null || (this.#seen.state === 'asking' && isWrite(request))) break;",
+    find: "if (link === null || (this.#history.state === 'verifying' && isWrite(request))) break;",
     replace: 'if (link === null) break;',
     finder: { test: 'test/unit/client/engine-histories.test.ts' },
   },

@@ -10,12 +10,12 @@ export const HISTORIES = [
   {
     name: 'history-empty-founders-found',
     harm: 'Founders that have lost their directories found a second cluster without init, and serve an empty store.',
-    file: 'src/server/cluster/founding.ts',
+    file: 'src/server/cluster/bootstrap-runner.ts',
     find: "this.#step({ type: 'start', stored });",
     replace: "this.#step({ type: 'start', stored }); this.attemptInit(0);",
     also: [
       {
-        file: 'src/server/cluster/founding.ts',
+        file: 'src/server/cluster/bootstrap-runner.ts',
         find: "this.#step({ type: 'linkUp', hello });",
         replace: "this.#step({ type: 'linkUp', hello }); this.attemptInit(0);",
       },
@@ -26,7 +26,7 @@ export const HISTORIES = [
     name: 'history-fork-not-detected',
     harm: 'A node with another history follows the leader. It loses acknowledged writes, or serves a different state.',
     file: 'src/server/cluster/forks.ts',
-    find: 'const index = forkPoint(own, report.outline);',
+    find: 'const index = findForkPoint(own, report.outline);',
     replace: 'const index = own.lastIndex < 0 ? 0 : null;',
     also: [
       {
@@ -49,8 +49,8 @@ export const HISTORIES = [
     name: 'history-lone-copy-goes-on',
     harm: 'An old copy of the first node, from when it was alone, leads beside the others under the same cluster id.',
     file: 'src/server/cluster/peers.ts',
-    find: 'const answer = isOwnCluster ? this.forks.answer(question, ordinary) : ordinary();',
-    replace: 'const answer = ordinary();',
+    find: 'const response = isOwnCluster ? this.forks.respondToJoin(request, ordinary) : ordinary();',
+    replace: 'const response = ordinary();',
     finder: simulated(['growth', 'older-copies'], 1),
   },
   {

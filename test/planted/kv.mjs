@@ -4,26 +4,24 @@ export const KV = [
     name: 'kv-absent-value-differs',
     harm: 'The comparison "value is not X" is true for an absent key, so a conditional write succeeds where etcd and the documentation refuse it.',
     file: 'src/kv/records/compare.ts',
-    find: "return operand.type !== 'value' && accepts(operator, sign(0, zeroOf(operand)));",
+    find: "return operand.type !== 'value' && satisfiesOperator(operator, compareNumbers(0, numericOperand(operand)));",
     replace:
-      "return operand.type === 'value' ? operator === '!=' : accepts(operator, sign(0, zeroOf(operand)));",
+      "return operand.type === 'value' ? operator === '!=' : satisfiesOperator(operator, compareNumbers(0, numericOperand(operand)));",
     finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
     name: 'kv-caller-fills-table',
-    harm: 'One caller can use all sessions, leases and fences, and other callers get none.',
-    file: 'src/kv/tables/caller-shares.ts',
-    find: 'return own < weight * free ? null : { code, caller, own, free, limit: this.#rowsMax };',
-    replace: 'return free > 0 ? null : { code, caller, own, free, limit: this.#rowsMax };',
-    finder: { test: 'test/unit/kv/caller-shares.test.ts' },
+    harm: 'One principal can use all sessions, leases and fences, and other principals get none.',
+    file: 'src/kv/tables/principal-quotas.ts',
+    find: 'return own < weight * free ? null : { code, principal, own, free, limit: this.#maxRows };',
+    replace: 'return free > 0 ? null : { code, principal, own, free, limit: this.#maxRows };',
+    finder: { test: 'test/unit/kv/principal-quotas.test.ts' },
   },
   {
     name: 'kv-change-reads-the-present',
     harm: 'The value of an old change is read from the present state. A watch that catches up gets the newest value repeatedly, and none of the earlier ones.',
     file: 'src/kv/records/changes.ts',
-    find: `const later = this.#later ?? this.#firstLater();
-    if (later !== null) return this.#history.events.before(later, key);
-    return this.#records.read(this.#records.rowOf(this.text), key);`,
+    find: 'const later = this.#later ?? this.#firstLater(); if (later !== null) return this.#history.events.recordBefore(later, key); return this.#records.read(this.#records.rowOf(this.text), key);',
     replace: `const row = this.#records.find(this.text);
     return row === undefined ? null : this.#records.read(row, key);`,
     finder: { simulator: { locks: 'never' } },
@@ -32,8 +30,8 @@ export const KV = [
     name: 'kv-cleanup-eats-floor',
     harm: 'Cleaning up also deletes the events of the oldest readable revision. A watch that begins there misses a deletion.',
     file: 'src/kv/history/history.ts',
-    find: 'while (events.front < end && events.revision(events.front) < this.#floor) {',
-    replace: 'while (events.front < end && events.revision(events.front) <= this.#floor) {',
+    find: 'while (events.front < end && events.revision(events.front) < this.#compactRevision) {',
+    replace: 'while (events.front < end && events.revision(events.front) <= this.#compactRevision) {',
     finder: { simulator: { snapshots: 'never' } },
   },
   {
@@ -58,11 +56,10 @@ export const KV = [
     name: 'kv-conflict-takes-revision',
     harm: 'A write with a failed condition uses up a revision, so a client that counts revisions expects a change that does not exist.',
     file: 'src/kv/operations/perform.ts',
-    find: `if (!allHold(conditions, current)) return conflict(state, row, key);
-  const lease = wanted === 'keep' ? leaseOf(records, row) : wanted;`,
-    replace: `if (!allHold(conditions, current)) {
+    find: "if (!areConditionsMet(conditions, current)) return conflictResponse(state, row, key); const lease = wanted === 'keep' ? leaseOf(records, row) : wanted;",
+    replace: `if (!areConditionsMet(conditions, current)) {
     state.revisionOfChange();
-    return conflict(state, row, key);
+    return conflictResponse(state, row, key);
   }
   const lease = wanted === 'keep' ? leaseOf(records, row) : wanted;`,
     finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
@@ -79,23 +76,23 @@ export const KV = [
     name: 'kv-digest-without-floor',
     harm: 'The digest does not include the oldest readable revision. Replicas that differ in it seem equal, and the wrong one is never repaired.',
     file: 'src/kv/digest/state-hash.ts',
-    find: 'numbers.setFloat64(16, floor, true);',
+    find: 'numbers.setFloat64(16, compactRevision, true);',
     replace: '',
     finder: { test: 'test/unit/kv/digest.test.ts' },
   },
   {
     name: 'kv-entry-shares-revision',
     harm: 'All operations of one log entry have the same revision. Writes of several clients cannot be distinguished, and a later condition on the revision matches all of them.',
-    file: 'src/kv/entry/progress.ts',
-    find: 'this.#wanted = wanted; this.#changed = false;',
-    replace: 'this.#wanted = wanted; if (ordinal === 0) this.#changed = false;',
+    file: 'src/kv/entry/apply-progress.ts',
+    find: 'this.#valueMode = valueMode; this.#changed = false;',
+    replace: 'this.#valueMode = valueMode; if (ordinal === 0) this.#changed = false;',
     finder: { test: 'test/unit/kv/revisions.test.ts' },
   },
   {
     name: 'kv-failed-txn-keeps-half',
     harm: 'A transaction with a failed step is not rolled back, so a transfer debits one account and never credits the other.',
     file: 'src/kv/operations/txn.ts',
-    find: 'yield* state.takeBack(start);',
+    find: 'yield* state.rollBack(start);',
     replace: '',
     finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
@@ -111,31 +108,31 @@ export const KV = [
     name: 'kv-fence-holds-while-free',
     harm: 'A token stays valid after its lease has ended, as long as no other client has taken the lock. External resources get a wrong answer about the token.',
     file: 'src/kv/fences/fence.ts',
-    find: 'return tokenOf(state, keyText(line)) === token;',
-    replace: 'const current = tokenOf(state, keyText(line)); return current === null || current === token;',
+    find: 'return currentTokenOf(state, keyText(waitQueue)) === token;',
+    replace:
+      'const current = currentTokenOf(state, keyText(waitQueue)); return current === null || current === token;',
     finder: { simulator: { minutes: 0.1, extras: 'never' } },
   },
   {
     name: 'kv-fence-ignored-in-txn',
     harm: 'Fences are checked for single writes, but not for the steps of a transaction. A client that has lost the lock can still write with one.',
     file: 'src/kv/operations/perform.ts',
-    find: 'return write(state, numbered(state, operation));',
-    replace: 'return barred(state, operation) ?? write(state, numbered(state, operation));',
+    find: 'return write(state, withSequentialSuffix(state, operation));',
+    replace: 'return barred(state, operation) ?? write(state, withSequentialSuffix(state, operation));',
     also: [
       {
         file: 'src/kv/operations/perform.ts',
-        find: 'function write(state: State, operation: WriteOperation): Steps<WriteReply | FailureReply> {',
-        replace: `function barred(state: State, operation: WriteOperation): FailureReply | null {
-  const barrier = barrierTo(state, operation);
-  return barrier === null ? null : fail(state, barrier);
+        find: 'function write(state: KvState, operation: WriteOperation): Resumable<WriteResponse | FailureResponse> {',
+        replace: `function barred(state: KvState, operation: WriteOperation): FailureResponse | null {
+  const fenceFailure = checkFence(state, operation);
+  return fenceFailure === null ? null : fail(state, fenceFailure);
 }
 
-function write(state: State, operation: WriteOperation): Steps<WriteReply | FailureReply> {`,
+function write(state: KvState, operation: WriteOperation): Resumable<WriteResponse | FailureResponse> {`,
       },
       {
         file: 'src/kv/operations/perform.ts',
-        find: `const barrier = barrierTo(state, operation);
-  if (barrier !== null) return fail(state, barrier);`,
+        find: 'const fenceFailure = checkFence(state, operation); if (fenceFailure !== null) return fail(state, fenceFailure);',
         replace: '',
       },
     ],
@@ -145,15 +142,15 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
     name: 'kv-fence-older-token-passes',
     harm: "Tokens are compared in the wrong direction, so earlier ones are accepted. A client that was paused beyond the end of its lease overwrites its successor's data.",
     file: 'src/kv/fences/fence.ts',
-    find: 'return tokenOf(state, keyText(line)) === token;',
-    replace: 'return (tokenOf(state, keyText(line)) ?? 0) >= token;',
+    find: 'return currentTokenOf(state, keyText(waitQueue)) === token;',
+    replace: 'return (currentTokenOf(state, keyText(waitQueue)) ?? 0) >= token;',
     finder: { simulator: { minutes: 0.1, extras: 'never' } },
   },
   {
     name: 'kv-fence-range-looks-at-start',
     harm: 'For a range deletion, only the first key is compared with the fenced prefixes. A deletion that begins before a fenced prefix also deletes the keys in it.',
     file: 'src/kv/fences/fence-table.ts',
-    find: 'for (const { prefix, line } of this.#rows.values()) if (inRange(prefix, range)) lines.add(line);',
+    find: 'for (const { prefix, waitQueue } of this.#rows.values()) if (inRange(prefix, range)) waitQueues.add(waitQueue);',
     replace: '',
     finder: { test: 'test/unit/kv/fences.test.ts' },
   },
@@ -192,8 +189,8 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
     name: 'kv-fences-end-with-restore',
     harm: 'A restored cluster has the records of the old one, but not its fenced prefixes. Clients can write there without the lock.',
     file: 'src/kv/state/new-cluster.ts',
-    find: "import type { State } from './state.ts';",
-    replace: "import { keyText } from '../tables/key-text.ts'; import type { State } from './state.ts';",
+    find: "import type { KvState } from './state.ts';",
+    replace: "import { keyText } from '../tables/key-text.ts'; import type { KvState } from './state.ts';",
     also: [
       {
         file: 'src/kv/state/new-cluster.ts',
@@ -202,9 +199,9 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
       },
       {
         file: 'src/kv/state/new-cluster.ts',
-        find: "state.restore({ type: 'scalars', appliedIndex, clusterTimeMs, revision, floor: revision, origin });",
+        find: "state.restore({ type: 'scalars', appliedIndex, clusterTimeMs, revision, compactRevision: revision, origin });",
         replace: `for (const { prefix } of fences.list()) fences.remove(keyText(prefix));
-  state.restore({ type: 'scalars', appliedIndex, clusterTimeMs, revision, floor: revision, origin });`,
+  state.restore({ type: 'scalars', appliedIndex, clusterTimeMs, revision, compactRevision: revision, origin });`,
       },
     ],
     finder: { test: 'test/unit/kv/new-cluster.test.ts' },
@@ -220,16 +217,16 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
   {
     name: 'kv-full-page-is-last',
     harm: 'A page that ends because of its size is marked as the last one, so a scan silently ends too early.',
-    file: 'src/kv/records/answer.ts',
+    file: 'src/kv/records/reads.ts',
     find: "return { type: 'scan', records: found, count: found.length, more: found.length < texts.length };",
-    replace: "return { type: 'scan', records: found, count: found.length, more: texts.length > recordsMax };",
+    replace: "return { type: 'scan', records: found, count: found.length, more: texts.length > maxRecords };",
     finder: { simulator: { minutes: 0.1, extras: 'never' } },
   },
   {
     name: 'kv-lease-keys-end-apart',
     harm: 'When a lease ends, each of its keys is deleted at a separate revision, so reads and watches see a part of them.',
     file: 'src/kv/leases/lease.ts',
-    find: 'if (size > 0) state.leave(records.removeKeys(keys, state.revisionOfChange()));',
+    find: 'if (size > 0) state.deferWork(records.removeKeys(keys, state.revisionOfChange()));',
     replace: `for (const text of [...keys].toSorted()) {
     state.beginChange();
     Array.from(records.removeKeys(new Set([text]), state.revisionOfChange()));
@@ -238,9 +235,9 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
   },
   {
     name: 'kv-lease-of-anybody',
-    harm: 'With access rules, a caller can use the leases of others. It ends them, and with them deletes keys that it may not write.',
+    harm: 'With access rules, a principal can use the leases of others. It ends them, and with them deletes keys that it may not write.',
     file: 'src/kv/leases/lease.ts',
-    find: 'return state.caller === lease.owner.caller ? lease : null;',
+    find: 'return state.principal === lease.owner.principal ? lease : null;',
     replace: 'return lease;',
     finder: { test: 'test/property/server/authorization.property.test.ts' },
   },
@@ -280,9 +277,9 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
   {
     name: 'kv-past-forgets-gone-keys',
     harm: 'A scan of the past only returns keys that still exist. Keys that were deleted since then are missing in backups and in later pages.',
-    file: 'src/kv/records/past.ts',
-    find: 'const gone = yield* history.goneKeys(within, reverse, max);',
-    replace: 'const gone = yield* history.goneKeys(within, reverse, 0);',
+    file: 'src/kv/records/historical-reads.ts',
+    find: 'const deleted = yield* history.deletedKeys(within, reverse, max);',
+    replace: 'const deleted = yield* history.deletedKeys(within, reverse, 0);',
     finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
@@ -320,7 +317,7 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
   {
     name: 'kv-restore-repeats-ids',
     harm: 'A restored cluster generates the lease ids of the old one. A client renews or revokes the lease of another.',
-    file: 'src/kv/entry/progress.ts',
+    file: 'src/kv/entry/apply-progress.ts',
     find: 'let id = this.#origin.idOffset + (BigInt',
     replace: 'let id = (BigInt',
     finder: { simulator: { load: 'light', kinds: ['restored-backup'] } },
@@ -351,7 +348,7 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
   },
   {
     name: 'kv-session-acknowledged-by-others',
-    harm: "A write of another caller in a session is refused, but its acknowledgements count. The session's owner can no longer find out the results of its writes.",
+    harm: "A write of another principal in a session is refused, but its acknowledgements count. The session's owner can no longer find out the results of its writes.",
     file: 'src/kv/sessions/session.ts',
     find: 'const { session: id, sequence } = request; const { sessions } = state.tables;',
     replace: `const { session: id, sequence } = request;
@@ -369,27 +366,27 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
   },
   {
     name: 'kv-session-caller-not-in-snapshot',
-    harm: 'Snapshots contain sessions without their callers. A restored node refuses a session that the other nodes accept.',
+    harm: 'Snapshots contain sessions without their principals. A restored node refuses a session that the other nodes accept.',
     file: 'src/kv/restore.ts',
     find: 'sessions.open(row);',
-    replace: "sessions.open({ ...row, caller: 'node' });",
-    finder: { test: 'test/unit/kv/caller-shares.test.ts' },
+    replace: "sessions.open({ ...row, principal: 'node' });",
+    finder: { test: 'test/unit/kv/principal-quotas.test.ts' },
   },
   {
     name: 'kv-session-forgets-refusals',
-    harm: 'A session does not store refusals, so a late copy of a refused request takes effect.',
+    harm: 'A session does not store rejections, so a late copy of a refused request takes effect.',
     file: 'src/kv/operations/perform.ts',
-    find: 'if (isKept) state.tables.sessions.keep(session, request.sequence, reply);',
+    find: 'if (isInSession) state.tables.sessions.storeResponse(session, request.sequence, response);',
     replace:
-      "if (isKept && reply.type !== 'failure') state.tables.sessions.keep(session, request.sequence, reply);",
+      "if (isInSession && response.type !== 'failure') state.tables.sessions.storeResponse(session, request.sequence, response);",
     finder: { simulator: { snapshots: 'never', minutes: 0.1 } },
   },
   {
     name: 'kv-session-open-to-others',
     harm: "Another client that knows a session's id can resolve its future writes as never applied, so all of them fail.",
     file: 'src/kv/sessions/session.ts',
-    find: 'if (isSameOwner(caller, owner)) return session;',
-    replace: 'if (isSameOwner(caller, caller)) return session;',
+    find: 'if (isSameOwner(principal, owner)) return session;',
+    replace: 'if (isSameOwner(principal, principal)) return session;',
     finder: { test: 'test/unit/kv/session-owners.test.ts' },
   },
   {
@@ -402,9 +399,9 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
   },
   {
     name: 'kv-session-reply-not-in-digest',
-    harm: 'The digest does not include the replies in sessions. Two nodes that answer a repeated request differently seem equal.',
+    harm: 'The digest does not include the responses in sessions. Two nodes that answer a repeated request differently seem equal.',
     file: 'src/kv/sessions/session-table.ts',
-    find: 'this.#digest.kept(kept);',
+    find: 'this.#digest.addResponse(stored);',
     replace: '',
     finder: { simulator: { snapshots: 'never', minutes: 0.1 } },
   },
@@ -412,13 +409,13 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
     name: 'kv-session-resolve-leaves-no-mark',
     harm: 'Resolving a request as never applied is not recorded, so a late copy of the request takes effect.',
     file: 'src/kv/sessions/session.ts',
-    find: 'sessions.keep(id, sequence, null);',
+    find: 'sessions.storeResponse(id, sequence, null);',
     replace: '',
     finder: { test: 'test/unit/kv/sessions.test.ts' },
   },
   {
     name: 'kv-session-runs-acknowledged',
-    harm: 'A copy of a request takes effect again if its reply was just acknowledged.',
+    harm: 'A copy of a request takes effect again if its response was just acknowledged.',
     file: 'src/kv/sessions/session.ts',
     find: `sessions.acknowledge(id, Math.min(request.acknowledgedThrough, sequence - 1));
   const { acknowledgedThrough } = session;
@@ -431,7 +428,7 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
   {
     name: 'kv-stale-version-passes',
     harm: 'A put with a condition on version n also succeeds at a later version. Two clients both succeed, and one update is lost.',
-    file: 'src/kv/records/condition.ts',
+    file: 'src/kv/operations/perform.ts',
     find: 'return current?.version === condition.version;',
     replace: 'return current !== null && current.version >= condition.version;',
     finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
@@ -440,19 +437,19 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
     name: 'kv-taken-back-key-has-no-past',
     harm: "Rolling back a transaction that created a key deletes the key's earlier history.",
     file: 'src/kv/records/record-table.ts',
-    find: 'if (previous !== 0) this.#history.setGone(text, previous);',
+    find: 'if (previous !== 0) this.#history.addTombstone(text, previous);',
     replace: '',
     finder: { simulator: { snapshots: 'never', minutes: 0.1 } },
   },
   {
     name: 'kv-ticket-order-of-text',
     harm: 'The numbers of tickets are not padded, so 1000 sorts before 999. A later client gets the lock first.',
-    file: 'src/kv/operations/ticket.ts',
+    file: 'src/kv/operations/sequential-key.ts',
     find: 'const DIGITS = 16;',
     replace: '',
     also: [
       {
-        file: 'src/kv/operations/ticket.ts',
+        file: 'src/kv/operations/sequential-key.ts',
         find: "const number = String(state.nextRevision).padStart(DIGITS, '0');",
         replace: 'const number = String(state.nextRevision);',
       },
@@ -468,9 +465,9 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
     also: [
       {
         file: 'src/wire/operations/txn-check.ts',
-        find: `writes.keys.some((key) => keys.has(key) || ranges.some((range) => isIn(key, range))) ||
-      writes.ranges.some((range) => [...keys].some((key) => isIn(key, range)));`,
-        replace: 'writes.keys.some((key) => keys.has(key) || ranges.some((range) => isIn(key, range)));',
+        find: `writes.keys.some((key) => keys.has(key) || ranges.some((range) => isInRange(key, range))) ||
+      writes.ranges.some((range) => [...keys].some((key) => isInRange(key, range)));`,
+        replace: 'writes.keys.some((key) => keys.has(key) || ranges.some((range) => isInRange(key, range)));',
       },
     ],
     finder: { test: 'test/unit/kv/txn.test.ts' },
@@ -478,7 +475,7 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
   {
     name: 'kv-txn-steps-have-revisions',
     harm: 'Each change of a transaction has a separate revision, so reads and watches see a part of it.',
-    file: 'src/kv/entry/progress.ts',
+    file: 'src/kv/entry/apply-progress.ts',
     find: 'if (this.#changed) return this.#revision;',
     replace: 'if (this.#changed && this.#revision < 0) return this.#revision;',
     finder: { simulator: { minutes: 0.1, snapshots: 'never' } },

@@ -4,9 +4,9 @@ export const STORAGE = [
     name: 'storage-check-skips-last-block',
     harm: 'When the log is checked again, damage in its last block is not detected.',
     file: 'src/storage/log/log-check.ts',
-    find: 'const next = endOf(record, sound);',
+    find: 'const next = verifyRecord(record, verifiedTo);',
     replace: `const isLast = records !== null && records.length < PAGE_RECORDS && record === records.at(-2);
-    const next = isLast ? end : endOf(record, sound);`,
+    const next = isLast ? end : verifyRecord(record, verifiedTo);`,
     finder: { test: 'test/unit/storage/log-check.test.ts' },
   },
   {
@@ -21,21 +21,15 @@ export const STORAGE = [
     name: 'storage-full-disk-tried-again',
     harm: 'A batch that failed because the disk was full is repeated until there is space. LevelDB then acknowledges it and all later ones, and loses them.',
     file: 'src/storage/log/log-store.ts',
-    find: `this.#engine.write({ deletes, puts }, (error) => {
-      this.#shape += reshapes;
-      if (error === null) this.#durable(state, cut, compacted, isSmall);
-      else this.#fail(error);
-      this.#finish(done);
-      if (error === null && compacted !== null) this.#gone(compacted.base.index);
-    });`,
+    find: 'this.#engine.write({ deletes, puts }, (error) => { this.#deleteEpoch += epochStep; if (error === null) this.#onBatchDurable(state, truncation, compacted, isSmall); else this.#fail(error); this.#finish(done); if (error === null && compacted !== null) this.#onCompacted(compacted.base.index); });',
     replace: `const attempt = (): void => {
       this.#engine.write({ deletes, puts }, (error) => {
         if (error !== null && /no space/i.test(error.message)) return attempt();
-        this.#shape += reshapes;
-        if (error === null) this.#durable(state, cut, compacted, isSmall);
+        this.#deleteEpoch += epochStep;
+        if (error === null) this.#onBatchDurable(state, truncation, compacted, isSmall);
         else this.#fail(error);
         this.#finish(done);
-        if (error === null && compacted !== null) this.#gone(compacted.base.index);
+        if (error === null && compacted !== null) this.#onCompacted(compacted.base.index);
       });
     };
     attempt();`,
@@ -45,49 +39,50 @@ export const STORAGE = [
     name: 'storage-genesis-not-awaited',
     harm: 'A genesis record counts as saved before it is durable. After a crash, a founder does not know its cluster.',
     file: 'src/storage/data-directory.ts',
-    find: 'await this.#parts.place.files.replace(IDENTITY_FILE, encodeIdentity(identity));',
-    replace: 'void this.#parts.place.files.replace(IDENTITY_FILE, encodeIdentity(identity));',
+    find: 'await this.#parts.handle.files.replace(IDENTITY_FILE, encodeIdentity(identity));',
+    replace: 'void this.#parts.handle.files.replace(IDENTITY_FILE, encodeIdentity(identity));',
     finder: { test: 'test/unit/storage/data-directory.test.ts' },
   },
   {
     name: 'storage-identity-before-watermark',
     harm: 'The identity is created before the watermark. A crash in between leaves a directory without a watermark, which is refused forever.',
-    file: 'src/storage/directory/identity-file.ts',
-    find: `await files.replace(WATERMARK_FILE, freshSlots(chainStart(identity.incarnation)));
+    file: 'src/storage/data-directory.ts',
+    find: `await files.replace(WATERMARK_FILE, initialWatermarkFile(chainStart(identity.incarnation)));
   await files.replace(IDENTITY_FILE, encodeIdentity(identity));`,
     replace: `await files.replace(IDENTITY_FILE, encodeIdentity(identity));
-  await files.replace(WATERMARK_FILE, freshSlots(chainStart(identity.incarnation)));`,
+  await files.replace(WATERMARK_FILE, initialWatermarkFile(chainStart(identity.incarnation)));`,
     finder: { test: 'test/property/sim/disk/crash-points.test.ts' },
   },
   {
     name: 'storage-inspection-writes',
     harm: 'An inspection writes to the inspected directory, so examining damage changes it.',
-    file: 'src/storage/at-rest/place-at-rest.ts',
-    find: 'this.files = new UnwrittenFiles(new NodeFileEngine(folder));',
+    file: 'src/storage/offline/offline-directory.ts',
+    find: 'this.files = new OverlayFiles(new NodeFileEngine(folder));',
     replace: 'this.files = new NodeFileEngine(folder);',
-    finder: { test: 'test/property/storage/at-rest.test.ts' },
+    finder: { test: 'test/property/storage/offline.test.ts' },
   },
   {
     name: 'storage-loss-cut-as-torn',
     harm: 'Only the watermark, which lags behind, determines the end of the log. A damaged block after it is removed like an incomplete write, although it was acknowledged.',
     file: 'src/storage/log/recovery.ts',
-    find: "holds: ({ scan }) => scan.stop.kind === 'damaged',",
-    replace: "holds: ({ scan, vouched }) => scan.stop.kind === 'damaged' && scan.end.index < vouched,",
+    find: "matches: ({ scan }) => scan.stop.kind === 'damaged',",
+    replace:
+      "matches: ({ scan, requiredIndex }) => scan.stop.kind === 'damaged' && scan.end.index < requiredIndex,",
     also: [
       {
         file: 'src/storage/log/recovery.ts',
-        find: "holds: ({ scan, vouched }) => scan.end.index < vouched || scan.stop.kind === 'gap',",
-        replace: 'holds: ({ scan, vouched }) => scan.end.index < vouched,',
+        find: "matches: ({ scan, requiredIndex }) => scan.end.index < requiredIndex || scan.stop.kind === 'gap',",
+        replace: 'matches: ({ scan, requiredIndex }) => scan.end.index < requiredIndex,',
       },
       {
         file: 'src/storage/log/recovery.ts',
-        find: 'holds: ({ scan, watermark, record }) => !isOnChain(scan, watermark?.end) || !isOnChain(scan, record?.end),',
-        replace: 'holds: ({ scan, watermark, record }) => !isOnChain(scan, watermark?.end),',
+        find: 'matches: ({ scan, watermark, record }) => !isOnChain(scan, watermark?.end) || !isOnChain(scan, record?.end),',
+        replace: 'matches: ({ scan, watermark, record }) => !isOnChain(scan, watermark?.end),',
       },
       {
         file: 'src/storage/log/recovery.ts',
-        find: 'const vouched = Math.max(watermark?.end.index ?? 0, record?.end.index ?? 0);',
-        replace: 'const vouched = watermark?.end.index ?? 0;',
+        find: 'const requiredIndex = Math.max(watermark?.end.index ?? 0, record?.end.index ?? 0);',
+        replace: 'const requiredIndex = watermark?.end.index ?? 0;',
       },
     ],
     finder: { test: 'test/unit/storage/recovery.test.ts' },
@@ -96,24 +91,24 @@ export const STORAGE = [
     name: 'storage-lost-batches-accepted',
     harm: 'The counts of writes are not compared, so a database that has lost its last batches opens without an error. The node votes twice.',
     file: 'src/storage/log/recovery.ts',
-    find: 'holds: ({ watermark, record }) => (record?.writes ?? 0) < (watermark?.writes ?? 0),',
-    replace: 'holds: ({ watermark, record }) => record === null && (watermark?.writes ?? 0) > 0,',
+    find: 'matches: ({ watermark, record }) => (record?.writes ?? 0) < (watermark?.writes ?? 0),',
+    replace: 'matches: ({ watermark, record }) => record === null && (watermark?.writes ?? 0) > 0,',
     finder: { test: 'test/unit/storage/recovery.test.ts' },
   },
   {
     name: 'storage-renewal-keeps-incarnation',
     harm: 'A node that has lost its data rejoins as the same member, and votes again in terms in which it has voted.',
     file: 'src/storage/data-directory.ts',
-    find: 'this.#identity = await makeIdentity(place, options.nodeId, options.randomBytes, replaces);',
+    find: 'this.#identity = await createIdentity(handle, options.nodeId, options.randomBytes, replaces);',
     replace: `const incarnation = Buffer.from(this.#identity.incarnation, 'hex');
-      this.#identity = await makeIdentity(place, options.nodeId, () => incarnation, replaces);`,
+      this.#identity = await createIdentity(handle, options.nodeId, () => incarnation, replaces);`,
     finder: { test: 'test/property/sim/disk/renewal.test.ts' },
   },
   {
     name: 'storage-rot-is-served',
     harm: 'A block with a wrong checksum is used if its numbers are plausible. A flipped bit changes a value, and replicas differ.',
     file: 'src/storage/log/block-codec.ts',
-    find: "if (state.kind !== 'sound') return state;",
+    find: "if (state.kind !== 'valid') return state;",
     replace: "if (state.kind === 'unsupported') return state;",
     finder: { test: 'test/unit/storage/bit-flips.test.ts' },
   },
@@ -121,8 +116,8 @@ export const STORAGE = [
     name: 'storage-small-batches-unrecorded',
     harm: 'Small batches never advance the watermark. If a disk loses them, the node does not notice, and votes and acknowledges as if it had them.',
     file: 'src/storage/log/watermark.ts',
-    find: 'this.#unrecorded += isSmall ? 1 : LARGE_BATCH;',
-    replace: 'this.#unrecorded += isSmall ? 0 : LARGE_BATCH;',
+    find: 'this.#unrecorded += isSmall ? 1 : LARGE_BATCH_POINTS;',
+    replace: 'this.#unrecorded += isSmall ? 0 : LARGE_BATCH_POINTS;',
     finder: { simulator: { minutes: 0.3, kinds: ['lying-disk'] } },
   },
   {
@@ -138,7 +133,7 @@ export const STORAGE = [
     name: 'storage-tables-unchecked',
     harm: 'LevelDB opens its tables without a check before. Some kinds of damage end the process, again after each restart.',
     file: 'src/storage/disk/local-disk.ts',
-    find: 'else await this.#findDamage(options.damaged);',
+    find: 'else await this.#checkLogFiles(options.onHarmlessDamage);',
     replace: '',
     finder: { test: 'test/unit/storage/damaged-tables.test.ts' },
   },
@@ -154,8 +149,9 @@ export const STORAGE = [
     name: 'storage-truncated-entries-cached',
     harm: 'The cache keeps a block after a truncation in it. A follower that is behind receives entries that are no longer in the log.',
     file: 'src/storage/log/log-reader.ts',
-    find: 'for (const block of this.#cache.values()) if (block.end.index >= from) this.#drop(block);',
-    replace: 'for (const block of this.#cache.values()) if (block.previous.index >= from) this.#drop(block);',
+    find: 'for (const block of this.#cache.values()) if (block.end.index >= from) this.#evict(block);',
+    replace:
+      'for (const block of this.#cache.values()) if (block.previous.index >= from) this.#evict(block);',
     finder: { simulator: { snapshots: 'never', kinds: ['stale-leader'] } },
   },
   {
@@ -163,17 +159,17 @@ export const STORAGE = [
     harm: 'A truncated log is mistaken for a failed write. A healthy node ends each time its entries are replaced.',
     file: 'src/storage/log/log-store.ts',
     find: 'else this.#fail(error);',
-    replace: "else this.#fail(error); if (cut !== null) this.#fail(new Error('the log was cut'));",
+    replace:
+      "else this.#fail(error); if (truncation !== null) this.#fail(new Error('the log was truncation'));",
     finder: { simulator: { extras: 'never', load: 'light' } },
   },
   {
     name: 'storage-trusted-before-wrong-is-gone',
     harm: 'A node considers its state as correct again before the wrong snapshots are deleted. After a crash in between, it starts from one of them.',
     file: 'src/storage/data-directory.ts',
-    find: `await this.#withDisk(() => this.#snapshots.keepOnly(new Set([snapshot.id])));
-    await this.#save({ distrusted: null });`,
+    find: 'await this.#wrapDiskErrors(() => this.#snapshots.deleteAllExcept(new Set([snapshot.id]))); await this.#save({ distrusted: null });',
     replace: `await this.#save({ distrusted: null });
-    await this.#withDisk(() => this.#snapshots.keepOnly(new Set([snapshot.id])));`,
+    await this.#wrapDiskErrors(() => this.#snapshots.deleteAllExcept(new Set([snapshot.id])));`,
     finder: { test: 'test/property/sim/disk/quarantine.test.ts' },
   },
   {
@@ -196,9 +192,9 @@ export const STORAGE = [
     name: 'storage-watermark-runs-ahead',
     harm: 'The watermark includes a batch before it is written. After a power cut the node finds less than the watermark says, and never starts again.',
     file: 'src/storage/log/log-store.ts',
-    find: 'const reshapes = deletes.length > 0 ? 1 : 0;',
-    replace: `const reshapes = deletes.length > 0 ? 1 : 0;
-    this.#watermark.batchDurable({ writes: state.writes, end: state.end, isSmall });`,
+    find: 'const epochStep = deletes.length > 0 ? 1 : 0;',
+    replace: `const epochStep = deletes.length > 0 ? 1 : 0;
+    this.#watermark.onBatchDurable({ writes: state.writes, end: state.end, isSmall });`,
     finder: { test: 'test/unit/storage/watermark.test.ts' },
   },
 ];

@@ -13,8 +13,8 @@ export const WIRE = [
     name: 'wire-read-only-ignores-otherwise',
     harm: 'A transaction counts as read-only if only its first branch is. The writes of the other branch are executed outside of the log, on one node.',
     file: 'src/wire/operations/txn-check.ts',
-    find: 'return [...txn.do, ...txn.otherwise].every(readsOnly);',
-    replace: 'return txn.do.every(readsOnly);',
+    find: 'return [...txn.do, ...txn.otherwise].every(isReadOnlyStep);',
+    replace: 'return txn.do.every(isReadOnlyStep);',
     finder: { simulator: { snapshots: 'never' } },
   },
   {

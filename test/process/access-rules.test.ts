@@ -27,7 +27,7 @@ async function temporaryFolder(): Promise<AsyncDisposable & { readonly folder: s
   return { folder, [Symbol.asyncDispose]: () => rm(folder, { recursive: true }) };
 }
 
-test('access rules apply to all callers, also after a change and on open connections', async () => {
+test('access rules apply to all principals, also after a change and on open connections', async () => {
   await using place = await temporaryFolder();
   const { folder } = place;
   const [client = '', peer = ''] = await freeAddresses(2);
@@ -72,12 +72,12 @@ test('access rules apply to all callers, also after a change and on open connect
   expect(await codeOf(app.lock('hourly', { timeoutMs: 20_000 }))).toBe('PERMISSION_DENIED');
   expect(await codeOf(stranger.get('app/x'))).toBe('PERMISSION_DENIED');
 
-  // A caller that may write no key gets no lease and no session. The error of a write still names the key.
+  // A principal that may write no key gets no lease and no session. The error of a write still names the key.
   await using backup = await as('backup');
   expect(await codeOf(backup.leases.grant({ ttlMs: 60_000 }))).toBe('PERMISSION_DENIED');
   await expect(backup.put('app/x', '2')).rejects.toThrow('to write app/x');
 
-  // A lease of another caller appears not to exist, although its id can be guessed.
+  // A lease of another principal appears not to exist, although its id can be guessed.
   const lease = await ops.leases.grant({ ttlMs: 60_000 });
   expect(await codeOf(app.leases.revoke(lease.id))).toBe('LEASE_NOT_FOUND');
   expect(await codeOf(app.put('app/y', '1', { lease: lease.id }))).toBe('LEASE_NOT_FOUND');

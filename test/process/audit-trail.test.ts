@@ -8,18 +8,18 @@ import { expect, test } from 'vitest';
 
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { connect } from '../../src/client/index.ts';
-import { lineFor, newToken } from '../../src/server/access/tokens.ts';
-import { ORDER_HEADER } from '../../src/wire/versions.ts';
+import { formatTokenLine, newToken } from '../../src/server/access/tokens.ts';
+import { ADMIN_REQUEST_HEADER } from '../../src/wire/versions.ts';
 import { planCluster } from '../support/cluster.ts';
 
-test('the trail names the callers that wrote, were refused or changed the members, and contains no values', async () => {
+test('the trail names the principals that wrote, were refused or changed the members, and contains no values', async () => {
   await using cluster = await planCluster({ nodes: 1, tls: true });
   const [node] = cluster.nodes;
   const { folder, clientKeys } = cluster.backend;
   if (node === undefined || clientKeys === null) expect.unreachable('there is a node with TLS');
   const fileAt = (name: string): string => path.join(folder, name);
   const token = newToken();
-  await writeFile(fileAt('tokens'), lineFor('app', token), { mode: 0o600 });
+  await writeFile(fileAt('tokens'), formatTokenLine('app', token), { mode: 0o600 });
   await writeFile(fileAt('rules'), 'cert:client all\ntoken:app readwrite builds/*\n', { mode: 0o600 });
   const access = ['--access-tokens', fileAt('tokens'), '--access-rules', fileAt('rules')];
   const trail = fileAt('audit.log');
@@ -34,7 +34,7 @@ test('the trail names the callers that wrote, were refused or changed the member
   await expect(app.put('config/db', 'a secret')).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });
   await ops.compact(revision);
   const post = async (where: string, credentials: object): Promise<number | undefined> => {
-    const headers = { [ORDER_HEADER]: '1' };
+    const headers = { [ADMIN_REQUEST_HEADER]: '1' };
     const options = { method: 'POST', ca, headers, ...credentials };
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       request(`https://${node.client}${where}`, options, resolve).on('error', reject).end();
@@ -55,17 +55,17 @@ test('the trail names the callers that wrote, were refused or changed the member
     .map((line) => JSON.parse(line));
   const address = '127.0.0.1';
   const [byApp, byOps] = [
-    { caller: 'token:app', address },
-    { caller: 'cert:client', address },
+    { principal: 'token:app', address },
+    { principal: 'cert:client', address },
   ];
   expect(records).toMatchObject([
-    { node: 'n1', audit: 'admin', caller: 'node', operation: 'accessRules' },
+    { node: 'n1', audit: 'admin', principal: 'node', operation: 'accessRules' },
     { audit: 'admin', ...byOps, operation: 'init', target: 'test', outcome: 'applied' },
     { audit: 'write', ...byApp, operation: 'put', keys: ['builds/1'], outcome: 'applied', revision },
-    { audit: 'refused', ...byApp, operation: 'put', keys: ['config/db'], code: 'PERMISSION_DENIED' },
+    { audit: 'rejected', ...byApp, operation: 'put', keys: ['config/db'], code: 'PERMISSION_DENIED' },
     { audit: 'admin', ...byOps, operation: 'compact', target: `revision ${revision}`, outcome: 'applied' },
     { audit: 'admin', ...byOps, operation: 'members', target: 'add n9', outcome: 'applied' },
-    { audit: 'refused', caller: `address:${address}`, operation: 'connect', code: 'UNAUTHENTICATED' },
+    { audit: 'rejected', principal: `address:${address}`, operation: 'connect', code: 'UNAUTHENTICATED' },
   ]);
   for (const secret of ['a secret', token]) expect(text).not.toContain(secret);
   expect((await stat(trail)).mode & 0o777).toBe(0o600);

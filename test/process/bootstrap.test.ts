@@ -84,7 +84,7 @@ test('a copy that runs beside its original is detected and reported, and no ackn
       : undefined,
   );
   const statuses = await Promise.all(others.map((node) => node.status()));
-  expect(statuses.flatMap(({ contested }) => contested)).toContain(original.id);
+  expect(statuses.flatMap(({ duplicateIds }) => duplicateIds)).toContain(original.id);
   await copy.kill9();
 
   await db.put('after', 'copy');
@@ -152,9 +152,9 @@ async function said(node: LocalNode, code: string): Promise<void> {
 async function expectNoQuorum(cluster: Cluster, nodes: readonly LocalNode[]): Promise<void> {
   const db = await cluster.connect({ only: nodes });
   // If the machine stalls, the deadline passes before the client has heard the reason.
-  const refused = await waitFor('a result other than a timeout', async () => {
+  const rejected = await waitFor('a result other than a timeout', async () => {
     const result = await db.put('during', 'x', { timeoutMs: 2_000 }).catch((error: unknown) => error);
     return QuorateError.is(result) && result.code === 'TIMEOUT' ? undefined : result;
   });
-  expect(QuorateError.is(refused) ? refused.code : refused).toBe('NO_QUORUM');
+  expect(QuorateError.is(rejected) ? rejected.code : rejected).toBe('NO_QUORUM');
 }

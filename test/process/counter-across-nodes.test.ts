@@ -32,9 +32,9 @@ test('after each of ten thousand acknowledged increments, a linearizable get thr
     const deadline = performance.now() + PATIENCE_MS;
     for (let through = round; ; through += 1) {
       try {
-        const { reply } = await (await nodes.connection(through)).write(increment(KEY));
-        if (reply.type !== 'increment') throw new Error(`answered with ${reply.type}`);
-        return { value: Number(reply.value), through };
+        const { response } = await (await nodes.connection(through)).write(increment(KEY));
+        if (response.type !== 'increment') throw new Error(`answered with ${response.type}`);
+        return { value: Number(response.value), through };
       } catch (error) {
         if (!QuorateError.is(error) || performance.now() > deadline) throw error;
         if (error.outcome === 'unknown') unknown += 1;
@@ -64,9 +64,10 @@ test('after each of ten thousand acknowledged increments, a linearizable get thr
       acknowledged.add(value);
       highest = Math.max(highest, value);
       faults.acknowledged(acknowledged.size);
-      const floor = highest;
+      const lowerBound = highest;
       const seen = await readThroughAnother(through);
-      if (seen < floor) violations.push(`round ${round}: read ${seen} after ${floor} was acknowledged`);
+      if (seen < lowerBound)
+        violations.push(`round ${round}: read ${seen} after ${lowerBound} was acknowledged`);
     }
   };
   await Promise.all(Array.from({ length: LANES }, lane));

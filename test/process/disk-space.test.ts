@@ -68,7 +68,7 @@ testOverTrials(
         const statuses = await Promise.all(cluster.nodes.map((each) => cluster.status(each)));
         return statuses.every(({ shortOfSpace }) => shortOfSpace.length === place + 2) ? true : undefined;
       });
-      await refusesPuts(cluster, db);
+      await rejectsPuts(cluster, db);
       await deletes(db, `old/${place}`);
     }
     const acknowledged = load.acknowledged.size;
@@ -126,7 +126,7 @@ test.for<readonly [string, boolean]>([
     // correct.
     await caughtUp(cluster);
     for (const node of cluster.nodes.slice(1)) await disks.diskOf(node).leave(12 * MIB);
-    await refusesPuts(cluster, db);
+    await rejectsPuts(cluster, db);
     await db.delete({ prefix: 'fill/' });
     const deletedAt = performance.now();
     if (restarts) {
@@ -205,7 +205,7 @@ async function morePuts(load: PutLoad): Promise<void> {
   await waitFor('puts go on', () => (load.acknowledged.size >= size + 200 ? true : undefined), 20_000);
 }
 
-async function refusesPuts(cluster: Cluster, db: Database): Promise<void> {
+async function rejectsPuts(cluster: Cluster, db: Database): Promise<void> {
   const error = await waitFor('puts are refused', async () => {
     const outcome: unknown = await db
       .put('one', 'more', { timeoutMs: 300 })
@@ -213,7 +213,7 @@ async function refusesPuts(cluster: Cluster, db: Database): Promise<void> {
     return QuorateError.is(outcome) && outcome.code === 'NO_SPACE' ? outcome : undefined;
   });
   expect(error).toMatchObject({ outcome: 'not-applied', retryable: true });
-  expect((await cluster.status(await cluster.leader())).refusesGrowth).toBe(true);
+  expect((await cluster.status(await cluster.leader())).rejectsGrowth).toBe(true);
 }
 
 async function deletes(db: Database, key: string): Promise<void> {

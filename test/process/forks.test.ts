@@ -239,11 +239,11 @@ async function stopped(node: LocalNode): Promise<number | undefined> {
 async function putKeys([node]: readonly LocalNode[], prefix: string, count: number): Promise<void> {
   for (let key = 0; key < count; key += 1) {
     await waitFor(`${prefix}/${key} is written`, async () => {
-      const answer = await fetch(`http://${node?.client}/v1/kv/${prefix}/${key}`, {
+      const response = await fetch(`http://${node?.client}/v1/kv/${prefix}/${key}`, {
         method: 'PUT',
         body: prefix,
       });
-      return answer.ok ? true : undefined;
+      return response.ok ? true : undefined;
     });
   }
 }

@@ -122,12 +122,12 @@ test('a node recovers that has a wrong state and is an older copy at the same ti
   const said: string[] = [];
   const node = await nodes.launch(id, (message) => {
     said.push(message);
-    const youForgot = {
+    const logRegression = {
       type: 'peerMessages',
       peer: asMemberId(leader.id),
-      messages: [{ type: 'youForgot' }],
+      messages: [{ type: 'logRegression' }],
     } as const;
-    if (message.startsWith('its state at')) queueMicrotask(() => core.post(youForgot));
+    if (message.startsWith('its state at')) queueMicrotask(() => core.post(logRegression));
   });
   await node.ready;
   const core = node.core ?? expect.unreachable();
@@ -140,6 +140,6 @@ test('a node recovers that has a wrong state and is an older copy at the same ti
     await db.put('key', 'right');
     return node.status().phase === 'serving';
   });
-  // Without writes, because a follower applies each write slightly later than its client gets the answer.
+  // Without writes, because a follower applies each write slightly later than its client gets the response.
   await until('the right state', () => node.status().digest === leader.status().digest);
 });

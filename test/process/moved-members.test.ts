@@ -17,8 +17,8 @@ test('when members move with their data, the others find them without a restart'
   const asked = { method: 'POST', headers: { 'quorate-request': '1' } };
   await waitFor('n3 to lead', async () => {
     // The leader refuses or abandons a transfer while n3 is slow to answer, and does not repeat it.
-    const answer = await fetch(`http://${(await cluster.leader()).client}/v1/transfer?to=n3`, asked);
-    await answer.text();
+    const response = await fetch(`http://${(await cluster.leader()).client}/v1/transfer?to=n3`, asked);
+    await response.text();
     return (await cluster.leader()) === n3 ? true : undefined;
   });
   await n2.stop();

@@ -82,9 +82,9 @@ test('while another node is down, a node that lost data waits to be admitted, al
   for (const life of ['first', 'second']) {
     damaged.launch();
     await waitFor(`${damaged.id} waits in its ${life} life`, () => waits(damaged));
-    const answer = await fetch(`http://${damaged.client}/v1/kv/before?level=local`);
-    expect(answer.ok).toBe(false);
-    expect(await answer.json()).toMatchObject({ code: 'RECOVERING' });
+    const response = await fetch(`http://${damaged.client}/v1/kv/before?level=local`);
+    expect(response.ok).toBe(false);
+    expect(await response.json()).toMatchObject({ code: 'RECOVERING' });
     if (life === 'first') await damaged.kill9();
   }
 

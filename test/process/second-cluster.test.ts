@@ -92,7 +92,7 @@ test.for(['n1', 'n3'])(
     expect((await founder.status()).clusterId).toBe(clusterId);
     expect(await grown.reads()).not.toContain('absent');
     const { out, err } = await init;
-    expect(out + err).toMatch(/^error\[INIT_REFUSED\]|nothing was changed/);
+    expect(out + err).toMatch(/^error\[INIT_REJECTED\]|nothing was changed/);
     expect((await (await cluster.connect({ only: [founder] })).get('before'))?.text()).toBe('kept');
   },
 );
@@ -109,7 +109,7 @@ async function staysDown(cluster: Cluster, founders: readonly string[]): Promise
   const endings = await inits;
   for (const node of grown.founders) expect((await node.status()).clusterId).toBe(null);
   for (const ended of endings)
-    expect(ended).toMatchObject({ code: 4, err: expect.stringContaining('INIT_REFUSED') });
+    expect(ended).toMatchObject({ code: 4, err: expect.stringContaining('INIT_REJECTED') });
   for (const node of grown.founders) expect((await node.status()).awaitsInit).toBe(false);
   return grown;
 }

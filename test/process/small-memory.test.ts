@@ -9,13 +9,13 @@ import { expect, test } from 'vitest';
 import { Cluster } from '../../scripts/harness/cluster.mjs';
 import { MemoryLimit } from '../../scripts/bench/memory-limit.mjs';
 import { connect } from '../../src/client/index.ts';
-import { smallestMemoryFor } from '../../src/server/config/memory-shares.ts';
+import { minMemoryFor } from '../../src/server/config/memory-shares.ts';
 
 const MIB = 1_024 * 1_024;
 const WRITERS = 16;
 
 interface Load {
-  readonly valueBytesMax: number;
+  readonly maxValueBytes: number;
   readonly valueBytes: number;
   readonly writes: number;
   readonly keys: number;
@@ -23,8 +23,8 @@ interface Load {
 
 /** Far more values than a node may keep in memory. */
 const LOADS: readonly Load[] = [
-  { valueBytesMax: 64 * 1_024, valueBytes: 13_000, writes: 6_000, keys: 1_000 },
-  { valueBytesMax: MIB, valueBytes: MIB, writes: 250, keys: 60 },
+  { maxValueBytes: 64 * 1_024, valueBytes: 13_000, writes: 6_000, keys: 1_000 },
+  { maxValueBytes: MIB, valueBytes: MIB, writes: 250, keys: 60 },
 ];
 /** src/cli/terminal/exit-codes.ts */
 const EXIT_USAGE = 2;
@@ -39,9 +39,9 @@ class SmallNode implements AsyncDisposable {
     this.cluster = cluster;
   }
 
-  static async of(bytes: number, valueBytesMax: number): Promise<SmallNode> {
+  static async of(bytes: number, maxValueBytes: number): Promise<SmallNode> {
     const limit = await MemoryLimit.of(bytes / MIB);
-    const args = ['--value-bytes-max', String(valueBytesMax)];
+    const args = ['--max-value-bytes', String(maxValueBytes)];
     return new SmallNode(limit, await Cluster.plan({ nodes: 1, cgroup: limit.folder, args }));
   }
 
@@ -53,8 +53,8 @@ class SmallNode implements AsyncDisposable {
 
 test.for(LOADS)(
   'with the least allowed memory, a node survives 16 writers of $valueBytes bytes each, and a restart after them',
-  async ({ valueBytesMax, valueBytes, writes, keys }) => {
-    await using running = await SmallNode.of(smallestMemoryFor(valueBytesMax), valueBytesMax);
+  async ({ maxValueBytes, valueBytes, writes, keys }) => {
+    await using running = await SmallNode.of(minMemoryFor(maxValueBytes), maxValueBytes);
     const { cluster } = running;
     await cluster.startAll();
     const [node] = cluster.nodes;
@@ -76,9 +76,9 @@ test.for(LOADS)(
   },
 );
 
-test.for(LOADS)('with less memory, `start` refuses and says how much it needs', async ({ valueBytesMax }) => {
-  const neededBytes = smallestMemoryFor(valueBytesMax);
-  await using running = await SmallNode.of(neededBytes - 8 * MIB, valueBytesMax);
+test.for(LOADS)('with less memory, `start` refuses and says how much it needs', async ({ maxValueBytes }) => {
+  const neededBytes = minMemoryFor(maxValueBytes);
+  await using running = await SmallNode.of(neededBytes - 8 * MIB, maxValueBytes);
   const [node] = running.cluster.nodes;
   node?.launch();
   expect(await node?.exit).toEqual({ code: EXIT_USAGE, signal: null });

@@ -26,7 +26,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { initWhile } from '../../scripts/harness/status.mjs';
 import { freeAddresses } from '../../scripts/support/free-ports.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
-import { ORDER_HEADER } from '../../src/wire/versions.ts';
+import { ADMIN_REQUEST_HEADER } from '../../src/wire/versions.ts';
 import { MAIN, Running } from '../cli/cli-process.ts';
 import { EtcdConnection } from '../support/etcd/connection.ts';
 import { RANGE } from '../support/etcd/methods.ts';
@@ -112,7 +112,7 @@ test('connections of every kind leave descriptors for files, and metrics and the
   await node.logs(/the client port is full/u);
   const metrics = await (await fetch(`http://${there.client}/metrics`)).text();
   expect(metrics).toMatch(/^process_max_fds 256$/mu);
-  expect(metrics).toMatch(/^quorate_connections_max 96$/mu);
+  expect(metrics).toMatch(/^quorate_max_connections 96$/mu);
   expect(metrics).toMatch(/^quorate_connections_over_limit_total [1-9]/mu);
 });
 
@@ -191,7 +191,7 @@ test.for([
   ['n3', 'n2'],
   ['n1', 'n3'],
 ] as const)(
-  'while the name of a member gets no answer, the others find each other after a restart: %s is down, %s restarts',
+  'while the name of a member gets no response, the others find each other after a restart: %s is down, %s restarts',
   { tags: ['cc', 'long'] },
   async ([down, restarted]) => {
     const { folder } = await place();
@@ -227,7 +227,7 @@ test.for([
   },
 );
 
-test('a node that starts while the names of two members get no answer reaches the other members', {
+test('a node that starts while the names of two members get no response reaches the other members', {
   tags: ['cc', 'long'],
 }, async () => {
   const { folder } = await place();
@@ -257,7 +257,7 @@ test('a node that starts while the names of two members get no answer reaches th
   await takesWrite(client);
 });
 
-test('in a program that uses the SDK, a name without an answer delays no other look-up', {
+test('in a program that uses the SDK, a name without a response delays no other look-up', {
   tags: ['cc'],
 }, async () => {
   const there = await place();
@@ -292,7 +292,9 @@ test('a running node needs none of its program files', async () => {
   using etcd = new EtcdConnection(there.client);
   expect((await etcd.call(RANGE, { key: Buffer.from('a') })).kvs).toHaveLength(1);
   for (const page of ['/dashboard/page.js', '/metrics', '/v1/status', '/v1/snapshot']) {
-    const response = await fetch(`http://${there.client}${page}`, { headers: { [ORDER_HEADER]: '1' } });
+    const response = await fetch(`http://${there.client}${page}`, {
+      headers: { [ADMIN_REQUEST_HEADER]: '1' },
+    });
     await response.arrayBuffer();
     expect(response.status, page).toBe(200);
   }
@@ -424,8 +426,8 @@ test('a node whose log file hangs serves, and writes its lines later', { tags: [
 test('the lines before an uncaught exception reach a log file', { tags: ['long'] }, async () => {
   const log = path.join((await place()).folder, 'log');
   const program = `
-    const { logStreamOf } = await import(${JSON.stringify(path.join(MAIN, '../../cli/start/logger.js'))});
-    const stream = logStreamOf(process);
+    const { createLogStream } = await import(${JSON.stringify(path.join(MAIN, '../../cli/start/logger.js'))});
+    const stream = createLogStream(process);
     for (const line of ['first', 'second', 'third']) stream.write(line + '\\n');
     throw new Error('uncaught');`;
   const command = ['-c', '"$0" --input-type=module -e "$1" 2>>"$2"; true', process.execPath, program, log];

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { connect, QuorateError } from '../../src/client/index.ts';
-import { lineFor, newToken } from '../../src/server/access/tokens.ts';
+import { formatTokenLine, newToken } from '../../src/server/access/tokens.ts';
 import type { Cluster, LocalNode } from '../support/cluster.ts';
 import { planCluster } from '../support/cluster.ts';
 import { TestAuthority, writeKeys } from '../support/test-authority.ts';
@@ -89,7 +89,7 @@ test('open connections are closed when their token is revoked or the CA of their
   const { folder } = cluster.backend;
   const tokens = path.join(folder, 'access-tokens');
   const accessToken = newToken();
-  await writeFile(tokens, lineFor('ci', accessToken));
+  await writeFile(tokens, formatTokenLine('ci', accessToken));
   const { ca } = authority.keys('ci', 'client');
   await Promise.all(cluster.nodes.map((node) => node.start([...argsOf(node), '--access-tokens', tokens])));
   await using holder = await connect(url, { tls: { ca }, accessToken });
@@ -118,7 +118,7 @@ async function codeOf(call: Promise<unknown>): Promise<string | null> {
   return failure instanceof QuorateError ? failure.code : null;
 }
 
-test('the result of an unknown write is available only to the caller that sent it', {
+test('the result of an unknown write is available only to the principal that sent it', {
   tags: ['long'],
 }, async () => {
   const { cluster, authority, tls, url, argsOf } = await secured();
@@ -131,7 +131,7 @@ test('the result of an unknown write is available only to the caller that sent i
   await using db = await connect(url, { tls });
   await using other = await connect(url, { tls: others });
   await db.put('a', 'before');
-  const unknown = await waitFor('a write whose answer comes too late', async () => {
+  const unknown = await waitFor('a write whose response comes too late', async () => {
     const failure = await db.put('a', 'after', { timeoutMs: 1 }).catch((error: unknown) => error);
     return failure instanceof QuorateError && failure.details.operation !== undefined ? failure : undefined;
   });
@@ -156,8 +156,8 @@ test('no node accepts a node with a certificate of another CA, and the others lo
   );
   for (const node of cluster.nodes) node.launch(argsOf(node));
   await waitFor('it is refused', () => {
-    const refused = one.log.some((line) => line.includes('not signed by the trusted CA'));
-    return refused && two.log.some((line) => line.includes('link up')) ? true : undefined;
+    const rejected = one.log.some((line) => line.includes('not signed by the trusted CA'));
+    return rejected && two.log.some((line) => line.includes('link up')) ? true : undefined;
   });
   expect(three.log.filter((line) => line.includes('link up'))).toEqual([]);
 });

@@ -1,4 +1,4 @@
-// Makes the requests of well-known programs with etcd's own Go client, and prints each answer in one line.
+// Makes the requests of well-known programs with etcd's own Go client, and prints each response in one line.
 // The only argument is the address of a node with an empty store.
 package main
 

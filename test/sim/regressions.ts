@@ -8,7 +8,7 @@ export interface Regression {
   readonly watches?: 'never';
   /** `never` for seeds that are older than locks. */
   readonly locks?: 'often' | 'never';
-  /** `never` for seeds that are older than the faults of draw-extras.ts. */
+  /** `never` for seeds that are older than the faults of draw-extra-faults.ts. */
   readonly extras?: 'often' | 'never';
   readonly reads?: 'every';
   readonly protocols?: 'all';
@@ -49,7 +49,7 @@ export const REGRESSIONS: readonly Regression[] = [
     snapshots: 'never',
     load: 'light',
     found:
-      'nobody wrote, because all callers happened to be readers, and that was taken for a lack of progress',
+      'nobody wrote, because all principals happened to be readers, and that was taken for a lack of progress',
   },
   {
     seed: 860_626_862,
@@ -136,7 +136,7 @@ export const REGRESSIONS: readonly Regression[] = [
     size: 5,
     load: 'light',
     found:
-      'of two equal requests at one revision the checker gave a client the reply of the other: its fence was removed already',
+      'of two equal requests at one revision the checker gave a client the response of the other: its fence was removed already',
   },
   {
     seed: 910_000_004,
@@ -198,7 +198,7 @@ export const REGRESSIONS: readonly Regression[] = [
     minutes: 2,
     size: 5,
     load: 'heavy',
-    found: 'the checker applied a write that was refused because its session had no room for the reply',
+    found: 'the checker applied a write that was refused because its session had no room for the response',
   },
   {
     seed: 8_003,
@@ -213,7 +213,7 @@ export const REGRESSIONS: readonly Regression[] = [
       'flood',
       'emptied-directories',
     ],
-    found: 'the simulator expected an answer from a cluster whose only directory it had emptied',
+    found: 'the simulator expected a response from a cluster whose only directory it had emptied',
   },
   {
     seed: 387_147_618,

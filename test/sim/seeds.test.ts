@@ -5,7 +5,7 @@
 import { afterAll, expect, inject, test } from 'vitest';
 import { SeedProcess, seedRange } from '../../scripts/planted/run-seeds.mjs';
 import type { Held, Job, Options } from '../../scripts/planted/run-seeds.mjs';
-import { HARM_KINDS, SITUATIONS, Tally } from '../../src/sim/index.ts';
+import { FAULT_KINDS, LIFECYCLE_EVENTS, RunTotals } from '../../src/sim/index.ts';
 import { FRESH_SEED, runs } from '../support/runs.ts';
 import { REGRESSIONS } from './regressions.ts';
 
@@ -97,12 +97,12 @@ test('seeds have the same histories in another process and in the opposite order
 });
 
 test('the seeds under light, full and heavy load meet every kind of fault', LONG, () => {
-  const tally = new Tally();
+  const tally = new RunTotals();
   for (const { result } of passed) tally.add(result);
   process.stdout.write(`${described(tally)}\n`);
-  expect(HARM_KINDS.filter((kind) => !tally.faults.has(kind))).toEqual([]);
-  expect(SITUATIONS.filter((situation) => !tally.situations.has(situation))).toEqual([]);
-  expect([tally.grants, tally.refusals, tally.refused].includes(0)).toBe(false);
+  expect(FAULT_KINDS.filter((kind) => !tally.faults.has(kind))).toEqual([]);
+  expect(LIFECYCLE_EVENTS.filter((situation) => !tally.situations.has(situation))).toEqual([]);
+  expect([tally.grants, tally.rejections, tally.rejected].includes(0)).toBe(false);
   expect(tally.operations).toBeGreaterThan(MINUTES * 60 * (10 * FULL.length + LIGHT.length));
 });
 
@@ -111,7 +111,7 @@ test('the table of regressions has no duplicate rows', () => {
   expect(new Set(rows).size).toBe(rows.length);
 });
 
-function described(tally: Tally): string {
+function described(tally: RunTotals): string {
   const cpuMs = passed.reduce((sum, each) => sum + each.cpuMs, 0);
   const faults = [...tally.faults]
     .toSorted(([, a], [, b]) => b - a)

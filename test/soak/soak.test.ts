@@ -24,7 +24,7 @@ interface Lane {
   readonly seedStep: number;
   /** No scenario begins after this time. */
   readonly untilMs: number;
-  readonly scenariosMax: number;
+  readonly maxScenarios: number;
   readonly file: string;
 }
 
@@ -46,9 +46,9 @@ test('acknowledged writes survive all generated faults', { timeout: 24 * 3_600_0
   const lane = laneFrom(process.env['QUORATE_SOAK']);
   const { capabilities, start } = CLUSTERS[lane.cluster];
   const broken: string[] = [];
-  for (let count = 0; count < lane.scenariosMax && Date.now() < lane.untilMs; count += 1) {
+  for (let count = 0; count < lane.maxScenarios && Date.now() < lane.untilMs; count += 1) {
     const plan = drawPlan(lane.firstSeed + count * lane.seedStep, capabilities, lane.nodes);
-    if (lane.scenariosMax === 1) process.stdout.write(`${planLines(plan).join('\n')}\n`);
+    if (lane.maxScenarios === 1) process.stdout.write(`${planLines(plan).join('\n')}\n`);
     const soak = soakScenario(plan);
     const report = await runScenario(soak.scenario, start);
     if (report.type === 'skipped') throw new Error(report.why);

@@ -2,7 +2,7 @@ import { waitFor } from '../../scripts/support/wait-for.mjs';
 import type { Cluster, LocalNode, Status } from './cluster.ts';
 
 /**
- * Waits until every node has applied the same entries, and returns the nodes' statuses. The caller compares the
+ * Waits until every node has applied the same entries, and returns the nodes' statuses. The principal compares the
  * digests. This function does not wait for equal digests, because two nodes that differ at the same index never become
  * equal again.
  */

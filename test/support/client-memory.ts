@@ -1,14 +1,14 @@
 import { ClientMemory } from '../../src/server/clients/client-memory.ts';
-import type { AnswerMemory } from '../../src/server/contract/loop-io.ts';
-import { untakenBytesMax } from '../../src/server/config/memory.ts';
+import type { ResponseMemory } from '../../src/server/loop/loop-io.ts';
+import { maxUnsentBytes } from '../../src/server/config/memory.ts';
 import { systemClock } from '../../src/transport/index.ts';
 import { DEFAULT_LIMITS } from '../../src/wire/defaults.ts';
 
 /** Memory that is never full. */
-export const NEVER_FULL: AnswerMemory = { hasRoomFor: () => true, willSend: () => {} };
+export const NEVER_FULL: ResponseMemory = { hasBudgetFor: () => true, reserve: () => {} };
 
 /** Returns the memory accounting of a node that has no reads waiting for it. */
-export function clientMemory(bytesMax: number = untakenBytesMax(DEFAULT_LIMITS)): ClientMemory {
+export function clientMemory(maxBytes: number = maxUnsentBytes(DEFAULT_LIMITS)): ClientMemory {
   const { now, schedule } = systemClock;
-  return new ClientMemory({ bytesMax, clock: { now, schedule }, hasRoomAgain: () => {} });
+  return new ClientMemory({ maxBytes, clock: { now, schedule }, onMemoryFreed: () => {} });
 }

@@ -37,8 +37,8 @@ export function clusterOfTest<B extends Backend>(backend: B): Cluster<B> {
  * still replaced at once, because its connections close.
  */
 export const NO_SPONTANEOUS_ELECTION = [
-  '--election-timeout-min-ms',
+  '--min-election-timeout-ms',
   '3000',
-  '--election-timeout-max-ms',
+  '--max-election-timeout-ms',
   '6000',
 ];

@@ -2,7 +2,7 @@ import { performance } from 'node:perf_hooks';
 
 import { onTestFinished } from 'vitest';
 
-const STEP_MS_MAX = 10;
+const MAX_STEP_MS = 10;
 
 /**
  * For tests in which something must happen in this process before a short timeout of the SDK expires. Until the test
@@ -15,11 +15,11 @@ export function ignoreStalls(): void {
   let nowMs = readAtMs;
   performance.now = () => {
     const realMs = realNow();
-    nowMs += Math.min(realMs - readAtMs, STEP_MS_MAX);
+    nowMs += Math.min(realMs - readAtMs, MAX_STEP_MS);
     readAtMs = realMs;
     return nowMs;
   };
-  const timer = setInterval(() => performance.now(), STEP_MS_MAX / 2);
+  const timer = setInterval(() => performance.now(), MAX_STEP_MS / 2);
   onTestFinished(() => {
     clearInterval(timer);
     Reflect.deleteProperty(performance, 'now');

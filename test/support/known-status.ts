@@ -1,8 +1,8 @@
-import { type KnownStatus, readStatus } from '../../src/health/status.ts';
+import { type ParsedStatus, parseStatus } from '../../src/health/status.ts';
 
 /** Returns the status of a healthy node with n1 as the leader, with these changes, as the commands and the page read it. */
-export function knownStatus(id: string, changes: object = {}): KnownStatus {
-  const status = readStatus({
+export function knownStatus(id: string, changes: object = {}): ParsedStatus {
+  const status = parseStatus({
     id,
     phase: 'serving',
     waitingFor: '',

@@ -7,7 +7,7 @@ import { machineHost } from '../../src/server/node/machine-host.ts';
 
 const HOST = {
   ...machineHost,
-  scrubPace: { bytesPerSecond: 64 * 1024 * 1024, firstMs: 200, everyMs: 200, againMs: 200 },
+  scrubPace: { bytesPerSecond: 64 * 1024 * 1024, initialDelayMs: 200, intervalMs: 200, retryIntervalMs: 200 },
 };
 
 /** Polls until the condition is true. */

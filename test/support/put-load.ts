@@ -5,7 +5,7 @@ const LANES = 8;
 const TIMEOUT_MS = 1_000;
 const VALUE = 'x'.repeat(256);
 
-/** Clients that put new keys until they are stopped, and record the answers. */
+/** Clients that put new keys until they are stopped, and record the responses. */
 export class PutLoad {
   /** The revision of each acknowledged key. */
   readonly acknowledged = new Map<string, number>();

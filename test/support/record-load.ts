@@ -13,7 +13,7 @@ export interface LoadResult {
   /** The revision of each acknowledged key. */
   readonly revisions: ReadonlyMap<string, number>;
   readonly unknown: number;
-  readonly refused: number;
+  readonly rejected: number;
   readonly elapsedMs: number;
   /** The longest time without any acknowledgement. */
   readonly longestGapMs: number;
@@ -35,7 +35,7 @@ export async function loadRecords(
   const milestones = new Milestones(plan, records.size, inFlight);
   const queue = records.entries();
   const revisions = new Map<string, number>();
-  const total = { issued: 0, unknown: 0, refused: 0, longestGapMs: 0 };
+  const total = { issued: 0, unknown: 0, rejected: 0, longestGapMs: 0 };
   const startedAt = performance.now();
   let lastAt = startedAt;
 
@@ -43,9 +43,9 @@ export async function loadRecords(
     for (const [key, value] of queue) {
       total.issued += 1;
       await milestones.before(total.issued);
-      const { revision, unknown, refused } = await createOnce(db, key, value);
+      const { revision, unknown, rejected } = await createOnce(db, key, value);
       total.unknown += unknown;
-      total.refused += refused;
+      total.rejected += rejected;
       total.longestGapMs = Math.max(total.longestGapMs, performance.now() - lastAt);
       lastAt = performance.now();
       revisions.set(key, revision);

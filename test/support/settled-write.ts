@@ -6,7 +6,7 @@ export interface SettledWrite {
   /** How often the result of an attempt was unknown before a read revealed it. */
   readonly unknown: number;
   /** How often the write was refused and tried again. */
-  readonly refused: number;
+  readonly rejected: number;
 }
 
 /** The longest time for a write, including leader changes. */
@@ -14,16 +14,16 @@ const PATIENCE_MS = 20_000;
 
 /**
  * Creates a key exactly once. The condition makes a repeated attempt harmless, and a read reveals the result of an
- * unknown one. Each key must be written by only one caller.
+ * unknown one. Each key must be written by only one principal.
  */
 export async function createOnce(db: Database, key: string, value: string): Promise<SettledWrite> {
   const deadline = performance.now() + PATIENCE_MS;
   let unknown = 0;
-  let refused = 0;
+  let rejected = 0;
   for (;;) {
     try {
       const { revision } = await db.put(key, value, { ifAbsent: true });
-      return { revision, unknown, refused };
+      return { revision, unknown, rejected };
     } catch (error) {
       if (!QuorateError.is(error)) throw error;
       // Either another client has written the key, or a refused write has taken effect.
@@ -32,8 +32,8 @@ export async function createOnce(db: Database, key: string, value: string): Prom
       if (error.outcome === 'unknown' || error.code === 'CONFLICT') {
         if (error.outcome === 'unknown') unknown += 1;
         const revision = await createdRevision(db, key, value);
-        if (revision !== null) return { revision, unknown, refused };
-      } else if (error.retryable) refused += 1;
+        if (revision !== null) return { revision, unknown, rejected };
+      } else if (error.retryable) rejected += 1;
       else throw error;
     }
   }

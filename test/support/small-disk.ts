@@ -28,8 +28,8 @@ export class SmallDisk {
     for (const name of names) {
       const mountPoint = path.join(folder, `disk-${name}`);
       await mkdir(mountPoint);
-      const refusal = mount('-t', 'tmpfs', '-o', `size=${ROOMY_BYTES},mode=700`, 'tmpfs', mountPoint);
-      if (refusal !== null) return `a disk for each node takes root on Linux: ${refusal}`;
+      const rejection = mount('-t', 'tmpfs', '-o', `size=${ROOMY_BYTES},mode=700`, 'tmpfs', mountPoint);
+      if (rejection !== null) return `a disk for each node takes root on Linux: ${rejection}`;
       disks.set(name, new SmallDisk(mountPoint));
     }
     return disks;

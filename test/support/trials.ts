@@ -27,7 +27,7 @@ import { report } from './report.ts';
 import { IS_SHORT } from './runs.ts';
 
 const MISSES_TO_FAIL = 5;
-const TRIALS_MAX = 2 * MISSES_TO_FAIL - 1;
+const MAX_TRIALS = 2 * MISSES_TO_FAIL - 1;
 const TRIAL_TIMEOUT_MS = 90_000;
 
 /** Runs an assertion that chance can break. If it fails, the trial continues and counts as a miss. */
@@ -39,7 +39,7 @@ export function testOverTrials(
   options: Pick<TestOptions, 'tags' | 'timeout'>,
   trial: (bound: Bound, context: TestContext) => void | Promise<void>,
 ): void {
-  const timeout = (IS_SHORT ? 1 : TRIALS_MAX) * (options.timeout ?? TRIAL_TIMEOUT_MS);
+  const timeout = (IS_SHORT ? 1 : MAX_TRIALS) * (options.timeout ?? TRIAL_TIMEOUT_MS);
   test(title, { ...options, timeout }, async (context) => {
     const run = async (): Promise<readonly string[]> => {
       const misses = await missesOf((bound) => trial(bound, context));

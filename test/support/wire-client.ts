@@ -5,18 +5,18 @@ import { WebSocket } from 'ws';
 import type { Operation, Query } from '../../src/kv/contract/operation.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../src/wire/messages/client-codec.ts';
 import type { ClientMessage, ServerMessage } from '../../src/wire/messages/client-protocol.ts';
-import { SERVER_FRAME_BYTES_MAX } from '../../src/wire/defaults.ts';
+import { MAX_SERVER_FRAME_BYTES } from '../../src/wire/defaults.ts';
 import { QuorateError } from '../../src/wire/errors.ts';
 import { fromFailedMessage } from '../../src/wire/failures.ts';
 import { encodeOperation } from '../../src/wire/operations/operation-codec.ts';
 import { CLIENT_PROTOCOL, CLIENT_SUBPROTOCOL } from '../../src/wire/versions.ts';
 import type { LocalNode } from './cluster.ts';
 
-type Written = Extract<ServerMessage, { type: 'written' }>;
-type Answer = Extract<ServerMessage, { type: 'answer' }>;
+type Written = Extract<ServerMessage, { type: 'writeResponse' }>;
+type Response = Extract<ServerMessage, { type: 'readResponse' }>;
 const HANDSHAKE_MS = 2_000;
 
-type Settle = (message: Written | Answer | QuorateError) => void;
+type Settle = (message: Written | Response | QuorateError) => void;
 
 /** Resolves when the connection is open and the hello is sent. `address` is HOST:PORT for clients. */
 export async function greetedSocket(address: string): Promise<WebSocket> {
@@ -29,13 +29,13 @@ export async function greetedSocket(address: string): Promise<WebSocket> {
   } catch (error) {
     throw new QuorateError('UNAVAILABLE', `${address} does not answer`, { cause: error });
   }
-  const { min: protocolMin, max: protocolMax } = CLIENT_PROTOCOL;
-  const hello = { type: 'hello', protocolMin, protocolMax, client: 'test', clusterId: null } as const;
+  const { min: minProtocol, max: maxProtocol } = CLIENT_PROTOCOL;
+  const hello = { type: 'hello', minProtocol, maxProtocol, client: 'test', clusterId: null } as const;
   socket.send(encodeClientMessages([hello]));
   return socket;
 }
 
-/** One connection to one node, without routing, retries or other nodes. So all answers are from this node. */
+/** One connection to one node, without routing, retries or other nodes. So all responses are from this node. */
 export class WireClient {
   readonly node: LocalNode;
   readonly #socket: WebSocket;
@@ -69,12 +69,12 @@ export class WireClient {
       sequence: 0,
       operation: encodeOperation(operation),
     });
-    if (message.type !== 'written') throw new Error(`a write was answered with ${message.type}`);
+    if (message.type !== 'writeResponse') throw new Error(`a write was answered with ${message.type}`);
     return message;
   }
 
   /** A linearizable read. */
-  async read(query: Query, timeoutMs = 5_000): Promise<Answer> {
+  async read(query: Query, timeoutMs = 5_000): Promise<Response> {
     const id = this.#id();
     const message = await this.#ask(id, {
       type: 'read',
@@ -84,7 +84,7 @@ export class WireClient {
       minRevision: 0,
       query,
     });
-    if (message.type !== 'answer') throw new Error(`a read was answered with ${message.type}`);
+    if (message.type !== 'readResponse') throw new Error(`a read was answered with ${message.type}`);
     return message;
   }
 
@@ -98,8 +98,8 @@ export class WireClient {
     return id;
   }
 
-  async #ask(id: number, message: ClientMessage): Promise<Written | Answer> {
-    const settled = await new Promise<Written | Answer | QuorateError>((resolve) => {
+  async #ask(id: number, message: ClientMessage): Promise<Written | Response> {
+    const settled = await new Promise<Written | Response | QuorateError>((resolve) => {
       this.#waiting.set(id, resolve);
       if (this.open) this.#send(message);
       else this.#lost();
@@ -113,17 +113,18 @@ export class WireClient {
   }
 
   #received(data: Buffer): void {
-    const frame = decodeServerFrame(data, { frameBytesMax: SERVER_FRAME_BYTES_MAX });
+    const frame = decodeServerFrame(data, { maxFrameBytes: MAX_SERVER_FRAME_BYTES });
     if (!frame.ok) throw new Error(`${this.node.id} sent what is no frame: ${frame.reason}`);
     for (const message of frame.value) {
-      if (message.type === 'written' || message.type === 'answer') this.#settle(message.id, message);
+      if (message.type === 'writeResponse' || message.type === 'readResponse')
+        this.#settle(message.id, message);
       if (message.type === 'failed') {
         this.#settle(message.id, fromFailedMessage(message));
       }
     }
   }
 
-  #settle(id: number, message: Written | Answer | QuorateError): void {
+  #settle(id: number, message: Written | Response | QuorateError): void {
     this.#waiting.get(id)?.(message);
     this.#waiting.delete(id);
   }

@@ -22,10 +22,10 @@ export function get(key: string): Query {
   return { type: 'get', keys: [encoder.encode(key)] };
 }
 
-/** The value in the answer to a `get` of one key. */
-export function valueIn(answer: { readonly result: unknown }): string | null {
-  const { result } = answer;
-  if (!isGetResult(result)) throw new Error('not the answer to a get');
+/** The value in the response to a `get` of one key. */
+export function valueIn(response: { readonly result: unknown }): string | null {
+  const { result } = response;
+  if (!isGetResult(result)) throw new Error('not the response to a get');
   const [found] = result.records;
   return found ? decoder.decode(found.value) : null;
 }

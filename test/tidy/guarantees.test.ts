@@ -32,7 +32,7 @@ test.each([
 test.each([
   ['`test/nowhere.test.ts` "a title"', 'test/nowhere.test.ts has no "a title"'],
   ['`test/tidy/imports.test.ts` "no such title"', 'test/tidy/imports.test.ts has no "no such title"'],
-  ['Invariants "election safety", "no such law"', 'the simulator has no "no such law"'],
+  ['Invariants "election safety", "no such invariant"', 'the simulator has no "no such invariant"'],
   ['It is obvious.', 'names no test and no invariant'],
 ])('the footnote %s is refused', (body, complaint) => {
   expect(missingEvidence({ path: 'a.md', text: `[^a]: ${body}\n` })).toEqual([`[^a] ${complaint}`]);

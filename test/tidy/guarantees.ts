@@ -1,7 +1,7 @@
 /**
  * Each claim of docs/guarantees.md has a footnote that names what holds it:
  *
- *   [^name]: `test/FILE` "a title, or its beginning", "another". Invariant "the name of a law of the simulator".
+ *   [^name]: `test/FILE` "a title, or its beginning", "another". Invariant "the name of an invariant of the simulator".
  */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
@@ -16,15 +16,15 @@ const WITHOUT_CLAIMS = /^## What (?:is not|cannot)/u;
 
 /** Finds footnotes that name nothing, or a file, a title or an invariant that does not exist. */
 export function missingEvidence({ text }: SourceFile): readonly string[] {
-  const laws = codeFiles('src/sim').filter((file) => file.text.includes('LawBroken'));
-  const isLaw = (name: string): boolean =>
-    laws.some((file) => file.text.includes(`'${name}'`) || file.text.includes(`\`${name} (`));
+  const invariants = codeFiles('src/sim').filter((file) => file.text.includes('InvariantViolation'));
+  const isInvariant = (name: string): boolean =>
+    invariants.some((file) => file.text.includes(`'${name}'`) || file.text.includes(`\`${name} (`));
   return [...text.matchAll(FOOTNOTE)].flatMap(([, note, body = '']) => {
     const missing = body.includes('"') ? [] : ['names no test and no invariant'];
     let file: string | undefined;
     for (const { groups: { title, file: named } = {} } of body.replaceAll(/\s+/gu, ' ').matchAll(PART)) {
       if (title === undefined) file = named;
-      else if (file === undefined ? !isLaw(title) : !hasTitle(file, title))
+      else if (file === undefined ? !isInvariant(title) : !hasTitle(file, title))
         missing.push(`${file ?? 'the simulator'} has no "${title}"`);
     }
     return missing.map((what) => `[^${note}] ${what}`);

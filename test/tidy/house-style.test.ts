@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 
 import {
   badName,
-  LINES_MAX,
+  MAX_LINES,
   looseTypes,
   machinePaths,
   retriedTests,
@@ -18,7 +18,7 @@ import { codeFiles, paths, ROOT, textFiles } from './repository.ts';
 const VITEST_CONFIGS = ['vitest.config.ts', 'scripts/planted/vitest.config.mjs'];
 const THESE_RULES = 'test/tidy/house-style';
 
-test(`no file of src is longer than ${LINES_MAX} lines`, () => {
+test(`no file of src is longer than ${MAX_LINES} lines`, () => {
   expect(codeFiles('src').flatMap(tooLong)).toEqual([]);
 });
 

@@ -5,7 +5,7 @@ import { lineOf, nodesIn, parse, walk, withoutStrings } from './syntax.ts';
  * A file of this length certainly has more than one subject. About 300 lines is a reason to check, but not to split a
  * file arbitrarily.
  */
-export const LINES_MAX = 500;
+export const MAX_LINES = 500;
 
 /** Files that may exceed the limit, each with its reason. */
 const LONG_FOR_A_REASON: Readonly<Record<string, string>> = {};
@@ -15,8 +15,8 @@ const CAPITALS_BY_CUSTOM = /^(?:README|LICENSE|CHANGELOG|CONTRIBUTING|SECURITY|D
 
 export function tooLong(file: SourceFile): readonly string[] {
   const lines = file.text.replace(/\n$/u, '').split('\n').length;
-  if (lines <= LINES_MAX || LONG_FOR_A_REASON[file.path] !== undefined) return [];
-  return [`${file.path}: ${lines} lines; one subject fits in ${LINES_MAX}`];
+  if (lines <= MAX_LINES || LONG_FOR_A_REASON[file.path] !== undefined) return [];
+  return [`${file.path}: ${lines} lines; one subject fits in ${MAX_LINES}`];
 }
 
 /** Each part between dots must be kebab-case: `a-b.test.ts`, `index.browser.ts`. */

@@ -49,7 +49,7 @@ export const LAW: Readonly<Record<string, Room>> = {
     node: false,
     files: {
       'index.ts': { packages: ['ws'], node: true },
-      'host-names.ts': { packages: [], node: true },
+      'dns-lookup.ts': { packages: [], node: true },
       'tls-folder.ts': { packages: [], node: true },
       'msgpack/index.ts': { packages: ['msgpackr'], node: false },
       'msgpack/unpack-no-eval.d.ts': { packages: ['msgpackr'], node: false },

@@ -48,8 +48,8 @@ const COMMENT = /^\s*(?:\*|\/\*|\/\/)/u;
 
 /**
  * Finds mentions of documents and files that are not in the repository, in comments and Markdown. A comment must
- * explain its reason itself, or name a page of docs. A file can be named by the end of its path: `raft/state/pace.ts` or
- * `pace.ts`.
+ * explain its reason itself, or name a page of docs. A file can be named by the end of its path: `raft/state/disk-latency.ts` or
+ * `disk-latency.ts`.
  */
 export function missingReferences(files: readonly SourceFile[]): readonly string[] {
   const ends = new Set(paths().flatMap(endsOf));
@@ -63,7 +63,7 @@ export function missingReferences(files: readonly SourceFile[]): readonly string
   );
 }
 
-/** `src/raft/state/pace.ts`, `raft/state/pace.ts` and `pace.ts`. */
+/** `src/raft/state/disk-latency.ts`, `raft/state/disk-latency.ts` and `disk-latency.ts`. */
 function endsOf(name: string): readonly string[] {
   const parts = name.split('/');
   return parts.map((_, start) => parts.slice(start).join('/'));

@@ -21,7 +21,7 @@
  * @property {readonly Requirement[]} requires
  * @property {readonly string[] | 'all'} workloads that make sense for it
  * @property {(nodes: number) => Promise<Instance>} start so many nodes; a contender with a list of workloads always has its usual number
- * @property {true} [isFloor] no store to choose, but a bound on what any could do; measured empty
+ * @property {true} [isBaseline] no store to choose, but a bound on what any could do; measured empty
  * @property {() => Promise<readonly string[]>} [generator] the command of a load generator of its own, instead of load.mjs
  *
  * @typedef {import('../../engine/system-packages.mjs').Requirement} Requirement
@@ -29,7 +29,7 @@
 import path from 'node:path';
 import { GO } from '../../support/go-programs.mjs';
 import { etcdGenerator, startEtcd } from './etcd.mjs';
-import { startCopies, startEcho, startLevel } from './floors.mjs';
+import { startCopies, startEcho, startLevel } from './baselines.mjs';
 import { startNats } from './nats.mjs';
 import { startQuorate } from './quorate.mjs';
 import { startRedis } from './redis.mjs';
@@ -99,21 +99,21 @@ export const CONTENDERS = {
     requires: [],
     workloads: ['W1', 'W2', 'R1'],
     start: startEcho,
-    isFloor: true,
+    isBaseline: true,
   },
   copies: {
     about: 'three nodes that only copy: a frame each way, a synced LevelDB put on each, for comparison',
     requires: [],
     workloads: ['W1'],
     start: startCopies,
-    isFloor: true,
+    isBaseline: true,
   },
   level: {
     about: 'bare LevelDB, synced, without a server, for comparison',
     requires: [],
     workloads: ['W1'],
     start: startLevel,
-    isFloor: true,
+    isBaseline: true,
   },
 };
 

@@ -74,14 +74,14 @@ async function ask(cluster, what, body) {
   try {
     // A server that knows no leader does not answer.
     const silence = new Promise((_, reject) =>
-      setTimeout(() => reject(new Error('no answer')), 2_000).unref(),
+      setTimeout(() => reject(new Error('no response')), 2_000).unref(),
     );
     const payload = Buffer.from(JSON.stringify(body));
-    const answer = JSON.parse(
+    const response = JSON.parse(
       String(await Promise.race([driver.request(`$JS.API.${what}`, payload), silence])),
     );
-    if (answer.error !== undefined) throw new Error(answer.error.description);
-    return answer;
+    if (response.error !== undefined) throw new Error(response.error.description);
+    return response;
   } finally {
     await driver.close();
   }

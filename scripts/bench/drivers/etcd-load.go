@@ -157,11 +157,11 @@ func (l *load) closedLoop() []float64 {
 func (l *load) openLoop() []float64 {
 	var all []float64
 	var lock sync.Mutex
-	unansweredMax := int64(math.Max(1000, l.PerSecond*l.TimeoutMs/1000))
+	maxUnanswered := int64(math.Max(1000, l.PerSecond*l.TimeoutMs/1000))
 	started := time.Now()
 	for due := 0.0; !l.isOver(); time.Sleep(time.Millisecond) {
 		for ; due < time.Since(started).Seconds()*l.PerSecond && !l.isOver(); due++ {
-			if l.unread.Load() >= unansweredMax {
+			if l.unread.Load() >= maxUnanswered {
 				if l.measuring.Load() {
 					l.offered.Add(1)
 				}

@@ -22,8 +22,8 @@ export async function openOne([address = '']) {
   return {
     request,
     async put(key, value) {
-      const answer = JSON.parse(String(await request(subjectOf(key), value)));
-      if (answer.error !== undefined) throw new Error(answer.error.description);
+      const response = JSON.parse(String(await request(subjectOf(key), value)));
+      if (response.error !== undefined) throw new Error(response.error.description);
     },
     // The stream's leader answers without confirming that it is still the leader.
     get: (key) =>
@@ -117,7 +117,7 @@ class Connection {
     const end = next + Number(sizes.at(-1));
     if (received.length < end + END_OF_LINE.length) return null;
     const headerBytes = kind === 'HMSG' ? Number(sizes[0]) : 0;
-    this.#answer(
+    this.#response(
       subject,
       received.subarray(next, next + headerBytes),
       received.subarray(next + headerBytes, end),
@@ -126,7 +126,7 @@ class Connection {
   }
 
   /** @param {string} inbox @param {Buffer} headers @param {Buffer} payload */
-  #answer(inbox, headers, payload) {
+  #response(inbox, headers, payload) {
     const waiting = this.#waiting.get(inbox);
     this.#waiting.delete(inbox);
     // The first line has a status only for errors: 404 is "no message", 503 is "no responders".

@@ -21,7 +21,7 @@ export class PipelinedSocket {
 
   /**
    * @param {import('node:net').Socket} socket
-   * @param {(received: Buffer, at: number) => { value: T | Error, end: number } | null} parse one answer; null: not whole yet
+   * @param {(received: Buffer, at: number) => { value: T | Error, end: number } | null} parse one response; null: not whole yet
    */
   constructor(socket, parse) {
     this.#socket = socket;
@@ -66,9 +66,9 @@ export class PipelinedSocket {
   #hear(chunk) {
     const received = this.#received.length === 0 ? chunk : Buffer.concat([this.#received, chunk]);
     let at = 0;
-    for (let answer = this.#parse(received, at); answer !== null; answer = this.#parse(received, at)) {
-      at = answer.end;
-      this.#settle(answer.value);
+    for (let response = this.#parse(received, at); response !== null; response = this.#parse(received, at)) {
+      at = response.end;
+      this.#settle(response.value);
     }
     this.#received = received.subarray(at);
     this.#waiting.splice(0, this.#answered);

@@ -12,7 +12,7 @@ export async function open(targets) {
     async watch(prefix, hear) {
       const watch = db.watch({ prefix });
       watching.push(listen(watch, hear));
-      await watch.begun();
+      await watch.started();
     },
     async close() {
       // Attached before the client is closed: watches then fail, and an unhandled rejection would end the process.

@@ -1,4 +1,4 @@
-/** The needed part of RESP: SET, GET and their answers. */
+/** The needed part of RESP: SET, GET and their responses. */
 import { PipelinedSocket } from './pipelined-socket.mjs';
 
 const [PLUS, MINUS, DOLLAR] = [...Buffer.from('+-$')];

@@ -1,4 +1,4 @@
-/** The connection ended before the answer arrived. */
+/** The connection ended before the response arrived. */
 export class ConnectionClosed extends Error {
   constructor() {
     super('the connection was closed');

@@ -12,7 +12,7 @@ const SESSION_MS = 30_000;
 const PASSWORD_BYTES = 16;
 const ANY_VERSION = -1;
 const ALL_PERMISSIONS = 31;
-/** An answer begins with its length, xid, zxid and error. */
+/** A response begins with its length, xid, zxid and error. */
 const LENGTH_BYTES = 4;
 const ERROR_AT = 16;
 const BODY_AT = 20;
@@ -70,13 +70,13 @@ export async function openOne([address = '']) {
 
 export const open = reopening(openOne);
 
-/** @param {{ error: number, body: Buffer }} answer */
+/** @param {{ error: number, body: Buffer }} response */
 function succeeded({ error, body }) {
   if (error !== 0) throw new Error(`ZooKeeper answers ${error}`);
   return body;
 }
 
-/** The answer to the handshake has no header, and is ignored. @param {Buffer} received @param {number} at */
+/** The response to the handshake has no header, and is ignored. @param {Buffer} received @param {number} at */
 function parse(received, at) {
   if (received.length < at + LENGTH_BYTES) return null;
   const end = at + LENGTH_BYTES + received.readInt32BE(at);

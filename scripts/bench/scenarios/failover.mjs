@@ -1,5 +1,5 @@
 /**
- * Sends a put to the followers every 5 ms, without waiting for answers. The leader is first killed, and later stopped
+ * Sends a put to the followers every 5 ms, without waiting for responses. The leader is first killed, and later stopped
  * gracefully.
  */
 import { waitFor } from '../../support/wait-for.mjs';
@@ -35,15 +35,15 @@ async function afterKill(trial) {
   return ack.answeredAt - killedAt;
 }
 
-/** Returns the longest time without an answer after the signal. @param {import('../workloads.mjs').Trial} trial */
+/** Returns the longest time without a response after the signal. @param {import('../workloads.mjs').Trial} trial */
 async function afterStop(trial) {
   const { leader, writer } = await begin(trial);
   const stoppedAt = epochMs();
   await leader.stop();
   await writer.firstAck(epochMs() + AFTERWARDS_MS, PATIENCE_MS);
   await writer.end();
-  const answers = writer.acks.map((ack) => ack.answeredAt).filter((at) => at >= stoppedAt);
-  const times = [stoppedAt, ...answers.toSorted((a, b) => a - b)];
+  const responses = writer.acks.map((ack) => ack.answeredAt).filter((at) => at >= stoppedAt);
+  const times = [stoppedAt, ...responses.toSorted((a, b) => a - b)];
   return Math.max(...times.slice(1).map((at, index) => at - (times[index] ?? at)));
 }
 

@@ -1,16 +1,16 @@
 /** Defines `access`, which validates a file of access rules and shows what the rules allow a given client to do. */
 import type { Command } from 'commander';
-import { addOutputFlag, outputFor } from '../command/client-session.ts';
-import type { ClientFlags } from '../command/client-session.ts';
-import { applyVariables, filePath, flag } from '../command/flags.ts';
+import { addOutputFlag, createOutput } from '../command/client-flags.ts';
+import type { ClientFlags } from '../command/client-flags.ts';
+import { applyEnvVariables, parseFilePath, envFlag } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 
 type AccessFlags = ClientFlags & { readonly accessRules?: string };
 
-export function addAccess(parent: Command, io: Io, ends: (code: number) => void): void {
+export function addAccessCommands(parent: Command, io: Io, setExitCode: (code: number) => void): void {
   const access = parent
     .command('access')
-    .summary('check the rules that say which caller may do what')
+    .summary('check the rules that say which principal may do what')
     .description(
       'Check a file of access rules (the accessRules setting). Nodes reload the file when it changes, and keep the ' +
         'last valid rules if it contains an error.',
@@ -19,30 +19,30 @@ export function addAccess(parent: Command, io: Io, ends: (code: number) => void)
   const check = access
     .command('check')
     .summary('find mistakes in a file with access rules')
-    .description('Print what each caller may do. Errors are reported with their line and column.')
-    .argument('<FILE>', '', filePath);
+    .description('Print what each principal may do. Errors are reported with their line and column.')
+    .argument('<FILE>', '', parseFilePath);
   addOutputFlag(check).action(async (file: string) => {
-    applyVariables(check, io.env);
+    applyEnvVariables(check, io.env);
     const { checkRules } = await import('./actions.ts');
-    await checkRules(outputFor(io, check.opts<AccessFlags>().output), file);
+    await checkRules(createOutput(io, check.opts<AccessFlags>().output), file);
   });
   const can = access
     .command('can')
-    .summary('tell whether a caller may do something')
+    .summary('tell whether a principal may do something')
     .description('Print yes or no, and why. The exit code is 0 for yes and 1 for no.')
-    .argument('<CALLER>', 'cert:NAME, token:NAME or address:ADDRESS')
+    .argument('<PRINCIPAL>', 'cert:NAME, token:NAME or address:ADDRESS')
     .argument('<RIGHT...>', 'as in the rules: read config/db, lock nightly, observe, …')
-    .addOption(flag('--access-rules <FILE>', 'the rules file', filePath).makeOptionMandatory(false));
-  addOutputFlag(can).action(async (caller: string, right: readonly string[]) => {
-    applyVariables(can, io.env);
+    .addOption(envFlag('--access-rules <FILE>', 'the rules file', parseFilePath).makeOptionMandatory(false));
+  addOutputFlag(can).action(async (principal: string, right: readonly string[]) => {
+    applyEnvVariables(can, io.env);
     const { accessRules, output } = can.opts<AccessFlags>();
-    const { answerCan } = await import('./actions.ts');
-    ends(await answerCan(outputFor(io, output), accessRules, caller, right));
+    const { checkPermission } = await import('./actions.ts');
+    setExitCode(await checkPermission(createOutput(io, output), accessRules, principal, right));
   });
 }
 
 const HELP = `
-Each line names a caller, followed by its rights. Several lines for one caller add up. An unlisted caller has no rights.
+Each line names a principal, followed by its rights. Several lines for one principal add up. An unlisted principal has no rights.
 
   # Who may do what.
   cert:app       read config/*  readwrite builds/*  lock nightly

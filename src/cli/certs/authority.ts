@@ -6,56 +6,59 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';
 import path from 'node:path';
 import { QuorateError, TLS_FILES } from '../../server/cli-exports.ts';
-import { canSign, issue } from './certificate.ts';
-import type { Owned } from './certificate.ts';
-import { textIn, write } from './files.ts';
+import { canSign, issueCertificate } from './certificate.ts';
+import type { CertificateWithKey } from './certificate.ts';
+import { readTextIfExists, writeAtomically } from './files.ts';
 
 /** The CA's private key, with which more certificates can be made. It is never copied to a node or client. */
-const CA_KEY = 'ca.key';
+const CA_KEY_FILE = 'ca.key';
 /** Lifetime of a new CA: ten years, because replacing a CA means copying a new file to every machine. */
-const CA_LIVES_MS = 10 * 365 * 24 * 60 * 60 * 1_000;
+const CA_LIFETIME_MS = 10 * 365 * 24 * 60 * 60 * 1_000;
 const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu;
 
-export interface Authority extends Owned {
+export interface CertificateAuthority extends CertificateWithKey {
   /** All certificates in ca.crt, in PEM. There are two while a CA is being replaced. */
   readonly trusted: string;
   /** When the CA's certificate expires, in milliseconds since 1970. */
-  readonly endsAt: number;
+  readonly expiresAt: number;
 }
 
 /**
  * Returns the CA in the folder, and creates one if there is none. Rejects with INVALID_ARGUMENT if the existing one
  * cannot be used.
  */
-export async function authorityIn(folder: string, now: number): Promise<Authority> {
-  const [caFile, keyFile] = [path.join(folder, TLS_FILES.ca), path.join(folder, CA_KEY)];
-  const [ca, keyText] = await Promise.all([textIn(caFile), textIn(keyFile)]);
-  if (ca === null && keyText === null) return await newAuthority(caFile, keyFile, now);
+export async function loadOrCreateAuthority(folder: string, now: number): Promise<CertificateAuthority> {
+  const [caFile, keyFile] = [path.join(folder, TLS_FILES.ca), path.join(folder, CA_KEY_FILE)];
+  const [ca, keyText] = await Promise.all([readTextIfExists(caFile), readTextIfExists(keyFile)]);
+  if (ca === null && keyText === null) return await createAuthority(caFile, keyFile, now);
   if (ca === null || keyText === null) {
     const missing = ca === null ? caFile : keyFile;
     const hint =
       'put the file back, or use another --output and copy the new certificates to all nodes and clients';
-    throw unusable(`${missing} is missing: certificates cannot be renewed without it`, { hint });
+    throw unusableCaError(`${missing} is missing: certificates cannot be renewed without it`, { hint });
   }
-  const { key, certificates } = parsed(folder, ca, keyText);
+  const { key, certificates } = parseAuthority(folder, ca, keyText);
   const certificate = certificates.find((each) => each.checkPrivateKey(key));
-  if (certificate === undefined) throw unusable(`${keyFile} is not the key of ${caFile}`);
-  if (!certificate.ca) throw unusable(`${caFile} is not the certificate of a CA (basic constraints)`);
+  if (certificate === undefined) throw unusableCaError(`${keyFile} is not the key of ${caFile}`);
+  if (!certificate.ca) throw unusableCaError(`${caFile} is not the certificate of a CA (basic constraints)`);
   if (!canSign(key)) {
     const hint = 'use a CA with an RSA or an EC key';
-    throw unusable(`${keyFile} has the type ${key.asymmetricKeyType}, which cannot sign certificates`, {
-      hint,
-    });
+    throw unusableCaError(
+      `${keyFile} has the type ${key.asymmetricKeyType}, which cannot sign certificates`,
+      {
+        hint,
+      },
+    );
   }
-  const endsAt = Date.parse(certificate.validTo);
-  if (endsAt <= now) {
+  const expiresAt = Date.parse(certificate.validTo);
+  if (expiresAt <= now) {
     const hint = 'use another --output for a new CA, and copy the new certificates to all nodes and clients';
-    throw unusable(`the CA in ${caFile} expired at ${new Date(endsAt).toISOString()}`, { hint });
+    throw unusableCaError(`the CA in ${caFile} expired at ${new Date(expiresAt).toISOString()}`, { hint });
   }
-  return { certificate, key, trusted: ca, endsAt };
+  return { certificate, key, trusted: ca, expiresAt };
 }
 
-function parsed(
+function parseAuthority(
   folder: string,
   ca: string,
   key: string,
@@ -64,22 +67,29 @@ function parsed(
     const certificates = (ca.match(PEM) ?? []).map((each) => new X509Certificate(each));
     return { key: createPrivateKey(key), certificates };
   } catch (cause) {
-    throw unusable(`the CA in ${folder} cannot be read`, {}, cause);
+    throw unusableCaError(`the CA in ${folder} cannot be read`, {}, cause);
   }
 }
 
-async function newAuthority(caFile: string, keyFile: string, now: number): Promise<Authority> {
-  const made = issue({ name: 'Quorate CA', use: 'authority', hosts: [], endsAt: now + CA_LIVES_MS }, now);
+async function createAuthority(caFile: string, keyFile: string, now: number): Promise<CertificateAuthority> {
+  const made = issueCertificate(
+    { name: 'Quorate CA', use: 'authority', hosts: [], expiresAt: now + CA_LIFETIME_MS },
+    now,
+  );
   const trusted = made.certificate.toString();
-  await write(keyFile, pemOf(made.key));
-  await write(caFile, trusted);
-  return { ...made, trusted, endsAt: Date.parse(made.certificate.validTo) };
+  await writeAtomically(keyFile, toPem(made.key));
+  await writeAtomically(caFile, trusted);
+  return { ...made, trusted, expiresAt: Date.parse(made.certificate.validTo) };
 }
 
-export function pemOf(key: KeyObject): string {
+export function toPem(key: KeyObject): string {
   return String(key.export({ type: 'pkcs8', format: 'pem' }));
 }
 
-function unusable(message: string, details: { readonly hint?: string } = {}, cause?: unknown): QuorateError {
+function unusableCaError(
+  message: string,
+  details: { readonly hint?: string } = {},
+  cause?: unknown,
+): QuorateError {
   return new QuorateError('INVALID_ARGUMENT', message, { details, cause });
 }

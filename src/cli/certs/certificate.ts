@@ -9,23 +9,23 @@ import { isIP } from 'node:net';
 import { AsnConvert, OctetString } from '@peculiar/asn1-schema';
 import * as x509 from '@peculiar/asn1-x509';
 
-export interface Owned {
+export interface CertificateWithKey {
   readonly certificate: X509Certificate;
   readonly key: KeyObject;
 }
 
 /** The content of a certificate. */
-export interface Subject {
+export interface CertificateSubject {
   readonly name: string;
   readonly use: 'authority' | 'node' | 'client';
   /** The host names and IP addresses for which the certificate is valid (its subject alternative names). */
   readonly hosts: readonly string[];
   /** When the certificate expires, in milliseconds since 1970. */
-  readonly endsAt: number;
+  readonly expiresAt: number;
 }
 
 /** A new certificate becomes valid this long before it is created, so that machines with a slow clock accept it. */
-const EARLIER_MS = 60 * 60 * 1_000;
+const BACKDATE_MS = 60 * 60 * 1_000;
 
 /** The SHA-256 signature algorithm for each type of signing key (RFC 5758, RFC 4055). */
 const SIGNATURES: Readonly<Record<string, x509.AlgorithmIdentifier>> = {
@@ -37,12 +37,16 @@ const SIGNATURES: Readonly<Record<string, x509.AlgorithmIdentifier>> = {
  * Creates a certificate that is signed by the CA `by`. Without `by`, the certificate is self-signed. Throws if the type
  * of the signing key is not in `SIGNATURES`.
  */
-export function issue(subject: Subject, now: number, by?: Owned): Owned {
+export function issueCertificate(
+  subject: CertificateSubject,
+  now: number,
+  by?: CertificateWithKey,
+): CertificateWithKey {
   const { privateKey: key, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const signingKey = by?.key ?? key;
   const algorithm = SIGNATURES[signingKey.asymmetricKeyType ?? ''];
   if (algorithm === undefined)
-    throw new Error(`no signature with a key of type ${signingKey.asymmetricKeyType}`);
+    throw new Error(`cannot sign with a key of type ${signingKey.asymmetricKeyType}`);
   const publicKeyInfo = publicKey.export({ type: 'spki', format: 'der' });
   const keyId = new OctetString(createHash('sha1').update(publicKeyInfo).digest());
   const issuer =
@@ -53,23 +57,25 @@ export function issue(subject: Subject, now: number, by?: Owned): Owned {
     signature: algorithm,
     issuer: issuer?.subject ?? commonName(subject.name),
     validity: new x509.Validity({
-      notBefore: new Date(now - EARLIER_MS),
-      notAfter: new Date(subject.endsAt),
+      notBefore: new Date(now - BACKDATE_MS),
+      notAfter: new Date(subject.expiresAt),
     }),
     subject: commonName(subject.name),
     subjectPublicKeyInfo: AsnConvert.parse(publicKeyInfo, x509.SubjectPublicKeyInfo),
-    extensions: new x509.Extensions(extensions(subject, keyId, issuer === null ? keyId : keyIdOf(issuer))),
+    extensions: new x509.Extensions(
+      buildExtensions(subject, keyId, issuer === null ? keyId : keyIdOf(issuer)),
+    ),
   });
   const certificate = new x509.Certificate({
     tbsCertificate: content,
     signatureAlgorithm: algorithm,
-    signatureValue: Uint8Array.from(sign('sha256', bytesOf(content), signingKey)).buffer,
+    signatureValue: Uint8Array.from(sign('sha256', toDer(content), signingKey)).buffer,
   });
-  return { key, certificate: new X509Certificate(bytesOf(certificate)) };
+  return { key, certificate: new X509Certificate(toDer(certificate)) };
 }
 
 /** Whether the certificate may be used by a TLS server. True for a node's certificate, false for a client's. */
-export function isForServers({ keyUsage }: X509Certificate): boolean {
+export function isServerCertificate({ keyUsage }: X509Certificate): boolean {
   // Despite its declared type, `keyUsage` is undefined if the certificate has no extended key usage.
   const uses: readonly string[] | undefined = keyUsage;
   return uses === undefined || uses.includes(x509.id_kp_serverAuth);
@@ -79,7 +85,7 @@ export function canSign(key: KeyObject): boolean {
   return (key.asymmetricKeyType ?? '') in SIGNATURES;
 }
 
-function bytesOf(value: object): Buffer {
+function toDer(value: object): Buffer {
   return Buffer.from(AsnConvert.serialize(value));
 }
 
@@ -104,12 +110,12 @@ function keyIdOf({ extensions: list }: x509.TBSCertificate): OctetString | null 
 }
 
 /** Rewrites an IPv6 address such as `::ffff:1.2.3.4` as hex groups only, because the X.509 library needs that form. */
-function plainIp(host: string): string {
+function normalizeIp(host: string): string {
   return isIP(host) === 6 ? new URL(`http://[${host}]`).hostname.slice(1, -1) : host;
 }
 
-function extensions(
-  { use, hosts }: Subject,
+function buildExtensions(
+  { use, hosts }: CertificateSubject,
   keyId: OctetString,
   issuerKeyId: OctetString | null,
 ): x509.Extension[] {
@@ -117,39 +123,42 @@ function extensions(
   const { keyCertSign, cRLSign, digitalSignature } = x509.KeyUsageFlags;
   const uses = use === 'node' ? [x509.id_kp_serverAuth, x509.id_kp_clientAuth] : [x509.id_kp_clientAuth];
   const names = hosts.map(
-    (host) => new x509.GeneralName(isIP(host) === 0 ? { dNSName: host } : { iPAddress: plainIp(host) }),
+    (host) => new x509.GeneralName(isIP(host) === 0 ? { dNSName: host } : { iPAddress: normalizeIp(host) }),
   );
   return [
     // A CA certificate may sign certificates and revocation lists, but not intermediate CAs. Node and client
     // certificates may only sign TLS handshakes.
-    critical(
+    createCriticalExtension(
       x509.id_ce_basicConstraints,
       new x509.BasicConstraints(isAuthority ? { cA: true, pathLenConstraint: 0 } : {}),
     ),
-    critical(x509.id_ce_keyUsage, new x509.KeyUsage(isAuthority ? keyCertSign | cRLSign : digitalSignature)),
-    extension(x509.id_ce_subjectKeyIdentifier, keyId),
+    createCriticalExtension(
+      x509.id_ce_keyUsage,
+      new x509.KeyUsage(isAuthority ? keyCertSign | cRLSign : digitalSignature),
+    ),
+    createExtension(x509.id_ce_subjectKeyIdentifier, keyId),
     ...(issuerKeyId === null
       ? []
       : [
-          extension(
+          createExtension(
             x509.id_ce_authorityKeyIdentifier,
             new x509.AuthorityKeyIdentifier({ keyIdentifier: new x509.KeyIdentifier(issuerKeyId) }),
           ),
         ]),
-    ...(isAuthority ? [] : [extension(x509.id_ce_extKeyUsage, new x509.ExtendedKeyUsage(uses))]),
+    ...(isAuthority ? [] : [createExtension(x509.id_ce_extKeyUsage, new x509.ExtendedKeyUsage(uses))]),
     ...(names.length === 0
       ? []
-      : [extension(x509.id_ce_subjectAltName, new x509.SubjectAlternativeName(names))]),
+      : [createExtension(x509.id_ce_subjectAltName, new x509.SubjectAlternativeName(names))]),
   ];
 }
 
-function extension(extnID: string, value: object): x509.Extension {
+function createExtension(extnID: string, value: object): x509.Extension {
   return new x509.Extension({ extnID, extnValue: new OctetString(AsnConvert.serialize(value)) });
 }
 
 /** Returns an extension marked as critical: a verifier that does not know it must refuse the certificate. */
-function critical(extnID: string, value: object): x509.Extension {
-  const made = extension(extnID, value);
+function createCriticalExtension(extnID: string, value: object): x509.Extension {
+  const made = createExtension(extnID, value);
   made.critical = true;
   return made;
 }

@@ -1,16 +1,16 @@
 /** `certs` and `access-token`: certificates and tokens for nodes and clients. */
 import type { Command } from 'commander';
-import { addOutputFlag, outputFor } from '../command/client-session.ts';
-import type { ClientFlags } from '../command/client-session.ts';
-import { applyVariables, callFlag, filePath, wholeNumber } from '../command/flags.ts';
+import { addOutputFlag, createOutput } from '../command/client-flags.ts';
+import type { ClientFlags } from '../command/client-flags.ts';
+import { applyEnvVariables, plainFlag, parseFilePath, integerParser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
-import type { CertsFlags } from './make.ts';
+import type { CertsFlags } from './issue.ts';
 
 /** Maximum validity of a certificate in days. Apple's systems reject server certificates that are valid for longer. */
-const DAYS_MAX = 825;
-const DAYS = 730;
+const MAX_DAYS = 825;
+const DEFAULT_DAYS = 730;
 
-export function addAccessToken(parent: Command, io: Io): void {
+export function addAccessTokenCommand(parent: Command, io: Io): void {
   const command = parent
     .command('access-token')
     .summary('make an access token for a client, as an alternative to a certificate')
@@ -19,17 +19,17 @@ export function addAccessToken(parent: Command, io: Io): void {
         'the file has changed. When its line is removed, the token is refused and its connections are closed.',
     )
     .argument('<NAME>', 'name of the client')
-    .requiredOption('--file <FILE>', 'file of token hashes; created if it does not exist', filePath)
+    .requiredOption('--file <FILE>', 'file of token hashes; created if it does not exist', parseFilePath)
     .addHelpText('after', TOKEN_HELP);
   addOutputFlag(command).action(async (name: string) => {
-    applyVariables(command, io.env);
+    applyEnvVariables(command, io.env);
     const { file, output } = command.opts<{ readonly file: string } & ClientFlags>();
-    const { makeToken } = await import('../command/access-token.ts');
-    await makeToken(outputFor(io, output), name, file);
+    const { createAccessToken } = await import('../command/access-token.ts');
+    await createAccessToken(createOutput(io, output), name, file);
   });
 }
 
-export function addCerts(parent: Command, io: Io): void {
+export function addCertsCommand(parent: Command, io: Io): void {
   const certs = parent
     .command('certs')
     .summary('make the TLS certificates of a cluster')
@@ -38,32 +38,36 @@ export function addCerts(parent: Command, io: Io): void {
         'Any program with such a folder can access the cluster. If the CA already exists, the certificates of the ' +
         'given nodes and clients are renewed: copy them over the old ones. The nodes load them without a restart.',
     )
-    .addOption(callFlag('--peers <ID=HOST:PORT,…>', 'all members, as for quorate start'))
-    .requiredOption('--output <DIR>', 'parent folder: DIR/n1, DIR/n2, …, DIR/client', filePath)
+    .addOption(plainFlag('--peers <ID=HOST:PORT,…>', 'all members, as for quorate start'))
+    .requiredOption('--output <DIR>', 'parent folder: DIR/n1, DIR/n2, …, DIR/client', parseFilePath)
     .addOption(
-      callFlag(
+      plainFlag(
         '--names <HOST,…>',
         'host names that clients use for the nodes, besides the hosts in --peers',
       ).default(''),
     )
-    .addOption(callFlag('--clients <NAME,…>', 'make a folder for each of these clients').default('client'))
-    .addOption(callFlag('--days <N>', 'validity of the certificates', wholeNumber(1, DAYS_MAX)).default(DAYS))
+    .addOption(plainFlag('--clients <NAME,…>', 'make a folder for each of these clients').default('client'))
     .addOption(
-      callFlag(
+      plainFlag('--days <N>', 'validity of the certificates', integerParser(1, MAX_DAYS)).default(
+        DEFAULT_DAYS,
+      ),
+    )
+    .addOption(
+      plainFlag(
         '--revoke <NAME,…>',
         "revoke all certificates of these nodes or clients; then copy DIR/revoked.txt to each node's TLS folder",
       ).conflicts('peers'),
     )
     .addHelpText('after', HELP);
   certs.action(async () => {
-    applyVariables(certs, io.env);
+    applyEnvVariables(certs, io.env);
     const flags = certs.opts<CertsFlags>();
     if (flags.revoke === undefined) {
-      const { makeCertificates } = await import('./make.ts');
-      return await makeCertificates(outputFor(io), flags);
+      const { makeCertificates } = await import('./issue.ts');
+      return await makeCertificates(createOutput(io), flags);
     }
     const { revokeCertificates } = await import('./revoke.ts');
-    await revokeCertificates(outputFor(io), flags.output, flags.revoke);
+    await revokeCertificates(createOutput(io), flags.output, flags.revoke);
   });
 }
 

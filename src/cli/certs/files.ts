@@ -3,28 +3,28 @@ import { chmod, readFile, rename, writeFile } from 'node:fs/promises';
 import { QuorateError } from '../../server/cli-exports.ts';
 
 /** Returns the text of a file; null if the file does not exist. */
-export async function textIn(file: string): Promise<string | null> {
+export async function readTextIfExists(file: string): Promise<string | null> {
   return await readFile(file, 'utf8').catch((cause: NodeJS.ErrnoException) => {
     if (cause.code === 'ENOENT') return null;
-    return notMade(cause);
+    return throwWriteError(cause);
   });
 }
 
 /** Replaces a file atomically, by a rename, because a node may be reading it. Only the owner may read the new file. */
-export async function write(file: string, text: string): Promise<void> {
-  const beside = `${file}.new`;
+export async function writeAtomically(file: string, text: string): Promise<void> {
+  const tempPath = `${file}.new`;
   try {
-    await writeFile(beside, text, { mode: 0o600 });
+    await writeFile(tempPath, text, { mode: 0o600 });
     // Set the mode explicitly. `writeFile` applies `mode` only when it creates the file, and the temporary file may be
     // left over from an earlier run.
-    await chmod(beside, 0o600);
-    await rename(beside, file);
+    await chmod(tempPath, 0o600);
+    await rename(tempPath, file);
   } catch (cause) {
-    notMade(cause);
+    throwWriteError(cause);
   }
 }
 
-export function notMade(cause: unknown): never {
+export function throwWriteError(cause: unknown): never {
   const why = cause instanceof Error ? cause.message : String(cause);
   throw new QuorateError('IO_FAILED', `the certificates cannot be written there: ${why}`, {
     outcome: 'not-applied',

@@ -9,26 +9,26 @@ import { parseRevoked } from '../../server/access/revoked.ts';
 import { listOf, name as nameKind } from '../../server/config/kinds.ts';
 import { QuorateError, TLS_FILES } from '../../server/cli-exports.ts';
 import type { Output } from '../terminal/output.ts';
-import { parsed } from '../command/parsing.ts';
-import { notMade, textIn, write } from './files.ts';
+import { parseFlagValue } from '../command/parsing.ts';
+import { throwWriteError, readTextIfExists, writeAtomically } from './files.ts';
 
-const ISSUED = 'issued.txt';
+const ISSUED_FILE = 'issued.txt';
 
-export async function recordIssued(
+export async function recordIssuedCertificates(
   folder: string,
   made: readonly { readonly name: string; readonly certificate: X509Certificate }[],
 ): Promise<void> {
-  const file = path.join(folder, ISSUED);
+  const file = path.join(folder, ISSUED_FILE);
   const lines = made.map(({ name, certificate }) => `${certificate.serialNumber} ${name}\n`);
-  await write(file, `${(await textIn(file)) ?? ''}${lines.join('')}`);
+  await writeAtomically(file, `${(await readTextIfExists(file)) ?? ''}${lines.join('')}`);
 }
 
 /** Adds all certificates of the named nodes and clients to `revoked.txt`, and copies that file into each subfolder. */
 export async function revokeCertificates(out: Output, folder: string, revoked: string): Promise<void> {
-  const names = parsed('--revoke', listOf(nameKind, 'NAME,…'), revoked);
-  const issued = ((await textIn(path.join(folder, ISSUED))) ?? '').split('\n');
+  const names = parseFlagValue('--revoke', listOf(nameKind, 'NAME,…'), revoked);
+  const issued = ((await readTextIfExists(path.join(folder, ISSUED_FILE))) ?? '').split('\n');
   const file = path.join(folder, TLS_FILES.revoked);
-  const before = (await textIn(file)) ?? '';
+  const before = (await readTextIfExists(file)) ?? '';
   const known = parseRevoked(before, file);
   const added = names.flatMap((name) => {
     const own = issued.filter((line) => line.endsWith(` ${name}`));
@@ -42,12 +42,12 @@ export async function revokeCertificates(out: Output, folder: string, revoked: s
   // If the last line was added by hand, it may lack a line break.
   const gap = before === '' || before.endsWith('\n') ? '' : '\n';
   const text = `${before}${gap}${added.map((line) => `${line}\n`).join('')}`;
-  const entries = await readdir(folder, { withFileTypes: true }).catch(notMade);
+  const entries = await readdir(folder, { withFileTypes: true }).catch(throwWriteError);
   const copies = entries
     .filter((entry) => entry.isDirectory())
     .map((entry) => path.join(folder, entry.name, TLS_FILES.revoked));
-  for (const copy of [file, ...copies]) await write(copy, text);
-  await out.many(
+  for (const copy of [file, ...copies]) await writeAtomically(copy, text);
+  await out.printMany(
     ['COPY TO EACH NODE', 'REVOKED'],
     [{ json: { file, revoked: names }, raw: file, cells: [file, names.join(', ')] }],
   );

@@ -5,20 +5,23 @@
 import { request } from 'node:http';
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { request as requestSecurely } from 'node:https';
-import { lookup } from '../../client/host-names.ts';
+import { lookup } from '../../client/dns-lookup.ts';
 import type { ConnectOptions } from '../../client/index.ts';
 import { readTlsFolder } from '../../client/tls-folder.ts';
-import { ERROR_CODES, isSecure, ORDER_HEADER, QuorateError } from '../../server/cli-exports.ts';
+import { ERROR_CODES, isSecure, ADMIN_REQUEST_HEADER, QuorateError } from '../../server/cli-exports.ts';
 import type { ErrorCode, ErrorDetails } from '../../server/cli-exports.ts';
 
-export interface Reach {
+export interface ConnectionSettings {
   readonly endpoints: string;
   /** The path of a folder with TLS certificates. */
   readonly tls?: string;
   readonly accessToken?: string;
 }
 
-export function credentials({ tls, accessToken }: Reach): Pick<ConnectOptions, 'tls' | 'accessToken'> {
+export function credentialsOf({
+  tls,
+  accessToken,
+}: ConnectionSettings): Pick<ConnectOptions, 'tls' | 'accessToken'> {
   return { ...(tls === undefined ? {} : { tls }), ...(accessToken === undefined ? {} : { accessToken }) };
 }
 
@@ -26,42 +29,42 @@ export function credentials({ tls, accessToken }: Reach): Pick<ConnectOptions, '
  * Sends an HTTP request to the node whose client address (`host:port`) is `client`. It does not use `fetch`, which
  * blocks some ports that a node may listen on.
  */
-export function askAt(
-  { endpoints, tls, accessToken }: Reach,
+export function sendHttpRequest(
+  { endpoints, tls, accessToken }: ConnectionSettings,
   client: string,
   path: string,
   signal: AbortSignal,
-  answered: (response: IncomingMessage) => void,
+  onResponse: (response: IncomingMessage) => void,
   method: 'GET' | 'POST' = 'GET',
 ): ClientRequest {
   const headers = {
-    [ORDER_HEADER]: '1',
+    [ADMIN_REQUEST_HEADER]: '1',
     ...(accessToken === undefined ? {} : { authorization: `Bearer ${accessToken}` }),
   };
   const options = { method, signal, headers, lookup, agent: false } as const;
   if (tls === undefined && accessToken === undefined && !isSecure(endpoints)) {
-    return request(`http://${client}${path}`, options, answered).end();
+    return request(`http://${client}${path}`, options, onResponse).end();
   }
   const { ca, cert, key } = tls === undefined ? {} : readTlsFolder(tls);
-  return requestSecurely(`https://${client}${path}`, { ...options, ca, cert, key }, answered).end();
+  return requestSecurely(`https://${client}${path}`, { ...options, ca, cert, key }, onResponse).end();
 }
 
 /** Converts the body of an HTTP error response to a QuorateError. */
-export async function refusalOf(
+export async function readErrorResponse(
   response: IncomingMessage,
   details: ErrorDetails = {},
 ): Promise<QuorateError> {
   const chunks: Buffer[] = [];
   for await (const chunk of response) if (Buffer.isBuffer(chunk)) chunks.push(chunk);
   const text = Buffer.concat(chunks).toString('utf8');
-  const told = parsed(text);
-  if (told !== null)
-    return new QuorateError(told.code, told.message, { outcome: told.outcome, details: told.details });
+  const body = parseErrorBody(text);
+  if (body !== null)
+    return new QuorateError(body.code, body.message, { outcome: body.outcome, details: body.details });
   const message = `the node returned HTTP ${response.statusCode}: ${text.trim()}`;
   return new QuorateError('UNAVAILABLE', message, { details });
 }
 
-function parsed(text: string): Pick<QuorateError, 'code' | 'message' | 'outcome' | 'details'> | null {
+function parseErrorBody(text: string): Pick<QuorateError, 'code' | 'message' | 'outcome' | 'details'> | null {
   try {
     const value: unknown = JSON.parse(text);
     if (typeof value !== 'object' || value === null || !('code' in value) || !('message' in value))
@@ -71,13 +74,13 @@ function parsed(text: string): Pick<QuorateError, 'code' | 'message' | 'outcome'
     const outcome = 'outcome' in value && value.outcome === 'unknown' ? 'unknown' : 'not-applied';
     return code === undefined
       ? null
-      : { code, message: String(value.message), outcome, details: hintIn(value) };
+      : { code, message: String(value.message), outcome, details: extractHint(value) };
   } catch {
     return null;
   }
 }
 
-function hintIn(error: object): ErrorDetails {
+function extractHint(error: object): ErrorDetails {
   const details = 'details' in error ? error.details : null;
   const hasHint = typeof details === 'object' && details !== null && 'hint' in details;
   return hasHint ? { hint: String(details.hint) } : {};

@@ -1,16 +1,18 @@
 /** Prints the nodes of a cluster as a table, then the reason for each node that is not serving, then the findings. */
 import type { Finding } from '../../health/causes.ts';
-import { freeOf, sizeOf } from '../../health/figures.ts';
-import { type ClusterReport, type NodeReport, stateOf } from '../../health/report.ts';
-import { isShort, type KnownStatus } from '../../health/status.ts';
-import { findingLines } from './finding-lines.ts';
-import { type Column, fittingColumns } from '../terminal/columns.ts';
-import { paint } from '../terminal/failure.ts';
-import type { Output, Shown } from '../terminal/output.ts';
+import { formatFreeSpace, formatSize } from '../../health/format.ts';
+import { type ClusterReport, type NodeReport, displayStateOf } from '../../health/report.ts';
+import { isLowOnDisk, type ParsedStatus } from '../../health/status.ts';
+import { formatFindings } from './format-findings.ts';
+import { type Column, selectFittingColumns } from '../terminal/columns.ts';
+import { colorize } from '../terminal/format-error.ts';
+import type { Output, OutputRow } from '../terminal/output.ts';
 
 /** Formats the size of a node's values in memory, followed by the size of those that are only on disk, if any. */
-function valuesOf({ values: { memoryBytes, coldBytes } }: KnownStatus): string {
-  return coldBytes === 0 ? sizeOf(memoryBytes) : `${sizeOf(memoryBytes)} + ${sizeOf(coldBytes)} on disk`;
+function formatValueSizes({ values: { memoryBytes, coldBytes } }: ParsedStatus): string {
+  return coldBytes === 0
+    ? formatSize(memoryBytes)
+    : `${formatSize(memoryBytes)} + ${formatSize(coldBytes)} on disk`;
 }
 
 const COLUMNS: readonly Column[] = [
@@ -26,20 +28,20 @@ const COLUMNS: readonly Column[] = [
   { name: 'CLIENT' },
 ];
 
-export async function showStatus(
+export async function printStatus(
   out: Output,
   report: ClusterReport,
   findings: readonly Finding[],
 ): Promise<void> {
   const { nodes } = report;
-  const rows = nodes.map((node) => nodeForms(node, stateOf(report, node), out.color));
-  const places = fittingColumns(
+  const rows = nodes.map((node) => toNodeRow(node, displayStateOf(report, node), out.color));
+  const indexes = selectFittingColumns(
     COLUMNS,
     rows.map(({ cells }) => cells),
     out.width,
   );
-  const pick = (cells: readonly string[]): readonly string[] => places.map((place) => cells[place] ?? '');
-  await out.many(
+  const pick = (cells: readonly string[]): readonly string[] => indexes.map((index) => cells[index] ?? '');
+  await out.printMany(
     pick(COLUMNS.map(({ name }) => name)),
     rows.map((row) => ({ ...row, cells: pick(row.cells) })),
     // Set no width limit, so that the address in the last column is never truncated and can be copied.
@@ -47,20 +49,20 @@ export async function showStatus(
   );
   if (out.format !== 'table') return;
   for (const node of nodes) {
-    const reason = reasonOf(node);
+    const reason = notServingReason(node);
     if (reason !== null) await out.write(`${node.id}: ${reason}\n`);
   }
-  if (findings.length > 0) await out.write(`\n${findingLines(findings, out.color).join('\n')}\n`);
+  if (findings.length > 0) await out.write(`\n${formatFindings(findings, out.color).join('\n')}\n`);
 }
 
 /** Returns why a node is unreachable or not serving yet; null if it serves or gives no reason. */
-function reasonOf({ status, error }: NodeReport): string | null {
+function notServingReason({ status, error }: NodeReport): string | null {
   if (status === null) return error;
   return status.phase === 'serving' || status.waitingFor === '' ? null : status.waitingFor;
 }
 
-function nodeForms({ id, client, status, error }: NodeReport, state: string, color: boolean): Shown {
-  const painted = paintedState(state, color);
+function toNodeRow({ id, client, status, error }: NodeReport, state: string, color: boolean): OutputRow {
+  const painted = colorState(state, color);
   // A forked node keeps its data, but has not loaded it. Its zeros would make it look empty.
   const cells =
     status === null || status.phase === 'forked'
@@ -71,8 +73,10 @@ function nodeForms({ id, client, status, error }: NodeReport, state: string, col
           ...[status.term, status.commitIndex, status.appliedIndex, status.revision, status.keyCount].map(
             String,
           ),
-          valuesOf(status),
-          isShort(status) ? paint(color, 'yellow', `${freeOf(status)} (short)`) : freeOf(status),
+          formatValueSizes(status),
+          isLowOnDisk(status)
+            ? colorize(color, 'yellow', `${formatFreeSpace(status)} (short)`)
+            : formatFreeSpace(status),
           client,
         ];
   const plain = status === null ? [id, state] : [id, state, status.term, status.revision];
@@ -84,7 +88,7 @@ function nodeForms({ id, client, status, error }: NodeReport, state: string, col
 }
 
 /** Colors a node's state: the leader green, a node that is down red, a follower plain, and all others yellow. */
-export function paintedState(state: string, color: boolean): string {
+export function colorState(state: string, color: boolean): string {
   if (state === 'follower') return state;
-  return paint(color, state === 'leader' ? 'green' : state === 'down' ? 'red' : 'yellow', state);
+  return colorize(color, state === 'leader' ? 'green' : state === 'down' ? 'red' : 'yellow', state);
 }

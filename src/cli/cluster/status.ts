@@ -1,142 +1,157 @@
 /** Requests the status of every node over HTTP. This works even if the cluster has no quorum. */
 import type { IncomingMessage } from 'node:http';
-import { ONE_CLUSTER, twoClusters } from '../../health/clusters.ts';
-import { clusterReportOf, membersIn, NO_ANSWER } from '../../health/report.ts';
+import { TWO_CLUSTERS_HINT, describeTwoClusters } from '../../health/cluster-identity.ts';
+import { clusterReportOf, currentMembers, NO_RESPONSE } from '../../health/report.ts';
 import type { ClusterReport, NodeReport } from '../../health/report.ts';
-import { type Member, readStatus } from '../../health/status.ts';
-import { QuorateError, formatEndpoint, parseEndpoints, tlsFailure } from '../../server/cli-exports.ts';
-import { askAt, refusalOf } from './http-request.ts';
-import type { Reach } from './http-request.ts';
+import { type StatusMember, parseStatus } from '../../health/status.ts';
+import { QuorateError, formatEndpoint, parseEndpoints, fromTlsError } from '../../server/cli-exports.ts';
+import { sendHttpRequest, readErrorResponse } from './http-request.ts';
+import type { ConnectionSettings } from './http-request.ts';
 
 /** The result of a status request to one address. */
-export interface Answer extends Omit<NodeReport, 'id'> {
+export interface StatusResult extends Omit<NodeReport, 'id'> {
   /** Set if the request failed for a permanent TLS reason, such as an untrusted certificate. */
-  readonly refusal?: QuorateError | null;
+  readonly rejection?: QuorateError | null;
 }
 
-const BODY_BYTES_MAX = 1024 * 1024;
-const DENIED: ReadonlySet<string> = new Set(['UNAUTHENTICATED', 'PERMISSION_DENIED']);
+const MAX_BODY_BYTES = 1024 * 1024;
+const ACCESS_DENIED_CODES: ReadonlySet<string> = new Set(['UNAUTHENTICATED', 'PERMISSION_DENIED']);
 
-export async function askNode(reach: Reach, client: string, timeoutMs: number): Promise<Answer> {
+export async function fetchNodeStatus(
+  connection: ConnectionSettings,
+  client: string,
+  timeoutMs: number,
+): Promise<StatusResult> {
   const signal = AbortSignal.timeout(timeoutMs);
   const fromMs = Date.now();
   try {
-    const status = readStatus(JSON.parse(await bodyOf(reach, client, '/v1/status', signal)));
+    const status = parseStatus(JSON.parse(await fetchBody(connection, client, '/v1/status', signal)));
     if (status === null) throw new Error('it is not a Quorate node, or one of another version');
-    return { client, status, error: null, asked: { fromMs, untilMs: Date.now() } };
+    return { client, status, error: null, requestTime: { fromMs, untilMs: Date.now() } };
   } catch (error) {
-    const refusal = error instanceof Error ? tlsFailure(error, reach.tls !== undefined) : null;
-    const why = signal.aborted ? NO_ANSWER : (refusal?.message ?? reasonOf(error));
-    // A node that denies this caller its status has still shown that it runs.
-    const isRunning = QuorateError.is(error) && DENIED.has(error.code);
-    return { client, status: null, error: why, refusal, isRunning };
+    const rejection = error instanceof Error ? fromTlsError(error, connection.tls !== undefined) : null;
+    const why = signal.aborted ? NO_RESPONSE : (rejection?.message ?? describeError(error));
+    // A node that denies this principal its status has still shown that it runs.
+    const isRunning = QuorateError.is(error) && ACCESS_DENIED_CODES.has(error.code);
+    return { client, status: null, error: why, rejection, isRunning };
   }
 }
 
 /** Sends an HTTP request to a node and returns the response body. Rejects with the node's error unless it is a 200. */
-export async function bodyOf(
-  reach: Reach,
+export async function fetchBody(
+  connection: ConnectionSettings,
   client: string,
   path: string,
   signal: AbortSignal,
   method: 'GET' | 'POST' = 'GET',
 ): Promise<string> {
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    askAt(reach, client, path, signal, resolve, method).on('error', reject);
+    sendHttpRequest(connection, client, path, signal, resolve, method).on('error', reject);
   });
-  if (response.statusCode !== 200) throw await refusalOf(response);
+  if (response.statusCode !== 200) throw await readErrorResponse(response);
   const chunks: Buffer[] = [];
   let bytes = 0;
   for await (const chunk of response) {
     if (!Buffer.isBuffer(chunk)) continue;
     chunks.push(chunk);
     bytes += chunk.length;
-    if (bytes > BODY_BYTES_MAX) throw new Error('its answer is too long for a Quorate node');
+    if (bytes > MAX_BODY_BYTES) throw new Error('its response is too long for a Quorate node');
   }
   return Buffer.concat(chunks).toString('utf8');
 }
 
-function reasonOf(error: unknown): string {
+function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  if (error instanceof SyntaxError) return 'its answer is not JSON';
+  if (error instanceof SyntaxError) return 'its response is not JSON';
   return 'code' in error && typeof error.code === 'string' ? error.code : error.message;
 }
 
 /**
- * Requests the status from the given endpoints, and then from all members that those nodes list. `homes` maps client
- * addresses to node ids, so that the report can name a node that does not answer.
+ * Requests the status from the given endpoints, and then from all members that those nodes list. `nodeIdsByAddress`
+ * maps client addresses to node ids, so that the report can name a node that does not answer.
  *
  * The report describes one cluster. Throws WRONG_CLUSTER if the given endpoints belong to several. A node of another
  * cluster at the address of a member counts as not answering.
  */
-export async function askCluster(
-  reach: Reach,
+export async function fetchClusterReport(
+  connection: ConnectionSettings,
   timeoutMs: number,
-  homes: ReadonlyMap<string, string> = new Map(),
+  nodeIdsByAddress: ReadonlyMap<string, string> = new Map(),
 ): Promise<ClusterReport> {
-  const answers = await askAll(reach, timeoutMs);
-  const endpoints = endpointsIn(reach);
-  const given = answers.filter(({ client }) => endpoints.includes(client));
+  const responses = await fetchAllStatuses(connection, timeoutMs);
+  const endpoints = listEndpoints(connection);
+  const given = responses.filter(({ client }) => endpoints.includes(client));
   const [own, ...others] = new Set(given.flatMap(({ status }) => status?.clusterId ?? []));
-  const conflict = twoClusters(distinct(answers));
-  if (conflict === null) return reportOf(answers, homes);
-  const hasOneId = answers.every(({ status }) => (status?.clusterId ?? own) === own);
+  const conflict = describeTwoClusters(distinctNodes(responses));
+  if (conflict === null) return buildReport(responses, nodeIdsByAddress);
+  const hasOneId = responses.every(({ status }) => (status?.clusterId ?? own) === own);
   if (own === undefined || others.length > 0 || hasOneId) {
-    throw new QuorateError('WRONG_CLUSTER', conflict, { details: { hint: ONE_CLUSTER } });
+    throw new QuorateError('WRONG_CLUSTER', conflict, { details: { hint: TWO_CLUSTERS_HINT } });
   }
-  const ofOwn = answers.map((answer): Answer => {
-    const clusterId = answer.status?.clusterId ?? own;
-    if (clusterId === own) return answer;
+  const ofOwn = responses.map((response): StatusResult => {
+    const clusterId = response.status?.clusterId ?? own;
+    if (clusterId === own) return response;
     const error = `a node of another cluster answers: ${clusterId}`;
-    return { client: answer.client, status: null, error, otherClusterId: clusterId };
+    return { client: response.client, status: null, error, otherClusterId: clusterId };
   });
-  return reportOf(ofOwn, homes);
+  return buildReport(ofOwn, nodeIdsByAddress);
 }
 
-/** Like `askCluster`, but reports every node that answers, even if they belong to several clusters. */
-export async function askEveryNode(reach: Reach, timeoutMs: number): Promise<ClusterReport> {
-  return reportOf(await askAll(reach, timeoutMs), new Map());
+/** Like `fetchClusterReport`, but reports every node that answers, even if they belong to several clusters. */
+export async function fetchReportOfAllNodes(
+  connection: ConnectionSettings,
+  timeoutMs: number,
+): Promise<ClusterReport> {
+  return buildReport(await fetchAllStatuses(connection, timeoutMs), new Map());
 }
 
-function endpointsIn({ endpoints }: Reach): readonly string[] {
+function listEndpoints({ endpoints }: ConnectionSettings): readonly string[] {
   return parseEndpoints(endpoints).map(formatEndpoint);
 }
 
-async function askAll(reach: Reach, timeoutMs: number): Promise<readonly Answer[]> {
-  const asked = new Map<string, Answer>();
-  let next = endpointsIn(reach);
+async function fetchAllStatuses(
+  connection: ConnectionSettings,
+  timeoutMs: number,
+): Promise<readonly StatusResult[]> {
+  const asked = new Map<string, StatusResult>();
+  let next = listEndpoints(connection);
   while (next.length > 0) {
-    const answers = await Promise.all([...new Set(next)].map((client) => askNode(reach, client, timeoutMs)));
-    for (const answer of answers) asked.set(answer.client, answer);
-    const named = answers.flatMap(({ status }) => status?.members ?? []).map(({ client }) => client);
+    const responses = await Promise.all(
+      [...new Set(next)].map((client) => fetchNodeStatus(connection, client, timeoutMs)),
+    );
+    for (const response of responses) asked.set(response.client, response);
+    const named = responses.flatMap(({ status }) => status?.members ?? []).map(({ client }) => client);
     next = named.filter((client) => client !== '' && !asked.has(client));
   }
   return [...asked.values()];
 }
 
 /**
- * Combines the answers into a report with one entry for each node. Throws if no node answered. If every member answered
- * at some address, the addresses that did not answer are left out of the report.
+ * Combines the responses into a report with one entry for each node. Throws if no node answered. If every member
+ * answered at some address, the addresses that did not answer are left out of the report.
  */
-export function reportOf(answers: readonly Answer[], homes: ReadonlyMap<string, string>): ClusterReport {
-  const up = distinct(answers);
-  const silent = answers.filter(({ status }) => status === null);
+export function buildReport(
+  responses: readonly StatusResult[],
+  nodeIdsByAddress: ReadonlyMap<string, string>,
+): ClusterReport {
+  const up = distinctNodes(responses);
+  const silent = responses.filter(({ status }) => status === null);
   if (up.length === 0) {
     const tried = silent.map(({ client, error }) => `${client} ${error}`).join(', ');
-    const code = silent.find(({ refusal = null }) => refusal !== null)?.refusal?.code;
+    const code = silent.find(({ rejection = null }) => rejection !== null)?.rejection?.code;
     throw new QuorateError(code ?? 'UNAVAILABLE', `no node answers (tried ${tried})`);
   }
-  const absent = missing(up, membersIn(clusterReportOf(up)), silent, homes);
+  const absent = reportMissingMembers(up, currentMembers(clusterReportOf(up)), silent, nodeIdsByAddress);
   return clusterReportOf([...up, ...absent].toSorted((a, b) => a.id.localeCompare(b.id)));
 }
 
 /** Returns the nodes that answered. A node that answered at two addresses is listed once. */
-function distinct(answers: readonly Answer[]): readonly NodeReport[] {
+function distinctNodes(responses: readonly StatusResult[]): readonly NodeReport[] {
   const nodes = new Map<string, NodeReport>();
-  for (const { status, ...answer } of answers) {
+  for (const { status, ...response } of responses) {
     if (status === null) continue;
     const key = `${status.clusterId} ${status.id}`;
-    if (!nodes.has(key)) nodes.set(key, { ...answer, id: status.id, status });
+    if (!nodes.has(key)) nodes.set(key, { ...response, id: status.id, status });
   }
   return [...nodes.values()];
 }
@@ -145,18 +160,18 @@ function distinct(answers: readonly Answer[]): readonly NodeReport[] {
  * Returns a report for each member that did not answer. A report may lack the member's client address, because only the
  * nodes that are connected to a member know that address.
  */
-function missing(
+function reportMissingMembers(
   up: readonly NodeReport[],
-  members: readonly Member[],
-  silent: readonly Answer[],
-  homes: ReadonlyMap<string, string>,
+  members: readonly StatusMember[],
+  silent: readonly StatusResult[],
+  nodeIdsByAddress: ReadonlyMap<string, string>,
 ): readonly NodeReport[] {
   const present = new Set(up.map(({ id }) => id));
   const ids = members.flatMap(({ id }) => (present.has(id) ? [] : [id]));
   const named = up
     .flatMap(({ status }) => status?.members ?? [])
     .flatMap(({ id, client }) => (client === '' || present.has(id) ? [] : [[client, id] as const]));
-  const known = new Map([...homes, ...named]);
+  const known = new Map([...nodeIdsByAddress, ...named]);
   const others = silent.filter(({ client }) => !known.has(client));
   return ids.map((id) => {
     const home = silent.find(({ client }) => known.get(client) === id);

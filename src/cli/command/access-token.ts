@@ -1,17 +1,17 @@
 /** `access-token`: prints a new token, and adds its hash to the file that the nodes read. */
 import { appendFile } from 'node:fs/promises';
-import { lineFor, newToken } from '../../server/access/tokens.ts';
+import { formatTokenLine, newToken } from '../../server/access/tokens.ts';
 import { name as nameKind } from '../../server/config/kinds.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
 import type { Output } from '../terminal/output.ts';
-import { parsed } from './parsing.ts';
+import { parseFlagValue } from './parsing.ts';
 
-export async function makeToken(out: Output, name: string, file: string): Promise<void> {
-  const holder = parsed('NAME', nameKind, name);
+export async function createAccessToken(out: Output, name: string, file: string): Promise<void> {
+  const holder = parseFlagValue('NAME', nameKind, name);
   const token = newToken();
-  await appendFile(file, lineFor(holder, token), { mode: 0o600 }).catch((cause: unknown) => {
+  await appendFile(file, formatTokenLine(holder, token), { mode: 0o600 }).catch((cause: unknown) => {
     const why = cause instanceof Error ? cause.message : String(cause);
     throw new QuorateError('IO_FAILED', `cannot save token: ${why}`, { outcome: 'not-applied', cause });
   });
-  await out.one({ json: { name: holder, token }, raw: token, cells: [token] });
+  await out.printOne({ json: { name: holder, token }, raw: token, cells: [token] });
 }

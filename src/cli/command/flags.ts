@@ -8,16 +8,16 @@ import type { Command } from 'commander';
 import { QuorateError } from '../../server/cli-exports.ts';
 
 const variables = new WeakMap<Option, string>();
-const overruled = new WeakMap<Option, (flags: Readonly<Record<string, unknown>>) => boolean>();
+const envOverrides = new WeakMap<Option, (flags: Readonly<Record<string, unknown>>) => boolean>();
 
 /** Defines a flag with an environment variable. `named` overrides the variable name that is derived from the flag. */
-export function flag(
+export function envFlag(
   flags: string,
   about: string,
   parse?: (text: string) => unknown,
   named?: string,
 ): Option {
-  const option = callFlag(flags, about, parse);
+  const option = plainFlag(flags, about, parse);
   const name = (option.long ?? '').replace(/^--/, '');
   const variable = named ?? `QUORATE_${name.replaceAll('-', '_').toUpperCase()}`;
   variables.set(option, variable);
@@ -29,36 +29,39 @@ export function flag(
  * Makes `option` ignore its environment variable if `typed` returns true for the flags on the command line. This keeps
  * a variable from conflicting with a flag that the user typed.
  */
-export function unless(option: Option, typed: (flags: Readonly<Record<string, unknown>>) => boolean): Option {
-  overruled.set(option, typed);
+export function ignoreEnvIf(
+  option: Option,
+  typed: (flags: Readonly<Record<string, unknown>>) => boolean,
+): Option {
+  envOverrides.set(option, typed);
   return option;
 }
 
 /** Defines a flag that has no environment variable. */
-export function callFlag(flags: string, about: string, parse?: (text: string) => unknown): Option {
+export function plainFlag(flags: string, about: string, parse?: (text: string) => unknown): Option {
   const option = new Option(flags, about);
   if (parse !== undefined) option.argParser(parse);
   return option;
 }
 
 /** Fills in options from their environment variables. An option given on the command line keeps its value. */
-export function applyVariables(command: Command, env: Readonly<Record<string, string | undefined>>): void {
+export function applyEnvVariables(command: Command, env: Readonly<Record<string, string | undefined>>): void {
   const typed = { ...command.opts() };
   for (const option of command.options) {
-    if (overruled.get(option)?.(typed) === true) continue;
+    if (envOverrides.get(option)?.(typed) === true) continue;
     const variable = variables.get(option);
     const text = variable === undefined ? undefined : env[variable];
     if (variable === undefined || text === undefined || text === '') continue;
     const name = option.attributeName();
     if (command.getOptionValueSource(name) === 'cli') continue;
-    command.setOptionValueWithSource(name, valueOf(option, variable, text), 'env');
+    command.setOptionValueWithSource(name, parseEnvValue(option, variable, text), 'env');
   }
 }
 
-function valueOf(option: Option, variable: string, text: string): unknown {
+function parseEnvValue(option: Option, variable: string, text: string): unknown {
   try {
     // Check `negate` too, because Commander's `isBoolean` is false for negated flags such as `--no-shell`.
-    if (option.isBoolean() || option.negate) return option.negate !== toggle(text);
+    if (option.isBoolean() || option.negate) return option.negate !== parseBoolean(text);
     return option.parseArg === undefined ? text : option.parseArg(text, undefined);
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
@@ -66,13 +69,13 @@ function valueOf(option: Option, variable: string, text: string): unknown {
   }
 }
 
-function toggle(text: string): boolean {
+function parseBoolean(text: string): boolean {
   if (/^(?:1|true|yes|on)$/i.test(text)) return true;
   if (/^(?:0|false|no|off)$/i.test(text)) return false;
   throw new InvalidArgumentError('it must be true or false');
 }
 
-export function wholeNumber(min: number, max: number = Number.MAX_SAFE_INTEGER): (text: string) => number {
+export function integerParser(min: number, max: number = Number.MAX_SAFE_INTEGER): (text: string) => number {
   return (text) => {
     const value = /^\d+$/.test(text) ? Number(text) : Number.NaN;
     if (value >= min && value <= max) return value;
@@ -81,7 +84,7 @@ export function wholeNumber(min: number, max: number = Number.MAX_SAFE_INTEGER):
   };
 }
 
-export function oneOf<T extends string>(...words: readonly T[]): (text: string) => T {
+export function choiceParser<T extends string>(...words: readonly T[]): (text: string) => T {
   return (text) => {
     const found = words.find((word) => word === text);
     if (found !== undefined) return found;
@@ -93,13 +96,13 @@ export function oneOf<T extends string>(...words: readonly T[]): (text: string) 
  * Parses a path argument. Rejects an empty path, which usually comes from an unset shell variable and would select the
  * working directory.
  */
-export function filePath(text: string): string {
+export function parseFilePath(text: string): string {
   if (text !== '') return text;
   throw new InvalidArgumentError('it must be a path, not empty.');
 }
 
 /** For each kind of argument, the hint that is shown when the argument is not valid UTF-8. */
-const ANY_BYTES = {
+const NON_UTF8_HINTS = {
   key: 'for a binary key, use txn with {"b64": "…"} as the key',
   prefix: 'for a binary prefix, use txn with {"prefix": {"b64": "…"}}',
   value: 'for a binary value, omit VALUE: put then reads standard input, byte for byte',
@@ -112,20 +115,20 @@ const ANY_BYTES = {
  * Rejects arguments that are not UTF-8. Node.js replaces invalid bytes with U+FFFD, so different keys would become the
  * same one, and a delete could hit the wrong key.
  */
-export function utf8(what: keyof typeof ANY_BYTES): (typed: string) => string {
+export function utf8Parser(what: keyof typeof NON_UTF8_HINTS): (typed: string) => string {
   return (typed) => {
     if (!typed.includes('\uFFFD')) return typed;
     const message = `the ${what} "${typed}" is not valid UTF-8, or contains the replacement character U+FFFD`;
-    throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint: ANY_BYTES[what] } });
+    throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint: NON_UTF8_HINTS[what] } });
   };
 }
 
-const TIMEOUT_MS_MAX = 600_000;
+const MAX_TIMEOUT_MS = 600_000;
 
 /** Parses `3s` or `500ms`. A number without a unit is refused, because it could mean seconds or milliseconds. */
-export function duration(text: string): number {
+export function parseDuration(text: string): number {
   const match = /^(\d+(?:\.\d+)?)(ms|s)$/.exec(text);
   const ms = match === null ? Number.NaN : Number(match[1]) * (match[2] === 's' ? 1_000 : 1);
-  if (ms >= 1 && ms <= TIMEOUT_MS_MAX) return Math.round(ms);
+  if (ms >= 1 && ms <= MAX_TIMEOUT_MS) return Math.round(ms);
   throw new InvalidArgumentError('it must be a time like 3s or 500ms, at most 600s.');
 }

@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
-import { addOutputFlag } from '../command/client-session.ts';
+import { addOutputFlag } from '../command/client-flags.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
-import { applyVariables, filePath, flag, wholeNumber } from '../command/flags.ts';
+import { applyEnvVariables, parseFilePath, envFlag, integerParser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { DemoFlags } from './demo.ts';
 
-export const DEMO_NODES_MAX = 9;
+export const MAX_DEMO_NODES = 9;
 
-export function addDemo(parent: Command, io: Io, ends: (code: ExitCode) => void): Command {
+export function addDemoCommand(parent: Command, io: Io, setExitCode: (code: ExitCode) => void): Command {
   const command = parent
     .command('demo')
     .summary('start a cluster on this machine with a shell to try it')
@@ -16,28 +16,28 @@ export function addDemo(parent: Command, io: Io, ends: (code: ExitCode) => void)
         'from a pipe. With --no-shell, the command prints one JSON line when the cluster is ready and runs until SIGTERM. ' +
         'A node that has stopped stays stopped until you restart it.',
     )
-    .addOption(flag('--nodes <N>', 'number of nodes; default 3', wholeNumber(1, DEMO_NODES_MAX)))
+    .addOption(envFlag('--nodes <N>', 'number of nodes; default 3', integerParser(1, MAX_DEMO_NODES)))
     .addOption(
-      flag(
+      envFlag(
         '--port <PORT>',
         'node i (from 0) uses PORT + 10 i for clients and the next port for peers; default 7400',
-        wholeNumber(1, 65_535),
+        integerParser(1, 65_535),
       ),
     )
     .addOption(
-      flag(
+      envFlag(
         '--data <DIR>',
         'keep the data in this folder for the next start; by default the data is temporary',
-        filePath,
+        parseFilePath,
       ),
     )
-    .addOption(flag('--no-shell', 'open no shell: print a line when ready, then run until SIGTERM'));
+    .addOption(envFlag('--no-shell', 'open no shell: print a line when ready, then run until SIGTERM'));
   return addOutputFlag(command)
     .addHelpText('after', DEMO_HELP)
     .action(async () => {
-      applyVariables(command, io.env);
-      const { demo } = await import('./demo.ts');
-      ends(await demo(command.opts<DemoFlags>(), io));
+      applyEnvVariables(command, io.env);
+      const { runDemo } = await import('./demo.ts');
+      setExitCode(await runDemo(command.opts<DemoFlags>(), io));
     });
 }
 

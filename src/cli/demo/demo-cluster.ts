@@ -1,8 +1,8 @@
 /** The nodes of a demo cluster. */
-import { foundCluster } from '../cluster/found-cluster.ts';
-import { askCluster } from '../cluster/status.ts';
+import { initCluster } from '../cluster/init-cluster.ts';
+import { fetchClusterReport } from '../cluster/status.ts';
 import type { ClusterReport } from '../../health/report.ts';
-import { variableOf } from '../../server/config/names.ts';
+import { toEnvName } from '../../server/config/names.ts';
 import {
   CLIENT_MEMORY_BYTES,
   clientMemoryFor,
@@ -13,29 +13,29 @@ import { DRILLS } from '../../server/config/table.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
 import { machineMemoryBytes } from '../start/machine-memory.ts';
 import { NodeProcess } from './node-process.ts';
-import type { Death } from './node-process.ts';
-import type { NodePlan } from './ports.ts';
+import type { ExitStatus } from './node-process.ts';
+import type { NodePorts } from './ports.ts';
 
 const STATUS_TIMEOUT_MS = 1_000;
 const INIT_TIMEOUT_MS = 60_000;
 /** A node that has not stopped within this time is killed. The time suffices to transfer leadership and shut down. */
 const STOP_TIMEOUT_MS = 10_000;
 
-interface DemoClusterParts {
-  readonly plans: readonly NodePlan[];
+interface DemoClusterOptions {
+  readonly plans: readonly NodePorts[];
   readonly folder: string;
   readonly env: NodeJS.ProcessEnv;
-  readonly died: (node: NodeProcess, death: Death) => void;
+  readonly onExit: (node: NodeProcess, death: ExitStatus) => void;
 }
 
 export class DemoCluster {
   readonly nodes: readonly NodeProcess[];
   readonly #env: NodeJS.ProcessEnv;
 
-  constructor({ plans, folder, env, died }: DemoClusterParts) {
+  constructor({ plans, folder, env, onExit }: DemoClusterOptions) {
     const peers = plans.map(({ id, peerPort }) => `${id}=127.0.0.1:${peerPort}`).join(',');
     const args = ['--cluster', 'demo', '--peers', peers];
-    this.nodes = plans.map((plan) => new NodeProcess({ plan, folder, args, died }));
+    this.nodes = plans.map((plan) => new NodeProcess({ plan, folder, args, onExit }));
     this.#env = nodeEnvironment(env, plans.length);
   }
 
@@ -58,12 +58,12 @@ export class DemoCluster {
   }
 
   /** Does the same for nodes that have never had a cluster, and founds it. */
-  async startNew(): Promise<void> {
+  async startAndInit(): Promise<void> {
     const ended = new AbortController();
     // The data directories are known to be new, so the nodes need not wait for the greeting of an older cluster.
     const order = { timeoutMs: INIT_TIMEOUT_MS, minUptimeMs: 0, signal: ended.signal };
     try {
-      await Promise.all([this.start(), foundCluster({ endpoints: this.url }, order)]);
+      await Promise.all([this.start(), initCluster({ endpoints: this.url }, order)]);
     } finally {
       ended.abort();
     }
@@ -93,8 +93,8 @@ export class DemoCluster {
   }
 
   async report(): Promise<ClusterReport> {
-    const homes = new Map(this.nodes.map(({ client, id }) => [client, id]));
-    return await askCluster({ endpoints: this.url }, STATUS_TIMEOUT_MS, homes);
+    const nodeIdsByAddress = new Map(this.nodes.map(({ client, id }) => [client, id]));
+    return await fetchClusterReport({ endpoints: this.url }, STATUS_TIMEOUT_MS, nodeIdsByAddress);
   }
 
   /** Stops all nodes gracefully, at the same time. Returns the ids of those that had to be killed. */
@@ -119,7 +119,7 @@ export class DemoCluster {
 }
 
 /** The glibc malloc settings that cluster/README.md recommends: use huge pages, and keep freed memory for reuse. */
-const MALLOC = [
+const MALLOC_TUNABLES = [
   'glibc.malloc.hugetlb=1',
   'glibc.malloc.trim_threshold=268435456',
   'glibc.malloc.mmap_threshold=33554432',
@@ -134,10 +134,10 @@ function nodeEnvironment(env: NodeJS.ProcessEnv, nodes: number): NodeJS.ProcessE
   const { QUORATE_CONFIG: _config, QUORATE_ADVERTISE: _advertise, ...rest } = env;
   const memoryBytes = machineMemoryBytes() / nodes;
   return {
-    GLIBC_TUNABLES: MALLOC,
-    [variableOf(MEMORY_BUDGET_BYTES.key)]: String(memoryBudgetFor(memoryBytes)),
-    [variableOf(CLIENT_MEMORY_BYTES.key)]: String(clientMemoryFor(memoryBytes)),
-    [variableOf(DRILLS.key)]: 'true',
+    GLIBC_TUNABLES: MALLOC_TUNABLES,
+    [toEnvName(MEMORY_BUDGET_BYTES.key)]: String(memoryBudgetFor(memoryBytes)),
+    [toEnvName(CLIENT_MEMORY_BYTES.key)]: String(clientMemoryFor(memoryBytes)),
+    [toEnvName(DRILLS.key)]: 'true',
     ...rest,
   };
 }

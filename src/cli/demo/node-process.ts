@@ -8,10 +8,10 @@ import type { Readable } from 'node:stream';
 import * as v from 'valibot';
 import { ERROR_CODES, QuorateError } from '../../server/cli-exports.ts';
 import type { ErrorCode } from '../../server/cli-exports.ts';
-import type { NodePlan } from './ports.ts';
+import type { NodePorts } from './ports.ts';
 
 /** The path of this program. */
-const [, MAIN = ''] = process.argv;
+const [, MAIN_SCRIPT = ''] = process.argv;
 /**
  * Limits each node of a demo to one V8 background thread instead of four. The nodes share one machine, so after startup
  * their compiler threads would otherwise take too much CPU time from their event loops.
@@ -19,25 +19,25 @@ const [, MAIN = ''] = process.argv;
 const ONE_V8_THREAD = '--v8-pool-size=1';
 const readySchema = v.pipe(v.string(), v.parseJson(), v.looseObject({ event: v.literal('ready') }));
 
-export interface Death {
+export interface ExitStatus {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
 }
 
-interface Life {
+interface SpawnedProcess {
   readonly child: ChildProcess;
   /** Resolves when the node serves clients. Rejects if the process exits before that. */
   readonly ready: Promise<void>;
-  readonly end: Promise<Death>;
+  readonly end: Promise<ExitStatus>;
   /** True if the demo stopped or killed the node on purpose. */
-  wanted: boolean;
+  isExitExpected: boolean;
 }
 
-interface NodeProcessParts {
-  readonly plan: NodePlan;
+interface NodeProcessOptions {
+  readonly plan: NodePorts;
   readonly folder: string;
   readonly args: readonly string[];
-  readonly died: (node: NodeProcess, death: Death) => void;
+  readonly onExit: (node: NodeProcess, exitStatus: ExitStatus) => void;
 }
 
 export class NodeProcess {
@@ -46,90 +46,92 @@ export class NodeProcess {
   readonly peer: string;
   readonly logFile: string;
   readonly #args: readonly string[];
-  readonly #died: (node: NodeProcess, death: Death) => void;
-  #life: Life | null = null;
+  readonly #onExit: (node: NodeProcess, exitStatus: ExitStatus) => void;
+  #spawned: SpawnedProcess | null = null;
 
-  constructor({ plan, folder, args, died }: NodeProcessParts) {
+  constructor({ plan, folder, args, onExit }: NodeProcessOptions) {
     this.id = plan.id;
     this.client = `127.0.0.1:${plan.clientPort}`;
     this.peer = `127.0.0.1:${plan.peerPort}`;
     this.logFile = path.join(folder, `${plan.id}.log`);
-    this.#died = died;
+    this.#onExit = onExit;
     this.#args = ['--id', plan.id, '--data', path.join(folder, plan.id), ...args];
   }
 
   get alive(): boolean {
-    return this.#life !== null;
+    return this.#spawned !== null;
   }
 
   get pid(): number | null {
-    return this.#life?.child.pid ?? null;
+    return this.#spawned?.child.pid ?? null;
   }
 
   /** Starts the process and waits until it serves. */
   async start(env: NodeJS.ProcessEnv): Promise<void> {
-    if (this.#life !== null) return await this.#life.ready;
-    const life = this.#spawn(env);
-    this.#life = life;
-    void this.#watch(life);
-    await life.ready;
+    if (this.#spawned !== null) return await this.#spawned.ready;
+    const spawned = this.#spawn(env);
+    this.#spawned = spawned;
+    void this.#watchExit(spawned);
+    await spawned.ready;
   }
 
-  async #watch(life: Life): Promise<void> {
-    const death = await life.end;
-    this.#life = null;
-    if (!life.wanted) this.#died(this, death);
+  async #watchExit(spawned: SpawnedProcess): Promise<void> {
+    const exitStatus = await spawned.end;
+    this.#spawned = null;
+    if (!spawned.isExitExpected) this.#onExit(this, exitStatus);
   }
 
-  #spawn(env: NodeJS.ProcessEnv): Life {
+  #spawn(env: NodeJS.ProcessEnv): SpawnedProcess {
     const log = openSync(this.logFile, 'a', 0o600);
     const listen = ['--client', this.client, '--peer', this.peer, '--die-with-parent'];
     // The node gets its own process group, so that Ctrl-C reaches only the demo, which then stops its nodes in order.
-    const child = spawn(process.execPath, [ONE_V8_THREAD, MAIN, 'start', ...this.#args, ...listen], {
+    const child = spawn(process.execPath, [ONE_V8_THREAD, MAIN_SCRIPT, 'start', ...this.#args, ...listen], {
       stdio: ['ignore', 'pipe', log, 'pipe'],
       detached: true,
       env,
     });
     const logBefore = fstatSync(log).size;
     closeSync(log);
-    const end = new Promise<Death>((resolve) => {
+    const end = new Promise<ExitStatus>((resolve) => {
       child.once('error', () => resolve({ code: null, signal: null }));
       child.once('exit', (code, signal) => resolve({ code, signal }));
     });
     const ready = Promise.race([
-      readyLine(child.stdout),
-      end.then((death) => Promise.reject(lastError(this.id, this.logFile, logBefore, death))),
+      waitForReadyLine(child.stdout),
+      end.then((exitStatus) =>
+        Promise.reject(readLastLoggedError(this.id, this.logFile, logBefore, exitStatus)),
+      ),
     ]);
     // Avoid an unhandled rejection. No error is lost, because `start` also awaits `ready`.
     ready.catch(() => {});
-    return { child, ready, end, wanted: false };
+    return { child, ready, end, isExitExpected: false };
   }
 
   /** Ends the process with SIGKILL, like a crash or a power failure. */
   async kill(): Promise<void> {
-    await this.#end('SIGKILL');
+    await this.#signalAndWait('SIGKILL');
   }
 
   /** Stops the node gracefully. */
   async stop(): Promise<void> {
-    await this.#end('SIGTERM');
+    await this.#signalAndWait('SIGTERM');
   }
 
   /** Sends SIGKILL without waiting for the node to exit. Used while the demo process itself is exiting. */
   killNow(): void {
-    this.#life?.child.kill('SIGKILL');
+    this.#spawned?.child.kill('SIGKILL');
   }
 
-  async #end(signal: NodeJS.Signals): Promise<void> {
-    const life = this.#life;
-    if (life === null) return;
-    life.wanted = true;
-    life.child.kill(signal);
-    await life.end;
+  async #signalAndWait(signal: NodeJS.Signals): Promise<void> {
+    const spawned = this.#spawned;
+    if (spawned === null) return;
+    spawned.isExitExpected = true;
+    spawned.child.kill(signal);
+    await spawned.end;
   }
 }
 
-function readyLine(stdout: Readable | null): Promise<void> {
+function waitForReadyLine(stdout: Readable | null): Promise<void> {
   return new Promise((resolve) => {
     if (stdout === null) return;
     createInterface({ input: stdout }).on('line', (line) => {
@@ -139,7 +141,12 @@ function readyLine(stdout: Readable | null): Promise<void> {
 }
 
 /** Returns the last error in the node's log after byte offset `from`, or else an error that names the exit code. */
-function lastError(id: string, logFile: string, from: number, { code, signal }: Death): QuorateError {
+function readLastLoggedError(
+  id: string,
+  logFile: string,
+  from: number,
+  { code, signal }: ExitStatus,
+): QuorateError {
   const lines = readFileSync(logFile).subarray(from).toString('utf8').trimEnd().split('\n');
   const at = lines.findLastIndex((line) => line.startsWith('error['));
   const match = /^error\[([A-Z_]+)\]: (.*)$/.exec(lines[at] ?? '');

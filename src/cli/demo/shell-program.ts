@@ -2,24 +2,24 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
 import { diagnose } from '../../health/diagnose.ts';
-import { confirmedDiagnosis, showDiagnosis } from '../doctor/doctor.ts';
-import { showStatus } from '../cluster/status-table.ts';
-import { addOutputFlag, outputFor } from '../command/client-session.ts';
-import type { ClientFlags } from '../command/client-session.ts';
+import { pollUntilConfirmed, printDiagnosis } from '../doctor/doctor.ts';
+import { printStatus } from '../cluster/status-table.ts';
+import { addOutputFlag, createOutput } from '../command/client-flags.ts';
+import type { ClientFlags } from '../command/client-flags.ts';
 import type { Io } from '../terminal/io.ts';
-import { addDrill } from '../drill/command.ts';
+import { addDrillCommands } from '../drill/command.ts';
 import { Output } from '../terminal/output.ts';
 import type { OutputFormat } from '../terminal/output.ts';
 import { configureParsing } from '../command/parsing.ts';
 import type { Db } from '../../client/index.ts';
 import { DEFAULT_TIMEOUT_MS, QuorateError } from '../../server/cli-exports.ts';
-import { callFlag } from '../command/flags.ts';
+import { plainFlag } from '../command/flags.ts';
 import { transferLeadership } from '../transfer/transfer.ts';
-import { hasColor } from '../terminal/failure.ts';
+import { hasColor } from '../terminal/format-error.ts';
 import type { DemoCluster } from './demo-cluster.ts';
 import type { NodeProcess } from './node-process.ts';
-import type { RunWithSession } from '../command/session.ts';
-import { addKeyCommands } from '../data/commands.ts';
+import type { RunWithClient } from '../command/context.ts';
+import { addDataCommands } from '../data/commands.ts';
 
 export interface ShellContext {
   readonly cluster: DemoCluster;
@@ -27,8 +27,8 @@ export interface ShellContext {
   readonly io: Io;
   readonly format: OutputFormat | undefined;
   /** Prints a progress or status message on standard error. */
-  readonly say: (line: string) => void;
-  readonly leave: () => void;
+  readonly printNotice: (line: string) => void;
+  readonly exitShell: () => void;
 }
 
 export const SHELL_COMMANDS: readonly string[] =
@@ -37,30 +37,37 @@ export const SHELL_COMMANDS: readonly string[] =
   );
 
 /**
- * How long `restart` waits for a node to serve clients. It gives up after `mostMs`. It also checks every
+ * How long `restart` waits for a node to serve clients. It gives up after `maxMs`. It also checks every
  * `withoutMajorityMs` whether a majority of the nodes is running, and stops waiting if not.
  */
-const RESTART_WAIT = { withoutMajorityMs: 5_000, mostMs: 60_000 };
+const RESTART_WAIT = { withoutMajorityMs: 5_000, maxMs: 60_000 };
 
-export function shellProgram(context: ShellContext): Command {
+export function buildShellProgram(context: ShellContext): Command {
   const program: Command = new Command('shell')
     .helpCommand('help [COMMAND]', 'list the commands, or show help for one')
     .configureHelp({ commandUsage: (command) => usageOf(command, program) });
   configureParsing(program, context.io);
-  const run: RunWithSession = async (command, use) => {
+  const run: RunWithClient = async (command, use) => {
     const out = outputOf(command, context);
-    const stdin = (): Promise<never> => Promise.reject(missingInput(command.name()));
+    const stdin = (): Promise<never> => Promise.reject(missingInputError(command.name()));
     // In the shell, Ctrl-C ends the whole demo, so single commands get no interrupt signal.
-    await use({ db: context.db, out, stdin, say: context.say, interrupt: null, ends: () => {} });
+    await use({
+      db: context.db,
+      out,
+      stdin,
+      printNotice: context.printNotice,
+      interrupt: null,
+      setExitCode: () => {},
+    });
   };
-  addKeyCommands(program, run).forEach(addOutputFlag);
-  addDrill(program, run, () => ({ endpoints: context.cluster.url })).forEach(addOutputFlag);
-  addStatus(program, context);
-  addDoctor(program, context);
-  addTransfer(program, context);
-  addKill(program, context);
-  addRestart(program, context);
-  program.command('exit').alias('quit').summary('stop the cluster and leave').action(context.leave);
+  addDataCommands(program, run).forEach(addOutputFlag);
+  addDrillCommands(program, run, () => ({ endpoints: context.cluster.url })).forEach(addOutputFlag);
+  addStatusCommand(program, context);
+  addDoctorCommand(program, context);
+  addTransferCommand(program, context);
+  addKillCommand(program, context);
+  addRestartCommand(program, context);
+  program.command('exit').alias('quit').summary('stop the cluster and leave').action(context.exitShell);
   // Disable the top-level `--help` only after all commands are added. Otherwise they would lose their `--help` too.
   return program.helpOption(false);
 }
@@ -71,11 +78,11 @@ function usageOf(command: Command, program: Command): string {
 
 function outputOf(command: Command, { io, format }: ShellContext): Output {
   const wanted = command.opts<ClientFlags>().output ?? format;
-  const terminal = outputFor(io, wanted);
+  const terminal = createOutput(io, wanted);
   return new Output(io.stdout, { format: terminal.format, color: hasColor(io.stdout, io.env), lines: true });
 }
 
-function missingInput(command: string): QuorateError {
+function missingInputError(command: string): QuorateError {
   const isPut = command === 'put';
   const hint = isPut ? "put KEY VALUE; an empty value is ''" : `${command} FILE`;
   return new QuorateError('INVALID_ARGUMENT', `${command} needs a ${isPut ? 'value' : 'file'}`, {
@@ -83,37 +90,37 @@ function missingInput(command: string): QuorateError {
   });
 }
 
-function addStatus(program: Command, context: ShellContext): void {
+function addStatusCommand(program: Command, context: ShellContext): void {
   addOutputFlag(program.command('status'))
     .summary('show the leader and the progress of all nodes')
     .action(async (_flags: object, command: Command) => {
       const report = await context.cluster.report();
-      await showStatus(outputOf(command, context), report, diagnose(report).findings);
+      await printStatus(outputOf(command, context), report, diagnose(report).findings);
     });
 }
 
-function addDoctor(program: Command, context: ShellContext): void {
+function addDoctorCommand(program: Command, context: ShellContext): void {
   addOutputFlag(program.command('doctor'))
     .summary('find problems of the cluster, with the command to fix each')
     .action(async (_flags: object, command: Command) => {
-      const diagnosis = await confirmedDiagnosis(() => context.cluster.report(), pause);
-      await showDiagnosis(outputOf(command, context), diagnosis);
+      const diagnosis = await pollUntilConfirmed(() => context.cluster.report(), pause);
+      await printDiagnosis(outputOf(command, context), diagnosis);
     });
 }
 
-function addTransfer(program: Command, context: ShellContext): void {
+function addTransferCommand(program: Command, context: ShellContext): void {
   addOutputFlag(program.command('transfer'))
     .summary('make another node the leader; no request fails')
     .argument('[NODE]', 'n1, n2, …; by default the node with the newest log')
-    .addOption(callFlag('--to <NODE>', 'same as the argument NODE'))
+    .addOption(plainFlag('--to <NODE>', 'same as the argument NODE'))
     .action(async (name: string | undefined, { to = name }: { readonly to?: string }, command: Command) => {
-      const reach = { endpoints: context.cluster.url };
+      const connection = { endpoints: context.cluster.url };
       const report = await context.cluster.report();
-      await transferLeadership(outputOf(command, context), reach, report, to, DEFAULT_TIMEOUT_MS);
+      await transferLeadership(outputOf(command, context), connection, report, to, DEFAULT_TIMEOUT_MS);
     });
 }
 
-function addKill(program: Command, { cluster, say }: ShellContext): void {
+function addKillCommand(program: Command, { cluster, printNotice }: ShellContext): void {
   program
     .command('kill')
     .summary('stop a node with SIGKILL, as in a crash')
@@ -122,45 +129,45 @@ function addKill(program: Command, { cluster, say }: ShellContext): void {
       for (const name of names) {
         const node = name === 'leader' ? await cluster.leader() : cluster.node(name);
         if (!node.alive) {
-          say(`${node.id} is already stopped`);
+          printNotice(`${node.id} is already stopped`);
           continue;
         }
         await node.kill();
-        say(
+        printNotice(
           `${node.id} killed${name === 'leader' ? '; it was the leader' : ''}; restart ${node.id} starts it again`,
         );
       }
     });
 }
 
-function addRestart(program: Command, { cluster, say }: ShellContext): void {
+function addRestartCommand(program: Command, { cluster, printNotice }: ShellContext): void {
   program
     .command('restart')
     .summary('restart nodes, running or stopped')
     .argument('<NODE...>', 'n1, n2, …')
     .action(async (names: readonly string[]) => {
       const nodes = names.map((name) => cluster.node(name));
-      await Promise.all(nodes.map(async (node) => say(await restarted(cluster, node))));
+      await Promise.all(nodes.map(async (node) => printNotice(await restartNode(cluster, node))));
     });
 }
 
 /** Restarts the node, and returns what to print. */
-export async function restarted<Node extends Pick<NodeProcess, 'id' | 'alive' | 'stop'>>(
+export async function restartNode<Node extends Pick<NodeProcess, 'id' | 'alive' | 'stop'>>(
   cluster: Pick<DemoCluster, 'hasMajority'> & { readonly restart: (node: Node) => Promise<void> },
   node: Node,
-  { withoutMajorityMs, mostMs } = RESTART_WAIT,
+  { withoutMajorityMs, maxMs } = RESTART_WAIT,
 ): Promise<string> {
   if (node.alive) await node.stop();
   const timers: NodeJS.Timeout[] = [];
-  const patience = new Promise<string>((resolve) => {
-    const look = (): void => {
+  const timeout = new Promise<string>((resolve) => {
+    const poll = (): void => {
       if (!cluster.hasMajority) resolve(`${node.id} is running and waits for a majority`);
     };
     const giveUp = (): void => resolve(`${node.id} is running, but not ready yet; run doctor to see why`);
-    timers.push(setInterval(look, withoutMajorityMs), setTimeout(giveUp, mostMs));
+    timers.push(setInterval(poll, withoutMajorityMs), setTimeout(giveUp, maxMs));
   });
   try {
-    return await Promise.race([cluster.restart(node).then(() => `${node.id} is running again`), patience]);
+    return await Promise.race([cluster.restart(node).then(() => `${node.id} is running again`), timeout]);
   } finally {
     for (const timer of timers) clearTimeout(timer);
   }

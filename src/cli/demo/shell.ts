@@ -4,18 +4,18 @@ import type { Interface } from 'node:readline';
 import { CommanderError } from 'commander';
 import { EXIT, exitCodeOf } from '../terminal/exit-codes.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
-import { describeFailure, hasColor, paint, toQuorateError, withHint } from '../terminal/failure.ts';
+import { formatError, hasColor, colorize, toQuorateError, withHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
-import { helpAsFlag, usageError } from '../command/parsing.ts';
-import type { QuorateError } from '../../server/cli-exports.ts';
+import { rewriteHelpCommand, toUsageError } from '../command/parsing.ts';
+import { QuorateError } from '../../server/cli-exports.ts';
 import type { DemoCluster } from './demo-cluster.ts';
-import { SHELL_COMMANDS, shellProgram } from './shell-program.ts';
+import { SHELL_COMMANDS, buildShellProgram } from './shell-program.ts';
 import type { ShellContext } from './shell-program.ts';
-import { splitWords } from './words.ts';
+import { split } from 'shlex';
 
 const HISTORY_LINES = 500;
 
-export interface ShellEnd {
+export interface ShellResult {
   /** The exit code of the first command that failed. */
   readonly code: ExitCode;
   /** The number of commands that were run, including those that failed. */
@@ -29,7 +29,7 @@ export class Shell {
   #code: ExitCode = EXIT.ok;
   #commands = 0;
   #busy = false;
-  #left = false;
+  #isClosed = false;
 
   constructor(io: Io) {
     this.#io = io;
@@ -40,22 +40,25 @@ export class Shell {
    * Runs commands until the input ends or the user exits. If the user presses Ctrl-C on an empty line or during a
    * command, it calls `interrupt`, which stops the demo.
    */
-  async run(context: Omit<ShellContext, 'say' | 'leave' | 'io'>, interrupt: () => void): Promise<ShellEnd> {
-    const say = (line: string): void => this.say(line);
-    const leave = (): void => this.close();
+  async run(
+    context: Omit<ShellContext, 'printNotice' | 'exitShell' | 'io'>,
+    interrupt: () => void,
+  ): Promise<ShellResult> {
+    const printNotice = (line: string): void => this.printNotice(line);
+    const exitShell = (): void => this.close();
     const lines = this.#open(context.cluster, interrupt);
     this.#prompt();
     // Do not `await` between opening the input and this loop: lines that arrive before the loop starts are lost.
     for await (const line of lines) {
-      if (this.#left) break;
+      if (this.#isClosed) break;
       this.#busy = true;
-      await this.#execute(line, { ...context, io: this.#io, say, leave });
+      await this.#execute(line, { ...context, io: this.#io, printNotice, exitShell });
       this.#busy = false;
-      if (this.#left) break;
+      if (this.#isClosed) break;
       this.#prompt();
     }
-    if (this.#terminal && !this.#left) this.#io.stderr.write('\n');
-    this.#left = true;
+    if (this.#terminal && !this.#isClosed) this.#io.stderr.write('\n');
+    this.#isClosed = true;
     return { code: this.#code, commands: this.#commands };
   }
 
@@ -66,8 +69,8 @@ export class Shell {
       ...(this.#terminal ? { output: this.#io.stderr } : {}),
       terminal: this.#terminal,
       historySize: HISTORY_LINES,
-      prompt: paint(hasColor(this.#io.stderr, this.#io.env), 'cyan', 'quorate> '),
-      completer: (line: string) => complete(line, cluster),
+      prompt: colorize(hasColor(this.#io.stderr, this.#io.env), 'cyan', 'quorate> '),
+      completer: (line: string) => completeInput(line, cluster),
     });
     // Readline reports Ctrl-C as this event. Ctrl-C stops the demo if the input line is empty or a command is running.
     // Otherwise it clears the input line.
@@ -87,8 +90,8 @@ export class Shell {
       const words = typed[0] === 'quorate' ? typed.slice(1) : typed;
       if (words.length === 0) return;
       this.#commands += 1;
-      const program = shellProgram(context);
-      await program.parseAsync(helpAsFlag(program, words), { from: 'user' });
+      const program = buildShellProgram(context);
+      await program.parseAsync(rewriteHelpCommand(program, words), { from: 'user' });
     } catch (thrown) {
       if (thrown instanceof CommanderError && thrown.exitCode === 0) return;
       this.#fail(thrown);
@@ -97,25 +100,25 @@ export class Shell {
 
   #fail(thrown: unknown): void {
     // Ignore errors after the shell has closed. Closing the demo's connection makes a running command fail.
-    if (this.#left) return;
+    if (this.#isClosed) return;
     const error =
       thrown instanceof CommanderError
-        ? usageError(thrown, 'help lists the commands')
-        : advisedInDemo(toQuorateError(thrown));
+        ? toUsageError(thrown, 'help lists the commands')
+        : withRestartHint(toQuorateError(thrown));
     const color = hasColor(this.#io.stderr, this.#io.env);
-    this.#io.stderr.write(describeFailure(error, false, color));
+    this.#io.stderr.write(formatError(error, false, color));
     if (this.#code === EXIT.ok) this.#code = exitCodeOf(error);
   }
 
   /** Prints a message above the line that the user is typing. */
-  say(line: string): void {
-    const typing = this.#terminal && this.#lines !== null && !this.#busy && !this.#left;
+  printNotice(line: string): void {
+    const typing = this.#terminal && this.#lines !== null && !this.#busy && !this.#isClosed;
     this.#io.stderr.write(`${typing ? '\r\u001b[K' : ''}${line}\n`);
     if (typing) this.#lines?.prompt(true);
   }
 
   close(): void {
-    this.#left = true;
+    this.#isClosed = true;
     this.#lines?.close();
   }
 
@@ -128,12 +131,12 @@ export class Shell {
  * Adds a hint about the `restart` command to UNAVAILABLE and NO_QUORUM errors. In a demo, these errors usually mean
  * that the user has stopped nodes.
  */
-function advisedInDemo(error: QuorateError): QuorateError {
+function withRestartHint(error: QuorateError): QuorateError {
   if (error.code !== 'UNAVAILABLE' && error.code !== 'NO_QUORUM') return error;
   return withHint(error, 'restart NODE starts a stopped node');
 }
 
-function complete(line: string, cluster: DemoCluster): [string[], string] {
+function completeInput(line: string, cluster: DemoCluster): [string[], string] {
   const words = line.split(/\s+/);
   const last = words.at(-1) ?? '';
   const about = words[0] ?? '';
@@ -149,4 +152,35 @@ function complete(line: string, cluster: DemoCluster): [string[], string] {
             ? [...SHELL_COMMANDS]
             : [];
   return [candidates.filter((each) => each.startsWith(last)).map((each) => `${each} `), last];
+}
+
+/**
+ * Splits a line of the demo's shell into words, with the quoting of bash:
+ *
+ *   put a 'b c'       put · a · b c
+ *   put a "b \"c\""   put · a · b "c"
+ *   put a $'b\nc'     put · a · b⏎c
+ *   # comment         (nothing)
+ */
+export function splitWords(line: string): readonly string[] {
+  const words = trySplitWords(withoutComment(line));
+  if (words !== null) return words;
+  throw new QuorateError('INVALID_ARGUMENT', 'a quote is not closed', {
+    details: { hint: `write a literal quote as \\" or \\'` },
+  });
+}
+
+/** Splits text into words by shell rules. Returns null if a quote is not closed. */
+function trySplitWords(text: string): readonly string[] | null {
+  try {
+    return split(text);
+  } catch {
+    return null;
+  }
+}
+
+/** Removes a trailing comment, which starts at the first `#` at the beginning of a word outside quotes. */
+function withoutComment(line: string): string {
+  const starts = [...line.matchAll(/(?<=^|(?<!\\)\s)#/gu)].map(({ index }) => line.slice(0, index));
+  return starts.find((before) => trySplitWords(before) !== null) ?? line;
 }

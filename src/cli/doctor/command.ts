@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { addClientFlags, readClientFlags } from '../command/client-session.ts';
+import { addClientFlags, readClientFlags } from '../command/client-flags.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
 import type { Io } from '../terminal/io.ts';
@@ -8,7 +8,7 @@ import type { Io } from '../terminal/io.ts';
 /** Longest wait for one node's status. A running node answers at once, and a hung node must not delay the report. */
 const NODE_TIMEOUT_MS = 2_000;
 
-export function addDoctor(parent: Command, io: Io, ends: (code: ExitCode) => void): Command {
+export function addDoctorCommand(parent: Command, io: Io, setExitCode: (code: ExitCode) => void): Command {
   return addClientFlags(parent.command('doctor'))
     .summary('find problems of the cluster, with the command to fix each')
     .description(
@@ -22,15 +22,19 @@ export function addDoctor(parent: Command, io: Io, ends: (code: ExitCode) => voi
         '  quorate doctor && ./restart-the-next-node.sh\n\nAll causes and thresholds: docs/doctor.md.',
     )
     .action(async (_flags: object, command: Command) => {
-      const { reach, timeoutMs, out } = readClientFlags(command, io);
-      const [{ askEveryNode }, { confirmedDiagnosis, showDiagnosis }, { isAlarm }] = await Promise.all([
-        import('../cluster/status.ts'),
-        import('./doctor.ts'),
-        import('../../health/causes.ts'),
-      ]);
+      const { connection, timeoutMs, out } = readClientFlags(command, io);
+      const [{ fetchReportOfAllNodes }, { pollUntilConfirmed, printDiagnosis }, { needsAction }] =
+        await Promise.all([
+          import('../cluster/status.ts'),
+          import('./doctor.ts'),
+          import('../../health/causes.ts'),
+        ]);
       const nodeTimeoutMs = Math.min(timeoutMs, NODE_TIMEOUT_MS);
-      const diagnosis = await confirmedDiagnosis(() => askEveryNode(reach, nodeTimeoutMs), setTimeout);
-      await showDiagnosis(out, diagnosis);
-      if (diagnosis.findings.some(isAlarm)) ends(EXIT.unhealthy);
+      const diagnosis = await pollUntilConfirmed(
+        () => fetchReportOfAllNodes(connection, nodeTimeoutMs),
+        setTimeout,
+      );
+      await printDiagnosis(out, diagnosis);
+      if (diagnosis.findings.some(needsAction)) setExitCode(EXIT.unhealthy);
     });
 }

@@ -1,14 +1,14 @@
 /** `doctor`: lists what is wrong with a cluster, the worst first, each with a command that helps. */
-import { CAUSES, type Finding, isAlarm } from '../../health/causes.ts';
-import { twoClusters } from '../../health/clusters.ts';
-import { diagnose, type Health } from '../../health/diagnose.ts';
-import { type ClusterReport, statusesOf, votersIn } from '../../health/report.ts';
+import { CAUSES, type Finding, needsAction } from '../../health/causes.ts';
+import { describeTwoClusters } from '../../health/cluster-identity.ts';
+import { diagnose, type ClusterHealth } from '../../health/diagnose.ts';
+import { type ClusterReport, statusesOf, currentVoters } from '../../health/report.ts';
 import { threshold } from '../../health/thresholds.ts';
 import { INIT_MIN_UPTIME_MS } from '../../server/cli-exports.ts';
-import { findingLines } from '../cluster/finding-lines.ts';
+import { formatFindings } from '../cluster/format-findings.ts';
 import type { Output } from '../terminal/output.ts';
 
-export interface Diagnosis extends Pick<Health, 'findings' | 'leader'> {
+export interface Diagnosis extends Pick<ClusterHealth, 'findings' | 'leader'> {
   readonly report: ClusterReport;
 }
 
@@ -16,28 +16,28 @@ export interface Diagnosis extends Pick<Health, 'findings' | 'leader'> {
  * Maximum number of times that one `doctor` run polls the cluster, once per second. The polls span more than the
  * `settledMs` threshold, which is the time that a newly started node is given to connect to its peers.
  */
-const LOOKS_MAX = 12;
+const MAX_POLLS = 12;
 
 /**
  * Polls the cluster until every problem found was also seen in the previous poll. This filters out transient problems,
  * such as an election, a restart or a short load peak. If there are problems and a node has just started, polling
  * continues until that node's uptime reaches the `settledMs` threshold.
  */
-export async function confirmedDiagnosis(
-  look: () => Promise<ClusterReport>,
+export async function pollUntilConfirmed(
+  poll: () => Promise<ClusterReport>,
   pause: (ms: number) => Promise<unknown>,
 ): Promise<Diagnosis> {
   let before: ReadonlySet<string> = new Set();
-  for (let looks = 1; ; looks += 1) {
-    const report = await look();
+  for (let polls = 1; ; polls += 1) {
+    const report = await poll();
     const { findings, leader } = diagnose(report);
-    const lasting = findings.filter((finding) => !isAlarm(finding) || before.has(nameOf(finding)));
-    if (twoClusters(report.nodes) !== null) return { report, leader, findings };
+    const lasting = findings.filter((finding) => !needsAction(finding) || before.has(findingKey(finding)));
+    if (describeTwoClusters(report.nodes) !== null) return { report, leader, findings };
     const isSure = lasting.length === findings.length && isSettled(report);
-    if (isSure || !findings.some(isAlarm) || looks === LOOKS_MAX)
+    if (isSure || !findings.some(needsAction) || polls === MAX_POLLS)
       return { report, leader, findings: lasting };
-    before = new Set(findings.map(nameOf));
-    await pause(threshold('lookAgainMs'));
+    before = new Set(findings.map(findingKey));
+    await pause(threshold('recheckMs'));
   }
 }
 
@@ -45,14 +45,14 @@ function isSettled(report: ClusterReport): boolean {
   // Empty nodes need no time to settle beyond that in which an existing cluster greets them.
   const isEmpty = statusesOf(report.nodes).every(({ awaitsInit }) => awaitsInit);
   const settledMs = isEmpty ? INIT_MIN_UPTIME_MS : threshold('settledMs');
-  return statusesOf(votersIn(report)).every(({ uptimeMs }) => uptimeMs >= settledMs);
+  return statusesOf(currentVoters(report)).every(({ uptimeMs }) => uptimeMs >= settledMs);
 }
 
-function nameOf({ cause, nodes }: Finding): string {
+function findingKey({ cause, nodes }: Finding): string {
   return [cause, ...nodes].join(' ');
 }
 
-export async function showDiagnosis(out: Output, diagnosis: Diagnosis): Promise<void> {
+export async function printDiagnosis(out: Output, diagnosis: Diagnosis): Promise<void> {
   const { findings } = diagnosis;
   if (out.format !== 'table') {
     const forms = findings.map((finding) => {
@@ -61,18 +61,18 @@ export async function showDiagnosis(out: Output, diagnosis: Diagnosis): Promise<
       const raw = [level, cause, nodes.join(','), what, command].join('\t');
       return { json: { level, ...finding }, raw, cells: [] };
     });
-    await out.many([], forms);
+    await out.printMany([], forms);
     return;
   }
-  const lines = [summary(diagnosis), ...findingLines(findings, out.color)];
+  const lines = [formatSummary(diagnosis), ...formatFindings(findings, out.color)];
   await out.write(lines.map((line) => `${line}\n`).join(''));
 }
 
-function summary({ report, leader, findings }: Diagnosis): string {
-  if (twoClusters(report.nodes) !== null) return 'Nodes of more than one cluster answer: 1 problem.';
-  const nodes = votersIn(report);
+function formatSummary({ report, leader, findings }: Diagnosis): string {
+  if (describeTwoClusters(report.nodes) !== null) return 'Nodes of more than one cluster answer: 1 problem.';
+  const nodes = currentVoters(report);
   const answered = nodes.filter(({ status }) => status !== null).length;
-  const alarms = findings.filter(isAlarm).length;
+  const alarms = findings.filter(needsAction).length;
   const verdict = alarms === 0 ? 'no problems' : `${alarms} ${alarms === 1 ? 'problem' : 'problems'}`;
   const leads = leader === null ? 'there is no leader' : `${leader} leads`;
   return `${answered} of ${nodes.length} nodes answer, ${leads}: ${verdict}.`;

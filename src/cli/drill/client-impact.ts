@@ -3,7 +3,7 @@
  * monotonic clock.
  */
 
-export interface Call {
+export interface ProbeCall {
   readonly begunAt: number;
   readonly endedAt: number;
   /** The error code, or null if the call succeeded. */
@@ -27,36 +27,36 @@ export interface ClientImpact {
 
 /**
  * Summarizes the calls that were in progress at the time `from` or began later. A gap between answers that spans `from`
- * is measured in full, starting at the last answer before `from`:
+ * is measured in full, starting at the last response before `from`:
  *
  *   answers   │ │ │ │      │ │ │ │
  *                    ^ from
  *                   └──────┘ gap
  */
-export function felt(calls: readonly Call[], from: number): ClientImpact {
+export function measureClientImpact(calls: readonly ProbeCall[], from: number): ClientImpact {
   const later = calls.filter(({ endedAt }) => endedAt >= from);
   const answered = later.filter(({ failure }) => failure === null);
-  const last = answersOf(calls)
+  const last = successTimes(calls)
     .filter((at) => at < from)
     .at(-1);
   // Find when the last call ended. If the final calls failed, the gap without answers extends to that time.
   const end = later.reduce((at, { endedAt }) => Math.max(at, endedAt), from);
-  const [first] = answersOf(later.filter(({ begunAt }) => begunAt >= from));
+  const [first] = successTimes(later.filter(({ begunAt }) => begunAt >= from));
   return {
     answered: answered.length,
-    failed: countedByCode(later),
-    gapMs: Math.round(longestGap([last ?? from, ...answersOf(later), end])),
+    failed: countFailuresByCode(later),
+    gapMs: Math.round(longestGap([last ?? from, ...successTimes(later), end])),
     firstMs: first === undefined ? null : Math.round(first - from),
     slowestMs: Math.round(answered.reduce((ms, call) => Math.max(ms, call.endedAt - call.begunAt), 0)),
   };
 }
 
 /** Returns the longest time between two answers before `until`. */
-export function gapBefore(calls: readonly Call[], until: number): number {
-  return Math.round(longestGap(answersOf(calls).filter((at) => at < until)));
+export function longestGapBefore(calls: readonly ProbeCall[], until: number): number {
+  return Math.round(longestGap(successTimes(calls).filter((at) => at < until)));
 }
 
-function answersOf(calls: readonly Call[]): readonly number[] {
+function successTimes(calls: readonly ProbeCall[]): readonly number[] {
   const answered = calls.filter(({ failure }) => failure === null);
   return answered.map(({ endedAt }) => endedAt).toSorted((a, b) => a - b);
 }
@@ -65,7 +65,7 @@ function longestGap(marks: readonly number[]): number {
   return marks.reduce((longest, mark, place) => Math.max(longest, mark - (marks[place - 1] ?? mark)), 0);
 }
 
-function countedByCode(calls: readonly Call[]): Readonly<Record<string, number>> {
+function countFailuresByCode(calls: readonly ProbeCall[]): Readonly<Record<string, number>> {
   const counts = new Map<string, number>();
   for (const { failure } of calls) {
     if (failure !== null) counts.set(failure, (counts.get(failure) ?? 0) + 1);
@@ -73,6 +73,6 @@ function countedByCode(calls: readonly Call[]): Readonly<Record<string, number>>
   return Object.fromEntries(counts);
 }
 
-export function sumOf(counts: Readonly<Record<string, number>>): number {
+export function sumCounts(counts: Readonly<Record<string, number>>): number {
   return Object.values(counts).reduce((sum, count) => sum + count, 0);
 }

@@ -2,48 +2,50 @@
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import { QuorateError } from '../../server/cli-exports.ts';
-import { callFlag, duration, oneOf } from '../command/flags.ts';
-import type { Reach } from '../cluster/http-request.ts';
-import { FAULT_MS, FAULTS, type FaultName } from '../../server/contract/faults.ts';
-import type { RunWithSession } from '../command/session.ts';
+import { plainFlag, parseDuration, choiceParser } from '../command/flags.ts';
+import type { ConnectionSettings } from '../cluster/http-request.ts';
+import { FAULT_MS, FAULTS, type FaultName } from '../../server/host/faults.ts';
+import type { RunWithClient } from '../command/context.ts';
 
 interface DrillFlags {
   readonly for?: number;
   readonly dryRun?: boolean;
 }
 
-/** Defines `drill` and `report`. `reachOf` returns the endpoints and credentials that a command's flags specify. */
-export function addDrill(
+/**
+ * Defines `drill` and `report`. `connectionOf` returns the endpoints and credentials that a command's flags specify.
+ */
+export function addDrillCommands(
   parent: Command,
-  run: RunWithSession,
-  reachOf: (command: Command) => Reach,
+  run: RunWithClient,
+  connectionOf: (command: Command) => ConnectionSettings,
 ): readonly Command[] {
   const drill = parent
     .command('drill')
     .summary('make the leader fail for some seconds, and measure the effect on clients')
     .description(
-      'Make the leader fail for a few seconds, and measure how long clients get no answer to writes and reads (RTO) ' +
+      'Make the leader fail for a few seconds, and measure how long clients get no response to writes and reads (RTO) ' +
         'and whether an acknowledged write is lost (RPO). The nodes must run with --drills, as those of quorate ' +
         'demo do. A drill is refused unless all nodes are running, caught up and in the same state, the cluster ' +
         'can tolerate the loss of one node, and the last drill was at least ten seconds ago.',
     )
-    .argument('[FAULT]', FAULTS.join(' or '), oneOf(...FAULTS))
+    .argument('[FAULT]', FAULTS.join(' or '), choiceParser(...FAULTS))
     .addOption(
-      callFlag(
+      plainFlag(
         '--for <TIME>',
-        `duration of the fault; at most ${FAULT_MS.max / 1_000}s, default ${FAULT_MS.usual / 1_000}s`,
-        faultTime,
+        `duration of the fault; at most ${FAULT_MS.max / 1_000}s, default ${FAULT_MS.default / 1_000}s`,
+        parseFaultDuration,
       ),
     )
-    .addOption(callFlag('--dry-run', 'only show whether a drill is possible, and what would happen'))
+    .addOption(plainFlag('--dry-run', 'only show whether a drill is possible, and what would happen'))
     .addHelpText('after', DRILL_HELP)
     .action(async (fault: FaultName | undefined, flags: DrillFlags, command: Command) => {
       if (fault === undefined)
         throw new QuorateError('INVALID_ARGUMENT', `FAULT is required: ${FAULTS.join(' or ')}`);
       await run(command, async (session) => {
-        const { drill: conduct } = await import('./run-drill.ts');
-        const order = { fault, forMs: flags.for ?? FAULT_MS.usual };
-        await conduct(session, reachOf(command), order, flags.dryRun === true);
+        const { runDrill } = await import('./run-drill.ts');
+        const faultRequest = { fault, forMs: flags.for ?? FAULT_MS.default };
+        await runDrill(session, connectionOf(command), faultRequest, flags.dryRun === true);
       });
     });
   const report = parent
@@ -60,20 +62,20 @@ export function addDrill(
     )
     .action(async (_flags: object, command: Command) => {
       await run(command, async ({ db, out }) => {
-        const [{ drillsIn }, { failoversIn }, { showReport }] = await Promise.all([
+        const [{ readDrills }, { readFailovers }, { printReport }] = await Promise.all([
           import('./records.ts'),
           import('./failovers.ts'),
-          import('./show.ts'),
+          import('./print-results.ts'),
         ]);
-        const drills = await drillsIn(db);
-        await showReport(out, { drills, failovers: await failoversIn(db, drills) }, Date.now());
+        const drills = await readDrills(db);
+        await printReport(out, { drills, failovers: await readFailovers(db, drills) }, Date.now());
       });
     });
   return [drill, report];
 }
 
-function faultTime(text: string): number {
-  const ms = duration(text);
+function parseFaultDuration(text: string): number {
+  const ms = parseDuration(text);
   if (ms >= FAULT_MS.min && ms <= FAULT_MS.max) return ms;
   throw new InvalidArgumentError(`it must be a time from ${FAULT_MS.min}ms to ${FAULT_MS.max / 1_000}s.`);
 }

@@ -21,7 +21,7 @@ const recordSchema = v.object({
 export type FailoverRecord = v.InferOutput<typeof recordSchema> & { readonly at: string };
 
 /** Returns the recorded failovers that no drill caused, oldest first. Records that cannot be parsed are skipped. */
-export async function failoversIn(
+export async function readFailovers(
   db: Db,
   drills: readonly Pick<DrillRecord, 'node' | 'term'>[],
 ): Promise<readonly FailoverRecord[]> {
@@ -37,7 +37,7 @@ export async function failoversIn(
   return records;
 }
 
-export interface Reliability {
+export interface ReliabilityStats {
   readonly count: number;
   /** The time from the first recorded failover until now; null if no failover is recorded. */
   readonly periodMs: number | null;
@@ -55,7 +55,7 @@ export interface Reliability {
  *
  *   ▁▁▔▔▔▔▔▔▔▔▁▔▔▔▔▔▔▁▁▁▔▔▔▔▔▔▔▔▔ now      ▁ without service
  */
-export function reliability(records: readonly FailoverRecord[], now: number): Reliability {
+export function computeReliability(records: readonly FailoverRecord[], now: number): ReliabilityStats {
   const [first] = records;
   const count = records.length;
   if (first === undefined) return { count, periodMs: null, mtbfMs: null, mttrMs: null, availability: null };

@@ -6,11 +6,11 @@ import { text } from 'node:stream/consumers';
 import * as v from 'valibot';
 import { ERROR_CODES, QuorateError } from '../../server/cli-exports.ts';
 import type { ErrorCode } from '../../server/cli-exports.ts';
-import { askAt } from '../cluster/http-request.ts';
-import type { Reach } from '../cluster/http-request.ts';
-import type { FaultName } from '../../server/contract/faults.ts';
+import { sendHttpRequest } from '../cluster/http-request.ts';
+import type { ConnectionSettings } from '../cluster/http-request.ts';
+import type { FaultName } from '../../server/host/faults.ts';
 
-export interface Order {
+export interface FaultRequest {
   readonly fault: FaultName;
   readonly forMs: number;
 }
@@ -18,7 +18,7 @@ export interface Order {
 /** Timeout of the drill request. It exceeds the node's own timeout, so that the node's error arrives first. */
 const TIMEOUT_MS = 5_000;
 
-const begunSchema = v.object({
+const startedDrillSchema = v.object({
   fault: v.string(),
   node: v.string(),
   term: v.number(),
@@ -27,49 +27,63 @@ const begunSchema = v.object({
   key: v.string(),
 });
 
-export type Begun = v.InferOutput<typeof begunSchema>;
+export type StartedDrill = v.InferOutput<typeof startedDrillSchema>;
 
-const refusalSchema = v.object({
-  code: v.picklist(Object.keys(ERROR_CODES).filter(isCode)),
+const rejectionSchema = v.object({
+  code: v.picklist(Object.keys(ERROR_CODES).filter(isErrorCode)),
   message: v.string(),
   details: v.object({ hint: v.optional(v.string()), retryAfterMs: v.optional(v.number()) }),
 });
 
-/** Asks the leader whether a drill could begin now, without starting one. Rejects with DRILL_REFUSED if not. */
-export async function mayBegin(reach: Reach, client: string, order: Order): Promise<void> {
-  await answerTo(reach, client, order, true);
+/** Asks the leader whether a drill could begin now, without starting one. Rejects with DRILL_REJECTED if not. */
+export async function checkDrillAllowed(
+  connection: ConnectionSettings,
+  client: string,
+  faultRequest: FaultRequest,
+): Promise<void> {
+  await postDrillRequest(connection, client, faultRequest, true);
 }
 
 /**
- * Asks the leader to inject the drill's fault. The fault begins when this resolves. Rejects with DRILL_REFUSED if the
+ * Asks the leader to inject the drill's fault. The fault begins when this resolves. Rejects with DRILL_REJECTED if the
  * leader refuses.
  */
-export async function begin(reach: Reach, client: string, order: Order): Promise<Begun> {
-  return v.parse(v.pipe(v.string(), v.parseJson(), begunSchema), await answerTo(reach, client, order, false));
+export async function injectFault(
+  connection: ConnectionSettings,
+  client: string,
+  faultRequest: FaultRequest,
+): Promise<StartedDrill> {
+  return v.parse(
+    v.pipe(v.string(), v.parseJson(), startedDrillSchema),
+    await postDrillRequest(connection, client, faultRequest, false),
+  );
 }
 
-async function answerTo(
-  reach: Reach,
+async function postDrillRequest(
+  connection: ConnectionSettings,
   client: string,
-  { fault, forMs }: Order,
+  { fault, forMs }: FaultRequest,
   dryRun: boolean,
 ): Promise<string> {
   const path = `/v1/drill?fault=${fault}&forMs=${forMs}&dryRun=${dryRun}`;
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    askAt(reach, client, path, AbortSignal.timeout(TIMEOUT_MS), resolve, 'POST').on('error', reject);
+    sendHttpRequest(connection, client, path, AbortSignal.timeout(TIMEOUT_MS), resolve, 'POST').on(
+      'error',
+      reject,
+    );
   });
   const body = await text(response);
   if (response.statusCode === 200) return body;
-  const refusal = v.safeParse(v.pipe(v.string(), v.parseJson(), refusalSchema), body);
-  if (!refusal.success) {
+  const rejection = v.safeParse(v.pipe(v.string(), v.parseJson(), rejectionSchema), body);
+  if (!rejection.success) {
     const why = `${client} answers HTTP ${response.statusCode}: ${body.trim()}`;
     throw new QuorateError('UNAVAILABLE', why, { details: { hint: 'is it a node of an older version?' } });
   }
-  const { code, message, details } = refusal.output;
-  const told = Object.fromEntries(Object.entries(details).filter(([, fact]) => fact !== undefined));
-  throw new QuorateError(code, message, { outcome: 'not-applied', details: told });
+  const { code, message, details } = rejection.output;
+  const givenDetails = Object.fromEntries(Object.entries(details).filter(([, fact]) => fact !== undefined));
+  throw new QuorateError(code, message, { outcome: 'not-applied', details: givenDetails });
 }
 
-function isCode(name: string): name is ErrorCode {
+function isErrorCode(name: string): name is ErrorCode {
   return Object.hasOwn(ERROR_CODES, name);
 }

@@ -2,9 +2,9 @@
 import * as v from 'valibot';
 import type { Db } from '../../client/index.ts';
 import { DRILLS_PREFIX } from '../../server/cli-exports.ts';
-import { sumOf } from './client-impact.ts';
+import { sumCounts } from './client-impact.ts';
 
-const feltSchema = v.object({
+const clientImpactSchema = v.object({
   answered: v.number(),
   failed: v.record(v.string(), v.number()),
   gapMs: v.number(),
@@ -31,8 +31,8 @@ const measuredSchema = v.object({
   lostWrites: v.number(),
   doubleWrites: v.number(),
   staleReads: v.number(),
-  writes: feltSchema,
-  reads: feltSchema,
+  writes: clientImpactSchema,
+  reads: clientImpactSchema,
   /** The longest time that the measuring process itself did not run. */
   pausedMs: v.number(),
 });
@@ -46,26 +46,26 @@ const recordSchema = v.object({
   measured: v.optional(v.nullable(measuredSchema), null),
 });
 
-export type Measured = v.InferOutput<typeof measuredSchema>;
+export type DrillMeasurements = v.InferOutput<typeof measuredSchema>;
 export type DrillRecord = v.InferOutput<typeof recordSchema> & { readonly at: string };
 
 /** Returns the recorded drills, oldest first. Records that cannot be parsed are skipped. */
-export async function drillsIn(db: Db): Promise<readonly DrillRecord[]> {
+export async function readDrills(db: Db): Promise<readonly DrillRecord[]> {
   const records: DrillRecord[] = [];
   for await (const entry of db.scan({ prefix: DRILLS_PREFIX })) {
     const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), recordSchema), entry.text());
-    const at = dateIn(entry.key);
+    const at = startTimeOfKey(entry.key);
     if (parsed.success && !Number.isNaN(Date.parse(at))) records.push({ at, ...parsed.output });
   }
   return records;
 }
 
 /** Returns when the drill with this key began. */
-export function dateIn(key: string): string {
+export function startTimeOfKey(key: string): string {
   return key.slice(DRILLS_PREFIX.length);
 }
 
-export interface Sums {
+export interface DrillSummary {
   readonly count: number;
   readonly measured: number;
   /** The median RTO of the measured drills; null if no drill was measured. */
@@ -77,7 +77,7 @@ export interface Sums {
   readonly lastAgoMs: number | null;
 }
 
-export function summed(records: readonly DrillRecord[], now: number): Sums {
+export function summarizeDrills(records: readonly DrillRecord[], now: number): DrillSummary {
   const measured = records.flatMap((record) => (record.measured === null ? [] : [record.measured]));
   const gaps = measured.map(({ rtoMs }) => rtoMs).toSorted((a, b) => a - b);
   const last = records.at(-1);
@@ -87,14 +87,14 @@ export function summed(records: readonly DrillRecord[], now: number): Sums {
     medianRtoMs: median(gaps),
     worstRtoMs: gaps.at(-1) ?? null,
     lostWrites: measured.reduce((sum, { lostWrites }) => sum + lostWrites, 0),
-    failedCalls: measured.reduce((sum, each) => sum + failedIn(each), 0),
+    failedCalls: measured.reduce((sum, each) => sum + countFailedCalls(each), 0),
     // Never negative, even if this machine's clock is behind the clock of the node that recorded the drill.
     lastAgoMs: last === undefined ? null : Math.max(0, now - Date.parse(last.at)),
   };
 }
 
-export function failedIn({ writes, reads }: Pick<Measured, 'writes' | 'reads'>): number {
-  return sumOf(writes.failed) + sumOf(reads.failed);
+export function countFailedCalls({ writes, reads }: Pick<DrillMeasurements, 'writes' | 'reads'>): number {
+  return sumCounts(writes.failed) + sumCounts(reads.failed);
 }
 
 /** Returns the median of sorted values, rounded; null if there are none. */

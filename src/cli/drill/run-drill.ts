@@ -7,106 +7,112 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { QuorateError } from '../../server/cli-exports.ts';
-import { unhealthy } from '../../health/diagnose.ts';
-import { askCluster } from '../cluster/status.ts';
-import type { ClusterReport, NodeReport } from '../../health/report.ts';
+import { unhealthyReason } from '../../health/diagnose.ts';
+import { fetchClusterReport, fetchNodeStatus } from '../cluster/status.ts';
+import { type ClusterReport, type NodeReport, currentVoters } from '../../health/report.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
-import type { Reach } from '../cluster/http-request.ts';
-import { felt, gapBefore } from './client-impact.ts';
-import { leaderToStrike } from './preconditions.ts';
-import { begin, mayBegin } from './fault-request.ts';
-import type { Order } from './fault-request.ts';
-import { Probe } from './probe.ts';
-import { dateIn } from './records.ts';
-import type { DrillRecord, Measured } from './records.ts';
-import { deedOf, showDrill } from './show.ts';
-import { watchSuccession } from './election-watch.ts';
-import type { ElectionWatch } from './election-watch.ts';
-import type { KeySession } from '../command/session.ts';
+import type { ConnectionSettings } from '../cluster/http-request.ts';
+import { measureClientImpact, longestGapBefore } from './client-impact.ts';
+import { injectFault, checkDrillAllowed } from './fault-request.ts';
+import type { FaultRequest } from './fault-request.ts';
+import { ProbeClient } from './probe-client.ts';
+import { startTimeOfKey } from './records.ts';
+import type { DrillRecord, DrillMeasurements } from './records.ts';
+import { describeFault, printDrill } from './print-results.ts';
+import type { CommandContext } from '../command/context.ts';
 
 const STATUS_TIMEOUT_MS = 2_000;
 /** How long the test client runs before the fault, to measure normal response times for comparison. */
-const BEFORE_MS = 1_000;
-const AFTER_MS = 500;
+const BASELINE_MS = 1_000;
+const AFTER_FAULT_MS = 500;
 /** How long the drill waits after the fault for the cluster to become healthy, before it reports a failed recovery. */
-const WHOLE_AGAIN_MS = 15_000;
-const LOOK_AGAIN_MS = 100;
+const RECOVERY_TIMEOUT_MS = 15_000;
+const RECOVERY_POLL_MS = 100;
 
-type Session = Pick<KeySession, 'db' | 'out' | 'say' | 'interrupt' | 'ends'>;
+type DrillContext = Pick<CommandContext, 'db' | 'out' | 'printNotice' | 'interrupt' | 'setExitCode'>;
 
-interface Scene {
-  readonly reach: Reach;
+interface DrillTarget {
+  readonly connection: ConnectionSettings;
   /** The status before the fault. */
   readonly report: ClusterReport;
   readonly leader: NodeReport;
 }
 
-export async function drill(session: Session, reach: Reach, order: Order, dryRun: boolean): Promise<void> {
-  const { out, say, ends } = session;
-  const report = await askCluster(reach, STATUS_TIMEOUT_MS);
-  const leader = leaderToStrike(report);
-  await mayBegin(reach, leader.client, order);
-  const deed = `the leader ${leader.id} ${deedOf(order)}`;
-  if (dryRun) return say(`a drill is possible now: ${deed}, and the other nodes elect a new leader`);
-  say(`starting in 1 s: ${deed}`);
-  const { record, complaint } = await conduct(session, order, { reach, report, leader });
-  await showDrill(out, record);
-  if (complaint !== null) say(`the cluster has not recovered: ${complaint}`);
-  if (complaint !== null || isWrong(record.measured)) ends(EXIT.unhealthy);
+export async function runDrill(
+  session: DrillContext,
+  connection: ConnectionSettings,
+  faultRequest: FaultRequest,
+  dryRun: boolean,
+): Promise<void> {
+  const { out, printNotice, setExitCode } = session;
+  const report = await fetchClusterReport(connection, STATUS_TIMEOUT_MS);
+  const leader = requireLeaderForDrill(report);
+  await checkDrillAllowed(connection, leader.client, faultRequest);
+  const description = `the leader ${leader.id} ${describeFault(faultRequest)}`;
+  if (dryRun)
+    return printNotice(`a drill is possible now: ${description}, and the other nodes elect a new leader`);
+  printNotice(`starting in 1 s: ${description}`);
+  const { record, problem } = await injectAndMeasure(session, faultRequest, { connection, report, leader });
+  await printDrill(out, record);
+  if (problem !== null) printNotice(`the cluster has not recovered: ${problem}`);
+  if (problem !== null || hasConsistencyViolation(record.measured)) setExitCode(EXIT.unhealthy);
 }
 
 /** Whether the drill saw lost writes, duplicated writes or stale reads. A correct cluster never shows any of them. */
-function isWrong({ lostWrites, doubleWrites, staleReads }: Measured): boolean {
+function hasConsistencyViolation({ lostWrites, doubleWrites, staleReads }: DrillMeasurements): boolean {
   return lostWrites + doubleWrites + staleReads > 0;
 }
 
-interface Conducted {
-  readonly record: DrillRecord & { readonly measured: Measured };
-  /** Why the cluster was still unhealthy after `WHOLE_AGAIN_MS`; null if it recovered. */
-  readonly complaint: string | null;
+interface DrillResult {
+  readonly record: DrillRecord & { readonly measured: DrillMeasurements };
+  /** Why the cluster was still unhealthy after `RECOVERY_TIMEOUT_MS`; null if it recovered. */
+  readonly problem: string | null;
 }
 
-async function conduct(
-  { db, say, interrupt }: Session,
-  order: Order,
-  { reach, report, leader }: Scene,
-): Promise<Conducted> {
-  const probe = await Probe.begin(db);
+async function injectAndMeasure(
+  { db, printNotice, interrupt }: DrillContext,
+  faultRequest: FaultRequest,
+  { connection, report, leader }: DrillTarget,
+): Promise<DrillResult> {
+  const probe = await ProbeClient.start(db);
   try {
-    await passed(BEFORE_MS, interrupt, 'not-applied');
-    const { key, ...facts } = await begin(reach, leader.client, order);
-    const struckAt = performance.now();
+    await sleepOrThrow(BASELINE_MS, interrupt, 'not-applied');
+    const { key, ...facts } = await injectFault(connection, leader.client, faultRequest);
+    const faultAt = performance.now();
     const end = new AbortController();
-    const watching = watchSuccession(reach, report, struckAt, end.signal);
-    let complaint: string | null = null;
+    const watching = watchElection(connection, report, faultAt, end.signal);
+    let problem: string | null = null;
     try {
-      await passed(order.forMs + AFTER_MS, interrupt, 'applied');
-      complaint = await wholeAgain(reach, interrupt);
+      await sleepOrThrow(faultRequest.forMs + AFTER_FAULT_MS, interrupt, 'applied');
+      problem = await waitForRecovery(connection, interrupt);
     } catch (error) {
-      if (interrupt?.aborted === true) say(`${leader.id} recovers by itself at the end of the drill`);
+      if (interrupt?.aborted === true) printNotice(`${leader.id} recovers by itself at the end of the drill`);
       throw error;
     } finally {
       end.abort();
       await watching;
     }
-    const measured = await measuredBy(probe, struckAt, await watching);
+    const measured = await collectMeasurements(probe, faultAt, await watching);
     await db.put(key, JSON.stringify({ ...facts, measured }), { ifPresent: true });
-    return { record: { at: dateIn(key), ...facts, measured }, complaint };
+    return { record: { at: startTimeOfKey(key), ...facts, measured }, problem };
   } finally {
     await probe.remove();
   }
 }
 
 /**
- * Waits until the cluster is healthy again, and returns null. If it is still unhealthy after `WHOLE_AGAIN_MS`, returns
- * the reason.
+ * Waits until the cluster is healthy again, and returns null. If it is still unhealthy after `RECOVERY_TIMEOUT_MS`,
+ * returns the reason.
  */
-async function wholeAgain(reach: Reach, interrupt: AbortSignal | null): Promise<string | null> {
-  const until = performance.now() + WHOLE_AGAIN_MS;
+async function waitForRecovery(
+  connection: ConnectionSettings,
+  interrupt: AbortSignal | null,
+): Promise<string | null> {
+  const until = performance.now() + RECOVERY_TIMEOUT_MS;
   for (;;) {
-    const complaint = unhealthy(await askCluster(reach, STATUS_TIMEOUT_MS));
-    if (complaint === null || performance.now() > until) return complaint;
-    await passed(LOOK_AGAIN_MS, interrupt, 'applied');
+    const problem = unhealthyReason(await fetchClusterReport(connection, STATUS_TIMEOUT_MS));
+    if (problem === null || performance.now() > until) return problem;
+    await sleepOrThrow(RECOVERY_POLL_MS, interrupt, 'applied');
   }
 }
 
@@ -114,7 +120,7 @@ async function wholeAgain(reach: Reach, interrupt: AbortSignal | null): Promise<
  * Sleeps for `ms`. If the user interrupts, rejects with an ABORTED error that carries `outcome`, which tells the user
  * whether the drill's fault was already injected.
  */
-async function passed(
+async function sleepOrThrow(
   ms: number,
   interrupt: AbortSignal | null,
   outcome: QuorateError['outcome'],
@@ -124,15 +130,19 @@ async function passed(
   });
 }
 
-async function measuredBy(probe: Probe, struckAt: number, succession: ElectionWatch): Promise<Measured> {
+async function collectMeasurements(
+  probe: ProbeClient,
+  faultAt: number,
+  election: ElectionTiming,
+): Promise<DrillMeasurements> {
   await probe.stop();
-  const { lost, twice } = await probe.kept();
-  const writes = felt(probe.writes, struckAt);
-  const reads = felt(probe.reads, struckAt);
+  const { lost, twice } = await probe.verifyWrites();
+  const writes = measureClientImpact(probe.writes, faultAt);
+  const reads = measureClientImpact(probe.reads, faultAt);
   return {
-    ...succession,
+    ...election,
     rtoMs: Math.max(writes.gapMs, reads.gapMs, writes.slowestMs, reads.slowestMs),
-    usualGapMs: Math.max(gapBefore(probe.writes, struckAt), gapBefore(probe.reads, struckAt)),
+    usualGapMs: Math.max(longestGapBefore(probe.writes, faultAt), longestGapBefore(probe.reads, faultAt)),
     acknowledgedWrites: probe.acknowledged,
     lostWrites: lost.length,
     doubleWrites: twice.length,
@@ -141,4 +151,69 @@ async function measuredBy(probe: Probe, struckAt: number, succession: ElectionWa
     reads,
     pausedMs: probe.pausedMs,
   };
+}
+
+// Checks whether the cluster can survive a drill, as far as its status shows. The leader makes its own check too.
+
+/** A node that is more entries behind than this prevents a drill. Normal replication lag is far smaller. */
+const MAX_ENTRIES_BEHIND = 1_000;
+const MIN_VOTERS = 3;
+
+/** Returns why no drill may begin now, or null if it may. */
+export function drillRejectionReason(report: ClusterReport): string | null {
+  const { leader } = report;
+  const nodes = currentVoters(report);
+  const problem = unhealthyReason(report);
+  if (problem !== null) return problem;
+  if (nodes.length < MIN_VOTERS) return `a cluster of ${nodes.length} does not tolerate the loss of one node`;
+  const committed = nodes.find(({ id }) => id === leader)?.status?.commitIndex ?? 0;
+  const behind = nodes.filter(({ status }) => committed - (status?.appliedIndex ?? 0) > MAX_ENTRIES_BEHIND);
+  return behind.length === 0 ? null : `not caught up: ${behind.map(({ id }) => id).join(', ')}`;
+}
+
+/** Returns the leader, on which the drill will cause the fault. Throws DRILL_REJECTED if the cluster is not fit. */
+export function requireLeaderForDrill(report: ClusterReport): NodeReport {
+  const why = drillRejectionReason(report);
+  const leader = report.nodes.find(({ id }) => id === report.leader);
+  if (why === null && leader !== undefined) return leader;
+  throw new QuorateError('DRILL_REJECTED', `no drill now: ${why ?? 'there is no leader'}`, {
+    details: { hint: 'quorate status shows the state of the nodes' },
+  });
+}
+
+// Watches how the other nodes replace the failed leader.
+
+const ELECTION_POLL_MS = 10;
+const NODE_TIMEOUT_MS = 1_000;
+
+/** How the leader was replaced. Times are milliseconds since the fault; null for an event that was not observed. */
+interface ElectionTiming {
+  /** When another node first suspected that the leader had failed. */
+  readonly noticedMs: number | null;
+  /** When one of the other nodes first reported a new leader, which may be that node itself. */
+  readonly electedMs: number | null;
+  readonly leader: string | null;
+}
+
+/** Polls the status of the other nodes until one of them reports a new leader, or `end` aborts. */
+async function watchElection(
+  connection: ConnectionSettings,
+  { nodes, leader, term }: ClusterReport,
+  faultAt: number,
+  end: AbortSignal,
+): Promise<ElectionTiming> {
+  let seen: ElectionTiming = { noticedMs: null, electedMs: null, leader: null };
+  const watch = async (client: string): Promise<void> => {
+    while (seen.leader === null && !end.aborted) {
+      const { status } = await fetchNodeStatus(connection, client, NODE_TIMEOUT_MS);
+      const ms = Math.round(performance.now() - faultAt);
+      const isNew = status !== null && (status.term > term || status.leader !== leader);
+      if (isNew && seen.noticedMs === null) seen = { ...seen, noticedMs: ms };
+      if (isNew && status.leader !== null && seen.leader === null)
+        seen = { ...seen, electedMs: ms, leader: status.leader };
+      await pause(ELECTION_POLL_MS);
+    }
+  };
+  await Promise.all(nodes.filter(({ id }) => id !== leader).map(({ client }) => watch(client)));
+  return seen;
 }

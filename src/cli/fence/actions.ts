@@ -2,39 +2,44 @@
 import type { Db, FencedPrefixInfo } from '../../client/index.ts';
 import { keyBytes } from '../../client/arguments/keys.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
-import { cellOf, jsonOf } from '../terminal/bytes-text.ts';
-import { endAll, ofCaller } from '../terminal/callers-rows.ts';
-import type { Output, Shown } from '../terminal/output.ts';
+import { bytesToCell, bytesToJson } from '../terminal/bytes-text.ts';
+import { removeInBatches, filterByPrincipal } from '../terminal/principal-rows.ts';
+import type { Output, OutputRow } from '../terminal/output.ts';
 
-export async function set(db: Db, out: Output, prefix: string, lock: string): Promise<void> {
+export async function setFence(db: Db, out: Output, prefix: string, lock: string): Promise<void> {
   await db.fences.set(prefix, { lock });
-  const sentence = `writes under ${cellOf(keyBytes(prefix, undefined))} now need the token of the lock`;
-  await out.one({ json: { prefix, lock }, raw: prefix, cells: [sentence] });
+  const sentence = `writes under ${bytesToCell(keyBytes(prefix, undefined))} now need the token of the lock`;
+  await out.printOne({ json: { prefix, lock }, raw: prefix, cells: [sentence] });
 }
 
-export async function list(db: Db, out: Output, caller: string | undefined): Promise<void> {
-  await out.many(['PREFIX', 'TICKETS', 'CALLER'], shown(ofCaller(db.fences.list(), caller)));
+export async function listFences(db: Db, out: Output, principal: string | undefined): Promise<void> {
+  await out.printMany(
+    ['PREFIX', 'WAIT QUEUE', 'PRINCIPAL'],
+    toFenceRows(filterByPrincipal(db.fences.list(), principal)),
+  );
 }
 
-async function* shown(fences: AsyncIterable<FencedPrefixInfo>): AsyncGenerator<Shown> {
-  for await (const { prefix, line, caller } of fences) {
-    const [prefixBytes, lineBytes] = [keyBytes(prefix, undefined), keyBytes(line, undefined)];
+async function* toFenceRows(fences: AsyncIterable<FencedPrefixInfo>): AsyncGenerator<OutputRow> {
+  for await (const { prefix, waitQueue, principal } of fences) {
+    const [prefixBytes, waitQueueBytes] = [keyBytes(prefix, undefined), keyBytes(waitQueue, undefined)];
     yield {
-      json: { prefix: jsonOf(prefixBytes), line: jsonOf(lineBytes), caller },
-      raw: Buffer.concat([prefixBytes, Buffer.from('\t'), lineBytes]),
-      cells: [cellOf(prefixBytes), cellOf(lineBytes), cellOf(Buffer.from(caller))],
+      json: { prefix: bytesToJson(prefixBytes), waitQueue: bytesToJson(waitQueueBytes), principal },
+      raw: Buffer.concat([prefixBytes, Buffer.from('\t'), waitQueueBytes]),
+      cells: [bytesToCell(prefixBytes), bytesToCell(waitQueueBytes), bytesToCell(Buffer.from(principal))],
     };
   }
 }
 
-export async function remove(db: Db, out: Output, prefix: string): Promise<void> {
+export async function removeFence(db: Db, out: Output, prefix: string): Promise<void> {
   if (!(await db.fences.remove(prefix))) {
-    throw new QuorateError('NOT_FOUND', `${cellOf(keyBytes(prefix, undefined))} is not fenced`);
+    throw new QuorateError('NOT_FOUND', `${bytesToCell(keyBytes(prefix, undefined))} is not fenced`);
   }
-  await out.one({ json: { prefix }, raw: prefix, cells: ['writes no longer need a fencing token'] });
+  await out.printOne({ json: { prefix }, raw: prefix, cells: ['writes no longer need a fencing token'] });
 }
 
-export async function removeAllOf(db: Db, out: Output, caller: string): Promise<void> {
-  const removed = await endAll(ofCaller(db.fences.list(), caller), ({ prefix }) => db.fences.remove(prefix));
-  await out.one({ json: { removed }, raw: String(removed), cells: [`removed ${removed} fences`] });
+export async function removeFencesOfPrincipal(db: Db, out: Output, principal: string): Promise<void> {
+  const removed = await removeInBatches(filterByPrincipal(db.fences.list(), principal), ({ prefix }) =>
+    db.fences.remove(prefix),
+  );
+  await out.printOne({ json: { removed }, raw: String(removed), cells: [`removed ${removed} fences`] });
 }

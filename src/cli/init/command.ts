@@ -5,19 +5,19 @@ import {
   addOutputFlag,
   type ClientFlags,
   readClientFlags,
-} from '../command/client-session.ts';
-import { duration, flag } from '../command/flags.ts';
+} from '../command/client-flags.ts';
+import { parseDuration, envFlag } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 
-/** Longer than for other commands, because `init` often follows the start of the nodes at once. */
+/** Longer than for other commands, because `runInit` often follows the start of the nodes at once. */
 const TIMEOUT_MS = 30_000;
 
-export function addInit(parent: Command, io: Io): Command {
+export function addInitCommand(parent: Command, io: Io): Command {
   const command = addEndpointsFlag(parent.command('init')).addOption(
-    flag(
+    envFlag(
       '--timeout <TIME>',
       `how long to wait for nodes that are starting; default ${TIMEOUT_MS / 1_000}s`,
-      duration,
+      parseDuration,
     ),
   );
   return addOutputFlag(command)
@@ -28,10 +28,10 @@ export function addInit(parent: Command, io: Io): Command {
     )
     .addHelpText('after', INIT_HELP)
     .action(async () => {
-      const { reach, out } = readClientFlags(command, io);
+      const { connection, out } = readClientFlags(command, io);
       const { timeout = TIMEOUT_MS } = command.opts<ClientFlags>();
-      const { init } = await import('./init.ts');
-      await init({ reach, out, io, timeoutMs: timeout });
+      const { runInit } = await import('./init.ts');
+      await runInit({ connection, out, io, timeoutMs: timeout });
     });
 }
 
@@ -42,7 +42,7 @@ a service, a job or a hook: if nodes lose their data while the other members are
 It waits until every node has run for ${INIT_MIN_UPTIME_MS / 1_000} s, so that the members of an existing cluster can reach them first. With TLS it
 needs a client certificate; an access token is not enough.
 
-Exit codes: 0 founded now or before, 4 an empty node knows of an existing cluster (INIT_REFUSED), 5 a node is missing
+Exit codes: 0 founded now or before, 4 an empty node knows of an existing cluster (INIT_REJECTED), 5 a node is missing
 or has other settings (NOT_FOUNDED, UNAVAILABLE), 6 interrupted: repeat it.
 
 Examples:

@@ -1,29 +1,29 @@
-/** `init`: founds a cluster, waits for its first leader, and prints the result. */
+/** `runInit`: founds a cluster, waits for its first leader, and prints the result. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { askEndpoints, foundCluster } from '../cluster/found-cluster.ts';
-import type { Reach } from '../cluster/http-request.ts';
-import type { KnownStatus } from '../../health/status.ts';
+import { fetchEndpointStatuses, initCluster } from '../cluster/init-cluster.ts';
+import type { ConnectionSettings } from '../cluster/http-request.ts';
+import type { ParsedStatus } from '../../health/status.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
 
 /** How long to wait for a leader after the founding, so that the next command of a script finds one. */
-const LEADER_MS = 5_000;
-const LOOK_EVERY_MS = 50;
+const LEADER_WAIT_MS = 5_000;
+const POLL_INTERVAL_MS = 50;
 
-interface InitParts {
-  readonly reach: Reach;
+interface InitCommandOptions {
+  readonly connection: ConnectionSettings;
   readonly out: Output;
   readonly io: Io;
   readonly timeoutMs: number;
 }
 
-export async function init({ reach, out, io, timeoutMs }: InitParts): Promise<void> {
-  const { clusterId, isNew } = await foundCluster(reach, { timeoutMs });
-  const statuses = await whenLed(reach, isNew);
+export async function runInit({ connection, out, io, timeoutMs }: InitCommandOptions): Promise<void> {
+  const { clusterId, isNew } = await initCluster(connection, { timeoutMs });
+  const statuses = await waitForLeader(connection, isNew);
   const line = isNew
     ? `founded cluster ${clusterId}`
     : `cluster ${clusterId} exists already; nothing was changed`;
-  await out.one({ json: { clusterId, isNew }, raw: line, cells: [line] });
+  await out.printOne({ json: { clusterId, isNew }, raw: line, cells: [line] });
   const notes = statuses.flatMap(({ id, phase, waitingFor }) =>
     phase === 'serving' ? [] : `${id} is ${phase}: ${waitingFor}`,
   );
@@ -33,16 +33,19 @@ export async function init({ reach, out, io, timeoutMs }: InitParts): Promise<vo
 }
 
 /** Returns the statuses of the endpoints once one of them has a leader, or all if the cluster is new. */
-async function whenLed(reach: Reach, isNew: boolean): Promise<readonly KnownStatus[]> {
-  const untilMs = performance.now() + LEADER_MS;
+async function waitForLeader(
+  connection: ConnectionSettings,
+  isNew: boolean,
+): Promise<readonly ParsedStatus[]> {
+  const untilMs = performance.now() + LEADER_WAIT_MS;
   for (;;) {
-    const statuses = (await askEndpoints(reach)).flatMap(({ status }) => status ?? []);
+    const statuses = (await fetchEndpointStatuses(connection)).flatMap(({ status }) => status ?? []);
     const isLed = statuses.some(hasLeader) && (!isNew || statuses.every(hasLeader));
     if (isLed || performance.now() >= untilMs) return statuses;
-    await sleep(LOOK_EVERY_MS);
+    await sleep(POLL_INTERVAL_MS);
   }
 }
 
-function hasLeader({ leader }: KnownStatus): boolean {
+function hasLeader({ leader }: ParsedStatus): boolean {
   return leader !== null;
 }

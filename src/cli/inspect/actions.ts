@@ -1,20 +1,20 @@
 /** The actions of `inspect …`. They print any damage as part of their normal output, and then fail with CORRUPT. */
-import type { ClientFlags } from '../command/client-session.ts';
+import type { ClientFlags } from '../command/client-flags.ts';
 import { stat } from 'node:fs/promises';
 import type { Writable } from 'node:stream';
-import { readState } from '../../server/backups/new-cluster.ts';
+import { loadBackupState } from '../../server/backups/new-cluster.ts';
 import { openBackup } from '../../server/backups/read-backup.ts';
-import { enterDirectory, judgeStart, readIdentity } from '../../server/inspection/data-at-rest.ts';
-import type { Verdict } from '../../server/inspection/data-at-rest.ts';
-import { type LogLine, readLogLines } from '../../server/inspection/log-lines.ts';
+import { openOfflineDirectory, checkStart, readIdentity } from '../../server/inspection/offline-directory.ts';
+import type { StartCheck } from '../../server/inspection/offline-directory.ts';
+import { type LogListingItem, listLog } from '../../server/inspection/log-listing.ts';
 import { replay } from '../../server/inspection/replay.ts';
-import { readSnapshotLines } from '../../server/inspection/snapshot-lines.ts';
-import type { SnapshotLine } from '../../server/inspection/snapshot-lines.ts';
+import { listSnapshots } from '../../server/inspection/snapshot-listing.ts';
+import type { SnapshotSummary } from '../../server/inspection/snapshot-listing.ts';
 import { WITHOUT_VALUES } from '../../server/inspection/offline-state.ts';
 import { nameOf, QuorateError } from '../../server/cli-exports.ts';
-import { type Facts, showFacts } from '../terminal/facts.ts';
-import type { Output, Shown } from '../terminal/output.ts';
-import { factsOf } from '../snapshot/files.ts';
+import { type NamedValues, printNamedValues } from '../terminal/named-values.ts';
+import type { Output, OutputRow } from '../terminal/output.ts';
+import { manifestFields } from '../snapshot/verify-restore.ts';
 
 export async function inspectLog(
   out: Output,
@@ -22,29 +22,29 @@ export async function inspectLog(
   path: string,
   { from = 1, to = Number.MAX_SAFE_INTEGER, keys = false }: InspectFlags,
 ): Promise<void> {
-  await using place = await enterDirectory(path);
+  await using directory = await openOfflineDirectory(path);
   const damage: string[] = [];
-  const lines = async function* (): AsyncGenerator<Shown> {
-    for await (const line of readLogLines(place, from, to)) {
-      if ('damage' in line) damage.push(placeOf(line));
-      yield formsOf(line, { showsKeys: keys });
+  const lines = async function* (): AsyncGenerator<OutputRow> {
+    for await (const line of listLog(directory, from, to)) {
+      if ('damage' in line) damage.push(describeDamage(line));
+      yield toLogRow(line, { showsKeys: keys });
     }
   };
-  await out.many(['INDEX', 'TERM', 'KIND', 'BYTES', 'OPERATIONS'], lines());
-  const verdict = await judgeStart(place);
-  if (out.format === 'json') await out.write(`${JSON.stringify(jsonOf(verdict))}\n`);
-  if (verdict.verdict === 'refused') throw verdict.error;
-  stderr.write(`${sentenceOf(verdict)}\n`);
-  complain(path, damage, 'a node can still start with it, as described above');
+  await out.printMany(['INDEX', 'TERM', 'KIND', 'BYTES', 'OPERATIONS'], lines());
+  const verdict = await checkStart(directory);
+  if (out.format === 'json') await out.write(`${JSON.stringify(toStartCheckJson(verdict))}\n`);
+  if (verdict.verdict === 'rejected') throw verdict.error;
+  stderr.write(`${describeStartCheck(verdict)}\n`);
+  throwIfDamaged(path, damage, 'a node can still start with it, as described above');
 }
 
-function placeOf(line: Extract<LogLine, { damage: string }>): string {
+function describeDamage(line: Extract<LogListingItem, { damage: string }>): string {
   return 'file' in line
     ? `${line.file}, at byte ${line.offset}: ${line.damage}`
     : `index ${line.index}: ${line.damage}`;
 }
 
-function formsOf(line: LogLine, { showsKeys }: { readonly showsKeys: boolean }): Shown {
+function toLogRow(line: LogListingItem, { showsKeys }: { readonly showsKeys: boolean }): OutputRow {
   if ('damage' in line) {
     const where = 'file' in line ? `${line.file}:${line.offset}` : String(line.index);
     return {
@@ -56,25 +56,25 @@ function formsOf(line: LogLine, { showsKeys }: { readonly showsKeys: boolean }):
   const { keys, ...withoutKeys } = line;
   const { index, term, kind, bytes, operations } = line;
   const named = showsKeys && keys.length > 0 ? `: ${keys.map((key) => JSON.stringify(key)).join(' ')}` : '';
-  const told = Object.entries(operations).map(([name, count]) => (count === 1 ? name : `${count} ${name}`));
-  const cells = [String(index), String(term), kind, String(bytes), told.join(', ') + named];
+  const counts = Object.entries(operations).map(([name, count]) => (count === 1 ? name : `${count} ${name}`));
+  const cells = [String(index), String(term), kind, String(bytes), counts.join(', ') + named];
   return { json: showsKeys ? line : withoutKeys, raw: cells.join('\t'), cells };
 }
 
-function jsonOf(verdict: Verdict): object {
-  if (verdict.verdict !== 'refused') return verdict;
+function toStartCheckJson(verdict: StartCheck): object {
+  if (verdict.verdict !== 'rejected') return verdict;
   const { code, message } = verdict.error;
   return { verdict: verdict.verdict, code, message };
 }
 
-function sentenceOf(verdict: Exclude<Verdict, { verdict: 'refused' }>): string {
+function describeStartCheck(verdict: Exclude<StartCheck, { verdict: 'rejected' }>): string {
   return verdict.verdict === 'sound'
     ? 'sound: a node can start with it'
     : `a node can start with it: ${verdict.how.join('; ')}`;
 }
 
 /** Throws CORRUPT unless `damage` is empty. The default hint says how to check whether a node can still start. */
-function complain(
+function throwIfDamaged(
   path: string,
   damage: readonly string[],
   hint = `quorate inspect log ${path} shows whether a node can start with it`,
@@ -92,27 +92,27 @@ export async function inspectState(
   { uncommitted = false }: InspectFlags,
 ): Promise<void> {
   if (await isFile(path)) {
-    const { machine } = await readState(path, WITHOUT_VALUES);
-    return await showFacts(out, stateFacts(machine));
+    const { machine } = await loadBackupState(path, WITHOUT_VALUES);
+    return await printNamedValues(out, stateFields(machine));
   }
-  await using place = await enterDirectory(path);
-  const { machine, snapshotIndex, committedIndex, lastIndex, damage } = await replay(place, uncommitted);
-  await showFacts(out, { ...stateFacts(machine), snapshotIndex, committedIndex, lastIndex });
+  await using directory = await openOfflineDirectory(path);
+  const { machine, snapshotIndex, committedIndex, lastIndex, damage } = await replay(directory, uncommitted);
+  await printNamedValues(out, { ...stateFields(machine), snapshotIndex, committedIndex, lastIndex });
   const behind = lastIndex - machine.appliedIndex;
   if (behind > 0) {
     stderr.write(`${behind} more in the log, not known to be committed; --uncommitted applies them too\n`);
   }
-  complain(path, damage);
+  throwIfDamaged(path, damage);
 }
 
-type Machine = Awaited<ReturnType<typeof readState>>['machine'];
+type LoadedStateMachine = Awaited<ReturnType<typeof loadBackupState>>['machine'];
 
-function stateFacts(machine: Machine): Facts {
+function stateFields(machine: LoadedStateMachine): NamedValues {
   const { appliedIndex, revision, history, clusterTimeMs, keyCount, leaseCount, sessionCount } = machine;
   return {
     appliedIndex,
     revision,
-    floor: history.floor,
+    compactRevision: history.compactRevision,
     digest: machine.digest(),
     clusterTimeMs,
     keys: keyCount,
@@ -122,9 +122,9 @@ function stateFacts(machine: Machine): Facts {
 }
 
 export async function inspectIdentity(out: Output, path: string): Promise<void> {
-  await using place = await enterDirectory(path);
-  const { nodeId, incarnation, genesis, membership } = await readIdentity(place);
-  await showFacts(out, {
+  await using directory = await openOfflineDirectory(path);
+  const { nodeId, incarnation, genesis, membership } = await readIdentity(directory);
+  await printNamedValues(out, {
     id: nodeId,
     incarnation,
     cluster: genesis?.clusterName ?? null,
@@ -136,33 +136,36 @@ export async function inspectIdentity(out: Output, path: string): Promise<void> 
 export async function inspectSnapshot(out: Output, path: string): Promise<void> {
   const damage: string[] = [];
   const isBackup = await isFile(path);
-  const lines = async function* (): AsyncGenerator<Shown> {
-    for await (const line of isBackup ? ofFile(path) : ofDirectory(path)) {
+  const lines = async function* (): AsyncGenerator<OutputRow> {
+    for await (const line of isBackup ? readSnapshotInFile(path) : readSnapshotsInDirectory(path)) {
       damage.push(...line.damage);
-      yield snapshotForms(line);
+      yield toSnapshotRow(line);
     }
   };
-  await out.many(['ID', 'INDEX', 'TERM', 'REVISION', 'FLOOR', 'BYTES', 'CHUNKS', 'STATE'], lines());
-  complain(path, damage, isBackup ? 'it cannot be restored; use another snapshot file' : undefined);
+  await out.printMany(
+    ['ID', 'INDEX', 'TERM', 'REVISION', 'COMPACT_REVISION', 'BYTES', 'CHUNKS', 'STATE'],
+    lines(),
+  );
+  throwIfDamaged(path, damage, isBackup ? 'it cannot be restored; use another snapshot file' : undefined);
 }
 
-async function* ofDirectory(path: string): AsyncGenerator<SnapshotLine> {
-  await using place = await enterDirectory(path);
-  yield* readSnapshotLines(place);
+async function* readSnapshotsInDirectory(path: string): AsyncGenerator<SnapshotSummary> {
+  await using directory = await openOfflineDirectory(path);
+  yield* listSnapshots(directory);
 }
 
-async function* ofFile(path: string): AsyncGenerator<SnapshotLine> {
+async function* readSnapshotInFile(path: string): AsyncGenerator<SnapshotSummary> {
   await using backup = await openBackup(path);
   const damage: string[] = [];
-  for await (const { what, offset } of backup.flaws()) damage.push(`${what} (at byte ${offset})`);
+  for await (const { what, offset } of backup.findDamage()) damage.push(`${what} (at byte ${offset})`);
   yield { id: backup.manifest.id, manifest: backup.manifest, damage };
 }
 
-function snapshotForms({ id, manifest, damage }: SnapshotLine): Shown {
+function toSnapshotRow({ id, manifest, damage }: SnapshotSummary): OutputRow {
   const isSound = manifest !== null && damage.length === 0;
   const state = isSound ? 'sound' : damage.length === 0 ? 'unfinished' : damage.join('; ');
-  const facts = manifest === null ? {} : factsOf(manifest);
-  const shown = ['index', 'term', 'revision', 'floor', 'bytes', 'chunks'].map((name) =>
+  const facts = manifest === null ? {} : manifestFields(manifest);
+  const shown = ['index', 'term', 'revision', 'compactRevision', 'bytes', 'chunks'].map((name) =>
     String(facts[name] ?? '-'),
   );
   const cells = [id, ...shown, state];

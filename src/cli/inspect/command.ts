@@ -1,15 +1,20 @@
 /** Defines `inspect …`, which examines the data of a stopped node. */
 import type { Command } from 'commander';
-import { addOutputFlag, outputFor } from '../command/client-session.ts';
-import { applyVariables, callFlag, wholeNumber } from '../command/flags.ts';
+import { addOutputFlag, createOutput } from '../command/client-flags.ts';
+import { applyEnvVariables, plainFlag, integerParser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
 import type { InspectFlags } from './actions.ts';
 
-type Actions = typeof import('./actions.ts');
-type Look = (actions: Actions, out: Output, path: string, flags: InspectFlags) => Promise<void>;
+type InspectActionsModule = typeof import('./actions.ts');
+type InspectAction = (
+  actions: InspectActionsModule,
+  out: Output,
+  path: string,
+  flags: InspectFlags,
+) => Promise<void>;
 
-export function addInspect(parent: Command, io: Io): void {
+export function addInspectCommands(parent: Command, io: Io): void {
   const inspect = parent
     .command('inspect')
     .summary('show the data of a stopped node: log, state, identity, snapshots')
@@ -18,12 +23,18 @@ export function addInspect(parent: Command, io: Io): void {
         'Fails with DATA_LOCKED while a node uses it. Damage is reported with its location and exit code 7.',
     )
     .addHelpText('after', EXAMPLES);
-  const add = (name: string, summary: string, about: string, target: string, look: Look): Command => {
+  const add = (
+    name: string,
+    summary: string,
+    about: string,
+    target: string,
+    action: InspectAction,
+  ): Command => {
     const command = inspect.command(name).summary(summary).description(about).argument(target);
     return addOutputFlag(command).action(async (path: string) => {
-      applyVariables(command, io.env);
+      applyEnvVariables(command, io.env);
       const flags = command.opts<InspectFlags>();
-      await look(await import('./actions.ts'), outputFor(io, flags.output), path, flags);
+      await action(await import('./actions.ts'), createOutput(io, flags.output), path, flags);
     });
   };
 
@@ -34,9 +45,9 @@ export function addInspect(parent: Command, io: Io): void {
     '<DIR>',
     (actions, out, path, flags) => actions.inspectLog(out, io.stderr, path, flags),
   )
-    .addOption(callFlag('--from <INDEX>', 'the first entry', wholeNumber(1)))
-    .addOption(callFlag('--to <INDEX>', 'the last entry', wholeNumber(1)))
-    .addOption(callFlag('--keys', 'also print the keys that each entry writes or deletes'));
+    .addOption(plainFlag('--from <INDEX>', 'the first entry', integerParser(1)))
+    .addOption(plainFlag('--to <INDEX>', 'the last entry', integerParser(1)))
+    .addOption(plainFlag('--keys', 'also print the keys that each entry writes or deletes'));
 
   add(
     'state',
@@ -46,7 +57,7 @@ export function addInspect(parent: Command, io: Io): void {
     '<DIR|FILE>',
     (actions, out, path, flags) => actions.inspectState(out, io.stderr, path, flags),
   ).addOption(
-    callFlag(
+    plainFlag(
       '--uncommitted',
       'include the uncommitted rest of the log, which the cluster may have discarded',
     ),

@@ -2,16 +2,21 @@
 import type {
   Db,
   Entry,
-  Grant,
+  LockToken,
   PutOptions,
   ReadLevel,
   ReadOptions,
   RevisionBounds,
   ScanOptions,
 } from '../../client/index.ts';
-import { FAILOVERS_PREFIX, NODE_RECORDS, NODE_RECORDS_MAX, QuorateError } from '../../server/cli-exports.ts';
-import { cellOf, jsonOf } from '../terminal/bytes-text.ts';
-import type { Output, Shown } from '../terminal/output.ts';
+import {
+  FAILOVERS_PREFIX,
+  NODE_RECORD_PREFIXES,
+  MAX_NODE_RECORDS,
+  QuorateError,
+} from '../../server/cli-exports.ts';
+import { bytesToCell, bytesToJson } from '../terminal/bytes-text.ts';
+import type { Output, OutputRow } from '../terminal/output.ts';
 
 export interface PutFlags {
   readonly ifAbsent?: boolean;
@@ -20,7 +25,7 @@ export interface PutFlags {
   readonly ifVersion?: number;
   readonly lease?: bigint;
   readonly keepLease?: boolean;
-  readonly fence?: Grant;
+  readonly fence?: LockToken;
 }
 
 export interface ReadFlags {
@@ -42,7 +47,7 @@ export interface ScanFlags extends ReadFlags {
   readonly count?: boolean;
 }
 
-export async function put(
+export async function putKey(
   db: Db,
   out: Output,
   key: string,
@@ -50,72 +55,72 @@ export async function put(
   flags: PutFlags,
 ): Promise<void> {
   const { revision } = await db.put(key, value, putOptions(flags));
-  await out.one({ json: { revision }, raw: String(revision), cells: [`ok (revision ${revision})`] });
+  await out.printOne({ json: { revision }, raw: String(revision), cells: [`ok (revision ${revision})`] });
 }
 
-export async function get(db: Db, out: Output, key: string, flags: ReadFlags): Promise<void> {
+export async function getKey(db: Db, out: Output, key: string, flags: ReadFlags): Promise<void> {
   const { entry } = await db.read(key, readOptions(flags));
-  if (entry === undefined) throw notFound(key);
-  await out.one({ ...recordForms(entry), raw: entry.value }, RECORD_COLUMNS);
+  if (entry === undefined) throw keyNotFoundError(key);
+  await out.printOne({ ...toEntryRow(entry), raw: entry.value }, RECORD_COLUMNS);
 }
 
-export async function remove(
+export async function deleteKeys(
   db: Db,
   out: Output,
   target: string | { readonly prefix: string },
-  flags: { readonly ifRevision?: number; readonly fence?: Grant },
+  flags: { readonly ifRevision?: number; readonly fence?: LockToken },
 ): Promise<void> {
   const { deleted, revision } = await db.delete(target, flags);
   const sentence = `deleted ${deleted} ${deleted === 1 ? 'key' : 'keys'} (revision ${revision})`;
-  await out.one({ json: { deleted, revision }, raw: String(deleted), cells: [sentence] });
+  await out.printOne({ json: { deleted, revision }, raw: String(deleted), cells: [sentence] });
 }
 
-export async function increment(
+export async function incrementKey(
   db: Db,
   out: Output,
   key: string,
   by: bigint,
-  flags: { readonly fence?: Grant },
+  flags: { readonly fence?: LockToken },
 ): Promise<void> {
   const { value, revision } = await db.increment(key, by, flags);
   // The value is a string in JSON, because many parsers lose precision on 64-bit numbers.
   const json = { value: value.toString(), revision };
-  await out.one({ json, raw: value.toString(), cells: [`${value} (revision ${revision})`] });
+  await out.printOne({ json, raw: value.toString(), cells: [`${value} (revision ${revision})`] });
 }
 
-export async function scan(db: Db, out: Output, prefix: string, flags: ScanFlags): Promise<void> {
+export async function scanKeys(db: Db, out: Output, prefix: string, flags: ScanFlags): Promise<void> {
   const { count: countOnly = false, keysOnly = false } = flags;
   if (countOnly) {
-    const options = { ...readOptions(flags), ...boundsOf(flags) };
-    const count = await (prefix === '' ? countOwnKeys(db, flags) : db.count({ prefix }, options));
-    return await out.one({ json: { count }, raw: String(count), cells: [String(count)] });
+    const options = { ...readOptions(flags), ...revisionBoundsOf(flags) };
+    const count = await (prefix === '' ? countUserKeys(db, flags) : db.count({ prefix }, options));
+    return await out.printOne({ json: { count }, raw: String(count), cells: [String(count)] });
   }
-  const found = prefix === '' ? ownKeys(db, flags) : db.scan({ prefix }, scanOptions(flags));
-  await out.many(keysOnly ? KEY_COLUMNS : RECORD_COLUMNS, shownRecords(found, keysOnly));
+  const found = prefix === '' ? scanUserKeys(db, flags) : db.scan({ prefix }, scanOptions(flags));
+  await out.printMany(keysOnly ? KEY_COLUMNS : RECORD_COLUMNS, toEntryRows(found, keysOnly));
 }
 
 /** Counts the keys at one revision. Leaves out the records of drills, failovers and backups, which the nodes write. */
-async function countOwnKeys(db: Db, flags: ScanFlags): Promise<number> {
+async function countUserKeys(db: Db, flags: ScanFlags): Promise<number> {
   const options = readOptions(flags);
   const { revision } = await db.read(FAILOVERS_PREFIX, options);
   const state = flags.revision === undefined ? { atRevision: revision, minRevision: revision } : {};
-  const counts = ['', ...NODE_RECORDS].map((prefix) =>
-    db.count({ prefix }, { ...options, ...boundsOf(flags), ...state }),
+  const counts = ['', ...NODE_RECORD_PREFIXES].map((prefix) =>
+    db.count({ prefix }, { ...options, ...revisionBoundsOf(flags), ...state }),
   );
   const [all = 0, ...ofNodes] = await Promise.all(counts);
   return ofNodes.reduce((left, each) => left - each, all);
 }
 
 /** Returns all keys except the records that nodes write themselves. */
-async function* ownKeys(db: Db, flags: ScanFlags): AsyncGenerator<Entry> {
+async function* scanUserKeys(db: Db, flags: ScanFlags): AsyncGenerator<Entry> {
   const { limit = Number.POSITIVE_INFINITY } = flags;
   const options = scanOptions(
-    limit < Number.POSITIVE_INFINITY ? { ...flags, limit: limit + NODE_RECORDS_MAX } : flags,
+    limit < Number.POSITIVE_INFINITY ? { ...flags, limit: limit + MAX_NODE_RECORDS } : flags,
   );
   let count = 0;
   for await (const entry of db.scan({ prefix: '' }, options)) {
     const key = Buffer.from(entry.keyBytes).toString('latin1');
-    if (NODE_RECORDS.some((prefix) => key.startsWith(prefix))) continue;
+    if (NODE_RECORD_PREFIXES.some((prefix) => key.startsWith(prefix))) continue;
     yield entry;
     count += 1;
     if (count === limit) return;
@@ -125,30 +130,30 @@ async function* ownKeys(db: Db, flags: ScanFlags): AsyncGenerator<Entry> {
 const KEY_COLUMNS = ['KEY', 'REVISION', 'VERSION'];
 const RECORD_COLUMNS = ['KEY', 'VALUE', 'REVISION', 'VERSION'];
 
-async function* shownRecords(entries: AsyncIterable<Entry>, keysOnly: boolean): AsyncGenerator<Shown> {
-  for await (const entry of entries) yield keysOnly ? keyForms(entry) : recordForms(entry);
+async function* toEntryRows(entries: AsyncIterable<Entry>, keysOnly: boolean): AsyncGenerator<OutputRow> {
+  for await (const entry of entries) yield keysOnly ? toKeyRow(entry) : toEntryRow(entry);
 }
 
-function recordForms(entry: Entry): Shown {
+function toEntryRow(entry: Entry): OutputRow {
   const key = entry.keyBytes;
-  const { revision, version } = numbers(entry);
+  const { revision, version } = revisionCells(entry);
   return {
-    json: entryJson(entry),
+    json: toEntryJson(entry),
     raw: Buffer.concat([key, Buffer.from('\t'), entry.value]),
-    cells: [cellOf(key), cellOf(entry.value), revision, version],
+    cells: [bytesToCell(key), bytesToCell(entry.value), revision, version],
   };
 }
 
-export function entryJson(entry: Entry): Record<string, unknown> {
-  return { key: jsonOf(entry.keyBytes), value: jsonOf(entry.value), ...facts(entry) };
+export function toEntryJson(entry: Entry): Record<string, unknown> {
+  return { key: bytesToJson(entry.keyBytes), value: bytesToJson(entry.value), ...entryMetadata(entry) };
 }
 
-function keyForms(entry: Entry): Shown {
-  const { revision, version } = numbers(entry);
+function toKeyRow(entry: Entry): OutputRow {
+  const { revision, version } = revisionCells(entry);
   return {
-    json: { key: jsonOf(entry.keyBytes), ...facts(entry) },
+    json: { key: bytesToJson(entry.keyBytes), ...entryMetadata(entry) },
     raw: entry.keyBytes,
-    cells: [cellOf(entry.keyBytes), revision, version],
+    cells: [bytesToCell(entry.keyBytes), revision, version],
   };
 }
 
@@ -185,22 +190,25 @@ function readOptions({ level, maxStaleness, minRevision, revision }: ReadFlags):
 }
 
 function scanOptions({ limit, reverse, keysOnly, ...flags }: ScanFlags): ScanOptions {
-  return { ...readOptions(flags), ...boundsOf(flags), limit, reverse, keysOnly };
+  return { ...readOptions(flags), ...revisionBoundsOf(flags), limit, reverse, keysOnly };
 }
 
-function boundsOf(flags: ScanFlags): RevisionBounds {
+function revisionBoundsOf(flags: ScanFlags): RevisionBounds {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = flags;
   return { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision };
 }
 
-function numbers({ modRevision, version }: Entry): { readonly revision: string; readonly version: string } {
+function revisionCells({ modRevision, version }: Entry): {
+  readonly revision: string;
+  readonly version: string;
+} {
   return { revision: String(modRevision), version: String(version) };
 }
 
-function facts({ createRevision, modRevision, version, lease }: Entry): Record<string, unknown> {
+function entryMetadata({ createRevision, modRevision, version, lease }: Entry): Record<string, unknown> {
   return { createRevision, modRevision, version, lease: lease.toString() };
 }
 
-function notFound(key: string): QuorateError {
-  return new QuorateError('NOT_FOUND', `there is no key "${cellOf(Buffer.from(key))}"`);
+function keyNotFoundError(key: string): QuorateError {
+  return new QuorateError('NOT_FOUND', `there is no key "${bytesToCell(Buffer.from(key))}"`);
 }

@@ -1,57 +1,65 @@
 /** Defines the commands for single keys and ranges of keys. */
 import { Argument, InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
-import type { Grant } from '../../client/index.ts';
+import type { LockToken } from '../../client/index.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
-import { callFlag, duration, flag, oneOf, unless, utf8, wholeNumber } from '../command/flags.ts';
+import {
+  plainFlag,
+  parseDuration,
+  envFlag,
+  choiceParser,
+  ignoreEnvIf,
+  utf8Parser,
+  integerParser,
+} from '../command/flags.ts';
 import type { PutFlags, ReadFlags, ScanFlags } from './actions.ts';
 import { fenceFlag } from '../fence/command.ts';
-import { leaseId } from '../lease/command.ts';
-import type { RunWithSession } from '../command/session.ts';
+import { parseLeaseId } from '../lease/command.ts';
+import type { RunWithClient } from '../command/context.ts';
 
-export function addPut(parent: Command, run: RunWithSession): Command {
+export function addPutCommand(parent: Command, run: RunWithClient): Command {
   return parent
     .command('put')
     .summary('write a key')
     .description('Write a key. Without VALUE, the value is read from standard input, byte for byte.')
-    .argument('<KEY>', '', utf8('key'))
-    .argument('[VALUE]', '', utf8('value'))
-    .addOption(callFlag('--if-absent', 'only if the key does not exist (otherwise exit code 4)'))
-    .addOption(callFlag('--if-present', 'only if the key exists'))
+    .argument('<KEY>', '', utf8Parser('key'))
+    .argument('[VALUE]', '', utf8Parser('value'))
+    .addOption(plainFlag('--if-absent', 'only if the key does not exist (otherwise exit code 4)'))
+    .addOption(plainFlag('--if-present', 'only if the key exists'))
     .addOption(
-      callFlag('--if-revision <N>', 'only if the key was last modified at revision N', wholeNumber(1)),
+      plainFlag('--if-revision <N>', 'only if the key was last modified at revision N', integerParser(1)),
     )
     .addOption(
-      callFlag(
+      plainFlag(
         '--if-version <N>',
         'only if the key has this version: the number of writes since it was created',
-        wholeNumber(1),
+        integerParser(1),
       ),
     )
-    .addOption(callFlag('--lease <ID>', 'delete the key when this lease ends', leaseId))
-    .addOption(callFlag('--keep-lease', 'keep the lease of the key, if it has one'))
+    .addOption(plainFlag('--lease <ID>', 'delete the key when this lease ends', parseLeaseId))
+    .addOption(plainFlag('--keep-lease', 'keep the lease of the key, if it has one'))
     .addOption(fenceFlag())
     .addHelpText('after', PUT_EXAMPLES)
     .action(async (key: string, value: string | undefined, flags: PutFlags, command: Command) => {
       await run(command, async ({ db, out, stdin }) => {
-        const { put } = await import('./actions.ts');
-        await put(db, out, key, value ?? (await stdin()), flags);
+        const { putKey } = await import('./actions.ts');
+        await putKey(db, out, key, value ?? (await stdin()), flags);
       });
     });
 }
 
-export function addGet(parent: Command, run: RunWithSession): Command {
-  return withReadFlags(parent.command('get'))
+export function addGetCommand(parent: Command, run: RunWithClient): Command {
+  return addReadFlags(parent.command('get'))
     .summary('read a key')
     .description(
       'Read a key. With -o raw, the value is printed exactly as it is stored. Exit code 3 if the key does not exist.',
     )
-    .argument('<KEY>', '', utf8('key'))
+    .argument('<KEY>', '', utf8Parser('key'))
     .addHelpText('after', GET_EXAMPLES)
     .action(async (key: string, flags: ReadFlags, command: Command) => {
       await run(command, async ({ db, out }) => {
-        const { get } = await import('./actions.ts');
-        await get(db, out, key, flags);
+        const { getKey } = await import('./actions.ts');
+        await getKey(db, out, key, flags);
       });
     });
 }
@@ -60,34 +68,34 @@ interface DeleteFlags {
   readonly prefix?: string;
   readonly ifRevision?: number;
   readonly yes?: boolean;
-  readonly fence?: Grant;
+  readonly fence?: LockToken;
 }
 
-export function addDelete(parent: Command, run: RunWithSession): Command {
+export function addDeleteCommand(parent: Command, run: RunWithClient): Command {
   return parent
     .command('delete')
     .summary('delete a key or all keys with a prefix')
     .description(
       'Delete a key, or all keys that begin with a prefix. Prints the number of deleted keys; 0 is not an error.',
     )
-    .argument('[KEY]', '', utf8('key'))
-    .addOption(callFlag('--prefix <PREFIX>', 'delete every key that begins with it', utf8('prefix')))
+    .argument('[KEY]', '', utf8Parser('key'))
+    .addOption(plainFlag('--prefix <PREFIX>', 'delete every key that begins with it', utf8Parser('prefix')))
     .addOption(
-      callFlag('--if-revision <N>', 'only if the key was last modified at revision N', wholeNumber(1)),
+      plainFlag('--if-revision <N>', 'only if the key was last modified at revision N', integerParser(1)),
     )
-    .addOption(callFlag('--yes', 'allow the empty prefix, which deletes all keys'))
+    .addOption(plainFlag('--yes', 'allow the empty prefix, which deletes all keys'))
     .addOption(fenceFlag())
     .addHelpText('after', DELETE_EXAMPLES)
     .action(async (key: string | undefined, flags: DeleteFlags, command: Command) => {
       const target = deleteTarget(key, flags);
       const { ifRevision, fence } = flags;
       await run(command, async ({ db, out }) => {
-        const { remove } = await import('./actions.ts');
+        const { deleteKeys } = await import('./actions.ts');
         const conditions = {
           ...(ifRevision !== undefined && { ifRevision }),
           ...(fence !== undefined && { fence }),
         };
-        await remove(db, out, target, conditions);
+        await deleteKeys(db, out, target, conditions);
       });
     });
 }
@@ -109,42 +117,49 @@ function deleteTarget(key: string | undefined, flags: DeleteFlags): string | { r
   return { prefix: prefix ?? '' };
 }
 
-export function addScan(parent: Command, run: RunWithSession): Command {
-  return withReadFlags(parent.command('scan'))
+export function addScanCommand(parent: Command, run: RunWithClient): Command {
+  return addReadFlags(parent.command('scan'))
     .summary('list keys that begin with a prefix')
     .description(
       'List keys that begin with PREFIX, in byte order. Without PREFIX, list all keys except those that the nodes ' +
         'write themselves (~backup/, ~drill/, ~failover/). Keys are fetched in pages; --timeout applies to each page.',
     )
-    .argument('[PREFIX]', '', utf8('prefix'), '')
+    .argument('[PREFIX]', '', utf8Parser('prefix'), '')
     .addOption(
-      unless(flag('--limit <N>', 'maximum number of keys', wholeNumber(1)), ({ count }) => count === true),
+      ignoreEnvIf(
+        envFlag('--limit <N>', 'maximum number of keys', integerParser(1)),
+        ({ count }) => count === true,
+      ),
     )
-    .addOption(flag('--reverse', 'in reverse order'))
-    .addOption(flag('--keys-only', 'without the values'))
-    .addOption(unless(flag('--count', 'only the number of keys'), ({ limit }) => limit !== undefined))
+    .addOption(envFlag('--reverse', 'in reverse order'))
+    .addOption(envFlag('--keys-only', 'without the values'))
+    .addOption(ignoreEnvIf(envFlag('--count', 'only the number of keys'), ({ limit }) => limit !== undefined))
     .addOption(
-      callFlag('--min-mod-revision <N>', 'only keys last modified at this revision or later', wholeNumber(1)),
+      plainFlag(
+        '--min-mod-revision <N>',
+        'only keys last modified at this revision or later',
+        integerParser(1),
+      ),
     )
     .addOption(
-      callFlag(
+      plainFlag(
         '--max-mod-revision <N>',
         'only keys last modified at this revision or earlier',
-        wholeNumber(1),
+        integerParser(1),
       ),
     )
     .addOption(
-      callFlag(
+      plainFlag(
         '--min-create-revision <N>',
         'only keys that were created at this revision or later',
-        wholeNumber(1),
+        integerParser(1),
       ),
     )
     .addOption(
-      callFlag(
+      plainFlag(
         '--max-create-revision <N>',
         'only keys that were created at this revision or earlier',
-        wholeNumber(1),
+        integerParser(1),
       ),
     )
     .addHelpText('after', SCAN_EXAMPLES)
@@ -153,51 +168,53 @@ export function addScan(parent: Command, run: RunWithSession): Command {
         throw new QuorateError('INVALID_ARGUMENT', '--count cannot be used with --limit');
       }
       await run(command, async ({ db, out }) => {
-        const { scan } = await import('./actions.ts');
-        await scan(db, out, prefix, flags);
+        const { scanKeys } = await import('./actions.ts');
+        await scanKeys(db, out, prefix, flags);
       });
     });
 }
 
-export function addIncrement(parent: Command, run: RunWithSession): Command {
+export function addIncrementCommand(parent: Command, run: RunWithClient): Command {
   return parent
     .command('increment')
     .summary('add to a counter')
     .description(
       'Add N to a counter and print the sum. An absent key counts as 0; the sum is a signed 64-bit number.',
     )
-    .argument('<KEY>', '', utf8('key'))
-    .addArgument(new Argument('[N]', 'the amount, negative to subtract').argParser(signed64).default(1n, '1'))
+    .argument('<KEY>', '', utf8Parser('key'))
+    .addArgument(
+      new Argument('[N]', 'the amount, negative to subtract').argParser(parseInt64).default(1n, '1'),
+    )
     .addOption(fenceFlag())
     .addHelpText('after', INCREMENT_EXAMPLES)
-    .action(async (key: string, by: bigint, { fence }: { readonly fence?: Grant }, command: Command) => {
+    .action(async (key: string, by: bigint, { fence }: { readonly fence?: LockToken }, command: Command) => {
       await run(command, async ({ db, out }) => {
-        const { increment } = await import('./actions.ts');
-        await increment(db, out, key, by, fence === undefined ? {} : { fence });
+        const { incrementKey } = await import('./actions.ts');
+        await incrementKey(db, out, key, by, fence === undefined ? {} : { fence });
       });
     });
 }
 
-function withReadFlags(command: Command): Command {
-  const level = flag(
+function addReadFlags(command: Command): Command {
+  const level = envFlag(
     '--level <LEVEL>',
     'linearizable: the newest state (default); bounded: see --max-staleness; ' +
       'local: the state of one node, works without a majority',
-    oneOf('linearizable', 'bounded', 'local'),
+    choiceParser('linearizable', 'bounded', 'local'),
   );
-  const bound = flag(
+  const bound = envFlag(
     '--max-staleness <TIME>',
     'read from any node whose state is at most this old, such as 500ms',
-    duration,
+    parseDuration,
   );
   return command
-    .addOption(unless(level, (typed) => typed['maxStaleness'] !== undefined))
-    .addOption(unless(bound, (typed) => typed['level'] !== undefined && typed['level'] !== 'bounded'))
-    .addOption(flag('--min-revision <N>', 'read a state at this revision or later', wholeNumber(1)))
-    .addOption(callFlag('--revision <N>', 'read the state at this revision', wholeNumber(1)));
+    .addOption(ignoreEnvIf(level, (typed) => typed['maxStaleness'] !== undefined))
+    .addOption(ignoreEnvIf(bound, (typed) => typed['level'] !== undefined && typed['level'] !== 'bounded'))
+    .addOption(envFlag('--min-revision <N>', 'read a state at this revision or later', integerParser(1)))
+    .addOption(plainFlag('--revision <N>', 'read the state at this revision', integerParser(1)));
 }
 
-function signed64(text: string): bigint {
+function parseInt64(text: string): bigint {
   if (/^[+-]?\d{1,20}$/.test(text)) {
     const value = BigInt(text.replace(/^\+/, ''));
     if (BigInt.asIntN(64, value) === value) return value;

@@ -4,27 +4,27 @@ import type { Db, LeaseState } from '../../client/index.ts';
 import { keyBytes } from '../../client/arguments/keys.ts';
 import { RENEWALS_PER_TTL } from '../../client/engine/rules/timing.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
-import { cellOf, jsonOf } from '../terminal/bytes-text.ts';
-import { endAll, ofCaller } from '../terminal/callers-rows.ts';
-import type { Output, Shown } from '../terminal/output.ts';
-import type { KeySession } from '../command/session.ts';
+import { bytesToCell, bytesToJson } from '../terminal/bytes-text.ts';
+import { removeInBatches, filterByPrincipal } from '../terminal/principal-rows.ts';
+import type { Output, OutputRow } from '../terminal/output.ts';
+import type { CommandContext } from '../command/context.ts';
 
 /** The longest delay that `setTimeout` accepts. A lease's renewal interval can be longer, so it is capped at this. */
-const PAUSE_MS_MAX = 2 ** 31 - 1;
+const MAX_PAUSE_MS = 2 ** 31 - 1;
 /**
  * Delay before retrying a failed renewal. It is short because the failed call has usually already waited for its whole
  * timeout.
  */
-const AGAIN_MS = 100;
+const RETRY_DELAY_MS = 100;
 
-export async function grant(
+export async function grantLease(
   db: Db,
   out: Output,
   { ttlMs, id }: { readonly ttlMs: number; readonly id: bigint | undefined },
 ): Promise<void> {
   const { id: lease } = await db.leases.grant({ ttlMs, id });
   const json = { lease: lease.toString(), ttlMs };
-  await out.one({
+  await out.printOne({
     json,
     raw: lease.toString(),
     cells: [`lease ${lease}, ends after ${ttlMs} ms without renewal`],
@@ -32,9 +32,9 @@ export async function grant(
 }
 
 /** Renews the lease once, prints the result, and returns the lease's time to live in milliseconds. */
-export async function renew(db: Db, out: Output, id: bigint): Promise<number> {
+export async function renewLease(db: Db, out: Output, id: bigint): Promise<number> {
   const ttlMs = await db.leases.renew(id);
-  await out.one({
+  await out.printOne({
     json: { lease: id.toString(), ttlMs },
     raw: String(ttlMs),
     cells: [`renewed for ${ttlMs} ms`],
@@ -47,25 +47,28 @@ export async function renew(db: Db, out: Output, id: bigint): Promise<number> {
  * this function keeps retrying after the time to live has passed. The lease may still exist then, because leases do not
  * expire while the cluster is unavailable.
  */
-export async function keepAlive({ db, out, interrupt, say }: KeySession, id: bigint): Promise<void> {
-  if (interrupt === null) throw endless();
+export async function keepAlive(
+  { db, out, interrupt, printNotice }: CommandContext,
+  id: bigint,
+): Promise<void> {
+  if (interrupt === null) throw notInShellError();
   try {
     for (;;) {
-      const ttlMs = await renew(db, out, id).catch((error: unknown) => {
+      const ttlMs = await renewLease(db, out, id).catch((error: unknown) => {
         // `clusterId` is null until a node has answered. In that case the address is probably wrong, so do not retry.
-        const passes = QuorateError.is(error) && error.retryable && db.status().clusterId !== null;
-        if (!passes || interrupt.aborted) throw error;
-        say(`not renewed yet, trying again: ${error.message}`);
-        return AGAIN_MS * RENEWALS_PER_TTL;
+        const isTransient = QuorateError.is(error) && error.retryable && db.status().clusterId !== null;
+        if (!isTransient || interrupt.aborted) throw error;
+        printNotice(`not renewed yet, trying again: ${error.message}`);
+        return RETRY_DELAY_MS * RENEWALS_PER_TTL;
       });
-      await pause(Math.min(ttlMs / RENEWALS_PER_TTL, PAUSE_MS_MAX), undefined, { signal: interrupt });
+      await pause(Math.min(ttlMs / RENEWALS_PER_TTL, MAX_PAUSE_MS), undefined, { signal: interrupt });
     }
   } catch (error) {
     if (!interrupt.aborted) throw error;
   }
 }
 
-function endless(): QuorateError {
+function notInShellError(): QuorateError {
   return new QuorateError(
     'INVALID_ARGUMENT',
     'this command does not end by itself, and the shell of the demo cannot interrupt it',
@@ -77,14 +80,14 @@ function endless(): QuorateError {
   );
 }
 
-export async function revoke(db: Db, out: Output, id: bigint): Promise<void> {
+export async function revokeLease(db: Db, out: Output, id: bigint): Promise<void> {
   const deleted = await db.leases.revoke(id);
   const sentence = `revoked; deleted ${deleted} ${deleted === 1 ? 'key' : 'keys'}`;
-  await out.one({ json: { lease: id.toString(), deleted }, raw: String(deleted), cells: [sentence] });
+  await out.printOne({ json: { lease: id.toString(), deleted }, raw: String(deleted), cells: [sentence] });
 }
 
-export async function revokeAllOf(db: Db, out: Output, caller: string): Promise<void> {
-  const revoked = await endAll(ofCaller(db.leases.list(), caller), async ({ id }) => {
+export async function revokeLeasesOfPrincipal(db: Db, out: Output, principal: string): Promise<void> {
+  const revoked = await removeInBatches(filterByPrincipal(db.leases.list(), principal), async ({ id }) => {
     // A lease may have expired since it was listed. Ignore LEASE_NOT_FOUND, and do not count such a lease as revoked.
     return await db.leases.revoke(id).then(
       () => true,
@@ -94,40 +97,50 @@ export async function revokeAllOf(db: Db, out: Output, caller: string): Promise<
       },
     );
   });
-  await out.one({ json: { revoked }, raw: String(revoked), cells: [`revoked ${revoked} leases`] });
+  await out.printOne({ json: { revoked }, raw: String(revoked), cells: [`revoked ${revoked} leases`] });
 }
 
-const COLUMNS = ['LEASE', 'CALLER', 'LIVES', 'LEFT', 'KEYS'];
+const COLUMNS = ['LEASE', 'PRINCIPAL', 'TTL', 'REMAINING', 'KEYS'];
 
-export async function list(db: Db, out: Output, caller: string | undefined): Promise<void> {
-  await out.many(COLUMNS, shown(ofCaller(db.leases.list(), caller)));
+export async function listLeases(db: Db, out: Output, principal: string | undefined): Promise<void> {
+  await out.printMany(COLUMNS, toLeaseRows(filterByPrincipal(db.leases.list(), principal)));
 }
 
-async function* shown(leases: AsyncIterable<LeaseState>): AsyncGenerator<Shown> {
-  for await (const lease of leases) yield formsOf(lease);
+async function* toLeaseRows(leases: AsyncIterable<LeaseState>): AsyncGenerator<OutputRow> {
+  for await (const lease of leases) yield toLeaseRow(lease);
 }
 
-export async function show(db: Db, out: Output, id: bigint): Promise<void> {
+export async function printLease(db: Db, out: Output, id: bigint): Promise<void> {
   const lease = await db.leases.get(id);
   if (lease === undefined) throw new QuorateError('LEASE_NOT_FOUND', `lease ${id} does not exist`);
-  const { json, raw, cells } = formsOf(lease);
+  const { json, raw, cells } = toLeaseRow(lease);
   const keys = lease.keys.map((key) => keyBytes(key, undefined));
-  await out.one(
-    { json: { ...json, keys: keys.map(jsonOf) }, raw, cells: [...cells, keys.map(cellOf).join(' ')] },
-    [...COLUMNS, 'WHICH'],
+  await out.printOne(
+    {
+      json: { ...json, keys: keys.map(bytesToJson) },
+      raw,
+      cells: [...cells, keys.map(bytesToCell).join(' ')],
+    },
+    [...COLUMNS, 'KEY NAMES'],
   );
 }
 
-function formsOf({
+function toLeaseRow({
   id,
-  caller,
+  principal,
   ttlMs,
   remainingMs,
   keyCount,
-}: LeaseState): Shown & { readonly json: object } {
+}: LeaseState): OutputRow & { readonly json: object } {
   return {
-    json: { lease: id.toString(), caller, ttlMs, remainingMs, keyCount },
+    json: { lease: id.toString(), principal, ttlMs, remainingMs, keyCount },
     raw: id.toString(),
-    cells: [id.toString(), cellOf(Buffer.from(caller)), `${ttlMs} ms`, `${remainingMs} ms`, String(keyCount)],
+    cells: [
+      id.toString(),
+      bytesToCell(Buffer.from(principal)),
+      `${ttlMs} ms`,
+      `${remainingMs} ms`,
+      String(keyCount),
+    ],
   };
 }

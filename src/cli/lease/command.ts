@@ -1,16 +1,16 @@
 /** Defines `lease …`, for the command line and the shell of `demo`. */
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
-import { callerFlag, type CallerFlag, oneOrAll } from '../command/caller-flag.ts';
-import { callFlag } from '../command/flags.ts';
-import type { RunWithSession } from '../command/session.ts';
+import { principalFlag, type PrincipalFlag, selectItemOrPrincipal } from '../command/principal-flag.ts';
+import { plainFlag } from '../command/flags.ts';
+import type { RunWithClient } from '../command/context.ts';
 
-const LIFETIME_MS_MIN = 100;
-const LIFETIME_MS_MAX = 2 ** 40;
+const MIN_TTL_MS = 100;
+const MAX_TTL_MS = 2 ** 40;
 const UNIT_MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 } as const;
 
 /** Returns the commands that connect to a cluster. The caller adds the client flags to them. */
-export function addLease(parent: Command, run: RunWithSession): readonly Command[] {
+export function addLeaseCommands(parent: Command, run: RunWithClient): readonly Command[] {
   const lease = parent
     .command('lease')
     .summary('grant, renew, revoke and list leases')
@@ -20,17 +20,20 @@ export function addLease(parent: Command, run: RunWithSession): readonly Command
     lease
       .command('grant')
       .summary('make a lease, and print its id')
-      .argument('<TIME>', 'time to live, such as 30s, 500ms, 5m or 1h', lifetime)
-      .addOption(callFlag('--id <ID>', 'id of the lease; by default the cluster chooses one', leaseId))
+      .argument('<TIME>', 'time to live, such as 30s, 500ms, 5m or 1h', parseTtl)
+      .addOption(plainFlag('--id <ID>', 'id of the lease; by default the cluster chooses one', parseLeaseId))
       .action(async (ttlMs: number, { id }: { readonly id?: bigint }, command: Command) => {
-        await run(command, async ({ db, out }) => await (await actions()).grant(db, out, { ttlMs, id }));
+        await run(
+          command,
+          async ({ db, out }) => await (await loadActions()).grantLease(db, out, { ttlMs, id }),
+        );
       }),
     lease
       .command('renew')
       .summary('renew a lease once')
-      .argument('<ID>', '', leaseId)
+      .argument('<ID>', '', parseLeaseId)
       .action(async (id: bigint, _flags: object, command: Command) => {
-        await run(command, async ({ db, out }) => void (await (await actions()).renew(db, out, id)));
+        await run(command, async ({ db, out }) => void (await (await loadActions()).renewLease(db, out, id)));
       }),
     lease
       .command('keep-alive')
@@ -40,58 +43,60 @@ export function addLease(parent: Command, run: RunWithSession): readonly Command
           'code 0 and does not revoke the lease. Exit code 3 if the lease has ended. --timeout applies to each ' +
           'renewal. A failed renewal is retried, because leases do not expire while the cluster is unavailable.',
       )
-      .argument('<ID>', '', leaseId)
-      .addOption(callFlag('--once', 'renew it once and exit'))
+      .argument('<ID>', '', parseLeaseId)
+      .addOption(plainFlag('--once', 'renew it once and exit'))
       .action(async (id: bigint, { once = false }: { readonly once?: boolean }, command: Command) => {
         await run(command, async (session) => {
-          const { keepAlive, renew } = await actions();
-          await (once ? renew(session.db, session.out, id) : keepAlive(session, id));
+          const { keepAlive, renewLease } = await loadActions();
+          await (once ? renewLease(session.db, session.out, id) : keepAlive(session, id));
         });
       }),
     lease
       .command('revoke')
       .summary('end a lease and delete its keys')
-      .argument('[ID]', '', leaseId)
-      .addOption(callerFlag('all leases of this caller'))
-      .action(async (id: bigint | undefined, { caller }: CallerFlag, command: Command) => {
-        const which = oneOrAll(command, id, caller, 'the lease');
+      .argument('[ID]', '', parseLeaseId)
+      .addOption(principalFlag('all leases of this principal'))
+      .action(async (id: bigint | undefined, { principal }: PrincipalFlag, command: Command) => {
+        const which = selectItemOrPrincipal(command, id, principal, 'the lease');
         await run(command, async ({ db, out }) => {
-          const { revoke, revokeAllOf } = await actions();
-          await ('one' in which ? revoke(db, out, which.one) : revokeAllOf(db, out, which.caller));
+          const { revokeLease, revokeLeasesOfPrincipal } = await loadActions();
+          await ('one' in which
+            ? revokeLease(db, out, which.one)
+            : revokeLeasesOfPrincipal(db, out, which.principal));
         });
       }),
     lease
       .command('list')
-      .summary('list all leases with their callers')
-      .addOption(callerFlag('only those of this caller'))
-      .action(async ({ caller }: CallerFlag, command: Command) => {
-        await run(command, async ({ db, out }) => await (await actions()).list(db, out, caller));
+      .summary('list all leases with their principals')
+      .addOption(principalFlag('only those of this principal'))
+      .action(async ({ principal }: PrincipalFlag, command: Command) => {
+        await run(command, async ({ db, out }) => await (await loadActions()).listLeases(db, out, principal));
       }),
     lease
       .command('show')
       .summary('show a lease and its keys')
-      .argument('<ID>', '', leaseId)
+      .argument('<ID>', '', parseLeaseId)
       .action(async (id: bigint, _flags: object, command: Command) => {
-        await run(command, async ({ db, out }) => await (await actions()).show(db, out, id));
+        await run(command, async ({ db, out }) => await (await loadActions()).printLease(db, out, id));
       }),
   ];
 }
 
-async function actions(): Promise<typeof import('./actions.ts')> {
+async function loadActions(): Promise<typeof import('./actions.ts')> {
   return await import('./actions.ts');
 }
 
-export function leaseId(text: string): bigint {
+export function parseLeaseId(text: string): bigint {
   const id = /^-?\d{1,19}$/.test(text) ? BigInt(text) : 0n;
   if (id !== 0n && BigInt.asIntN(64, id) === id) return id;
   throw new InvalidArgumentError('it must be the id of a lease: a whole number of at most 64 bits, not 0.');
 }
 
-export function lifetime(text: string): number {
+export function parseTtl(text: string): number {
   const match = /^(\d{1,12})(ms|s|m|h)$/.exec(text);
   const unit = Object.entries(UNIT_MS).find(([name]) => name === match?.[2])?.[1] ?? Number.NaN;
   const ms = Number(match?.[1]) * unit;
-  if (ms >= LIFETIME_MS_MIN && ms <= LIFETIME_MS_MAX) return ms;
+  if (ms >= MIN_TTL_MS && ms <= MAX_TTL_MS) return ms;
   throw new InvalidArgumentError('it must be a time like 30s, 500ms, 5m or 1h, at least 100ms.');
 }
 

@@ -1,26 +1,26 @@
 /** The actions of `member …`: ask the leader for a change, and watch until it is complete. */
 import { setTimeout as wait } from 'node:timers/promises';
 import * as v from 'valibot';
-import type { MemberWish } from '../../server/cluster/changes.ts';
+import type { MemberChange } from '../../server/cluster/changes.ts';
 import { formatEndpoint, isSecure, parseEndpoints, QuorateError } from '../../server/cli-exports.ts';
-import { askCluster, bodyOf } from '../cluster/status.ts';
+import { fetchClusterReport, fetchBody } from '../cluster/status.ts';
 import { memberSchema } from '../../health/status.ts';
-import { membersIn } from '../../health/report.ts';
+import { currentMembers } from '../../health/report.ts';
 import type { ClusterReport } from '../../health/report.ts';
-import type { Member } from '../../health/status.ts';
+import type { StatusMember } from '../../health/status.ts';
 import type { Output } from '../terminal/output.ts';
-import type { Reach } from '../cluster/http-request.ts';
-import { leaderOf } from '../transfer/transfer.ts';
+import type { ConnectionSettings } from '../cluster/http-request.ts';
+import { requireLeader } from '../transfer/transfer.ts';
 
 /** Longest wait for one node's status. It is short because a running node answers at once. */
 const NODE_TIMEOUT_MS = 2_000;
-const LOOK_EVERY_MS = 200;
+const POLL_INTERVAL_MS = 200;
 /**
  * How long `member add` waits for the new node to appear, before it tells the user to start it. A running node asks to
  * join every second.
  */
-const COMES_WITHIN_MS = 5_000;
-const LET_IN =
+const JOIN_WAIT_MS = 5_000;
+const JOINING_NOTICE =
   'the node is being added, and becomes a voter once it has fetched the data; quorate member remove ID undoes it';
 
 const listSchema = v.looseObject({
@@ -32,16 +32,16 @@ type MemberList = v.InferOutput<typeof listSchema>;
 /** Prints the committed members. If no leader confirms them, prints the newest known list and calls `warn`. */
 export async function listMembers(
   out: Output,
-  reach: Reach,
+  connection: ConnectionSettings,
   timeoutMs: number,
   warn: (line: string) => void,
 ): Promise<void> {
-  const report = await askCluster(reach, Math.min(timeoutMs, NODE_TIMEOUT_MS));
-  const { members, invited } = await confirmedList(reach, report, timeoutMs).catch((error: unknown) =>
-    unconfirmedList(report, error, warn),
+  const report = await fetchClusterReport(connection, Math.min(timeoutMs, NODE_TIMEOUT_MS));
+  const { members, invited } = await fetchCommittedMembers(connection, report, timeoutMs).catch(
+    (error: unknown) => newestKnownMembers(report, error, warn),
   );
   const rows = [...members, ...invited.map((id) => ({ id, role: 'invited', peer: '', client: '' }))];
-  await out.many(
+  await out.printMany(
     ['ID', 'ROLE', 'PEER', 'CLIENT'],
     rows.map(({ id, role, peer, client }) => ({
       json: { id, role, peer, client },
@@ -52,18 +52,26 @@ export async function listMembers(
 }
 
 /** Asks a voter for a linearizable list. The leader is preferred, because it knows the most client addresses. */
-async function confirmedList(reach: Reach, report: ClusterReport, timeoutMs: number): Promise<MemberList> {
+async function fetchCommittedMembers(
+  connection: ConnectionSettings,
+  report: ClusterReport,
+  timeoutMs: number,
+): Promise<MemberList> {
   const voters = report.nodes.filter(({ status }) => status?.hasVote === true);
   const node =
     voters.find(({ id }) => id === report.leader) ??
     voters[0] ??
     report.nodes.find(({ status }) => status !== null);
-  const body = await bodyOf(reach, node?.client ?? '', '/v1/members', AbortSignal.timeout(timeoutMs));
+  const body = await fetchBody(connection, node?.client ?? '', '/v1/members', AbortSignal.timeout(timeoutMs));
   return v.parse(listSchema, JSON.parse(body));
 }
 
 /** Returns the newest list of any voter. Throws if no voter answered: a removed node has only an outdated list. */
-function unconfirmedList({ nodes }: ClusterReport, error: unknown, warn: (line: string) => void): MemberList {
+function newestKnownMembers(
+  { nodes }: ClusterReport,
+  error: unknown,
+  warn: (line: string) => void,
+): MemberList {
   const voters = nodes.flatMap(({ status }) => (status?.hasVote === true ? [status] : []));
   const [furthest] = voters.toSorted((one, other) => other.appliedIndex - one.appliedIndex);
   const reason = error instanceof Error ? error.message : String(error);
@@ -81,77 +89,78 @@ function unconfirmedList({ nodes }: ClusterReport, error: unknown, warn: (line: 
  * out not to be running.
  *
  * The request is retried, because the leader may fail before replicating it, or another change may be in progress.
- * `timeoutMs` limits the time without progress; it does not limit a new node's download of the data. `say` prints
- * progress messages.
+ * `timeoutMs` limits the time without progress; it does not limit a new node's download of the data. `printNotice`
+ * prints progress messages.
  */
 export async function changeMembers(
   out: Output,
-  reach: Reach,
+  connection: ConnectionSettings,
   timeoutMs: number,
-  wish: MemberWish,
-  say: (line: string) => void,
+  change: MemberChange,
+  printNotice: (line: string) => void,
 ): Promise<void> {
-  let known = reach;
-  let takenAt: number | null = null;
+  let known = connection;
+  let acceptedAt: number | null = null;
   let votersBefore: number | null = null;
-  let obstacle = '';
-  let patience = AbortSignal.timeout(timeoutMs);
+  let lastReason = '';
+  let timeout = AbortSignal.timeout(timeoutMs);
   for (;;) {
     try {
-      const report = await askCluster(known, Math.min(timeoutMs, NODE_TIMEOUT_MS));
-      known = { ...reach, endpoints: endpointsOf(reach, report) };
-      const members = membersIn(report);
-      const isHere = members.some(({ id }) => id === wish.id);
+      const report = await fetchClusterReport(known, Math.min(timeoutMs, NODE_TIMEOUT_MS));
+      known = { ...connection, endpoints: endpointsOf(connection, report) };
+      const members = currentMembers(report);
+      const isHere = members.some(({ id }) => id === change.id);
       const voters = members.filter(({ role }) => role === 'voter').length;
       votersBefore ??= voters;
-      if (takenAt !== null && isDone(members, wish)) {
-        if (toleratedBy(voters) < toleratedBy(votersBefore)) say(toleranceOf(voters));
-        return await sayDone(out, members, wish);
+      if (acceptedAt !== null && isChangeComplete(members, change)) {
+        if (toleratedFailures(voters) < toleratedFailures(votersBefore))
+          printNotice(faultToleranceWarning(voters));
+        return await printChangeResult(out, members, change);
       }
-      if (takenAt !== null && wish.type === 'add' && !isHere && Date.now() - takenAt > COMES_WITHIN_MS)
-        return await sayInvited(out, members, wish.id);
-      await tell(known, leaderOf(report).client, wish, timeoutMs);
-      if (takenAt === null && wish.type === 'add' && !isDone(members, wish))
-        say(LET_IN.replaceAll('ID', wish.id));
-      takenAt ??= Date.now();
-      const unreached = members.find(({ id, linked }) => id === wish.id && !linked);
-      if (wish.type === 'remove' || unreached === undefined) patience = AbortSignal.timeout(timeoutMs);
-      else if (patience.aborted) throw outOfReach(unreached);
+      if (acceptedAt !== null && change.type === 'add' && !isHere && Date.now() - acceptedAt > JOIN_WAIT_MS)
+        return await printInvitation(out, members, change.id);
+      await requestMemberChange(known, requireLeader(report).client, change, timeoutMs);
+      if (acceptedAt === null && change.type === 'add' && !isChangeComplete(members, change))
+        printNotice(JOINING_NOTICE.replaceAll('ID', change.id));
+      acceptedAt ??= Date.now();
+      const unreached = members.find(({ id, linked }) => id === change.id && !linked);
+      if (change.type === 'remove' || unreached === undefined) timeout = AbortSignal.timeout(timeoutMs);
+      else if (timeout.aborted) throw unreachableMemberError(unreached);
     } catch (error) {
-      if (patience.aborted || !mayPass(error)) throw error;
+      if (timeout.aborted || !isTransientError(error)) throw error;
       const reason = error instanceof Error ? error.message : String(error);
-      if (reason !== obstacle) say(`waiting: ${reason}`);
-      obstacle = reason;
+      if (reason !== lastReason) printNotice(`waiting: ${reason}`);
+      lastReason = reason;
     }
-    await wait(LOOK_EVERY_MS);
+    await wait(POLL_INTERVAL_MS);
   }
 }
 
-async function tell(
-  reach: Reach,
+async function requestMemberChange(
+  connection: ConnectionSettings,
   leader: string,
-  { type, id }: MemberWish,
+  { type, id }: MemberChange,
   timeoutMs: number,
 ): Promise<void> {
   const path = `/v1/members?${type}=${encodeURIComponent(id)}`;
-  await bodyOf(reach, leader, path, AbortSignal.timeout(timeoutMs), 'POST');
+  await fetchBody(connection, leader, path, AbortSignal.timeout(timeoutMs), 'POST');
 }
 
 /**
  * Whether the error is temporary: another change is in progress, the node has not asked to join yet, or the leader is
  * busy or being replaced.
  */
-function mayPass(error: unknown): boolean {
+function isTransientError(error: unknown): boolean {
   return !QuorateError.is(error) || error.code === 'CONFLICT' || error.retryable;
 }
 
 /** The number of voters that may fail while the others are still a majority. */
-function toleratedBy(voters: number): number {
+function toleratedFailures(voters: number): number {
   return Math.floor((voters - 1) / 2);
 }
 
-function toleranceOf(voters: number): string {
-  const failures = toleratedBy(voters);
+function faultToleranceWarning(voters: number): string {
+  const failures = toleratedFailures(voters);
   const survives = failures === 0 ? 'stops if one of them fails' : `tolerates the loss of ${failures}`;
   return `warning: with ${voters} ${voters === 1 ? 'voter' : 'voters'} the cluster ${survives}; quorate member add ID adds one`;
 }
@@ -160,13 +169,13 @@ function toleranceOf(voters: number): string {
  * Returns a cluster URL that lists the user's endpoints and all nodes that have answered. The user's endpoints alone
  * are not enough, because they may name only the node that is being removed.
  */
-function endpointsOf({ endpoints }: Reach, { nodes }: ClusterReport): string {
+function endpointsOf({ endpoints }: ConnectionSettings, { nodes }: ClusterReport): string {
   const given = parseEndpoints(endpoints).map(formatEndpoint);
   const found = nodes.flatMap(({ client, status }) => (status === null ? [] : [client]));
   return `${isSecure(endpoints) ? 'quorates' : 'quorate'}://${[...new Set([...given, ...found])].join()}`;
 }
 
-function outOfReach({ id, peer, role }: Member): QuorateError {
+function unreachableMemberError({ id, peer, role }: StatusMember): QuorateError {
   const [what, hint] =
     role === 'voter'
       ? [
@@ -181,24 +190,28 @@ function outOfReach({ id, peer, role }: Member): QuorateError {
   return new QuorateError('UNAVAILABLE', message, { details: { hint } });
 }
 
-async function sayDone(out: Output, members: readonly Member[], { type, id }: MemberWish): Promise<void> {
+async function printChangeResult(
+  out: Output,
+  members: readonly StatusMember[],
+  { type, id }: MemberChange,
+): Promise<void> {
   const ids = members.map((member) => member.id);
   const became = type === 'add' ? 'is a member now' : 'is no longer a member';
-  await out.one({
+  await out.printOne({
     json: { id, members: ids },
     raw: ids.join(','),
     cells: [`${id} ${became}; the members are ${ids.join(', ')}`],
   });
 }
 
-async function sayInvited(out: Output, members: readonly Member[], id: string): Promise<void> {
+async function printInvitation(out: Output, members: readonly StatusMember[], id: string): Promise<void> {
   const ids = members.map((member) => member.id);
   const sentence = `${id} can join now: start it like any other node, with itself and some of the members in its --peers`;
-  await out.one({ json: { id, members: ids }, raw: ids.join(','), cells: [sentence] });
+  await out.printOne({ json: { id, members: ids }, raw: ids.join(','), cells: [sentence] });
 }
 
 /** A voter must be connected too: after a node has lost its data, its name is listed as a voter while it rejoins. */
-function isDone(members: readonly Member[], { type, id }: MemberWish): boolean {
+function isChangeComplete(members: readonly StatusMember[], { type, id }: MemberChange): boolean {
   const member = members.find((each) => each.id === id);
   const isSettled = members.every(({ role }) => role !== 'leaving');
   return isSettled && (type === 'add' ? member?.role === 'voter' && member.linked : member === undefined);

@@ -1,6 +1,6 @@
 /** Defines `member …`, which lists, adds and removes members. */
 import type { Command } from 'commander';
-import { addClientFlags, readClientFlags } from '../command/client-session.ts';
+import { addClientFlags, readClientFlags } from '../command/client-flags.ts';
 import type { Io } from '../terminal/io.ts';
 
 const ABOUT = `
@@ -14,7 +14,7 @@ Examples:
     --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n4=10.0.0.4:7401 --client 10.0.0.4:7400   # some members, plus n4
   quorate member remove n2     # whether or not n2 is running`;
 
-export function addMember(parent: Command, io: Io): Command {
+export function addMemberCommands(parent: Command, io: Io): Command {
   const member = parent
     .command('member')
     .summary('add or remove members of the cluster')
@@ -27,10 +27,10 @@ export function addMember(parent: Command, io: Io): Command {
         'the newest list that a voter knows, with a warning.',
     )
     .action(async (_flags: object, command: Command) => {
-      const { reach, timeoutMs, out } = readClientFlags(command, io);
+      const { connection, timeoutMs, out } = readClientFlags(command, io);
       await (await import('./actions.ts')).listMembers(
         out,
-        reach,
+        connection,
         timeoutMs,
         (line) => void io.stderr.write(`${line}\n`),
       );
@@ -43,9 +43,9 @@ export function addMember(parent: Command, io: Io): Command {
     )
     .argument('<ID>', 'name of the node (its --id)')
     .action(async (id: string, _flags: object, command: Command) => {
-      const { reach, timeoutMs, out } = readClientFlags(command, io);
+      const { connection, timeoutMs, out } = readClientFlags(command, io);
       const { changeMembers } = await import('./actions.ts');
-      await changeMembers(out, reach, timeoutMs, { type: 'add', id }, sayTo(io));
+      await changeMembers(out, connection, timeoutMs, { type: 'add', id }, createProgressPrinter(io));
     });
   addClientFlags(member.command('remove'))
     .summary('remove a node')
@@ -54,14 +54,14 @@ export function addMember(parent: Command, io: Io): Command {
     )
     .argument('<ID>', 'name of the node (its --id)')
     .action(async (id: string, _flags: object, command: Command) => {
-      const { reach, timeoutMs, out } = readClientFlags(command, io);
+      const { connection, timeoutMs, out } = readClientFlags(command, io);
       const { changeMembers } = await import('./actions.ts');
-      await changeMembers(out, reach, timeoutMs, { type: 'remove', id }, sayTo(io));
+      await changeMembers(out, connection, timeoutMs, { type: 'remove', id }, createProgressPrinter(io));
     });
   return member;
 }
 
 /** Returns a function that prints progress messages, but only if standard error is a terminal. */
-function sayTo({ stderr }: Io): (line: string) => void {
+function createProgressPrinter({ stderr }: Io): (line: string) => void {
   return (line) => void (stderr.isTTY === true && stderr.write(`${line}\n`));
 }

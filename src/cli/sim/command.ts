@@ -1,127 +1,135 @@
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
-import { addOutputFlag } from '../command/client-session.ts';
+import { addOutputFlag } from '../command/client-flags.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
-import { applyVariables, callFlag, oneOf, wholeNumber } from '../command/flags.ts';
+import { applyEnvVariables, plainFlag, choiceParser, integerParser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { SimFlags } from './flags.ts';
 
-const SEED_MAX = 2 ** 32 - 1;
-const SEEDS_MAX = 1_000_000;
-const MINUTES_MAX = 1_440;
+const MAX_SEED = 2 ** 32 - 1;
+const MAX_SEEDS = 1_000_000;
+const MAX_MINUTES = 1_440;
 
 /** Defines `sim`. The simulation flags have no environment variables, so the command line alone determines a run. */
-export function addSim(parent: Command, io: Io, ends: (code: ExitCode) => void): Command {
+export function addSimCommand(parent: Command, io: Io, setExitCode: (code: ExitCode) => void): Command {
   const command = parent
     .command('sim')
     .summary('simulate clusters with faults, and check their invariants')
     .description(
       'Run whole clusters in this process: real nodes, real clients, and a simulated clock, network and disk. A seed ' +
         'determines the cluster size, timing and faults, and always produces the same run. Each run is checked ' +
-        'against invariants ("laws") of Raft and of the results that clients see. Writes no files and opens no ports.',
+        'against invariants of Raft and of the results that clients see. Writes no files and opens no ports.',
     )
-    .addOption(callFlag('--seed <N>', 'the first seed; default: random', wholeNumber(0, SEED_MAX)))
+    .addOption(plainFlag('--seed <N>', 'the first seed; default: random', integerParser(0, MAX_SEED)))
     .addOption(
-      callFlag(
+      plainFlag(
         '--seeds <N>',
         'number of consecutive seeds to run; default: unlimited with --until, 1 with --seed, else 10',
-        wholeNumber(1, SEEDS_MAX),
+        integerParser(1, MAX_SEEDS),
       ),
     )
-    .addOption(callFlag('--minutes <M>', 'simulated minutes of each seed; default 2', minutes))
+    .addOption(plainFlag('--minutes <M>', 'simulated minutes of each seed; default 2', parseMinutes))
     .addOption(
-      callFlag(
+      plainFlag(
         '--nodes <N>',
         'nodes that found the cluster: 1, 3 or 5; default: chosen by the seed',
-        clusterSize,
+        parseClusterSize,
       ),
     )
     .addOption(
-      callFlag(
+      plainFlag(
         '--load <LOAD>',
         'full: about 50 operations per second; light: fewer, for long runs; heavy: adds requests with 100 keys, ' +
-          'clients that do not read their replies, and nearly full disks; default full',
-        oneOf('full', 'light', 'heavy'),
+          'clients that do not read their responses, and nearly full disks; default full',
+        choiceParser('full', 'light', 'heavy'),
       ),
     )
     .addOption(
-      callFlag(
+      plainFlag(
         '--snapshots <WHEN>',
         'whether nodes take snapshots and compact their logs: often or never; default often',
-        oneOf('often', 'never'),
+        choiceParser('often', 'never'),
       ),
     )
     .addOption(
-      callFlag(
+      plainFlag(
         '--reads <LEVELS>',
         'read levels: plain (linearizable and local) or every (also bounded); default: chosen by the seed',
-        oneOf('every', 'plain'),
+        choiceParser('every', 'plain'),
       ),
     )
     .addOption(
-      callFlag(
+      plainFlag(
         '--watches <WHEN>',
         'whether some clients use watches: often or never; default: same as --snapshots',
-        oneOf('often', 'never'),
+        choiceParser('often', 'never'),
       ),
     )
     .addOption(
-      callFlag(
+      plainFlag(
         '--locks <WHEN>',
         'whether some clients take a lock and write with its token: often or never; default: same as --watches',
-        oneOf('often', 'never'),
+        choiceParser('often', 'never'),
       ),
     )
     .addOption(
-      callFlag(
+      plainFlag(
         '--extras <WHEN>',
         'whether to include newer kinds of faults: often, or never to replay older seeds; default: same as --locks',
-        oneOf('often', 'never'),
+        choiceParser('often', 'never'),
       ),
     )
     .addOption(
-      callFlag(
+      plainFlag(
         '--protocols <WHICH>',
         'all adds clients of the HTTP and etcd APIs; default websocket',
-        oneOf('all', 'websocket'),
+        choiceParser('all', 'websocket'),
       ),
     )
-    .addOption(callFlag('--faults <KINDS>', 'comma-separated kinds of faults; default all', words))
+    .addOption(plainFlag('--faults <KINDS>', 'comma-separated kinds of faults; default all', parseList))
     .addOption(
-      callFlag('--only <PLACES>', 'inject only these faults of the seed: numbers like 3,9, or none', places),
+      plainFlag(
+        '--only <INDEXES>',
+        'inject only these faults of the seed: numbers like 3,9, or none',
+        parseFaultIndexes,
+      ),
     )
     .addOption(
-      callFlag('--until <TIME>', 'stop starting seeds after this much real time: 90s, 10m, 2h', realTime),
+      plainFlag(
+        '--until <TIME>',
+        'stop starting seeds after this much real time: 90s, 10m, 2h',
+        parseWallTime,
+      ),
     )
-    .addOption(callFlag('--twice', 'run every seed twice, and check that the runs are identical'))
-    .addOption(callFlag('--fail-fast', 'stop at the first seed that violates an invariant'))
-    .addOption(callFlag('--trace', 'print the events of every run on standard error'))
-    .addOption(callFlag('--profile', 'report where CPU time is spent'));
+    .addOption(plainFlag('--twice', 'run every seed twice, and check that the runs are identical'))
+    .addOption(plainFlag('--fail-fast', 'stop at the first seed that violates an invariant'))
+    .addOption(plainFlag('--trace', 'print the events of every run on standard error'))
+    .addOption(plainFlag('--profile', 'report where CPU time is spent'));
   return addOutputFlag(command)
     .addHelpText('after', SIM_HELP)
     .action(async () => {
-      applyVariables(command, io.env);
+      applyEnvVariables(command, io.env);
       const { simulate } = await import('./simulate.ts');
-      ends(await simulate(command.opts<SimFlags>(), io));
+      setExitCode(await simulate(command.opts<SimFlags>(), io));
     });
 }
 
-function minutes(text: string): number {
+function parseMinutes(text: string): number {
   const value = /^\d+(?:\.\d+)?$/.test(text) ? Number(text) : Number.NaN;
-  if (value >= 0.1 && value <= MINUTES_MAX) return value;
-  throw new InvalidArgumentError(`it must be a number from 0.1 to ${MINUTES_MAX}.`);
+  if (value >= 0.1 && value <= MAX_MINUTES) return value;
+  throw new InvalidArgumentError(`it must be a number from 0.1 to ${MAX_MINUTES}.`);
 }
 
-function clusterSize(text: string): number {
+function parseClusterSize(text: string): number {
   if (['1', '3', '5'].includes(text)) return Number(text);
   throw new InvalidArgumentError('it must be 1, 3 or 5.');
 }
 
-function words(text: string): readonly string[] {
+function parseList(text: string): readonly string[] {
   return text.split(',').map((word) => word.trim());
 }
 
-function places(text: string): readonly number[] {
+function parseFaultIndexes(text: string): readonly number[] {
   if (text === 'none') return [];
   const numbers = text.split(',').map((word) => (/^\d{1,9}$/.test(word.trim()) ? Number(word) : Number.NaN));
   if (!numbers.some(Number.isNaN)) return numbers;
@@ -130,7 +138,7 @@ function places(text: string): readonly number[] {
 
 const REAL_TIME_UNITS: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000 };
 
-function realTime(text: string): number {
+function parseWallTime(text: string): number {
   const [, amount, unit = ''] = /^(\d+(?:\.\d+)?)([smh])$/.exec(text) ?? [];
   const ms = Number(amount) * (REAL_TIME_UNITS[unit] ?? Number.NaN);
   if (ms > 0) return ms;

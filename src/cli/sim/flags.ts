@@ -12,7 +12,7 @@ export interface SimFlags {
   readonly locks?: 'often' | 'never';
   readonly extras?: 'often' | 'never';
   readonly protocols?: 'all' | 'websocket';
-  /** The kinds of faults as the user typed them. `faultKinds` checks them. */
+  /** The kinds of faults as the user typed them. `parseFaultKinds` checks them. */
   readonly faults?: readonly string[];
   readonly only?: readonly number[];
   readonly trace?: boolean;

@@ -2,14 +2,14 @@
 import { Session } from 'node:inspector/promises';
 import type { Profiler } from 'node:inspector/promises';
 
-export interface RoomShare {
-  readonly room: string;
+export interface FolderCpuShare {
+  readonly folder: string;
   readonly percent: number;
 }
 
 const SAMPLE_EVERY_US = 1_000;
 /** Folders with a smaller percentage of the CPU time are not shown. */
-const PERCENT_MIN = 0.5;
+const MIN_PERCENT = 0.5;
 
 export class CpuProfile {
   readonly #session = new Session();
@@ -21,30 +21,30 @@ export class CpuProfile {
     await this.#session.post('Profiler.start');
   }
 
-  async stop(): Promise<readonly RoomShare[]> {
+  async stop(): Promise<readonly FolderCpuShare[]> {
     const { profile } = await this.#session.post('Profiler.stop');
     this.#session.disconnect();
-    return shares(profile);
+    return cpuSharesByFolder(profile);
   }
 }
 
-function shares({ nodes }: Profiler.Profile): readonly RoomShare[] {
+function cpuSharesByFolder({ nodes }: Profiler.Profile): readonly FolderCpuShare[] {
   const hits = new Map<string, number>();
   let total = 0;
   for (const { callFrame, hitCount = 0 } of nodes) {
     if (hitCount === 0 || callFrame.functionName === '(idle)') continue;
     total += hitCount;
-    const room = roomOf(callFrame.url, callFrame.functionName);
-    hits.set(room, (hits.get(room) ?? 0) + hitCount);
+    const folder = folderOfFrame(callFrame.url, callFrame.functionName);
+    hits.set(folder, (hits.get(folder) ?? 0) + hitCount);
   }
   return [...hits]
-    .map(([room, count]) => ({ room, percent: Number(((100 * count) / total).toFixed(1)) }))
-    .filter(({ percent }) => percent >= PERCENT_MIN)
+    .map(([folder, count]) => ({ folder, percent: Number(((100 * count) / total).toFixed(1)) }))
+    .filter(({ percent }) => percent >= MIN_PERCENT)
     .toSorted((a, b) => b.percent - a.percent);
 }
 
 /** Returns the group of a stack frame: a source folder such as `raft`, a package, the garbage collector, or Node.js. */
-function roomOf(url: string, functionName: string): string {
+function folderOfFrame(url: string, functionName: string): string {
   const dependency = /\/node_modules\/((?:@[^/]+\/)?[^/]+)\/(?!dist\/(?:cli|sim|raft)\/)/.exec(url)?.[1];
   if (dependency !== undefined) return `package ${dependency}`;
   const own = /\/(?:dist|src)\/((?:sim\/)?[^/]+)\//.exec(url)?.[1];

@@ -1,14 +1,14 @@
 /** Shows the progress: on a terminal as one line that is overwritten, elsewhere as an occasional line. */
-import type { Tally } from '../../sim/index.ts';
+import type { RunTotals } from '../../sim/index.ts';
 import type { OutputStream } from '../terminal/io.ts';
 
 const LINE_EVERY_MS = 10_000;
 const CLEAR_LINE = '\r\u001b[K';
 
-export class Progress {
+export class ProgressPrinter {
   readonly #stream: OutputStream;
   readonly #startedAtMs = performance.now();
-  #toldAtMs = performance.now();
+  #printedAtMs = performance.now();
   #isLineOpen = false;
 
   constructor(stream: OutputStream) {
@@ -19,16 +19,16 @@ export class Progress {
     return performance.now() - this.#startedAtMs;
   }
 
-  /** Shows that a seed is about to run. `place` is its position among all seeds of this command, from 1. */
-  begins(seed: number, place: number, { total, tally, breaches }: Standing): void {
+  /** Shows that a seed is about to run. `position` is its position among all seeds of this command, from 1. */
+  printSeedStart(seed: number, position: number, { total, tally, violations }: ProgressTotals): void {
     const nowMs = performance.now();
     const isTerminal = this.#stream.isTTY === true;
-    if (!isTerminal && nowMs - this.#toldAtMs < LINE_EVERY_MS) return;
-    this.#toldAtMs = nowMs;
+    if (!isTerminal && nowMs - this.#printedAtMs < LINE_EVERY_MS) return;
+    this.#printedAtMs = nowMs;
     const line =
-      `seed ${seed}, ${place}${total === null ? '' : ` of ${total}`}: ` +
+      `seed ${seed}, ${position}${total === null ? '' : ` of ${total}`}: ` +
       `${tally.simulatedHours.toFixed(2)} simulated hours, ${tally.operations} operations, ` +
-      `${breaches === 0 ? 'no breach' : `${breaches} broken`}, ${Math.round(this.elapsedMs / 1_000)} s`;
+      `${violations === 0 ? 'no violation' : `${violations} broken`}, ${Math.round(this.elapsedMs / 1_000)} s`;
     this.#stream.write(
       isTerminal ? `${CLEAR_LINE}${line.slice(0, (this.#stream.columns ?? 80) - 1)}` : `${line}\n`,
     );
@@ -36,7 +36,7 @@ export class Progress {
   }
 
   /** Prints a line that is not overwritten. */
-  say(line: string): void {
+  printNotice(line: string): void {
     this.clear();
     this.#stream.write(`${line}\n`);
   }
@@ -47,9 +47,9 @@ export class Progress {
   }
 }
 
-export interface Standing {
+export interface ProgressTotals {
   /** The number of seeds to run; null if only `--until` limits it. */
   readonly total: number | null;
-  readonly tally: Tally;
-  readonly breaches: number;
+  readonly tally: RunTotals;
+  readonly violations: number;
 }

@@ -3,92 +3,96 @@
  */
 import { randomInt } from 'node:crypto';
 import { QuorateError } from '../../server/cli-exports.ts';
-import { drawPlan, runPlan, Tally, withFaults } from '../../sim/index.ts';
-import type { Plan, PlanOptions } from '../../sim/index.ts';
-import { outputFor } from '../command/client-session.ts';
+import { drawPlan, runPlan, RunTotals, withFaults } from '../../sim/index.ts';
+import type { RunPlan, PlanOptions } from '../../sim/index.ts';
+import { createOutput } from '../command/client-flags.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
-import { Stopping } from '../terminal/stopping.ts';
-import { breachJson, breachText, investigate, replayCommand } from './breach-report.ts';
-import { faultKinds } from './fault-names.ts';
+import { StopSignals } from '../terminal/stop-signals.ts';
+import { toViolationJson, formatViolation, minimizeFailure, replayCommand } from './violation-report.ts';
+import { parseFaultKinds } from './fault-names.ts';
 import { CpuProfile } from './profile.ts';
-import { Progress } from './progress.ts';
-import { summaryJson, summaryText } from './summary.ts';
+import { ProgressPrinter } from './progress.ts';
+import { toSummaryJson, formatSummary } from './summary.ts';
 import type { SimFlags } from './flags.ts';
 
-const SEEDS = 10;
-const MINUTES = 2;
+const DEFAULT_SEEDS = 10;
+const DEFAULT_MINUTES = 2;
 /** The command stops after this many failed seeds, because further failures rarely show anything new. */
-const BREACHES_MAX = 5;
+const MAX_VIOLATIONS = 5;
 
 export async function simulate(flags: SimFlags, io: Io): Promise<ExitCode> {
-  const campaign = new Campaign(flags, io);
+  const campaign = new SeedRunner(flags, io);
   return await campaign.run();
 }
 
-class Campaign {
+class SeedRunner {
   readonly #flags: SimFlags;
   readonly #io: Io;
   readonly #out: Output;
   readonly #options: PlanOptions;
   readonly #firstSeed: number;
   readonly #total: number | null;
-  readonly #progress: Progress;
-  readonly #tally = new Tally();
+  readonly #progress: ProgressPrinter;
+  readonly #tally = new RunTotals();
   #seeds = 0;
-  #broken = 0;
+  #failedSeeds = 0;
   #isStopping = false;
 
   constructor(flags: SimFlags, io: Io) {
     this.#flags = flags;
     this.#io = io;
-    this.#out = outputFor(io, flags.output);
+    this.#out = createOutput(io, flags.output);
     this.#options = planOptions(flags);
     // The default seed is random. It has at most nine digits, so that it is easy to copy and share.
     this.#firstSeed = flags.seed ?? randomInt(1_000_000_000);
     this.#total = seedCount(flags);
-    this.#progress = new Progress(io.stderr);
+    this.#progress = new ProgressPrinter(io.stderr);
   }
 
   async run(): Promise<ExitCode> {
-    using stopping = new Stopping();
-    void this.#stopWhenAsked(stopping);
+    using stopping = new StopSignals();
+    void this.#stopOnSignal(stopping);
     const profile = this.#flags.profile === true ? new CpuProfile() : null;
     await profile?.start();
     let cpuMs = 0;
-    for (let place = 1; this.#mayBegin(place); place += 1) {
-      const seed = (this.#firstSeed + place - 1) >>> 0;
-      this.#progress.begins(seed, place, { total: this.#total, tally: this.#tally, breaches: this.#broken });
+    for (let index = 1; this.#canStartSeed(index); index += 1) {
+      const seed = (this.#firstSeed + index - 1) >>> 0;
+      this.#progress.printSeedStart(seed, index, {
+        total: this.#total,
+        tally: this.#tally,
+        violations: this.#failedSeeds,
+      });
       cpuMs += await this.#runSeed(seed);
     }
     this.#progress.clear();
-    await this.#conclude(cpuMs, profile);
-    if (this.#broken > 0) return EXIT.failed;
+    await this.#printSummary(cpuMs, profile);
+    if (this.#failedSeeds > 0) return EXIT.failed;
     return this.#isStopping ? EXIT.interrupted : EXIT.ok;
   }
 
   /** Waits for a stop signal, and then keeps new seeds from starting. The running seed still finishes. */
-  async #stopWhenAsked(stopping: Stopping): Promise<void> {
-    const signal = await stopping.asked;
+  async #stopOnSignal(stopping: StopSignals): Promise<void> {
+    const signal = await stopping.received;
     this.#isStopping = true;
     if (signal === 'SIGINT')
-      this.#progress.say('stopping when this seed is done; Ctrl-C again stops at once');
+      this.#progress.printNotice('stopping when this seed is done; Ctrl-C again stops at once');
   }
 
-  #mayBegin(place: number): boolean {
+  #canStartSeed(index: number): boolean {
     if (this.#isStopping) return false;
-    if (this.#broken >= (this.#flags.failFast === true ? 1 : BREACHES_MAX)) return false;
+    if (this.#failedSeeds >= (this.#flags.failFast === true ? 1 : MAX_VIOLATIONS)) return false;
     if (this.#flags.until !== undefined && this.#progress.elapsedMs >= this.#flags.until) return false;
-    return this.#total === null || place <= this.#total;
+    return this.#total === null || index <= this.#total;
   }
 
   /** Runs one seed, reports a violation if there is one, and returns the CPU time of the run in milliseconds. */
   async #runSeed(seed: number): Promise<number> {
     const whole = drawPlan(seed, this.#options);
-    const places = placesOf(whole, this.#flags);
-    const plan = withFaults(whole, places);
+    const faultIndexes = selectFaultIndexes(whole, this.#flags);
+    const plan = withFaults(whole, faultIndexes);
     this.#seeds += 1;
     const before = process.cpuUsage();
     const used = (): number => {
@@ -100,54 +104,55 @@ class Campaign {
       return used();
     } catch (error) {
       const cpuMs = used();
-      await this.#tell(whole, places, error);
+      await this.#reportViolation(whole, faultIndexes, error);
       return cpuMs;
     }
   }
 
-  async #runPlan(plan: Plan): Promise<void> {
+  async #runPlan(plan: RunPlan): Promise<void> {
     const { stderr } = this.#io;
-    const told = this.#flags.trace === true ? { note: (line: string) => void stderr.write(`${line}\n`) } : {};
-    const result = await runPlan(plan, told);
+    const hooks =
+      this.#flags.trace === true ? { note: (line: string) => void stderr.write(`${line}\n`) } : {};
+    const result = await runPlan(plan, hooks);
     if (this.#flags.twice === true) {
       const { hash } = await runPlan(plan);
       if (hash !== result.hash)
         throw new Error(`runs of one seed must be identical: their hashes are ${result.hash} and ${hash}`);
     }
     this.#tally.add(result);
-    if (this.#out.format === 'json') await this.#line({ type: 'seed', ...result });
+    if (this.#out.format === 'json') await this.#printJsonLine({ type: 'seed', ...result });
   }
 
-  async #tell(plan: Plan, places: readonly number[], error: unknown): Promise<void> {
-    this.#broken += 1;
+  async #reportViolation(plan: RunPlan, faultIndexes: readonly number[], error: unknown): Promise<void> {
+    this.#failedSeeds += 1;
     const what = error instanceof Error ? error.message.split('\n', 1)[0] : String(error);
-    this.#progress.say(`seed ${plan.seed} broke: ${what}`);
-    this.#progress.say(
+    this.#progress.printNotice(`seed ${plan.seed} broke: ${what}`);
+    this.#progress.printNotice(
       `searching for the faults that cause it; full run: ${replayCommand(plan.seed, null, this.#flags)}`,
     );
-    const breach = await investigate(plan, places, error, this.#flags, {
+    const report = await minimizeFailure(plan, faultIndexes, error, this.#flags, {
       isStopped: () => this.#isStopping,
-      tell: (line) => this.#progress.say(`  ${line}`),
+      onProgress: (line) => this.#progress.printNotice(`  ${line}`),
     });
-    if (this.#out.format === 'json') return await this.#line(breachJson(breach));
-    await this.#out.write(breachText(breach));
+    if (this.#out.format === 'json') return await this.#printJsonLine(toViolationJson(report));
+    await this.#out.write(formatViolation(report));
   }
 
-  async #conclude(cpuMs: number, profile: CpuProfile | null): Promise<void> {
+  async #printSummary(cpuMs: number, profile: CpuProfile | null): Promise<void> {
     const summary = {
       firstSeed: this.#firstSeed,
       seeds: this.#seeds,
-      broken: this.#broken,
+      broken: this.#failedSeeds,
       tally: this.#tally,
       cpuMs,
       elapsedMs: this.#progress.elapsedMs,
-      rooms: profile === null ? null : await profile.stop(),
+      cpuShares: profile === null ? null : await profile.stop(),
     };
-    if (this.#out.format === 'json') return await this.#line(summaryJson(summary));
-    await this.#out.write(summaryText(summary));
+    if (this.#out.format === 'json') return await this.#printJsonLine(toSummaryJson(summary));
+    await this.#out.write(formatSummary(summary));
   }
 
-  async #line(json: unknown): Promise<void> {
+  async #printJsonLine(json: unknown): Promise<void> {
     await this.#out.write(`${JSON.stringify(json)}\n`);
   }
 }
@@ -162,7 +167,7 @@ function planOptions(flags: SimFlags): PlanOptions {
     extras,
     reads,
     protocols,
-    minutes = MINUTES,
+    minutes = DEFAULT_MINUTES,
     faults,
   } = flags;
   return {
@@ -175,7 +180,7 @@ function planOptions(flags: SimFlags): PlanOptions {
     ...(locks === undefined ? {} : { locks }),
     ...(extras === undefined ? {} : { extras }),
     ...(protocols === undefined ? {} : { protocols }),
-    ...(faults === undefined ? {} : { kinds: faultKinds(faults) }),
+    ...(faults === undefined ? {} : { kinds: parseFaultKinds(faults) }),
   };
 }
 
@@ -188,14 +193,14 @@ function seedCount({ seed, seeds, only, until }: SimFlags): number | null {
   }
   if (seeds !== undefined) return seeds;
   if (until !== undefined && only === undefined) return null;
-  return seed === undefined ? SEEDS : 1;
+  return seed === undefined ? DEFAULT_SEEDS : 1;
 }
 
-function placesOf(plan: Plan, { only }: SimFlags): readonly number[] {
-  const all = plan.faults.map((_, place) => place);
+function selectFaultIndexes(plan: RunPlan, { only }: SimFlags): readonly number[] {
+  const all = plan.faults.map((_, index) => index);
   if (only === undefined) return all;
-  const missing = only.find((place) => !all.includes(place));
-  if (missing === undefined) return all.filter((place) => only.includes(place));
+  const missing = only.find((index) => !all.includes(index));
+  if (missing === undefined) return all.filter((index) => only.includes(index));
   throw new QuorateError('INVALID_ARGUMENT', `seed ${plan.seed} has no fault ${missing}`, {
     details: {
       hint: all.length === 0 ? 'it has none' : `its faults are numbered from 0 to ${all.length - 1}`,

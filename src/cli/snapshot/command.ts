@@ -2,25 +2,33 @@
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import { QuorateError } from '../../server/cli-exports.ts';
-import { addEndpointsFlag, addOutputFlag, outputFor, readClientFlags } from '../command/client-session.ts';
-import type { ClientFlags } from '../command/client-session.ts';
-import { applyVariables, callFlag, duration, filePath, flag, oneOf, wholeNumber } from '../command/flags.ts';
+import { addEndpointsFlag, addOutputFlag, createOutput, readClientFlags } from '../command/client-flags.ts';
+import type { ClientFlags } from '../command/client-flags.ts';
+import {
+  applyEnvVariables,
+  plainFlag,
+  parseDuration,
+  parseFilePath,
+  envFlag,
+  choiceParser,
+  integerParser,
+} from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import { FORMATS } from '../terminal/output.ts';
-import type { RestoreFlags } from './files.ts';
+import type { RestoreFlags } from './verify-restore.ts';
 
 /** Calls `run` with a signal that aborts on Ctrl-C or SIGTERM, so that the command can stop gracefully. */
 export type RunInterruptible = (run: (interrupt: AbortSignal) => Promise<void>) => Promise<void>;
 
-export function addSnapshot(parent: Command, io: Io, interruptible: RunInterruptible): void {
+export function addSnapshotCommands(parent: Command, io: Io, interruptible: RunInterruptible): void {
   const snapshot = parent
     .command('snapshot')
     .summary('back up a cluster to a file, check the file, restore it as a new cluster')
     .description('Backup and restore: a snapshot of all keys in one file.')
     .addHelpText('after', EXAMPLES);
-  addSave(snapshot, io, interruptible);
-  addVerify(snapshot, io);
-  addRestore(snapshot, io, interruptible);
+  addSaveCommand(snapshot, io, interruptible);
+  addVerifyCommand(snapshot, io);
+  addRestoreCommand(snapshot, io, interruptible);
 }
 
 interface SaveFlags {
@@ -30,7 +38,7 @@ interface SaveFlags {
 }
 
 /** Default number of snapshots that `--every` keeps: a week's worth at an interval of 6 h. */
-const KEPT = 28;
+const DEFAULT_KEEP = 28;
 const INTERVAL_MS = { min: 1_000, max: 7 * 86_400_000 };
 const UNIT_MS = new Map([
   ['s', 1_000],
@@ -39,14 +47,14 @@ const UNIT_MS = new Map([
   ['d', 86_400_000],
 ]);
 
-function interval(text: string): number {
+function parseInterval(text: string): number {
   const [, count, unit = ''] = /^(\d+)([smhd])$/.exec(text) ?? [];
   const ms = Number(count) * (UNIT_MS.get(unit) ?? Number.NaN);
   if (ms >= INTERVAL_MS.min && ms <= INTERVAL_MS.max) return ms;
   throw new InvalidArgumentError('it must be a time like 30m, 6h or 1d, from 1s to 7d.');
 }
 
-function addSave(parent: Command, io: Io, interruptible: RunInterruptible): void {
+function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible): void {
   const save = parent
     .command('save')
     .summary(
@@ -58,55 +66,61 @@ function addSave(parent: Command, io: Io, interruptible: RunInterruptible): void
         'any existing file. If a step fails, FILE is unchanged. Symbolic links are followed; devices and pipes are ' +
         'refused.',
     )
-    .argument('<FILE>', '', filePath)
+    .argument('<FILE>', '', parseFilePath)
     .addHelpText('after', SAVE_HELP);
   addEndpointsFlag(save)
     .addOption(
-      flag(
+      envFlag(
         '--timeout <TIME>',
         'switch to another node if a node sends nothing for this long. For the download itself, values below 3s are ' +
           'raised to 3s; default 5s',
-        duration,
+        parseDuration,
       ),
     )
     .addOption(
-      callFlag(
+      plainFlag(
         '--data <DIR>',
         'read the data directory of a stopped node instead of the cluster, without changing it',
       ).conflicts(['endpoints', 'timeout', 'every']),
     )
     .addOption(
-      callFlag(
+      plainFlag(
         '--every <TIME>',
         'keep running, and save a snapshot at this interval, such as 30m, 6h or 1d; FILE is then a folder',
-        interval,
+        parseInterval,
       ),
     )
     .addOption(
-      callFlag('--keep <COUNT>', `with --every: how many snapshots to keep; default ${KEPT}`, wholeNumber(1)),
+      plainFlag(
+        '--keep <COUNT>',
+        `with --every: how many snapshots to keep; default ${DEFAULT_KEEP}`,
+        integerParser(1),
+      ),
     );
   addOutputFlag(save).action(async (file: string) => {
-    const { reach, timeoutMs, out } = readClientFlags(save, io);
+    const { connection, timeoutMs, out } = readClientFlags(save, io);
     const { data, every, keep } = save.opts<SaveFlags>();
     if (every === undefined && keep !== undefined)
       throw new QuorateError('INVALID_ARGUMENT', '--keep requires --every');
     if (data !== undefined) {
-      const { saveStopped } = await import('./save-stopped.ts');
-      return await interruptible((interrupt) => saveStopped(out, io.stderr, { file, data, interrupt }));
+      const { saveFromDataDirectory } = await import('./save-offline.ts');
+      return await interruptible((interrupt) =>
+        saveFromDataDirectory(out, io.stderr, { file, data, interrupt }),
+      );
     }
     if (every !== undefined) {
-      const { saveRegularly } = await import('./save-regularly.ts');
-      const schedule = { everyMs: every, keep: keep ?? KEPT };
+      const { savePeriodically } = await import('./save-periodically.ts');
+      const schedule = { everyMs: every, keep: keep ?? DEFAULT_KEEP };
       return await interruptible((interrupt) =>
-        saveRegularly(out, io.stderr, { file, reach, timeoutMs, interrupt }, schedule),
+        savePeriodically(out, io.stderr, { file, connection, timeoutMs, interrupt }, schedule),
       );
     }
     const { saveSnapshot } = await import('./save.ts');
-    await interruptible((interrupt) => saveSnapshot(out, { file, reach, timeoutMs, interrupt }));
+    await interruptible((interrupt) => saveSnapshot(out, { file, connection, timeoutMs, interrupt }));
   });
 }
 
-function addVerify(parent: Command, io: Io): void {
+function addVerifyCommand(parent: Command, io: Io): void {
   const verify = parent
     .command('verify')
     .summary('check a snapshot file')
@@ -116,13 +130,13 @@ function addVerify(parent: Command, io: Io): void {
     )
     .argument('<FILE>');
   addOutputFlag(verify).action(async (file: string) => {
-    applyVariables(verify, io.env);
-    const { verifySnapshot } = await import('./files.ts');
-    await verifySnapshot(outputFor(io, verify.opts<ClientFlags>().output), file);
+    applyEnvVariables(verify, io.env);
+    const { verifySnapshot } = await import('./verify-restore.ts');
+    await verifySnapshot(createOutput(io, verify.opts<ClientFlags>().output), file);
   });
 }
 
-function addRestore(parent: Command, io: Io, interruptible: RunInterruptible): void {
+function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterruptible): void {
   const restore = parent
     .command('restore')
     .summary('make the data directories of a new cluster from a snapshot file')
@@ -133,19 +147,19 @@ function addRestore(parent: Command, io: Io, interruptible: RunInterruptible): v
     )
     .argument('<FILE>')
     .requiredOption('--peers <ID=HOST:PORT,…>', 'all members of the new cluster, as for quorate start')
-    .requiredOption('--output <DIR>', 'parent folder: DIR/n1, DIR/n2, …', filePath)
+    .requiredOption('--output <DIR>', 'parent folder: DIR/n1, DIR/n2, …', parseFilePath)
     .addOption(
-      callFlag('--cluster <NAME>', 'name of the new cluster, as for quorate start').default('restored'),
+      plainFlag('--cluster <NAME>', 'name of the new cluster, as for quorate start').default('restored'),
     )
     .addOption(
-      callFlag(
+      plainFlag(
         '--bump-revision <N>',
         "begin at least N revisions above the snapshot; needed only if the clock gives no revision above the snapshot's",
-        wholeNumber(1),
+        integerParser(1),
       ),
     )
     .addOption(
-      flag(
+      envFlag(
         '-o <FORMAT>',
         'table, json or raw; default: table on a terminal, else raw',
         format,
@@ -154,15 +168,15 @@ function addRestore(parent: Command, io: Io, interruptible: RunInterruptible): v
     )
     .addHelpText('after', RESTORE_HELP)
     .action(async (file: string) => {
-      applyVariables(restore, io.env);
+      applyEnvVariables(restore, io.env);
       const flags = restore.opts<RestoreFlags>();
-      const { restoreSnapshot } = await import('./files.ts');
-      const out = outputFor(io, flags.o);
+      const { restoreSnapshot } = await import('./verify-restore.ts');
+      const out = createOutput(io, flags.o);
       await interruptible((interrupt) => restoreSnapshot(out, io.stderr, file, flags, interrupt));
     });
 }
 
-const format = oneOf(...FORMATS);
+const format = choiceParser(...FORMATS);
 
 const EXAMPLES = `
 Backup and restore in three commands:

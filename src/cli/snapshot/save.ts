@@ -1,24 +1,24 @@
 /** `snapshot save`: downloads a snapshot from one of the nodes. */
 import { QuorateError } from '../../server/cli-exports.ts';
-import { askCluster } from '../cluster/status.ts';
+import { fetchClusterReport } from '../cluster/status.ts';
 import type { ClusterReport } from '../../health/report.ts';
 import type { Output } from '../terminal/output.ts';
-import type { Reach } from '../cluster/http-request.ts';
-import { download } from './download.ts';
-import { create, saveAs } from './new-file.ts';
+import type { ConnectionSettings } from '../cluster/http-request.ts';
+import { downloadSnapshot } from './download.ts';
+import { createSnapshotFile, saveAtomically } from './atomic-save.ts';
 
 export interface SaveOptions {
   readonly file: string;
-  readonly reach: Reach;
+  readonly connection: ConnectionSettings;
   /** Timeout for each node's status, and idle timeout of the download. */
   readonly timeoutMs: number;
   readonly interrupt: AbortSignal;
 }
 
 export async function saveSnapshot(out: Output, options: SaveOptions): Promise<void> {
-  const { file, reach, timeoutMs } = options;
-  await saveAs(out, file, async (beside) => {
-    await fromAnyNode(await askCluster(reach, timeoutMs), beside, options);
+  const { file, connection, timeoutMs } = options;
+  await saveAtomically(out, file, async (tempPath) => {
+    await downloadFromAnyNode(await fetchClusterReport(connection, timeoutMs), tempPath, options);
   });
 }
 
@@ -26,20 +26,24 @@ export async function saveSnapshot(out: Output, options: SaveOptions): Promise<v
  * Downloads a snapshot to `target`, trying one node after another. Followers are tried first, to keep load off the
  * leader.
  */
-async function fromAnyNode({ nodes }: ClusterReport, target: string, options: SaveOptions): Promise<void> {
+async function downloadFromAnyNode(
+  { nodes }: ClusterReport,
+  target: string,
+  options: SaveOptions,
+): Promise<void> {
   const up = nodes.filter(({ status }) => status !== null);
   const followers = up.filter(({ status }) => status?.role !== 'leader');
-  let refusal: unknown = null;
+  let rejection: unknown = null;
   for (const { client } of new Set([...followers, ...up])) {
-    const file = await create(target);
+    const file = await createSnapshotFile(target);
     try {
-      return await download(client, file, options);
+      return await downloadSnapshot(client, file, options);
     } catch (error) {
       if (options.interrupt.aborted || (QuorateError.is(error) && error.code === 'IO_FAILED')) throw error;
-      refusal = error;
+      rejection = error;
     } finally {
       await file.close();
     }
   }
-  throw refusal;
+  throw rejection;
 }

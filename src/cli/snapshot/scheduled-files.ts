@@ -15,18 +15,18 @@ const NAME = /^quorate-(\d{4}-\d\d-\d\dT)(\d\d)-(\d\d)-(\d\d)-(\d{3}Z)\.snapshot
 const UNFINISHED = /^(quorate-.+\.snapshot)\.[0-9a-f]{8}\.new$/;
 
 /** Returns the file name for a snapshot that begins at `date`, in milliseconds since 1970. */
-export function scheduledName(date: number): string {
+export function scheduledFileName(date: number): string {
   return `quorate-${new Date(date).toISOString().replaceAll(/[:.]/g, '-')}.snapshot`;
 }
 
 /** Returns the time in a scheduled file's name, in milliseconds since 1970; NaN for any other name. */
-export function scheduledAt(name: string): number {
+export function parseScheduledTime(name: string): number {
   const [, day = '', hour = '', minute = '', second = '', rest = ''] = NAME.exec(name) ?? [];
   return Date.parse(`${day}${hour}:${minute}:${second}.${rest}`);
 }
 
 /** Returns the date of the newest complete file, or NaN. Rejects with INVALID_ARGUMENT if there is no such folder. */
-export async function newestIn(folder: string): Promise<number> {
+export async function newestSnapshotTime(folder: string): Promise<number> {
   const names = await readdir(folder).catch((cause: unknown) => {
     const why = cause instanceof Error ? cause.message : String(cause);
     const details = { hint: 'with --every, name a folder that exists' };
@@ -35,37 +35,39 @@ export async function newestIn(folder: string): Promise<number> {
       details,
     });
   });
-  return scheduledAt(names.filter(isScheduled).toSorted().at(-1) ?? '');
+  return parseScheduledTime(names.filter(isScheduledFile).toSorted().at(-1) ?? '');
 }
 
 /**
  * Deletes old snapshots until `keep` are left. Only readable snapshots of the same cluster as the file `newest` are
  * counted or deleted. Also deletes temporary files of saves that began before the time `unfinishedBefore`.
  */
-export async function deleteSurplus(
+export async function deleteOldSnapshots(
   folder: string,
   newest: string,
   keep: number,
   unfinishedBefore: number,
 ): Promise<void> {
   const names = await readdir(folder);
-  const cluster = await clusterOf(path.join(folder, newest));
+  const cluster = await readClusterId(path.join(folder, newest));
   if (cluster === null) return;
   const older: string[] = [];
-  for (const name of names.filter(isScheduled).toSorted()) {
-    if (name < newest && (await clusterOf(path.join(folder, name))) === cluster) older.push(name);
+  for (const name of names.filter(isScheduledFile).toSorted()) {
+    if (name < newest && (await readClusterId(path.join(folder, name))) === cluster) older.push(name);
   }
   const surplus = older.slice(0, Math.max(0, older.length + 1 - keep));
-  const left = names.filter((name) => scheduledAt(UNFINISHED.exec(name)?.[1] ?? '') < unfinishedBefore);
+  const left = names.filter(
+    (name) => parseScheduledTime(UNFINISHED.exec(name)?.[1] ?? '') < unfinishedBefore,
+  );
   for (const name of [...surplus, ...left]) await rm(path.join(folder, name), { force: true });
 }
 
-function isScheduled(name: string): boolean {
-  return !Number.isNaN(scheduledAt(name));
+function isScheduledFile(name: string): boolean {
+  return !Number.isNaN(parseScheduledTime(name));
 }
 
 /** Returns the cluster id in a snapshot file; null if the file is damaged or has an unknown format. */
-async function clusterOf(file: string): Promise<string | null> {
+async function readClusterId(file: string): Promise<string | null> {
   try {
     await using backup = await openBackup(file);
     return backup.manifest.clusterId;

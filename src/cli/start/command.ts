@@ -1,14 +1,16 @@
-/** Defines `start` and `config print`. Their flags are generated from the table of settings, so none can be missing. */
+/**
+ * Defines `runStart` and `config print`. Their flags are generated from the table of settings, so none can be missing.
+ */
 import { Option } from 'commander';
 import type { Command } from 'commander';
 import type { SettingsInput } from '../../server/config/sources.ts';
-import { flagOf, variableOf } from '../../server/config/names.ts';
+import { toFlagName, toEnvName } from '../../server/config/names.ts';
 import { SETTINGS } from '../../server/config/table.ts';
 import type { SettingRow } from '../../server/config/rows.ts';
-import { addOutputFlag, outputFor } from '../command/client-session.ts';
-import type { ClientFlags } from '../command/client-session.ts';
+import { addOutputFlag, createOutput } from '../command/client-flags.ts';
+import type { ClientFlags } from '../command/client-flags.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
-import { applyVariables, flag } from '../command/flags.ts';
+import { applyEnvVariables, envFlag } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 
 const GROUPS: Readonly<Record<SettingRow['group'], string>> = {
@@ -20,7 +22,7 @@ const GROUPS: Readonly<Record<SettingRow['group'], string>> = {
   history: 'History:',
 };
 
-export function addStart(parent: Command, io: Io, ends: (code: ExitCode) => void): Command {
+export function addStartCommand(parent: Command, io: Io, setExitCode: (code: ExitCode) => void): Command {
   const command = parent
     .command('start')
     .summary('run one node of a cluster')
@@ -35,22 +37,22 @@ export function addStart(parent: Command, io: Io, ends: (code: ExitCode) => void
     .addHelpText('after', START_HELP)
     .action(async (flags: Readonly<Record<string, unknown>>) => {
       const { dieWithParent = false, config: _config, ...settingFlags } = flags;
-      const [{ start }, { lineOf }] = await Promise.all([
+      const [{ runStart }, { commandLineOf }] = await Promise.all([
         import('./start.ts'),
         import('./recovery-hints.ts'),
       ]);
-      const input = await settingsInput(command, io, settingFlags);
-      ends(
-        await start(input, io, {
+      const input = await readSettingsInput(command, io, settingFlags);
+      setExitCode(
+        await runStart(input, io, {
           dieWithParent: dieWithParent === true,
-          line: lineOf(command),
+          commandLine: commandLineOf(command),
         }),
       );
     });
   return command;
 }
 
-export function addConfig(parent: Command, io: Io): Command {
+export function addConfigCommands(parent: Command, io: Io): Command {
   const config = parent.command('config').summary('show settings').description('Show settings.');
   const print = config
     .command('print')
@@ -63,38 +65,38 @@ export function addConfig(parent: Command, io: Io): Command {
     )
     .action(async (flags: Readonly<Record<string, unknown>>) => {
       const { config: _config, output: _output, ...settingFlags } = flags;
-      const input = await settingsInput(print, io, settingFlags);
+      const input = await readSettingsInput(print, io, settingFlags);
       const { printSettings } = await import('./print-settings.ts');
-      await printSettings(input, outputFor(io, print.opts<ClientFlags>().output));
+      await printSettings(input, createOutput(io, print.opts<ClientFlags>().output));
     });
   return config;
 }
 
 function addSettingFlags(command: Command): Command {
-  const file = flag('--config <FILE>', 'JSON file of settings; quorate config print lists the keys');
+  const file = envFlag('--config <FILE>', 'JSON file of settings; quorate config print lists the keys');
   command.addOption(file.helpGroup(GROUPS.node));
   for (const row of SETTINGS) {
     const { key, metavar, group, about } = row;
-    const usage = metavar === '' ? `${flagOf(key)} [BOOLEAN]` : `${flagOf(key)} <${metavar}>`;
+    const usage = metavar === '' ? `${toFlagName(key)} [BOOLEAN]` : `${toFlagName(key)} <${metavar}>`;
     command.addOption(
-      new Option(usage, `${about}${defaultOf(row)} [${variableOf(key)}]`).helpGroup(GROUPS[group]),
+      new Option(usage, `${about}${describeDefault(row)} [${toEnvName(key)}]`).helpGroup(GROUPS[group]),
     );
   }
   return command;
 }
 
-function defaultOf({ fallback }: SettingRow): string {
+function describeDefault({ fallback }: SettingRow): string {
   if (fallback.type === 'required') return '';
   const text = fallback.type === 'value' ? fallback.value : fallback.from;
   return text === '' ? '' : ` Default: ${text}.`;
 }
 
-async function settingsInput(
+async function readSettingsInput(
   command: Command,
   io: Io,
   flags: Readonly<Record<string, unknown>>,
 ): Promise<SettingsInput> {
-  applyVariables(command, io.env);
+  applyEnvVariables(command, io.env);
   const { readSettingsFile } = await import('../../server/config/resolve.ts');
   const { config } = command.opts<{ config?: string }>();
   return { flags, env: io.env, file: config === undefined ? null : await readSettingsFile(config) };

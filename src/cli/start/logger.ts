@@ -9,11 +9,14 @@ import type { NodeSettings } from '../../server/config/settings.ts';
 import type { Io } from '../terminal/io.ts';
 
 /** Most bytes of log lines that are buffered while standard error cannot be written. Further lines are dropped. */
-const UNWRITTEN_BYTES_MAX = 4 * 1024 * 1024;
+const MAX_UNWRITTEN_BYTES = 4 * 1024 * 1024;
 const RETRY_MS = 1_000;
 
 /** Creates the logger, which passes each line to `stream` at once. */
-export function loggerFor({ id, logLevel }: Pick<NodeSettings, 'id' | 'logLevel'>, stream: Writable): Logger {
+export function createLogger(
+  { id, logLevel }: Pick<NodeSettings, 'id' | 'logLevel'>,
+  stream: Writable,
+): Logger {
   const options = {
     level: logLevel,
     base: { node: id },
@@ -22,7 +25,7 @@ export function loggerFor({ id, logLevel }: Pick<NodeSettings, 'id' | 'logLevel'
   };
   const report = (dropped: number): void =>
     log.error({ dropped }, `${dropped} lines of this log were dropped, because its reader was too slow`);
-  const log: Logger = pino(options, toReader(stream, report));
+  const log: Logger = pino(options, createBoundedDestination(stream, report));
   return log;
 }
 
@@ -30,7 +33,7 @@ export function loggerFor({ id, logLevel }: Pick<NodeSettings, 'id' | 'logLevel'
  * Limits the lines that wait in `stream`. The destination of pino would block the event loop while a pipe is full, as
  * when journald hangs. `report` is called with the number of dropped lines when the reader has caught up.
  */
-function toReader(stream: Writable, report: (dropped: number) => void): DestinationStream {
+function createBoundedDestination(stream: Writable, report: (dropped: number) => void): DestinationStream {
   let dropped = 0;
   stream.on('drain', () => {
     const count = dropped;
@@ -39,7 +42,7 @@ function toReader(stream: Writable, report: (dropped: number) => void): Destinat
   });
   return {
     write: (line) => {
-      if (stream.writableLength < UNWRITTEN_BYTES_MAX) stream.write(line);
+      if (stream.writableLength < MAX_UNWRITTEN_BYTES) stream.write(line);
       else dropped += 1;
     },
   };
@@ -49,19 +52,19 @@ function toReader(stream: Writable, report: (dropped: number) => void): Destinat
  * Returns the stream for the log, which never blocks the event loop. Node.js itself writes synchronously to terminals
  * and files, so a halted terminal (Ctrl-S) or a hanging disk would stop the node.
  */
-export function logStreamOf({ stdout, stderr }: Pick<Io, 'stdout' | 'stderr'>): Writable {
+export function createLogStream({ stdout, stderr }: Pick<Io, 'stdout' | 'stderr'>): Writable {
   for (const stream of [stdout, stderr]) {
     // Node.js has no public way to make a terminal asynchronous.
     if (stream instanceof Terminal) Object(Reflect.get(stream, '_handle')).setBlocking?.(false);
   }
-  return stderr instanceof Socket ? stderr : toFile();
+  return stderr instanceof Socket ? stderr : createAsyncStderrStream();
 }
 
 /**
  * Writes to standard error in the thread pool. A write that fails, for example on a full disk, is repeated. Lines that
  * still wait when the process exits, as after an uncaught exception, are written then, unless the file hangs.
  */
-function toFile(): Writable {
+function createAsyncStderrStream(): Writable {
   let begunAtMs = 0;
   const writeAll = (bytes: Buffer, done: () => void): void => {
     write(2, bytes, (error, written) => {
@@ -73,13 +76,13 @@ function toFile(): Writable {
   const stream = new Writable({
     writev: (lines, done) => {
       begunAtMs = performance.now();
-      writeAll(joined(lines), done);
+      writeAll(concatChunks(lines), done);
     },
   });
   process.once('exit', () => {
-    const waiting: readonly Line[] = Reflect.get(stream, 'writableBuffer') ?? [];
+    const waiting: readonly BufferedWrite[] = Reflect.get(stream, 'writableBuffer') ?? [];
     try {
-      if (waiting.length > 0 && performance.now() - begunAtMs < RETRY_MS) writeSync(2, joined(waiting));
+      if (waiting.length > 0 && performance.now() - begunAtMs < RETRY_MS) writeSync(2, concatChunks(waiting));
     } catch {
       // The log is the only place where this failure could be reported.
     }
@@ -87,10 +90,10 @@ function toFile(): Writable {
   return stream;
 }
 
-interface Line {
+interface BufferedWrite {
   readonly chunk: Buffer;
 }
 
-function joined(lines: readonly Line[]): Buffer {
+function concatChunks(lines: readonly BufferedWrite[]): Buffer {
   return Buffer.concat(lines.map(({ chunk }) => chunk));
 }

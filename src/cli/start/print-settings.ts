@@ -8,5 +8,5 @@ export async function printSettings(input: SettingsInput, out: Output): Promise<
     raw: `${key}=${value ?? ''}\t${source.name}`,
     cells: [key, value ?? '(required)', source.name],
   }));
-  await out.many(['SETTING', 'VALUE', 'SOURCE'], rows);
+  await out.printMany(['SETTING', 'VALUE', 'SOURCE'], rows);
 }

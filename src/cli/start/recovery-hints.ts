@@ -6,41 +6,45 @@ import path from 'node:path';
 import type { Command } from 'commander';
 import type { NodeSettings } from '../../server/config/settings.ts';
 import { formatEndpoint, type QuorateError } from '../../server/cli-exports.ts';
-import { shellWord } from '../../server/cli-exports.ts';
-import { withHint } from '../terminal/failure.ts';
+import { shellQuote } from '../../server/cli-exports.ts';
+import { withHint } from '../terminal/format-error.ts';
 
 /**
  * Adds recovery commands as a hint to errors about lost data or missing certificates. Returns other errors unchanged.
  */
-export function withWayBack(error: QuorateError, settings: NodeSettings, line: string): QuorateError {
+export function withRecoveryHint(
+  error: QuorateError,
+  settings: NodeSettings,
+  commandLine: string,
+): QuorateError {
   const isLost = error.code === 'CORRUPT' || error.code === 'RECOVERING';
-  if (isLost) return withHint(error, wayBack(settings, line));
-  return error.details.hint === CERTS_HINT ? withHint(error, certsCommand(settings)) : error;
+  if (isLost) return withHint(error, dataRecoveryHint(settings, commandLine));
+  return error.details.hint === CERTS_HINT ? withHint(error, certsCommandHint(settings)) : error;
 }
 
 /**
  * Returns a hint with the `quorate certs` command that issues this node's certificate. The user must run that command
  * where the cluster's `ca.key` is. Elsewhere it would create a new CA, which the other nodes do not trust.
  */
-function certsCommand({ id, peers, tls = null }: NodeSettings): string {
+function certsCommandHint({ id, peers, tls = null }: NodeSettings): string {
   const own = peers.filter((peer) => peer.id === id).map((peer) => `${id}=${formatEndpoint(peer.address)}`);
   const isMadeThere = tls !== null && path.basename(tls) === id;
   const output = isMadeThere ? path.dirname(tls) : 'certs';
-  const command = `quorate certs --output ${shellWord(output)} --peers ${shellWord(own.join())}`;
-  const copy = isMadeThere || tls === null ? '' : ` && cp ${output}/${id}/* ${shellWord(tls)}`;
+  const command = `quorate certs --output ${shellQuote(output)} --peers ${shellQuote(own.join())}`;
+  const copy = isMadeThere || tls === null ? '' : ` && cp ${output}/${id}/* ${shellQuote(tls)}`;
   return `to issue a certificate for ${id}, run this where ${output} has the cluster's ca.key:\n  ${command}${copy}`;
 }
 
-function wayBack({ id, clusterName, dataDir, peers }: NodeSettings, line: string): string {
-  const away = `mv ${shellWord(dataDir)} ${shellWord(`${dataDir}.lost`)}`;
+function dataRecoveryHint({ id, clusterName, dataDir, peers }: NodeSettings, commandLine: string): string {
+  const away = `mv ${shellQuote(dataDir)} ${shellQuote(`${dataDir}.lost`)}`;
   const members = peers.map((peer) => `${peer.id}=${formatEndpoint(peer.address)}`).join();
-  const restored = shellWord(`${dataDir}.restored`);
+  const restored = shellQuote(`${dataDir}.restored`);
   return (
     `no other node has this data. Save what is readable (the command reports what may be missing) and restore it:\n` +
-    `  quorate snapshot save rescued.snapshot --data ${shellWord(dataDir)}\n` +
-    `  quorate snapshot restore rescued.snapshot --peers ${shellWord(members)} --cluster ${shellWord(clusterName)} --output ${restored}\n` +
-    `  ${away} && mv ${restored}/${id} ${shellWord(dataDir)} && ${line}\n` +
-    `or put back a copy of ${dataDir}, or start with an empty store:\n  ${away} && ${line}`
+    `  quorate snapshot save rescued.snapshot --data ${shellQuote(dataDir)}\n` +
+    `  quorate snapshot restore rescued.snapshot --peers ${shellQuote(members)} --cluster ${shellQuote(clusterName)} --output ${restored}\n` +
+    `  ${away} && mv ${restored}/${id} ${shellQuote(dataDir)} && ${commandLine}\n` +
+    `or put back a copy of ${dataDir}, or start with an empty store:\n  ${away} && ${commandLine}`
   );
 }
 
@@ -48,12 +52,12 @@ function wayBack({ id, clusterName, dataDir, peers }: NodeSettings, line: string
  * Reconstructs the `quorate start` command line that the user typed, for use in hints. Settings that came from
  * environment variables or files are left out.
  */
-export function lineOf(command: Command): string {
+export function commandLineOf(command: Command): string {
   const words = command.options.flatMap((option) => {
     const name = option.attributeName();
     if (command.getOptionValueSource(name) !== 'cli') return [];
     const value: unknown = command.getOptionValue(name);
-    return value === true ? [option.long ?? ''] : [option.long ?? '', shellWord(String(value))];
+    return value === true ? [option.long ?? ''] : [option.long ?? '', shellQuote(String(value))];
   });
   return ['quorate start', ...words].join(' ');
 }

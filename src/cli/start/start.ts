@@ -4,19 +4,19 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 import type { Logger } from 'pino';
 import type { RunningNode } from '../../server/index.ts';
-import { sharesOf, smallestMemoryFor } from '../../server/config/memory-shares.ts';
+import { divideMemory, minMemoryFor } from '../../server/config/memory-shares.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
 import { resolveSettings } from '../../server/config/resolve.ts';
 import type { SettingsInput } from '../../server/config/sources.ts';
 import { QuorateError, formatEndpoint } from '../../server/cli-exports.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
-import { delivered, type Io } from '../terminal/io.ts';
-import { loggerFor, logStreamOf } from './logger.ts';
+import { waitForFlush, type Io } from '../terminal/io.ts';
+import { createLogger, createLogStream } from './logger.ts';
 import { machineMemoryBytes } from './machine-memory.ts';
-import { Stopping } from '../terminal/stopping.ts';
+import { StopSignals } from '../terminal/stop-signals.ts';
 import { tuneV8 } from './v8-tuning.ts';
-import { withWayBack } from './recovery-hints.ts';
+import { withRecoveryHint } from './recovery-hints.ts';
 
 const MIB = 1_024 * 1_024;
 
@@ -24,56 +24,65 @@ const MIB = 1_024 * 1_024;
 const RETRY_FOR_MS = 60_000;
 const RETRY_EVERY_MS = 1_000;
 /** How long a node that has ended waits for its log to be written. */
-const LAST_LINES_MS = 1_000;
+const LOG_FLUSH_MS = 1_000;
 
 export interface StartOptions {
   /** If true, the node exits when its parent process does. File descriptor 3 must be a pipe from the parent. */
   readonly dieWithParent: boolean;
   /** The command line that started the node. */
-  readonly line: string;
+  readonly commandLine: string;
 }
 
-export async function start(input: SettingsInput, io: Io, options: StartOptions): Promise<ExitCode> {
+export async function runStart(input: SettingsInput, io: Io, options: StartOptions): Promise<ExitCode> {
   const { settings } = resolveSettings({ ...input, memoryBytes: machineMemoryBytes() });
-  refuseLittleMemory(settings);
-  const logStream = logStreamOf(io);
+  assertEnoughMemory(settings);
+  const logStream = createLogStream(io);
   try {
-    return await run(settings, io, loggerFor(settings, logStream), options);
+    return await runNode(settings, io, createLogger(settings, logStream), options);
   } catch (error) {
-    throw QuorateError.is(error) ? withWayBack(error, settings, options.line) : error;
+    throw QuorateError.is(error) ? withRecoveryHint(error, settings, options.commandLine) : error;
   } finally {
     // The error message must follow the lines of a log file. For other streams, main.ts waits.
-    if (logStream !== io.stderr) await delivered(logStream, LAST_LINES_MS);
+    if (logStream !== io.stderr) await waitForFlush(logStream, LOG_FLUSH_MS);
   }
 }
 
 /** Refuses to start with too little memory, because the kernel would kill the process under load. */
-function refuseLittleMemory({ memoryBytes, limits: { valueBytesMax } }: NodeSettings): void {
-  const neededBytes = smallestMemoryFor(valueBytesMax);
+function assertEnoughMemory({ memoryBytes, limits: { maxValueBytes } }: NodeSettings): void {
+  const neededBytes = minMemoryFor(maxValueBytes);
   if (memoryBytes >= neededBytes) return;
   const [has, needs] = [memoryBytes, neededBytes].map((bytes) => Math.floor(bytes / MIB));
-  const message = `this container or machine has ${has} MiB of memory; with values up to ${valueBytesMax} bytes a node needs ${needs} MiB`;
-  const least = Math.floor(smallestMemoryFor(0) / MIB);
-  const hint = `add memory, or lower valueBytesMax on all nodes: with 65536, ${least} MiB are enough`;
+  const message = `this container or machine has ${has} MiB of memory; with values up to ${maxValueBytes} bytes a node needs ${needs} MiB`;
+  const least = Math.floor(minMemoryFor(0) / MIB);
+  const hint = `add memory, or lower maxValueBytes on all nodes: with 65536, ${least} MiB are enough`;
   throw new QuorateError('CONFIG_INVALID', message, { details: { hint } });
 }
 
-async function run(settings: NodeSettings, io: Io, log: Logger, options: StartOptions): Promise<ExitCode> {
+async function runNode(
+  settings: NodeSettings,
+  io: Io,
+  log: Logger,
+  options: StartOptions,
+): Promise<ExitCode> {
   if (options.dieWithParent) dieWithParent();
-  tuneV8(sharesOf(settings.memoryBytes).garbage);
-  warn(settings, log);
-  outliveReaders(io, log);
+  tuneV8(divideMemory(settings.memoryBytes).garbage);
+  warnAboutSettings(settings, log);
+  ignoreStdoutErrors(io, log);
   ignoreUserSignals(log);
   // Install the signal handlers before the node starts, so that a signal during startup also stops it gracefully.
-  using stopping = new Stopping({ heedsHangup: hangupHeeder(log) });
-  const patienceMs = io.stderr.isTTY === true ? 0 : RETRY_FOR_MS;
-  const node = await startWhenPossible(settings, log, { stopping, patienceMs, line: options.line });
+  using stopping = new StopSignals({ stopsOnSighup: createSighupFilter(log) });
+  const retryForMs = io.stderr.isTTY === true ? 0 : RETRY_FOR_MS;
+  const node = await startNodeWithRetries(settings, log, {
+    stopping,
+    retryForMs,
+    commandLine: options.commandLine,
+  });
   if (node === null) return EXIT.ok;
   log.info({ ...addressesOf(node), waitingFor: node.status().waitingFor }, 'listening');
-  const readying = node.ready.then(() => sayReady(node, io));
+  const readying = node.ready.then(() => printReadyLine(node, io));
   // Avoid an unhandled rejection: if the node fails before it is ready, `node.failed` reports the error.
   readying.catch(() => {});
-  const ending = await Promise.race([stopping.asked, node.failed, readying.then(() => node.failed)]);
+  const ending = await Promise.race([stopping.received, node.failed, readying.then(() => node.failed)]);
   if (QuorateError.is(ending)) throw ending;
   log.info({ signal: ending }, 'stopping');
   await Promise.race([node.stop(), node.failed.then((error) => Promise.reject(error))]);
@@ -81,25 +90,25 @@ async function run(settings: NodeSettings, io: Io, log: Logger, options: StartOp
   return EXIT.ok;
 }
 
-interface Retrying {
-  readonly stopping: Stopping;
+interface StartRetryOptions {
+  readonly stopping: StopSignals;
   /** 0 on a terminal, where a person waits for the error. */
-  readonly patienceMs: number;
-  readonly line: string;
+  readonly retryForMs: number;
+  readonly commandLine: string;
 }
 
 /**
  * Starts the node, and tries again while its address, a host name or a file is not there yet, as at boot. Returns null
  * if a signal has ended the waiting.
  */
-async function startWhenPossible(
+async function startNodeWithRetries(
   settings: NodeSettings,
   log: Logger,
-  { stopping, patienceMs, line }: Retrying,
+  { stopping, retryForMs, commandLine }: StartRetryOptions,
 ): Promise<RunningNode | null> {
   // The server code is imported only now, so that errors in the settings are reported without waiting for it to load.
   const { startNode } = await import('../../server/index.ts');
-  const until = performance.now() + patienceMs;
+  const until = performance.now() + retryForMs;
   let logged = '';
   for (;;) {
     try {
@@ -107,11 +116,11 @@ async function startWhenPossible(
     } catch (error) {
       if (!QuorateError.is(error) || error.code !== 'RESOURCE_UNAVAILABLE' || performance.now() >= until)
         throw error;
-      const { code, message, details } = withWayBack(error, settings, line);
+      const { code, message, details } = withRecoveryHint(error, settings, commandLine);
       if (message !== logged) log.warn({ code, hint: details.hint }, `waiting to start: ${message}`);
       logged = message;
     }
-    const signal = await Promise.race([stopping.asked, pause(RETRY_EVERY_MS, null)]);
+    const signal = await Promise.race([stopping.received, pause(RETRY_EVERY_MS, null)]);
     if (signal === null) continue;
     log.info({ signal }, 'stopped');
     return null;
@@ -127,9 +136,9 @@ function ignoreUserSignals(log: Logger): void {
     process.on(signal, () => log.info({ signal }, `${signal} ignored`));
 }
 
-function sayReady(node: RunningNode, io: Io): void {
-  const line = { event: 'ready', id: node.id, pid: process.pid, ...addressesOf(node) };
-  io.stdout.write(`${JSON.stringify(line)}\n`);
+function printReadyLine(node: RunningNode, io: Io): void {
+  const commandLine = { event: 'ready', id: node.id, pid: process.pid, ...addressesOf(node) };
+  io.stdout.write(`${JSON.stringify(commandLine)}\n`);
 }
 
 /**
@@ -139,7 +148,7 @@ function sayReady(node: RunningNode, io: Io): void {
  * This rule also makes `nohup` work. Node.js discards the "ignore SIGHUP" setting that it inherits from `nohup`, but
  * `nohup` also redirects the standard streams away from the terminal.
  */
-function hangupHeeder(log: Logger): () => boolean {
+function createSighupFilter(log: Logger): () => boolean {
   // Check now, because `isatty` returns false once the terminal has been closed.
   const hasTerminal = [0, 1, 2].some((descriptor) => isatty(descriptor));
   return () => {
@@ -153,7 +162,7 @@ function hangupHeeder(log: Logger): () => boolean {
  * Keeps the node running if standard output cannot be written, as with a closed pipe or a full disk. This replaces the
  * handler in main.ts, which would end the process.
  */
-function outliveReaders({ stdout }: Io, log: Logger): void {
+function ignoreStdoutErrors({ stdout }: Io, log: Logger): void {
   stdout.removeAllListeners('error');
   stdout.on('error', ({ message }) => log.warn({ reason: message }, 'the ready line cannot be written'));
 }
@@ -165,7 +174,7 @@ function addressesOf({ clientAddress, peerAddress }: RunningNode): {
   return { client: formatEndpoint(clientAddress), peer: formatEndpoint(peerAddress) };
 }
 
-function warn(settings: NodeSettings, log: Logger): void {
+function warnAboutSettings(settings: NodeSettings, log: Logger): void {
   if (settings.insecure) {
     log.warn(
       {},

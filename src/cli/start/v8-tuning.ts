@@ -21,21 +21,21 @@ import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
 /** How much bytecode a function executes before V8 optimises it (`--interrupt-budget`). V8's default is 67,584. */
-const OPTIMISED_AFTER = 10_000;
-const PERCENT_MIN = 25;
-const PERCENT_MAX = 700;
+const INTERRUPT_BUDGET = 10_000;
+const MIN_PERCENT = 25;
+const MAX_PERCENT = 700;
 
-/** Sets the V8 options for this process. The heap may grow by `growsBytes` between two full garbage collections. */
-export function tuneV8(growsBytes: number): void {
+/** Sets the V8 options for this process. The heap may grow by `growthBytes` between two full garbage collections. */
+export function tuneV8(growthBytes: number): void {
   // Set this flag only on V8 11. Other versions do not know it and would print a warning on standard error.
-  if (process.versions.v8.startsWith('11.')) setFlagsFromString(`--interrupt-budget=${OPTIMISED_AFTER}`);
+  if (process.versions.v8.startsWith('11.')) setFlagsFromString(`--interrupt-budget=${INTERRUPT_BUDGET}`);
   setFlagsFromString('--always-sparkplug');
   // By default, V8 aborts the process after four slow garbage collections with the heap more than 80 % full. Disable
-  // that check. The node refuses new writes when the heap is 75 % full (server/space/heap-watch.ts), but writes in
+  // that check. The node refuses new writes when the heap is 75 % full (server/space/heap-monitor.ts), but writes in
   // progress may still push it above 80 %.
   setFlagsFromString('--no-detect-ineffective-gcs-near-heap-limit');
   const letHeapGrow = (): void => {
-    const percent = growingPercent(getHeapStatistics().used_heap_size, growsBytes);
+    const percent = heapGrowthPercent(getHeapStatistics().used_heap_size, growthBytes);
     setFlagsFromString(`--heap-growing-percent=${percent}`);
   };
   letHeapGrow();
@@ -44,6 +44,6 @@ export function tuneV8(growsBytes: number): void {
 }
 
 /** Returns the percentage by which a heap of `usedBytes` may grow before the next full garbage collection. */
-export function growingPercent(usedBytes: number, growsBytes: number): number {
-  return Math.round(Math.min(PERCENT_MAX, Math.max(PERCENT_MIN, (100 * growsBytes) / usedBytes)));
+export function heapGrowthPercent(usedBytes: number, growthBytes: number): number {
+  return Math.round(Math.min(MAX_PERCENT, Math.max(MIN_PERCENT, (100 * growthBytes) / usedBytes)));
 }

@@ -1,14 +1,14 @@
 import type { Command } from 'commander';
-import { addClientFlags, readClientFlags } from '../command/client-session.ts';
+import { addClientFlags, readClientFlags } from '../command/client-flags.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
-import { flag } from '../command/flags.ts';
+import { envFlag } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 
 /** Longest wait for one node's status. A running node answers at once, and a hung node must not delay the report. */
 const NODE_TIMEOUT_MS = 2_000;
 
-export function addStatus(parent: Command, io: Io, ends: (code: ExitCode) => void): Command {
+export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: ExitCode) => void): Command {
   return addClientFlags(parent.command('status'))
     .summary('show the state of all nodes')
     .description(
@@ -17,7 +17,7 @@ export function addStatus(parent: Command, io: Io, ends: (code: ExitCode) => voi
         'One endpoint that answers is enough to find the others.',
     )
     .addOption(
-      flag(
+      envFlag(
         '--check',
         'exit code 7 unless all members are running, vote, have disk space and agree on a leader',
       ),
@@ -27,22 +27,27 @@ export function addStatus(parent: Command, io: Io, ends: (code: ExitCode) => voi
       '\nExamples:\n  quorate status\n  quorate status -o json | jq .role\n  quorate status --check',
     )
     .action(async (_flags: object, command: Command) => {
-      const { reach, timeoutMs, out } = readClientFlags(command, io);
-      const [{ askEveryNode }, { diagnose, unhealthy }, { showStatus }, { ONE_CLUSTER }] = await Promise.all([
+      const { connection, timeoutMs, out } = readClientFlags(command, io);
+      const [
+        { fetchReportOfAllNodes },
+        { diagnose, unhealthyReason },
+        { printStatus },
+        { TWO_CLUSTERS_HINT },
+      ] = await Promise.all([
         import('../cluster/status.ts'),
         import('../../health/diagnose.ts'),
         import('../cluster/status-table.ts'),
-        import('../../health/clusters.ts'),
+        import('../../health/cluster-identity.ts'),
       ]);
-      const report = await askEveryNode(reach, Math.min(timeoutMs, NODE_TIMEOUT_MS));
+      const report = await fetchReportOfAllNodes(connection, Math.min(timeoutMs, NODE_TIMEOUT_MS));
       const { findings, failedChecks } = diagnose(report);
-      await showStatus(out, report, findings);
+      await printStatus(out, report, findings);
       if (failedChecks.length === 0) return;
       // A table is followed by the findings, so their names are enough here.
       const causes = [...new Set(failedChecks.map(({ cause }) => cause))];
-      io.stderr.write(`unhealthy: ${out.format === 'table' ? causes.join(', ') : unhealthy(report)}\n`);
+      io.stderr.write(`unhealthy: ${out.format === 'table' ? causes.join(', ') : unhealthyReason(report)}\n`);
       const isSplit = causes.includes('two-clusters');
-      if (isSplit && out.format !== 'table') io.stderr.write(`hint: ${ONE_CLUSTER}\n`);
-      if (isSplit || command.opts<{ check?: boolean }>().check === true) ends(EXIT.unhealthy);
+      if (isSplit && out.format !== 'table') io.stderr.write(`hint: ${TWO_CLUSTERS_HINT}\n`);
+      if (isSplit || command.opts<{ check?: boolean }>().check === true) setExitCode(EXIT.unhealthy);
     });
 }

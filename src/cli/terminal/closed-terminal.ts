@@ -6,14 +6,14 @@
 import { closeSync } from 'node:fs';
 import { isatty } from 'node:tty';
 
-export function outliveTerminal(): void {
+export function guardAgainstClosedTerminal(): void {
   const terminals = [0, 1, 2].filter((descriptor) => isatty(descriptor));
   process.on('exit', () => {
-    for (const terminal of terminals) if (!isatty(terminal)) close(terminal);
+    for (const terminal of terminals) if (!isatty(terminal)) closeDescriptor(terminal);
   });
 }
 
-function close(descriptor: number): void {
+function closeDescriptor(descriptor: number): void {
   try {
     closeSync(descriptor);
   } catch {

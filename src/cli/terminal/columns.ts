@@ -8,18 +8,18 @@ export interface Column {
 }
 
 /** Returns the indexes of the columns that fit. `rows` has the cells of all columns. */
-export function fittingColumns(
+export function selectFittingColumns(
   columns: readonly Column[],
   rows: readonly (readonly string[])[],
   width: number,
 ): readonly number[] {
-  const rankOf = (place: number): number => columns[place]?.rank ?? -1;
-  let places: readonly number[] = [...columns.keys()];
+  const rankOf = (index: number): number => columns[index]?.rank ?? -1;
+  let indexes: readonly number[] = [...columns.keys()];
   const lines = [columns.map(({ name }) => name), ...rows];
-  while (tableWidth(lines.map((cells) => places.map((place) => cells[place] ?? ''))) > width) {
-    const highest = Math.max(...places.map(rankOf));
+  while (tableWidth(lines.map((cells) => indexes.map((index) => cells[index] ?? ''))) > width) {
+    const highest = Math.max(...indexes.map(rankOf));
     if (highest < 0) break;
-    places = places.filter((place) => rankOf(place) !== highest);
+    indexes = indexes.filter((index) => rankOf(index) !== highest);
   }
-  return places;
+  return indexes;
 }

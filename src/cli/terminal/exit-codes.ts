@@ -23,7 +23,7 @@ const BY_CODE: Partial<Record<ErrorCode, ExitCode>> = {
   CONFLICT: EXIT.conflict,
   FENCED: EXIT.conflict,
   LEASE_EXISTS: EXIT.conflict,
-  INIT_REFUSED: EXIT.conflict,
+  INIT_REJECTED: EXIT.conflict,
   RESOLVED_NEVER: EXIT.conflict,
   // Another process has replaced this node in the cluster, so restarting it does not help.
   INCARNATION_FENCED: EXIT.conflict,
@@ -38,7 +38,7 @@ const BY_CODE: Partial<Record<ErrorCode, ExitCode>> = {
   TOO_MANY_OPERATIONS: EXIT.usage,
   NO_QUORUM: EXIT.unavailable,
   NOT_FOUNDED: EXIT.unavailable,
-  TRANSFER_REFUSED: EXIT.unavailable,
+  TRANSFER_REJECTED: EXIT.unavailable,
   TOO_STALE: EXIT.unavailable,
   TIMEOUT: EXIT.unavailable,
   UNAVAILABLE: EXIT.unavailable,

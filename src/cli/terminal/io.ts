@@ -23,7 +23,7 @@ export type OutputStream = Writable & {
 };
 
 /** Writes a chunk and respects backpressure: waits for `drain`, so that output does not pile up in memory. */
-export async function write(stream: Writable, chunk: string | Uint8Array): Promise<void> {
+export async function writeWithBackpressure(stream: Writable, chunk: string | Uint8Array): Promise<void> {
   if (stream.write(chunk) || stream.destroyed) return;
   await new Promise<void>((resolve) => {
     const go = (): void => {
@@ -40,12 +40,12 @@ export async function write(stream: Writable, chunk: string | Uint8Array): Promi
  * Waits until the stream's buffer is flushed, for at most `withinMs`. At exit, Node.js discards buffered output that
  * did not fit into a pipe.
  */
-export async function delivered(stream: Writable, withinMs: number): Promise<void> {
+export async function waitForFlush(stream: Writable, withinMs: number): Promise<void> {
   if (stream.writableLength === 0 || stream.destroyed) return;
   await new Promise<void>((resolve) => {
-    const patience = setTimeout(resolve, withinMs);
+    const timer = setTimeout(resolve, withinMs);
     stream.write('', () => {
-      clearTimeout(patience);
+      clearTimeout(timer);
       resolve();
     });
   });

@@ -1,15 +1,15 @@
 /** Prints results on standard output: as a table, as JSON, or as plain bytes. */
 import type { OutputStream } from './io.ts';
-import { write } from './io.ts';
-import { jsonText, styledLine } from './bytes-text.ts';
-import { paint } from './failure.ts';
-import { nobodyReads } from './stopping.ts';
+import { writeWithBackpressure } from './io.ts';
+import { toPrintableJson, escapeKeepingStyles } from './bytes-text.ts';
+import { colorize } from './format-error.ts';
+import { stdoutClosed } from './stop-signals.ts';
 
 export const FORMATS = ['table', 'json', 'raw'] as const;
 export type OutputFormat = (typeof FORMATS)[number];
 
 /** One result in each of the three output formats: JSON, raw and table. */
-export interface Shown {
+export interface OutputRow {
   readonly json: unknown;
   readonly raw: string | Uint8Array;
   /** The cells of a table row, or one sentence. */
@@ -19,17 +19,17 @@ export interface Shown {
 export interface OutputOptions {
   readonly format: OutputFormat;
   readonly color: boolean;
-  /** Whether `Output.one` ends raw bytes with a newline. If false, a stored value is printed exactly as it is. */
+  /** Whether `Output.printOne` ends raw bytes with a newline. If false, a stored value is printed exactly as it is. */
   readonly lines: boolean;
 }
 
 /** How many rows are read before the first one is printed, to find the widths of the columns. */
-const ROWS_AHEAD = 200;
+const MAX_BUFFERED_ROWS = 200;
 /**
  * Maximum number of characters that are buffered to find the column widths. At this limit, printing starts even if
- * fewer than `ROWS_AHEAD` rows were read.
+ * fewer than `MAX_BUFFERED_ROWS` rows were read.
  */
-const AHEAD_CHARACTERS = 1024 * 1024;
+const MAX_BUFFERED_CHARACTERS = 1024 * 1024;
 
 export class Output {
   readonly format: OutputFormat;
@@ -52,26 +52,26 @@ export class Output {
   }
 
   async write(text: string | Uint8Array): Promise<void> {
-    await write(this.#stream, text);
+    await writeWithBackpressure(this.#stream, text);
   }
 
   /**
    * Prints one result. In table format, it prints a one-row table if `columns` is given, and otherwise a plain line.
    */
-  async one(shown: Shown, columns: readonly string[] = []): Promise<void> {
-    if (this.format === 'json') return await this.write(`${jsonText(shown.json)}\n`);
-    if (this.format === 'raw') return await this.#raw(shown.raw);
-    if (columns.length === 0) return await this.write(`${styledLine(shown.cells.join('  '))}\n`);
-    await this.many(columns, [shown]);
+  async printOne(row: OutputRow, columns: readonly string[] = []): Promise<void> {
+    if (this.format === 'json') return await this.write(`${toPrintableJson(row.json)}\n`);
+    if (this.format === 'raw') return await this.#writeRaw(row.raw);
+    if (columns.length === 0) return await this.write(`${escapeKeepingStyles(row.cells.join('  '))}\n`);
+    await this.printMany(columns, [row]);
   }
 
   /**
    * Prints a stream of results, one line each, and returns their number. Table cells are truncated to fit `width`,
    * which defaults to the width of the terminal.
    */
-  async many(
+  async printMany(
     columns: readonly string[],
-    results: AsyncIterable<Shown> | Iterable<Shown>,
+    results: AsyncIterable<OutputRow> | Iterable<OutputRow>,
     width = this.width,
   ): Promise<number> {
     let count = 0;
@@ -81,40 +81,41 @@ export class Output {
     const flush = async (): Promise<void> => {
       if (waiting.length === 0) return;
       // Import table.ts lazily. Loading it takes 50 ms, which would otherwise delay every command.
-      const { columnWidths, tableLine } = await import('./table.ts');
+      const { columnWidths, formatTableRow } = await import('./table.ts');
       const first = widths === null;
       const before = widths === null ? columns : widths.map((each) => ' '.repeat(each));
       widths = columnWidths([before, ...waiting], width);
-      const lines = waiting.map((cells) => tableLine(cells, widths ?? [], width));
-      const header = first ? [this.#header(tableLine(columns, widths, width))] : [];
+      const lines = waiting.map((cells) => formatTableRow(cells, widths ?? [], width));
+      const header = first ? [this.#formatHeader(formatTableRow(columns, widths, width))] : [];
       waiting = [];
       characters = 0;
       await this.write([...header, ...lines].map((line) => `${line}\n`).join(''));
     };
-    for await (const shown of results) {
-      if (nobodyReads.aborted) break;
+    for await (const row of results) {
+      if (stdoutClosed.aborted) break;
       count += 1;
-      if (this.format === 'json') await this.write(`${jsonText(shown.json)}\n`);
-      else if (this.format === 'raw') await this.#rawLine(shown.raw);
+      if (this.format === 'json') await this.write(`${toPrintableJson(row.json)}\n`);
+      else if (this.format === 'raw') await this.#writeRawLine(row.raw);
       else {
-        characters += shown.cells.reduce((sum, cell) => sum + cell.length, 0);
-        if (waiting.push(shown.cells) >= ROWS_AHEAD || characters >= AHEAD_CHARACTERS) await flush();
+        characters += row.cells.reduce((sum, cell) => sum + cell.length, 0);
+        if (waiting.push(row.cells) >= MAX_BUFFERED_ROWS || characters >= MAX_BUFFERED_CHARACTERS)
+          await flush();
       }
     }
     await flush();
     return count;
   }
 
-  async #raw(raw: string | Uint8Array): Promise<void> {
+  async #writeRaw(raw: string | Uint8Array): Promise<void> {
     await this.write(raw);
     if (typeof raw === 'string' || (this.#lines && raw.at(-1) !== 0x0a)) await this.write('\n');
   }
 
-  async #rawLine(raw: string | Uint8Array): Promise<void> {
+  async #writeRawLine(raw: string | Uint8Array): Promise<void> {
     await this.write(typeof raw === 'string' ? `${raw}\n` : Buffer.concat([raw, Buffer.from('\n')]));
   }
 
-  #header(line: string): string {
-    return paint(this.color, 'bold', line);
+  #formatHeader(line: string): string {
+    return colorize(this.color, 'bold', line);
   }
 }

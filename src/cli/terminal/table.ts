@@ -1,24 +1,24 @@
 /** Aligns table columns by the display width of their text, which can differ from the string length. */
 import { stripVTControlCharacters } from 'node:util';
 import stringWidth from 'string-width';
-import { styledLine } from './bytes-text.ts';
+import { escapeKeepingStyles } from './bytes-text.ts';
 
 const GAP = '  ';
 /** A column is never narrowed to fewer characters than this. */
-const CELL_MIN = 12;
+const MIN_COLUMN_WIDTH = 12;
 /**
  * Maximum width to which a column is padded if the output is not a terminal. A longer cell is printed in full, and
  * shifts the rest of its row.
  */
-const FILLED_MAX = 100;
+const MAX_PADDED_WIDTH = 100;
 
 export function columnWidths(
   lines: readonly (readonly string[])[],
   width = Number.POSITIVE_INFINITY,
 ): number[] {
   const widths = neededWidths(lines);
-  if (width === Number.POSITIVE_INFINITY) return widths.map((each) => Math.min(each, FILLED_MAX));
-  return shrunk(widths, width);
+  if (width === Number.POSITIVE_INFINITY) return widths.map((each) => Math.min(each, MAX_PADDED_WIDTH));
+  return shrinkToFit(widths, width);
 }
 
 /** Returns the width of a table in which no cell is cut. */
@@ -41,13 +41,14 @@ function lineWidth(widths: readonly number[]): number {
 }
 
 /** Narrows the widest column, step by step, until the line fits or all columns are at their minimum. */
-function shrunk(widths: number[], width: number): number[] {
+function shrinkToFit(widths: number[], width: number): number[] {
   let excess = lineWidth(widths) - width;
   while (excess > 0) {
     const widest = Math.max(...widths);
-    if (widest <= CELL_MIN) break;
+    if (widest <= MIN_COLUMN_WIDTH) break;
     const others = widths.filter((each) => each < widest);
-    const step = Math.min(excess, widest - Math.max(CELL_MIN, ...others), widest - CELL_MIN) || 1;
+    const step =
+      Math.min(excess, widest - Math.max(MIN_COLUMN_WIDTH, ...others), widest - MIN_COLUMN_WIDTH) || 1;
     const column = widths.indexOf(widest);
     widths[column] = widest - step;
     excess -= step;
@@ -56,18 +57,18 @@ function shrunk(widths: number[], width: number): number[] {
 }
 
 /** Formats one table row, padding each cell to its column's width. Longer cells are cut only if `width` is finite. */
-export function tableLine(
+export function formatTableRow(
   cells: readonly string[],
   widths: readonly number[],
   width = Number.POSITIVE_INFINITY,
 ): string {
   return cells
-    .map(styledLine)
+    .map(escapeKeepingStyles)
     .map((cell, column) => {
-      const room = widths[column] ?? stringWidth(cell);
-      const isCut = width !== Number.POSITIVE_INFINITY && stringWidth(cell) > room;
-      const fitted = isCut ? cut(cell, room) : cell;
-      const missing = Math.max(0, room - stringWidth(fitted));
+      const cellWidth = widths[column] ?? stringWidth(cell);
+      const isCut = width !== Number.POSITIVE_INFINITY && stringWidth(cell) > cellWidth;
+      const fitted = isCut ? truncateCell(cell, cellWidth) : cell;
+      const missing = Math.max(0, cellWidth - stringWidth(fitted));
       return column === cells.length - 1 ? fitted : fitted + ' '.repeat(missing);
     })
     .join(GAP)
@@ -77,13 +78,13 @@ export function tableLine(
 /** Splits text into graphemes, so that a character of several code points, such as a flag, is never cut in two. */
 const characters = new Intl.Segmenter();
 
-/** Removes a cell's colours and shortens it to `room` terminal columns, with an ellipsis at the end. */
-function cut(cell: string, room: number): string {
+/** Removes a cell's colours and shortens it to `cellWidth` terminal columns, with an ellipsis at the end. */
+function truncateCell(cell: string, cellWidth: number): string {
   let kept = '';
   let used = 0;
   for (const { segment } of characters.segment(stripVTControlCharacters(cell))) {
     const width = stringWidth(segment);
-    if (used + width > room - 1) break;
+    if (used + width > cellWidth - 1) break;
     kept += segment;
     used += width;
   }

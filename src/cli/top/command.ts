@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
-import { addClientFlags, readClientFlags } from '../command/client-session.ts';
+import { addClientFlags, readClientFlags } from '../command/client-flags.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
-import { callFlag, duration, wholeNumber } from '../command/flags.ts';
+import { plainFlag, parseDuration, integerParser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 
-const EVERY_MS = 1_000;
+const REFRESH_MS = 1_000;
 /** A node that does not answer within this time is shown as down. Each refresh waits for the slowest node. */
 const NODE_TIMEOUT_MS = 1_000;
 
@@ -13,7 +13,7 @@ interface TopFlags {
   readonly limit?: number;
 }
 
-export function addTop(parent: Command, io: Io, ends: (code: ExitCode) => void): Command {
+export function addTopCommand(parent: Command, io: Io, setExitCode: (code: ExitCode) => void): Command {
   return addClientFlags(parent.command('top'))
     .summary('show the load of all nodes, live')
     .description(
@@ -21,19 +21,19 @@ export function addTop(parent: Command, io: Io, ends: (code: ExitCode) => void):
         'time, event loop utilization and memory, followed by the findings of quorate doctor and recent leader ' +
         'changes. On a terminal, the screen refreshes until q or Ctrl-C. Otherwise each refresh prints one line per node, or one object with -o json.',
     )
-    .addOption(callFlag('--every <TIME>', 'refresh interval; default 1s', duration))
-    .addOption(callFlag('--limit <N>', 'stop after this many refreshes', wholeNumber(1)))
+    .addOption(plainFlag('--every <TIME>', 'refresh interval; default 1s', parseDuration))
+    .addOption(plainFlag('--limit <N>', 'stop after this many refreshes', integerParser(1)))
     .addHelpText('after', '\nExamples:\n  quorate top\n  quorate top --limit 1 -o json | jq .writesPerSecond')
     .action(async ({ every, limit }: TopFlags, command: Command) => {
-      const { reach, timeoutMs, out } = readClientFlags(command, io);
-      const { top } = await import('./top.ts');
+      const { connection, timeoutMs, out } = readClientFlags(command, io);
+      const { runTop } = await import('./top.ts');
       const options = {
-        reach,
+        connection,
         timeoutMs: Math.min(timeoutMs, NODE_TIMEOUT_MS),
-        patienceMs: timeoutMs,
-        everyMs: every ?? EVERY_MS,
-        looksMax: limit ?? Number.POSITIVE_INFINITY,
+        firstPollTimeoutMs: timeoutMs,
+        everyMs: every ?? REFRESH_MS,
+        maxPolls: limit ?? Number.POSITIVE_INFINITY,
       };
-      ends(await top(io, out, options));
+      setExitCode(await runTop(io, out, options));
     });
 }

@@ -1,18 +1,18 @@
 /** Reads a node's counters from `/metrics`, and calculates rates from two readings. */
 
 /** A cumulative histogram: maps a bucket's upper bound in milliseconds to the number of requests within that bound. */
-type Buckets = ReadonlyMap<number, number>;
+type HistogramBuckets = ReadonlyMap<number, number>;
 
-export interface Counters {
+export interface NodeCounters {
   /** When the counters were read, in monotonic milliseconds of this process. */
   readonly atMs: number;
-  readonly reads: Buckets;
-  readonly writes: Buckets;
+  readonly reads: HistogramBuckets;
+  readonly writes: HistogramBuckets;
   readonly memoryBytes: number;
   readonly busyMs: number;
 }
 
-export interface Rates {
+export interface RequestRates {
   readonly readsPerSecond: number;
   readonly writesPerSecond: number;
   /** The median duration of requests; null if there were none. */
@@ -24,7 +24,7 @@ export interface Rates {
 
 const SAMPLE = /^(?<name>\w+)(?:\{(?<labels>.*)\})? (?<value>\S+)$/gmu;
 
-export function countersIn(metrics: string, atMs: number): Counters {
+export function parseCounters(metrics: string, atMs: number): NodeCounters {
   const reads = new Map<number, number>();
   const writes = new Map<number, number>();
   const plain = new Map<string, number>();
@@ -49,32 +49,32 @@ export function countersIn(metrics: string, atMs: number): Counters {
  * Computes rates from two readings of a node's counters. If a request count has decreased, the node has restarted, and
  * the earlier count is taken to be 0.
  */
-export function ratesBetween(before: Counters, now: Counters): Rates {
+export function ratesBetween(before: NodeCounters, now: NodeCounters): RequestRates {
   const seconds = (now.atMs - before.atMs) / 1_000;
-  const reads = grown(before.reads, now.reads);
-  const writes = grown(before.writes, now.writes);
+  const reads = subtractBuckets(before.reads, now.reads);
+  const writes = subtractBuckets(before.writes, now.writes);
   const both = new Map([...reads].map(([upTo, count]) => [upTo, count + (writes.get(upTo) ?? 0)]));
   return {
-    readsPerSecond: Math.round(total(reads) / seconds),
-    writesPerSecond: Math.round(total(writes) / seconds),
+    readsPerSecond: Math.round(totalCount(reads) / seconds),
+    writesPerSecond: Math.round(totalCount(writes) / seconds),
     p50Ms: quantile(both, 0.5),
     p99Ms: quantile(both, 0.99),
     busy: Math.round(Math.min(100, Math.max(0, now.busyMs - before.busyMs) / (10 * seconds))) / 100,
   };
 }
 
-function grown(before: Buckets, now: Buckets): Buckets {
-  const isAnew = total(now) < total(before);
+function subtractBuckets(before: HistogramBuckets, now: HistogramBuckets): HistogramBuckets {
+  const isAnew = totalCount(now) < totalCount(before);
   return new Map([...now].map(([upTo, count]) => [upTo, count - (isAnew ? 0 : (before.get(upTo) ?? 0))]));
 }
 
-function total(buckets: Buckets): number {
+function totalCount(buckets: HistogramBuckets): number {
   return buckets.get(Number.POSITIVE_INFINITY) ?? 0;
 }
 
 /** Returns the upper limit of the bucket that contains the quantile. */
-function quantile(buckets: Buckets, share: number): number | null {
-  const all = total(buckets);
+function quantile(buckets: HistogramBuckets, share: number): number | null {
+  const all = totalCount(buckets);
   if (all === 0) return null;
   const sorted = [...buckets].toSorted(([a], [b]) => a - b);
   return sorted.find(([, count]) => count >= share * all)?.[0] ?? null;

@@ -1,11 +1,11 @@
 /** Formats one screen of `quorate top`. */
-import { type Column, fittingColumns } from '../terminal/columns.ts';
-import { duration, sizeOf } from '../../health/figures.ts';
-import { findingLines } from '../cluster/finding-lines.ts';
-import { paint } from '../terminal/failure.ts';
-import { paintedState } from '../cluster/status-table.ts';
-import { columnWidths, tableLine } from '../terminal/table.ts';
-import type { Figures, LeaderChange, NodeFigures } from './look.ts';
+import { type Column, selectFittingColumns } from '../terminal/columns.ts';
+import { formatDuration, formatSize } from '../../health/format.ts';
+import { formatFindings } from '../cluster/format-findings.ts';
+import { colorize } from '../terminal/format-error.ts';
+import { colorState } from '../cluster/status-table.ts';
+import { columnWidths, formatTableRow } from '../terminal/table.ts';
+import type { ClusterStats, LeaderChange, NodeStats } from './cluster-stats.ts';
 
 const COLUMNS: readonly Column[] = [
   { name: 'NODE' },
@@ -21,69 +21,75 @@ const COLUMNS: readonly Column[] = [
   { name: 'CLIENT', rank: 8 },
 ];
 
-export interface Style {
+export interface FrameStyle {
   readonly color: boolean;
   readonly width: number;
 }
 
-export function frameOf(figures: Figures, { color, width }: Style): readonly string[] {
-  const { cluster, leader, term, revision, keys, nodes, findings, leaderChanges } = figures;
+export function renderFrame(stats: ClusterStats, { color, width }: FrameStyle): readonly string[] {
+  const { cluster, leader, term, revision, keys, nodes, findings, leaderChanges } = stats;
   const voters = nodes.filter(({ hasVote }) => hasVote);
   const up = voters.filter(({ state }) => state !== 'down').length;
-  const leads = leader === null ? paint(color, 'red', 'no leader') : `${leader} leads term ${term}`;
-  const rows = [...nodes.map((node) => cellsOf(node, color)), totalsOf(figures)];
-  const places = fittingColumns(COLUMNS, rows, width);
-  const pick = (cells: readonly string[]): readonly string[] => places.map((place) => cells[place] ?? '');
+  const leads = leader === null ? colorize(color, 'red', 'no leader') : `${leader} leads term ${term}`;
+  const rows = [...nodes.map((node) => nodeCells(node, color)), totalCells(stats)];
+  const indexes = selectFittingColumns(COLUMNS, rows, width);
+  const pick = (cells: readonly string[]): readonly string[] => indexes.map((index) => cells[index] ?? '');
   const head = pick(COLUMNS.map(({ name }) => name));
   const lines = rows.map(pick);
   const widths = columnWidths([head, ...lines]);
   return [
-    `${paint(color, 'bold', cluster)}  ${up} of ${voters.length} nodes up, ${leads}, revision ${revision}, ${keys} keys`,
+    `${colorize(color, 'bold', cluster)}  ${up} of ${voters.length} nodes up, ${leads}, revision ${revision}, ${keys} keys`,
     '',
-    paint(color, 'bold', tableLine(head, widths)),
-    ...lines.map((cells) => tableLine(cells, widths)),
-    ...(findings.length === 0 ? [] : ['', ...findingLines(findings, color)]),
+    colorize(color, 'bold', formatTableRow(head, widths)),
+    ...lines.map((cells) => formatTableRow(cells, widths)),
+    ...(findings.length === 0 ? [] : ['', ...formatFindings(findings, color)]),
     ...(leaderChanges.length === 0
       ? []
-      : ['', paint(color, 'bold', 'LEADERS'), ...leaderChanges.map(changeLine)]),
+      : ['', colorize(color, 'bold', 'LEADERS'), ...leaderChanges.map(formatLeaderChange)]),
   ];
 }
 
-function cellsOf(
-  { id, client, state, lag, rates, syncMs, memoryBytes }: NodeFigures,
+function nodeCells(
+  { id, client, state, lag, rates, syncMs, memoryBytes }: NodeStats,
   color: boolean,
 ): readonly string[] {
   return [
     id,
-    paintedState(state, color),
-    text(lag),
-    text(rates?.readsPerSecond),
-    text(rates?.writesPerSecond),
-    atMost(rates?.p50Ms),
-    atMost(rates?.p99Ms),
-    text(syncMs),
+    colorState(state, color),
+    formatNumber(lag),
+    formatNumber(rates?.readsPerSecond),
+    formatNumber(rates?.writesPerSecond),
+    formatUpperBound(rates?.p50Ms),
+    formatUpperBound(rates?.p99Ms),
+    formatNumber(syncMs),
     rates === null ? '-' : `${Math.round(100 * rates.busy)} %`,
-    memoryBytes === null ? '-' : sizeOf(memoryBytes),
+    memoryBytes === null ? '-' : formatSize(memoryBytes),
     client === '' ? '-' : client,
   ];
 }
 
-function totalsOf({ nodes, readsPerSecond, writesPerSecond }: Figures): readonly string[] {
+function totalCells({ nodes, readsPerSecond, writesPerSecond }: ClusterStats): readonly string[] {
   const hasRates = nodes.some(({ rates }) => rates !== null);
-  return ['all', '', '', hasRates ? text(readsPerSecond) : '-', hasRates ? text(writesPerSecond) : '-'];
+  return [
+    'all',
+    '',
+    '',
+    hasRates ? formatNumber(readsPerSecond) : '-',
+    hasRates ? formatNumber(writesPerSecond) : '-',
+  ];
 }
 
-function changeLine({ leader, term, msAgo, withoutMs }: LeaderChange): string {
-  const before = withoutMs === 0 ? '' : `, after ${duration(withoutMs)} without a leader`;
-  return `${leader} took over ${duration(msAgo)} ago, term ${term}${before}`;
+function formatLeaderChange({ leader, term, msAgo, leaderlessMs }: LeaderChange): string {
+  const before = leaderlessMs === 0 ? '' : `, after ${formatDuration(leaderlessMs)} without a leader`;
+  return `${leader} took over ${formatDuration(msAgo)} ago, term ${term}${before}`;
 }
 
-function text(figure: number | null | undefined): string {
+function formatNumber(figure: number | null | undefined): string {
   return figure === null || figure === undefined ? '-' : String(Math.round(figure));
 }
 
 /** Formats a latency as `≤5`, because it is known only as the upper bound of a histogram bucket. */
-function atMost(ms: number | null | undefined): string {
+function formatUpperBound(ms: number | null | undefined): string {
   if (ms === null || ms === undefined) return '-';
   return ms === Number.POSITIVE_INFINITY ? '>10000' : `≤${ms}`;
 }

@@ -1,58 +1,61 @@
-/** `top`: reads the state of a cluster again and again until the user quits. */
+/** `runTop`: reads the state of a cluster again and again until the user quits. */
 import { setTimeout } from 'node:timers/promises';
-import { jsonText } from '../terminal/bytes-text.ts';
+import { toPrintableJson } from '../terminal/bytes-text.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
-import type { Reach } from '../cluster/http-request.ts';
+import type { ConnectionSettings } from '../cluster/http-request.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
-import { toQuorateError } from '../terminal/failure.ts';
-import type { Io } from '../terminal/io.ts';
+import { toQuorateError } from '../terminal/format-error.ts';
+import type { Io, OutputStream } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
-import { Stopping } from '../terminal/stopping.ts';
-import { frameOf } from './frame.ts';
-import { Keys } from './keyboard.ts';
-import { type Figures, figuresOf, type Look, lookAt } from './look.ts';
-import { Screen } from './screen.ts';
+import { StopSignals } from '../terminal/stop-signals.ts';
+import { renderFrame } from './frame.ts';
+import { KeyboardInput } from './keyboard.ts';
+import { type ClusterStats, computeClusterStats, type ClusterSample, pollCluster } from './cluster-stats.ts';
 
 export interface TopOptions {
-  readonly reach: Reach;
-  /** The timeout for each node's answer. One unresponsive node delays each refresh by this much. */
+  readonly connection: ConnectionSettings;
+  /** The timeout for each node's response. One unresponsive node delays each refresh by this much. */
   readonly timeoutMs: number;
   /** If no node answers the first poll within `timeoutMs`, the poll is retried with this longer timeout. */
-  readonly patienceMs: number;
+  readonly firstPollTimeoutMs: number;
   readonly everyMs: number;
-  readonly looksMax: number;
+  readonly maxPolls: number;
 }
 
 /**
- * How `top` outputs each poll of the cluster. The first poll has no request rates, because a rate needs two polls. It
- * is shown only if `atOnce` is true. Output for scripts skips it, because a script could read a missing rate as 0.
+ * How `runTop` outputs each poll of the cluster. The first poll has no request rates, because a rate needs two polls.
+ * It is shown only if `atOnce` is true. Output for scripts skips it, because a script could read a missing rate as 0.
  */
-interface Show {
-  readonly atOnce: boolean;
-  readonly show: (figures: Figures) => void | Promise<void>;
+interface StatsPrinter {
+  readonly showsFirstPoll: boolean;
+  readonly show: (stats: ClusterStats) => void | Promise<void>;
 }
 
 /** Delay between the first two polls of the cluster. It is short because request rates need two polls. */
 const FIRST_RATES_MS = 250;
 
-export async function top(io: Io, out: Output, options: TopOptions): Promise<ExitCode> {
+export async function runTop(io: Io, out: Output, options: TopOptions): Promise<ExitCode> {
   const isDrawn = out.format === 'table' && io.stdout.isTTY === true && io.env['TERM'] !== 'dumb';
   if (!isDrawn) {
-    using stopping = new Stopping();
-    const show = async (figures: Figures): Promise<void> => await printed(out, figures);
-    return await watched(options, { atOnce: false, show }, stopping.asked);
+    using stopping = new StopSignals();
+    const show = async (stats: ClusterStats): Promise<void> => await printStats(out, stats);
+    return await pollUntilStopped(options, { showsFirstPoll: false, show }, stopping.received);
   }
   const screen = new Screen(io.stdout);
   const restore = (): void => screen.restore();
   let last: readonly string[] = [];
-  const show = (figures: Figures): void => {
-    last = frameOf(figures, { color: out.color, width: out.width });
+  const show = (stats: ClusterStats): void => {
+    last = renderFrame(stats, { color: out.color, width: out.width });
     screen.draw(last);
   };
-  using stopping = new Stopping({ atOnce: restore });
-  using keys = new Keys(io.stdin, restore);
+  using stopping = new StopSignals({ onForcedExit: restore });
+  using keys = new KeyboardInput(io.stdin, restore);
   try {
-    return await watched(options, { atOnce: true, show }, Promise.race([stopping.asked, keys.quit]));
+    return await pollUntilStopped(
+      options,
+      { showsFirstPoll: true, show },
+      Promise.race([stopping.received, keys.quit]),
+    );
   } finally {
     restore();
     // Leaving the alternate screen erases the table, so print the last table again on the normal screen.
@@ -60,56 +63,58 @@ export async function top(io: Io, out: Output, options: TopOptions): Promise<Exi
   }
 }
 
-async function watched(
+async function pollUntilStopped(
   options: TopOptions,
-  show: Show,
-  asked: Promise<NodeJS.Signals | 'quit'>,
+  show: StatsPrinter,
+  stopRequest: Promise<NodeJS.Signals | 'quit'>,
 ): Promise<ExitCode> {
-  const enough = new AbortController();
+  const stopped = new AbortController();
   try {
-    const end = await Promise.race([asked, looks(options, show, enough.signal)]);
+    const end = await Promise.race([stopRequest, pollRepeatedly(options, show, stopped.signal)]);
     return end === undefined || end === 'quit' || end === 'SIGPIPE' ? EXIT.ok : EXIT.interrupted;
   } finally {
-    enough.abort();
+    stopped.abort();
   }
 }
 
-async function looks(
-  { reach, timeoutMs, patienceMs, everyMs, looksMax }: TopOptions,
-  { atOnce, show }: Show,
-  enough: AbortSignal,
+async function pollRepeatedly(
+  { connection, timeoutMs, firstPollTimeoutMs, everyMs, maxPolls }: TopOptions,
+  { showsFirstPoll, show }: StatsPrinter,
+  stopped: AbortSignal,
 ): Promise<void> {
-  let before: Look | null = null;
-  for (let shown = 0; shown < looksMax; ) {
-    const now: Look = await lookAt(reach, timeoutMs, homesIn(before)).catch(async (error: unknown) => {
-      if (before === null) return await lookAt(reach, patienceMs, new Map());
-      return allDown(before, toQuorateError(error).message);
-    });
-    if (enough.aborted) return;
-    if (before !== null || atOnce) await show(figuresOf(now, before));
+  let before: ClusterSample | null = null;
+  for (let shown = 0; shown < maxPolls; ) {
+    const now: ClusterSample = await pollCluster(connection, timeoutMs, nodeIdsByAddressOf(before)).catch(
+      async (error: unknown) => {
+        if (before === null) return await pollCluster(connection, firstPollTimeoutMs, new Map());
+        return markAllDown(before, toQuorateError(error).message);
+      },
+    );
+    if (stopped.aborted) return;
+    if (before !== null || showsFirstPoll) await show(computeClusterStats(now, before));
     if (before !== null) shown += 1;
-    if (shown < looksMax) await setTimeout(before === null ? Math.min(FIRST_RATES_MS, everyMs) : everyMs);
+    if (shown < maxPolls) await setTimeout(before === null ? Math.min(FIRST_RATES_MS, everyMs) : everyMs);
     before = now;
   }
 }
 
-function homesIn(look: Look | null): ReadonlyMap<string, string> {
-  const nodes = look?.report.nodes ?? [];
+function nodeIdsByAddressOf(sample: ClusterSample | null): ReadonlyMap<string, string> {
+  const nodes = sample?.report.nodes ?? [];
   return new Map(nodes.filter(({ client }) => client !== '').map(({ id, client }) => [client, id]));
 }
 
-function allDown({ report: { nodes, term } }: Look, error: string): Look {
+function markAllDown({ report: { nodes, term } }: ClusterSample, error: string): ClusterSample {
   const down = nodes.map(({ id, client }) => ({ id, client, status: null, error }));
   return { report: { nodes: down, leader: null, term }, counters: new Map() };
 }
 
-async function printed(out: Output, figures: Figures): Promise<void> {
-  if (out.format === 'json') return await out.write(`${jsonText(figures)}\n`);
+async function printStats(out: Output, stats: ClusterStats): Promise<void> {
+  if (out.format === 'json') return await out.write(`${toPrintableJson(stats)}\n`);
   if (out.format === 'table') {
-    const lines = frameOf(figures, { color: out.color, width: out.width });
+    const lines = renderFrame(stats, { color: out.color, width: out.width });
     return await out.write(`${lines.join('\n')}\n\n`);
   }
-  const rows = figures.nodes.map(({ id, state, lag, rates, syncMs, memoryBytes }) =>
+  const rows = stats.nodes.map(({ id, state, lag, rates, syncMs, memoryBytes }) =>
     [
       id,
       state,
@@ -125,4 +130,37 @@ async function printed(out: Output, figures: Figures): Promise<void> {
       .join('\t'),
   );
   await out.write(`${rows.join('\n')}\n`);
+}
+
+// Draws on the terminal's alternate screen, with the cursor hidden and line wrapping turned off. `Screen.restore`
+// returns the terminal to normal, and is safe to call at any time and more than once.
+
+const ENTER = '\u001b[?1049h\u001b[?25l\u001b[?7l';
+const LEAVE = '\u001b[?7h\u001b[?25h\u001b[?1049l';
+const HOME = '\u001b[H';
+const ERASE_LINE = '\u001b[K';
+const ERASE_BELOW = '\u001b[J';
+
+export class Screen {
+  readonly #stream: OutputStream;
+  #isActive = false;
+
+  constructor(stream: OutputStream) {
+    this.#stream = stream;
+  }
+
+  /** Draws over the previous content instead of clearing it, to avoid flicker. Lines that do not fit are left out. */
+  draw(lines: readonly string[]): void {
+    const enter = this.#isActive ? '' : ENTER;
+    this.#isActive = true;
+    const { rows = 0 } = this.#stream;
+    const shown = (rows > 0 ? lines.slice(0, rows) : lines).map((line) => line + ERASE_LINE);
+    this.#stream.write(enter + HOME + shown.join('\n') + ERASE_BELOW);
+  }
+
+  restore(): void {
+    if (!this.#isActive) return;
+    this.#isActive = false;
+    this.#stream.write(LEAVE);
+  }
 }

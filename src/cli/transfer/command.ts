@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
-import { addClientFlags, readClientFlags } from '../command/client-session.ts';
-import { callFlag } from '../command/flags.ts';
+import { addClientFlags, readClientFlags } from '../command/client-flags.ts';
+import { plainFlag } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 
 /** Longest wait for one node's status. It is short because a running node answers at once. */
 const NODE_TIMEOUT_MS = 2_000;
 
-export function addTransfer(parent: Command, io: Io): Command {
+export function addTransferCommand(parent: Command, io: Io): Command {
   return addClientFlags(parent.command('transfer'))
     .summary('make another node the leader, without a failed request')
     .description(
@@ -14,18 +14,18 @@ export function addTransfer(parent: Command, io: Io): Command {
         'milliseconds but do not fail. The transfer is refused, and nothing changes, if the target is behind, ' +
         'recovering or unreachable, or if there is no other node.',
     )
-    .addOption(callFlag('--to <NODE>', 'the new leader; by default the node with the newest log'))
+    .addOption(plainFlag('--to <NODE>', 'the new leader; by default the node with the newest log'))
     .addHelpText(
       'after',
       '\nExamples:\n  quorate transfer\n  quorate transfer --to n2\n  quorate transfer -o json | jq .leaderlessMs',
     )
     .action(async ({ to }: { readonly to?: string }, command: Command) => {
-      const { reach, timeoutMs, out } = readClientFlags(command, io);
-      const [{ askCluster }, { transferLeadership }] = await Promise.all([
+      const { connection, timeoutMs, out } = readClientFlags(command, io);
+      const [{ fetchClusterReport }, { transferLeadership }] = await Promise.all([
         import('../cluster/status.ts'),
         import('./transfer.ts'),
       ]);
-      const report = await askCluster(reach, Math.min(timeoutMs, NODE_TIMEOUT_MS));
-      await transferLeadership(out, reach, report, to, timeoutMs);
+      const report = await fetchClusterReport(connection, Math.min(timeoutMs, NODE_TIMEOUT_MS));
+      await transferLeadership(out, connection, report, to, timeoutMs);
     });
 }

@@ -1,32 +1,37 @@
 /** `transfer`: makes another node the leader, without failing any call. */
 import * as v from 'valibot';
 import { QuorateError } from '../../server/cli-exports.ts';
-import { refusesWrites, unhealthy } from '../../health/diagnose.ts';
-import { bodyOf } from '../cluster/status.ts';
+import { writeRejectionReason, unhealthyReason } from '../../health/diagnose.ts';
+import { fetchBody } from '../cluster/status.ts';
 import type { ClusterReport } from '../../health/report.ts';
 import type { Output } from '../terminal/output.ts';
-import type { Reach } from '../cluster/http-request.ts';
+import type { ConnectionSettings } from '../cluster/http-request.ts';
 
-const answerSchema = v.looseObject({ leader: v.string(), term: v.number(), leaderlessMs: v.number() });
+const responseSchema = v.looseObject({ leader: v.string(), term: v.number(), leaderlessMs: v.number() });
 
 /** Asks the leader to hand over to node `to`, and prints the result. Without `to`, the leader chooses its successor. */
 export async function transferLeadership(
   out: Output,
-  reach: Reach,
+  connection: ConnectionSettings,
   report: ClusterReport,
   to: string | undefined,
   timeoutMs: number,
 ): Promise<void> {
-  const previous = leaderOf(report);
+  const previous = requireLeader(report);
   const target = report.nodes.find(({ id }) => id === to)?.status ?? null;
   // Refuse a target node that is not serving clients. Such a node may still vote and acknowledge entries, so the leader
   // itself would accept it as a target.
   if (target !== null && target.phase !== 'serving')
-    throw new QuorateError('TRANSFER_REFUSED', `${to} is ${target.phase}: ${target.waitingFor}`);
+    throw new QuorateError('TRANSFER_REJECTED', `${to} is ${target.phase}: ${target.waitingFor}`);
   const query = to === undefined ? '' : `?to=${encodeURIComponent(to)}`;
-  const { leader, term, leaderlessMs } = await ask(reach, previous.client, `/v1/transfer${query}`, timeoutMs);
+  const { leader, term, leaderlessMs } = await requestTransfer(
+    connection,
+    previous.client,
+    `/v1/transfer${query}`,
+    timeoutMs,
+  );
   const isNew = leader !== previous.id;
-  await out.one({
+  await out.printOne({
     json: { leader, previous: previous.id, term, leaderlessMs },
     raw: leader,
     cells: [
@@ -38,22 +43,22 @@ export async function transferLeadership(
 }
 
 /** Returns the leader. Throws NO_QUORUM if there is none, and UNAVAILABLE if this machine cannot reach it. */
-export function leaderOf(report: ClusterReport): { readonly id: string; readonly client: string } {
+export function requireLeader(report: ClusterReport): { readonly id: string; readonly client: string } {
   const leader = report.nodes.find(({ id }) => id === report.leader);
   if (leader !== undefined) return leader;
-  const why = unhealthy(report) ?? 'there is no leader';
-  throw new QuorateError(refusesWrites(report) === null ? 'UNAVAILABLE' : 'NO_QUORUM', why);
+  const why = unhealthyReason(report) ?? 'there is no leader';
+  throw new QuorateError(writeRejectionReason(report) === null ? 'UNAVAILABLE' : 'NO_QUORUM', why);
 }
 
-async function ask(
-  reach: Reach,
+async function requestTransfer(
+  connection: ConnectionSettings,
   client: string,
   path: string,
   timeoutMs: number,
-): Promise<v.InferOutput<typeof answerSchema>> {
+): Promise<v.InferOutput<typeof responseSchema>> {
   const signal = AbortSignal.timeout(timeoutMs);
   try {
-    return v.parse(answerSchema, JSON.parse(await bodyOf(reach, client, path, signal, 'POST')));
+    return v.parse(responseSchema, JSON.parse(await fetchBody(connection, client, path, signal, 'POST')));
   } catch (cause) {
     if (QuorateError.is(cause)) throw cause;
     const hint = 'quorate status shows the current leader';

@@ -1,11 +1,11 @@
-/** Defines `txn`, `compact` and `resolve`, for the command line and the shell of `demo`. */
+/** Defines `txn`, `compact` and `resolveWrite`, for the command line and the shell of `demo`. */
 import { readFile } from 'node:fs/promises';
 import { type Command, InvalidArgumentError } from 'commander';
 import { QuorateError } from '../../server/cli-exports.ts';
-import { wholeNumber } from '../command/flags.ts';
-import type { KeySession, RunWithSession } from '../command/session.ts';
+import { integerParser } from '../command/flags.ts';
+import type { CommandContext, RunWithClient } from '../command/context.ts';
 
-export function addTxn(parent: Command, run: RunWithSession): Command {
+export function addTxnCommand(parent: Command, run: RunWithClient): Command {
   return parent
     .command('txn')
     .summary('do several operations atomically, with conditions')
@@ -18,13 +18,13 @@ export function addTxn(parent: Command, run: RunWithSession): Command {
     .addHelpText('after', TXN_HELP)
     .action(async (file: string | undefined, _flags: object, command: Command) => {
       await run(command, async (session) => {
-        const { doTxn } = await import('./actions.ts');
-        await doTxn(session.db, session.out, await bytesFrom(file, session));
+        const { runTxn } = await import('./actions.ts');
+        await runTxn(session.db, session.out, await readTxnInput(file, session));
       });
     });
 }
 
-async function bytesFrom(file: string | undefined, { stdin }: KeySession): Promise<Uint8Array> {
+async function readTxnInput(file: string | undefined, { stdin }: CommandContext): Promise<Uint8Array> {
   if (file === undefined || file === '-') return await stdin();
   return await readFile(file).catch((cause: unknown) => {
     const why = cause instanceof Error ? cause.message : String(cause);
@@ -32,7 +32,7 @@ async function bytesFrom(file: string | undefined, { stdin }: KeySession): Promi
   });
 }
 
-export function addCompact(parent: Command, run: RunWithSession): Command {
+export function addCompactCommand(parent: Command, run: RunWithClient): Command {
   return parent
     .command('compact')
     .summary('remove the history before a revision')
@@ -41,7 +41,7 @@ export function addCompact(parent: Command, run: RunWithSession): Command {
         'automatically when history is older than --history-kept-ms or longer than --history-kept-revisions. ' +
         'Without REVISION, remove all history, so that deleted keys no longer use disk space.',
     )
-    .argument('[REVISION]', '', wholeNumber(1))
+    .argument('[REVISION]', '', integerParser(1))
     .addHelpText('after', COMPACT_EXAMPLES)
     .action(async (revision: number | undefined, _flags: object, command: Command) => {
       await run(command, async ({ db, out }) => {
@@ -51,7 +51,7 @@ export function addCompact(parent: Command, run: RunWithSession): Command {
     });
 }
 
-export function addResolve(parent: Command, run: RunWithSession): Command {
+export function addResolveCommand(parent: Command, run: RunWithClient): Command {
   return parent
     .command('resolve')
     .summary('find out whether a write took effect')
@@ -59,17 +59,17 @@ export function addResolve(parent: Command, run: RunWithSession): Command {
       'Find out whether a write with an unknown outcome (exit code 6) took effect. Exit code 4 means that it did ' +
         'not and never will. Run this within a minute of the write, before its session expires.',
     )
-    .argument('<OPERATION>', 'SESSION/SEQUENCE from the error message', operationName)
+    .argument('<OPERATION>', 'SESSION/SEQUENCE from the error message', parseOperationId)
     .addHelpText('after', RESOLVE_EXAMPLES)
     .action(async (operation: string, _flags: object, command: Command) => {
       await run(command, async ({ db, out }) => {
-        const { resolve } = await import('./actions.ts');
-        await resolve(db, out, operation);
+        const { resolveWrite } = await import('./actions.ts');
+        await resolveWrite(db, out, operation);
       });
     });
 }
 
-function operationName(typed: string): string {
+function parseOperationId(typed: string): string {
   if (/^\d{1,19}\/\d{1,15}$/.test(typed)) return typed;
   throw new InvalidArgumentError('it must be SESSION/SEQUENCE, as in the error message.');
 }

@@ -2,10 +2,10 @@
 import type { Entry, WatchBatch, WatchEvent } from '../../client/index.ts';
 import { keyBytes } from '../../client/arguments/keys.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
-import { cellOf, jsonOf, jsonText } from '../terminal/bytes-text.ts';
+import { bytesToCell, bytesToJson, toPrintableJson } from '../terminal/bytes-text.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
-import { entryJson } from '../keys/actions.ts';
-import type { KeySession } from '../command/session.ts';
+import { toEntryJson } from '../keys/actions.ts';
+import type { CommandContext } from '../command/context.ts';
 
 export interface WatchFlags {
   readonly key?: string;
@@ -17,22 +17,22 @@ export interface WatchFlags {
 }
 
 export async function watch(
-  { db, out, interrupt, ends }: KeySession,
+  { db, out, interrupt, setExitCode }: CommandContext,
   target: string | { readonly prefix: string },
   { from, snapshot = false, filter, previous, limit = Number.POSITIVE_INFINITY }: WatchFlags,
 ): Promise<void> {
-  if (interrupt === null && limit === Number.POSITIVE_INFINITY) throw endless();
+  if (interrupt === null && limit === Number.POSITIVE_INFINITY) throw notInShellError();
   const options = { from: snapshot ? 'snapshot' : from, filter, previous } as const;
   let revisions = 0;
   for await (const batch of db.watch(target, { ...options, signal: interrupt ?? undefined })) {
-    await out.write(out.format === 'table' ? linesOf(batch) : `${jsonText(jsonOfBatch(batch))}\n`);
+    await out.write(out.format === 'table' ? formatBatch(batch) : `${toPrintableJson(toBatchJson(batch))}\n`);
     if (batch.type === 'changes') revisions += 1;
     if (revisions >= limit) return;
   }
-  ends(EXIT.interrupted);
+  setExitCode(EXIT.interrupted);
 }
 
-function endless(): QuorateError {
+function notInShellError(): QuorateError {
   return new QuorateError(
     'INVALID_ARGUMENT',
     'this command does not end by itself, and the shell of the demo cannot interrupt it',
@@ -44,34 +44,34 @@ function endless(): QuorateError {
   );
 }
 
-function jsonOfBatch(batch: WatchBatch): object {
+function toBatchJson(batch: WatchBatch): object {
   const { type, revision } = batch;
-  const events = batch.events.map(jsonOfEvent);
+  const events = batch.events.map(toEventJson);
   return batch.type === 'snapshot'
     ? { type, revision, isLast: batch.isLast, events }
     : { type, revision, events };
 }
 
-function jsonOfEvent({ type, key, entry, previous }: WatchEvent): object {
-  const record = entry === undefined ? { key: jsonOf(keyBytes(key, undefined)) } : entryJson(entry);
-  return { type, ...record, ...(previous !== undefined && { previous: entryJson(previous) }) };
+function toEventJson({ type, key, entry, previous }: WatchEvent): object {
+  const record = entry === undefined ? { key: bytesToJson(keyBytes(key, undefined)) } : toEntryJson(entry);
+  return { type, ...record, ...(previous !== undefined && { previous: toEntryJson(previous) }) };
 }
 
 /**
  * Formats each change as a line like `17  put     config/a  blue  (was red)`. In a batch that lists the existing keys
  * (a snapshot), the verb is `is` instead of `put`.
  */
-function linesOf({ type, revision, events }: WatchBatch): string {
+function formatBatch({ type, revision, events }: WatchBatch): string {
   return events
     .map(({ type: verb, key, entry, previous }) => {
       const what = type === 'snapshot' ? 'is' : verb;
-      const value = entry === undefined ? [] : [cellOf(entry.value)];
-      const cells = [String(revision), what.padEnd(6), cellOf(keyBytes(key, undefined)), ...value];
-      return `${[...cells, ...before(previous)].join('  ')}\n`;
+      const value = entry === undefined ? [] : [bytesToCell(entry.value)];
+      const cells = [String(revision), what.padEnd(6), bytesToCell(keyBytes(key, undefined)), ...value];
+      return `${[...cells, ...previousValueCells(previous)].join('  ')}\n`;
     })
     .join('');
 }
 
-function before(previous: Entry | undefined): readonly string[] {
-  return previous === undefined ? [] : [`(was ${cellOf(previous.value)})`];
+function previousValueCells(previous: Entry | undefined): readonly string[] {
+  return previous === undefined ? [] : [`(was ${bytesToCell(previous.value)})`];
 }

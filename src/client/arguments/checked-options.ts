@@ -6,31 +6,31 @@ import type {
   Condition,
   RevisionFilter,
   ScanQuery,
-  WantedLevel,
+  RequestedReadLevel,
 } from '../../wire/messages/client-protocol.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { wantedLevel } from '../../wire/messages/read-level.ts';
+import { parseReadLevel } from '../../wire/messages/read-level.ts';
 import { REVISION_BOUNDS, type RevisionBound } from '../../wire/operations/revision-bounds.ts';
 import type {
   CallOptions,
   ConnectOptions,
   DeleteOptions,
   KeyConditions,
-  LeaseChoice,
+  LeaseOptions,
   PutOptions,
   ReadOptions,
   RevisionBounds,
   ScanOptions,
-  TicketChoice,
+  SequentialOption,
   TlsOptions,
 } from './options.ts';
 
-const CALL = ['timeoutMs', 'signal'] as const;
-const READ = [...CALL, 'level', 'maxStalenessMs', 'minRevision', 'atRevision'] as const;
+const CALL_OPTIONS = ['timeoutMs', 'signal'] as const;
+const READ_OPTIONS = [...CALL_OPTIONS, 'level', 'maxStalenessMs', 'minRevision', 'atRevision'] as const;
 
 /** The names of the options that both `db.put` and a put inside a transaction accept. */
-export const PUT = [
+export const PUT_OPTIONS = [
   'ifAbsent',
   'ifPresent',
   'ifRevision',
@@ -39,26 +39,26 @@ export const PUT = [
   'lease',
   'keepLease',
   'fence',
-  'ticket',
+  'sequential',
 ] as const;
-export const DELETE = ['ifPresent', 'ifRevision', 'ifVersion', 'returnPrevious', 'fence'] as const;
+export const DELETE_OPTIONS = ['ifPresent', 'ifRevision', 'ifVersion', 'returnPrevious', 'fence'] as const;
 
-const NAMES = {
-  call: new Set<string>(CALL),
-  read: new Set<string>(READ),
-  scan: new Set<string>([...READ, ...REVISION_BOUNDS, 'limit', 'reverse', 'keysOnly']),
-  count: new Set<string>([...READ, ...REVISION_BOUNDS]),
-  put: new Set<string>([...CALL, ...PUT]),
-  increment: new Set<string>([...CALL, 'fence']),
-  grant: new Set<string>([...CALL, 'ttlMs', 'id']),
-  delete: new Set<string>([...CALL, ...DELETE]),
-  hold: new Set<string>([...CALL, 'ttlMs', 'who']),
-  campaign: new Set<string>([...CALL, 'ttlMs']),
-  watch: new Set<string>([...CALL, 'from', 'filter', 'previous', 'progress']),
-  cache: new Set<string>([...CALL, 'confirmMs']),
-  transact: new Set<string>([...CALL, 'attemptsMax', 'fence']),
+const OPTION_NAMES = {
+  call: new Set<string>(CALL_OPTIONS),
+  read: new Set<string>(READ_OPTIONS),
+  scan: new Set<string>([...READ_OPTIONS, ...REVISION_BOUNDS, 'limit', 'reverse', 'keysOnly']),
+  count: new Set<string>([...READ_OPTIONS, ...REVISION_BOUNDS]),
+  put: new Set<string>([...CALL_OPTIONS, ...PUT_OPTIONS]),
+  increment: new Set<string>([...CALL_OPTIONS, 'fence']),
+  grant: new Set<string>([...CALL_OPTIONS, 'ttlMs', 'id']),
+  delete: new Set<string>([...CALL_OPTIONS, ...DELETE_OPTIONS]),
+  hold: new Set<string>([...CALL_OPTIONS, 'ttlMs', 'who']),
+  campaign: new Set<string>([...CALL_OPTIONS, 'ttlMs']),
+  watch: new Set<string>([...CALL_OPTIONS, 'from', 'filter', 'previous', 'progress']),
+  cache: new Set<string>([...CALL_OPTIONS, 'confirmMs']),
+  transact: new Set<string>([...CALL_OPTIONS, 'maxAttempts', 'fence']),
   connect: new Set<string>([
-    ...CALL,
+    ...CALL_OPTIONS,
     'tls',
     'accessToken',
     'lazy',
@@ -71,16 +71,16 @@ const NAMES = {
   tls: new Set<string>(['ca', 'cert', 'key']),
 } as const;
 
-export const TIMEOUT_MS_MAX = 2 ** 31 - 1;
+export const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 const CLIENT_NAME = 'quorate-js';
-const NAME_LENGTH_MAX = 256;
-const TOKEN = /^[\w-]{1,256}$/u;
+const MAX_NAME_LENGTH = 256;
+const TOKEN_PATTERN = /^[\w-]{1,256}$/u;
 
-export function checkNames(kind: keyof typeof NAMES, options: object): void {
+export function checkOptionNames(kind: keyof typeof OPTION_NAMES, options: object): void {
   checkIsObject(options, kind);
   for (const name of Object.keys(options)) {
-    if (!NAMES[kind].has(name)) {
-      throw invalid(`unknown option "${name}"; allowed: ${[...NAMES[kind]].join(', ')}`);
+    if (!OPTION_NAMES[kind].has(name)) {
+      throw invalidArgument(`unknown option "${name}"; allowed: ${[...OPTION_NAMES[kind]].join(', ')}`);
     }
   }
 }
@@ -89,10 +89,11 @@ export function checkNames(kind: keyof typeof NAMES, options: object): void {
  * Throws unless `options` is an object. If `kind` is given, the error message lists the valid option names for that
  * kind of call.
  */
-function checkIsObject(options: unknown, kind: keyof typeof NAMES | null): void {
+function checkIsObject(options: unknown, kind: keyof typeof OPTION_NAMES | null): void {
   if (typeof options === 'object' && options !== null) return;
-  const like = kind === null ? 'such as { timeoutMs: 1000 }' : `with any of ${[...NAMES[kind]].join(', ')}`;
-  throw invalid(`options are an object ${like}, not ${shown(options)}`);
+  const like =
+    kind === null ? 'such as { timeoutMs: 1000 }' : `with any of ${[...OPTION_NAMES[kind]].join(', ')}`;
+  throw invalidArgument(`options are an object ${like}, not ${describeValue(options)}`);
 }
 
 /**
@@ -101,19 +102,20 @@ function checkIsObject(options: unknown, kind: keyof typeof NAMES | null): void 
  */
 export function checkFields(what: string, given: object, fields: readonly string[]): void {
   if (typeof given !== 'object' || given === null || Array.isArray(given)) {
-    throw invalid(`${what} is an object, not ${shown(given)}`);
+    throw invalidArgument(`${what} is an object, not ${describeValue(given)}`);
   }
   for (const field of Object.keys(given)) {
-    if (!fields.includes(field)) throw invalid(`${what} has no "${field}"; allowed: ${fields.join(', ')}`);
+    if (!fields.includes(field))
+      throw invalidArgument(`${what} has no "${field}"; allowed: ${fields.join(', ')}`);
   }
 }
 
-export function callLimits(options: CallOptions, defaultTimeoutMs: number): CallLimits {
+export function toCallLimits(options: CallOptions, defaultTimeoutMs: number): CallLimits {
   checkIsObject(options, null);
   const { timeoutMs = defaultTimeoutMs, signal } = options;
   if (signal !== undefined && !isSignal(signal))
-    throw invalid(`signal is an AbortSignal, not ${shown(signal)}`);
-  return { timeoutMs: timeoutOf(timeoutMs), signal };
+    throw invalidArgument(`signal is an AbortSignal, not ${describeValue(signal)}`);
+  return { timeoutMs: checkTimeout(timeoutMs), signal };
 }
 
 /** Recognizes an AbortSignal by its properties and not with `instanceof`, since some programs use a polyfill. */
@@ -121,16 +123,16 @@ function isSignal(value: unknown): boolean {
   return typeof value === 'object' && value !== null && 'aborted' in value && 'addEventListener' in value;
 }
 
-export function listOf<T>(name: string, list: readonly T[]): readonly T[] {
+export function checkArray<T>(name: string, list: readonly T[]): readonly T[] {
   if (Array.isArray(list)) return list;
-  throw invalid(`${name} is a list, not ${shown(list)}`);
+  throw invalidArgument(`${name} is a list, not ${describeValue(list)}`);
 }
 
 /**
  * Formats a value for an error message, so that 5, 5n and "5" look different. Never throws, even for an object without
  * a `toString` method.
  */
-export function shown(value: unknown): string {
+export function describeValue(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value);
   if (typeof value === 'bigint') return `${value}n`;
   if (typeof value === 'function') return 'a function';
@@ -138,9 +140,11 @@ export function shown(value: unknown): string {
   return typeof value === 'object' && value !== null ? 'an object' : String(value);
 }
 
-function timeoutOf(timeoutMs: number): number {
-  if (typeof timeoutMs === 'number' && timeoutMs > 0 && timeoutMs <= TIMEOUT_MS_MAX) return timeoutMs;
-  throw invalid(`timeoutMs is a number above 0, at most ${TIMEOUT_MS_MAX}, not ${shown(timeoutMs)}`);
+function checkTimeout(timeoutMs: number): number {
+  if (typeof timeoutMs === 'number' && timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS) return timeoutMs;
+  throw invalidArgument(
+    `timeoutMs is a number above 0, at most ${MAX_TIMEOUT_MS}, not ${describeValue(timeoutMs)}`,
+  );
 }
 
 export interface CheckedConnectOptions {
@@ -156,89 +160,94 @@ export interface CheckedConnectOptions {
   readonly clientName: string;
 }
 
-export function connectOptions(options: ConnectOptions): CheckedConnectOptions {
-  checkNames('connect', options);
+export function checkConnectOptions(options: ConnectOptions): CheckedConnectOptions {
+  checkOptionNames('connect', options);
   const clientName = options.clientName ?? CLIENT_NAME;
-  if (typeof clientName !== 'string' || clientName.length > NAME_LENGTH_MAX) {
-    throw invalid(`clientName must be a string of at most ${NAME_LENGTH_MAX} characters`);
+  if (typeof clientName !== 'string' || clientName.length > MAX_NAME_LENGTH) {
+    throw invalidArgument(`clientName must be a string of at most ${MAX_NAME_LENGTH} characters`);
   }
   const clusterId = options.clusterId ?? null;
-  if (clusterId !== null && (typeof clusterId !== 'string' || clusterId.length > NAME_LENGTH_MAX)) {
-    throw invalid(`clusterId must be a string of at most ${NAME_LENGTH_MAX} characters`);
+  if (clusterId !== null && (typeof clusterId !== 'string' || clusterId.length > MAX_NAME_LENGTH)) {
+    throw invalidArgument(`clusterId must be a string of at most ${MAX_NAME_LENGTH} characters`);
   }
   return {
-    ...callLimits(options, DEFAULT_TIMEOUT_MS),
-    tls: tlsOf(options.tls),
-    accessToken: tokenOf(options.accessToken),
-    lazy: flag('lazy', options.lazy, false),
-    discover: flag('discover', options.discover, true),
-    retry: flag('retry', options.retry, true),
-    sessions: flag('sessions', options.sessions, true),
+    ...toCallLimits(options, DEFAULT_TIMEOUT_MS),
+    tls: checkTls(options.tls),
+    accessToken: checkAccessToken(options.accessToken),
+    lazy: checkBoolean('lazy', options.lazy, false),
+    discover: checkBoolean('discover', options.discover, true),
+    retry: checkBoolean('retry', options.retry, true),
+    sessions: checkBoolean('sessions', options.sessions, true),
     clusterId,
     clientName,
   };
 }
 
 /** Validates the `tls` option. The object is not copied, because its getters may later return renewed certificates. */
-function tlsOf(tls: string | TlsOptions | undefined): string | TlsOptions | null {
+function checkTls(tls: string | TlsOptions | undefined): string | TlsOptions | null {
   if (tls === undefined) return null;
   if (typeof tls === 'string') return tls;
-  checkNames('tls', tls);
+  checkOptionNames('tls', tls);
   return tls;
 }
 
 /** Checks the access token. The error message omits the token, because it is a secret. */
-function tokenOf(token: string | undefined): string | null {
+function checkAccessToken(token: string | undefined): string | null {
   if (token === undefined) return null;
-  if (typeof token === 'string' && TOKEN.test(token)) return token;
-  throw invalid('accessToken must be letters, digits, dashes and underscores');
+  if (typeof token === 'string' && TOKEN_PATTERN.test(token)) return token;
+  throw invalidArgument('accessToken must be letters, digits, dashes and underscores');
 }
 
-export interface ReadTerms {
-  readonly level: WantedLevel;
+export interface CheckedReadOptions {
+  readonly level: RequestedReadLevel;
   readonly minRevision: number;
   /** The revision to read at; null to read the current state. */
   readonly atRevision: number | null;
 }
 
-export function readTerms({ level, maxStalenessMs, minRevision = 0, atRevision }: ReadOptions): ReadTerms {
+export function checkReadOptions({
+  level,
+  maxStalenessMs,
+  minRevision = 0,
+  atRevision,
+}: ReadOptions): CheckedReadOptions {
   return {
-    level: wantedLevel(level, maxStalenessMs),
-    minRevision: wholeNumber('minRevision', minRevision, 0),
-    atRevision: revisionTerm(atRevision),
+    level: parseReadLevel(level, maxStalenessMs),
+    minRevision: checkInteger('minRevision', minRevision, 0),
+    atRevision: checkAtRevision(atRevision),
   };
 }
 
 /**
  * Checks the option `atRevision` and returns null if it is absent. Its minimum is 1, the revision of an empty store.
  */
-export function revisionTerm(atRevision: number | undefined): number | null {
-  return atRevision === undefined ? null : wholeNumber('atRevision', atRevision, 1);
+export function checkAtRevision(atRevision: number | undefined): number | null {
+  return atRevision === undefined ? null : checkInteger('atRevision', atRevision, 1);
 }
 
-export interface ScanTerms extends Pick<ScanQuery, 'limit' | 'reverse' | 'keysOnly'> {
+export interface CheckedScanOptions extends Pick<ScanQuery, 'limit' | 'reverse' | 'keysOnly'> {
   readonly filter: RevisionFilter | undefined;
 }
 
 /** Checks the options of a scan. In the result, a `limit` of 0 means no limit. */
-export function scanTerms({
+export function checkScanOptions({
   limit,
   reverse,
   keysOnly,
   ...bounds
-}: Pick<ScanOptions, 'limit' | 'reverse' | 'keysOnly'> & RevisionBounds): ScanTerms {
+}: Pick<ScanOptions, 'limit' | 'reverse' | 'keysOnly'> & RevisionBounds): CheckedScanOptions {
   return {
-    filter: filterOf(bounds),
-    limit: limit === undefined ? 0 : wholeNumber('limit', limit, 1),
-    reverse: flag('reverse', reverse, false),
-    keysOnly: flag('keysOnly', keysOnly, false),
+    filter: toRevisionFilter(bounds),
+    limit: limit === undefined ? 0 : checkInteger('limit', limit, 1),
+    reverse: checkBoolean('reverse', reverse, false),
+    keysOnly: checkBoolean('keysOnly', keysOnly, false),
   };
 }
 
 /** Converts revision bounds to a filter, in which 0 means unbounded. Returns undefined if no bound is given. */
-export function filterOf(bounds: RevisionBounds): RevisionFilter | undefined {
+export function toRevisionFilter(bounds: RevisionBounds): RevisionFilter | undefined {
   const bound = (name: RevisionBound): number =>
-    bounds[name] === undefined ? 0 : wholeNumber(name, bounds[name], 1);
+    bounds[name] === undefined ? 0 : checkInteger(name, bounds[name], 1);
   if (REVISION_BOUNDS.every((name) => bounds[name] === undefined)) return undefined;
   return {
     minModRevision: bound('minModRevision'),
@@ -248,15 +257,15 @@ export function filterOf(bounds: RevisionBounds): RevisionFilter | undefined {
   };
 }
 
-export function conditionsOf(options: PutOptions & DeleteOptions): readonly Condition[] {
+export function toConditions(options: PutOptions & DeleteOptions): readonly Condition[] {
   const conditions: Condition[] = [];
-  if (flag('ifAbsent', options.ifAbsent, false)) conditions.push({ type: 'absent' });
-  if (flag('ifPresent', options.ifPresent, false)) conditions.push({ type: 'present' });
+  if (checkBoolean('ifAbsent', options.ifAbsent, false)) conditions.push({ type: 'absent' });
+  if (checkBoolean('ifPresent', options.ifPresent, false)) conditions.push({ type: 'present' });
   if ('ifRevision' in options) {
-    conditions.push({ type: 'revision', modRevision: wholeNumber('ifRevision', options.ifRevision, 0) });
+    conditions.push({ type: 'revision', modRevision: checkInteger('ifRevision', options.ifRevision, 0) });
   }
   if ('ifVersion' in options) {
-    conditions.push({ type: 'version', version: wholeNumber('ifVersion', options.ifVersion, 0) });
+    conditions.push({ type: 'version', version: checkInteger('ifVersion', options.ifVersion, 0) });
   }
   return conditions;
 }
@@ -265,43 +274,45 @@ export function conditionsOf(options: PutOptions & DeleteOptions): readonly Cond
  * Converts the options `lease` and `keepLease` to the `lease` field of a put operation. The field is a lease id, or
  * `'keep'` to keep the key's current lease. It is omitted if neither option is set.
  */
-export function leaseOf(options: LeaseChoice): { readonly lease?: bigint | 'keep' } {
-  const keeps = flag('keepLease', options.keepLease, false);
+export function toLeaseField(options: LeaseOptions): { readonly lease?: bigint | 'keep' } {
+  const keeps = checkBoolean('keepLease', options.keepLease, false);
   if (!('lease' in options)) return keeps ? { lease: 'keep' } : {};
-  if (keeps) throw invalid('a put takes either lease or keepLease');
+  if (keeps) throw invalidArgument('a put takes either lease or keepLease');
   const { lease } = options;
-  return { lease: leaseId('lease', typeof lease === 'object' && lease !== null ? lease.id : lease) };
+  return { lease: checkLeaseId('lease', typeof lease === 'object' && lease !== null ? lease.id : lease) };
 }
 
-export function ticketOf(options: TicketChoice & KeyConditions): { readonly ticket?: true } {
-  if (!flag('ticket', options.ticket, false)) return {};
-  if (conditionsOf(options).length === 0) return { ticket: true };
-  throw invalid('a ticket takes no conditions');
+export function sequentialOptionOf(options: SequentialOption & KeyConditions): {
+  readonly sequential?: true;
+} {
+  if (!checkBoolean('sequential', options.sequential, false)) return {};
+  if (toConditions(options).length === 0) return { sequential: true };
+  throw invalidArgument('a sequential put cannot have conditions');
 }
 
-export function leaseId(name: string, value: bigint | undefined): bigint {
-  const id = int64(name, value);
-  if (id === 0n) throw invalid('a lease id cannot be 0');
+export function checkLeaseId(name: string, value: bigint | undefined): bigint {
+  const id = checkInt64(name, value);
+  if (id === 0n) throw invalidArgument('a lease id cannot be 0');
   return id;
 }
 
-export function flag(name: string, value: boolean | undefined, unsaid: boolean): boolean {
-  if (value === undefined) return unsaid;
+export function checkBoolean(name: string, value: boolean | undefined, fallback: boolean): boolean {
+  if (value === undefined) return fallback;
   if (typeof value === 'boolean') return value;
-  throw invalid(`${name} is true or false, not ${shown(value)}`);
+  throw invalidArgument(`${name} is true or false, not ${describeValue(value)}`);
 }
 
-export function wholeNumber(name: string, value: number | undefined, min: number): number {
+export function checkInteger(name: string, value: number | undefined, min: number): number {
   if (value !== undefined && Number.isSafeInteger(value) && value >= min) return value;
-  throw invalid(`${name} must be an integer >= ${min}, not ${shown(value)}`);
+  throw invalidArgument(`${name} must be an integer >= ${min}, not ${describeValue(value)}`);
 }
 
-export function int64(name: string, value: bigint | undefined): bigint {
+export function checkInt64(name: string, value: bigint | undefined): bigint {
   if (typeof value === 'bigint' && BigInt.asIntN(64, value) === value) return value;
-  throw invalid(`${name} is a bigint of 64 bits, such as 1n, not ${shown(value)}`);
+  throw invalidArgument(`${name} is a bigint of 64 bits, such as 1n, not ${describeValue(value)}`);
 }
 
-function invalid(message: string): QuorateError {
+function invalidArgument(message: string): QuorateError {
   return new QuorateError('INVALID_ARGUMENT', message);
 }
 

@@ -15,10 +15,13 @@ export interface Codec<In, Out = In> {
 }
 
 /** The default codec, which converts nothing: writes accept text or bytes, and reads return bytes. */
-export const PLAIN: Codec<Value, Uint8Array> = { encode: (value) => value, decode: (bytes) => bytes };
+export const IDENTITY_CODEC: Codec<Value, Uint8Array> = {
+  encode: (value) => value,
+  decode: (bytes) => bytes,
+};
 
 /** Throws if `codec` is not a codec. This reports early the common mistake of passing `json` instead of `json()`. */
-export function checkedCodec<In, Out>(codec: Codec<In, Out>): Codec<In, Out> {
+export function checkCodec<In, Out>(codec: Codec<In, Out>): Codec<In, Out> {
   if (isCodec(codec)) return codec;
   throw new QuorateError('INVALID_ARGUMENT', 'a codec needs encode and decode: use json()');
 }
@@ -28,7 +31,7 @@ function isCodec(codec: unknown): boolean {
 }
 
 /** Removes a leading byte order mark, which the text decoders keep but `JSON.parse` refuses. */
-export function withoutMark(text: string): string {
+export function stripByteOrderMark(text: string): string {
   return text.replace(/^\uFEFF/u, '');
 }
 
@@ -43,6 +46,6 @@ export function json<T>(): Codec<T> {
       if (typeof text === 'string') return text;
       throw new QuorateError('INVALID_ARGUMENT', `JSON cannot represent a ${typeof value}`);
     },
-    decode: (bytes) => JSON.parse(withoutMark(strictDecoder.decode(bytes))),
+    decode: (bytes) => JSON.parse(stripByteOrderMark(strictDecoder.decode(bytes))),
   };
 }

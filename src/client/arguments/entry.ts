@@ -1,6 +1,6 @@
 import type { KvRecord } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { type Codec, withoutMark } from './codec.ts';
+import { type Codec, stripByteOrderMark } from './codec.ts';
 import { keyText } from './keys.ts';
 import { lenientDecoder, strictDecoder } from '../../wire/bytes/text-coders.ts';
 
@@ -67,7 +67,7 @@ export class Entry<Out = Uint8Array> {
   /** Parses the value as JSON. Throws a SyntaxError if it is not valid JSON. The type `T` is not checked. */
   // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- the caller chooses `T`; it is not checked
   json<T = unknown>(): T {
-    return JSON.parse(withoutMark(this.text()));
+    return JSON.parse(stripByteOrderMark(this.text()));
   }
 
   /**

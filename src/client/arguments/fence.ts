@@ -4,20 +4,20 @@
  */
 import type { Fence } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { lineOf, ticketKey } from '../../wire/keys/ticket-prefixes.ts';
-import { wholeNumber } from './checked-options.ts';
+import { waitQueuePrefix, toSequentialKey } from '../../wire/keys/wait-queue-keys.ts';
+import { checkInteger } from './checked-options.ts';
 import { keyBytes, keyText } from './keys.ts';
-import type { FenceChoice, Grant, Line } from './options.ts';
+import type { FenceOptions, LockToken, LockIdentifier } from './options.ts';
 
 /**
  * If `write` fails with FENCED (a stale fencing token), adds the lock's key and the token to the error message. A
  * program that holds several locks can then tell which lock it has lost.
  */
-export function withTicketNamed<T>(fence: Fence | undefined, write: Promise<T>): Promise<T> {
+export function withFenceInError<T>(fence: Fence | undefined, write: Promise<T>): Promise<T> {
   if (fence === undefined) return write;
   return write.catch((error: unknown) => {
     if (!QuorateError.is(error) || error.code !== 'FENCED') throw error;
-    const shown = keyText(ticketKey(fence.line, fence.token));
+    const shown = keyText(toSequentialKey(fence.waitQueue, fence.token));
     const { outcome, details, cause } = error;
     throw new QuorateError('FENCED', `${error.message}; the write had ${shown}`, {
       outcome,
@@ -27,20 +27,20 @@ export function withTicketNamed<T>(fence: Fence | undefined, write: Promise<T>):
   });
 }
 
-export function fenceOf(options: FenceChoice): { readonly fence?: Fence } {
-  return 'fence' in options ? { fence: fenceFrom(options.fence) } : {};
+export function toFenceField(options: FenceOptions): { readonly fence?: Fence } {
+  return 'fence' in options ? { fence: toFence(options.fence) } : {};
 }
 
-export function fenceFrom(grant: Grant | undefined): Fence {
-  const line = lineFrom(grant);
-  return { line, token: wholeNumber('token', grant?.token, 1) };
+export function toFence(grant: LockToken | undefined): Fence {
+  const waitQueue = toWaitQueuePrefix(grant);
+  return { waitQueue, token: checkInteger('token', grant?.token, 1) };
 }
 
-export function lineFrom(line: Line | undefined): Uint8Array {
-  if (typeof line === 'object' && line !== null) {
-    if ('line' in line) return keyBytes(line.line, undefined);
-    if ('lock' in line) return lineOf('lock', line.lock);
-    if ('election' in line) return lineOf('election', line.election);
+export function toWaitQueuePrefix(waitQueue: LockIdentifier | undefined): Uint8Array {
+  if (typeof waitQueue === 'object' && waitQueue !== null) {
+    if ('waitQueue' in waitQueue) return keyBytes(waitQueue.waitQueue, undefined);
+    if ('lock' in waitQueue) return waitQueuePrefix('lock', waitQueue.lock);
+    if ('election' in waitQueue) return waitQueuePrefix('election', waitQueue.election);
   }
   throw new QuorateError('INVALID_ARGUMENT', 'a fence needs a lock or an election, and a token');
 }

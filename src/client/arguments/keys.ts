@@ -17,63 +17,63 @@ import { encoder, strictDecoder } from '../../wire/bytes/text-coders.ts';
 export type Key = string | Uint8Array;
 
 /** The longest key that the wire format can encode, in bytes. It applies in addition to the node's own limit. */
-const KEY_BYTES_FORMAT_MAX = 0xffff;
+const MAX_KEY_BYTES_FORMAT = 0xffff;
 
 /** Keys of up to this many characters are encoded with a simple loop, which is faster than TextEncoder for them. */
-const SHORT = 64;
+const SHORT_KEY_LENGTH = 64;
 const LONE_SURROGATE = /\p{Surrogate}/u;
-const ESCAPES = 0xdc00;
+const ESCAPE_BASE = 0xdc00;
 
 const NO_PREFIX: Uint8Array = new Uint8Array(0);
 
 /**
  * Returns a copy of the key's bytes, preceded by the namespace's `prefix`. Throws if the result is empty or too long.
  */
-export function keyBytes(key: Key, bytesMax: number | undefined, prefix = NO_PREFIX): Uint8Array {
-  const bytes = boundBytes(key, bytesMax, prefix);
+export function keyBytes(key: Key, maxBytes: number | undefined, prefix = NO_PREFIX): Uint8Array {
+  const bytes = rangeBoundBytes(key, maxBytes, prefix);
   if (bytes.length === 0) throw new QuorateError('INVALID_ARGUMENT', 'a key cannot be empty');
   return bytes;
 }
 
 /** Returns the bytes of a range's start or end. Works like `keyBytes`, except that the result may be empty. */
-export function boundBytes(
+export function rangeBoundBytes(
   key: Key,
-  bytesMax: number = KEY_BYTES_FORMAT_MAX,
+  maxBytes: number = MAX_KEY_BYTES_FORMAT,
   prefix = NO_PREFIX,
 ): Uint8Array {
-  const own = typeof key === 'string' ? bytesOfText(key) : copied(key);
-  const bytes = prefix.length === 0 ? own : joined(prefix, own);
-  const limit = Math.min(bytesMax, KEY_BYTES_FORMAT_MAX);
+  const own = typeof key === 'string' ? bytesOfText(key) : copyKeyBytes(key);
+  const bytes = prefix.length === 0 ? own : concatBytes(prefix, own);
+  const limit = Math.min(maxBytes, MAX_KEY_BYTES_FORMAT);
   if (bytes.length <= limit) return bytes;
-  const message = `a key of ${bytes.length} bytes; the most is ${limit}`;
+  const message = `a key of ${bytes.length} bytes; the limit is ${limit}`;
   throw new QuorateError('KEY_TOO_LARGE', message, { details: { limit, actual: bytes.length } });
 }
 
-function joined(prefix: Uint8Array, key: Uint8Array): Uint8Array {
+function concatBytes(prefix: Uint8Array, key: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(prefix.length + key.length);
   bytes.set(prefix);
   bytes.set(key, prefix.length);
   return bytes;
 }
 
-function copied(key: unknown): Uint8Array {
+function copyKeyBytes(key: unknown): Uint8Array {
   if (isBytes(key)) return new Uint8Array(key);
-  throw new QuorateError('INVALID_ARGUMENT', `a key is a string or a Uint8Array, not ${nameOf(key)}`);
+  throw new QuorateError('INVALID_ARGUMENT', `a key is a string or a Uint8Array, not ${typeNameOf(key)}`);
 }
 
-function nameOf(value: unknown): string {
+function typeNameOf(value: unknown): string {
   return value === null ? 'null' : typeof value;
 }
 
 function bytesOfText(text: string): Uint8Array {
-  const ascii = text.length <= SHORT ? bytesOfAscii(text) : null;
+  const ascii = text.length <= SHORT_KEY_LENGTH ? bytesOfAscii(text) : null;
   if (ascii !== null) return ascii;
   if (!LONE_SURROGATE.test(text)) return encoder.encode(text);
   const bytes: number[] = [];
   for (const character of text) {
     const code = character.codePointAt(0) ?? 0;
     if (code < 0xd800 || code > 0xdfff) bytes.push(...encoder.encode(character));
-    else if (code >= ESCAPES + 0x80 && code <= ESCAPES + 0xff) bytes.push(code - ESCAPES);
+    else if (code >= ESCAPE_BASE + 0x80 && code <= ESCAPE_BASE + 0xff) bytes.push(code - ESCAPE_BASE);
     else {
       const shown = `U+${code.toString(16).toUpperCase()}`;
       throw new QuorateError('INVALID_ARGUMENT', `the key cannot be encoded: lone surrogate ${shown}`);
@@ -106,9 +106,9 @@ function escapedText(bytes: Uint8Array): string {
   let text = '';
   let at = 0;
   while (at < bytes.length) {
-    const length = validLengthAt(bytes, at);
+    const length = utf8SequenceLengthAt(bytes, at);
     if (length === 0) {
-      text += String.fromCharCode(ESCAPES + (bytes[at] ?? 0));
+      text += String.fromCharCode(ESCAPE_BASE + (bytes[at] ?? 0));
       at += 1;
     } else {
       text += strictDecoder.decode(bytes.subarray(at, at + length));
@@ -119,7 +119,7 @@ function escapedText(bytes: Uint8Array): string {
 }
 
 /** Returns the length of the valid UTF-8 sequence at this position; 0 if there is none. */
-function validLengthAt(bytes: Uint8Array, at: number): number {
+function utf8SequenceLengthAt(bytes: Uint8Array, at: number): number {
   const first = bytes[at] ?? 0;
   const length =
     first < 0x80 ? 1 : first < 0xc2 ? 0 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : first < 0xf5 ? 4 : 0;

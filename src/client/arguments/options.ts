@@ -68,7 +68,7 @@ export interface KeyConditions {
 /**
  * Options that attach the key of a put to a lease. If neither option is set, the put leaves the key without a lease.
  */
-export interface LeaseChoice {
+export interface LeaseOptions {
   /** A lease, or its id. The key is deleted when the lease expires or is revoked. Passing `undefined` is an error. */
   readonly lease?: bigint | { readonly id: bigint };
 
@@ -93,40 +93,43 @@ export interface GrantOptions extends CallOptions {
 }
 
 /**
- * Identifies a lock or an election, either by its name or by its key prefix, such as `{ line: '~lock/jobs/nightly#' }`.
- * The holder of the lock and each waiting program have one key under that prefix.
+ * Identifies a lock or an election, either by its name or by its key prefix, such as `{ waitQueue:
+ * '~lock/jobs/nightly#' }`. The holder of the lock and each waiting program have one key under that prefix.
  */
-export type Line = { readonly lock: string } | { readonly election: string } | { readonly line: Key };
+export type LockIdentifier =
+  | { readonly lock: string }
+  | { readonly election: string }
+  | { readonly waitQueue: Key };
 
 /**
  * Proof that a program holds a lock or leads an election. It identifies the lock or election, and adds a fencing token.
  * The handles that `db.lock` and `campaign` return have this type. To pass the proof to another process, send it the
- * handle's `line` (the lock's key prefix) and `token`.
+ * handle's `waitQueue` (the lock's key prefix) and `token`.
  */
-export type Grant = Line & { readonly token: number };
+export type LockToken = LockIdentifier & { readonly token: number };
 
-export interface FenceChoice {
+export interface FenceOptions {
   /**
    * Makes the write conditional on holding a lock: pass the handle that `db.lock` returned. If the handle's fencing
    * token is stale, the write rejects with FENCED, and `details.current` is the token of the current holder. Passing
    * `undefined` is an error.
    */
-  readonly fence?: Grant;
+  readonly fence?: LockToken;
 }
 
-export interface IncrementOptions extends CallOptions, FenceChoice {}
+export interface IncrementOptions extends CallOptions, FenceOptions {}
 
-export interface TicketChoice {
+export interface SequentialOption {
   /**
    * Appends the revision of the put to the key, as 16 digits, like a sequential node in ZooKeeper. Keys with the same
    * prefix then sort in the order of their creation. Cannot be combined with conditions such as `ifAbsent`.
    *
    * @default false
    */
-  readonly ticket?: boolean | undefined;
+  readonly sequential?: boolean | undefined;
 }
 
-export interface PutOptions extends CallOptions, KeyConditions, LeaseChoice, FenceChoice, TicketChoice {
+export interface PutOptions extends CallOptions, KeyConditions, LeaseOptions, FenceOptions, SequentialOption {
   /**
    * Rejects with CONFLICT if the key already exists.
    *
@@ -150,7 +153,7 @@ export interface PutOptions extends CallOptions, KeyConditions, LeaseChoice, Fen
 }
 
 /** Options of `delete`. Conditions are allowed only when a single key is deleted, not for a range. */
-export interface DeleteOptions extends CallOptions, KeyConditions, FenceChoice {
+export interface DeleteOptions extends CallOptions, KeyConditions, FenceOptions {
   /**
    * Rejects with CONFLICT if the key does not exist.
    *
@@ -167,14 +170,14 @@ export interface DeleteOptions extends CallOptions, KeyConditions, FenceChoice {
 }
 
 /** Options of `transact`. `timeoutMs` covers all attempts together. `fence` is checked for every write. */
-export interface TransactOptions extends CallOptions, FenceChoice {
+export interface TransactOptions extends CallOptions, FenceOptions {
   /**
    * Maximum number of times that `transact` runs the function. If every run conflicts with other writes, the call
    * rejects with CONFLICT.
    *
    * @default 16
    */
-  readonly attemptsMax?: number | undefined;
+  readonly maxAttempts?: number | undefined;
 }
 
 /** Filters records by their `modRevision` and `createRevision`. All bounds are inclusive. */

@@ -2,8 +2,8 @@ import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { prefixRange } from '../../wire/keys/ranges.ts';
-import { shown } from './checked-options.ts';
-import { boundBytes, keyBytes } from './keys.ts';
+import { describeValue } from './checked-options.ts';
+import { rangeBoundBytes, keyBytes } from './keys.ts';
 import type { Key } from './keys.ts';
 
 /**
@@ -12,46 +12,47 @@ import type { Key } from './keys.ts';
  */
 export type Range = { readonly prefix: Key } | { readonly start: Key; readonly end?: Key | undefined };
 
-const FORMS = 'a range is { prefix } or { start, end }';
+const RANGE_USAGE = 'a range is { prefix } or { start, end }';
 
 /**
  * Converts a range to its wire form, and prepends the namespace's `prefix` to its bounds. Unknown fields are refused,
  * so that a misspelt field cannot select all keys.
  */
-export function toKeyRange(range: Range, keyBytesMax: number | undefined, prefix?: Uint8Array): KeyRange {
-  if (typeof range !== 'object' || range === null) throw invalid(`${FORMS}, not ${shown(range)}`);
+export function toKeyRange(range: Range, maxKeyBytes: number | undefined, prefix?: Uint8Array): KeyRange {
+  if (typeof range !== 'object' || range === null)
+    throw invalidArgument(`${RANGE_USAGE}, not ${describeValue(range)}`);
   for (const field of Object.keys(range)) {
     if (field !== 'prefix' && field !== 'start' && field !== 'end')
-      throw invalid(`${FORMS}, not { ${field} }`);
+      throw invalidArgument(`${RANGE_USAGE}, not { ${field} }`);
   }
   if ('prefix' in range) {
-    if ('start' in range || 'end' in range) throw invalid(`${FORMS}, not both`);
-    return prefixRange(boundBytes(range.prefix, keyBytesMax, prefix));
+    if ('start' in range || 'end' in range) throw invalidArgument(`${RANGE_USAGE}, not both`);
+    return prefixRange(rangeBoundBytes(range.prefix, maxKeyBytes, prefix));
   }
-  if (!('start' in range)) throw invalid(`${FORMS}; prefix or start is missing`);
-  const start = boundBytes(range.start, keyBytesMax, prefix);
-  return { start, end: endOf(range.end ?? '', keyBytesMax, prefix) };
+  if (!('start' in range)) throw invalidArgument(`${RANGE_USAGE}; prefix or start is missing`);
+  const start = rangeBoundBytes(range.start, maxKeyBytes, prefix);
+  return { start, end: toRangeEnd(range.end ?? '', maxKeyBytes, prefix) };
 }
 
 /** Returns the upper bound of a range. An empty `end` extends the range to the end of the namespace or store. */
-function endOf(end: Key, keyBytesMax: number | undefined, prefix: Uint8Array | undefined): Uint8Array {
-  const isLast = boundBytes(end, keyBytesMax).length === 0;
-  if (!isLast || prefix === undefined) return boundBytes(end, keyBytesMax, prefix);
+function toRangeEnd(end: Key, maxKeyBytes: number | undefined, prefix: Uint8Array | undefined): Uint8Array {
+  const isLast = rangeBoundBytes(end, maxKeyBytes).length === 0;
+  if (!isLast || prefix === undefined) return rangeBoundBytes(end, maxKeyBytes, prefix);
   return prefixRange(prefix).end ?? prefix;
 }
 
 /** Converts a single key or a range to a `KeyRange`. For a single key, `end` is null. */
-export function toTarget(
+export function keyOrRangeToWire(
   target: Key | Range,
-  keyBytesMax: number | undefined,
+  maxKeyBytes: number | undefined,
   prefix?: Uint8Array,
 ): KeyRange {
   if (typeof target === 'string' || isBytes(target)) {
-    return { start: keyBytes(target, keyBytesMax, prefix), end: null };
+    return { start: keyBytes(target, maxKeyBytes, prefix), end: null };
   }
-  return toKeyRange(target, keyBytesMax, prefix);
+  return toKeyRange(target, maxKeyBytes, prefix);
 }
 
-function invalid(message: string): QuorateError {
+function invalidArgument(message: string): QuorateError {
   return new QuorateError('INVALID_ARGUMENT', message);
 }

@@ -6,17 +6,17 @@ import { encoder } from '../../wire/bytes/text-coders.ts';
 export type Value = string | Uint8Array;
 
 /**
- * Returns the bytes of a value, and throws if there are more than `bytesMax`. A Uint8Array is not copied, because the
+ * Returns the bytes of a value, and throws if there are more than `maxBytes`. A Uint8Array is not copied, because the
  * request is encoded before the program can modify the array.
  */
-export function valueBytes(value: Value, bytesMax: number | undefined): Uint8Array {
-  const bytes = typeof value === 'string' ? encoder.encode(value) : checked(value);
-  if (bytesMax === undefined || bytes.length <= bytesMax) return bytes;
-  const message = `a value of ${bytes.length} bytes; the most is ${bytesMax}`;
-  throw new QuorateError('VALUE_TOO_LARGE', message, { details: { limit: bytesMax, actual: bytes.length } });
+export function valueBytes(value: Value, maxBytes: number | undefined): Uint8Array {
+  const bytes = typeof value === 'string' ? encoder.encode(value) : checkValueBytes(value);
+  if (maxBytes === undefined || bytes.length <= maxBytes) return bytes;
+  const message = `a value of ${bytes.length} bytes; the limit is ${maxBytes}`;
+  throw new QuorateError('VALUE_TOO_LARGE', message, { details: { limit: maxBytes, actual: bytes.length } });
 }
 
-function checked(value: unknown): Uint8Array {
+function checkValueBytes(value: unknown): Uint8Array {
   if (isBytes(value)) return value;
   const found = value === null ? 'null' : typeof value;
   throw new QuorateError('INVALID_ARGUMENT', `a value is a string or a Uint8Array, not ${found}`);

@@ -1,7 +1,13 @@
-import { TXN_OPERATIONS_MAX } from '../../wire/operations/txn-check.ts';
-import { type CallLimits, checkNames, wholeNumber } from '../arguments/checked-options.ts';
-import { type Attempt, attempted, Hold, type HoldOptions, type Tools } from './hold.ts';
-import { lineText, ticketText } from './line.ts';
+import { MAX_TXN_OPERATIONS } from '../../wire/operations/txn-check.ts';
+import { type CallLimits, checkOptionNames, checkInteger } from '../arguments/checked-options.ts';
+import {
+  type AcquireAttempt,
+  acquireWithLease,
+  LockHandle,
+  type LockOptions,
+  type CoordinationContext,
+} from './lock-handle.ts';
+import { waitQueuePrefixText, sequentialKeyText } from './wait-queue.ts';
 import { WaitDeadline, type WaitOptions } from './wait-deadline.ts';
 
 /**
@@ -9,36 +15,41 @@ import { WaitDeadline, type WaitOptions } from './wait-deadline.ts';
  * `await using closed = await gate.hold()`, and other programs call `await gate.wait()`.
  */
 export class Gate {
-  readonly #tools: Tools;
-  readonly #line: string;
+  readonly #context: CoordinationContext;
+  readonly #waitQueue: string;
 
   /** Internal: programs call `db.barrier(name)` instead. */
-  constructor(tools: Tools, name: string) {
-    this.#tools = tools;
-    this.#line = lineText('barrier', name);
+  constructor(context: CoordinationContext, name: string) {
+    this.#context = context;
+    this.#waitQueue = waitQueuePrefixText('barrier', name);
   }
 
   /** Closes the gate until the returned handle is released. Several programs can hold the gate at the same time. */
-  async hold(options: HoldOptions = {}): Promise<Hold> {
-    return await attempted(this.#tools, this.#line, options, async ({ lease, patience, who }) => {
-      const ticket = { ticket: true, lease, ...patience.limits() } as const;
-      const { revision } = await this.#tools.store.put(this.#line, who, ticket);
-      const line = ticketText(this.#line, revision);
-      return new Hold(this.#tools, { line, token: revision, ticket: line, lease });
-    });
+  async hold(options: LockOptions = {}): Promise<LockHandle> {
+    return await acquireWithLease(
+      this.#context,
+      this.#waitQueue,
+      options,
+      async ({ lease, deadline, who }) => {
+        const putOptions = { sequential: true, lease, ...deadline.limits() } as const;
+        const { revision } = await this.#context.store.put(this.#waitQueue, who, putOptions);
+        const key = sequentialKeyText(this.#waitQueue, revision);
+        return new LockHandle(this.#context, { waitQueue: key, token: revision, sequentialKey: key, lease });
+      },
+    );
   }
 
   /** Resolves when no program holds the gate. */
   async wait(options: WaitOptions = {}): Promise<void> {
-    checkNames('call', options);
-    const { store, calls } = this.#tools;
-    const patience = new WaitDeadline(calls, this.#line, options);
+    checkOptionNames('call', options);
+    const { store, calls } = this.#context;
+    const deadline = new WaitDeadline(calls, this.#waitQueue, options);
     for (;;) {
-      const look = { do: [{ scan: { prefix: this.#line }, limit: 1, keysOnly: true }] } as const;
-      const { revision, results } = await patience.insist((limits) => store.txn(look, limits));
+      const query = { do: [{ scan: { prefix: this.#waitQueue }, limit: 1, keysOnly: true }] } as const;
+      const { revision, results } = await deadline.retryIfOverloaded((limits) => store.txn(query, limits));
       const holder = results[0]?.entries[0];
       if (holder === undefined) return;
-      await patience.change({ in: holder.key, from: revision + 1, filter: 'deletes' });
+      await deadline.waitForChange({ in: holder.key, from: revision + 1, filter: 'deletes' });
     }
   }
 }
@@ -48,57 +59,57 @@ export class Gate {
  * resolves in three programs as soon as the third has called it. The next three programs can then reuse the barrier.
  */
 export class Barrier {
-  readonly #tools: Tools;
-  readonly #line: string;
+  readonly #context: CoordinationContext;
+  readonly #waitQueue: string;
   readonly #parties: number;
 
   /** Internal: programs call `db.barrier(name, parties)` instead. */
-  constructor(tools: Tools, name: string, parties: number) {
-    this.#tools = tools;
-    this.#line = lineText('barrier', name);
-    this.#parties = wholeNumber('parties', parties, 1);
+  constructor(context: CoordinationContext, name: string, parties: number) {
+    this.#context = context;
+    this.#waitQueue = waitQueuePrefixText('barrier', name);
+    this.#parties = checkInteger('parties', parties, 1);
   }
 
   /** Waits until `parties` programs are waiting. Programs that die or give up while waiting do not count. */
-  async wait(options: HoldOptions = {}): Promise<void> {
-    await attempted(this.#tools, this.#line, options, async (attempt) => {
-      const { lease, patience, who } = attempt;
-      const ticket = { ticket: true, lease } as const;
-      const { revision } = await patience.insist((limits) =>
-        this.#tools.store.put(this.#line, who, { ...ticket, ...limits }),
+  async wait(options: LockOptions = {}): Promise<void> {
+    await acquireWithLease(this.#context, this.#waitQueue, options, async (attempt) => {
+      const { lease, deadline, who } = attempt;
+      const putOptions = { sequential: true, lease } as const;
+      const { revision } = await deadline.retryIfOverloaded((limits) =>
+        this.#context.store.put(this.#waitQueue, who, { ...putOptions, ...limits }),
       );
-      const mine = ticketText(this.#line, revision);
+      const mine = sequentialKeyText(this.#waitQueue, revision);
       try {
-        await this.#ticketGone(mine, attempt);
+        await this.#waitForDeletion(mine, attempt);
         // This program's key at the barrier was deleted, either because the barrier opened or because the lease
         // expired. If the lease expired, `revoke` throws. Otherwise the barrier opened.
         await lease.revoke();
       } catch (error) {
         // The barrier may have opened for this program despite the error. In that case, report success: the other
         // parties have moved on, so a retry would wait for them in vain.
-        if (!(await this.#wasLetThrough(mine, revision, attempt))) throw error;
+        if (!(await this.#didOpenDespiteError(mine, revision, attempt))) throw error;
       }
     });
   }
 
-  async #ticketGone(mine: string, { lease, patience }: Attempt): Promise<void> {
-    const { store } = this.#tools;
+  async #waitForDeletion(mine: string, { lease, deadline }: AcquireAttempt): Promise<void> {
+    const { store } = this.#context;
     for (;;) {
-      const own = await patience.insist((limits) => store.read(mine, limits));
+      const own = await deadline.retryIfOverloaded((limits) => store.read(mine, limits));
       if (own.entry === undefined) return;
-      const tickets = await patience.insist((limits) => this.#tickets(limits));
-      const last = tickets[this.#parties - 1];
+      const sequentialKeys = await deadline.retryIfOverloaded((limits) => this.#sequentialKeys(limits));
+      const last = sequentialKeys[this.#parties - 1];
       if (last === undefined) {
-        await patience.change({ in: mine, from: own.revision + 1, filter: 'deletes' }, lease.lost);
+        await deadline.waitForChange({ in: mine, from: own.revision + 1, filter: 'deletes' }, lease.lost);
         continue;
       }
-      // All parties have arrived, and each has a key (ticket) at the barrier. Open the barrier by deleting these keys
-      // in one transaction, provided that they still exist. A transaction has at most `TXN_OPERATIONS_MAX` comparisons,
+      // All parties have arrived, and each has a sequential key at the barrier. Open the barrier by deleting these keys
+      // in one transaction, provided that they still exist. A transaction has at most `MAX_TXN_OPERATIONS` comparisons,
       // so only that many keys are checked.
-      const here = tickets.slice(0, TXN_OPERATIONS_MAX);
+      const here = sequentialKeys.slice(0, MAX_TXN_OPERATIONS);
       const when = here.map((key) => ({ key, operator: '>', version: 0 }) as const);
-      const pass = { when, do: [{ delete: { start: this.#line, end: `${last}\0` } }] } as const;
-      await patience.insist((limits) => store.txn(pass, limits));
+      const pass = { when, do: [{ delete: { start: this.#waitQueue, end: `${last}\0` } }] } as const;
+      await deadline.retryIfOverloaded((limits) => store.txn(pass, limits));
     }
   }
 
@@ -106,42 +117,46 @@ export class Barrier {
    * Checks, after a failed wait, whether the barrier nevertheless opened for this program. `mine` is the key that this
    * program created when it arrived, and `taken` is the revision of that key. Returns false if the check times out.
    */
-  async #wasLetThrough(mine: string, taken: number, { lease, patience }: Attempt): Promise<boolean> {
-    const limits = patience.lastLook();
+  async #didOpenDespiteError(
+    mine: string,
+    taken: number,
+    { lease, deadline }: AcquireAttempt,
+  ): Promise<boolean> {
+    const limits = deadline.cleanupLimits();
     let through = false;
-    const look = async (): Promise<void> => {
+    const query = async (): Promise<void> => {
       // Revoke the lease before checking whether the barrier opened. Revoking deletes this program's key, so the
       // barrier cannot open for this program after the check.
       await lease.end();
-      through = await this.#wentWithOthers(mine, taken, limits);
+      through = await this.#wasDeletedWithOthers(mine, taken, limits);
     };
-    await this.#tools.calls.awaited(
-      look().catch(() => {}),
+    await this.#context.calls.waitAtMost(
+      query().catch(() => {}),
       limits,
     );
     return through;
   }
 
   /**
-   * Whether the barrier opened for this program, whose key at the barrier is `ticket`. Opening the barrier deletes the
-   * keys of all parties in one revision, whereas an expired or revoked lease deletes only one key. So this method
-   * checks whether `ticket` was deleted together with other keys.
+   * Whether the barrier opened for this program, whose key at the barrier is `sequentialKey`. Opening the barrier
+   * deletes the keys of all parties in one revision, whereas an expired or revoked lease deletes only one key. So this
+   * method checks whether `sequentialKey` was deleted together with other keys.
    */
-  async #wentWithOthers(ticket: string, taken: number, limits: CallLimits): Promise<boolean> {
-    const { store, calls } = this.#tools;
-    if ((await store.read(ticket, limits)).entry !== undefined) return false;
+  async #wasDeletedWithOthers(sequentialKey: string, taken: number, limits: CallLimits): Promise<boolean> {
+    const { store, calls } = this.#context;
+    if ((await store.read(sequentialKey, limits)).entry !== undefined) return false;
     const terms = { from: taken + 1, filter: 'deletes', ...limits } as const;
-    const deletions = store.watch({ prefix: this.#line }, terms);
+    const deletions = store.watch({ prefix: this.#waitQueue }, terms);
     let together = 0;
     const find = async (): Promise<void> => {
       for await (const { events } of deletions) {
-        if (!events.some(({ key }) => key === ticket)) continue;
+        if (!events.some(({ key }) => key === sequentialKey)) continue;
         together = events.length;
         return;
       }
     };
     try {
-      await calls.awaited(find(), limits);
+      await calls.waitAtMost(find(), limits);
     } finally {
       // `await using` would also close the watch, but compilers translate it into a large amount of helper code.
       deletions.close();
@@ -150,11 +165,11 @@ export class Barrier {
   }
 
   /** Returns the keys of the programs that wait at the barrier, oldest first. Returns at most `parties` keys. */
-  async #tickets(limits: CallLimits): Promise<readonly string[]> {
-    const range = { prefix: this.#line };
+  async #sequentialKeys(limits: CallLimits): Promise<readonly string[]> {
+    const range = { prefix: this.#waitQueue };
     const terms = { limit: this.#parties, keysOnly: true, ...limits };
     const keys: string[] = [];
-    for await (const { key } of this.#tools.store.scan(range, terms)) keys.push(key);
+    for await (const { key } of this.#context.store.scan(range, terms)) keys.push(key);
     return keys;
   }
 }

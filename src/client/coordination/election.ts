@@ -1,11 +1,17 @@
 import { QuorateError } from '../../wire/errors.ts';
-import { checkNames } from '../arguments/checked-options.ts';
+import { checkOptionNames } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { CallOptions, ReadOptions } from '../arguments/options.ts';
 import type { Value } from '../arguments/values.ts';
 import type { WatchOptions } from '../watch/watch-options.ts';
-import { Hold, attempted, type Held, type HoldOptions, type Tools } from './hold.ts';
-import { lineText, ticketText, turn } from './line.ts';
+import {
+  LockHandle,
+  acquireWithLease,
+  type AcquiredLock,
+  type LockOptions,
+  type CoordinationContext,
+} from './lock-handle.ts';
+import { waitQueuePrefixText, sequentialKeyText, waitUntilFirst } from './wait-queue.ts';
 
 /**
  * A leader election among client programs:
@@ -14,32 +20,37 @@ import { lineText, ticketText, turn } from './line.ts';
  * fencing token.
  */
 export class Election {
-  readonly #tools: Tools;
-  readonly #line: string;
+  readonly #context: CoordinationContext;
+  readonly #waitQueue: string;
 
   /** Internal: programs call `db.election` instead. */
-  constructor(tools: Tools, name: string) {
-    this.#tools = tools;
-    this.#line = lineText('election', name);
+  constructor(context: CoordinationContext, name: string) {
+    this.#context = context;
+    this.#waitQueue = waitQueuePrefixText('election', name);
   }
 
   /**
    * Waits until this program is the leader, and publishes `value` to observers. Candidates become leader in the order
    * in which they called `campaign`.
    */
-  async campaign(value: Value, options: Omit<HoldOptions, 'who'> = {}): Promise<Leadership> {
-    checkNames('campaign', options);
-    return await attempted(this.#tools, this.#line, options, async (attempt) => {
-      const token = await turn(this.#tools, this.#line, value, attempt);
-      const ticket = ticketText(this.#line, token);
-      return new Leadership(this.#tools, { line: this.#line, token, ticket, lease: attempt.lease });
+  async campaign(value: Value, options: Omit<LockOptions, 'who'> = {}): Promise<Leadership> {
+    checkOptionNames('campaign', options);
+    return await acquireWithLease(this.#context, this.#waitQueue, options, async (attempt) => {
+      const token = await waitUntilFirst(this.#context, this.#waitQueue, value, attempt);
+      const sequentialKey = sequentialKeyText(this.#waitQueue, token);
+      return new Leadership(this.#context, {
+        waitQueue: this.#waitQueue,
+        token,
+        sequentialKey,
+        lease: attempt.lease,
+      });
     });
   }
 
   /** Returns the current leader; undefined if there is none. */
   async leader(options: ReadOptions = {}): Promise<Entry | undefined> {
-    checkNames('read', options);
-    const first = this.#tools.store.scan({ prefix: this.#line }, { ...options, limit: 1 });
+    checkOptionNames('read', options);
+    const first = this.#context.store.scan({ prefix: this.#waitQueue }, { ...options, limit: 1 });
     for await (const leader of first) return leader;
     return undefined;
   }
@@ -51,10 +62,10 @@ export class Election {
   async *observe(
     options: Pick<WatchOptions, 'timeoutMs' | 'signal'> = {},
   ): AsyncGenerator<Entry, void, undefined> {
-    for (let told = 0; ; ) {
+    for (let yieldedRevision = 0; ; ) {
       // The candidates, oldest first, so the first is the leader. Updating a Map entry does not change its position.
       const candidates = new Map<string, Entry>();
-      const watch = this.#tools.store.watch({ prefix: this.#line }, { ...options, from: 'snapshot' });
+      const watch = this.#context.store.watch({ prefix: this.#waitQueue }, { ...options, from: 'snapshot' });
       try {
         for await (const batch of watch) {
           for (const { key, entry } of batch.events) {
@@ -62,8 +73,8 @@ export class Election {
             else candidates.set(key, entry);
           }
           const [leader] = candidates.values();
-          if (leader === undefined || leader.modRevision === told) continue;
-          told = leader.modRevision;
+          if (leader === undefined || leader.modRevision === yieldedRevision) continue;
+          yieldedRevision = leader.modRevision;
           yield leader;
         }
         return;
@@ -75,19 +86,19 @@ export class Election {
 }
 
 /** The handle of the program that has won an election. It is valid until the program resigns or loses its lease. */
-export class Leadership extends Hold {
-  readonly #store: Tools['store'];
+export class Leadership extends LockHandle {
+  readonly #store: CoordinationContext['store'];
 
   /** Internal: programs call `campaign` instead. */
-  constructor(tools: Tools, held: Held) {
-    super(tools, held);
-    this.#store = tools.store;
+  constructor(context: CoordinationContext, held: AcquiredLock) {
+    super(context, held);
+    this.#store = context.store;
   }
 
   /** Changes the leader's value that observers see. Rejects with FENCED if this program no longer leads. */
   async proclaim(value: Value, options: CallOptions = {}): Promise<void> {
-    const ticket = ticketText(this.line, this.token);
-    await this.#store.put(ticket, value, { ...options, keepLease: true, fence: this });
+    const sequentialKey = sequentialKeyText(this.waitQueue, this.token);
+    await this.#store.put(sequentialKey, value, { ...options, keepLease: true, fence: this });
   }
 
   /** Gives up the leadership. An alias of `release`. */

@@ -1,22 +1,22 @@
 /** Manages fenced key prefixes. Every write under a fenced prefix must carry the current fencing token of a lock. */
 import type { Operation, OwnedFence } from '../../wire/messages/client-protocol.ts';
-import type { Calls } from '../requests/calls.ts';
-import { checkNames } from '../arguments/checked-options.ts';
-import type { Answer } from '../engine/state/request.ts';
+import type { RequestSender } from '../requests/request-sender.ts';
+import { checkOptionNames } from '../arguments/checked-options.ts';
+import type { ResponseMessage } from '../engine/state/request.ts';
 import { type Key, keyBytes, keyText } from '../arguments/keys.ts';
-import type { CallOptions, Grant, Line } from '../arguments/options.ts';
-import { answerOf, replyOf } from '../requests/replies.ts';
-import { fenceFrom, lineFrom } from '../arguments/fence.ts';
+import type { CallOptions, LockToken, LockIdentifier } from '../arguments/options.ts';
+import { readResponseOf, writeResponseOf } from '../requests/responses.ts';
+import { toFence, toWaitQueuePrefix } from '../arguments/fence.ts';
 
 export interface FencedPrefixInfo {
   readonly prefix: string;
   /** The lock that protects `prefix`. A lock is identified by the prefix of its own keys: `~lock/jobs/nightly#`. */
-  readonly line: string;
+  readonly waitQueue: string;
   /** The identity of the client that protected this prefix with `db.fences.set`, such as `token:ci`. */
-  readonly caller: string;
+  readonly principal: string;
 }
 
-export interface Verification {
+export interface VerifyResult {
   /** Whether the fencing token belonged to the lock's current holder when the cluster answered. */
   readonly holds: boolean;
   /** The fencing token of the lock's holder when the cluster answered; undefined if the lock was free. */
@@ -26,45 +26,45 @@ export interface Verification {
 const NO_OPTIONS = {};
 
 export class Fences {
-  readonly #calls: Calls;
+  readonly #calls: RequestSender;
 
   /** Internal: programs use `db.fences` instead. */
-  constructor(calls: Calls) {
+  constructor(calls: RequestSender) {
     this.#calls = calls;
   }
 
   /**
-   * Protects all keys under `prefix` with a lock, which `line` identifies. From then on, a write to such a key by any
-   * client must carry the lock's current fencing token, or it rejects with FENCED. If a key matches several protected
-   * prefixes, the longest prefix applies.
+   * Protects all keys under `prefix` with a lock, which `waitQueue` identifies. From then on, a write to such a key by
+   * any client must carry the lock's current fencing token, or it rejects with FENCED. If a key matches several
+   * protected prefixes, the longest prefix applies.
    */
-  async set(prefix: Key, line: Line, options: CallOptions = NO_OPTIONS): Promise<void> {
+  async set(prefix: Key, waitQueue: LockIdentifier, options: CallOptions = NO_OPTIONS): Promise<void> {
     const operation = {
       type: 'fenceSet',
       prefix: keyBytes(prefix, undefined),
-      line: lineFrom(line),
+      waitQueue: toWaitQueuePrefix(waitQueue),
     } as const;
-    replyOf('fenceSet', await this.#write(operation, options));
+    writeResponseOf('fenceSet', await this.#write(operation, options));
   }
 
   /** Removes the fence from a prefix, so that writes no longer need a fencing token. Returns false if it had none. */
   async remove(prefix: Key, options: CallOptions = NO_OPTIONS): Promise<boolean> {
     const operation = { type: 'fenceRemove', prefix: keyBytes(prefix, undefined) } as const;
-    return replyOf('fenceRemove', await this.#write(operation, options)).removed;
+    return writeResponseOf('fenceRemove', await this.#write(operation, options)).removed;
   }
 
   /** Iterates over all fenced prefixes (those whose writes need a fencing token), in key order. */
   async *list(options: CallOptions = NO_OPTIONS): AsyncGenerator<FencedPrefixInfo, void, undefined> {
-    checkNames('call', options);
+    checkOptionNames('call', options);
     let after: Uint8Array | null = null;
     for (;;) {
-      const answer = await this.#calls.read(options, () => ({ type: 'fenceList', after }));
-      const { fences, more }: { fences: readonly OwnedFence[]; more: boolean } = answerOf(
+      const response = await this.#calls.read(options, () => ({ type: 'fenceList', after }));
+      const { fences, more }: { fences: readonly OwnedFence[]; more: boolean } = readResponseOf(
         'fenceList',
-        answer,
+        response,
       ).result;
-      for (const { prefix, line, caller } of fences) {
-        yield { prefix: keyText(prefix), line: keyText(line), caller };
+      for (const { prefix, waitQueue, principal } of fences) {
+        yield { prefix: keyText(prefix), waitQueue: keyText(waitQueue), principal };
       }
       after = fences.at(-1)?.prefix ?? null;
       if (!more || after === null) return;
@@ -72,15 +72,15 @@ export class Fences {
   }
 
   /** Checks whether the fencing token in `grant` belongs to the lock's current holder. Implements `db.verify`. */
-  async verify(grant: Grant, options: CallOptions = NO_OPTIONS): Promise<Verification> {
-    checkNames('call', options);
-    const answer = await this.#calls.read(options, () => ({ type: 'fenceVerify', ...fenceFrom(grant) }));
-    const { holds, current } = answerOf('fenceVerify', answer).result;
+  async verify(grant: LockToken, options: CallOptions = NO_OPTIONS): Promise<VerifyResult> {
+    checkOptionNames('call', options);
+    const response = await this.#calls.read(options, () => ({ type: 'fenceVerify', ...toFence(grant) }));
+    const { holds, current } = readResponseOf('fenceVerify', response).result;
     return { holds, current: current ?? undefined };
   }
 
-  #write(operation: Operation, options: CallOptions): Promise<Answer> {
-    checkNames('call', options);
+  #write(operation: Operation, options: CallOptions): Promise<ResponseMessage> {
+    checkOptionNames('call', options);
     return this.#calls.write(options, operation);
   }
 }

@@ -1,11 +1,11 @@
 /** Reads who holds a lock and who waits for it. */
-import { checkNames } from '../arguments/checked-options.ts';
+import { checkOptionNames } from '../arguments/checked-options.ts';
 import type { CallOptions } from '../arguments/options.ts';
-import { loggable } from '../arguments/loggable.ts';
-import type { Tools } from './hold.ts';
-import { lineText } from './line.ts';
+import { withBigintJson } from '../arguments/bigint-json.ts';
+import type { CoordinationContext } from './lock-handle.ts';
+import { waitQueuePrefixText } from './wait-queue.ts';
 
-export interface Contender {
+export interface LockContender {
   /** The `who` option that the program passed to `db.lock`; may be empty. */
   readonly who: string;
   /** The program's fencing token: the revision at which it joined the lock's wait queue. */
@@ -16,28 +16,34 @@ export interface Contender {
 
 export interface LockStatus {
   /** The holder of the lock; undefined if the lock is free. */
-  readonly holder: Contender | undefined;
+  readonly holder: LockContender | undefined;
   /** Time until the holder's lease expires unless it is renewed; undefined if there is no holder or no lease. */
   readonly remainingMs: number | undefined;
   /** The waiting programs, in the order in which they will get the lock. */
-  readonly waiting: readonly Contender[];
+  readonly waiting: readonly LockContender[];
 }
 
 export async function lockStatus(
-  { store, calls, leases }: Tools,
+  { store, calls, leases }: CoordinationContext,
   name: string,
   options: CallOptions,
 ): Promise<LockStatus> {
-  checkNames('call', options);
+  checkOptionNames('call', options);
   const limits = calls.deadline(options);
-  const line: Contender[] = [];
-  for await (const ticket of store.scan({ prefix: lineText('lock', name) }, limits())) {
+  const waitQueue: LockContender[] = [];
+  for await (const sequentialKey of store.scan({ prefix: waitQueuePrefixText('lock', name) }, limits())) {
     // Check the deadline of the whole call: `limits()` throws once it has passed. The scan does not do this, because
     // its timeout applies to each page separately.
     limits();
-    line.push(loggable({ who: ticket.text(), token: ticket.createRevision, lease: ticket.lease }));
+    waitQueue.push(
+      withBigintJson({
+        who: sequentialKey.text(),
+        token: sequentialKey.createRevision,
+        lease: sequentialKey.lease,
+      }),
+    );
   }
-  const [holder, ...waiting] = line;
+  const [holder, ...waiting] = waitQueue;
   const lease = holder && (await leases.get(holder.lease, limits()));
   return { holder, remainingMs: lease?.remainingMs, waiting };
 }

@@ -1,16 +1,22 @@
 import { QuorateError } from '../../wire/errors.ts';
-import { type CallLimits, checkNames } from '../arguments/checked-options.ts';
+import { type CallLimits, checkOptionNames } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import type { Value } from '../arguments/values.ts';
-import { attempted, type Held, Hold, type HoldOptions, type Tools } from './hold.ts';
-import { lineText, ticketText, turn } from './line.ts';
+import {
+  acquireWithLease,
+  type AcquiredLock,
+  LockHandle,
+  type LockOptions,
+  type CoordinationContext,
+} from './lock-handle.ts';
+import { waitQueuePrefixText, sequentialKeyText, waitUntilFirst } from './wait-queue.ts';
 
 /**
  * Number of queue items that a worker reads at first when it looks for an unclaimed item. Each worker claims only one
  * item at a time. So with fewer workers than this, a single read is enough.
  */
-const FIRST_LOOK = 32;
+const FIRST_SCAN_LIMIT = 32;
 
 /**
  * A first-in, first-out work queue. An item stays in the queue until its worker calls `done`. If the worker dies or
@@ -18,43 +24,43 @@ const FIRST_LOOK = 32;
  *
  *   ~queue/mails#item/0000000000000042     an item that a worker has claimed
  *   ~queue/mails#item/0000000000000043     an unclaimed item
- *   ~queue/mails#taken/0000000000000042    the claim on item 42, attached to its worker's lease
+ *   ~queue/mails#claims/0000000000000042    the claim on item 42, attached to its worker's lease
  *   ~queue/mails#worker/0000000000000050   an idle worker; only the oldest of them looks for an item
  */
 export class Queue {
-  readonly #tools: Tools;
-  readonly #line: string;
+  readonly #context: CoordinationContext;
+  readonly #waitQueue: string;
   readonly #items: string;
-  readonly #taken: string;
+  readonly #claims: string;
   readonly #workers: string;
 
   /** Internal: programs call `db.queue` instead. */
-  constructor(tools: Tools, name: string) {
-    this.#tools = tools;
-    this.#line = lineText('queue', name);
-    this.#items = `${this.#line}item/`;
-    this.#taken = `${this.#line}taken/`;
-    this.#workers = `${this.#line}worker/`;
+  constructor(context: CoordinationContext, name: string) {
+    this.#context = context;
+    this.#waitQueue = waitQueuePrefixText('queue', name);
+    this.#items = `${this.#waitQueue}item/`;
+    this.#claims = `${this.#waitQueue}taken/`;
+    this.#workers = `${this.#waitQueue}worker/`;
   }
 
   /** Appends an item to the queue. Resolves when the item is stored. */
   async push(value: Value, options: CallOptions = {}): Promise<void> {
-    checkNames('call', options);
-    await this.#tools.store.put(this.#items, value, { ...options, ticket: true });
+    checkOptionNames('call', options);
+    await this.#context.store.put(this.#items, value, { ...options, sequential: true });
   }
 
   /**
    * Yields one job after another until the client is closed: `for await (const job of db.queue('mails').jobs())`. If
    * the loop body does not call `job.done()`, the item is released for another worker.
    */
-  async *jobs(options: HoldOptions = {}): AsyncGenerator<Job, void, undefined> {
-    const isTooLate = this.#tools.calls.driver.isClosed;
+  async *jobs(options: LockOptions = {}): AsyncGenerator<Job, void, undefined> {
+    const wasClosed = this.#context.calls.driver.isClosed;
     for (;;) {
       let job: Job;
       try {
         job = await this.take({ timeoutMs: Infinity, ...options });
       } catch (error) {
-        if (!isTooLate && QuorateError.is(error) && error.code === 'CLOSED') return;
+        if (!wasClosed && QuorateError.is(error) && error.code === 'CLOSED') return;
         throw error;
       }
       try {
@@ -66,33 +72,33 @@ export class Queue {
   }
 
   /** Claims the oldest unclaimed item. Waits if there is none. */
-  async take(options: HoldOptions = {}): Promise<Job> {
-    const { store } = this.#tools;
-    return await attempted(this.#tools, this.#line, options, async (attempt) => {
-      const { lease, patience, who } = attempt;
-      const token = await turn(this.#tools, this.#workers, who, attempt);
+  async take(options: LockOptions = {}): Promise<Job> {
+    const { store } = this.#context;
+    return await acquireWithLease(this.#context, this.#waitQueue, options, async (attempt) => {
+      const { lease, deadline, who } = attempt;
+      const token = await waitUntilFirst(this.#context, this.#workers, who, attempt);
       const leave = {
-        delete: ticketText(this.#workers, token),
-        fence: { line: this.#workers, token },
+        delete: sequentialKeyText(this.#workers, token),
+        fence: { waitQueue: this.#workers, token },
       };
       for (;;) {
-        const { revision, item } = await patience.insist((limits) => this.#look(limits));
+        const { revision, item } = await deadline.retryIfOverloaded((limits) => this.#findUnclaimed(limits));
         if (item === null) {
           const items = { start: this.#items, end: this.#workers };
-          await patience.change({ in: items, from: revision + 1, filter: 'all' }, lease.lost);
+          await deadline.waitForChange({ in: items, from: revision + 1, filter: 'all' }, lease.lost);
           continue;
         }
-        const taken = `${this.#taken}${item.slice(this.#items.length)}`;
+        const taken = `${this.#claims}${item.slice(this.#items.length)}`;
         // Claim the item with an unconditional put. Two workers cannot claim the same item, because idle workers form a
         // queue and only the first of them claims. If this worker is no longer first, its lease has expired, and a put
         // with an expired lease fails.
         const claim = { put: taken, value: who, lease } as const;
         const isThere = { key: item, operator: '>', version: 0 } as const;
         const take = { when: [isThere], do: [claim, leave, { get: item }] } as const;
-        const claimed = await patience.insist((limits) => store.txn(take, limits));
+        const claimed = await deadline.retryIfOverloaded((limits) => store.txn(take, limits));
         const entry = claimed.results[2];
-        const held = { line: taken, token: claimed.revision, ticket: taken, lease };
-        if (entry !== undefined) return new Job(this.#tools, entry, held);
+        const held = { waitQueue: taken, token: claimed.revision, sequentialKey: taken, lease };
+        if (entry !== undefined) return new Job(this.#context, entry, held);
       }
     });
   }
@@ -101,15 +107,17 @@ export class Queue {
    * Returns the key of the oldest unclaimed item (null if there is none) and the revision that was read. It usually
    * takes one round trip. Speed matters here, because only one worker at a time can look for an item.
    */
-  async #look(limits: CallLimits): Promise<{ readonly revision: number; readonly item: string | null }> {
-    const first = { scan: { prefix: this.#items }, keysOnly: true, limit: FIRST_LOOK } as const;
-    const look = { do: [{ scan: { prefix: this.#taken }, keysOnly: true }, first] } as const;
-    const { revision, results } = await this.#tools.store.txn(look, limits);
+  async #findUnclaimed(
+    limits: CallLimits,
+  ): Promise<{ readonly revision: number; readonly item: string | null }> {
+    const first = { scan: { prefix: this.#items }, keysOnly: true, limit: FIRST_SCAN_LIMIT } as const;
+    const query = { do: [{ scan: { prefix: this.#claims }, keysOnly: true }, first] } as const;
+    const { revision, results } = await this.#context.store.txn(query, limits);
     const [taken, items] = results;
-    const names = new Set(taken.entries.map(({ key }) => key.slice(this.#taken.length)));
+    const names = new Set(taken.entries.map(({ key }) => key.slice(this.#claims.length)));
     const free = items.entries.find(({ key }) => !names.has(key.slice(this.#items.length)));
     const isKnown = !taken.more && (free !== undefined || !items.more);
-    return { revision, item: isKnown ? (free?.key ?? null) : await this.#firstFree(limits) };
+    return { revision, item: isKnown ? (free?.key ?? null) : await this.#scanForUnclaimed(limits) };
   }
 
   /**
@@ -117,12 +125,12 @@ export class Queue {
    * item that a worker releases during the scans. That is harmless, because `take` then watches the queue and looks
    * again.
    */
-  async #firstFree(limits: CallLimits): Promise<string | null> {
-    const { store } = this.#tools;
+  async #scanForUnclaimed(limits: CallLimits): Promise<string | null> {
+    const { store } = this.#context;
     const taken = new Set<string>();
     const terms = { keysOnly: true, ...limits };
-    for await (const { key } of store.scan({ prefix: this.#taken }, terms)) {
-      taken.add(key.slice(this.#taken.length));
+    for await (const { key } of store.scan({ prefix: this.#claims }, terms)) {
+      taken.add(key.slice(this.#claims.length));
     }
     for await (const { key } of store.scan({ prefix: this.#items }, { ...terms, limit: taken.size + 1 })) {
       if (!taken.has(key.slice(this.#items.length))) return key;
@@ -132,15 +140,15 @@ export class Queue {
 }
 
 /** A queue item that this worker has claimed. `job.entry` has the item's key and value. */
-export class Job extends Hold {
+export class Job extends LockHandle {
   readonly entry: Entry;
-  readonly #store: Tools['store'];
+  readonly #store: CoordinationContext['store'];
 
   /** Internal: programs call `take` or `jobs` instead. */
-  constructor(tools: Tools, entry: Entry, held: Held) {
-    super(tools, held);
+  constructor(context: CoordinationContext, entry: Entry, held: AcquiredLock) {
+    super(context, held);
     this.entry = entry;
-    this.#store = tools.store;
+    this.#store = context.store;
   }
 
   /**

@@ -1,12 +1,12 @@
 /** The deadline and abort signal of a call that waits for other programs, such as `db.lock`. */
 import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { type Calls, FAREWELL } from '../requests/calls.ts';
-import { type CallLimits, TIMEOUT_MS_MAX } from '../arguments/checked-options.ts';
+import { type RequestSender, CLEANUP_LIMITS } from '../requests/request-sender.ts';
+import { type CallLimits, MAX_TIMEOUT_MS } from '../arguments/checked-options.ts';
 import { OVERLOADED_RETRY_MS, WATCH_PROGRESS_MS } from '../engine/rules/timing.ts';
 import type { Key } from '../arguments/keys.ts';
 import type { CallOptions } from '../arguments/options.ts';
-import { type Range, toTarget } from '../arguments/ranges.ts';
+import { type Range, keyOrRangeToWire } from '../arguments/ranges.ts';
 
 export interface WaitOptions extends CallOptions {
   /**
@@ -26,23 +26,23 @@ export interface WaitOptions extends CallOptions {
 }
 
 /** Describes the change to wait for: in which keys, from which revision on, and of which type. */
-export interface Change {
+export interface AwaitedChange {
   readonly in: Key | Range;
   readonly from: number;
   readonly filter: WatchFilter;
 }
 
 export class WaitDeadline {
-  readonly #calls: Calls;
-  readonly #line: string;
+  readonly #calls: RequestSender;
+  readonly #waitQueue: string;
   readonly #timeoutMs: number;
   readonly #until: number;
   readonly #signal: AbortSignal | undefined;
 
-  /** `line` is the key prefix of the lock or other resource to wait for. It is used only in error messages. */
-  constructor(calls: Calls, line: string, { timeoutMs, signal }: WaitOptions) {
+  /** `waitQueue` is the key prefix of the lock or other resource to wait for. It is used only in error messages. */
+  constructor(calls: RequestSender, waitQueue: string, { timeoutMs, signal }: WaitOptions) {
     this.#calls = calls;
-    this.#line = line;
+    this.#waitQueue = waitQueue;
     const isEndless = timeoutMs === Infinity;
     const limits = calls.limits({ timeoutMs: isEndless ? undefined : timeoutMs, signal });
     this.#timeoutMs = isEndless ? timeoutMs : limits.timeoutMs;
@@ -54,10 +54,10 @@ export class WaitDeadline {
    * Runs a request, and retries it as long as it fails with OVERLOADED. Without the retries, a program that waits for a
    * lock would lose its position among the waiting programs.
    */
-  async insist<T>(ask: (limits: CallLimits) => Promise<T>): Promise<T> {
+  async retryIfOverloaded<T>(send: (limits: CallLimits) => Promise<T>): Promise<T> {
     for (;;) {
       try {
-        return await ask(this.limits());
+        return await send(this.limits());
       } catch (error) {
         if (!QuorateError.is(error) || error.code !== 'OVERLOADED') throw error;
         await this.#calls.pause(error.details.retryAfterMs ?? OVERLOADED_RETRY_MS, this.limits());
@@ -68,15 +68,15 @@ export class WaitDeadline {
   /** Returns the remaining timeout and the signal for the next request. Throws TIMEOUT after the deadline. */
   limits(): CallLimits {
     const leftMs = this.#until - this.#calls.driver.now();
-    if (leftMs > 0) return { timeoutMs: Math.min(leftMs, TIMEOUT_MS_MAX), signal: this.#signal };
-    const message = `${this.#line} was not free within ${this.#timeoutMs} ms`;
+    if (leftMs > 0) return { timeoutMs: Math.min(leftMs, MAX_TIMEOUT_MS), signal: this.#signal };
+    const message = `${this.#waitQueue} was not free within ${this.#timeoutMs} ms`;
     throw new QuorateError('TIMEOUT', message, { outcome: 'not-applied' });
   }
 
   /** Returns the timeout and signal for a cleanup request, which must run even after the deadline or an abort. */
-  lastLook(): CallLimits {
-    const isLate = this.#until - this.#calls.driver.now() < FAREWELL.timeoutMs;
-    return isLate || this.#signal?.aborted === true ? FAREWELL : this.limits();
+  cleanupLimits(): CallLimits {
+    const isLate = this.#until - this.#calls.driver.now() < CLEANUP_LIMITS.timeoutMs;
+    return isLate || this.#signal?.aborted === true ? CLEANUP_LIMITS : this.limits();
   }
 
   /**
@@ -84,22 +84,22 @@ export class WaitDeadline {
    * aborted, or if revision `from` was compacted. The caller must therefore read the keys again afterwards. Throws if
    * `lost`, the signal that reports the loss of the caller's lease, aborts.
    */
-  async change({ in: target, from, filter }: Change, lost?: AbortSignal): Promise<void> {
+  async waitForChange({ in: target, from, filter }: AwaitedChange, lost?: AbortSignal): Promise<void> {
     lost?.throwIfAborted();
     const { timeoutMs, signal } = this.limits();
     if (signal?.aborted === true) return;
     const { driver } = this.#calls;
-    const terms = { range: toTarget(target, undefined), from, filter, previous: false };
+    const terms = { range: keyOrRangeToWire(target, undefined), from, filter, previous: false };
     const undo: (() => void)[] = [];
     try {
       await new Promise<void>((resolve, reject) => {
-        const look = (): void => resolve();
+        const wake = (): void => resolve();
         const stream = driver.watch({ ...terms, progressMs: WATCH_PROGRESS_MS }, timeoutMs, (news) => {
           if (news.type === 'ended' && news.error.code !== 'COMPACTED') reject(news.error);
-          else if (news.type !== 'progress') look();
+          else if (news.type !== 'progress') wake();
         });
-        undo.push(() => stream.close(), driver.schedule(timeoutMs, look));
-        undo.push(driver.onAbort(signal, look), driver.onAbort(lost, look));
+        undo.push(() => stream.close(), driver.schedule(timeoutMs, wake));
+        undo.push(driver.onAbort(signal, wake), driver.onAbort(lost, wake));
       });
     } finally {
       for (const each of undo) each();

@@ -3,10 +3,10 @@ import { parseEndpoint, formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { ClientLimits, Topology, TopologyMember } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Endpoint } from './state/endpoint.ts';
-import type { Link } from './state/link.ts';
+import type { NodeConnection } from './state/node-connection.ts';
 
 /** Wildcard addresses: a node binds them to listen on all interfaces, but a client cannot connect to them. */
-const UNSPECIFIED = new Set(['0.0.0.0', '::']);
+const WILDCARD_HOSTS = new Set(['0.0.0.0', '::']);
 
 export class ClusterView {
   /** The cluster id, from the options or else from the first node's handshake. Nodes with another id are refused. */
@@ -33,7 +33,7 @@ export class ClusterView {
    * Records the term and the members that a node has reported. Returns false if the node reports an outdated
    * membership. Such a membership is ignored, because it may list former members.
    */
-  learn({ term, membersIndex, members }: Topology): boolean {
+  update({ term, membersIndex, members }: Topology): boolean {
     this.#term = Math.max(this.#term, term);
     // Ignore a report that has an older membership index and lists different members. If it lists the same members,
     // accept it despite its index, because their addresses may be newer.
@@ -52,7 +52,7 @@ function idsOf(members: readonly TopologyMember[]): string {
  * Returns the id of the leader that the connected nodes report for the highest term. Returns null if they report none,
  * or if the reported leader itself says that it does not lead in that term.
  */
-export function leaderAmong(links: Iterable<Link>): string | null {
+export function reportedLeader(links: Iterable<NodeConnection>): string | null {
   let term = -1;
   let leader: string | null = null;
   const denied = new Set<string>();
@@ -74,20 +74,23 @@ export function leaderAmong(links: Iterable<Link>): string | null {
  * neither is a member for the other. It is also so if one is its own only member and the other has a newer membership,
  * since only the first could have made that change.
  */
-export function hasTwoLeaders(links: readonly Link[]): boolean {
+export function hasTwoLeaders(links: readonly NodeConnection[]): boolean {
   const leaders = links.filter(({ nodeId, view }) => view.leader === nodeId);
   return leaders.some((one) =>
     leaders.some(
-      (other) => one !== other && !knows(one, other) && (!knows(other, one) || isLoneCopy(one, other)),
+      (other) =>
+        one !== other &&
+        !listsAsMember(one, other) &&
+        (!listsAsMember(other, one) || isStaleSingleNodeCopy(one, other)),
     ),
   );
 }
 
-function isLoneCopy({ view }: Link, other: Link): boolean {
+function isStaleSingleNodeCopy({ view }: NodeConnection, other: NodeConnection): boolean {
   return view.members.length === 1 && view.membersIndex < other.view.membersIndex;
 }
 
-function knows({ view }: Link, other: Link): boolean {
+function listsAsMember({ view }: NodeConnection, other: NodeConnection): boolean {
   return view.members.some(({ id }) => id === other.nodeId);
 }
 
@@ -95,7 +98,7 @@ function knows({ view }: Link, other: Link): boolean {
  * Returns a map from each member's client address to the member's id. A node that has just started may report a member
  * without an address. For such a member, the map uses the addresses already recorded in `endpoints`.
  */
-export function whereMembersAre(
+export function memberIdsByAddress(
   { members }: Topology,
   endpoints: Iterable<Endpoint>,
 ): ReadonlyMap<string, string> {
@@ -114,7 +117,7 @@ function addressOf(member: TopologyMember): string | null {
   if (member.client === '') return null;
   try {
     const endpoint = parseEndpoint(member.client);
-    return UNSPECIFIED.has(endpoint.host) ? null : formatEndpoint(endpoint);
+    return WILDCARD_HOSTS.has(endpoint.host) ? null : formatEndpoint(endpoint);
   } catch (error) {
     if (QuorateError.is(error)) return null;
     throw error;

@@ -5,21 +5,27 @@
  *   idle ──► dialing ──► open ──► idle, with a backoff that grows with each consecutive failure
  *
  * Unless the options name a cluster id, the client settles on a cluster only when every address of its URL has answered
- * or failed once, or `SEEDS_MS` after the first handshake. If it has met two clusters by then, it uses neither.
+ * or failed once, or `SEED_WAIT_MS` after the first handshake. If it has met two clusters by then, it uses neither.
  */
 import type { ServerMessage, Topology } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { fromFailedMessage } from '../../wire/failures.ts';
 import { CLIENT_PROTOCOL } from '../../wire/versions.ts';
-import { ClusterView, hasTwoLeaders, leaderAmong, whereMembersAre } from './cluster-view.ts';
-import { Endpoint, isForGood } from './state/endpoint.ts';
-import { brokenProtocol, twoClusters, unreachable, wentSilent } from './state/failures.ts';
-import { type ConnectionId, Link } from './state/link.ts';
-import type { Outbox } from './state/outbox.ts';
-import type { Random } from './rules/retry-policy.ts';
-import { DIAL_MS, DISCOVERED_MS, ENDPOINTS_MAX, type Millis, SEEDS_MS } from './rules/timing.ts';
+import { ClusterView, hasTwoLeaders, reportedLeader, memberIdsByAddress } from './cluster-view.ts';
+import { Endpoint, isPermanentRejection } from './state/endpoint.ts';
+import { protocolViolation, twoClustersError, unreachable, pingTimeoutError } from './state/failures.ts';
+import { type ConnectionId, NodeConnection } from './state/node-connection.ts';
+import type { FrameBatcher } from './state/frame-batcher.ts';
+import type { RandomFunction } from './rules/retry-policy.ts';
+import {
+  DIAL_TIMEOUT_MS,
+  DISCOVERY_DELAY_MS,
+  MAX_ENDPOINTS,
+  type Millis,
+  SEED_WAIT_MS,
+} from './rules/timing.ts';
 
-export interface ConnectionsOptions {
+export interface ConnectionPoolOptions {
   /** The addresses from the connection URL, as `host:port`. There must be at least one. */
   readonly seeds: readonly string[];
   /** Whether to connect to the members that the nodes report, in addition to the addresses in `seeds`. */
@@ -29,7 +35,7 @@ export interface ConnectionsOptions {
   readonly clientName: string;
 }
 
-export interface Dial {
+export interface DialRequest {
   readonly connection: ConnectionId;
   /** `host:port`. */
   readonly address: string;
@@ -39,38 +45,40 @@ export interface ConnectionEvents {
   /** Called when a connection is established while the client has no other. */
   connected(): void;
   /** Called when an established connection is closed. Its requests in flight will never be answered. */
-  linkLost(link: Link, failure: QuorateError, now: Millis): void;
+  linkLost(link: NodeConnection, failure: QuorateError, now: Millis): void;
 }
 
-type Welcome = Extract<ServerMessage, { type: 'welcome' }>;
-type Failed = Extract<ServerMessage, { type: 'failed' }>;
+type WelcomeMessage = Extract<ServerMessage, { type: 'welcome' }>;
+type FailedMessage = Extract<ServerMessage, { type: 'failed' }>;
 
-interface ConnectionsParts {
-  readonly options: ConnectionsOptions;
-  readonly random: Random;
-  readonly outbox: Outbox;
+interface ConnectionPoolParts {
+  readonly options: ConnectionPoolOptions;
+  readonly random: RandomFunction;
+  readonly outbox: FrameBatcher;
   readonly events: ConnectionEvents;
 }
 
-export class Connections {
+export class ConnectionPool {
   readonly view: ClusterView;
-  readonly #options: ConnectionsOptions;
-  readonly #random: Random;
-  readonly #outbox: Outbox;
+  readonly #options: ConnectionPoolOptions;
+  readonly #random: RandomFunction;
+  readonly #outbox: FrameBatcher;
   readonly #events: ConnectionEvents;
   readonly #endpoints = new Map<string, Endpoint>();
-  readonly #byConnection = new Map<ConnectionId, Endpoint>();
+  readonly #groupByConnection = new Map<ConnectionId, Endpoint>();
   /** Maps each member's address to its id, according to the latest membership report. */
-  #named: ReadonlyMap<string, string> = new Map();
-  #dials: Dial[] = [];
-  #hangUps: ConnectionId[] = [];
+  #memberIds: ReadonlyMap<string, string> = new Map();
+  #dials: DialRequest[] = [];
+  #closes: ConnectionId[] = [];
   #nextConnection: ConnectionId = 1;
-  #seedsMs = SEEDS_MS;
+  #seedsMs = SEED_WAIT_MS;
   #hasTwoLeaders = false;
-  /** When the client stops waiting for the addresses of its URL. Infinity before the first handshake; null once settled. */
+  /**
+   * When the client stops waiting for the addresses of its URL. Infinity before the first handshake; null once settled.
+   */
   #settlesAt: Millis | null;
 
-  constructor({ options, random, outbox, events }: ConnectionsParts) {
+  constructor({ options, random, outbox, events }: ConnectionPoolParts) {
     this.#options = options;
     this.#random = random;
     this.#outbox = outbox;
@@ -86,141 +94,146 @@ export class Connections {
   }
 
   /** Shortens the wait for the addresses of the URL, so that it leaves time for a call with this timeout. */
-  hurry(timeoutMs: Millis): void {
+  capSeedWait(timeoutMs: Millis): void {
     this.#seedsMs = Math.min(this.#seedsMs, timeoutMs / 4);
   }
 
-  /** Returns an error if the addresses lead to two clusters, unless the program has named one by its id; otherwise null. */
+  /**
+   * Returns an error if the addresses lead to two clusters, unless the program has named one by its id; otherwise null.
+   */
   conflict(): QuorateError | null {
     const endpoints = [...this.#endpoints.values()];
-    if (this.#hasTwoLeaders) return twoClusters(endpoints, this.view.clusterId);
+    if (this.#hasTwoLeaders) return twoClustersError(endpoints, this.view.clusterId);
     const isOther = endpoints.some(({ failure }) => failure?.code === 'WRONG_CLUSTER');
-    return isOther && this.#options.clusterId === null ? twoClusters(endpoints, this.view.clusterId) : null;
+    return isOther && this.#options.clusterId === null
+      ? twoClustersError(endpoints, this.view.clusterId)
+      : null;
   }
 
   get endpoints(): Iterable<Endpoint> {
     return this.#endpoints.values();
   }
 
-  *links(): Generator<Link> {
+  *links(): Generator<NodeConnection> {
     for (const { phase } of this.#endpoints.values()) if (phase.kind === 'open') yield phase.link;
   }
 
   leader(): string | null {
-    return leaderAmong(this.links());
+    return reportedLeader(this.links());
   }
 
   /** Returns the state of an established connection; undefined if its handshake is incomplete or it has closed. */
-  linkOf(connection: ConnectionId): Link | undefined {
-    const phase = this.#byConnection.get(connection)?.phase;
+  linkOf(connection: ConnectionId): NodeConnection | undefined {
+    const phase = this.#groupByConnection.get(connection)?.phase;
     return phase?.kind === 'open' ? phase.link : undefined;
   }
 
   opened(connection: ConnectionId): void {
-    if (!this.#byConnection.has(connection)) return;
+    if (!this.#groupByConnection.has(connection)) return;
     const { min, max } = CLIENT_PROTOCOL;
     const { clientName: client } = this.#options;
     const { clusterId } = this.view;
-    this.#outbox.add(connection, { type: 'hello', protocolMin: min, protocolMax: max, client, clusterId });
+    this.#outbox.add(connection, { type: 'hello', minProtocol: min, maxProtocol: max, client, clusterId });
   }
 
   /** Handles a socket that has closed or failed to open. */
   lost(connection: ConnectionId, failure: QuorateError, now: Millis): void {
-    const endpoint = this.#forget(connection);
-    if (endpoint !== undefined) this.#ended(endpoint, failure, now);
+    const endpoint = this.#unregister(connection);
+    if (endpoint !== undefined) this.#onClosed(endpoint, failure, now);
   }
 
   /** Closes a connection on the client's initiative, and records `failure` as the reason. */
   drop(connection: ConnectionId, failure: QuorateError, now: Millis): void {
-    const endpoint = this.#forget(connection);
+    const endpoint = this.#unregister(connection);
     if (endpoint === undefined) return;
-    this.#hangUps.push(connection);
-    this.#ended(endpoint, failure, now);
+    this.#closes.push(connection);
+    this.#onClosed(endpoint, failure, now);
   }
 
-  #forget(connection: ConnectionId): Endpoint | undefined {
-    const endpoint = this.#byConnection.get(connection);
-    this.#byConnection.delete(connection);
+  #unregister(connection: ConnectionId): Endpoint | undefined {
+    const endpoint = this.#groupByConnection.get(connection);
+    this.#groupByConnection.delete(connection);
     this.#outbox.forget(connection);
     return endpoint;
   }
 
-  #ended(endpoint: Endpoint, failure: QuorateError, now: Millis): void {
+  #onClosed(endpoint: Endpoint, failure: QuorateError, now: Millis): void {
     const { phase } = endpoint;
-    if (phase.kind === 'open' && phase.link.leaving && phase.link.inFlight === 0) endpoint.left(now);
+    if (phase.kind === 'open' && phase.link.leaving && phase.link.inFlight === 0) endpoint.onClosed(now);
     else endpoint.failed(failure, now, this.#random);
     this.#hasTwoLeaders &&= hasTwoLeaders([...this.links()]);
     if (!this.#isKnown(endpoint)) this.#endpoints.delete(endpoint.address);
     if (phase.kind === 'open') this.#events.linkLost(phase.link, failure, now);
   }
 
-  welcomed(connection: ConnectionId, welcome: Welcome, now: Millis): void {
-    const endpoint = this.#byConnection.get(connection);
+  onWelcome(connection: ConnectionId, welcome: WelcomeMessage, now: Millis): void {
+    const endpoint = this.#groupByConnection.get(connection);
     if (endpoint === undefined) return;
     if (endpoint.phase.kind === 'open') {
-      return this.drop(connection, brokenProtocol(endpoint.phase.link, 'sent a second welcome'), now);
+      return this.drop(connection, protocolViolation(endpoint.phase.link, 'sent a second welcome'), now);
     }
     const ours = this.view.clusterId;
     if (ours !== null && welcome.clusterId !== ours) {
       const message = `the node belongs to cluster ${welcome.clusterId}, not to ${ours}`;
       return this.drop(connection, new QuorateError('WRONG_CLUSTER', message), now);
     }
-    if (this.#isConnectedTo(welcome.nodeId)) return this.#dropTwin(endpoint, connection, welcome.nodeId, now);
+    if (this.#isConnectedTo(welcome.nodeId))
+      return this.#dropDuplicate(endpoint, connection, welcome.nodeId, now);
     this.view.clusterId = welcome.clusterId;
     this.view.limits = welcome.limits;
     if (this.#settlesAt === Infinity) this.#settlesAt = now + this.#seedsMs;
     if (this.links().next().done === true) this.#events.connected();
     const { nodeId, limits, topology } = welcome;
-    const link = new Link(connection, { nodeId, limits, view: topology }, now);
-    endpoint.welcomed(link);
-    this.#learn(topology, now);
+    const link = new NodeConnection(connection, { nodeId, limits, view: topology }, now);
+    endpoint.onWelcome(link);
+    this.#applyTopology(topology, now);
   }
 
   /** Closes a duplicate connection: its node is already connected under another address. */
-  #dropTwin(endpoint: Endpoint, connection: ConnectionId, nodeId: string, now: Millis): void {
-    this.#forget(connection);
-    this.#hangUps.push(connection);
+  #dropDuplicate(endpoint: Endpoint, connection: ConnectionId, nodeId: string, now: Millis): void {
+    this.#unregister(connection);
+    this.#closes.push(connection);
     endpoint.nodeId = nodeId;
-    endpoint.left(now);
+    endpoint.onClosed(now);
   }
 
-  /** Handles a node's refusal of the whole connection: closes it, and records the refusal as the reason. */
-  refused(connection: ConnectionId, failed: Failed, now: Millis): void {
+  /** Handles a node's rejection of the whole connection: closes it, and records the rejection as the reason. */
+  rejected(connection: ConnectionId, failed: FailedMessage, now: Millis): void {
     this.drop(connection, fromFailedMessage(failed), now);
   }
 
-  topologyChanged(link: Link, topology: Topology, now: Millis): void {
+  topologyChanged(link: NodeConnection, topology: Topology, now: Millis): void {
     link.view = topology;
-    this.#learn(topology, now);
+    this.#applyTopology(topology, now);
   }
 
-  #learn(topology: Topology, now: Millis): void {
+  #applyTopology(topology: Topology, now: Millis): void {
     this.#hasTwoLeaders = hasTwoLeaders([...this.links()]);
-    if (this.view.learn(topology) && this.#options.discover) this.#discover(topology, now);
+    if (this.view.update(topology) && this.#options.discover) this.#discover(topology, now);
     for (const endpoint of this.#endpoints.values())
-      if (!this.#isKnown(endpoint)) this.#retire(endpoint, now);
+      if (!this.#isKnown(endpoint)) this.#removeEndpoint(endpoint, now);
   }
 
   #discover(topology: Topology, now: Millis): void {
-    const named = whereMembersAre(topology, this.#endpoints.values());
+    const named = memberIdsByAddress(topology, this.#endpoints.values());
     for (const [address, nodeId] of named) {
       const known = this.#endpoints.get(address);
-      if (known !== undefined) known.saidToBe(nodeId);
-      else if (this.#endpoints.size < ENDPOINTS_MAX) {
+      if (known !== undefined) known.expectNode(nodeId);
+      else if (this.#endpoints.size < MAX_ENDPOINTS) {
         const endpoint = new Endpoint(address, false, nodeId);
-        endpoint.phase = { kind: 'idle', dialAt: now + DISCOVERED_MS };
+        endpoint.phase = { kind: 'idle', dialAt: now + DISCOVERY_DELAY_MS };
         this.#endpoints.set(address, endpoint);
       }
     }
-    this.#named = named;
+    this.#memberIds = named;
   }
 
   #isKnown(endpoint: Endpoint): boolean {
-    return endpoint.seed || this.#named.has(endpoint.address);
+    return endpoint.seed || this.#memberIds.has(endpoint.address);
   }
 
   /** Removes an address that no longer belongs to a member. Requests in flight on its connection may still finish. */
-  #retire(endpoint: Endpoint, now: Millis): void {
+  #removeEndpoint(endpoint: Endpoint, now: Millis): void {
     const { phase } = endpoint;
     switch (phase.kind) {
       case 'idle':
@@ -241,34 +254,35 @@ export class Connections {
 
   /**
    * Opens the connections whose reconnect delay is over, and closes those that are dead or no longer needed.
-   * `isListening` is true shortly after this process was paused. Connections do not time out during that period,
-   * because the nodes' replies may be waiting unread in the sockets.
+   * `isInGrace` is true shortly after this process was paused. Connections do not time out during that period,
+   * because the nodes' responses may be waiting unread in the sockets.
    */
-  advance(now: Millis, isListening: boolean): void {
+  advance(now: Millis, isInGrace: boolean): void {
     for (const endpoint of this.#endpoints.values()) {
       const { phase } = endpoint;
       switch (phase.kind) {
         case 'idle':
-          if (phase.dialAt <= now && this.#wants(endpoint)) this.#dial(endpoint, now);
+          if (phase.dialAt <= now && this.#shouldDial(endpoint)) this.#dial(endpoint, now);
           break;
         case 'dialing':
-          if (phase.deadline <= now && !isListening) {
-            const message = `no welcome within ${DIAL_MS} ms`;
+          if (phase.deadline <= now && !isInGrace) {
+            const message = `no welcome within ${DIAL_TIMEOUT_MS} ms`;
             this.drop(phase.connection, new QuorateError('UNAVAILABLE', message), now);
           }
           break;
         case 'open':
-          this.#tend(phase.link, now, isListening);
+          this.#closeIfDeadOrDrained(phase.link, now, isInGrace);
           break;
       }
     }
     if (this.#settlesAt === null || this.#settlesAt === Infinity) return;
-    const isOver = now >= this.#settlesAt && !isListening;
-    if (isOver || ![...this.#endpoints.values()].some(({ isAwaited }) => isAwaited)) this.#settlesAt = null;
+    const isOver = now >= this.#settlesAt && !isInGrace;
+    if (isOver || ![...this.#endpoints.values()].some(({ isPendingSeed }) => isPendingSeed))
+      this.#settlesAt = null;
   }
 
-  #tend(link: Link, now: Millis, isListening: boolean): void {
-    if (link.isDead(now) && !isListening) return this.drop(link.connection, wentSilent(link, now), now);
+  #closeIfDeadOrDrained(link: NodeConnection, now: Millis, isInGrace: boolean): void {
+    if (link.isDead(now) && !isInGrace) return this.drop(link.connection, pingTimeoutError(link, now), now);
     if (link.leaving && link.inFlight === 0) {
       this.drop(link.connection, new QuorateError('SHUTTING_DOWN', 'the node is stopping'), now);
     }
@@ -278,7 +292,7 @@ export class Connections {
    * Sends the pings that are due. Call it after sending the queued requests: a connection with requests in flight has a
    * shorter ping interval, so sending a request can make a ping due.
    */
-  pingTheSilent(now: Millis): void {
+  sendDuePings(now: Millis): void {
     for (const link of this.links()) {
       const nonce = link.ping(now);
       if (nonce !== null) this.#outbox.add(link.connection, { type: 'ping', nonce });
@@ -287,13 +301,13 @@ export class Connections {
 
   #dial(endpoint: Endpoint, now: Millis): void {
     const connection = this.#nextConnection++;
-    endpoint.phase = { kind: 'dialing', connection, deadline: now + DIAL_MS };
-    this.#byConnection.set(connection, endpoint);
+    endpoint.phase = { kind: 'dialing', connection, deadline: now + DIAL_TIMEOUT_MS };
+    this.#groupByConnection.set(connection, endpoint);
     this.#dials.push({ connection, address: endpoint.address });
   }
 
   /** Whether to connect to this endpoint: false if its node is already connected under another address. */
-  #wants(endpoint: Endpoint): boolean {
+  #shouldDial(endpoint: Endpoint): boolean {
     return endpoint.nodeId === null || !this.#isConnectedTo(endpoint.nodeId);
   }
 
@@ -302,14 +316,14 @@ export class Connections {
     return false;
   }
 
-  forgive(pausedMs: Millis): void {
-    for (const endpoint of this.#endpoints.values()) endpoint.forgive(pausedMs);
+  extendTimeouts(pausedMs: Millis): void {
+    for (const endpoint of this.#endpoints.values()) endpoint.extendTimeouts(pausedMs);
   }
 
   /** Returns an error if every endpoint has refused this client for a permanent reason; otherwise null. */
-  refusedByAll(): QuorateError | null {
+  rejectedByAll(): QuorateError | null {
     for (const { phase, failure } of this.#endpoints.values()) {
-      if (phase.kind !== 'idle' || !isForGood(failure)) return null;
+      if (phase.kind !== 'idle' || !isPermanentRejection(failure)) return null;
     }
     return this.unreachable();
   }
@@ -320,16 +334,16 @@ export class Connections {
   }
 
   closeAll(): void {
-    this.#hangUps.push(...this.#byConnection.keys());
-    this.#byConnection.clear();
+    this.#closes.push(...this.#groupByConnection.keys());
+    this.#groupByConnection.clear();
     this.#endpoints.clear();
     this.#dials = [];
   }
 
-  take(): { readonly dials: readonly Dial[]; readonly hangUps: readonly ConnectionId[] } {
-    const taken = { dials: this.#dials, hangUps: this.#hangUps };
+  take(): { readonly dials: readonly DialRequest[]; readonly closes: readonly ConnectionId[] } {
+    const taken = { dials: this.#dials, closes: this.#closes };
     this.#dials = [];
-    this.#hangUps = [];
+    this.#closes = [];
     return taken;
   }
 
@@ -339,7 +353,7 @@ export class Connections {
       const { phase } = endpoint;
       if (phase.kind === 'dialing') wakeAt = Math.min(wakeAt, phase.deadline);
       if (phase.kind === 'open') wakeAt = Math.min(wakeAt, phase.link.wakeAt(now));
-      if (phase.kind === 'idle' && this.#wants(endpoint)) wakeAt = Math.min(wakeAt, phase.dialAt);
+      if (phase.kind === 'idle' && this.#shouldDial(endpoint)) wakeAt = Math.min(wakeAt, phase.dialAt);
     }
     return wakeAt;
   }

@@ -9,32 +9,32 @@
  */
 import type { ClientLimits, ServerMessage, TopologyMember } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { Connections, type ConnectionsOptions, type Dial } from './connections.ts';
-import { endpointStatus, type EndpointStatus } from './state/endpoint-status.ts';
-import type { ConnectionId, Link } from './state/link.ts';
-import type { WatchId, WatchNews, WatchTerms } from './state/open-watch.ts';
-import { type Frame, Outbox } from './state/outbox.ts';
-import type { Asker, Request, Settlement } from './state/request.ts';
-import { Requests, type RequestsOptions } from './requests.ts';
-import type { Random } from './rules/retry-policy.ts';
-import { routesOver } from './state/routing.ts';
-import { SeenHistory } from './state/seen-history.ts';
-import type { SessionStatus } from './sessions/session-keeper.ts';
+import { ConnectionPool, type ConnectionPoolOptions, type DialRequest } from './connections.ts';
+import { toEndpointStatus, type EndpointStatus } from './state/endpoint.ts';
+import type { ConnectionId, NodeConnection } from './state/node-connection.ts';
+import type { WatchId, WatchUpdate, WatchParams } from './state/open-watch.ts';
+import { type OutgoingFrame, FrameBatcher } from './state/frame-batcher.ts';
+import type { ResultReceiver, PendingRequest, RequestResult } from './state/request.ts';
+import { RequestTracker, type RequestTrackerOptions } from './requests.ts';
+import type { RandomFunction } from './rules/retry-policy.ts';
+import { computeRoutes } from './state/routing.ts';
+import { RollbackDetector } from './state/rollback-detector.ts';
+import type { SessionStatus } from './sessions/session-manager.ts';
 import { lacksSession } from './sessions/session-writes.ts';
-import { LISTEN_MS, type Millis, OWN_PAUSE_MS } from './rules/timing.ts';
-import { Watches } from './watches.ts';
-import { wantsLeader, type Work } from './rules/work.ts';
+import { LATE_TIMER_GRACE_MS, type Millis, PROCESS_PAUSE_MS } from './rules/timing.ts';
+import { WatchTracker } from './watches.ts';
+import { needsLeader, type RequestPayload } from './rules/request-payload.ts';
 
 import * as failures from './state/failures.ts';
 
-export interface EngineOptions extends ConnectionsOptions, RequestsOptions {}
+export interface EngineOptions extends ConnectionPoolOptions, RequestTrackerOptions {}
 
-export interface Output {
-  readonly dials: readonly Dial[];
-  readonly frames: readonly Frame[];
-  readonly hangUps: readonly ConnectionId[];
-  readonly settled: readonly Settlement[];
-  readonly news: readonly WatchNews[];
+export interface EngineOutput {
+  readonly dials: readonly DialRequest[];
+  readonly frames: readonly OutgoingFrame[];
+  readonly closes: readonly ConnectionId[];
+  readonly settled: readonly RequestResult[];
+  readonly news: readonly WatchUpdate[];
   /** Set once, when a client that has begun to work meets a second cluster. It keeps to its own. */
   readonly warning: QuorateError | null;
   /** When to call `drain` again if no event arrives earlier; Infinity if no timer is needed. */
@@ -58,14 +58,14 @@ export interface EngineStatus {
 }
 
 export class Engine {
-  readonly #connections: Connections;
-  readonly #requests: Requests;
-  readonly watches: Watches;
-  readonly #outbox = new Outbox();
+  readonly #connections: ConnectionPool;
+  readonly #requests: RequestTracker;
+  readonly watches: WatchTracker;
+  readonly #outbox = new FrameBatcher();
   #phase: 'lazy' | 'running' | 'closed' = 'lazy';
   /** Why the client has closed itself; null if it has not. All its calls fail with this error. */
   failure: QuorateError | null = null;
-  readonly #seen = new SeenHistory();
+  readonly #history = new RollbackDetector();
   #hasWarned = false;
   #leader: string | null = null;
   #wakeAt: Millis = Infinity;
@@ -74,17 +74,17 @@ export class Engine {
    * timer fires late. A late timer means that this process was busy or paused, so answers may be waiting unread in the
    * sockets.
    */
-  #listensUntil: Millis = 0;
+  #graceUntil: Millis = 0;
 
-  constructor(options: EngineOptions, random: Random) {
-    this.#requests = new Requests(this.#outbox, random, this.#seen, options);
-    this.watches = new Watches(this.#outbox, random, this.#seen, options);
-    this.#connections = new Connections({
+  constructor(options: EngineOptions, random: RandomFunction) {
+    this.#requests = new RequestTracker(this.#outbox, random, this.#history, options);
+    this.watches = new WatchTracker(this.#outbox, random, this.#history, options);
+    this.#connections = new ConnectionPool({
       options,
       random,
       outbox: this.#outbox,
       events: {
-        connected: () => this.#seen.reconnected(),
+        connected: () => this.#history.reconnected(),
         linkLost: (link, failure, now) => {
           this.#requests.linkLost(link, failure, now);
           this.watches.linkLost(link, failure, now);
@@ -111,14 +111,14 @@ export class Engine {
     return this.#phase !== 'running' || this.#requests.waiting.admits(timeoutMs, now);
   }
 
-  submit(work: Work, timeoutMs: Millis, now: Millis, asker: Asker = null): number {
+  submit(payload: RequestPayload, timeoutMs: Millis, now: Millis, receiver: ResultReceiver = null): number {
     this.#start(timeoutMs);
-    const id = this.#requests.submit(work, timeoutMs, now, asker);
+    const id = this.#requests.submit(payload, timeoutMs, now, receiver);
     if (this.#phase === 'closed') this.#requests.closeAll(this.failure);
     return id;
   }
 
-  watch(terms: WatchTerms, timeoutMs: Millis, now: Millis): WatchId {
+  watch(terms: WatchParams, timeoutMs: Millis, now: Millis): WatchId {
     this.#start(timeoutMs);
     const id = this.watches.open(terms, timeoutMs, now);
     if (this.#phase === 'closed') this.watches.closeAll(this.failure);
@@ -128,16 +128,16 @@ export class Engine {
   #start(timeoutMs: Millis): void {
     if (this.#phase !== 'lazy') return;
     this.#phase = 'running';
-    this.#connections.hurry(timeoutMs);
+    this.#connections.capSeedWait(timeoutMs);
   }
 
-  /** Delays all writes that are submitted from now on. Pass the returned handle to `letWritesGo` to release them. */
+  /** Delays all writes that are submitted from now on. Pass the returned handle to `releaseWrites` to release them. */
   holdWrites(): number {
     return this.#requests.waiting.holdWrites();
   }
 
-  letWritesGo(hold: number): void {
-    this.#requests.waiting.letWritesGo(hold);
+  releaseWrites(hold: number): void {
+    this.#requests.waiting.releaseWrites(hold);
   }
 
   abort(id: number, reason: unknown): void {
@@ -149,17 +149,17 @@ export class Engine {
   }
 
   received(connection: ConnectionId, messages: readonly ServerMessage[], now: Millis): void {
-    this.#forgiveOwnPause(now);
+    this.#handleProcessPause(now);
     for (const message of messages) this.#receive(connection, message, now);
-    this.#connections.linkOf(connection)?.heard(now);
+    this.#connections.linkOf(connection)?.onBytes(now);
   }
 
   /**
    * Records that part of a frame has arrived, which shows that the node is alive. Without this, the node would seem
    * dead while a large frame arrives over a slow connection.
    */
-  stirred(connection: ConnectionId, now: Millis): void {
-    this.#connections.linkOf(connection)?.heard(now, true);
+  onBytes(connection: ConnectionId, now: Millis): void {
+    this.#connections.linkOf(connection)?.onBytes(now, true);
   }
 
   lost(connection: ConnectionId, failure: QuorateError, now: Millis): void {
@@ -171,7 +171,9 @@ export class Engine {
     this.#connections.drop(connection, failure, now);
   }
 
-  /** Records that `db.resolve` has found the outcome of a write, so the cluster may drop the write's stored reply. */
+  /**
+   * Records that `db.resolve` has found the outcome of a write, so the cluster may drop the write's stored response.
+   */
   resolved(session: bigint, sequence: number): void {
     this.#requests.sessions?.resolved(session, sequence);
   }
@@ -184,28 +186,28 @@ export class Engine {
     this.watches.closeAll(failure);
     const links = [...this.#connections.links()];
     const link = links.find(({ nodeId }) => nodeId === this.#leader) ?? links[0];
-    if (link !== undefined && failure === null) this.#requests.sayFarewell(link);
+    if (link !== undefined && failure === null) this.#requests.closeSession(link);
     this.#connections.closeAll();
   }
 
-  drain(now: Millis): Output {
-    this.#forgiveOwnPause(now);
+  drain(now: Millis): EngineOutput {
+    this.#handleProcessPause(now);
     this.#expire(now);
     // A closed client requests no wake-up, because the timer would keep the process running.
     this.#wakeAt = Infinity;
     const warning = this.#phase === 'running' ? this.#advance(now) : null;
     if (this.#phase === 'running') {
       this.#dispatch(now);
-      this.#connections.pingTheSilent(now);
+      this.#connections.sendDuePings(now);
       const requestsWakeAt = this.#requests.wakeAt(now);
       const wakeAt = Math.min(this.#connections.wakeAt(now), requestsWakeAt, this.watches.wakeAt(now));
-      this.#wakeAt = Math.max(wakeAt, this.#listensUntil);
+      this.#wakeAt = Math.max(wakeAt, this.#graceUntil);
     }
-    const { dials, hangUps } = this.#connections.take();
+    const { dials, closes } = this.#connections.take();
     return {
       dials,
       frames: this.#outbox.take(),
-      hangUps,
+      closes,
       settled: this.#requests.take(),
       news: this.watches.take(),
       warning,
@@ -213,10 +215,13 @@ export class Engine {
     };
   }
 
-  /** Advances the connections. If they lead to two clusters, closes a new client, or returns the warning for an older one. */
+  /**
+   * Advances the connections. If they lead to two clusters, closes a new client, or returns the warning for an older
+   * one.
+   */
   #advance(now: Millis): QuorateError | null {
     const wasSettled = this.#connections.isSettled;
-    this.#connections.advance(now, now < this.#listensUntil);
+    this.#connections.advance(now, now < this.#graceUntil);
     const conflict = this.#connections.isSettled && !this.#hasWarned ? this.#connections.conflict() : null;
     if (conflict === null) return null;
     this.#hasWarned = true;
@@ -227,16 +232,16 @@ export class Engine {
 
   status(): EngineStatus {
     const { clusterId, term, members } = this.#connections.view;
-    const endpoints = [...this.#connections.endpoints].map(endpointStatus);
+    const endpoints = [...this.#connections.endpoints].map(toEndpointStatus);
     const session = this.#requests.sessions?.status ?? null;
     const conflict = this.failure ?? this.#connections.conflict();
     return { clusterId, term, leader: this.#connections.leader(), members, endpoints, session, conflict };
   }
 
   #receive(connection: ConnectionId, message: ServerMessage, now: Millis): void {
-    if (message.type === 'welcome') return this.#connections.welcomed(connection, message, now);
+    if (message.type === 'welcome') return this.#connections.onWelcome(connection, message, now);
     if (message.type === 'failed' && message.id === 0) {
-      return this.#connections.refused(connection, message, now);
+      return this.#connections.rejected(connection, message, now);
     }
     const link = this.#connections.linkOf(connection);
     if (link === undefined) {
@@ -244,19 +249,19 @@ export class Engine {
       return this.#connections.drop(connection, error, now);
     }
     switch (message.type) {
-      case 'written':
-      case 'answer':
-        if (this.#requests.answered(link, message, now)) {
-          if (this.#seen.fork !== null) this.close(this.#seen.fork);
+      case 'writeResponse':
+      case 'readResponse':
+        if (this.#requests.onResponse(link, message, now)) {
+          if (this.#history.fork !== null) this.close(this.#history.fork);
           return;
         }
         return this.#connections.drop(
           connection,
-          failures.brokenProtocol(link, 'sent an answer without a request'),
+          failures.protocolViolation(link, 'sent a response without a request'),
           now,
         );
       case 'failed':
-        if (!this.watches.failed(link, message, now)) this.#requests.refused(link, message, now);
+        if (!this.watches.failed(link, message, now)) this.#requests.rejected(link, message, now);
         return;
       case 'topology':
         return this.#connections.topologyChanged(link, message.topology, now);
@@ -265,8 +270,9 @@ export class Engine {
         return;
       case 'progress':
       case 'events': {
-        const flaw = this.watches.heard(link, message, now);
-        if (flaw !== null) this.#connections.drop(connection, failures.brokenProtocol(link, flaw), now);
+        const violation = this.watches.onMessage(link, message, now);
+        if (violation !== null)
+          this.#connections.drop(connection, failures.protocolViolation(link, violation), now);
         return;
       }
       case 'pong':
@@ -275,19 +281,19 @@ export class Engine {
   }
 
   #dispatch(now: Millis): void {
-    const refusal = this.#connections.refusedByAll();
-    if (refusal !== null) {
-      this.#requests.failWaiting(refusal);
-      this.watches.failWaiting(refusal);
+    const rejection = this.#connections.rejectedByAll();
+    if (rejection !== null) {
+      this.#requests.failWaiting(rejection);
+      this.watches.failWaiting(rejection);
     }
     if (!this.#connections.isSettled) return;
-    if (this.limits !== null) this.#requests.greeted();
+    if (this.limits !== null) this.#requests.onConnected();
     const leader = this.#connections.leader();
     if (leader !== null && leader !== this.#leader) this.#requests.leaderFound();
     this.#leader = leader;
     this.#requests.endDelays(now);
-    const routes = routesOver(this.#connections.links(), leader, now);
-    if (now >= this.#listensUntil) this.#requests.moveRepeatable(this.#connections.links(), routes, now);
+    const routes = computeRoutes(this.#connections.links(), leader, now);
+    if (now >= this.#graceUntil) this.#requests.resendUnanswered(this.#connections.links(), routes, now);
     this.#requests.dispatch(routes, now);
     this.watches.dispatch(this.#connections.links(), routes, now);
     // A watch has no deadline. It would wait for ever for a cluster that another one has replaced.
@@ -299,41 +305,42 @@ export class Engine {
    * Extends the timeouts if the timer fired so late that this process must have been paused. The nodes may have
    * answered during the pause, and their messages have not been read yet.
    */
-  #forgiveOwnPause(now: Millis): void {
+  #handleProcessPause(now: Millis): void {
     const pausedMs = now - this.#wakeAt;
-    // If the timer fired late, answers may be waiting unread in the sockets, so suspend timeouts for `LISTEN_MS`. Skip
-    // this if the late timer is the one that ends such a suspension. Otherwise nothing would ever time out in a process
-    // whose timers are always late.
-    if (pausedMs > LISTEN_MS && this.#wakeAt !== this.#listensUntil) this.#listensUntil = now + LISTEN_MS;
-    if (pausedMs < OWN_PAUSE_MS) return;
-    this.#connections.forgive(pausedMs);
-    this.watches.forgive(pausedMs);
+    // If the timer fired late, answers may be waiting unread in the sockets, so suspend timeouts for
+    // `LATE_TIMER_GRACE_MS`. Skip this if the late timer is the one that ends such a suspension. Otherwise nothing
+    // would ever time out in a process whose timers are always late.
+    if (pausedMs > LATE_TIMER_GRACE_MS && this.#wakeAt !== this.#graceUntil)
+      this.#graceUntil = now + LATE_TIMER_GRACE_MS;
+    if (pausedMs < PROCESS_PAUSE_MS) return;
+    this.#connections.extendTimeouts(pausedMs);
+    this.watches.extendTimeouts(pausedMs);
     this.#wakeAt = now;
   }
 
   #expire(now: Millis): void {
-    const isListening = now < this.#listensUntil;
+    const isInGrace = now < this.#graceUntil;
     // If the client's own cluster has no leader and another cluster answers, it was probably replaced by that one.
     const cause = (): QuorateError | null => (this.#leader === null ? this.#connections.conflict() : null);
-    this.#requests.expire(now, isListening, (request) => this.#whyWaiting(request, now), cause);
-    if (!isListening)
-      this.watches.expire(now, () => cause() ?? this.#whyUnreached(now) ?? failures.untakenWatch());
+    this.#requests.expire(now, isInGrace, (request) => this.#queuedTimeoutError(request, now), cause);
+    if (!isInGrace)
+      this.watches.expire(now, () => cause() ?? this.#unreachableError(now) ?? failures.watchStartTimeout());
   }
 
-  #whyWaiting(request: Request, now: Millis): QuorateError {
-    const links: Link[] = [...this.#connections.links()];
+  #queuedTimeoutError(request: PendingRequest, now: Millis): QuorateError {
+    const links: NodeConnection[] = [...this.#connections.links()];
     const bestError = lacksSession(request) ? (this.#requests.sessions?.bestError ?? null) : null;
     if (bestError !== null && links.length > 0) return failures.noSession(bestError);
-    const unreached = this.#whyUnreached(now);
+    const unreached = this.#unreachableError(now);
     if (unreached !== null) return unreached;
-    const leaderless = wantsLeader(request.work) && this.#connections.leader() === null;
-    return leaderless ? failures.nobodyLeads(links) : failures.notSent(request, now);
+    const leaderless = needsLeader(request.payload) && this.#connections.leader() === null;
+    return leaderless ? failures.noLeaderError(links) : failures.notSent(request, now);
   }
 
   /** Returns an error that says why no node is reachable; null if at least one node is. */
-  #whyUnreached(now: Millis): QuorateError | null {
-    const links: Link[] = [...this.#connections.links()];
+  #unreachableError(now: Millis): QuorateError | null {
+    const links: NodeConnection[] = [...this.#connections.links()];
     if (links.length === 0) return this.#connections.unreachable();
-    return links.every((link) => link.isSuspect(now)) ? failures.onlySilentNodes(links) : null;
+    return links.every((link) => link.isSuspect(now)) ? failures.allNodesUnresponsive(links) : null;
   }
 }

@@ -1,25 +1,25 @@
 import type { Fence, Operation } from '../../wire/messages/client-protocol.ts';
-import { KEYS_IN_READ_MAX } from '../../wire/defaults.ts';
+import { MAX_KEYS_IN_READ } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { isReadOnly } from '../../wire/operations/txn-check.ts';
-import type { Calls } from '../requests/calls.ts';
+import type { RequestSender } from '../requests/request-sender.ts';
 import {
   type CallLimits,
-  checkNames,
-  conditionsOf,
-  flag,
-  int64,
-  leaseOf,
-  listOf,
-  readTerms,
-  scanTerms,
-  type ScanTerms,
-  ticketOf,
-  wholeNumber,
+  checkOptionNames,
+  toConditions,
+  checkBoolean,
+  checkInt64,
+  toLeaseField,
+  checkArray,
+  checkReadOptions,
+  checkScanOptions,
+  type CheckedScanOptions,
+  sequentialOptionOf,
+  checkInteger,
 } from '../arguments/checked-options.ts';
-import { checkedCodec, type Codec, PLAIN } from '../arguments/codec.ts';
-import { fenceOf, withTicketNamed } from '../arguments/fence.ts';
-import type { Answer } from '../engine/state/request.ts';
+import { checkCodec, type Codec, IDENTITY_CODEC } from '../arguments/codec.ts';
+import { toFenceField, withFenceInError } from '../arguments/fence.ts';
+import type { ResponseMessage } from '../engine/state/request.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { Key } from '../arguments/keys.ts';
 import type {
@@ -32,48 +32,49 @@ import type {
   ScanOptions,
   TransactOptions,
 } from '../arguments/options.ts';
-import { asOf, recordsOf } from '../requests/past.ts';
+import { queryAtRevision, recordsOf } from '../requests/historical-reads.ts';
 import type { Range } from '../arguments/ranges.ts';
 import {
-  answerOf,
-  counterResult,
-  deleteResult,
+  readResponseOf,
+  toIncrementResult,
+  toDeleteResult,
   type DeleteResult,
-  factsOf,
+  toReadMetadata,
   type IncrementResult,
-  putResult,
+  toPutResult,
   type PutResult,
-  readAnswer,
+  asReadResponse,
   type ReadResult,
-  replyOf,
-} from '../requests/replies.ts';
+  writeResponseOf,
+} from '../requests/responses.ts';
 import { countPages, scanPages, type ScanPlan } from '../requests/scan.ts';
 import { transact, type Transaction } from './transact.ts';
 import { type AnyTxn, toTxn } from './txn-encode.ts';
-import { askedBy, txnResult } from './txn-results.ts';
-import type { AnyTxnResult, SpeltTxn, TxnDone, TxnResult, TxnStep } from './txn-types.ts';
-import type { View } from '../arguments/view.ts';
+import { copySteps, txnResult } from './txn-results.ts';
+import type { AnyTxnResult, StrictTxn, TxnSuccess, TxnResult, TxnStep } from './txn-types.ts';
+import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import { type CacheOptions, NearCache } from '../watch/near-cache.ts';
 import type { WatchOptions } from '../watch/watch-options.ts';
 import { Watch } from '../watch/watch.ts';
 
 const NO_OPTIONS = {};
-const PLAIN_PUT = putTerms(NO_OPTIONS);
-const ATTEMPTS_MAX = 16;
+const DEFAULT_PUT_FIELDS = toPutFields(NO_OPTIONS);
+const MAX_ATTEMPTS = 16;
 
 /**
  * Reads and writes the keys of the store, or of a namespace in it. `In` is the type of the values that writes accept,
  * and `Out` is the type of `entry.value`.
  */
 export class Keyspace<In, Out> {
-  readonly #calls: Calls;
-  readonly #view: View<In, Out>;
-  readonly #putResult = (answer: Answer): PutResult<Out> => putResult(replyOf('put', answer), this.#view);
-  readonly #firstEntry = (answer: Answer): Entry<Out> | undefined =>
-    this.#view.entryOrNone(recordsOf(answer)[0]);
+  readonly #calls: RequestSender;
+  readonly #view: KeyspaceView<In, Out>;
+  readonly #toPutResult = (response: ResponseMessage): PutResult<Out> =>
+    toPutResult(writeResponseOf('put', response), this.#view);
+  readonly #firstEntry = (response: ResponseMessage): Entry<Out> | undefined =>
+    this.#view.entryOrNone(recordsOf(response)[0]);
 
   /** Internal: programs call `connect`, `namespace` or `withCodec` instead. */
-  constructor(calls: Calls, view: View<In, Out>) {
+  constructor(calls: RequestSender, view: KeyspaceView<In, Out>) {
     this.#calls = calls;
     this.#view = view;
   }
@@ -84,12 +85,12 @@ export class Keyspace<In, Out> {
    * be nested.
    */
   namespace(prefix: Key): Keyspace<In, Out> {
-    return new Keyspace(this.#calls, this.#view.below(prefix));
+    return new Keyspace(this.#calls, this.#view.withPrefix(prefix));
   }
 
   /** Returns a view of the same keys whose values pass through a codec: `db.withCodec(json<Settings>())`. */
   withCodec<NewIn, NewOut>(codec: Codec<NewIn, NewOut>): Keyspace<NewIn, NewOut> {
-    return new Keyspace(this.#calls, this.#view.through(checkedCodec(codec)));
+    return new Keyspace(this.#calls, this.#view.withCodec(checkCodec(codec)));
   }
 
   /**
@@ -103,12 +104,12 @@ export class Keyspace<In, Out> {
     let fence: Fence | undefined;
     // Build the operation lazily, so that a put is not encoded if the client refuses it because of overload.
     const operation = (): Operation => {
-      const terms = options === NO_OPTIONS ? PLAIN_PUT : putTerms(options);
+      const terms = options === NO_OPTIONS ? DEFAULT_PUT_FIELDS : toPutFields(options);
       fence = terms.fence;
       return { type: 'put', key: this.#view.key(key), value: this.#view.value(value), ...terms };
     };
-    const written = this.#calls.writeDeferrable(options, operation).then(this.#putResult);
-    return withTicketNamed(fence, written);
+    const written = this.#calls.writeDeferrable(options, operation).then(this.#toPutResult);
+    return withFenceInError(fence, written);
   }
 
   /** Returns the record of a key; undefined if there is none. */
@@ -118,9 +119,9 @@ export class Keyspace<In, Out> {
 
   /** Like `get`, but also returns the revision, term, consistency level and age of the state that was read. */
   async read(key: Key, options: ReadOptions = NO_OPTIONS): Promise<ReadResult<Out>> {
-    const answer = readAnswer(await this.#get(() => [this.#view.key(key)], options));
-    const facts = factsOf(answer);
-    return { entry: this.#firstEntry(answer), ...facts, revision: options.atRevision ?? facts.revision };
+    const response = asReadResponse(await this.#get(() => [this.#view.key(key)], options));
+    const facts = toReadMetadata(response);
+    return { entry: this.#firstEntry(response), ...facts, revision: options.atRevision ?? facts.revision };
   }
 
   /** Returns the records of several keys at one revision, in the order of `keys`; undefined for a missing key. */
@@ -128,24 +129,24 @@ export class Keyspace<In, Out> {
     keys: readonly Key[],
     options: ReadOptions = NO_OPTIONS,
   ): Promise<readonly (Entry<Out> | undefined)[]> {
-    checkNames('read', options);
-    if (listOf('keys', keys).length === 0) return [];
+    checkOptionNames('read', options);
+    if (checkArray('keys', keys).length === 0) return [];
     return this.#entries(await this.#get(() => this.#keys(keys), options));
   }
 
   /** Deletes a key, or atomically deletes all keys in a range. */
   async delete(target: Key | Range, options: DeleteOptions = NO_OPTIONS): Promise<DeleteResult<Out>> {
-    checkNames('delete', options);
-    const fenced = fenceOf(options);
-    const answer = this.#calls.write(options, {
+    checkOptionNames('delete', options);
+    const fenced = toFenceField(options);
+    const pending = this.#calls.write(options, {
       type: 'delete',
       target: this.#view.target(target),
-      conditions: conditionsOf(options),
-      returnPrevious: flag('returnPrevious', options.returnPrevious, false),
+      conditions: toConditions(options),
+      returnPrevious: checkBoolean('returnPrevious', options.returnPrevious, false),
       ...fenced,
     });
-    const reply = answer.then((written) => replyOf('delete', written));
-    return deleteResult(await withTicketNamed(fenced.fence, reply), this.#view);
+    const response = pending.then((written) => writeResponseOf('delete', written));
+    return toDeleteResult(await withFenceInError(fenced.fence, response), this.#view);
   }
 
   /**
@@ -157,12 +158,14 @@ export class Keyspace<In, Out> {
     by: bigint = 1n,
     options: IncrementOptions = NO_OPTIONS,
   ): Promise<IncrementResult> {
-    checkNames('increment', options);
-    int64('an increment', by);
-    const fenced = fenceOf(options);
+    checkOptionNames('increment', options);
+    checkInt64('an increment', by);
+    const fenced = toFenceField(options);
     const operation: Operation = { type: 'increment', key: this.#view.key(key), by, ...fenced };
-    const reply = this.#calls.write(options, operation).then((answer) => replyOf('increment', answer));
-    return counterResult(await withTicketNamed(fenced.fence, reply));
+    const response = this.#calls
+      .write(options, operation)
+      .then((response) => writeResponseOf('increment', response));
+    return toIncrementResult(await withFenceInError(fenced.fence, response));
   }
 
   /**
@@ -173,18 +176,18 @@ export class Keyspace<In, Out> {
   scan(range: Range, options: ScanOptions = NO_OPTIONS): AsyncIterable<Entry<Out>> {
     const entries = (): AsyncIterator<Entry<Out>> =>
       scanPages(() => {
-        checkNames('scan', options);
+        checkOptionNames('scan', options);
         const limits = this.#calls.limits(options);
-        return this.#plan(range, options, scanTerms(options), () => limits);
+        return this.#planScan(range, options, checkScanOptions(options), () => limits);
       }, this.#view);
     return { [Symbol.asyncIterator]: entries };
   }
 
   /** Returns the number of keys in a range. */
   async count(range: Range, options: CountOptions = NO_OPTIONS): Promise<number> {
-    checkNames('count', options);
+    checkOptionNames('count', options);
     const limits = this.#calls.deadline(options);
-    return await countPages(this.#plan(range, options, scanTerms(options), limits));
+    return await countPages(this.#planScan(range, options, checkScanOptions(options), limits));
   }
 
   /**
@@ -206,32 +209,32 @@ export class Keyspace<In, Out> {
    */
   async cache(range: Range, options: CacheOptions = NO_OPTIONS): Promise<NearCache<Out>> {
     const cache = new NearCache(this.#calls, this.#view, range, options);
-    await cache.filled(options);
+    await cache.load(options);
     return cache;
   }
 
   /** Executes all steps atomically, as one revision, or rejects and executes none. */
   txn<const Do extends readonly TxnStep<In>[]>(
-    txn: SpeltTxn<Do, readonly [], In> & { readonly when?: undefined },
+    txn: StrictTxn<Do, readonly [], In> & { readonly when?: undefined },
     options?: CallOptions,
-  ): Promise<TxnDone<Do, Out>>;
+  ): Promise<TxnSuccess<Do, Out>>;
   /**
    * Evaluates the comparisons in `when`, and executes the steps in `do` if all hold, or else the steps in `otherwise`.
    * The whole transaction is atomic and creates at most one revision. Rejects with CONFLICT if a step's own condition,
    * such as `ifAbsent`, does not hold. A read-only transaction is sent as a read.
    */
   txn<const Do extends readonly TxnStep<In>[], const Otherwise extends readonly TxnStep<In>[] = readonly []>(
-    txn: SpeltTxn<Do, Otherwise, In>,
+    txn: StrictTxn<Do, Otherwise, In>,
     options?: CallOptions,
   ): Promise<TxnResult<Do, Otherwise, Out>>;
   async txn(txn: AnyTxn<In>, options: CallOptions = NO_OPTIONS): Promise<AnyTxnResult<Out>> {
-    checkNames('call', options);
+    checkOptionNames('call', options);
     const operation = toTxn(txn, this.#view);
-    const asked = askedBy(txn);
-    const reply = isReadOnly(operation)
-      ? answerOf('txn', await this.#calls.read(options, () => operation)).result
-      : replyOf('txn', await this.#calls.write(options, operation));
-    return txnResult(asked, reply, this.#view);
+    const steps = copySteps(txn);
+    const response = isReadOnly(operation)
+      ? readResponseOf('txn', await this.#calls.read(options, () => operation)).result
+      : writeResponseOf('txn', await this.#calls.write(options, operation));
+    return txnResult(steps, response, this.#view);
   }
 
   /**
@@ -243,66 +246,71 @@ export class Keyspace<In, Out> {
     body: (tx: Transaction<In, Out>) => Result | Promise<Result>,
     options: TransactOptions = NO_OPTIONS,
   ): Promise<Result> {
-    checkNames('transact', options);
+    checkOptionNames('transact', options);
     if (typeof body !== 'function') throw new QuorateError('INVALID_ARGUMENT', 'transact needs a function');
-    const attemptsMax = wholeNumber('attemptsMax', options.attemptsMax ?? ATTEMPTS_MAX, 1);
+    const maxAttempts = checkInteger('maxAttempts', options.maxAttempts ?? MAX_ATTEMPTS, 1);
     const limits = this.#calls.deadline(options);
     // Validate `fence` before running the function, so that an invalid option fails at once.
-    const checked = fenceOf(options);
+    const checked = toFenceField(options);
     const { fence } = options;
     const shown = fence === undefined ? {} : { fence };
-    const encoded = this.withCodec(PLAIN);
-    return await transact(body, attemptsMax, {
+    const encoded = this.withCodec(IDENTITY_CODEC);
+    return await transact(body, maxAttempts, {
       view: this.#view,
       read: async (keys, atRevision) => {
-        const answer = readAnswer(await this.#get(() => this.#keys(keys), { ...limits(), atRevision }));
-        return { revision: atRevision ?? answer.revision, entries: this.#entries(answer) };
+        const response = asReadResponse(await this.#get(() => this.#keys(keys), { ...limits(), atRevision }));
+        return { revision: atRevision ?? response.revision, entries: this.#entries(response) };
       },
-      pause: async (msMax) => await this.#calls.pause(msMax * this.#calls.driver.random(), limits()),
+      pause: async (maxMs) => await this.#calls.pause(maxMs * this.#calls.driver.random(), limits()),
       commit: async ({ when, do: writes }) => {
         const fenced = writes.map((step) => ({ ...step, ...shown }));
         const done = encoded.txn({ when, do: fenced }, limits());
-        return (await withTicketNamed(checked.fence, done)).succeeded;
+        return (await withFenceInError(checked.fence, done)).succeeded;
       },
     });
   }
 
-  #get(keys: () => readonly Uint8Array[], options: ReadOptions): Promise<Answer> {
+  #get(keys: () => readonly Uint8Array[], options: ReadOptions): Promise<ResponseMessage> {
     return this.#calls.read(options, () => {
-      checkNames('read', options);
-      return asOf(readTerms(options).atRevision, { type: 'get', keys: keys() });
+      checkOptionNames('read', options);
+      return queryAtRevision(checkReadOptions(options).atRevision, { type: 'get', keys: keys() });
     });
   }
 
   #keys(keys: readonly Key[]): readonly Uint8Array[] {
-    if (keys.length <= KEYS_IN_READ_MAX) return keys.map((key) => this.#view.key(key));
-    const message = `read too large: ${keys.length} keys, limit ${KEYS_IN_READ_MAX}`;
+    if (keys.length <= MAX_KEYS_IN_READ) return keys.map((key) => this.#view.key(key));
+    const message = `read too large: ${keys.length} keys, limit ${MAX_KEYS_IN_READ}`;
     throw new QuorateError('REQUEST_TOO_LARGE', message);
   }
 
-  #entries(answer: Answer): readonly (Entry<Out> | undefined)[] {
-    return recordsOf(answer).map((record) => this.#view.entryOrNone(record));
+  #entries(response: ResponseMessage): readonly (Entry<Out> | undefined)[] {
+    return recordsOf(response).map((record) => this.#view.entryOrNone(record));
   }
 
-  #plan(range: Range, options: ReadOptions, scanned: ScanTerms, limits: () => CallLimits): ScanPlan {
+  #planScan(
+    range: Range,
+    options: ReadOptions,
+    scanned: CheckedScanOptions,
+    limits: () => CallLimits,
+  ): ScanPlan {
     return {
       range: this.#view.range(range),
-      terms: { ...readTerms(options), ...scanned },
+      terms: { ...checkReadOptions(options), ...scanned },
       fetch: (query, minRevision) => this.#calls.startRead({ ...options, minRevision }, query, limits()),
     };
   }
 }
 
 /** The part of a put operation that its options determine. */
-type PutTerms = Omit<Extract<Operation, { type: 'put' }>, 'type' | 'key' | 'value'>;
+type PutFields = Omit<Extract<Operation, { type: 'put' }>, 'type' | 'key' | 'value'>;
 
-function putTerms(options: PutOptions): PutTerms {
-  checkNames('put', options);
+function toPutFields(options: PutOptions): PutFields {
+  checkOptionNames('put', options);
   return {
-    conditions: conditionsOf(options),
-    returnPrevious: flag('returnPrevious', options.returnPrevious, false),
-    ...leaseOf(options),
-    ...ticketOf(options),
-    ...fenceOf(options),
+    conditions: toConditions(options),
+    returnPrevious: checkBoolean('returnPrevious', options.returnPrevious, false),
+    ...toLeaseField(options),
+    ...sequentialOptionOf(options),
+    ...toFenceField(options),
   };
 }

@@ -6,33 +6,33 @@
  * 3. If a key has changed, the function runs again after a backoff, until the attempts or the time are used up.
  */
 import { QuorateError } from '../../wire/errors.ts';
-import { checkFields, int64, leaseOf, listOf } from '../arguments/checked-options.ts';
+import { checkFields, checkInt64, toLeaseField, checkArray } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { keyText } from '../arguments/keys.ts';
 import type { Key } from '../arguments/keys.ts';
-import type { LeaseChoice } from '../arguments/options.ts';
+import type { LeaseOptions } from '../arguments/options.ts';
 import type { DeleteStep, IncrementStep, PutStep, TxnCompare } from './txn-types.ts';
 import type { Value } from '../arguments/values.ts';
-import type { View } from '../arguments/view.ts';
+import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 
 /**
  * Reads keys at `atRevision`, or at the current revision if it is undefined. Also returns the revision that was read.
  */
-type ReadAt<Out> = (
+type ReadAtRevision<Out> = (
   keys: readonly Key[],
   atRevision: number | undefined,
 ) => Promise<{ readonly revision: number; readonly entries: readonly (Entry<Out> | undefined)[] }>;
 
 /** The operations that `transact` needs from the client. All of them share the deadline of the call. */
-export interface Requests<In, Out> {
-  readonly view: View<In, Out>;
-  readonly read: ReadAt<Out>;
+export interface TransactContext<In, Out> {
+  readonly view: KeyspaceView<In, Out>;
+  readonly read: ReadAtRevision<Out>;
   /** Sends the transaction. Returns false if a comparison did not hold and nothing was written. */
-  readonly commit: (txn: Commit) => Promise<boolean>;
-  readonly pause: (msMax: number) => Promise<void>;
+  readonly commit: (txn: BufferedTxn) => Promise<boolean>;
+  readonly pause: (maxMs: number) => Promise<void>;
 }
 
-export interface Commit {
+export interface BufferedTxn {
   readonly when: readonly TxnCompare[];
   readonly do: readonly (PutStep | DeleteStep | IncrementStep)[];
 }
@@ -42,35 +42,35 @@ export interface Commit {
  * attempts so far. With exponential backoff, a transaction that has lost several times would retry so rarely that new
  * transactions would starve it.
  */
-const PAUSE_MS = 25;
+const BACKOFF_BASE_MS = 25;
 
-export type Body<In, Out, Result> = (tx: Transaction<In, Out>) => Result | Promise<Result>;
+export type TransactionBody<In, Out, Result> = (tx: Transaction<In, Out>) => Result | Promise<Result>;
 
 export async function transact<In, Out, Result>(
-  body: Body<In, Out, Result>,
-  attemptsMax: number,
-  requests: Requests<In, Out>,
+  body: TransactionBody<In, Out, Result>,
+  maxAttempts: number,
+  requests: TransactContext<In, Out>,
 ): Promise<Result> {
-  for (let attempt = 1; attempt <= attemptsMax; attempt += 1) {
-    const done = await tried(body, requests);
+  for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
+    const done = await runAttempt(body, requests);
     if (done !== null) return done.result;
-    if (attempt < attemptsMax) await requests.pause(attempt * PAUSE_MS);
+    if (attempt < maxAttempts) await requests.pause(attempt * BACKOFF_BASE_MS);
   }
-  const message = `the transaction conflicted with other writes ${attemptsMax} times`;
+  const message = `the transaction conflicted with other writes ${maxAttempts} times`;
   throw new QuorateError('CONFLICT', message);
 }
 
 /** Runs `body` once and commits its writes. Returns null if a conflict or a compaction requires another run. */
-async function tried<In, Out, Result>(
-  body: Body<In, Out, Result>,
-  { view, read, commit }: Requests<In, Out>,
+async function runAttempt<In, Out, Result>(
+  body: TransactionBody<In, Out, Result>,
+  { view, read, commit }: TransactContext<In, Out>,
 ): Promise<{ readonly result: Result } | null> {
   const tx = new Transaction(view, read);
   let result: Result;
   try {
     result = await body(tx);
   } catch (error) {
-    if (tx.isOvertaken) return null;
+    if (tx.isCompacted) return null;
     throw error;
   } finally {
     tx.end();
@@ -79,8 +79,8 @@ async function tried<In, Out, Result>(
   return txn === null || (await commit(txn)) ? { result } : null;
 }
 
-type Write =
-  | { readonly type: 'put'; readonly value: Uint8Array; readonly hangsOn: LeaseChoice }
+type BufferedWrite =
+  | { readonly type: 'put'; readonly value: Uint8Array; readonly leaseOptions: LeaseOptions }
   | { readonly type: 'delete' }
   | { readonly type: 'increment'; readonly by: bigint };
 
@@ -89,16 +89,16 @@ type Write =
  * and all writes take effect atomically. The commit checks every key that was read, including absent keys.
  */
 export class Transaction<In = Value, Out = Uint8Array> {
-  readonly #view: View<In, Out>;
-  readonly #readAt: ReadAt<Out>;
+  readonly #view: KeyspaceView<In, Out>;
+  readonly #readAt: ReadAtRevision<Out>;
   readonly #read = new Map<string, number>();
-  readonly #writes = new Map<string, Write>();
+  readonly #writes = new Map<string, BufferedWrite>();
   #snapshot: Promise<number> | null = null;
   #isOver = false;
-  #isOvertaken = false;
+  #isCompacted = false;
 
   /** Internal: programs call `transact` instead. */
-  constructor(view: View<In, Out>, readAt: ReadAt<Out>) {
+  constructor(view: KeyspaceView<In, Out>, readAt: ReadAtRevision<Out>) {
     this.#view = view;
     this.#readAt = readAt;
   }
@@ -114,29 +114,29 @@ export class Transaction<In = Value, Out = Uint8Array> {
    */
   async getMany(keys: readonly Key[]): Promise<readonly (Entry<Out> | undefined)[]> {
     this.#checkOpen();
-    const texts = listOf('keys', keys).map((key) => this.#view.name(key));
+    const texts = checkArray('keys', keys).map((key) => this.#view.name(key));
     const missing = [...new Set(texts.filter((text) => !this.#writes.has(text)))];
     const found = new Map<string, Entry<Out> | undefined>();
     if (missing.length > 0) {
       const entries = await this.#fetch(missing);
-      missing.forEach((text, place) => {
-        found.set(text, entries[place]);
-        this.#read.set(text, entries[place]?.modRevision ?? 0);
+      missing.forEach((text, index) => {
+        found.set(text, entries[index]);
+        this.#read.set(text, entries[index]?.modRevision ?? 0);
       });
     }
     return texts.map((text) => {
       const write = this.#writes.get(text);
-      return write === undefined || found.has(text) ? found.get(text) : this.#written(text, write);
+      return write === undefined || found.has(text) ? found.get(text) : this.#bufferedEntry(text, write);
     });
   }
 
   /** Buffers a put. Like every put, it detaches the key from its lease unless `lease` or `keepLease` is given. */
-  put(key: Key, value: In, options: LeaseChoice = {}): void {
+  put(key: Key, value: In, options: LeaseOptions = {}): void {
     checkFields('a put in a transaction', options, ['lease', 'keepLease']);
-    leaseOf(options);
+    toLeaseField(options);
     // Copy the value, because the caller may change it before the transaction is committed.
     const bytes = new Uint8Array(this.#view.value(value));
-    this.#write(key, { type: 'put', value: bytes, hangsOn: { ...options } });
+    this.#write(key, { type: 'put', value: bytes, leaseOptions: { ...options } });
   }
 
   delete(key: Key): void {
@@ -146,23 +146,24 @@ export class Transaction<In = Value, Out = Uint8Array> {
   /** Adds to a counter without reading it, so that concurrent increments do not conflict. */
   increment(key: Key, by: bigint = 1n): void {
     const earlier = this.#writes.get(this.#view.name(key));
-    if (earlier !== undefined && earlier.type !== 'increment') throw mixed(key);
-    this.#write(key, { type: 'increment', by: int64('by', int64('by', by) + (earlier?.by ?? 0n)) });
+    if (earlier !== undefined && earlier.type !== 'increment') throw setAndIncrementError(key);
+    this.#write(key, { type: 'increment', by: checkInt64('by', checkInt64('by', by) + (earlier?.by ?? 0n)) });
   }
 
-  #write(key: Key, write: Write): void {
+  #write(key: Key, write: BufferedWrite): void {
     this.#checkOpen();
     const text = this.#view.name(key);
-    if (write.type !== 'increment' && this.#writes.get(text)?.type === 'increment') throw mixed(key);
+    if (write.type !== 'increment' && this.#writes.get(text)?.type === 'increment')
+      throw setAndIncrementError(key);
     this.#writes.set(text, write);
   }
 
-  #written(key: string, write: Write): Entry<Out> | undefined {
+  #bufferedEntry(key: string, write: BufferedWrite): Entry<Out> | undefined {
     if (write.type === 'delete') return undefined;
     if (write.type === 'increment') {
       throw new QuorateError('INVALID_ARGUMENT', `read "${key}" before you increment it`);
     }
-    const { lease } = leaseOf(write.hangsOn);
+    const { lease } = toLeaseField(write.leaseOptions);
     const unwritten = { createRevision: 0, modRevision: 0, version: 0 };
     const record = { key: this.#view.key(key), value: write.value, ...unwritten };
     return this.#view.entry({ ...record, lease: typeof lease === 'bigint' ? lease : 0n });
@@ -188,7 +189,7 @@ export class Transaction<In = Value, Out = Uint8Array> {
     try {
       return (await this.#readAt(keys, atRevision)).entries;
     } catch (error) {
-      if (QuorateError.is(error) && error.code === 'COMPACTED') this.#isOvertaken = true;
+      if (QuorateError.is(error) && error.code === 'COMPACTED') this.#isCompacted = true;
       throw error;
     }
   }
@@ -201,28 +202,28 @@ export class Transaction<In = Value, Out = Uint8Array> {
    * Whether a read failed because the transaction's snapshot revision was compacted. `transact` then runs the function
    * again.
    */
-  get isOvertaken(): boolean {
-    return this.#isOvertaken;
+  get isCompacted(): boolean {
+    return this.#isCompacted;
   }
 
   /**
    * Ends the transaction and returns the comparisons and writes to commit. Returns null for a read-only transaction,
    * which needs no commit because all its reads saw the same revision.
    */
-  end(): Commit | null {
+  end(): BufferedTxn | null {
     this.#isOver = true;
     if (this.#writes.size === 0) return null;
     return {
       when: [...this.#read].map(([key, modRevision]) => ({ key, modRevision })),
-      do: [...this.#writes].map(([key, write]) => step(key, write)),
+      do: [...this.#writes].map(([key, write]) => toTxnStep(key, write)),
     };
   }
 }
 
-function step(key: string, write: Write): Commit['do'][number] {
+function toTxnStep(key: string, write: BufferedWrite): BufferedTxn['do'][number] {
   switch (write.type) {
     case 'put':
-      return { put: key, value: write.value, ...write.hangsOn };
+      return { put: key, value: write.value, ...write.leaseOptions };
     case 'delete':
       return { delete: key };
     case 'increment':
@@ -230,7 +231,7 @@ function step(key: string, write: Write): Commit['do'][number] {
   }
 }
 
-function mixed(key: Key): QuorateError {
+function setAndIncrementError(key: Key): QuorateError {
   const shown = typeof key === 'string' ? key : keyText(key);
   return new QuorateError('INVALID_ARGUMENT', `"${shown}" is both set and incremented in one transaction`);
 }

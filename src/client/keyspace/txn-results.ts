@@ -1,36 +1,36 @@
-/** Converts the reply to a transaction into one SDK result for each step. */
-import type { StepResult, TxnReply } from '../../wire/messages/client-protocol.ts';
+/** Converts the response to a transaction into one SDK result for each step. */
+import type { StepResult, TxnResponse } from '../../wire/messages/client-protocol.ts';
 import type { Entry } from '../arguments/entry.ts';
-import { deleteResult, foreign, counterResult, putResult } from '../requests/replies.ts';
+import { toDeleteResult, unexpectedResponse, toIncrementResult, toPutResult } from '../requests/responses.ts';
 import type { ScanPage, Txn, TxnResult, TxnStep, TxnStepResult } from './txn-types.ts';
-import type { View } from '../arguments/view.ts';
+import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 
 type AnyStep = TxnStep<unknown>;
-type AnySteps = readonly AnyStep[];
-type AnyTxn = Txn<AnySteps, AnySteps, unknown>;
+type UntypedSteps = readonly AnyStep[];
+type UntypedTxn = Txn<UntypedSteps, UntypedSteps, unknown>;
 
 /**
- * Copies a transaction's steps for decoding the reply later, because the program may modify the original steps while
+ * Copies a transaction's steps for decoding the response later, because the program may modify the original steps while
  * the request is in flight.
  */
-export function askedBy(txn: AnyTxn): AnyTxn {
-  return { do: txn.do.map(copyOf), otherwise: (txn.otherwise ?? []).map(copyOf) };
+export function copySteps(txn: UntypedTxn): UntypedTxn {
+  return { do: txn.do.map(copyStep), otherwise: (txn.otherwise ?? []).map(copyStep) };
 }
 
-function copyOf(step: AnyStep): AnyStep {
-  if ('txn' in step) return { txn: askedBy(step.txn) };
+function copyStep(step: AnyStep): AnyStep {
+  if ('txn' in step) return { txn: copySteps(step.txn) };
   return 'getMany' in step ? { getMany: [...step.getMany] } : { ...step };
 }
 
-export function txnResult<Do extends AnySteps, Otherwise extends AnySteps, Out>(
-  txn: AnyTxn,
-  reply: TxnReply,
-  view: View<never, Out>,
+export function txnResult<Do extends UntypedSteps, Otherwise extends UntypedSteps, Out>(
+  txn: UntypedTxn,
+  response: TxnResponse,
+  view: KeyspaceView<never, Out>,
 ): TxnResult<Do, Otherwise, Out> {
-  const { succeeded, revision } = reply;
-  const steps: AnySteps = succeeded ? txn.do : (txn.otherwise ?? []);
-  if (steps.length !== reply.results.length) throw foreign('txn');
-  const results = steps.map((step, place) => stepResult(step, reply.results[place], view));
+  const { succeeded, revision } = response;
+  const steps: UntypedSteps = succeeded ? txn.do : (txn.otherwise ?? []);
+  if (steps.length !== response.results.length) throw unexpectedResponse('txn');
+  const results = steps.map((step, index) => stepResult(step, response.results[index], view));
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- a mapped tuple; each place was checked above
   return { succeeded, revision, results } as unknown as TxnResult<Do, Otherwise, Out>;
 }
@@ -38,44 +38,44 @@ export function txnResult<Do extends AnySteps, Otherwise extends AnySteps, Out>(
 function stepResult<Out>(
   step: AnyStep,
   result: StepResult | undefined,
-  view: View<never, Out>,
+  view: KeyspaceView<never, Out>,
 ): TxnStepResult<Out> {
-  if (result?.type === 'put') return expected('put' in step, putResult(result, view));
-  if (result?.type === 'delete') return expected('delete' in step, deleteResult(result, view));
-  if (result?.type === 'increment') return expected('increment' in step, counterResult(result));
+  if (result?.type === 'put') return checkResultType('put' in step, toPutResult(result, view));
+  if (result?.type === 'delete') return checkResultType('delete' in step, toDeleteResult(result, view));
+  if (result?.type === 'increment') return checkResultType('increment' in step, toIncrementResult(result));
   if (result?.type === 'txn' && 'txn' in step) return txnResult(step.txn, result, view);
   if (result?.type === 'get') return entriesOf(step, result.records, view);
-  if (result?.type === 'scan') return pageOf(step, result, result.more, view);
-  if (result?.type === 'past') {
+  if (result?.type === 'scan') return toScanResult(step, result, result.more, view);
+  if (result?.type === 'historical') {
     return result.result.type === 'get'
       ? entriesOf(step, result.result.records, view)
-      : pageOf(step, result.result, result.resume !== null, view);
+      : toScanResult(step, result.result, result.resume !== null, view);
   }
   // This includes the result of a write for which the SDK has no step.
-  throw foreign('a step');
+  throw unexpectedResponse('a step');
 }
 
-function expected<Result>(isAsked: boolean, result: Result): Result {
-  if (isAsked) return result;
-  throw foreign('a step');
+function checkResultType<Result>(matchesStep: boolean, result: Result): Result {
+  if (matchesStep) return result;
+  throw unexpectedResponse('a step');
 }
 
 function entriesOf<Out>(
   step: AnyStep,
   records: Extract<StepResult, { type: 'get' }>['records'],
-  view: View<never, Out>,
+  view: KeyspaceView<never, Out>,
 ): Entry<Out> | undefined | readonly (Entry<Out> | undefined)[] {
   const entries = records.map((record) => view.entryOrNone(record));
   if ('get' in step && records.length === 1) return entries[0];
-  return expected('getMany' in step && records.length === step.getMany.length, entries);
+  return checkResultType('getMany' in step && records.length === step.getMany.length, entries);
 }
 
-function pageOf<Out>(
+function toScanResult<Out>(
   step: AnyStep,
   { records, count }: Extract<StepResult, { type: 'scan' }>,
   more: boolean,
-  view: View<never, Out>,
+  view: KeyspaceView<never, Out>,
 ): ScanPage<Out> | number {
   if ('count' in step) return count;
-  return expected('scan' in step, { entries: records.map((record) => view.entry(record)), more });
+  return checkResultType('scan' in step, { entries: records.map((record) => view.entry(record)), more });
 }

@@ -2,14 +2,14 @@
 import type { Entry } from '../arguments/entry.ts';
 import type { Key } from '../arguments/keys.ts';
 import type {
-  FenceChoice,
+  FenceOptions,
   KeyConditions,
-  LeaseChoice,
+  LeaseOptions,
   RevisionBounds,
-  TicketChoice,
+  SequentialOption,
 } from '../arguments/options.ts';
 import type { Range } from '../arguments/ranges.ts';
-import type { DeleteResult, IncrementResult, PutResult } from '../requests/replies.ts';
+import type { DeleteResult, IncrementResult, PutResult } from '../requests/responses.ts';
 import type { Value } from '../arguments/values.ts';
 
 /**
@@ -69,7 +69,7 @@ type AnySteps = readonly TxnStep<unknown>[];
  * A put in a transaction. If one of its conditions does not hold, the whole transaction rejects with CONFLICT. To
  * branch instead of failing, use `when`.
  */
-export interface PutStep<In = Value> extends KeyConditions, LeaseChoice, FenceChoice, TicketChoice {
+export interface PutStep<In = Value> extends KeyConditions, LeaseOptions, FenceOptions, SequentialOption {
   readonly put: Key;
   readonly value: In;
   readonly ifAbsent?: boolean | undefined;
@@ -77,35 +77,35 @@ export interface PutStep<In = Value> extends KeyConditions, LeaseChoice, FenceCh
   readonly returnPrevious?: boolean | undefined;
 }
 
-export interface DeleteStep extends KeyConditions, FenceChoice {
+export interface DeleteStep extends KeyConditions, FenceOptions {
   readonly delete: Key | Range;
   readonly ifPresent?: boolean | undefined;
   readonly returnPrevious?: boolean | undefined;
 }
 
-export interface IncrementStep extends FenceChoice {
+export interface IncrementStep extends FenceOptions {
   readonly increment: Key;
   /** @default 1n */
   readonly by?: bigint | undefined;
 }
 
-interface PastStep {
+interface HistoricalStep {
   /** @default the state that the transaction works on */
   readonly atRevision?: number | undefined;
 }
 
-export interface GetStep extends PastStep {
+export interface GetStep extends HistoricalStep {
   readonly get: Key;
 }
 
-export interface GetManyStep extends PastStep {
+export interface GetManyStep extends HistoricalStep {
   readonly getMany: readonly Key[];
 }
 
 /**
  * Reads one page of a range. If the result's `more` is true, the range has further entries, which need another scan.
  */
-export interface ScanStep extends PastStep, RevisionBounds {
+export interface ScanStep extends HistoricalStep, RevisionBounds {
   readonly scan: Range;
   readonly limit?: number | undefined;
   readonly reverse?: boolean | undefined;
@@ -125,23 +125,23 @@ export interface NestedStep<In = Value> {
  * A transaction type in which an unknown field in a step is a compile error. TypeScript skips its check for excess
  * properties when it infers a generic type. Without this type, a misspelt `ifRevision` would fail only at run time.
  */
-export type SpeltTxn<Do extends AnySteps, Otherwise extends AnySteps, In> = Txn<Do, Otherwise, In> & {
-  readonly do: Spelt<Do>;
-  readonly otherwise?: Spelt<Otherwise> | undefined;
+export type StrictTxn<Do extends AnySteps, Otherwise extends AnySteps, In> = Txn<Do, Otherwise, In> & {
+  readonly do: StrictSteps<Do>;
+  readonly otherwise?: StrictSteps<Otherwise> | undefined;
 };
 
-type Spelt<Steps extends AnySteps> = { readonly [Place in keyof Steps]: SpeltStep<Steps[Place]> };
+type StrictSteps<Steps extends AnySteps> = { readonly [Index in keyof Steps]: StrictStep<Steps[Index]> };
 
-type SpeltStep<Step> = Step extends unknown
-  ? { readonly [Field in Exclude<keyof Step, FieldsOf<keyof Step>>]: never }
+type StrictStep<Step> = Step extends unknown
+  ? { readonly [Field in Exclude<keyof Step, StepFields<keyof Step>>]: never }
   : never;
 
 /** The field names of the step type that has the key `Name`, such as `'put'`. */
-type FieldsOf<Name> = Name extends Verb
+type StepFields<Name> = Name extends StepKind
   ? keyof Extract<TxnStep, { readonly [Each in Name]: unknown }>
   : never;
 
-type Verb = 'put' | 'delete' | 'increment' | 'get' | 'getMany' | 'scan' | 'count' | 'txn';
+type StepKind = 'put' | 'delete' | 'increment' | 'get' | 'getMany' | 'scan' | 'count' | 'txn';
 
 /**
  * The result of a transaction. `succeeded` is true if the comparisons held and `do` was executed. `revision` is the
@@ -152,20 +152,20 @@ export type TxnResult<
   Otherwise extends AnySteps = readonly TxnStep[],
   Out = Uint8Array,
 > =
-  | TxnDone<Do, Out>
+  | TxnSuccess<Do, Out>
   | { readonly succeeded: false; readonly revision: number; readonly results: ResultsOf<Otherwise, Out> };
 
 /**
  * The result of a transaction that executed its `do` steps. A transaction without comparisons always has this result.
  */
-export interface TxnDone<Do extends AnySteps = readonly TxnStep[], Out = Uint8Array> {
+export interface TxnSuccess<Do extends AnySteps = readonly TxnStep[], Out = Uint8Array> {
   readonly succeeded: true;
   readonly revision: number;
   readonly results: ResultsOf<Do, Out>;
 }
 
 export type ResultsOf<Steps extends AnySteps, Out = Uint8Array> = {
-  readonly [Place in keyof Steps]: ResultOf<Steps[Place], Out>;
+  readonly [Index in keyof Steps]: ResultOf<Steps[Index], Out>;
 };
 
 type ResultOf<Step, Out> =

@@ -1,12 +1,12 @@
 import { QuorateError } from '../../wire/errors.ts';
-import { TIMEOUT_MS_MAX } from '../arguments/checked-options.ts';
+import { MAX_TIMEOUT_MS } from '../arguments/checked-options.ts';
 import { RENEWALS_PER_TTL } from '../engine/rules/timing.ts';
 import type { CallOptions } from '../arguments/options.ts';
-import type { Instant } from '../requests/platform.ts';
+import type { ClockReading } from '../requests/platform.ts';
 
 /** The client functions that a `Lease` needs. */
-export interface LeaseHolder {
-  now(): Instant;
+export interface LeaseContext {
+  now(): ClockReading;
   schedule(delayMs: number, run: () => void): () => void;
   renew(lease: bigint, options: { readonly timeoutMs: number }): Promise<unknown>;
   revoke(lease: bigint, options: CallOptions): Promise<number>;
@@ -14,15 +14,15 @@ export interface LeaseHolder {
   ended(lease: Lease): void;
 }
 
-export interface Granted {
+export interface LeaseGrantInfo {
   readonly id: bigint;
   readonly ttlMs: number;
   /** When the grant request was sent. */
-  readonly askedAt: Instant;
+  readonly sentAt: ClockReading;
 }
 
 /** A failed renewal is retried after the time to live divided by this number. */
-const AGAIN_PER_TTL = 10;
+const RETRIES_PER_TTL = 10;
 
 /**
  * A lease that the SDK renews three times per time to live, until the lease is revoked or lost.
@@ -34,10 +34,10 @@ const AGAIN_PER_TTL = 10;
 export class Lease implements AsyncDisposable {
   readonly id: bigint;
   readonly ttlMs: number;
-  readonly #holder: LeaseHolder;
+  readonly #context: LeaseContext;
   readonly #lost = new AbortController();
   /** When the last successful grant or renewal was sent. */
-  #askedAt: Instant;
+  #sentAt: ClockReading;
   #cancelTimer: () => void = () => {};
   /** The error of the last renewal, if it failed. */
   #failure: QuorateError | null = null;
@@ -45,18 +45,20 @@ export class Lease implements AsyncDisposable {
   #ended = false;
 
   /** Internal: programs call `db.lease` instead. */
-  constructor({ id, ttlMs, askedAt }: Granted, holder: LeaseHolder) {
+  constructor({ id, ttlMs, sentAt }: LeaseGrantInfo, context: LeaseContext) {
     this.id = id;
     this.ttlMs = ttlMs;
-    this.#holder = holder;
-    this.#askedAt = askedAt;
+    this.#context = context;
+    this.#sentAt = sentAt;
     this.#renewIn(this.#untilRenewalMs);
   }
 
-  /** The time until `lost` aborts if no further renewal succeeds, in milliseconds. 0 once the lease is lost or revoked. */
+  /**
+   * The time until `lost` aborts if no further renewal succeeds, in milliseconds. 0 once the lease is lost or revoked.
+   */
   get remainingMs(): number {
-    const [monotonicMs, wallMs] = this.#holder.now();
-    const passedMs = Math.max(monotonicMs - this.#askedAt[0], wallMs - this.#askedAt[1]);
+    const [monotonicMs, wallMs] = this.#context.now();
+    const passedMs = Math.max(monotonicMs - this.#sentAt[0], wallMs - this.#sentAt[1]);
     return this.#ended ? 0 : Math.max(0, this.ttlMs - passedMs);
   }
 
@@ -67,7 +69,7 @@ export class Lease implements AsyncDisposable {
   get lost(): AbortSignal {
     // Check for expiry now instead of relying on the timer. After a pause of the process, the program may read this
     // signal before the overdue timer fires.
-    if (this.remainingMs === 0) this.abandon(notRenewed(this.id, this.#failure));
+    if (this.remainingMs === 0) this.abandon(notRenewedError(this.id, this.#failure));
     return this.#lost.signal;
   }
 
@@ -82,7 +84,7 @@ export class Lease implements AsyncDisposable {
   /** Revokes the lease, which deletes its keys. Returns the number of deleted keys. */
   async revoke(options: CallOptions = {}): Promise<number> {
     this.#end();
-    return await this.#holder.revoke(this.id, options);
+    return await this.#context.revoke(this.id, options);
   }
 
   /** Revokes the lease. If that fails, the lease expires after its time to live. */
@@ -116,7 +118,7 @@ export class Lease implements AsyncDisposable {
   #end(): void {
     this.#ended = true;
     this.#cancelTimer();
-    this.#holder.ended(this);
+    this.#context.ended(this);
   }
 
   /**
@@ -129,7 +131,7 @@ export class Lease implements AsyncDisposable {
 
   #renewIn(delayMs: number): void {
     this.#isRenewing = false;
-    this.#cancelTimer = this.#holder.schedule(
+    this.#cancelTimer = this.#context.schedule(
       Math.max(1, Math.min(delayMs, this.remainingMs)),
       () => void this.#renew(),
     );
@@ -137,34 +139,34 @@ export class Lease implements AsyncDisposable {
 
   async #renew(): Promise<void> {
     this.#isRenewing = true;
-    const askedAt = this.#holder.now();
-    const timeoutMs = Math.min(this.remainingMs, TIMEOUT_MS_MAX);
+    const sentAt = this.#context.now();
+    const timeoutMs = Math.min(this.remainingMs, MAX_TIMEOUT_MS);
     if (this.lost.aborted) return;
     try {
-      await this.#holder.renew(this.id, { timeoutMs });
-      this.#askedAt = askedAt;
+      await this.#context.renew(this.id, { timeoutMs });
+      this.#sentAt = sentAt;
       this.#failure = null;
       if (!this.#ended) this.#renewIn(this.#untilRenewalMs);
     } catch (error) {
-      this.#failed(error);
+      this.#onRenewalFailed(error);
     }
   }
 
-  #failed(error: unknown): void {
+  #onRenewalFailed(error: unknown): void {
     if (this.#ended) return;
-    const told = QuorateError.is(error)
+    const failure = QuorateError.is(error)
       ? error
       : new QuorateError('INTERNAL', String(error), { cause: error });
-    if (told.code === 'LEASE_NOT_FOUND') return this.abandon(told);
-    if (!told.retryable || this.remainingMs === 0) {
-      return this.abandon(notRenewed(this.id, told));
+    if (failure.code === 'LEASE_NOT_FOUND') return this.abandon(failure);
+    if (!failure.retryable || this.remainingMs === 0) {
+      return this.abandon(notRenewedError(this.id, failure));
     }
-    this.#failure = told;
-    this.#renewIn(this.ttlMs / AGAIN_PER_TTL);
+    this.#failure = failure;
+    this.#renewIn(this.ttlMs / RETRIES_PER_TTL);
   }
 }
 
-function notRenewed(id: bigint, cause: QuorateError | null): QuorateError {
+function notRenewedError(id: bigint, cause: QuorateError | null): QuorateError {
   const why = cause === null ? 'this program was paused' : cause.message;
   const message = `lease ${id} could not be renewed in time: ${why}`;
   return new QuorateError(cause?.code ?? 'TIMEOUT', message, { cause: cause ?? undefined });

@@ -3,14 +3,14 @@ import type { LeaseInfo, Operation } from '../../wire/messages/client-protocol.t
 import { QuorateError } from '../../wire/errors.ts';
 import { fromFailure } from '../../wire/failures.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
-import { FAREWELL, type Calls } from '../requests/calls.ts';
-import { checkNames, int64, leaseId, wholeNumber } from '../arguments/checked-options.ts';
+import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
+import { checkOptionNames, checkInt64, checkLeaseId, checkInteger } from '../arguments/checked-options.ts';
 import { keyText } from '../arguments/keys.ts';
 import { Lease } from './lease.ts';
-import { loggable } from '../arguments/loggable.ts';
+import { withBigintJson } from '../arguments/bigint-json.ts';
 import type { CallOptions, GrantOptions } from '../arguments/options.ts';
-import { answerOf, replyOf } from '../requests/replies.ts';
-import { resolveWrite, sequenceOf } from '../requests/resolve.ts';
+import { readResponseOf, writeResponseOf } from '../requests/responses.ts';
+import { resolveWrite, parseWriteId } from '../requests/resolve.ts';
 
 /** A lease that the SDK does not renew. It can be passed as the `lease` option of a put. */
 export interface GrantedLease {
@@ -22,7 +22,7 @@ export interface GrantedLease {
 export interface LeaseState {
   readonly id: bigint;
   /** The identity of the client that the lease was granted to, such as `token:ci`. */
-  readonly caller: string;
+  readonly principal: string;
   readonly ttlMs: number;
   /** Time until the lease expires. 0 means that it is due to expire, unless a renewal arrives first. */
   readonly remainingMs: number;
@@ -36,42 +36,47 @@ export interface LeaseDetails extends LeaseState {
 }
 
 const NO_OPTIONS = {};
-/** Timers stand still while the machine sleeps. So `lost` aborts this long after the machine has woken, at the latest. */
+/**
+ * Timers stand still while the machine sleeps. So `lost` aborts this long after the machine has woken, at the latest.
+ */
 const CHECK_EVERY_MS = 250;
 
 export class Leases {
-  readonly #calls: Calls;
-  readonly #kept = new Set<Lease>();
+  readonly #calls: RequestSender;
+  readonly #renewing = new Set<Lease>();
   #cancelCheck: (() => void) | undefined;
-  /** Set when the client starts to close, and resolves when its leases are revoked. While set, `keep` throws CLOSED. */
+  /**
+   * Set when the client starts to close, and resolves when its leases are revoked. While set, `grantRenewed` throws
+   * CLOSED.
+   */
   #ended: Promise<void> | null = null;
   /**
    * The lease grants and revocations in progress. A closing client waits for them, so that it can also revoke a lease
    * that is granted at the last moment.
    */
-  readonly #underWay = new Set<Promise<unknown>>();
+  readonly #pending = new Set<Promise<unknown>>();
 
   /** Internal: programs use `db.leases` instead. */
-  constructor(calls: Calls) {
+  constructor(calls: RequestSender) {
     this.#calls = calls;
     calls.driver.onFailure = (failure) => {
-      for (const lease of this.#kept) lease.abandon(failure);
+      for (const lease of this.#renewing) lease.abandon(failure);
     };
   }
 
   /** Grants a lease and renews it until it is revoked. `db.lease` calls this. */
-  async keep(options: GrantOptions): Promise<Lease> {
-    if (this.#ended !== null) throw closed();
-    return await this.#awaited(this.#granted(options));
+  async grantRenewed(options: GrantOptions): Promise<Lease> {
+    if (this.#ended !== null) throw closedError();
+    return await this.#track(this.#grantUnexpired(options));
   }
 
-  /** Awaits `work` and tracks it meanwhile, so that a closing client (`endAll`) waits for it. */
-  async #awaited<T>(work: Promise<T>): Promise<T> {
-    this.#underWay.add(work);
+  /** Awaits `work` and tracks it meanwhile, so that a closing client (`revokeAll`) waits for it. */
+  async #track<T>(work: Promise<T>): Promise<T> {
+    this.#pending.add(work);
     try {
       return await work;
     } finally {
-      this.#underWay.delete(work);
+      this.#pending.delete(work);
     }
   }
 
@@ -79,58 +84,58 @@ export class Leases {
    * Grants a lease that the SDK renews. If the request takes longer than the lease's time to live, for example during
    * an election, the new lease may already have expired. This method then revokes it and requests another.
    */
-  async #granted(options: GrantOptions): Promise<Lease> {
-    checkNames('grant', options);
+  async #grantUnexpired(options: GrantOptions): Promise<Lease> {
+    checkOptionNames('grant', options);
     const limits = this.#calls.deadline(options);
     for (;;) {
-      const lease = await this.#grantedOnce({ ...options, ...limits() });
+      const lease = await this.#grantOnce({ ...options, ...limits() });
       if (this.#ended !== null) {
-        await farewell(lease);
-        throw closed();
+        await revokeOnClose(lease);
+        throw closedError();
       }
       if (!lease.lost.aborted) return lease;
       await lease.end(limits().timeoutMs);
     }
   }
 
-  async #grantedOnce(options: GrantOptions): Promise<Lease> {
-    const askedAt = this.#calls.driver.instant();
+  async #grantOnce(options: GrantOptions): Promise<Lease> {
+    const sentAt = this.#calls.driver.instant();
     const { id } = await this.grant(options).catch((error: unknown) => {
       // The grant may have been applied despite the error, so revoke the lease in the background. If the revocation
       // fails too, the lease expires by itself.
-      void this.#awaited(Promise.allSettled([this.#forsake(error)]));
+      void this.#track(Promise.allSettled([this.#revokeIfGranted(error)]));
       throw error;
     });
     const lease = new Lease(
-      { id, ttlMs: options.ttlMs, askedAt },
+      { id, ttlMs: options.ttlMs, sentAt },
       {
         now: () => this.#calls.driver.instant(),
         schedule: (delayMs, run) => this.#calls.driver.schedule(delayMs, run),
         renew: (...call) => this.renew(...call),
-        revoke: (...call) => this.#awaited(this.revoke(...call)),
+        revoke: (...call) => this.#track(this.revoke(...call)),
         ended: (ended) => {
-          this.#kept.delete(ended);
-          if (this.#kept.size === 0) this.#cancelCheck?.();
+          this.#renewing.delete(ended);
+          if (this.#renewing.size === 0) this.#cancelCheck?.();
         },
       },
     );
-    this.#kept.add(lease);
-    if (this.#kept.size === 1) this.#checkSoon();
+    this.#renewing.add(lease);
+    if (this.#renewing.size === 1) this.#scheduleClockCheck();
     return lease;
   }
 
   /** Lets each lease compare its clocks. One timer serves all leases. */
-  #checkSoon(): void {
+  #scheduleClockCheck(): void {
     this.#cancelCheck = this.#calls.driver.schedule(CHECK_EVERY_MS, () => {
-      this.#checkSoon();
-      for (const lease of this.#kept) lease.catchUp();
+      this.#scheduleClockCheck();
+      for (const lease of this.#renewing) lease.catchUp();
     });
   }
 
   /** Looks up whether a grant that failed with `error` was applied after all, and if so revokes its lease. */
-  async #forsake(error: unknown): Promise<void> {
+  async #revokeIfGranted(error: unknown): Promise<void> {
     const limits = this.#calls.limits(NO_OPTIONS);
-    const write = await resolveWrite(this.#calls.driver, sequenceOf(error), limits);
+    const write = await resolveWrite(this.#calls.driver, parseWriteId(error), limits);
     const result = write.outcome === 'applied' ? write.result : undefined;
     if (result !== undefined && 'lease' in result) await this.revoke(result.lease);
   }
@@ -139,31 +144,34 @@ export class Leases {
    * Revokes all leases that this client renews. Called when the client closes. The leases' `lost` signals abort, and
    * their keys are deleted at once if the cluster is reachable.
    */
-  async endAll(): Promise<void> {
-    // Run `#endAll` in a microtask, so that `#ended` is set first. `#endAll` aborts the leases' `lost` signals, and a
-    // listener may react by asking for a new lease, which must be refused.
-    this.#ended ??= Promise.resolve().then(() => this.#endAll());
+  async revokeAll(): Promise<void> {
+    // Run `#revokeAll` in a microtask, so that `#ended` is set first. `#revokeAll` aborts the leases' `lost` signals,
+    // and a listener may react by asking for a new lease, which must be refused.
+    this.#ended ??= Promise.resolve().then(() => this.#revokeAll());
     await this.#ended;
   }
 
-  async #endAll(): Promise<void> {
-    const farewells = [...this.#kept].map(farewell);
-    await this.#calls.awaited(Promise.allSettled([...farewells, this.#untilNoneIsUnderWay()]), FAREWELL);
+  async #revokeAll(): Promise<void> {
+    const revocations = [...this.#renewing].map(revokeOnClose);
+    await this.#calls.waitAtMost(
+      Promise.allSettled([...revocations, this.#waitForPending()]),
+      CLEANUP_LIMITS,
+    );
   }
 
   /** Waits until no grant or revocation is in progress. It loops because a failed grant starts a new revocation. */
-  async #untilNoneIsUnderWay(): Promise<void> {
-    while (this.#underWay.size > 0) await Promise.allSettled(this.#underWay);
+  async #waitForPending(): Promise<void> {
+    while (this.#pending.size > 0) await Promise.allSettled(this.#pending);
   }
 
   /** Grants a lease that the SDK does not renew. Use `db.lease` for a lease that is renewed automatically. */
   async grant(options: GrantOptions): Promise<GrantedLease> {
-    checkNames('grant', options);
+    checkOptionNames('grant', options);
     // In the operation, 0 means that the cluster chooses the id.
-    const id = options.id === undefined ? 0n : leaseId('id', options.id);
-    const ttlMs = wholeNumber('ttlMs', options.ttlMs, 1);
-    const answer = await this.#calls.write(options, { type: 'leaseGrant', id, ttlMs });
-    return loggable({ id: replyOf('leaseGrant', answer).lease, ttlMs });
+    const id = options.id === undefined ? 0n : checkLeaseId('id', options.id);
+    const ttlMs = checkInteger('ttlMs', options.ttlMs, 1);
+    const response = await this.#calls.write(options, { type: 'leaseGrant', id, ttlMs });
+    return withBigintJson({ id: writeResponseOf('leaseGrant', response).lease, ttlMs });
   }
 
   /**
@@ -171,51 +179,56 @@ export class Leases {
    * expired or was revoked.
    */
   async renew(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<number> {
-    checkNames('call', options);
-    const operation: Operation = { type: 'leaseRenew', ids: [int64('a lease', lease)] };
+    checkOptionNames('call', options);
+    const operation: Operation = { type: 'leaseRenew', ids: [checkInt64('a lease', lease)] };
     const work = { kind: 'repeat', operation: encodeOperation(operation) } as const;
-    const answer = await this.#calls.driver.call(work, this.#calls.limits(options));
-    const ttlMs = replyOf('leaseRenew', answer).ttlsMs[0] ?? 0;
+    const response = await this.#calls.driver.call(work, this.#calls.limits(options));
+    const ttlMs = writeResponseOf('leaseRenew', response).ttlsMs[0] ?? 0;
     if (ttlMs === 0) throw fromFailure({ code: 'LEASE_NOT_FOUND', lease });
     return ttlMs;
   }
 
   /** Revokes the lease and deletes its keys in one revision. Returns the number of deleted keys. */
   async revoke(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<number> {
-    checkNames('call', options);
-    const answer = await this.#calls.write(options, { type: 'leaseRevoke', id: int64('a lease', lease) });
-    return replyOf('leaseRevoke', answer).deleted;
+    checkOptionNames('call', options);
+    const response = await this.#calls.write(options, {
+      type: 'leaseRevoke',
+      id: checkInt64('a lease', lease),
+    });
+    return writeResponseOf('leaseRevoke', response).deleted;
   }
 
   /** Returns the state and the keys of a lease; undefined if there is no such lease. */
   async get(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<LeaseDetails | undefined> {
-    checkNames('call', options);
-    const query = { type: 'leaseInspect', id: int64('a lease', lease) } as const;
-    const { result } = answerOf('leaseInspect', await this.#calls.read(options, () => query));
-    return result.lease === null ? undefined : loggable({ ...result.lease, keys: result.keys.map(keyText) });
+    checkOptionNames('call', options);
+    const query = { type: 'leaseInspect', id: checkInt64('a lease', lease) } as const;
+    const { result } = readResponseOf('leaseInspect', await this.#calls.read(options, () => query));
+    return result.lease === null
+      ? undefined
+      : withBigintJson({ ...result.lease, keys: result.keys.map(keyText) });
   }
 
   /** Iterates over all leases in the order of their ids. */
   async *list(options: CallOptions = NO_OPTIONS): AsyncGenerator<LeaseState, void, undefined> {
-    checkNames('call', options);
+    checkOptionNames('call', options);
     let after: bigint | null = null;
     for (;;) {
-      const answer = await this.#calls.read(options, () => ({ type: 'leaseList', after, limit: 0 }));
-      const { leases, more }: { leases: readonly LeaseInfo[]; more: boolean } = answerOf(
+      const response = await this.#calls.read(options, () => ({ type: 'leaseList', after, limit: 0 }));
+      const { leases, more }: { leases: readonly LeaseInfo[]; more: boolean } = readResponseOf(
         'leaseList',
-        answer,
+        response,
       ).result;
-      yield* leases.map(loggable);
+      yield* leases.map(withBigintJson);
       after = leases.at(-1)?.id ?? null;
       if (!more || after === null) return;
     }
   }
 }
 
-async function farewell(lease: Lease): Promise<void> {
-  await lease.end(FAREWELL.timeoutMs, closed());
+async function revokeOnClose(lease: Lease): Promise<void> {
+  await lease.end(CLEANUP_LIMITS.timeoutMs, closedError());
 }
 
-function closed(): QuorateError {
+function closedError(): QuorateError {
   return new QuorateError('CLOSED', 'the client was closed');
 }

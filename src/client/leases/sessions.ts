@@ -1,46 +1,46 @@
 /** Lets operators list and close the sessions of all clients. The SDK manages its own session automatically. */
 import type { SessionInfo } from '../../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
-import type { Calls } from '../requests/calls.ts';
-import { checkNames, int64 } from '../arguments/checked-options.ts';
-import { loggable } from '../arguments/loggable.ts';
+import type { RequestSender } from '../requests/request-sender.ts';
+import { checkOptionNames, checkInt64 } from '../arguments/checked-options.ts';
+import { withBigintJson } from '../arguments/bigint-json.ts';
 import type { CallOptions } from '../arguments/options.ts';
-import { answerOf, replyOf } from '../requests/replies.ts';
+import { readResponseOf, writeResponseOf } from '../requests/responses.ts';
 
 /** The state of a session when the cluster answered. */
 export interface SessionState {
   readonly id: bigint;
   /** The identity of the client that opened the session, such as `token:ci`. */
-  readonly caller: string;
+  readonly principal: string;
   readonly ttlMs: number;
   /** Time until the session expires. 0 means that it is due to expire, unless a renewal arrives first. */
   readonly remainingMs: number;
-  /** Number of write replies that the cluster stores for this session, to deduplicate retries. */
-  readonly replyCount: number;
-  readonly replyBytes: number;
+  /** Number of write responses that the cluster stores for this session, to deduplicate retries. */
+  readonly responseCount: number;
+  readonly responseBytes: number;
 }
 
 const NO_OPTIONS = {};
 
 export class Sessions {
-  readonly #calls: Calls;
+  readonly #calls: RequestSender;
 
   /** Internal: programs use `db.sessions` instead. */
-  constructor(calls: Calls) {
+  constructor(calls: RequestSender) {
     this.#calls = calls;
   }
 
   /** Iterates over all sessions in the order of their ids. */
   async *list(options: CallOptions = NO_OPTIONS): AsyncGenerator<SessionState, void, undefined> {
-    checkNames('call', options);
+    checkOptionNames('call', options);
     let after: bigint | null = null;
     for (;;) {
-      const answer = await this.#calls.read(options, () => ({ type: 'sessionList', after, limit: 0 }));
-      const { sessions, more }: { sessions: readonly SessionInfo[]; more: boolean } = answerOf(
+      const response = await this.#calls.read(options, () => ({ type: 'sessionList', after, limit: 0 }));
+      const { sessions, more }: { sessions: readonly SessionInfo[]; more: boolean } = readResponseOf(
         'sessionList',
-        answer,
+        response,
       ).result;
-      yield* sessions.map(loggable);
+      yield* sessions.map(withBigintJson);
       after = sessions.at(-1)?.id ?? null;
       if (!more || after === null) return;
     }
@@ -54,9 +54,12 @@ export class Sessions {
    * writes that were in flight.
    */
   async close(session: bigint, options: CallOptions = NO_OPTIONS): Promise<boolean> {
-    checkNames('call', options);
-    const operation = encodeOperation({ type: 'sessionClose', id: int64('a session', session) });
-    const answer = await this.#calls.driver.call({ kind: 'repeat', operation }, this.#calls.limits(options));
-    return replyOf('sessionClose', answer).closed;
+    checkOptionNames('call', options);
+    const operation = encodeOperation({ type: 'sessionClose', id: checkInt64('a session', session) });
+    const response = await this.#calls.driver.call(
+      { kind: 'repeat', operation },
+      this.#calls.limits(options),
+    );
+    return writeResponseOf('sessionClose', response).closed;
   }
 }

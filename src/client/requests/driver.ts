@@ -1,36 +1,41 @@
 /** Runs the request engine, which does no I/O itself, by connecting it to promises, sockets and one timer. */
 import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';
 import type { ClientLimits } from '../../wire/messages/client-protocol.ts';
-import { SERVER_FRAME_BYTES_MAX } from '../../wire/defaults.ts';
+import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { AbortWatch } from './abort-watch.ts';
 import type { CallLimits } from '../arguments/checked-options.ts';
-import type { Dial } from '../engine/connections.ts';
+import type { DialRequest } from '../engine/connections.ts';
 import { Engine, type EngineOptions, type EngineStatus } from '../engine/engine.ts';
-import { abortedAtOnce, queueFull } from '../engine/state/failures.ts';
-import type { ConnectionId } from '../engine/state/link.ts';
-import type { WatchId, WatchNews, WatchTerms } from '../engine/state/open-watch.ts';
-import type { Frame } from '../engine/state/outbox.ts';
-import { type Answer, settle } from '../engine/state/request.ts';
-import { FAREWELL_MS } from '../engine/rules/timing.ts';
+import { alreadyAbortedError, queueFull } from '../engine/state/failures.ts';
+import type { ConnectionId } from '../engine/state/node-connection.ts';
+import type { WatchId, WatchUpdate, WatchParams } from '../engine/state/open-watch.ts';
+import type { OutgoingFrame } from '../engine/state/frame-batcher.ts';
+import { type ResponseMessage, settle } from '../engine/state/request.ts';
+import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timing.ts';
 import type { WatchStatus } from '../engine/watches.ts';
-import { nameOfWork } from '../engine/rules/work.ts';
-import type { Work } from '../engine/rules/work.ts';
-import { dialled, type Instant, type Platform, type Credentials, type Socket } from './platform.ts';
+import { operationNameOf } from '../engine/rules/request-payload.ts';
+import type { RequestPayload } from '../engine/rules/request-payload.ts';
+import {
+  dial,
+  type ClockReading,
+  type Platform,
+  type ClientCredentials,
+  type ClientSocket,
+} from './platform.ts';
 
 /** The longest delay that `setTimeout` accepts, in milliseconds. */
-const TIMER_MS_MAX = 2 ** 31 - 1;
+const MAX_TIMER_MS = 2 ** 31 - 1;
 
 const NOTHING_TO_RELEASE = (): void => {};
 
 /** A pending request. `cancel` does nothing after the request has succeeded or failed. */
-export interface Call {
-  readonly answer: Promise<Answer>;
+export interface CancellableCall {
+  readonly response: Promise<ResponseMessage>;
   cancel(reason: unknown): void;
 }
 
 /** An open watch. */
-export interface Stream {
+export interface WatchStream {
   /** Reports that the program has read this many bytes of changes, so that flow control lets the node send more. */
   consumed(bytes: number): void;
   /** Ends the watch. */
@@ -39,27 +44,27 @@ export interface Stream {
   status(): WatchStatus | null;
 }
 
-export class Driver {
+export class EngineDriver {
   readonly #platform: Platform;
-  readonly #credentials: Credentials | null;
+  readonly #credentials: ClientCredentials | null;
   readonly #engine: Engine;
-  readonly #sockets = new Map<ConnectionId, Socket>();
-  readonly #streams = new Map<WatchId, (news: WatchNews) => void>();
-  readonly #aborts = new AbortWatch();
+  readonly #sockets = new Map<ConnectionId, ClientSocket>();
+  readonly #streams = new Map<WatchId, (news: WatchUpdate) => void>();
+  readonly #aborts = new AbortListeners();
   /** Called, perhaps several times, after the client has closed itself because of `failure`. */
   onFailure: (failure: QuorateError) => void = () => {};
   #flushPlanned = false;
   /** One rejected promise, shared by all calls that are refused for overload in the same event-loop turn. */
-  #refusal: Promise<never> | null = null;
+  #rejection: Promise<never> | null = null;
   /** Watch notifications that have not been passed to their callbacks yet. */
-  #news: WatchNews[] = [];
+  #updates: WatchUpdate[] = [];
   #cancelTimer: () => void = () => {};
   #timerAt = Infinity;
   #closed: Promise<void> | null = null;
   #lastSocketClosed: (() => void) | null = null;
 
   /** `credentials` are the TLS certificates and the access token; null connects without TLS. */
-  constructor(platform: Platform, options: EngineOptions, credentials: Credentials | null = null) {
+  constructor(platform: Platform, options: EngineOptions, credentials: ClientCredentials | null = null) {
     this.#platform = platform;
     this.#credentials = credentials;
     this.#engine = new Engine(options, platform.random);
@@ -79,7 +84,7 @@ export class Driver {
   }
 
   /** Reads both clocks. */
-  instant(): Instant {
+  instant(): ClockReading {
     return [this.now(), this.#platform.wallNow()];
   }
 
@@ -90,7 +95,7 @@ export class Driver {
 
   /** Starts a timer. The returned function cancels it. */
   schedule(delayMs: number, run: () => void): () => void {
-    return this.#platform.schedule(Math.min(TIMER_MS_MAX, Math.ceil(delayMs)), run);
+    return this.#platform.schedule(Math.min(MAX_TIMER_MS, Math.ceil(delayMs)), run);
   }
 
   status(): EngineStatus {
@@ -104,38 +109,39 @@ export class Driver {
    * While tracing is on, this method always returns null. The engine then refuses each call separately, so that each
    * call appears in the trace.
    */
-  refusal({ timeoutMs }: CallLimits): Promise<never> | null {
+  rejection({ timeoutMs }: CallLimits): Promise<never> | null {
     if (this.#engine.admits(timeoutMs, this.#platform.now()) || this.#platform.trace?.isOn() === true)
       return null;
-    this.#refusal ??= rejected(queueFull());
-    return this.#refusal;
+    this.#rejection ??= handledRejection(queueFull());
+    return this.#rejection;
   }
 
-  /** Sends a request and returns its answer. Unlike `start`, it offers no `cancel`, and so allocates less. */
-  call(work: Work, limits: CallLimits): Promise<Answer> {
+  /** Sends a request and returns its response. Unlike `start`, it offers no `cancel`, and so allocates less. */
+  call(work: RequestPayload, limits: CallLimits): Promise<ResponseMessage> {
     if (limits.signal !== undefined || this.#platform.trace?.isOn() === true)
-      return this.start(work, limits).answer;
-    this.#planFlush();
-    return new Promise<Answer>((resolve, reject) => {
+      return this.start(work, limits).response;
+    this.#scheduleFlush();
+    return new Promise<ResponseMessage>((resolve, reject) => {
       this.#engine.submit(work, limits.timeoutMs, this.#platform.now(), { resolve, reject });
     });
   }
 
-  start(work: Work, limits: CallLimits): Call {
+  start(work: RequestPayload, limits: CallLimits): CancellableCall {
     const { trace } = this.#platform;
     const call = this.#begin(work, limits);
     if (trace?.isOn() !== true) return call;
-    return { ...call, answer: trace.run({ operation: nameOfWork(work) }, () => call.answer) };
+    return { ...call, response: trace.run({ operation: operationNameOf(work) }, () => call.response) };
   }
 
-  #begin(work: Work, { timeoutMs, signal }: CallLimits): Call {
-    if (signal?.aborted === true) return { answer: Promise.reject(abortedAtOnce(signal)), cancel: () => {} };
+  #begin(work: RequestPayload, { timeoutMs, signal }: CallLimits): CancellableCall {
+    if (signal?.aborted === true)
+      return { response: Promise.reject(alreadyAbortedError(signal)), cancel: () => {} };
     let id = 0;
     const cancel = (reason: unknown): void => {
       this.#engine.abort(id, reason);
-      this.#planFlush();
+      this.#scheduleFlush();
     };
-    const answer = new Promise<Answer>((resolve, reject) => {
+    const response = new Promise<ResponseMessage>((resolve, reject) => {
       const release = this.onAbort(signal, cancel);
       id = this.#engine.submit(work, timeoutMs, this.#platform.now(), {
         resolve: (value) => {
@@ -148,8 +154,8 @@ export class Driver {
         },
       });
     });
-    this.#planFlush();
-    return { answer, cancel };
+    this.#scheduleFlush();
+    return { response, cancel };
   }
 
   /** Calls `run` when the signal aborts. The returned function unregisters the callback. */
@@ -161,25 +167,27 @@ export class Driver {
   holdWrites(): () => void {
     const hold = this.#engine.holdWrites();
     return () => {
-      this.#engine.letWritesGo(hold);
-      this.#planFlush();
+      this.#engine.releaseWrites(hold);
+      this.#scheduleFlush();
     };
   }
 
-  /** Opens a watch. `hear` is called with each batch of changes, each progress report, and the final error, if any. */
-  watch(terms: WatchTerms, timeoutMs: number, hear: (news: WatchNews) => void): Stream {
+  /**
+   * Opens a watch. `onUpdate` is called with each batch of changes, each progress report, and the final error, if any.
+   */
+  watch(terms: WatchParams, timeoutMs: number, onUpdate: (news: WatchUpdate) => void): WatchStream {
     const id = this.#engine.watch(terms, timeoutMs, this.#platform.now());
-    this.#streams.set(id, hear);
-    this.#planFlush();
+    this.#streams.set(id, onUpdate);
+    this.#scheduleFlush();
     return {
       consumed: (bytes) => {
         this.#engine.watches.consumed(id, bytes);
-        this.#planFlush();
+        this.#scheduleFlush();
       },
       close: () => {
         this.#streams.delete(id);
         this.#engine.watches.close(id);
-        this.#planFlush();
+        this.#scheduleFlush();
       },
       status: () => this.#engine.watches.status(id, this.#platform.now()),
     };
@@ -187,7 +195,7 @@ export class Driver {
 
   /**
    * Fails all pending requests and watches with CLOSED, and closes the sockets. Resolves when they are closed, or after
-   * `FAREWELL_MS` at the latest.
+   * `CLEANUP_TIMEOUT_MS` at the latest.
    */
   close(): Promise<void> {
     this.#closed ??= this.#close();
@@ -197,10 +205,10 @@ export class Driver {
   async #close(): Promise<void> {
     this.#engine.close();
     this.#flush();
-    this.#tellWatchers();
+    this.#notifyWatchers();
     if (this.#sockets.size === 0) return;
     await new Promise<void>((resolve) => {
-      const cancel = this.#platform.schedule(FAREWELL_MS, resolve);
+      const cancel = this.#platform.schedule(CLEANUP_TIMEOUT_MS, resolve);
       this.#lastSocketClosed = () => {
         cancel();
         resolve();
@@ -208,28 +216,30 @@ export class Driver {
     });
   }
 
-  /** Records that `db.resolve` has found the outcome of a write, so the cluster may drop the write's stored reply. */
+  /**
+   * Records that `db.resolve` has found the outcome of a write, so the cluster may drop the write's stored response.
+   */
   resolved(session: bigint, sequence: number): void {
     this.#engine.resolved(session, sequence);
   }
 
-  #planFlush(): void {
+  #scheduleFlush(): void {
     if (this.#flushPlanned) return;
     this.#flushPlanned = true;
     this.#platform.endOfTurn(() => {
       this.#flushPlanned = false;
       this.#flush();
-      this.#tellWatchers();
+      this.#notifyWatchers();
     });
   }
 
   #flush(): void {
-    this.#refusal = null;
-    const { dials, frames, hangUps, settled, news, warning, wakeAt } = this.#engine.drain(
+    this.#rejection = null;
+    const { dials, frames, closes, settled, news, warning, wakeAt } = this.#engine.drain(
       this.#platform.now(),
     );
     for (const frame of frames) this.#send(frame);
-    for (const connection of hangUps) this.#sockets.get(connection)?.close();
+    for (const connection of closes) this.#sockets.get(connection)?.close();
     for (const dial of dials) this.#dial(dial);
     this.#wakeAt(wakeAt);
     if (warning !== null) this.#platform.warn?.(warning);
@@ -239,32 +249,32 @@ export class Driver {
     if (news.length === 0) return;
     // If some calls have just completed, notify the watchers only at the end of the event-loop turn. The callers can
     // then send their next requests first. Notifying a hundred watchers takes about a millisecond.
-    const callersGoOn = settled.length > 0 || this.#news.length > 0;
-    for (const each of news) this.#news.push(each);
-    if (callersGoOn) this.#planFlush();
-    else this.#tellWatchers();
+    const callersContinue = settled.length > 0 || this.#updates.length > 0;
+    for (const each of news) this.#updates.push(each);
+    if (callersContinue) this.#scheduleFlush();
+    else this.#notifyWatchers();
   }
 
-  #send({ connection, messages }: Frame): void {
+  #send({ connection, messages }: OutgoingFrame): void {
     this.#sockets.get(connection)?.send(encodeClientMessages(messages));
   }
 
-  #tellWatchers(): void {
-    const told = this.#news;
-    this.#news = [];
-    for (const news of told) {
+  #notifyWatchers(): void {
+    const updates = this.#updates;
+    this.#updates = [];
+    for (const news of updates) {
       this.#streams.get(news.watch)?.(news);
       if (news.type === 'ended') this.#streams.delete(news.watch);
     }
   }
 
-  #dial({ connection, address }: Dial): void {
-    const socket = dialled(this.#platform, this.#credentials, address, {
+  #dial({ connection, address }: DialRequest): void {
+    const socket = dial(this.#platform, this.#credentials, address, {
       opened: () => {
         this.#engine.opened(connection);
         this.#flush();
       },
-      stirred: () => this.#engine.stirred(connection, this.#platform.now()),
+      onBytes: () => this.#engine.onBytes(connection, this.#platform.now()),
       frame: (bytes) => this.#received(connection, bytes),
       malformed: (reason) => this.#malformed(connection, reason),
       closed: (reason, code = 'UNAVAILABLE') => {
@@ -278,7 +288,7 @@ export class Driver {
   }
 
   #received(connection: ConnectionId, bytes: Uint8Array): void {
-    const decoded = decodeServerFrame(bytes, { frameBytesMax: SERVER_FRAME_BYTES_MAX });
+    const decoded = decodeServerFrame(bytes, { maxFrameBytes: MAX_SERVER_FRAME_BYTES });
     if (!decoded.ok) return this.#malformed(connection, decoded.reason);
     this.#engine.received(connection, decoded.value, this.#platform.now());
     this.#flush();
@@ -298,7 +308,7 @@ export class Driver {
     this.#cancelTimer();
     this.#timerAt = wakeAt;
     if (wakeAt === Infinity) return;
-    const delayMs = Math.min(TIMER_MS_MAX, Math.max(0, Math.ceil(wakeAt - this.#platform.now())));
+    const delayMs = Math.min(MAX_TIMER_MS, Math.max(0, Math.ceil(wakeAt - this.#platform.now())));
     this.#cancelTimer = this.#platform.schedule(delayMs, () => {
       this.#timerAt = Infinity;
       this.#flush();
@@ -307,8 +317,51 @@ export class Driver {
 }
 
 /** Returns a rejected promise that is marked as handled, so that Node.js reports no unhandled rejection for it. */
-function rejected(refusal: QuorateError): Promise<never> {
-  const promise = Promise.reject(refusal);
+function handledRejection(rejection: QuorateError): Promise<never> {
+  const promise = Promise.reject(rejection);
   promise.catch(() => {});
   return promise;
+}
+
+type OnAbort = (reason: unknown) => void;
+
+interface SharedListener {
+  readonly calls: Set<OnAbort>;
+  readonly listener: () => void;
+}
+
+/**
+ * Shares one listener per AbortSignal among all calls that use the signal, because Node.js warns of a leak when a
+ * signal has more than ten listeners. The listener is removed when the last of these calls has completed.
+ */
+class AbortListeners {
+  readonly #watched = new Map<AbortSignal, SharedListener>();
+
+  /** Calls `onAbort` when the signal aborts. The returned function unregisters the callback. */
+  watch(signal: AbortSignal, onAbort: OnAbort): () => void {
+    const { calls } = this.#watched.get(signal) ?? this.#begin(signal);
+    calls.add(onAbort);
+    return () => {
+      calls.delete(onAbort);
+      if (calls.size === 0) this.#end(signal);
+    };
+  }
+
+  #begin(signal: AbortSignal): SharedListener {
+    const calls = new Set<OnAbort>();
+    const listener = (): void => {
+      for (const onAbort of calls) onAbort(signal.reason);
+    };
+    const watched = { calls, listener };
+    signal.addEventListener('abort', listener, { once: true });
+    this.#watched.set(signal, watched);
+    return watched;
+  }
+
+  #end(signal: AbortSignal): void {
+    const watched = this.#watched.get(signal);
+    if (watched === undefined) return;
+    this.#watched.delete(signal);
+    signal.removeEventListener('abort', watched.listener);
+  }
 }

@@ -27,7 +27,7 @@ export interface Platform {
 }
 
 /** A reading of both clocks. The monotonic one stands still while the machine sleeps, and the other can be set back. */
-export type Instant = readonly [monotonicMs: number, wallMs: number];
+export type ClockReading = readonly [monotonicMs: number, wallMs: number];
 
 export interface CallTrace {
   /** Whether any subscriber is listening. While it returns false, calls are not traced. */
@@ -42,7 +42,7 @@ export interface TracedCall {
 }
 
 /** Credentials for a connection with TLS. */
-export interface Credentials {
+export interface ClientCredentials {
   /** The path of a certificate folder, or the certificates themselves. */
   readonly tls: string | TlsOptions;
   readonly token: string | null;
@@ -56,10 +56,10 @@ export type OpenSocket = (
   url: string,
   subprotocol: string,
   events: SocketEvents,
-  credentials?: Credentials | null,
-) => Socket;
+  credentials?: ClientCredentials | null,
+) => ClientSocket;
 
-export interface Socket {
+export interface ClientSocket {
   /** Sends a frame. Allowed only between `opened` and `closed`. The caller never modifies `frame` afterwards. */
   send(frame: Uint8Array): void;
   /** Closes the socket, in any state. It must not wait long for the peer to confirm. */
@@ -71,7 +71,7 @@ export interface SocketEvents {
   /**
    * Called when any bytes have arrived, even an incomplete frame. Never called in browsers, which cannot detect this.
    */
-  stirred(): void;
+  onBytes(): void;
   /** Called with each complete binary frame. The socket must not reuse or modify `bytes` afterwards. */
   frame(bytes: Uint8Array): void;
   /** Called when the node has sent something other than a binary frame. */
@@ -84,12 +84,12 @@ export interface SocketEvents {
 }
 
 /** Opens a socket. If opening throws, as it does for an invalid address, that is reported as a `closed` event. */
-export function dialled(
+export function dial(
   platform: Platform,
-  credentials: Credentials | null,
+  credentials: ClientCredentials | null,
   address: string,
   events: SocketEvents,
-): Socket {
+): ClientSocket {
   try {
     const scheme = credentials === null ? 'ws' : 'wss';
     return platform.openSocket(`${scheme}://${address}`, CLIENT_SUBPROTOCOL, events, credentials);
@@ -101,13 +101,13 @@ export function dialled(
 }
 
 /** Returns the WebSocket subprotocols to offer: the client protocol, and one that carries the access token, if any. */
-export function offered(subprotocol: string, credentials: Credentials | null): string[] {
+export function offeredSubprotocols(subprotocol: string, credentials: ClientCredentials | null): string[] {
   const token = credentials?.token ?? null;
   return token === null ? [subprotocol] : [subprotocol, `${TOKEN_SUBPROTOCOL}${token}`];
 }
 
 /** Clock and timers of the platform. */
-export interface Timers<Timer> {
+export interface PlatformTimers<Timer> {
   readonly performance: { now(): number };
   readonly setTimeout: (run: () => void, delayMs: number) => Timer;
   readonly clearTimeout: (timer: Timer) => void;
@@ -117,11 +117,11 @@ export interface Timers<Timer> {
  * Builds the clock, timer and random functions of a platform. The timers are captured when the SDK is loaded, so that
  * fake timers in a program's tests do not stall its connections.
  */
-export function platformWith<Timer>({
+export function createBasePlatform<Timer>({
   performance,
   setTimeout,
   clearTimeout,
-}: Timers<Timer>): Pick<Platform, 'now' | 'wallNow' | 'random' | 'schedule' | 'who'> {
+}: PlatformTimers<Timer>): Pick<Platform, 'now' | 'wallNow' | 'random' | 'schedule' | 'who'> {
   return {
     now: () => performance.now(),
     wallNow: Date.now,

@@ -1,21 +1,21 @@
 /** Asks the cluster for the outcome of a write that failed with outcome `unknown`. */
-import type { Reply } from '../../wire/messages/client-protocol.ts';
+import type { OperationResponse } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { fromFailure } from '../../wire/failures.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { CallLimits } from '../arguments/checked-options.ts';
-import type { Driver } from './driver.ts';
-import { loggable } from '../arguments/loggable.ts';
+import type { EngineDriver } from './driver.ts';
+import { withBigintJson } from '../arguments/bigint-json.ts';
 import {
-  counterResult,
-  deleteResult,
+  toIncrementResult,
+  toDeleteResult,
   type DeleteResult,
   type IncrementResult,
-  putResult,
+  toPutResult,
   type PutResult,
-  replyOf,
-} from './replies.ts';
-import { WHOLE_STORE } from '../arguments/view.ts';
+  writeResponseOf,
+} from './responses.ts';
+import { WHOLE_STORE } from '../arguments/keyspace-view.ts';
 
 export type ResolvedWrite =
   /**
@@ -37,53 +37,53 @@ export type ResolvedResult =
   | { readonly succeeded: boolean }
   | { readonly lease: bigint };
 
-export interface SequenceOf {
+export interface WriteId {
   readonly session: bigint;
   readonly sequence: number;
 }
 
 /** Extracts the session and sequence number of a write from its error, or from the error's `details.operation`. */
-export function sequenceOf(operation: unknown): SequenceOf {
+export function parseWriteId(operation: unknown): WriteId {
   const text = QuorateError.is(operation) ? operation.details.operation : operation;
   const match = typeof text === 'string' ? /^(\d{1,19})\/(\d{1,15})$/.exec(text) : null;
   if (match !== null) return { session: BigInt(match[1] ?? ''), sequence: Number(match[2]) };
   // If the write failed because its session is gone, rethrow that error: the outcome can no longer be looked up.
-  if (QuorateError.is(operation) && isForgotten(operation)) throw operation;
+  if (QuorateError.is(operation) && isSessionGone(operation)) throw operation;
   const message = 'only an error with details.operation can be resolved';
   throw new QuorateError('INVALID_ARGUMENT', message);
 }
 
-function isForgotten({ code }: QuorateError): boolean {
+function isSessionGone({ code }: QuorateError): boolean {
   return code === 'SESSION_EXPIRED' || code === 'SESSION_NOT_OWNED';
 }
 
-/** Asks the cluster for the outcome of a write, and then allows the cluster to drop the write's stored reply. */
+/** Asks the cluster for the outcome of a write, and then allows the cluster to drop the write's stored response. */
 export async function resolveWrite(
-  driver: Driver,
-  { session, sequence }: SequenceOf,
+  driver: EngineDriver,
+  { session, sequence }: WriteId,
   limits: CallLimits,
 ): Promise<ResolvedWrite> {
   const operation = encodeOperation({ type: 'resolve', session, sequence });
-  const answer = await driver.call({ kind: 'repeat', operation }, limits);
-  const resolved = resolvedWrite(replyOf('resolve', answer));
+  const response = await driver.call({ kind: 'repeat', operation }, limits);
+  const resolved = toResolvedWrite(writeResponseOf('resolve', response));
   driver.resolved(session, sequence);
   return resolved;
 }
 
-function resolvedWrite({ resolution }: Extract<Reply, { type: 'resolve' }>): ResolvedWrite {
+function toResolvedWrite({ resolution }: Extract<OperationResponse, { type: 'resolve' }>): ResolvedWrite {
   if (resolution.type === 'never') return { outcome: 'not-applied', error: undefined };
-  const { reply } = resolution;
-  if (reply.type === 'failure') return { outcome: 'not-applied', error: fromFailure(reply.failure) };
-  if (reply.type === 'txn' && !reply.succeeded && reply.results.length === 0) {
+  const { response } = resolution;
+  if (response.type === 'failure') return { outcome: 'not-applied', error: fromFailure(response.failure) };
+  if (response.type === 'txn' && !response.succeeded && response.results.length === 0) {
     return { outcome: 'not-applied', error: new QuorateError('CONFLICT', 'its condition did not hold') };
   }
-  return { outcome: 'applied', revision: reply.revision, result: resultOf(reply) };
+  return { outcome: 'applied', revision: response.revision, result: resultOf(response) };
 }
 
-function resultOf(reply: Reply): ResolvedResult | undefined {
-  if (reply.type === 'put') return putResult(reply, WHOLE_STORE);
-  if (reply.type === 'delete') return deleteResult(reply, WHOLE_STORE);
-  if (reply.type === 'increment') return counterResult(reply);
-  if (reply.type === 'txn') return { succeeded: reply.succeeded };
-  return reply.type === 'leaseGrant' ? loggable({ lease: reply.lease }) : undefined;
+function resultOf(response: OperationResponse): ResolvedResult | undefined {
+  if (response.type === 'put') return toPutResult(response, WHOLE_STORE);
+  if (response.type === 'delete') return toDeleteResult(response, WHOLE_STORE);
+  if (response.type === 'increment') return toIncrementResult(response);
+  if (response.type === 'txn') return { succeeded: response.succeeded };
+  return response.type === 'leaseGrant' ? withBigintJson({ lease: response.lease }) : undefined;
 }

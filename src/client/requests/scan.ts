@@ -3,53 +3,57 @@
  * are read at the revision of the first page, so the scan sees a consistent snapshot.
  */
 import type { Bytes, KeyRange, Query } from '../../wire/messages/client-protocol.ts';
-import type { ReadTerms, ScanTerms } from '../arguments/checked-options.ts';
-import type { Call } from './driver.ts';
+import type { CheckedReadOptions, CheckedScanOptions } from '../arguments/checked-options.ts';
+import type { CancellableCall } from './driver.ts';
 import type { Entry } from '../arguments/entry.ts';
-import { asOf, pageOf } from './past.ts';
-import type { Page } from './past.ts';
-import type { View } from '../arguments/view.ts';
+import { queryAtRevision, pageOf } from './historical-reads.ts';
+import type { RecordPage } from './historical-reads.ts';
+import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 
 export interface ScanPlan {
   readonly range: KeyRange;
-  readonly terms: ReadTerms & ScanTerms;
+  readonly terms: CheckedReadOptions & CheckedScanOptions;
   /** Starts the request for one page. */
-  readonly fetch: (query: Query, minRevision: number) => Call;
+  readonly fetch: (query: Query, minRevision: number) => CancellableCall;
 }
 
-interface Fetch {
-  readonly call: Call;
+interface PageFetch {
+  readonly call: CancellableCall;
   readonly at: number | null;
 }
 
 /** Yields the entries of a scan. `plan` is not called until the loop starts, so invalid arguments throw in the loop. */
 export async function* scanPages<Out>(
   plan: () => ScanPlan,
-  view: View<never, Out>,
+  view: KeyspaceView<never, Out>,
 ): AsyncGenerator<Entry<Out>, void, undefined> {
-  for await (const { records } of pagesOf(plan())) for (const record of records) yield view.entry(record);
+  for await (const { records } of fetchPages(plan())) for (const record of records) yield view.entry(record);
 }
 
 /** Yields the pages of a scan, always at least one. Each page is prefetched while the caller reads the previous one. */
-export async function* pagesOf({ range, terms, fetch }: ScanPlan): AsyncGenerator<Page, void, undefined> {
+export async function* fetchPages({
+  range,
+  terms,
+  fetch,
+}: ScanPlan): AsyncGenerator<RecordPage, void, undefined> {
   const { limit, minRevision, atRevision } = terms;
   let left = limit === 0 ? Infinity : limit;
-  let next: Fetch | null = {
+  let next: PageFetch | null = {
     call: fetch(pageQuery(range, terms, left, atRevision), minRevision),
     at: atRevision,
   };
   try {
     while (next !== null) {
-      const page: Page = pageOf(await next.call.answer, next.at);
+      const page: RecordPage = pageOf(await next.call.response, next.at);
       left -= page.records.length;
       next = null;
       if (page.resume !== null && left > 0) {
-        const rest = beyond(range, page.resume, terms.reverse);
+        const rest = remainingRange(range, page.resume, terms.reverse);
         const query = pageQuery(rest, terms, left, page.revision);
         // Pass the scan's revision as `minRevision`, so that a lagging node waits until it has applied that revision.
         next = { call: fetch(query, Math.max(minRevision, page.revision)), at: page.revision };
         // Avoid an unhandled rejection of the prefetch. The loop throws the error when it reaches that page.
-        next.call.answer.catch(() => {});
+        next.call.response.catch(() => {});
       }
       yield page;
     }
@@ -68,11 +72,11 @@ export async function countPages({ range, terms, fetch }: ScanPlan): Promise<num
   let count = 0;
   let rest: KeyRange | null = range;
   while (rest !== null) {
-    const query = asOf(at, { type: 'scan', range: rest, ...COUNT }, terms.filter);
-    const page = pageOf(await fetch(query, Math.max(minRevision, at ?? 0)).answer, at);
+    const query = queryAtRevision(at, { type: 'scan', range: rest, ...COUNT }, terms.filter);
+    const page = pageOf(await fetch(query, Math.max(minRevision, at ?? 0)).response, at);
     count += page.count;
     at = page.revision;
-    rest = page.resume === null ? null : beyond(rest, page.resume, false);
+    rest = page.resume === null ? null : remainingRange(rest, page.resume, false);
   }
   return count;
 }
@@ -81,19 +85,23 @@ const COUNT = { limit: 0, reverse: false, keysOnly: true, countOnly: true } as c
 
 function pageQuery(
   range: KeyRange,
-  { reverse, keysOnly, filter }: ScanTerms,
+  { reverse, keysOnly, filter }: CheckedScanOptions,
   left: number,
   atRevision: number | null,
 ): Query {
   const limit = Number.isFinite(left) ? left : 0;
-  return asOf(atRevision, { type: 'scan', range, limit, reverse, keysOnly, countOnly: false }, filter);
+  return queryAtRevision(
+    atRevision,
+    { type: 'scan', range, limit, reverse, keysOnly, countOnly: false },
+    filter,
+  );
 }
 
 /**
  * Returns the part of a range after `key`, or before `key` if `reverse` is set. The smallest key after `key` is `key`
  * followed by a zero byte.
  */
-function beyond(range: KeyRange, key: Bytes, reverse: boolean): KeyRange {
+function remainingRange(range: KeyRange, key: Bytes, reverse: boolean): KeyRange {
   if (reverse) return { start: range.start, end: new Uint8Array(key) };
   const start = new Uint8Array(key.length + 1);
   start.set(key);

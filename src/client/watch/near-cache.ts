@@ -1,16 +1,15 @@
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { Calls } from '../requests/calls.ts';
-import { checkNames, wholeNumber } from '../arguments/checked-options.ts';
+import type { RequestSender } from '../requests/request-sender.ts';
+import { checkOptionNames, checkInteger } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { WatchStatus } from '../engine/watches.ts';
 import { compareKeys } from '../arguments/keys.ts';
 import type { Key } from '../arguments/keys.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import type { Range } from '../arguments/ranges.ts';
-import type { View } from '../arguments/view.ts';
-import { Condition } from './condition.ts';
-import { Freshness, NEVER } from './freshness.ts';
+import type { KeyspaceView } from '../arguments/keyspace-view.ts';
+import { CacheAgeTracker, NEVER } from './cache-age.ts';
 import type { WatchBatch } from './watch-options.ts';
 import { Watch } from './watch.ts';
 
@@ -25,7 +24,7 @@ export interface CacheOptions extends CallOptions {
 }
 
 const CONFIRM_MS = 1_000;
-const CONFIRM_MS_MIN = 100;
+const MIN_CONFIRM_MS = 100;
 
 /**
  * An in-memory copy of a key range, kept up to date by a watch. Reads send no request, and `ageMs` says how stale the
@@ -33,18 +32,18 @@ const CONFIRM_MS_MIN = 100;
  * the range, and serves the old copy until the reload is complete.
  */
 export class NearCache<Out = Uint8Array> implements AsyncDisposable {
-  readonly #calls: Calls;
-  readonly #view: View<never, Out>;
+  readonly #calls: RequestSender;
+  readonly #view: KeyspaceView<never, Out>;
   readonly #range: Range;
   readonly #bounds: KeyRange;
   readonly #confirmMs: number;
-  readonly #bell = new Condition();
-  readonly #freshness: Freshness;
+  readonly #changed = new ConditionVariable();
+  readonly #age: CacheAgeTracker;
   #entries: Map<string, Entry<Out>> | null = null;
   /** The entries of the snapshot that is being loaded. They replace `#entries` when the last page has arrived. */
-  #coming = new Map<string, Entry<Out>>();
+  #loading = new Map<string, Entry<Out>>();
   /** When the latest snapshot was requested. */
-  #askedAt = NEVER;
+  #requestedAt = NEVER;
   /** The entries sorted by key. Computed on demand, and reset to null by each change. */
   #ordered: readonly Entry<Out>[] | null = null;
   #revision = 0;
@@ -55,22 +54,22 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   #end: QuorateError | null = null;
 
   /** Internal: programs call `db.cache` instead. */
-  constructor(calls: Calls, view: View<never, Out>, range: Range, options: CacheOptions) {
-    checkNames('cache', options);
+  constructor(calls: RequestSender, view: KeyspaceView<never, Out>, range: Range, options: CacheOptions) {
+    checkOptionNames('cache', options);
     this.#calls = calls;
     this.#view = view;
     this.#range = range;
     this.#bounds = view.range(range);
-    this.#confirmMs = wholeNumber('confirmMs', options.confirmMs ?? CONFIRM_MS, CONFIRM_MS_MIN);
-    this.#freshness = new Freshness(calls, this.#bounds.start, this.#confirmMs);
+    this.#confirmMs = checkInteger('confirmMs', options.confirmMs ?? CONFIRM_MS, MIN_CONFIRM_MS);
+    this.#age = new CacheAgeTracker(calls, this.#bounds.start, this.#confirmMs);
   }
 
   /** Starts loading the range, and resolves when the initial load is complete. Called by `db.cache`. */
-  async filled(options: CallOptions): Promise<void> {
+  async load(options: CallOptions): Promise<void> {
     const { timeoutMs, signal } = options;
     void this.#follow(timeoutMs);
     try {
-      await this.holds(1, { timeoutMs, signal });
+      await this.waitFor(1, { timeoutMs, signal });
     } catch (error) {
       this.close();
       throw error;
@@ -86,16 +85,16 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     if (isBehind || compareKeys(bytes, start) < 0) {
       throw new QuorateError('INVALID_ARGUMENT', `"${name}" is not in the range of this cache`);
     }
-    return this.#held().get(name);
+    return this.#loadedEntries().get(name);
   }
 
   get size(): number {
-    return this.#held().size;
+    return this.#loadedEntries().size;
   }
 
   /** Iterates over all entries in key order. All entries are from the same revision. */
   [Symbol.iterator](): Iterator<Entry<Out>> {
-    const held = this.#held();
+    const held = this.#loadedEntries();
     this.#ordered ??= [...held.values()].toSorted((a, b) => compareKeys(a.keyBytes, b.keyBytes));
     return this.#ordered[Symbol.iterator]();
   }
@@ -110,7 +109,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
    * `ageMs` ago. The age grows while the cluster is unreachable, and the program must decide how much it tolerates.
    */
   get ageMs(): number {
-    return this.#freshness.ageMs;
+    return this.#age.ageMs;
   }
 
   /** Returns the status of the watch that updates this cache, including the node that serves it. */
@@ -119,14 +118,14 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   }
 
   /** Resolves when the cache has reached `revision`. Pass the revision of a write to wait until the cache shows it. */
-  async holds(revision: number, options: CallOptions = {}): Promise<void> {
-    checkNames('call', options);
-    wholeNumber('revision', revision, 0);
+  async waitFor(revision: number, options: CallOptions = {}): Promise<void> {
+    checkOptionNames('call', options);
+    checkInteger('revision', revision, 0);
     const { timeoutMs, signal } = this.#calls.limits(options);
     let gaveUp: QuorateError | null = null;
     const giveUp = (error: QuorateError): void => {
       gaveUp = error;
-      this.#bell.ring();
+      this.#changed.notifyAll();
     };
     const aborted = (): void =>
       giveUp(new QuorateError('ABORTED', 'the wait was aborted', { ...NO_EFFECT, cause: signal?.reason }));
@@ -140,7 +139,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
       while (this.#entries === null || this.#revision < revision) {
         if (this.#end !== null) throw this.#end;
         if (gaveUp !== null) throw gaveUp;
-        await this.#bell.rung();
+        await this.#changed.wait();
       }
     } finally {
       cancelTimer();
@@ -157,7 +156,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
       while (seen === this.#changedAt) {
         if (this.#end?.code === 'CLOSED') return;
         if (this.#end !== null) throw this.#end;
-        await this.#bell.rung();
+        await this.#changed.wait();
       }
       seen = this.#changedAt;
       yield seen;
@@ -165,26 +164,26 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   }
 
   close(): void {
-    this.#over(new QuorateError('CLOSED', 'the cache was closed'));
+    this.#closeWith(new QuorateError('CLOSED', 'the cache was closed'));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
   }
 
-  #held(): ReadonlyMap<string, Entry<Out>> {
+  #loadedEntries(): ReadonlyMap<string, Entry<Out>> {
     if (this.#end !== null) throw this.#end;
-    if (this.#entries === null) throw new Error('the cache is not filled yet');
+    if (this.#entries === null) throw new Error('the cache is not loaded yet');
     return this.#entries;
   }
 
-  #over(reason: QuorateError): void {
+  #closeWith(reason: QuorateError): void {
     if (this.#end !== null) return;
     this.#end = reason;
     this.#watch?.close();
-    this.#freshness.close();
+    this.#age.close();
     this.#cancelPause();
-    this.#bell.ring();
+    this.#changed.notifyAll();
   }
 
   /**
@@ -193,16 +192,16 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
    */
   async #follow(fillMs: number | undefined): Promise<void> {
     while (this.#end === null) {
-      this.#coming = new Map();
-      this.#askedAt = this.#calls.driver.instant();
+      this.#loading = new Map();
+      this.#requestedAt = this.#calls.driver.instant();
       this.#watch = new Watch(this.#calls, this.#view, this.#range, {
         from: 'snapshot',
         progress: this.#confirmMs,
         timeoutMs: this.#entries === null ? fillMs : undefined,
       });
       try {
-        for await (const batch of this.#watch) this.#take(batch);
-        this.#over(new QuorateError('CLOSED', 'the client was closed'));
+        for await (const batch of this.#watch) this.#applyBatch(batch);
+        this.#closeWith(new QuorateError('CLOSED', 'the client was closed'));
       } catch (error) {
         await this.#afterFailure(error);
       }
@@ -211,10 +210,10 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
 
   async #afterFailure(error: unknown): Promise<void> {
     if (!QuorateError.is(error))
-      return this.#over(new QuorateError('INTERNAL', String(error), { cause: error }));
+      return this.#closeWith(new QuorateError('INTERNAL', String(error), { cause: error }));
     if (error.code === 'COMPACTED') return;
     // Close the cache if the error is permanent, or if the initial load failed (`db.cache` then rejects).
-    if (!error.retryable || this.#entries === null) return this.#over(error);
+    if (!error.retryable || this.#entries === null) return this.#closeWith(error);
     await new Promise<void>((resolve) => {
       const cancel = this.#calls.driver.schedule(this.#confirmMs, resolve);
       this.#cancelPause = () => {
@@ -224,12 +223,12 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     });
   }
 
-  #take(batch: WatchBatch<Out>): void {
+  #applyBatch(batch: WatchBatch<Out>): void {
     if (batch.type === 'snapshot') {
-      for (const { key, entry } of batch.events) if (entry !== undefined) this.#coming.set(key, entry);
+      for (const { key, entry } of batch.events) if (entry !== undefined) this.#loading.set(key, entry);
       if (!batch.isLast) return;
-      this.#entries = this.#coming;
-      this.#freshness.readAnew(this.#askedAt);
+      this.#entries = this.#loading;
+      this.#age.reloaded(this.#requestedAt);
     } else {
       for (const { key, entry } of batch.events) {
         if (entry === undefined) this.#entries?.delete(key);
@@ -241,9 +240,27 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
       this.#changedAt = batch.revision;
       this.#ordered = null;
     }
-    this.#freshness.reached(batch.revision);
-    this.#bell.ring();
+    this.#age.reached(batch.revision);
+    this.#changed.notifyAll();
   }
 }
 
 const NO_EFFECT = { outcome: 'not-applied' } as const;
+
+/** An async condition variable: `notifyAll` wakes all waiters, and each then checks its own condition again. */
+class ConditionVariable {
+  #waiting: (() => void)[] = [];
+
+  notifyAll(): void {
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    for (const wake of waiting) wake();
+  }
+
+  /** Resolves at the next call of `notifyAll`. */
+  async wait(): Promise<void> {
+    await new Promise<void>((resolve) => {
+      this.#waiting.push(resolve);
+    });
+  }
+}

@@ -1,7 +1,13 @@
 /** The options of a watch, and the types of the batches and events that it yields. */
 import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { checkNames, flag, shown, TIMEOUT_MS_MAX, wholeNumber } from '../arguments/checked-options.ts';
+import {
+  checkOptionNames,
+  checkBoolean,
+  describeValue,
+  MAX_TIMEOUT_MS,
+  checkInteger,
+} from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { WATCH_PROGRESS_MS } from '../engine/rules/timing.ts';
 
@@ -94,26 +100,29 @@ export interface CheckedWatchOptions {
   readonly filter: WatchFilter;
   readonly previous: boolean;
   readonly progressMs: number;
-  readonly tellsProgress: boolean;
+  readonly yieldsProgress: boolean;
 }
 
 const FILTERS: ReadonlySet<unknown> = new Set<WatchFilter>(['all', 'puts', 'deletes']);
-const PROGRESS_MS_MIN = 100;
+const MIN_PROGRESS_MS = 100;
 
-export function watchOptions(options: WatchOptions): CheckedWatchOptions {
-  checkNames('watch', options);
+export function checkWatchOptions(options: WatchOptions): CheckedWatchOptions {
+  checkOptionNames('watch', options);
   const { from, filter = 'all', progress = false } = options;
   if (!FILTERS.has(filter)) {
-    throw new QuorateError('INVALID_ARGUMENT', `filter is 'all', 'puts' or 'deletes', not ${shown(filter)}`);
+    throw new QuorateError(
+      'INVALID_ARGUMENT',
+      `filter is 'all', 'puts' or 'deletes', not ${describeValue(filter)}`,
+    );
   }
   const progressMs =
-    typeof progress === 'boolean' ? WATCH_PROGRESS_MS : wholeNumber('progress', progress, PROGRESS_MS_MIN);
+    typeof progress === 'boolean' ? WATCH_PROGRESS_MS : checkInteger('progress', progress, MIN_PROGRESS_MS);
   return {
-    from: from === undefined ? 'now' : from === 'snapshot' ? from : wholeNumber('from', from, 1),
+    from: from === undefined ? 'now' : from === 'snapshot' ? from : checkInteger('from', from, 1),
     filter,
-    previous: flag('previous', options.previous, false),
-    // Cap the progress interval, because a node closes the connection if the interval exceeds `TIMEOUT_MS_MAX`.
-    progressMs: Math.min(progressMs, TIMEOUT_MS_MAX),
-    tellsProgress: progress !== false,
+    previous: checkBoolean('previous', options.previous, false),
+    // Cap the progress interval, because a node closes the connection if the interval exceeds `MAX_TIMEOUT_MS`.
+    progressMs: Math.min(progressMs, MAX_TIMEOUT_MS),
+    yieldsProgress: progress !== false,
   };
 }

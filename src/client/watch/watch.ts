@@ -1,38 +1,38 @@
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { WatchEvent as WireEvent } from '../../wire/messages/watch-events.ts';
-import type { Calls } from '../requests/calls.ts';
-import { type CallLimits, readTerms, scanTerms } from '../arguments/checked-options.ts';
-import type { Stream } from '../requests/driver.ts';
-import type { WatchNews } from '../engine/state/open-watch.ts';
+import type { WireWatchEvent as WireEvent } from '../../wire/messages/watch-events.ts';
+import type { RequestSender } from '../requests/request-sender.ts';
+import { type CallLimits, checkReadOptions, checkScanOptions } from '../arguments/checked-options.ts';
+import type { WatchStream } from '../requests/driver.ts';
+import type { WatchUpdate } from '../engine/state/open-watch.ts';
 import type { WatchStatus } from '../engine/watches.ts';
 import type { Key } from '../arguments/keys.ts';
-import type { Page } from '../requests/past.ts';
+import type { RecordPage } from '../requests/historical-reads.ts';
 import type { Range } from '../arguments/ranges.ts';
-import { pagesOf } from '../requests/scan.ts';
-import type { View } from '../arguments/view.ts';
-import { Feed } from './feed.ts';
+import { fetchPages } from '../requests/scan.ts';
+import type { KeyspaceView } from '../arguments/keyspace-view.ts';
+import { AsyncQueue } from './async-queue.ts';
 import {
   type CheckedWatchOptions,
   type WatchBatch,
   type WatchEvent,
-  watchOptions,
+  checkWatchOptions,
   type WatchOptions,
 } from './watch-options.ts';
 
-interface Plan extends CheckedWatchOptions {
+interface WatchPlan extends CheckedWatchOptions {
   readonly range: KeyRange;
   readonly limits: CallLimits;
 }
 
-interface Beginning {
-  readonly plan: Plan;
+interface WatchStart {
+  readonly plan: WatchPlan;
   /** The first revision whose changes are reported. */
   readonly from: number;
-  readonly snapshot: { readonly first: Page; readonly rest: AsyncIterable<Page> } | null;
+  readonly snapshot: { readonly first: RecordPage; readonly rest: AsyncIterable<RecordPage> } | null;
 }
 
-interface Told<Out> {
+interface QueuedBatch<Out> {
   readonly batch: WatchBatch<Out>;
   /** The batch's encoded size. Once the program has read the batch, the node may send this many more bytes. */
   readonly bytes: number;
@@ -47,26 +47,31 @@ interface Told<Out> {
  * error when the client is closed or the watch's signal aborts. It throws COMPACTED if the next revision was compacted.
  */
 export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, AsyncDisposable {
-  readonly #calls: Calls;
-  readonly #view: View<never, Out>;
-  readonly #feed = new Feed<Told<Out>>();
-  readonly #over = new AbortController();
-  readonly #beginning: Promise<Beginning>;
+  readonly #calls: RequestSender;
+  readonly #view: KeyspaceView<never, Out>;
+  readonly #queue = new AsyncQueue<QueuedBatch<Out>>();
+  readonly #closed = new AbortController();
+  readonly #started: Promise<WatchStart>;
   readonly #batches: AsyncGenerator<WatchBatch<Out>, void, undefined>;
   /** Whether the client was already closed when the watch was created. If so, the loop throws CLOSED. */
-  readonly #isTooLate: boolean;
-  #stream: Stream | null = null;
+  readonly #wasClientClosed: boolean;
+  #stream: WatchStream | null = null;
   #revision = 0;
   #release: () => void = () => {};
 
   /** Internal: programs call `db.watch` instead. */
-  constructor(calls: Calls, view: View<never, Out>, target: Key | Range, options: WatchOptions) {
+  constructor(
+    calls: RequestSender,
+    view: KeyspaceView<never, Out>,
+    target: Key | Range,
+    options: WatchOptions,
+  ) {
     this.#calls = calls;
     this.#view = view;
-    this.#isTooLate = calls.driver.isClosed;
-    this.#beginning = this.#begin(target, options);
-    // Avoid an unhandled rejection. If the start fails, the loop and `begun()` report the error.
-    this.#beginning.catch(() => {});
+    this.#wasClientClosed = calls.driver.isClosed;
+    this.#started = this.#begin(target, options);
+    // Avoid an unhandled rejection. If the start fails, the loop and `started()` report the error.
+    this.#started.catch(() => {});
     this.#batches = this.#run();
   }
 
@@ -74,8 +79,8 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
    * Resolves, once the watch has started, with the first revision whose changes it reports. The watch reports the
    * changes of that revision and of all later revisions. Rejects if the watch could not start.
    */
-  async begun(): Promise<number> {
-    return (await this.#beginning).from;
+  async started(): Promise<number> {
+    return (await this.#started).from;
   }
 
   /** Returns which node serves the watch, how long it has done so, and the last revision that was fully received. */
@@ -85,11 +90,11 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
 
   /** Closes the watch and ends its loop, even if the loop is waiting for a batch. */
   close(): void {
-    if (this.#over.signal.aborted) return;
-    this.#over.abort();
+    if (this.#closed.signal.aborted) return;
+    this.#closed.abort();
     this.#release();
     this.#stream?.close();
-    this.#feed.stop();
+    this.#queue.stop();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -108,61 +113,65 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
     };
   }
 
-  async #begin(target: Key | Range, options: WatchOptions): Promise<Beginning> {
-    const checked = watchOptions(options);
+  async #begin(target: Key | Range, options: WatchOptions): Promise<WatchStart> {
+    const checked = checkWatchOptions(options);
     const { timeoutMs } = this.#calls.limits(options);
-    const limits = { timeoutMs, signal: this.#over.signal };
+    const limits = { timeoutMs, signal: this.#closed.signal };
     const plan = { ...checked, range: this.#view.target(target), limits };
-    if (options.signal !== undefined) this.#endWith(options.signal);
+    if (options.signal !== undefined) this.#closeOnAbort(options.signal);
     if (plan.from === 'snapshot') return await this.#beginSnapshot(plan);
     const { start } = plan.range;
-    const from = plan.from === 'now' ? (await this.#calls.presentBeforeWrites(start, limits)) + 1 : plan.from;
+    const from =
+      plan.from === 'now' ? (await this.#calls.readRevisionBeforeWrites(start, limits)) + 1 : plan.from;
     this.#open(plan, from);
     return { plan, from, snapshot: null };
   }
 
-  #endWith(signal: AbortSignal): void {
+  #closeOnAbort(signal: AbortSignal): void {
     if (signal.aborted) this.close();
     else this.#release = this.#calls.driver.onAbort(signal, () => this.close());
   }
 
-  async #beginSnapshot(plan: Plan): Promise<Beginning> {
-    const rest = pagesOf({
+  async #beginSnapshot(plan: WatchPlan): Promise<WatchStart> {
+    const rest = fetchPages({
       range: plan.range,
-      terms: { ...readTerms({}), ...scanTerms({}) },
+      terms: { ...checkReadOptions({}), ...checkScanOptions({}) },
       fetch: (query, minRevision) => this.#calls.startRead({ minRevision }, query, plan.limits),
     });
     const { value: first } = await rest.next();
-    if (first === undefined) throw new Error('a scan has at least one page');
+    if (first === undefined) throw new Error('the scan returned no page');
     return { plan, from: first.revision + 1, snapshot: { first, rest } };
   }
 
-  #open(plan: Plan, from: number, timeoutMs = plan.limits.timeoutMs): void {
-    if (this.#over.signal.aborted) return;
-    const { range, filter, previous, progressMs, tellsProgress } = plan;
+  #open(plan: WatchPlan, from: number, timeoutMs = plan.limits.timeoutMs): void {
+    if (this.#closed.signal.aborted) return;
+    const { range, filter, previous, progressMs, yieldsProgress } = plan;
     const terms = { range, from, filter, previous, progressMs };
-    this.#stream = this.#calls.driver.watch(terms, timeoutMs, (news) => this.#hear(news, tellsProgress));
+    this.#stream = this.#calls.driver.watch(terms, timeoutMs, (news) => this.#enqueue(news, yieldsProgress));
   }
 
   /**
    * Queues changes, progress or an error for the program's `for await` loop. Events are copied at once, so that they do
    * not keep the received network frame in memory.
    */
-  #hear(news: WatchNews, tellsProgress: boolean): void {
+  #enqueue(news: WatchUpdate, tellsProgress: boolean): void {
     switch (news.type) {
       case 'ended':
-        return this.#feed.fail(news.error);
+        return this.#queue.fail(news.error);
       case 'changes': {
         const { revision, bytes } = news;
         const events = news.events.map((event) => this.#event(event));
-        return this.#feed.push({ batch: { type: 'changes', revision, events }, bytes });
+        return this.#queue.push({ batch: { type: 'changes', revision, events }, bytes });
       }
       case 'progress': {
         if (!tellsProgress) return;
-        const told = { batch: { type: 'progress', revision: news.revision, events: [] }, bytes: 0 } as const;
+        const queued = {
+          batch: { type: 'progress', revision: news.revision, events: [] },
+          bytes: 0,
+        } as const;
         // Replace an unread progress batch instead of queueing another, because only the newest one matters.
-        if (this.#feed.last?.batch.type === 'progress') this.#feed.replaceLast(told);
-        else this.#feed.push(told);
+        if (this.#queue.last?.batch.type === 'progress') this.#queue.replaceLast(queued);
+        else this.#queue.push(queued);
       }
     }
   }
@@ -178,11 +187,11 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
 
   async *#run(): AsyncGenerator<WatchBatch<Out>, void, undefined> {
     try {
-      const { plan, from, snapshot } = await this.#beginning;
+      const { plan, from, snapshot } = await this.#started;
       if (snapshot !== null) {
         yield this.#snapshotBatch(snapshot.first);
         for await (const page of snapshot.rest) {
-          if (this.#over.signal.aborted) return;
+          if (this.#closed.signal.aborted) return;
           yield this.#snapshotBatch(page);
         }
         // Subscribe to the changes after the snapshot, without a timeout. The option `timeoutMs` limits only the start
@@ -190,22 +199,22 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
         this.#open(plan, from, Infinity);
       }
       for (;;) {
-        const told = await this.#feed.next();
-        if (told === undefined) return;
-        this.#stream?.consumed(told.bytes);
-        this.#revision = told.batch.revision;
-        yield told.batch;
+        const queued = await this.#queue.next();
+        if (queued === undefined) return;
+        this.#stream?.consumed(queued.bytes);
+        this.#revision = queued.batch.revision;
+        yield queued.batch;
       }
     } catch (error) {
       // Swallow the error if the program has closed the watch, or has closed the client while the watch was open.
-      const isClosed = QuorateError.is(error) && error.code === 'CLOSED' && !this.#isTooLate;
-      if (!this.#over.signal.aborted && !isClosed) throw error;
+      const isClosed = QuorateError.is(error) && error.code === 'CLOSED' && !this.#wasClientClosed;
+      if (!this.#closed.signal.aborted && !isClosed) throw error;
     } finally {
       this.close();
     }
   }
 
-  #snapshotBatch({ records, revision, resume }: Page): WatchBatch<Out> {
+  #snapshotBatch({ records, revision, resume }: RecordPage): WatchBatch<Out> {
     const events = records.map((record) => {
       const entry = this.#view.entry(record);
       return { type: 'put', key: entry.key, entry, previous: undefined } as const;

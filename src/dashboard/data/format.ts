@@ -7,35 +7,41 @@ const DAY = 24 * HOUR;
 const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'] as const;
 
 /** Formats a duration with its two largest units: `4 min 12 s`, `3 d 2 h`. */
-export function duration(ms: number): string {
+export function formatDuration(ms: number): string {
   if (ms < MINUTE) return `${Math.max(0, Math.floor(ms / SECOND))} s`;
-  if (ms < HOUR) return parts(ms, MINUTE, 'min', SECOND, 's');
-  if (ms < DAY) return parts(ms, HOUR, 'h', MINUTE, 'min');
-  return parts(ms, DAY, 'd', HOUR, 'h');
+  if (ms < HOUR) return formatTwoUnits(ms, MINUTE, 'min', SECOND, 's');
+  if (ms < DAY) return formatTwoUnits(ms, HOUR, 'h', MINUTE, 'min');
+  return formatTwoUnits(ms, DAY, 'd', HOUR, 'h');
 }
 
-function parts(ms: number, large: number, largeName: string, small: number, smallName: string): string {
+function formatTwoUnits(
+  ms: number,
+  large: number,
+  largeName: string,
+  small: number,
+  smallName: string,
+): string {
   const rest = Math.floor((ms % large) / small);
   return `${Math.floor(ms / large)} ${largeName}${rest === 0 ? '' : ` ${rest} ${smallName}`}`;
 }
 
 /** Formats a short duration: `250 ms`, or `1.5 s` from one second on. */
-export function milliseconds(ms: number): string {
+export function formatMilliseconds(ms: number): string {
   return ms < SECOND ? `${ms} ms` : `${Number((ms / SECOND).toFixed(1))} s`;
 }
 
-export function count(number: number): string {
+export function formatCount(number: number): string {
   return number.toLocaleString('en');
 }
 
 /** Formats a size in the largest binary unit, rounded down: `3 GiB`. */
-export function bytes(number: number): string {
+export function formatBytes(number: number): string {
   const power = Math.min(UNITS.length - 1, Math.floor(Math.log2(Math.max(1, number)) / 10));
   return `${Math.floor(number / 1_024 ** power)} ${UNITS[power] ?? ''}`;
 }
 
 /** Joins names as in a sentence: `a`, `a and b`, `a, b and c`. */
-export function list(names: readonly string[]): string {
+export function formatList(names: readonly string[]): string {
   const last = names.at(-1) ?? '';
   return names.length < 2 ? last : `${names.slice(0, -1).join(', ')} and ${last}`;
 }

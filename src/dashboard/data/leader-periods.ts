@@ -1,8 +1,8 @@
 /** Reconstructs from the nodes' events which node was the leader at which time. */
-import { numberOf, textOf } from './json.ts';
-import type { NodeEvent } from './past-report.ts';
+import { asNumber, asString } from './json.ts';
+import type { NodeEvent } from './events-report.ts';
 
-export interface Reign {
+export interface LeaderPeriod {
   readonly leader: string;
   readonly term: number;
   readonly from: number;
@@ -15,13 +15,13 @@ export interface Reign {
  */
 const SAME_CAUSE_MS = 2_000;
 
-interface Begun {
+interface OpenLeaderPeriod {
   readonly leader: string;
   from: number;
   /** Maps each node to the time when it lost contact with this leader. The entry is deleted if the contact returns. */
   readonly lostAt: Map<string, number>;
   /** When the leader began to transfer its leadership; null if it did not. */
-  handedOverAt: number | null;
+  transferredAt: number | null;
 }
 
 /**
@@ -35,35 +35,39 @@ interface Begun {
  *   n3 reports   n1 leads ── lost (isolated) ─────────────── n2 leads ──►
  *   periods      [ n1, term 1                   ]      [ n2, term 2
  */
-export function reignsIn(events: readonly NodeEvent[], present: Omit<Reign, 'to'> | null): readonly Reign[] {
-  const begun = new Map<number, Begun>();
+export function toLeaderPeriods(
+  events: readonly NodeEvent[],
+  present: Omit<LeaderPeriod, 'to'> | null,
+): readonly LeaderPeriod[] {
+  const byTerm = new Map<number, OpenLeaderPeriod>();
   for (const { node, at, about } of events) {
-    const leader = textOf(about['leader']);
-    const term = numberOf(about['term']);
+    const leader = asString(about['leader']);
+    const term = asNumber(about['term']);
     if (leader === '' || term === null) continue;
-    const reign = begun.get(term) ?? { leader, from: at, lostAt: new Map(), handedOverAt: null };
-    begun.set(term, reign);
-    if (about['event'] === 'leader-lost') reign.lostAt.set(node, at);
-    else if (about['event'] === 'leader-handover') reign.handedOverAt ??= at;
-    else reign.lostAt.delete(node);
+    const period = byTerm.get(term) ?? { leader, from: at, lostAt: new Map(), transferredAt: null };
+    byTerm.set(term, period);
+    if (about['event'] === 'leader-lost') period.lostAt.set(node, at);
+    else if (about['event'] === 'leader-transfer') period.transferredAt ??= at;
+    else period.lostAt.delete(node);
   }
   if (present !== null) {
-    const reign = begun.get(present.term);
-    if (reign === undefined) begun.set(present.term, { ...present, lostAt: new Map(), handedOverAt: null });
-    else reign.from = Math.min(reign.from, present.from);
+    const period = byTerm.get(present.term);
+    if (period === undefined)
+      byTerm.set(present.term, { ...present, lostAt: new Map(), transferredAt: null });
+    else period.from = Math.min(period.from, present.from);
   }
-  const inOrder = [...begun].toSorted(([a], [b]) => a - b);
-  return inOrder.map(([term, reign], place) => {
+  const inOrder = [...byTerm].toSorted(([a], [b]) => a - b);
+  return inOrder.map(([term, reign], index) => {
     const { leader, from } = reign;
-    const next = inOrder[place + 1]?.[1].from ?? null;
+    const next = inOrder[index + 1]?.[1].from ?? null;
     if (next === null && present?.term === term) return { leader, term, from, to: null };
-    return { leader, term, from, to: endOf(reign, next) };
+    return { leader, term, from, to: periodEndOf(reign, next) };
   });
 }
 
 /** Returns when a period of leadership ended. `next` is when the next leader took over; null if there is none yet. */
-function endOf({ lostAt, handedOverAt }: Begun, next: number | null): number | null {
-  if (handedOverAt !== null) return Math.min(handedOverAt, next ?? handedOverAt);
+function periodEndOf({ lostAt, transferredAt }: OpenLeaderPeriod, next: number | null): number | null {
+  if (transferredAt !== null) return Math.min(transferredAt, next ?? transferredAt);
   const losses = [...lostAt.values()].filter((at) => next === null || at <= next).toSorted((a, b) => b - a);
   let end = losses[0] ?? next;
   for (const at of losses) if (end !== null && end - at < SAME_CAUSE_MS) end = at;

@@ -1,8 +1,8 @@
 /** Calculates the throughput and latency of the whole cluster from the counters of each node. */
-import type { LoadSample } from './past-report.ts';
+import type { LoadSample } from './events-report.ts';
 
 /** The request rates and latencies of the whole cluster over time. */
-export interface Load {
+export interface LoadSeries {
   /** Reads per second, for time steps of equal length, oldest first. */
   readonly reads: readonly number[];
   readonly writes: readonly number[];
@@ -14,46 +14,46 @@ export interface Load {
   readonly p99: readonly (number | null)[];
 }
 
-export function loadIn(
+export function toLoadSeries(
   samples: readonly LoadSample[],
   bucketsMs: readonly number[],
   { from, to, steps }: { readonly from: number; readonly to: number; readonly steps: number },
-): Load {
+): LoadSeries {
   const stepMs = (to - from) / steps;
-  const places = Array.from({ length: steps }, () => ({ reads: [0], writes: [0] }));
+  const stepCounts = Array.from({ length: steps }, () => ({ reads: [0], writes: [0] }));
   for (const sample of samples) {
     const first = Math.max(0, Math.floor((sample.from - from) / stepMs));
     const last = Math.min(steps - 1, Math.floor((sample.to - from) / stepMs));
     for (let at = first; at <= last; at += 1) {
-      const place = places[at];
-      const share = shareOf(sample, from + at * stepMs, stepMs);
-      if (place === undefined || share <= 0) continue;
-      add(place.reads, sample.reads, share);
-      add(place.writes, sample.writes, share);
+      const entry = stepCounts[at];
+      const share = overlapFraction(sample, from + at * stepMs, stepMs);
+      if (entry === undefined || share <= 0) continue;
+      add(entry.reads, sample.reads, share);
+      add(entry.writes, sample.writes, share);
     }
   }
-  const all = places.map(({ reads, writes }) => {
+  const all = stepCounts.map(({ reads, writes }) => {
     const both = [...reads];
     add(both, writes, 1);
     return both;
   });
   return {
-    reads: places.map(({ reads }) => sum(reads) / (stepMs / 1_000)),
-    writes: places.map(({ writes }) => sum(writes) / (stepMs / 1_000)),
+    reads: stepCounts.map(({ reads }) => sum(reads) / (stepMs / 1_000)),
+    writes: stepCounts.map(({ writes }) => sum(writes) / (stepMs / 1_000)),
     p50: all.map((counts) => quantile(counts, 0.5, bucketsMs)),
     p99: all.map((counts) => quantile(counts, 0.99, bucketsMs)),
   };
 }
 
 /** Returns the fraction of a sample's interval that lies in the given time step. A sample may span several steps. */
-function shareOf({ from, to }: LoadSample, start: number, stepMs: number): number {
+function overlapFraction({ from, to }: LoadSample, start: number, stepMs: number): number {
   const within = Math.min(to, start + stepMs) - Math.max(from, start);
   return within / Math.max(1, to - from);
 }
 
 function add(counts: number[], more: readonly number[], share: number): void {
-  more.forEach((each, place) => {
-    counts[place] = (counts[place] ?? 0) + each * share;
+  more.forEach((each, entry) => {
+    counts[entry] = (counts[entry] ?? 0) + each * share;
   });
 }
 
@@ -70,6 +70,6 @@ export function quantile(
   const wanted = sum(counts) * part;
   if (wanted <= 0) return null;
   let reached = 0;
-  const place = counts.findIndex((each) => (reached += each) >= wanted - 1e-9);
-  return bucketsMs[place] ?? Number.POSITIVE_INFINITY;
+  const entry = counts.findIndex((each) => (reached += each) >= wanted - 1e-9);
+  return bucketsMs[entry] ?? Number.POSITIVE_INFINITY;
 }

@@ -1,7 +1,7 @@
 /** Charts of request rate and latency. Dragging over a chart zooms in, and a double click resets the zoom. */
 import uPlot from 'uplot';
-import type { Span, Timeline } from './timeline-view.ts';
-import { count, milliseconds, roundUp } from '../data/format.ts';
+import type { TimeSpan, Timeline } from './timeline-view.ts';
+import { formatCount, formatMilliseconds, roundUp } from '../data/format.ts';
 
 const HEIGHT = 130;
 /** The uPlot sync key. Charts with the same key share their cursor. */
@@ -11,7 +11,7 @@ const NOW_STEPS = 5;
 /** The range of the logarithmic latency axis, in milliseconds. */
 const LATENCY_MS = [1, 10_000] as const;
 
-interface Look {
+interface ChartSpec {
   readonly title: string;
   readonly lines: readonly [string, string];
   readonly text: (value: number) => string;
@@ -20,16 +20,16 @@ interface Look {
   readonly splits?: number[];
 }
 
-const RATES: Look = {
+const RATES: ChartSpec = {
   title: 'Requests a second',
   lines: ['reads', 'writes'],
-  text: (value) => count(Math.round(value)),
+  text: (value) => formatCount(Math.round(value)),
   scale: { range: (_, __, max) => [0, roundUp(max)] },
 };
-const LATENCIES: Look = {
+const LATENCIES: ChartSpec = {
   title: 'Time to answer',
   lines: ['p50', 'p99'],
-  text: milliseconds,
+  text: formatMilliseconds,
   // `distr: 3` is a logarithmic scale. uPlot declares an enum for it, but does not export it at run time.
   // oxlint-disable-next-line typescript/no-unsafe-enum-assignment
   scale: { distr: 3, range: [...LATENCY_MS] },
@@ -42,7 +42,7 @@ export class Charts {
   readonly #changed: () => void;
   #changes: readonly number[] = [];
   /** The part of the time axis that the user has zoomed into; null if the whole axis is shown. */
-  #zoom: Span | null = null;
+  #zoom: TimeSpan | null = null;
 
   /** `changed` is called when the user zooms in or resets the zoom. */
   constructor(parent: HTMLElement, changed: () => void) {
@@ -55,7 +55,7 @@ export class Charts {
   }
 
   /** Draws the timeline, and returns the part of the time axis that is visible. */
-  show({ span, times, rates, latencies, changes }: Timeline): Span {
+  show({ span, times, rates, latencies, changes }: Timeline): TimeSpan {
     this.#changes = changes;
     if (this.#zoom !== null && this.#zoom.from < span.from) this.#zoom = null;
     const shown = this.#zoom ?? span;
@@ -80,10 +80,10 @@ export class Charts {
     return [this.#rates, this.#latencies];
   }
 
-  #chart(parent: HTMLElement, { title, lines, text, scale, splits }: Look): uPlot {
+  #chart(parent: HTMLElement, { title, lines, text, scale, splits }: ChartSpec): uPlot {
     const axis = {
-      stroke: colour('--quiet'),
-      grid: { stroke: colour('--edge'), width: 1 },
+      stroke: cssColourGetter('--quiet'),
+      grid: { stroke: cssColourGetter('--edge'), width: 1 },
       ticks: { show: false },
     };
     return new uPlot(
@@ -98,23 +98,23 @@ export class Charts {
             size: 24,
             space: 110,
             incrs: [1, 5, 10, 30, 60],
-            values: (_, seconds) => seconds.map(clockOf),
+            values: (_, seconds) => seconds.map(formatClockTime),
           },
           {
             ...axis,
-            size: gutter(),
+            size: gutterPixels(),
             ...(splits === undefined ? {} : { splits: () => splits, filter: (_, values) => values }),
             values: (_, values) => values.map((value) => (value === null ? '' : text(value))),
           },
         ],
         series: [
-          { label: title, value: (_, second) => (second === null ? 'now' : clockOf(second)) },
+          { label: title, value: (_, second) => (second === null ? 'now' : formatClockTime(second)) },
           ...lines.map((label, line) => ({
             label,
-            stroke: colour(line === 0 ? '--first' : '--second'),
+            stroke: cssColourGetter(line === 0 ? '--first' : '--second'),
             width: 1.75,
             value: (chart: uPlot, value: number | null, series: number, step: number | null) =>
-              shownValue(step === null ? latest(chart.data[series] ?? []) : value, text),
+              formatLegendValue(step === null ? recentAverage(chart.data[series] ?? []) : value, text),
           })),
         ],
         cursor: {
@@ -134,13 +134,13 @@ export class Charts {
     const { left, width } = chart.select;
     if (width === 0) return;
     const [from, to] = [left, left + width].map(
-      (place) => 1_000 * chart.posToVal(place, 'x') - performance.timeOrigin,
+      (position) => 1_000 * chart.posToVal(position, 'x') - performance.timeOrigin,
     );
     for (const each of this.#all) each.setSelect({ left: 0, top: 0, width: 0, height: 0 }, false);
     if (from !== undefined && to !== undefined) this.#show({ from, to });
   }
 
-  #show(zoom: Span | null): null {
+  #show(zoom: TimeSpan | null): null {
     this.#zoom = zoom;
     this.#changed();
     return null;
@@ -150,14 +150,14 @@ export class Charts {
   #drawChanges(chart: uPlot): void {
     const { ctx, bbox, scales } = chart;
     ctx.save();
-    ctx.strokeStyle = colour('--quiet')();
+    ctx.strokeStyle = cssColourGetter('--quiet')();
     ctx.setLineDash([4, 4]);
     ctx.beginPath();
     for (const second of this.#changes.map(secondsOf)) {
       if (second <= (scales['x']?.min ?? 0) || second >= (scales['x']?.max ?? 0)) continue;
-      const place = chart.valToPos(second, 'x', true);
-      ctx.moveTo(place, bbox.top);
-      ctx.lineTo(place, bbox.top + bbox.height);
+      const position = chart.valToPos(second, 'x', true);
+      ctx.moveTo(position, bbox.top);
+      ctx.lineTo(position, bbox.top + bbox.height);
     }
     ctx.stroke();
     ctx.restore();
@@ -169,28 +169,28 @@ function secondsOf(at: number): number {
   return (performance.timeOrigin + at) / 1_000;
 }
 
-function clockOf(second: number): string {
+function formatClockTime(second: number): string {
   return new Date(1_000 * second).toLocaleTimeString();
 }
 
 /** Returns a getter for a CSS colour variable. The value is not cached, because it changes with light and dark mode. */
-function colour(name: string): () => string {
+function cssColourGetter(name: string): () => string {
   return () => getComputedStyle(document.documentElement).getPropertyValue(name);
 }
 
 /** Returns the width of the charts' left margin in pixels, from the CSS variable `--gutter`. */
-function gutter(): number {
+function gutterPixels(): number {
   const root = getComputedStyle(document.documentElement);
   return Number.parseFloat(root.getPropertyValue('--gutter')) * Number.parseFloat(root.fontSize);
 }
 
-function latest(values: ArrayLike<number | null | undefined>): number | null {
+function recentAverage(values: ArrayLike<number | null | undefined>): number | null {
   const last = Array.from(values)
     .slice(-NOW_STEPS)
     .filter((value) => typeof value === 'number');
   return last.length === 0 ? null : last.reduce((sum, each) => sum + each, 0) / last.length;
 }
 
-function shownValue(value: number | null | undefined, text: (value: number) => string): string {
+function formatLegendValue(value: number | null | undefined, text: (value: number) => string): string {
   return typeof value === 'number' ? text(value) : '–';
 }

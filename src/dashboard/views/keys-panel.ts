@@ -1,10 +1,10 @@
 /** The panel in which the user browses keys by prefix and views their values. */
-import { keysPath, keysView, readKeys, valuePath, valueView } from './keys.ts';
-import type { Answer } from '../data/node-access.ts';
-import { paint } from './paint.ts';
-import { el, type Tree } from './tree.ts';
+import { keysPath, keysView, parseKeyPage, valuePath, valueView } from './keys.ts';
+import type { FetchResult } from '../data/node-http-client.ts';
+import { patchChildren } from './patch-dom.ts';
+import { el, type VirtualNode } from './virtual-dom.ts';
 
-export interface KeysPanelParts {
+export interface KeysPanelElements {
   readonly form: HTMLFormElement;
   readonly prefix: HTMLInputElement;
   readonly keys: Element;
@@ -12,26 +12,31 @@ export interface KeysPanelParts {
 }
 
 /** Sends a GET request to a reachable node, and returns that node's id and its response. */
-export type Ask = (path: string) => Promise<{ readonly node: string; readonly answer: Answer }>;
+export type FetchFromNode = (
+  path: string,
+) => Promise<{ readonly node: string; readonly response: FetchResult }>;
 
-export function startKeysPanel({ form, prefix, keys, value }: KeysPanelParts, ask: Ask): void {
+export function startKeysPanel(
+  { form, prefix, keys, value }: KeysPanelElements,
+  request: FetchFromNode,
+): void {
   const show = async (
-    place: Element,
+    container: Element,
     path: string,
-    view: (json: unknown, node: string) => readonly Tree[],
+    view: (json: unknown, node: string) => readonly VirtualNode[],
   ): Promise<void> => {
-    const { node, answer } = await ask(path);
-    if ('json' in answer) return paint(place, view(answer.json, node));
+    const { node, response } = await request(path);
+    if ('json' in response) return patchChildren(container, view(response.json, node));
     const why =
-      answer.silence === 'locked'
+      response.failure === 'locked'
         ? 'This needs an access token that may read these keys.'
         : 'No node answers.';
-    paint(place, [el('p', {}, why)]);
+    patchChildren(container, [el('p', {}, why)]);
   };
   form.addEventListener('submit', (event) => {
     event.preventDefault();
-    paint(value, []);
-    void show(keys, keysPath(prefix.value), (json, node) => keysView(readKeys(json), node));
+    patchChildren(value, []);
+    void show(keys, keysPath(prefix.value), (json, node) => keysView(parseKeyPage(json), node));
   });
   keys.addEventListener('click', ({ target }) => {
     const key = target instanceof HTMLElement ? target.dataset['key'] : undefined;

@@ -1,7 +1,7 @@
 /** Builds the requests of the read-only key browser, and parses and renders their responses. */
-import { fieldsOf, listOf, numberOf, textOf } from '../data/json.ts';
-import { el, type Tree } from './tree.ts';
-import { bytes, count } from '../data/format.ts';
+import { asObject, asArray, asNumber, asString } from '../data/json.ts';
+import { el, type VirtualNode } from './virtual-dom.ts';
+import { formatBytes, formatCount } from '../data/format.ts';
 
 const KEYS_SHOWN = 50;
 const VALUE_CHARACTERS_SHOWN = 4_000;
@@ -32,35 +32,35 @@ export function valuePath(escaped: string): string {
   return `v1/kv/?level=local&limit=1&prefix=${escaped}`;
 }
 
-export function readKeys(json: unknown): KeyPage {
-  const said = fieldsOf(json);
-  return { keys: listOf(said['records']).map(readKey), hasMore: said['more'] === true };
+export function parseKeyPage(json: unknown): KeyPage {
+  const fields = asObject(json);
+  return { keys: asArray(fields['records']).map(parseKeyEntry), hasMore: fields['more'] === true };
 }
 
-function readKey(json: unknown): KeyEntry {
-  const said = fieldsOf(json);
-  const { text, escaped } = readBytes(said['key']);
+function parseKeyEntry(json: unknown): KeyEntry {
+  const fields = asObject(json);
+  const { text, escaped } = parseBytes(fields['key']);
   return {
     name: text,
     escaped,
-    modRevision: numberOf(said['modRevision']) ?? 0,
-    version: numberOf(said['version']) ?? 0,
+    modRevision: asNumber(fields['modRevision']) ?? 0,
+    version: asNumber(fields['version']) ?? 0,
   };
 }
 
 /** Reads a key or value from JSON. `text` is the string itself, or hex digits if the bytes are not UTF-8. */
-function readBytes(json: unknown): {
+function parseBytes(json: unknown): {
   readonly text: string;
   readonly escaped: string;
   readonly isText: boolean;
 } {
   if (typeof json === 'string') return { text: json, escaped: encodeURIComponent(json), isText: true };
-  const raw = atob(textOf(fieldsOf(json)['b64']));
+  const raw = atob(asString(asObject(json)['b64']));
   const codes = Array.from(raw, (each) => each.charCodeAt(0).toString(16).padStart(2, '0'));
   return { text: codes.join(' '), escaped: codes.map((code) => `%${code}`).join(''), isText: false };
 }
 
-export function keysView({ keys, hasMore }: KeyPage, node: string): readonly Tree[] {
+export function keysView({ keys, hasMore }: KeyPage, node: string): readonly VirtualNode[] {
   if (keys.length === 0) return [el('p', {}, `${node} has no such key.`)];
   return [
     el(
@@ -71,7 +71,7 @@ export function keysView({ keys, hasMore }: KeyPage, node: string): readonly Tre
           'li',
           {},
           el('button', { type: 'button', 'data-key': escaped }, name === '' ? '(empty)' : name),
-          el('small', {}, ` revision ${count(modRevision)}`),
+          el('small', {}, ` revision ${formatCount(modRevision)}`),
         ),
       ),
     ),
@@ -85,17 +85,17 @@ export function keysView({ keys, hasMore }: KeyPage, node: string): readonly Tre
  * Renders the value of the key `escaped`. The response comes from a prefix scan, so it contains a different key if the
  * requested key was deleted; the view then says that the key no longer exists.
  */
-export function valueView(json: unknown, node: string, escaped: string): readonly Tree[] {
-  const [record] = listOf(fieldsOf(json)['records']);
-  if (record === undefined || readKey(record).escaped !== escaped)
+export function valueView(json: unknown, node: string, escaped: string): readonly VirtualNode[] {
+  const [record] = asArray(asObject(json)['records']);
+  if (record === undefined || parseKeyEntry(record).escaped !== escaped)
     return [el('p', {}, 'The key does not exist any more.')];
-  const { name, modRevision, version } = readKey(record);
-  const { text, isText } = readBytes(fieldsOf(record)['value']);
+  const { name, modRevision, version } = parseKeyEntry(record);
+  const { text, isText } = parseBytes(asObject(record)['value']);
   const shown = text.slice(0, VALUE_CHARACTERS_SHOWN);
   // Compute the value's size in bytes. For a binary value, `text` has two hex digits per byte, separated by spaces.
   const size = isText ? new TextEncoder().encode(text).length : (text.length + 1) / 3;
-  const cut = shown.length < text.length ? `, truncated (${bytes(size)} in total)` : '';
+  const cut = shown.length < text.length ? `, truncated (${formatBytes(size)} in total)` : '';
   const kind = isText ? '' : ', binary';
-  const facts = `Read from ${node}: revision ${count(modRevision)}, version ${count(version)}${kind}${cut}`;
+  const facts = `Read from ${node}: revision ${formatCount(modRevision)}, version ${formatCount(version)}${kind}${cut}`;
   return [el('h3', {}, name), el('pre', { tabindex: '0' }, shown), el('p', {}, facts)];
 }

@@ -1,7 +1,7 @@
-import { isLinked, type KnownStatus } from '../../health/status.ts';
-import type { Member } from '../data/cluster.ts';
-import { el, type Tree, type TreeElement } from './tree.ts';
-import { bytes, count, duration } from '../data/format.ts';
+import { isLinked, type ParsedStatus } from '../../health/status.ts';
+import type { MemberView } from '../data/cluster.ts';
+import { el, type VirtualNode, type VirtualElement } from './virtual-dom.ts';
+import { formatBytes, formatCount, formatDuration } from '../data/format.ts';
 
 const COLUMNS = [
   'Node',
@@ -15,7 +15,11 @@ const COLUMNS = [
   'Clients at',
 ] as const;
 
-export function nodesView(members: readonly Member[], leader: string | null, now: number): readonly Tree[] {
+export function nodesView(
+  members: readonly MemberView[],
+  leader: string | null,
+  now: number,
+): readonly VirtualNode[] {
   const heads = COLUMNS.map((name) => el('th', { scope: 'col', role: 'columnheader' }, name));
   return [
     el('thead', { role: 'rowgroup' }, el('tr', { role: 'row' }, ...heads)),
@@ -23,54 +27,54 @@ export function nodesView(members: readonly Member[], leader: string | null, now
   ];
 }
 
-function nodeRow(member: Member, leader: string | null, now: number): TreeElement {
+function nodeRow(member: MemberView, leader: string | null, now: number): VirtualElement {
   const { id, report, address, condition, behind } = member;
   // A forked node keeps its data, but has not loaded it. Its zeros would make it look empty.
-  const current = condition === 'answers' && report?.phase !== 'forked' ? report : null;
+  const current = condition === 'responding' && report?.phase !== 'forked' ? report : null;
   const cells = [
-    current === null ? '–' : count(current.term),
-    current === null ? '–' : count(current.commitIndex),
-    current === null ? '–' : count(current.appliedIndex),
-    current === null ? '–' : count(behind),
-    current === null ? '–' : count(current.keyCount),
-    current === null || current.freeBytes === null ? '–' : bytes(current.freeBytes),
+    current === null ? '–' : formatCount(current.term),
+    current === null ? '–' : formatCount(current.commitIndex),
+    current === null ? '–' : formatCount(current.appliedIndex),
+    current === null ? '–' : formatCount(behind),
+    current === null ? '–' : formatCount(current.keyCount),
+    current === null || current.freeBytes === null ? '–' : formatBytes(current.freeBytes),
   ];
-  const state = stateOf(member, leader);
+  const state = stateBadgeOf(member, leader);
   return el(
     'tr',
     { role: 'row', class: member.role === 'voter' ? condition : member.role },
     el('th', { scope: 'row', role: 'rowheader' }, id),
-    cell('State', el('span', { class: `state ${state.kind}` }, state.name), ` ${sinceOf(member, now)}`),
-    ...cells.map((text, place) => cell(COLUMNS[place + 2] ?? '', text)),
+    cell('State', el('span', { class: `state ${state.kind}` }, state.name), ` ${uptimeText(member, now)}`),
+    ...cells.map((text, index) => cell(COLUMNS[index + 2] ?? '', text)),
     cell('Clients at', address === '' ? '–' : el('a', { href: `//${address}/` }, address)),
   );
 }
 
-function cell(label: string, ...children: readonly Tree[]): TreeElement {
+function cell(label: string, ...children: readonly VirtualNode[]): VirtualElement {
   return el('td', { role: 'cell', 'data-label': label }, ...children);
 }
 
 /** Returns the text for a node's uptime, or for a failed voter's downtime. Returns an empty string in other cases. */
-function sinceOf({ role, condition, since, report }: Member, now: number): string {
-  if (condition === 'down') return role === 'voter' ? `for ${duration(now - since)}` : '';
-  return condition === 'answers' && report !== null ? `up ${duration(report.uptimeMs)}` : '';
+function uptimeText({ role, condition, since, report }: MemberView, now: number): string {
+  if (condition === 'down') return role === 'voter' ? `for ${formatDuration(now - since)}` : '';
+  return condition === 'responding' && report !== null ? `up ${formatDuration(report.uptimeMs)}` : '';
 }
 
-function stateOf(
-  { id, role, condition, report }: Member,
+function stateBadgeOf(
+  { id, role, condition, report }: MemberView,
   leader: string | null,
 ): { readonly kind: string; readonly name: string } {
   if (role !== 'voter' && id !== leader) return { kind: 'plain', name: capitalised(role) };
   if (condition === 'down') return { kind: 'bad', name: 'Down' };
-  if (condition === 'answers' && report?.phase === 'forked') return { kind: 'bad', name: 'Forked' };
+  if (condition === 'responding' && report?.phase === 'forked') return { kind: 'bad', name: 'Forked' };
   if (id === leader) return { kind: 'leader', name: 'Leader' };
   if (condition === 'hidden') return { kind: 'plain', name: 'Running' };
   if (condition === 'unknown' || report === null) return { kind: 'plain', name: 'Asking' };
-  const name = nameOf(report);
+  const name = stateLabelOf(report);
   return { kind: name === 'Follower' ? 'plain' : 'warn', name };
 }
 
-function nameOf({ phase, isBehind, leader }: KnownStatus): string {
+function stateLabelOf({ phase, isBehind, leader }: ParsedStatus): string {
   if (phase !== 'serving') return capitalised(phase);
   if (leader === null) return 'No leader';
   return isBehind ? 'Catching up' : 'Follower';
@@ -81,7 +85,7 @@ function capitalised(word: string): string {
 }
 
 /** Returns the connection matrix: each row shows to which other nodes one node reports a connection. */
-export function linksView(members: readonly Member[]): readonly Tree[] {
+export function linksView(members: readonly MemberView[]): readonly VirtualNode[] {
   const heads = members.map(({ id }) => el('th', { scope: 'col' }, id));
   return [
     el('thead', {}, el('tr', {}, el('td', {}), ...heads)),
@@ -95,10 +99,10 @@ export function linksView(members: readonly Member[]): readonly Tree[] {
   ];
 }
 
-function linkCell(from: Member, to: Member): TreeElement {
+function linkCell(from: MemberView, to: MemberView): VirtualElement {
   if (from.id === to.id) return el('td', { class: 'self' });
   const [kind, sign, words] =
-    from.condition !== 'answers' || from.report === null
+    from.condition !== 'responding' || from.report === null
       ? ['unknown', '·', 'unknown']
       : isLinked(from.report, to.id)
         ? ['up', '✓', 'linked']

@@ -1,75 +1,79 @@
-/** Prepares the timeline of the last few minutes, which shows the leaders, the request rate and the latency. */
-import { loadIn } from '../data/load.ts';
-import type { Past } from '../data/past.ts';
-import type { Reign } from '../data/leader-periods.ts';
-import { el, type Tree, type TreeElement } from './tree.ts';
+/** Prepares the timeline of the last few minutes, which shows the leaders, request rate, latency and events. */
+import { toLoadSeries } from '../data/load.ts';
+import type { EventHistory } from '../data/event-history.ts';
+import type { ClusterEvent } from '../data/events.ts';
+import type { LeaderPeriod } from '../data/leader-periods.ts';
+import { el, type VirtualNode, type VirtualElement } from './virtual-dom.ts';
 
 const STEPS = 150;
 /**
  * The time axis ends this many milliseconds before now, because newer data is incomplete. A node reports each second's
  * requests only after that second is over, and the page polls only once a second.
  */
-const LATE_MS = 3_000;
+const AXIS_LAG_MS = 3_000;
 
-export interface Span {
+export interface TimeSpan {
   readonly from: number;
   readonly to: number;
 }
 
 const MINUTE = 60_000;
 /** The possible lengths of the time axis, in minutes. The shorter ones are used for a cluster that has just started. */
-const LOOKS_BACK = [1, 2, 5] as const;
+const WINDOW_MINUTES = [1, 2, 5] as const;
 
 /** Returns the length of the time axis in minutes. `knownSince` is the earliest start time of any node. */
 export function minutesShown(knownSince: number, now: number): number {
-  return LOOKS_BACK.find((minutes) => now - knownSince < minutes * MINUTE) ?? 5;
+  return WINDOW_MINUTES.find((minutes) => now - knownSince < minutes * MINUTE) ?? 5;
 }
 
-type Values = readonly (number | null)[];
+type SeriesValues = readonly (number | null)[];
 
 /** The data of the charts. Times are `performance.now()` times, in milliseconds. */
 export interface Timeline {
-  readonly span: Span;
+  readonly span: TimeSpan;
   /** The end time of each time step. Each series in `rates` and `latencies` has one value, or null, for each step. */
   readonly times: readonly number[];
   /** Two series: reads per second and writes per second. */
-  readonly rates: readonly Values[];
+  readonly rates: readonly SeriesValues[];
   /** Two series: the median latency and the 99th percentile, in milliseconds. */
-  readonly latencies: readonly Values[];
+  readonly latencies: readonly SeriesValues[];
   /** The times at which a new leader took over. */
   readonly changes: readonly number[];
 }
 
 export function timelineOf(
-  past: Pick<Past, 'load' | 'bucketsMs' | 'knownSince'>,
-  reigns: readonly Reign[],
+  history: Pick<EventHistory, 'load' | 'bucketsMs' | 'knownSince'>,
+  periods: readonly LeaderPeriod[],
   now: number,
 ): Timeline {
-  const length = minutesShown(past.knownSince, now) * MINUTE;
+  const length = minutesShown(history.knownSince, now) * MINUTE;
   const stepMs = length / STEPS;
-  const to = Math.floor((now - LATE_MS) / stepMs) * stepMs;
+  const to = Math.floor((now - AXIS_LAG_MS) / stepMs) * stepMs;
   const span = { from: to - length, to };
   const times = Array.from({ length: STEPS }, (_, step) => span.from + (step + 1) * stepMs);
-  const { reads, writes, p50, p99 } = loadIn(past.load, past.bucketsMs, { ...span, steps: STEPS });
-  const known = (rates: Values): Values =>
-    rates.map((rate, step) => ((times[step] ?? 0) < past.knownSince ? null : rate));
+  const { reads, writes, p50, p99 } = toLoadSeries(history.load, history.bucketsMs, {
+    ...span,
+    steps: STEPS,
+  });
+  const known = (rates: SeriesValues): SeriesValues =>
+    rates.map((rate, step) => ((times[step] ?? 0) < history.knownSince ? null : rate));
   return {
     span,
     times,
     rates: [known(reads), known(writes)],
     latencies: [p50, p99],
-    changes: reigns.map(({ from }) => from),
+    changes: periods.map(({ from }) => from),
   };
 }
 
-export function leadersView(reigns: readonly Reign[], now: number, span: Span): TreeElement {
-  const blocks = reigns.flatMap(({ leader, term, from, to }, place) => {
-    const next = reigns[place + 1]?.from ?? now;
+export function leadersView(periods: readonly LeaderPeriod[], now: number, span: TimeSpan): VirtualElement {
+  const blocks = periods.flatMap(({ leader, term, from, to }, index) => {
+    const next = periods[index + 1]?.from ?? now;
     const name = [`${leader} `, el('small', {}, `term ${term}`)];
-    const reign = block('reign', { from, to: to ?? next }, span, `${leader} led, term ${term}`, ...name);
+    const bar = timelineBar('period', { from, to: to ?? next }, span, `${leader} led, term ${term}`, ...name);
     return to === null || to >= next
-      ? [reign]
-      : [reign, block('gap', { from: to, to: next }, span, 'no leader')];
+      ? [bar]
+      : [bar, timelineBar('gap', { from: to, to: next }, span, 'no leader')];
   });
   return el(
     'figure',
@@ -80,13 +84,13 @@ export function leadersView(reigns: readonly Reign[], now: number, span: Span): 
 }
 
 /** Returns one bar of the leader timeline; null if its span lies outside the visible part of the time axis. */
-function block(
+function timelineBar(
   kind: string,
-  { from, to }: Span,
-  drawn: Span,
+  { from, to }: TimeSpan,
+  drawn: TimeSpan,
   title: string,
-  ...children: readonly Tree[]
-): TreeElement | null {
+  ...children: readonly VirtualNode[]
+): VirtualElement | null {
   const start = Math.max(from, drawn.from);
   const end = Math.min(to, drawn.to);
   if (end <= start) return null;
@@ -95,5 +99,15 @@ function block(
     'li',
     { class: kind, title, style: `left: ${part(start - drawn.from)}; width: ${part(end - start)}` },
     ...children,
+  );
+}
+
+/** Returns the list items for events. `clock` formats a time in the user's time zone. */
+export function eventsView(
+  events: readonly ClusterEvent[],
+  clock: (at: number) => string,
+): readonly VirtualNode[] {
+  return events.map(({ at, level, text }) =>
+    el('li', { class: level }, el('time', {}, clock(at)), el('span', {}, text)),
   );
 }

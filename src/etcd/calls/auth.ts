@@ -3,28 +3,28 @@
  * A client therefore logs in with a token's name as the user and the token as the password. All methods that manage
  * users and roles are refused.
  */
-import { type Call, headerOf } from '../contract/call.ts';
+import { type CallContext, responseHeader } from '../contract/call-context.ts';
 import { etcdError } from '../contract/status.ts';
-import type { Draft, MessageOf } from '../protobuf/message.ts';
+import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
 import type * as schema from '../schema/auth.ts';
 
 export async function authenticate(
   { name, password }: MessageOf<typeof schema.AuthenticateRequest>,
-  call: Call,
-): Promise<Draft<MessageOf<typeof schema.AuthenticateResponse>>> {
+  call: CallContext,
+): Promise<PartialMessage<MessageOf<typeof schema.AuthenticateResponse>>> {
   if (!call.node.needsCredentials) throw etcdError('authNotEnabled');
   if (!call.actions().logIn(name, password)) throw etcdError('authFailed');
-  return { header: headerOf(call, call.node.cluster()), token: password };
+  return { header: responseHeader(call, call.node.cluster()), token: password };
 }
 
 export async function authStatus(
   _: unknown,
-  call: Call,
-): Promise<Draft<MessageOf<typeof schema.AuthStatusResponse>>> {
+  call: CallContext,
+): Promise<PartialMessage<MessageOf<typeof schema.AuthStatusResponse>>> {
   const enabled = call.node.needsCredentials;
-  return { header: headerOf(call, call.node.cluster()), enabled, authRevision: 1 };
+  return { header: responseHeader(call, call.node.cluster()), enabled, authRevision: 1 };
 }
 
-export async function refuseChange(): Promise<never> {
+export async function rejectAuthManagement(): Promise<never> {
   throw etcdError('invalidAuthManagement');
 }

@@ -1,14 +1,14 @@
 /** Implements etcd's `Cluster` service, which lists and changes members. */
 import { isIP } from 'node:net';
 import { QuorateError } from '../../wire/errors.ts';
-import { type Call, headerOf } from '../contract/call.ts';
+import { type CallContext, responseHeader } from '../contract/call-context.ts';
 import type { EtcdMember } from '../contract/node.ts';
 import { EtcdError, etcdError, GRPC } from '../contract/status.ts';
-import type { Draft, MessageOf } from '../protobuf/message.ts';
+import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
 import type * as schema from '../schema/cluster.ts';
 import { currentRevision } from './revision.ts';
 
-type Members = Draft<MessageOf<typeof schema.MembersResponse>>;
+type MembersResponseDraft = PartialMessage<MessageOf<typeof schema.MembersResponse>>;
 
 /** How long a list that need not be linearizable waits for the leader, at most. An election takes less. */
 const LEADER_WAIT_MS = 2_000;
@@ -19,8 +19,8 @@ const LEADER_WAIT_MS = 2_000;
  */
 export async function listMembers(
   { linearizable }: MessageOf<typeof schema.MemberListRequest>,
-  call: Call,
-): Promise<Members> {
+  call: CallContext,
+): Promise<MembersResponseDraft> {
   const timeoutMs = linearizable ? call.timeoutMs : Math.min(Math.ceil(call.timeoutMs / 2), LEADER_WAIT_MS);
   try {
     await currentRevision({ link: call.link, timeoutMs });
@@ -28,7 +28,7 @@ export async function listMembers(
     // A removed node is not told that its removal was committed, so its own list would be wrong.
     if (linearizable || !call.node.cluster().hasVote) throw error;
   }
-  return membersOf(call);
+  return buildMembersResponse(call);
 }
 
 /**
@@ -38,31 +38,31 @@ export async function listMembers(
  */
 export async function addMember(
   { peerURLs }: MessageOf<typeof schema.MemberAddRequest>,
-  call: Call,
-): Promise<Draft<MessageOf<typeof schema.MemberAddResponse>>> {
-  call.actions().administer('members');
+  call: CallContext,
+): Promise<PartialMessage<MessageOf<typeof schema.MemberAddResponse>>> {
+  call.actions().requireAdminRight('members');
   const [url = ''] = peerURLs;
-  const name = nameIn(url);
+  const name = nodeNameFromUrl(url);
   if (name === null || peerURLs.length !== 1) throw etcdError('invalidUrls');
-  await asLeader(call, async (actions) => {
+  await runAsLeader(call, async (actions) => {
     if (call.node.cluster().members.some((each) => each.name === name)) throw etcdError('memberExists');
     await actions.addMember(name, call.timeoutMs);
   });
-  const member = { ID: call.node.memberNumber(name), peerURLs: [url], isLearner: true };
-  const { header, members = [] } = membersOf(call);
+  const member = { ID: call.node.memberIdOf(name), peerURLs: [url], isLearner: true };
+  const { header, members = [] } = buildMembersResponse(call);
   return { header, member, members: [...members.filter(({ ID: id }) => id !== member.ID), member] };
 }
 
 export async function removeMember(
   { ID: id }: MessageOf<typeof schema.MemberIdRequest>,
-  call: Call,
-): Promise<Members> {
-  call.actions().administer('members');
-  await asLeader(
+  call: CallContext,
+): Promise<MembersResponseDraft> {
+  call.actions().requireAdminRight('members');
+  await runAsLeader(
     call,
-    async (actions) => await actions.removeMember(memberIn(call, id).name, call.timeoutMs),
+    async (actions) => await actions.removeMember(requireMember(call, id).name, call.timeoutMs),
   );
-  return membersOf(call);
+  return buildMembersResponse(call);
 }
 
 /**
@@ -71,30 +71,30 @@ export async function removeMember(
  */
 export async function updateMember(
   { ID: id, peerURLs }: MessageOf<typeof schema.MemberUpdateRequest>,
-  call: Call,
-): Promise<Members> {
-  call.actions().administer('members');
-  const { name, peerUrl } = memberIn(call, id);
-  if (peerURLs.length === 1 && peerURLs[0] === peerUrl) return membersOf(call);
-  const message = `etcdserver: ${name} tells the others its address itself: start it with the new one`;
+  call: CallContext,
+): Promise<MembersResponseDraft> {
+  call.actions().requireAdminRight('members');
+  const { name, peerUrl } = requireMember(call, id);
+  if (peerURLs.length === 1 && peerURLs[0] === peerUrl) return buildMembersResponse(call);
+  const message = `etcdserver: ${name} announces its own address: restart it with the new one`;
   throw new EtcdError(GRPC.UNIMPLEMENTED, message);
 }
 
 /** Always fails: Quorate has no manual promotion. The leader promotes a learner as soon as it has caught up. */
 export async function promoteMember(
   { ID: id }: MessageOf<typeof schema.MemberIdRequest>,
-  call: Call,
-): Promise<Members> {
-  call.actions().administer('members');
-  throw etcdError(memberIn(call, id).isLearner ? 'learnerNotReady' : 'notLearner');
+  call: CallContext,
+): Promise<MembersResponseDraft> {
+  call.actions().requireAdminRight('members');
+  throw etcdError(requireMember(call, id).isLearner ? 'learnerNotReady' : 'notLearner');
 }
 
-function membersOf(call: Call): Members {
+function buildMembersResponse(call: CallContext): MembersResponseDraft {
   const { term, invited } = call.node.cluster();
   return {
     // The revision is 0, because etcd also leaves it out of membership responses.
-    header: headerOf(call, { revision: 0, term }),
-    members: membersIn(call).map(({ id, name, peerUrl, clientUrl, isLearner }) => ({
+    header: responseHeader(call, { revision: 0, term }),
+    members: listMembersAndInvited(call).map(({ id, name, peerUrl, clientUrl, isLearner }) => ({
       ID: id,
       // In etcd, an empty name marks a member that was added and has not started yet.
       name: invited.includes(name) ? '' : name,
@@ -106,19 +106,19 @@ function membersOf(call: Call): Members {
 }
 
 /** Returns the members, followed by the nodes that were added and have not joined yet. */
-function membersIn({ node }: Call): readonly EtcdMember[] {
+function listMembersAndInvited({ node }: CallContext): readonly EtcdMember[] {
   const { members, invited } = node.cluster();
   const unknown = { peerUrl: '', clientUrl: '', isLearner: true };
-  return [...members, ...invited.map((name) => ({ id: node.memberNumber(name), name, ...unknown }))];
+  return [...members, ...invited.map((name) => ({ id: node.memberIdOf(name), name, ...unknown }))];
 }
 
-function memberIn(call: Call, id: bigint): EtcdMember {
-  const member = membersIn(call).find((each) => each.id === id);
+function requireMember(call: CallContext, id: bigint): EtcdMember {
+  const member = listMembersAndInvited(call).find((each) => each.id === id);
   if (member === undefined) throw etcdError('memberNotFound');
   return member;
 }
 
-function nameIn(url: string): string | null {
+function nodeNameFromUrl(url: string): string | null {
   if (!URL.canParse(url)) return null;
   const { protocol, username, hostname } = new URL(url);
   if (protocol !== 'http:' && protocol !== 'https:') return null;
@@ -131,11 +131,11 @@ function nameIn(url: string): string | null {
  * Runs the membership change `act` if this node is the leader. Otherwise throws an error that makes the client retry on
  * another node.
  */
-async function asLeader(
-  call: Call,
-  act: (actions: ReturnType<Call['actions']>) => Promise<void>,
+async function runAsLeader(
+  call: CallContext,
+  act: (actions: ReturnType<CallContext['actions']>) => Promise<void>,
 ): Promise<void> {
-  if (call.node.cluster().leader !== call.node.identity().memberId) throw etcdError('askNextNode');
+  if (call.node.cluster().leader !== call.node.identity().memberId) throw etcdError('retryOnNextNode');
   // A leader that has just been elected may not know yet which membership is committed.
   await currentRevision(call);
   try {

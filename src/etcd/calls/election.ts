@@ -1,76 +1,84 @@
 /** Implements etcd's `Election` service, with which clients elect a leader among themselves. */
-import type { Draft, MessageOf } from '../protobuf/message.ts';
+import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
 import type * as schema from '../schema/lock.ts';
-import { type Call, headerOf } from '../contract/call.ts';
+import { type CallContext, responseHeader } from '../contract/call-context.ts';
 import { EtcdError, etcdError, GRPC } from '../contract/status.ts';
-import { changes } from '../link/changes.ts';
-import { execute } from './kv/kv.ts';
-import { enter, firstOf, isValid, leave, type Place, rangeOfLine, untilFirst } from './line.ts';
-import { isCreatedAt, keyValue, rangeOrNothing } from './kv/ranges.ts';
+import { watchChanges } from '../link/watch-changes.ts';
+import { executeWrite } from './kv/kv.ts';
+import {
+  joinQueue,
+  readFirstWaiter,
+  isStillQueued,
+  leaveQueue,
+  type Waiter,
+  queueKeyRange,
+  waitUntilFirst,
+} from './wait-queue.ts';
+import { compareCreateRevision, toKeyValue, toKeyRangeOrEmpty } from './kv/key-ranges.ts';
 
-type Response<Type> = Promise<Draft<MessageOf<Type>>>;
+type AsyncResponse<Type> = Promise<PartialMessage<MessageOf<Type>>>;
 
 /** Enters the client as a candidate, and resolves when it has won the election. */
 export async function campaign(
   request: MessageOf<typeof schema.CampaignRequest>,
-  call: Call,
-): Response<typeof schema.CampaignResponse> {
-  const { place, value } = await enter(request, call);
-  if (Buffer.compare(value, request.value) !== 0) await setValue(place, request.value, call);
-  const { header } = await untilFirst(place, call);
-  return { header, leader: place };
+  call: CallContext,
+): AsyncResponse<typeof schema.CampaignResponse> {
+  const { waiter, value } = await joinQueue(request, call);
+  if (Buffer.compare(value, request.value) !== 0) await setLeaderValue(waiter, request.value, call);
+  const { header } = await waitUntilFirst(waiter, call);
+  return { header, leader: waiter };
 }
 
 export async function proclaim(
   { leader, value }: MessageOf<typeof schema.ProclaimRequest>,
-  call: Call,
-): Response<typeof schema.ProclaimResponse> {
-  const place = required(leader);
-  if (!(await isValid(place, call))) throw notLeader();
-  return { header: headerOf(call, await setValue(place, value, call)) };
+  call: CallContext,
+): AsyncResponse<typeof schema.ProclaimResponse> {
+  const waiter = requireLeaderKey(leader);
+  if (!(await isStillQueued(waiter, call))) throw notLeaderError();
+  return { header: responseHeader(call, await setLeaderValue(waiter, value, call)) };
 }
 
-function notLeader(): EtcdError {
+function notLeaderError(): EtcdError {
   return new EtcdError(GRPC.UNKNOWN, 'election: not leader');
 }
 
-async function setValue(
-  { key, rev, lease }: Place,
+async function setLeaderValue(
+  { key, rev, lease }: Waiter,
   value: Uint8Array,
-  call: Call,
+  call: CallContext,
 ): Promise<{ readonly revision: number; readonly term: number }> {
-  const reply = await execute(
+  const response = await executeWrite(
     'txn',
     {
       type: 'txn',
-      when: [isCreatedAt(key, rev)],
+      when: [compareCreateRevision(key, rev)],
       do: [{ type: 'put', key, value, conditions: [], returnPrevious: false, lease }],
       otherwise: [],
     },
     call,
   );
-  if (!reply.succeeded) throw notLeader();
-  return reply;
+  if (!response.succeeded) throw notLeaderError();
+  return response;
 }
 
 export async function resign(
   { leader }: MessageOf<typeof schema.ResignRequest>,
-  call: Call,
-): Response<typeof schema.ResignResponse> {
-  return { header: headerOf(call, await leave(required(leader), call)) };
+  call: CallContext,
+): AsyncResponse<typeof schema.ResignResponse> {
+  return { header: responseHeader(call, await leaveQueue(requireLeaderKey(leader), call)) };
 }
 
-function required(leader: MessageOf<typeof schema.LeaderKey> | undefined): Place {
+function requireLeaderKey(leader: MessageOf<typeof schema.LeaderKey> | undefined): Waiter {
   if (leader === undefined) throw new EtcdError(GRPC.UNKNOWN, '"leader" field must be provided');
   if (leader.key.length === 0) throw etcdError('emptyKey');
   return leader;
 }
 
-export async function leaderOf(
+export async function getLeader(
   { name }: MessageOf<typeof schema.LeaderRequest>,
-  call: Call,
-): Response<typeof schema.LeaderResponse> {
-  const { header, kvs } = await firstOf(name, call);
+  call: CallContext,
+): AsyncResponse<typeof schema.LeaderResponse> {
+  const { header, kvs } = await readFirstWaiter(name, call);
   const kv = kvs?.[0];
   if (kv === undefined) throw new EtcdError(GRPC.UNKNOWN, 'election: no leader');
   return { header, kv };
@@ -82,11 +90,11 @@ export async function leaderOf(
  */
 export async function observe(
   requests: AsyncIterable<MessageOf<typeof schema.LeaderRequest>>,
-  send: (response: Draft<MessageOf<typeof schema.LeaderResponse>>) => Promise<void>,
-  call: Call,
+  send: (response: PartialMessage<MessageOf<typeof schema.LeaderResponse>>) => Promise<void>,
+  call: CallContext,
 ): Promise<void> {
   for await (const { name } of requests) {
-    for (;;) await observeOne(name, send, call);
+    for (;;) await observeCurrentLeader(name, send, call);
   }
 }
 
@@ -94,18 +102,18 @@ export async function observe(
  * Sends the value of the election's current (or next) winner and each update of that value. Resolves when the winner's
  * key is deleted.
  */
-async function observeOne(
+async function observeCurrentLeader(
   name: Uint8Array,
-  send: (response: Draft<MessageOf<typeof schema.LeaderResponse>>) => Promise<void>,
-  call: Call,
+  send: (response: PartialMessage<MessageOf<typeof schema.LeaderResponse>>) => Promise<void>,
+  call: CallContext,
 ): Promise<void> {
-  const { header, kvs } = await firstOf(name, call);
+  const { header, kvs } = await readFirstWaiter(name, call);
   const kv = kvs?.[0];
   if (kv !== undefined) await send({ header, kv });
   let key = kv?.key;
-  const { start, end } = rangeOfLine(name);
-  const range = key === undefined ? rangeOrNothing(start, end) : { start: key, end: null };
-  for await (const event of changes(range, (header?.revision ?? 0) + 1, call)) {
+  const { start, end } = queueKeyRange(name);
+  const range = key === undefined ? toKeyRangeOrEmpty(start, end) : { start: key, end: null };
+  for await (const event of watchChanges(range, (header?.revision ?? 0) + 1, call)) {
     if (event.type === 'delete') {
       if (key !== undefined && Buffer.compare(event.key, key) === 0) return;
       continue;
@@ -113,6 +121,9 @@ async function observeOne(
     key ??= event.record.key;
     if (Buffer.compare(event.record.key, key) !== 0) continue;
     const { modRevision: revision } = event.record;
-    await send({ header: headerOf(call, { revision, term: call.node.term() }), kv: keyValue(event.record) });
+    await send({
+      header: responseHeader(call, { revision, term: call.node.term() }),
+      kv: toKeyValue(event.record),
+    });
   }
 }

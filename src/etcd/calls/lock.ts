@@ -1,23 +1,23 @@
 /** Implements etcd's methods `Lock.Lock` and `Lock.Unlock`. */
-import type { Draft, MessageOf } from '../protobuf/message.ts';
+import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
 import type * as schema from '../schema/lock.ts';
-import type { Call } from '../contract/call.ts';
+import type { CallContext } from '../contract/call-context.ts';
 import { deleteRange } from './kv/kv.ts';
-import { enter, untilFirst } from './line.ts';
+import { joinQueue, waitUntilFirst } from './wait-queue.ts';
 
 export async function lock(
   request: MessageOf<typeof schema.LockRequest>,
-  call: Call,
-): Promise<Draft<MessageOf<typeof schema.LockResponse>>> {
-  const { place } = await enter({ ...request, value: new Uint8Array(0) }, call);
-  const { header } = await untilFirst(place, call);
-  return { header, key: place.key };
+  call: CallContext,
+): Promise<PartialMessage<MessageOf<typeof schema.LockResponse>>> {
+  const { waiter } = await joinQueue({ ...request, value: new Uint8Array(0) }, call);
+  const { header } = await waitUntilFirst(waiter, call);
+  return { header, key: waiter.key };
 }
 
 export async function unlock(
   { key }: MessageOf<typeof schema.UnlockRequest>,
-  call: Call,
-): Promise<Draft<MessageOf<typeof schema.UnlockResponse>>> {
+  call: CallContext,
+): Promise<PartialMessage<MessageOf<typeof schema.UnlockResponse>>> {
   const { header } = await deleteRange({ key, range_end: new Uint8Array(0), prev_kv: false }, call);
   return { header };
 }

@@ -1,29 +1,29 @@
 /** Implements etcd's `Maintenance` service. */
 import { createHash } from 'node:crypto';
-import { type Call, headerOf } from '../contract/call.ts';
+import { type CallContext, responseHeader } from '../contract/call-context.ts';
 import { EtcdError, etcdError, GRPC } from '../contract/status.ts';
 import { ETCD_VERSION } from '../contract/version.ts';
-import type { Draft, MessageOf } from '../protobuf/message.ts';
+import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
 import { UNKNOWN_VALUE } from '../protobuf/types.ts';
 import type * as schema from '../schema/cluster.ts';
 import { currentRevision } from './revision.ts';
-import { Snapshot } from './kv/snapshot.ts';
+import { RevisionReader } from './kv/revision-reader.ts';
 
 const ALL_KEYS = { start: Uint8Array.of(0), end: new Uint8Array(0) };
-const ALL_RECORDS = { most: Infinity, reverse: false, keysOnly: false, filter: undefined };
+const ALL_RECORDS = { maxRecords: Infinity, reverse: false, keysOnly: false, filter: undefined };
 
 /** Timeout for creating a snapshot. It is long enough for a large store. */
 const SNAPSHOT_TIMEOUT_MS = 60_000;
 
 export async function status(
   _: unknown,
-  call: Call,
-): Promise<Draft<MessageOf<typeof schema.StatusResponse>>> {
-  call.actions().observe('Maintenance/Status');
+  call: CallContext,
+): Promise<PartialMessage<MessageOf<typeof schema.StatusResponse>>> {
+  call.actions().requireObserveRight('Maintenance/Status');
   const cluster = call.node.cluster();
   const { memberId } = call.node.identity();
   return {
-    header: headerOf(call, cluster),
+    header: responseHeader(call, cluster),
     version: ETCD_VERSION.etcdserver,
     dbSize: cluster.valueBytes,
     dbSizeInUse: cluster.valueBytes,
@@ -39,35 +39,35 @@ export async function status(
 /** Lists the alarms. Clients cannot raise or clear alarms, because Quorate does both automatically. */
 export async function alarm(
   { action, alarm: kind }: MessageOf<typeof schema.AlarmRequest>,
-  call: Call,
-): Promise<Draft<MessageOf<typeof schema.AlarmResponse>>> {
-  call.actions().observe('Maintenance/Alarm');
+  call: CallContext,
+): Promise<PartialMessage<MessageOf<typeof schema.AlarmResponse>>> {
+  call.actions().requireObserveRight('Maintenance/Alarm');
   const cluster = call.node.cluster();
-  const alarms = cluster.full.map((memberID) => ({ memberID, alarm: 'NOSPACE' as const }));
+  const alarms = cluster.membersOutOfSpace.map((memberID) => ({ memberID, alarm: 'NOSPACE' as const }));
   if (action === UNKNOWN_VALUE) throw etcdError('invalidAlarm');
   if (action === 'ACTIVATE')
-    throw new EtcdError(GRPC.UNIMPLEMENTED, `etcdserver: an alarm ${kind} begins when its cause does`);
+    throw new EtcdError(GRPC.UNIMPLEMENTED, `etcdserver: a ${kind} alarm cannot be activated by a client`);
   if (action === 'DEACTIVATE' && alarms.length > 0) throw etcdError('noSpace');
-  return { header: headerOf(call, cluster), alarms: kind === 'CORRUPT' ? [] : alarms };
+  return { header: responseHeader(call, cluster), alarms: kind === 'CORRUPT' ? [] : alarms };
 }
 
 /** Succeeds without doing anything, because Quorate reclaims the space of deleted data automatically. */
 export async function defragment(
   _: unknown,
-  call: Call,
-): Promise<Draft<MessageOf<typeof schema.HeaderResponse>>> {
-  call.actions().observe('Maintenance/Defragment');
+  call: CallContext,
+): Promise<PartialMessage<MessageOf<typeof schema.HeaderResponse>>> {
+  call.actions().requireObserveRight('Maintenance/Defragment');
   return {};
 }
 
 /** Returns a hash of all records at a revision. Every node computes the same hash for the same revision. */
-export async function hashOfKeys(
+export async function hashKv(
   { revision }: MessageOf<typeof schema.HashKVRequest>,
-  call: Call,
-): Promise<Draft<MessageOf<typeof schema.HashKVResponse>>> {
+  call: CallContext,
+): Promise<PartialMessage<MessageOf<typeof schema.HashKVResponse>>> {
   const at = revision > 0 ? revision : await currentRevision(call);
   const sum = createHash('sha256');
-  const state = new Snapshot(call, { at, isSerializable: false });
+  const state = new RevisionReader(call, { at, isSerializable: false });
   for await (const page of state.pages(ALL_KEYS, ALL_RECORDS)) {
     for (const { key, value, createRevision, modRevision, version, lease } of page) {
       const numbers = [key.length, value.length, createRevision, modRevision, version, String(lease)];
@@ -75,21 +75,24 @@ export async function hashOfKeys(
     }
   }
   return {
-    header: headerOf(call, call.node.cluster()),
+    header: responseHeader(call, call.node.cluster()),
     hash: sum.digest().readUInt32BE(),
     hash_revision: at,
   };
 }
 
-export async function hash(_: unknown, call: Call): Promise<Draft<MessageOf<typeof schema.HashResponse>>> {
-  const { header, hash: value } = await hashOfKeys({ revision: 0 }, call);
+export async function hash(
+  _: unknown,
+  call: CallContext,
+): Promise<PartialMessage<MessageOf<typeof schema.HashResponse>>> {
+  const { header, hash: value } = await hashKv({ revision: 0 }, call);
   return { header, hash: value };
 }
 
 /** Streams a backup in Quorate's format. As in an etcd snapshot, the last 32 bytes are the SHA-256 of the rest. */
 export async function snapshot(
-  send: (response: Draft<MessageOf<typeof schema.SnapshotResponse>>) => Promise<void>,
-  call: Call,
+  send: (response: PartialMessage<MessageOf<typeof schema.SnapshotResponse>>) => Promise<void>,
+  call: CallContext,
 ): Promise<void> {
   const version = ETCD_VERSION.etcdserver;
   await call.actions().saveSnapshot(SNAPSHOT_TIMEOUT_MS, async (blob, remaining) => {
@@ -102,13 +105,13 @@ export async function snapshot(
 
 export async function moveLeader(
   { targetID }: MessageOf<typeof schema.MoveLeaderRequest>,
-  call: Call,
-): Promise<Draft<MessageOf<typeof schema.HeaderResponse>>> {
-  call.actions().administer('transfer');
+  call: CallContext,
+): Promise<PartialMessage<MessageOf<typeof schema.HeaderResponse>>> {
+  call.actions().requireAdminRight('transfer');
   const { leader, members } = call.node.cluster();
   if (leader !== call.node.identity().memberId) throw etcdError('notLeader');
   const target = members.find(({ id }) => id === targetID);
   if (target === undefined || target.isLearner) throw etcdError('badTransferee');
   await call.actions().transfer(target.name);
-  return { header: headerOf(call, call.node.cluster()) };
+  return { header: responseHeader(call, call.node.cluster()) };
 }

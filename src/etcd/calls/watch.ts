@@ -1,38 +1,42 @@
 /** Implements etcd's method `Watch.Watch`, which multiplexes any number of watches over one stream. */
 import { setTimeout } from 'node:timers/promises';
 import { QuorateError } from '../../wire/errors.ts';
-import type { Draft } from '../protobuf/message.ts';
+import type { PartialMessage } from '../protobuf/message.ts';
 import type { WatchCreateRequest, WatchRequest, WatchResponse } from '../schema/watch.ts';
 import { etcdError } from '../contract/status.ts';
-import { type Call, headerOf } from '../contract/call.ts';
-import { isReversed, rangeOrNothing } from './kv/ranges.ts';
+import { type CallContext, responseHeader } from '../contract/call-context.ts';
+import { isReversedRange, toKeyRangeOrEmpty } from './kv/key-ranges.ts';
 import { PENDING_BYTES } from '../link/node-link.ts';
 import { currentRevision, localRevision } from './revision.ts';
-import { Failure } from './failure.ts';
-import { NO_WATCH, OpenWatch, refusal, type WatchStream } from './open-watch.ts';
+import { StreamFailure } from './stream-failure.ts';
+import { NO_WATCH, ActiveWatch, watchRejection, type WatchStream } from './active-watch.ts';
 
-type Send = (response: Draft<WatchResponse>) => Promise<void>;
+type SendResponse = (response: PartialMessage<WatchResponse>) => Promise<void>;
 
 /** The delay before a stream fails for lack of a leader. Without it, clients would retry in a tight loop. */
-const LEADERLESS_MS = 1_000;
+const NO_LEADER_DELAY_MS = 1_000;
 
 /** Serves the stream until the client cancels the call, or the node cannot continue. */
-export async function watch(requests: AsyncIterable<WatchRequest>, send: Send, call: Call): Promise<void> {
-  const watches = new Watches(send, call);
+export async function watch(
+  requests: AsyncIterable<WatchRequest>,
+  send: SendResponse,
+  call: CallContext,
+): Promise<void> {
+  const watches = new WatchMultiplexer(send, call);
   try {
     await Promise.race([watches.receive(requests), watches.failure.promise]);
     // The client has closed its side of the stream. Keep sending events until it cancels the call.
-    await Promise.race([aborted(call.signal), watches.failure.promise]);
+    await Promise.race([waitForAbort(call.signal), watches.failure.promise]);
   } catch (error) {
     if (call.requiresLeader || !QuorateError.is(error) || error.code !== 'NO_QUORUM') throw error;
-    await setTimeout(LEADERLESS_MS, undefined, { signal: call.signal });
+    await setTimeout(NO_LEADER_DELAY_MS, undefined, { signal: call.signal });
     throw etcdError('leaderChanged');
   } finally {
     watches.close();
   }
 }
 
-async function aborted(signal: AbortSignal): Promise<void> {
+async function waitForAbort(signal: AbortSignal): Promise<void> {
   if (signal.aborted) return;
   await new Promise((resolve) => {
     signal.addEventListener('abort', resolve, { once: true });
@@ -40,12 +44,12 @@ async function aborted(signal: AbortSignal): Promise<void> {
 }
 
 /** Maximum number of requests in one stream that have been read but not yet processed. */
-const WAITING_MAX = 64;
+const MAX_WAITING = 64;
 /** The smallest possible key. It replaces an empty start key in a watch request. */
 const FIRST_KEY = Uint8Array.of(0);
 
 /** Copies the keys of a request. They are views of the whole message, which a watch would otherwise keep in memory. */
-function detached(request: WatchRequest): WatchRequest {
+function copyRequestKeys(request: WatchRequest): WatchRequest {
   const { create_request: create } = request;
   if (create === undefined) return request;
   const keys = { key: new Uint8Array(create.key), range_end: new Uint8Array(create.range_end) };
@@ -57,22 +61,22 @@ function keyBytesOf({ create_request: create }: WatchRequest): number {
 }
 
 /** The watches of one stream. */
-class Watches implements WatchStream {
-  readonly call: Call;
-  readonly #send: Send;
-  /** The watches by `nameOf` their id. */
-  readonly #open = new Map<string, OpenWatch>();
+class WatchMultiplexer implements WatchStream {
+  readonly call: CallContext;
+  readonly #send: SendResponse;
+  /** The watches by `watchMapKey` their id. */
+  readonly #open = new Map<string, ActiveWatch>();
   #nextId = 0n;
   #isClosed = false;
   /** Resolves when all create requests so far have been answered. */
-  #answered: Promise<unknown> = Promise.resolve();
+  #createsDone: Promise<unknown> = Promise.resolve();
   /** Fails the whole stream when this node can no longer serve it. */
-  readonly failure = new Failure();
+  readonly failure = new StreamFailure();
   /** True while a progress request from the client is waiting for its response. */
-  #isAsked = false;
+  #isProgressPending = false;
   #progress = 0;
 
-  constructor(send: Send, call: Call) {
+  constructor(send: SendResponse, call: CallContext) {
     this.#send = send;
     this.call = call;
   }
@@ -81,21 +85,21 @@ class Watches implements WatchStream {
     let last = Promise.resolve();
     let waiting = 0;
     for await (const received of requests) {
-      const request = detached(received);
+      const request = copyRequestKeys(received);
       // A watch without a start revision begins after the current revision. Requests are served one at a time, so start
       // reading that revision now. The reads for many requests then run concurrently.
       const now = request.create_request === undefined ? null : currentRevision(this.call);
       now?.catch(() => {});
       waiting += 1;
-      const release = this.call.link.gather(PENDING_BYTES + keyBytesOf(request));
+      const release = this.call.link.reserveRequestBytes(PENDING_BYTES + keyBytesOf(request));
       const previous = last;
       last = (async () => {
         await previous;
         await this.#serve(request, now);
         waiting -= 1;
       })().finally(release);
-      last.catch((error: unknown) => this.failure.with(error));
-      if (waiting >= WAITING_MAX) await last;
+      last.catch((error: unknown) => this.failure.fail(error));
+      if (waiting >= MAX_WAITING) await last;
     }
     await last;
   }
@@ -104,20 +108,20 @@ class Watches implements WatchStream {
     if (request.create_request !== undefined && now !== null)
       await this.#create(request.create_request, await now);
     if (request.cancel_request !== undefined) await this.#cancel(request.cancel_request.watch_id);
-    if (request.progress_request !== undefined) await this.#askProgress();
+    if (request.progress_request !== undefined) await this.#requestProgress();
   }
 
-  async send(revision: number, response: Draft<WatchResponse>): Promise<void> {
-    const header = headerOf(this.call, { revision, term: this.call.node.term() });
+  async send(revision: number, response: PartialMessage<WatchResponse>): Promise<void> {
+    const header = responseHeader(this.call, { revision, term: this.call.node.term() });
     try {
       await this.#send({ header, ...response });
     } catch (error) {
-      this.failure.with(error);
+      this.failure.fail(error);
     }
   }
 
-  ended({ id }: OpenWatch): void {
-    this.#open.delete(nameOf(id));
+  removeWatch({ id }: ActiveWatch): void {
+    this.#open.delete(watchMapKey(id));
   }
 
   close(): void {
@@ -127,32 +131,32 @@ class Watches implements WatchStream {
   }
 
   /**
-   * Creates a watch without waiting for the node's answer. etcd clients expect the `created` responses in the order of
-   * their requests. The responses keep that order, because the node answers watch requests in the order of arrival.
+   * Creates a watch without waiting for the node's response. etcd clients expect the `created` responses in the order
+   * of their requests. The responses keep that order, because the node answers watch requests in the order of arrival.
    */
   async #create(request: WatchCreateRequest, now: number): Promise<void> {
     const { range_end: end, start_revision: start, watch_id: wantedId } = request;
     const key = request.key.length === 0 ? FIRST_KEY : request.key;
-    if (isReversed(key, end)) return await this.#refuse(now, 'mvcc: watcher range is empty');
-    if (start < 0) return await this.#refuse(now, etcdError('compacted').message);
-    if (wantedId !== 0n && this.#open.has(nameOf(wantedId)))
-      return await this.#refuse(now, 'mvcc: duplicate watch ID provided on the WatchStream');
+    if (isReversedRange(key, end)) return await this.#reject(now, 'mvcc: watcher range is empty');
+    if (start < 0) return await this.#reject(now, etcdError('compacted').message);
+    if (wantedId !== 0n && this.#open.has(watchMapKey(wantedId)))
+      return await this.#reject(now, 'mvcc: duplicate watch ID provided on the WatchStream');
     // Do not create the watch if the stream has closed meanwhile, because nothing would cancel it.
     if (this.#isClosed) return;
-    const created = new OpenWatch(wantedId === 0n ? this.#freeId() : wantedId, request, this);
-    this.#open.set(nameOf(created.id), created);
-    this.#answered = Promise.all([this.#answered, created.open(rangeOrNothing(key, end), now)]);
+    const created = new ActiveWatch(wantedId === 0n ? this.#allocateId() : wantedId, request, this);
+    this.#open.set(watchMapKey(created.id), created);
+    this.#createsDone = Promise.all([this.#createsDone, created.open(toKeyRangeOrEmpty(key, end), now)]);
   }
 
   /** Handles a progress request. Requests that arrive while another is pending share a single response. */
-  async #askProgress(): Promise<void> {
-    await this.#answered;
-    if (this.#isAsked) return;
-    this.#isAsked = true;
-    void this.#tellProgress()
-      .catch((error: unknown) => this.failure.with(error))
+  async #requestProgress(): Promise<void> {
+    await this.#createsDone;
+    if (this.#isProgressPending) return;
+    this.#isProgressPending = true;
+    void this.#sendProgress()
+      .catch((error: unknown) => this.failure.fail(error))
       .finally(() => {
-        this.#isAsked = false;
+        this.#isProgressPending = false;
       });
   }
 
@@ -161,10 +165,10 @@ class Watches implements WatchStream {
    * response's revision. The client must never see revisions go backwards. This method therefore polls the watches
    * until all of them have reached the highest revision that the stream has sent in an event or progress response.
    */
-  async #tellProgress(): Promise<void> {
+  async #sendProgress(): Promise<void> {
     while (!this.call.signal.aborted) {
-      const asked = [...this.#open.values()].map(async (each) => await each.caughtUp());
-      const [current] = await Promise.all([localRevision(this.call), ...asked]);
+      const caughtUp = [...this.#open.values()].map(async (each) => await each.waitUntilCaughtUp());
+      const [current] = await Promise.all([localRevision(this.call), ...caughtUp]);
       const created = [...this.#open.values()].filter(({ isCreated }) => isCreated);
       const revision = Math.min(current, ...created.map((each) => each.revision));
       this.#progress = Math.max(this.#progress, ...created.map(({ eventRevision }) => eventRevision));
@@ -174,29 +178,29 @@ class Watches implements WatchStream {
     }
   }
 
-  async #refuse(revision: number, reason: string): Promise<void> {
-    await this.#answered;
-    void this.send(revision, refusal(reason));
+  async #reject(revision: number, reason: string): Promise<void> {
+    await this.#createsDone;
+    void this.send(revision, watchRejection(reason));
   }
 
-  #freeId(): bigint {
-    while (this.#open.has(nameOf(this.#nextId))) this.#nextId += 1n;
+  #allocateId(): bigint {
+    while (this.#open.has(watchMapKey(this.#nextId))) this.#nextId += 1n;
     this.#nextId += 1n;
     return this.#nextId - 1n;
   }
 
   /** Cancels a watch. If no watch has this id, no response is sent. */
   async #cancel(id: bigint): Promise<void> {
-    await this.#answered;
-    const found = this.#open.get(nameOf(id));
+    await this.#createsDone;
+    const found = this.#open.get(watchMapKey(id));
     if (found === undefined) return;
     found.close();
-    this.ended(found);
+    this.removeWatch(found);
     void this.send(found.headerRevision, { watch_id: id, canceled: true });
   }
 }
 
 /** Returns the map key of a watch. Clients choose the ids, and V8 seeds only the hash of strings (see `IdMap`). */
-function nameOf(id: bigint): string {
+function watchMapKey(id: bigint): string {
   return `#${id}`;
 }

@@ -1,7 +1,7 @@
 /** The interfaces that a Quorate node provides to the etcd adapter. */
 import type { IncomingHttpHeaders } from 'node:http2';
 import type { Connect } from '../../api/connection.ts';
-import type { Caller } from '../../kv/contract/caller.ts';
+import type { Principal } from '../../kv/contract/principal.ts';
 import type { EtcdError } from './status.ts';
 
 export interface EtcdNode {
@@ -11,7 +11,7 @@ export interface EtcdNode {
   /** Returns the highest Raft term that this node has seen. It is cheaper than `cluster`. */
   term(): number;
   /** Returns the numeric etcd member id for a node name. The node does not have to be a member yet. */
-  memberNumber(name: string): bigint;
+  memberIdOf(name: string): bigint;
   /** Whether clients need a certificate or an access token. */
   readonly needsCredentials: boolean;
 }
@@ -35,7 +35,7 @@ export interface EtcdCluster {
   /** Why the node does not serve; null if it does. */
   readonly notReady: string | null;
   /** The ids of the members that are out of space. Empty unless writes are being refused for lack of space. */
-  readonly full: readonly bigint[];
+  readonly membersOutOfSpace: readonly bigint[];
 }
 
 export interface EtcdMember {
@@ -56,12 +56,12 @@ export interface ClusterActions {
   /** Returns true if `token` is a valid access token that was issued under `name`. */
   logIn(name: string, token: string): boolean;
   /** Throws unless the client has permission to read the node's status. */
-  observe(method: string): void;
+  requireObserveRight(method: string): void;
   /**
    * Throws unless the client has the administrator permission, `all`. Handlers call this before any other check, so
    * that an unauthorized client always gets a permission error.
    */
-  administer(operation: 'compact' | 'members' | 'transfer'): void;
+  requireAdminRight(operation: 'compact' | 'members' | 'transfer'): void;
   /** `transfer`, `addMember` and `removeMember` work only on the leader. */
   transfer(to: string): Promise<void>;
   /** `addMember` and `removeMember` resolve when the change is committed. */
@@ -75,8 +75,8 @@ export interface ClusterActions {
 }
 
 /** The client that sent a call. It is identified in the same way as a client of Quorate's own API. */
-export interface Sender {
-  readonly caller: Caller;
+export interface CallSender {
+  readonly principal: Principal;
   readonly address: string;
   /** Opens a connection to the node that has this sender's identity. */
   readonly connect: Connect;
@@ -85,8 +85,8 @@ export interface Sender {
    * Watches the sender's credentials during a call, and calls `end` if they expire or are revoked. Returns a function
    * that stops watching. Undefined if the node itself closes the connection when the credentials become invalid.
    */
-  readonly follow?: ((end: () => void) => () => void) | undefined;
+  readonly watchCredentials?: ((end: () => void) => () => void) | undefined;
 }
 
 /** Authenticates a call from its headers. Returns the sender, or the error with which to refuse the call. */
-export type Admit = (headers: IncomingHttpHeaders) => Sender | EtcdError;
+export type IdentifySender = (headers: IncomingHttpHeaders) => CallSender | EtcdError;

@@ -35,7 +35,7 @@ const { INVALID_ARGUMENT, NOT_FOUND, OUT_OF_RANGE, RESOURCE_EXHAUSTED, FAILED_PR
   GRPC;
 
 /** The status code and message of each error that etcd clients recognize. */
-export const ETCD = {
+export const ETCD_ERRORS = {
   emptyKey: [INVALID_ARGUMENT, 'etcdserver: key is not provided'],
   keyNotFound: [INVALID_ARGUMENT, 'etcdserver: key not found'],
   valueProvided: [INVALID_ARGUMENT, 'etcdserver: value is provided'],
@@ -66,7 +66,7 @@ export const ETCD = {
     'etcdserver: re-configuration failed due to not enough started members',
   ],
   /** This exact message makes etcd's Go client retry a write on another node. It does not retry most other errors. */
-  askNextNode: [UNAVAILABLE, 'there is no connection available'],
+  retryOnNextNode: [UNAVAILABLE, 'there is no connection available'],
   memberNotFound: [NOT_FOUND, 'etcdserver: member not found'],
   noSpace: [RESOURCE_EXHAUSTED, 'etcdserver: mvcc: database space exceeded'],
   tooManyRequests: [RESOURCE_EXHAUSTED, 'etcdserver: too many requests'],
@@ -81,13 +81,13 @@ export const ETCD = {
   timeoutByLeader: [UNAVAILABLE, 'etcdserver: request timed out, possibly due to previous leader failure'],
 } as const satisfies Record<string, readonly [GrpcCode, string]>;
 
-export function etcdError(name: keyof typeof ETCD): EtcdError {
-  const [code, message] = ETCD[name];
+export function etcdError(name: keyof typeof ETCD_ERRORS): EtcdError {
+  const [code, message] = ETCD_ERRORS[name];
   return new EtcdError(code, message);
 }
 
 /** Converts any error to the matching etcd error. If etcd has no equivalent, the original message is kept. */
-export function fromQuorate(error: unknown): EtcdError {
+export function toEtcdError(error: unknown): EtcdError {
   if (error instanceof EtcdError) return error;
   if (error instanceof TooManyFields) return etcdError('requestTooLarge');
   if (!QuorateError.is(error))
@@ -96,11 +96,11 @@ export function fromQuorate(error: unknown): EtcdError {
   // other UNAVAILABLE error could make the client retry the write and apply it twice.
   if (error.outcome === 'unknown' && error.code !== 'INTERNAL')
     return etcdError(error.code === 'TIMEOUT' ? 'timeout' : 'timeoutByLeader');
-  const known = KNOWN[error.code];
+  const known = ETCD_ERROR_BY_CODE[error.code];
   return known === undefined ? new EtcdError(GRPC.UNKNOWN, `etcdserver: ${error.message}`) : etcdError(known);
 }
 
-const KNOWN: Partial<Record<ErrorCode, keyof typeof ETCD>> = {
+const ETCD_ERROR_BY_CODE: Partial<Record<ErrorCode, keyof typeof ETCD_ERRORS>> = {
   // A put with `ignore_value` or `ignore_lease` fails with CONFLICT if the key does not exist.
   CONFLICT: 'keyNotFound',
   COMPACTED: 'compacted',

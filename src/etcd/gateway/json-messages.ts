@@ -1,6 +1,6 @@
 /** Parses a request body that consists of a sequence of JSON objects. */
 import { etcdError } from '../contract/status.ts';
-import { DEPTH_MAX, FIELDS_MAX, MalformedMessage, TooManyFields } from '../protobuf/wire.ts';
+import { MAX_DEPTH, MAX_FIELDS, MalformedMessage, TooManyFields } from '../protobuf/wire.ts';
 import type { Json } from '../protobuf/types.ts';
 
 const [QUOTE, BACKSLASH, OPEN_LIST, CLOSE_LIST, OPEN, CLOSE, COMMA, COLON] = Buffer.from('"\\[]{},:');
@@ -11,14 +11,14 @@ const LONG_NUMBER = /^-?\d{16,}$/u;
 const FIELD_BYTES = 64;
 const NO_BYTES = Buffer.alloc(0);
 
-export interface Bounds {
+export interface JsonBodyLimits {
   /** The maximum size of one JSON object. */
-  readonly bytesMax: number;
+  readonly maxBytes: number;
   /**
    * Called with the memory of the body: the incomplete object, and the last complete one, which the handler may keep.
    * The last figure holds until the call ends.
    */
-  readonly held: (bytes: number) => void;
+  readonly setHeldBytes: (bytes: number) => void;
   /** Awaited before each chunk of the body is parsed, so that other work on the event loop can run first. */
   readonly turn: () => Promise<void>;
 }
@@ -27,20 +27,20 @@ export interface Bounds {
  * Yields each JSON object in `body` as soon as it is complete. Throws `MalformedMessage`, `TooManyFields` or
  * `EtcdError`.
  */
-export async function* jsonMessagesIn(
+export async function* readJsonMessages(
   body: AsyncIterable<unknown>,
-  { bytesMax, held, turn }: Bounds,
+  { maxBytes, setHeldBytes, turn }: JsonBodyLimits,
 ): AsyncGenerator<Json> {
-  const collector = new Collector(bytesMax);
+  const collector = new JsonSplitter(maxBytes);
   for await (const chunk of body) {
-    if (!(chunk instanceof Uint8Array)) throw new TypeError('a stream of bytes');
-    held(collector.heldBytes + chunk.length);
+    if (!(chunk instanceof Uint8Array)) throw new TypeError('the request stream must yield bytes');
+    setHeldBytes(collector.heldBytes + chunk.length);
     await turn();
     for (const message of collector.add(chunk)) {
-      held(collector.heldBytes + chunk.length);
+      setHeldBytes(collector.heldBytes + chunk.length);
       yield message;
     }
-    held(collector.heldBytes);
+    setHeldBytes(collector.heldBytes);
   }
   if (collector.length > 0) throw new MalformedMessage('unexpected EOF');
 }
@@ -49,25 +49,27 @@ export async function* jsonMessagesIn(
  * Splits a byte stream into JSON objects by tracking the nesting depth of brackets. All work that grows with the number
  * of tokens is done here, chunk by chunk; only `JSON.parse` sees a whole object.
  */
-class Collector {
-  readonly #bytesMax: number;
+class JsonSplitter {
+  readonly #maxBytes: number;
   #buffer = NO_BYTES;
   /** The number of bytes that are buffered for the current, incomplete object. */
   length = 0;
   #depth = 0;
   /** Estimated number of fields in the current object: the count of its opening brackets and commas. */
   #fields = 0;
-  #isText = false;
+  #isInString = false;
   #isEscaped = false;
-  /** Where the current word begins in the object; null outside a word. A word is a number, `true`, `false` or `null`. */
+  /**
+   * Where the current word begins in the object; null outside a word. A word is a number, `true`, `false` or `null`.
+   */
   #wordAt: number | null = null;
   /** The positions of the words that may be long integers. */
   #longWords: (readonly [start: number, end: number])[] = [];
   /** The estimated memory of the last complete object, both parsed and decoded. */
   #lastBytes = 0;
 
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
   }
 
   get heldBytes(): number {
@@ -79,21 +81,21 @@ class Collector {
     for (let at = 0; at < chunk.length; at += 1) {
       const byte = chunk[at] ?? 0;
       if (this.length === 0 && at === start && isSpace(byte)) start += 1;
-      else if (this.#isEnd(byte, this.length + at - start)) {
-        this.#keep(chunk.subarray(start, at + 1));
+      else if (this.#scanByte(byte, this.length + at - start)) {
+        this.#append(chunk.subarray(start, at + 1));
         start = at + 1;
-        yield this.#take();
+        yield this.#takeMessage();
       }
     }
-    this.#keep(chunk.subarray(start));
+    this.#append(chunk.subarray(start));
   }
 
   /** Reads the byte at position `at` of the object. Returns true if the object ends with it. */
-  #isEnd(byte: number, at: number): boolean {
-    if (this.#isText) {
+  #scanByte(byte: number, at: number): boolean {
+    if (this.#isInString) {
       if (this.#isEscaped) this.#isEscaped = false;
       else if (byte === BACKSLASH) this.#isEscaped = true;
-      else if (byte === QUOTE) this.#isText = false;
+      else if (byte === QUOTE) this.#isInString = false;
       return false;
     }
     if (isInWord(byte)) this.#wordAt ??= at;
@@ -101,9 +103,9 @@ class Collector {
     if (byte === OPEN || byte === OPEN_LIST) this.#depth += 1;
     else if (byte === CLOSE || byte === CLOSE_LIST) this.#depth -= 1;
     else if (this.#depth === 0) throw new MalformedMessage('expected a JSON object');
-    else if (byte === QUOTE) this.#isText = true;
+    else if (byte === QUOTE) this.#isInString = true;
     if (byte === OPEN || byte === OPEN_LIST || byte === COMMA) this.#fields += 1;
-    if (this.#fields > FIELDS_MAX || this.#depth > DEPTH_MAX) throw new TooManyFields();
+    if (this.#fields > MAX_FIELDS || this.#depth > MAX_DEPTH) throw new TooManyFields();
     return this.#depth <= 0;
   }
 
@@ -113,11 +115,11 @@ class Collector {
     if (this.#longWords.length > this.#fields) throw new MalformedMessage('expected a comma between values');
   }
 
-  #keep(part: Uint8Array): void {
+  #append(part: Uint8Array): void {
     const length = this.length + part.length;
-    if (length > this.#bytesMax) throw etcdError('requestTooLarge');
+    if (length > this.#maxBytes) throw etcdError('requestTooLarge');
     if (length > this.#buffer.length) {
-      const larger = Buffer.allocUnsafe(Math.min(Math.max(length, 2 * this.#buffer.length), this.#bytesMax));
+      const larger = Buffer.allocUnsafe(Math.min(Math.max(length, 2 * this.#buffer.length), this.#maxBytes));
       this.#buffer.copy(larger, 0, 0, this.length);
       this.#buffer = larger;
     }
@@ -125,8 +127,8 @@ class Collector {
     this.length = length;
   }
 
-  #take(): Json {
-    const text = this.#exactText();
+  #takeMessage(): Json {
+    const text = this.#quoteLongIntegers();
     this.#lastBytes = 2 * this.length + FIELD_BYTES * this.#fields;
     this.#buffer = NO_BYTES;
     this.#longWords = [];
@@ -137,7 +139,7 @@ class Collector {
   }
 
   /** Returns the object's text, with quotes around the integers that `JSON.parse` may round. */
-  #exactText(): string {
+  #quoteLongIntegers(): string {
     let text = '';
     let copied = 0;
     for (const [start, end] of this.#longWords) {

@@ -22,7 +22,7 @@ const PREFIX_BYTES = 6;
  * If the `:authority` in a HEADERS frame begins with `http://` or `https://`, replaces the two slashes with hyphens, so
  * that Node.js accepts the header. Modifies `headers` in place.
  */
-export function hideSlashes(headers: Buffer): void {
+export function replaceAuthoritySlashes(headers: Buffer): void {
   for (let at = 2; at + PREFIX_BYTES <= headers.length; at += 1) {
     if (headers[at - 2] !== AUTHORITY_FIELD || headers.readUInt8(at - 1) < HUFFMAN) continue;
     const bits = headers
@@ -37,7 +37,7 @@ export function hideSlashes(headers: Buffer): void {
   }
 }
 
-/** Removes the prefix `http:--` or `https:--` that `hideSlashes` leaves in an `:authority` header. */
+/** Removes the prefix `http:--` or `https:--` that `replaceAuthoritySlashes` leaves in an `:authority` header. */
 export function withoutScheme(authority: string): string {
   return authority.replace(/^https?:--/u, '');
 }

@@ -4,29 +4,29 @@
  *
  *                          anonymous connection    other connection
  *   open calls             16                      1,000
- *   size of a request      4 KiB                   `requestBytesMax`
+ *   size of a request      4 KiB                   `maxRequestBytes`
  *   deadline of a call     5 s until it is closed  a message must grow by 16 KiB in each 10 s until it is complete
  *   life of a connection   1 min                   no limit
  */
 import { constants, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
-import type { Caller } from '../../kv/contract/caller.ts';
+import type { Principal } from '../../kv/contract/principal.ts';
 import type { Cancel, Clock } from '../../transport/index.ts';
-import type { Account, CallMeter, OpenAccount } from '../contract/call-meter.ts';
+import type { ConnectionMemoryAccount, CallMeter, OpenMemoryAccount } from '../contract/call-meter.ts';
 import { etcdError } from '../contract/status.ts';
-import { abort } from './server.ts';
+import { abortCall } from './server.ts';
 
 /**
  * The memory of a call apart from its headers and messages: the stream in Node.js and in nghttp2, and its handler.
  * Measured on Node.js 20: 11 KiB resident for a call that waits for its message, and 20 KiB for a stream with a watch.
  */
 export const CALL_BYTES = 16 * 1024;
-/** The memory of an anonymous connection without calls. `connectionsMax` limits the others, like WebSockets. */
+/** The memory of an anonymous connection without calls. `maxConnections` limits the others, like WebSockets. */
 const ANONYMOUS_CONNECTION_BYTES = 64 * 1024;
 
 /** The largest request without credentials. A login has only a name and a token. */
-export const ANONYMOUS_REQUEST_BYTES_MAX = 4 * 1024;
-const ANONYMOUS_CALLS_MAX = 16;
+export const MAX_ANONYMOUS_REQUEST_BYTES = 4 * 1024;
+const MAX_ANONYMOUS_CALLS = 16;
 const ANONYMOUS_CALL_MS = 5_000;
 /**
  * An honest client with a token has an anonymous connection to each node that it has not used yet, and reconnects at
@@ -35,11 +35,11 @@ const ANONYMOUS_CALL_MS = 5_000;
 const ANONYMOUS_CONNECTION_MS = 60_000;
 
 /** The slowest speed at which a message may arrive. */
-const PACE = { bytes: 16 * 1024, ms: 10_000 };
+const MIN_RECEIVE_RATE = { bytes: 16 * 1024, ms: 10_000 };
 
 export interface ConnectionHost {
   readonly schedule: Clock['schedule'];
-  readonly openAccount: OpenAccount;
+  readonly openAccount: OpenMemoryAccount;
   /** Resolves when this connection may use the event loop again. */
   readonly turn: () => Promise<void>;
 }
@@ -47,7 +47,7 @@ export interface ConnectionHost {
 export class GrpcConnection {
   readonly host: ConnectionHost;
   readonly #socket: Socket;
-  #account: Account;
+  #account: ConnectionMemoryAccount;
   #isAnonymous = true;
   #bytes = 0;
   #calls = 0;
@@ -73,36 +73,36 @@ export class GrpcConnection {
   }
 
   /** True if the newest call is one too many. HTTP/2 itself limits the calls of a connection that is not anonymous. */
-  get isOverfull(): boolean {
-    return this.#isAnonymous && this.#calls > ANONYMOUS_CALLS_MAX;
+  get hasTooManyCalls(): boolean {
+    return this.#isAnonymous && this.#calls > MAX_ANONYMOUS_CALLS;
   }
 
-  /** Starts to count the connection's memory. `caller` is null if the connection has shown no credentials yet. */
-  open(caller: Caller | null): void {
-    if (caller === null) this.add(0);
-    else this.identify(caller);
+  /** Starts to count the connection's memory. `principal` is null if the connection has shown no credentials yet. */
+  open(principal: Principal | null): void {
+    if (principal === null) this.addHeldBytes(0);
+    else this.identify(principal);
   }
 
-  /** Charges the connection to `caller` from now on. Behind a proxy, that is the first of several callers. */
-  identify(caller: Caller): void {
+  /** Charges the connection to `principal` from now on. Behind a proxy, that is the first of several principals. */
+  identify(principal: Principal): void {
     if (!this.#isAnonymous || this.#socket.destroyed) return;
     this.#isAnonymous = false;
     this.#cancelEnd();
     this.#account.close();
-    this.#account = this.host.openAccount(caller, () => this.#socket.destroy());
-    this.add(0);
+    this.#account = this.host.openAccount(principal, () => this.#socket.destroy());
+    this.addHeldBytes(0);
   }
 
-  add(bytes: number): void {
+  addHeldBytes(bytes: number): void {
     this.#bytes += bytes;
-    this.#account.holds(this.#bytes + (this.#isAnonymous ? ANONYMOUS_CONNECTION_BYTES : 0));
+    this.#account.setHeldBytes(this.#bytes + (this.#isAnonymous ? ANONYMOUS_CONNECTION_BYTES : 0));
   }
 
   /**
    * Runs `serve`, which must not reject. The call counts until its stream has closed and `serve` has returned: a client
    * can keep either alive without the other, by not reading the response or by cancelling the call.
    */
-  async run(
+  async runCall(
     stream: ServerHttp2Stream,
     headerBytes: number,
     serve: (meter: CallMeter) => void | Promise<void>,
@@ -112,22 +112,22 @@ export class GrpcConnection {
       stream.on('close', resolve);
     });
     this.#calls += 1;
-    this.add(CALL_BYTES + headerBytes);
+    this.addHeldBytes(CALL_BYTES + headerBytes);
     const served = serve(meter);
     // Look only now, because `serve` has checked whether this call brings credentials.
     const cancel = this.#isAnonymous
-      ? this.host.schedule(ANONYMOUS_CALL_MS, () => void this.#cut(stream))
+      ? this.host.schedule(ANONYMOUS_CALL_MS, () => void this.#cancelStream(stream))
       : null;
     await served;
-    meter.arrived();
+    meter.onMessageComplete();
     if (!stream.destroyed) await closed;
     cancel?.();
-    meter.holds(0);
+    meter.setHeldBytes(0);
     this.#calls -= 1;
-    this.add(-CALL_BYTES - headerBytes);
+    this.addHeldBytes(-CALL_BYTES - headerBytes);
   }
 
-  async #cut(stream: ServerHttp2Stream): Promise<void> {
+  async #cancelStream(stream: ServerHttp2Stream): Promise<void> {
     await this.host.turn();
     if (!stream.destroyed) stream.close(constants.NGHTTP2_CANCEL);
   }
@@ -145,31 +145,35 @@ class StreamMeter implements CallMeter {
     this.#stream = stream;
   }
 
-  holds(bytes: number): void {
+  setHeldBytes(bytes: number): void {
     // A handler may report once more after its call has ended. Nothing would release those bytes.
     const change = (this.#stream.destroyed ? Math.min(bytes, this.#bytes) : bytes) - this.#bytes;
     if (change === 0) return;
     this.#bytes += change;
-    this.#connection.add(change);
+    this.#connection.addHeldBytes(change);
   }
 
-  awaits(receivedBytes: number): void {
+  onPartialMessage(receivedBytes: number): void {
     this.#receivedBytes = receivedBytes;
-    this.#cancelCheck ??= this.#connection.host.schedule(PACE.ms, () => void this.#check(receivedBytes));
+    this.#cancelCheck ??= this.#connection.host.schedule(
+      MIN_RECEIVE_RATE.ms,
+      () => void this.#checkReceiveRate(receivedBytes),
+    );
   }
 
-  arrived(): void {
+  onMessageComplete(): void {
     this.#cancelCheck?.();
     this.#cancelCheck = null;
   }
 
-  async #check(bytesBefore: number): Promise<void> {
+  async #checkReceiveRate(bytesBefore: number): Promise<void> {
     const due = this.#cancelCheck;
     // Thousands of calls can be late at the same moment.
     await this.#connection.host.turn();
     if (this.#cancelCheck !== due) return;
     this.#cancelCheck = null;
-    if (this.#receivedBytes - bytesBefore >= PACE.bytes) this.awaits(this.#receivedBytes);
-    else abort(this.#stream, etcdError('timeout'));
+    if (this.#receivedBytes - bytesBefore >= MIN_RECEIVE_RATE.bytes)
+      this.onPartialMessage(this.#receivedBytes);
+    else abortCall(this.#stream, etcdError('timeout'));
   }
 }

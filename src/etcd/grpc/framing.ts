@@ -14,7 +14,10 @@ const OVERHEAD_BYTES = 512 * 1024;
  * Writes the message length into the five-byte gRPC prefix at the start of `data`, and returns `data`. `messageBytes`
  * defaults to the length of `data` after the prefix.
  */
-export function withPrefix(data: Uint8Array, messageBytes: number = data.length - PREFIX_BYTES): Uint8Array {
+export function writeLengthPrefix(
+  data: Uint8Array,
+  messageBytes: number = data.length - PREFIX_BYTES,
+): Uint8Array {
   new DataView(data.buffer, data.byteOffset).setUint32(1, messageBytes);
   return data;
 }
@@ -23,29 +26,29 @@ export function withPrefix(data: Uint8Array, messageBytes: number = data.length 
  * Maximum number of request bytes that one stream may buffer, in addition to one message of the maximum size. The limit
  * keeps the buffer small enough to be copied in about 10 ms when it grows.
  */
-const BACKLOG_BYTES_MAX = 16 * 1024 * 1024;
+const MAX_BACKLOG_BYTES = 16 * 1024 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
 /**
  * Reassembles gRPC messages from the chunks of a stream. Chunks are copied into one buffer instead of being kept in a
  * list, because even a one-byte chunk would keep its whole network packet in memory.
  */
-class Messages {
-  readonly #bytesMax: number;
+class MessageBuffer {
+  readonly #maxBytes: number;
   /** The first `length` bytes are received data that `next` has not returned yet. The rest is free space. */
   #buffer: Uint8Array = NO_BYTES;
   /** The number of buffered bytes that `next` has not returned yet. */
   length = 0;
-  #isOverfull = false;
+  #hasTooManyCalls = false;
 
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
   }
 
   push(chunk: Uint8Array): void {
     const length = this.length + chunk.length;
-    this.#isOverfull ||= length > this.#bytesMax + BACKLOG_BYTES_MAX;
-    if (this.#isOverfull) return;
+    this.#hasTooManyCalls ||= length > this.#maxBytes + MAX_BACKLOG_BYTES;
+    if (this.#hasTooManyCalls) return;
     if (this.length === 0) {
       this.#buffer = chunk;
     } else {
@@ -61,12 +64,12 @@ class Messages {
 
   /** Doubles the buffer, but not beyond the end of the first message, which is usually the only one. */
   #capacityFor(length: number): number {
-    const end = this.length < PREFIX_BYTES ? 0 : PREFIX_BYTES + lengthIn(this.#buffer);
+    const end = this.length < PREFIX_BYTES ? 0 : PREFIX_BYTES + readLengthPrefix(this.#buffer);
     return length <= end ? Math.min(2 * length, end) : 2 * length;
   }
 
   /** The memory that stays allocated for the buffer and for `message`, which may be a small part of a large buffer. */
-  bytesWith({ buffer: kept }: Uint8Array): number {
+  retainedBytes({ buffer: kept }: Uint8Array): number {
     const { buffer } = this.#buffer;
     return buffer.byteLength + (kept === buffer ? 0 : kept.byteLength);
   }
@@ -76,9 +79,9 @@ class Messages {
    * too large, or if too much is buffered.
    */
   next(): Uint8Array | null {
-    if (this.#isOverfull) throw etcdError('tooManyRequests');
+    if (this.#hasTooManyCalls) throw etcdError('tooManyRequests');
     if (this.length < PREFIX_BYTES) return null;
-    const end = PREFIX_BYTES + bodyBytes(this.#buffer, this.#bytesMax);
+    const end = PREFIX_BYTES + checkedMessageLength(this.#buffer, this.#maxBytes);
     if (this.length < end) return null;
     const message = this.#buffer.subarray(PREFIX_BYTES, end);
     this.length -= end;
@@ -92,18 +95,22 @@ class Messages {
   }
 }
 
-const NO_METER: CallMeter = { holds: () => {}, awaits: () => {}, arrived: () => {} };
+const NO_METER: CallMeter = {
+  setHeldBytes: () => {},
+  onPartialMessage: () => {},
+  onMessageComplete: () => {},
+};
 
 /**
  * Returns the messages of a request as they arrive. A message counts as held until the next one replaces it, because
  * the handler may keep it. A stream may be silent between messages for any time. Throws `EtcdError`.
  */
-export async function* messagesIn(
+export async function* readMessages(
   stream: Readable,
-  bytesMax: number,
+  maxBytes: number,
   meter: CallMeter = NO_METER,
 ): AsyncGenerator<Uint8Array> {
-  const messages = new Messages(bytesMax);
+  const messages = new MessageBuffer(maxBytes);
   let last: Uint8Array = NO_BYTES;
   let isEnded = false;
   let wake: (() => void) | null = null;
@@ -111,8 +118,8 @@ export async function* messagesIn(
   // client's memory limit.
   stream.on('data', (chunk) => {
     if (isEnded) return;
-    messages.push(bytesIn(chunk));
-    meter.holds(messages.bytesWith(last));
+    messages.push(requireBytes(chunk));
+    meter.setHeldBytes(messages.retainedBytes(last));
     wake?.();
   });
   const end = (): void => {
@@ -126,13 +133,13 @@ export async function* messagesIn(
       const next = messages.next();
       if (next !== null) {
         last = next;
-        meter.arrived();
-        meter.holds(messages.bytesWith(last));
+        meter.onMessageComplete();
+        meter.setHeldBytes(messages.retainedBytes(last));
         yield next;
       } else if (isEnded) {
         return messages.end();
       } else {
-        if (messages.length > 0) meter.awaits(messages.length);
+        if (messages.length > 0) meter.onPartialMessage(messages.length);
         await new Promise<void>((resolve) => {
           wake = resolve;
         });
@@ -140,7 +147,7 @@ export async function* messagesIn(
     }
   } finally {
     isEnded = true;
-    meter.arrived();
+    meter.onMessageComplete();
   }
 }
 
@@ -148,15 +155,19 @@ export async function* messagesIn(
  * Reads the single message of a unary call. It uses stream events, because an async iterator is too expensive for such
  * short calls. The message counts as held until the call ends.
  */
-export async function messageIn(stream: Readable, bytesMax: number, meter: CallMeter): Promise<Uint8Array> {
-  const messages = new Messages(bytesMax);
+export async function readUnaryMessage(
+  stream: Readable,
+  maxBytes: number,
+  meter: CallMeter,
+): Promise<Uint8Array> {
+  const messages = new MessageBuffer(maxBytes);
   let message: Uint8Array | null = null;
   let isDone = false;
-  meter.awaits(0);
+  meter.onPartialMessage(0);
   await new Promise<void>((resolve, reject) => {
     stream.on('data', (chunk) => {
       if (isDone) return;
-      messages.push(bytesIn(chunk));
+      messages.push(requireBytes(chunk));
       try {
         message = messages.next();
       } catch (error) {
@@ -164,34 +175,34 @@ export async function messageIn(stream: Readable, bytesMax: number, meter: CallM
         reject(error);
       }
       isDone ||= message !== null;
-      meter.holds(messages.bytesWith(message ?? NO_BYTES));
+      meter.setHeldBytes(messages.retainedBytes(message ?? NO_BYTES));
       if (isDone) resolve();
-      else meter.awaits(messages.length);
+      else meter.onPartialMessage(messages.length);
     });
     stream.on('end', resolve);
     stream.on('close', resolve);
   });
-  meter.arrived();
+  meter.onMessageComplete();
   if (message !== null) return message;
   messages.end();
   throw new EtcdError(GRPC.INTERNAL, 'the request has no message');
 }
 
-function bytesIn(chunk: unknown): Uint8Array {
+function requireBytes(chunk: unknown): Uint8Array {
   if (chunk instanceof Uint8Array) return chunk;
-  throw new TypeError('a stream of bytes');
+  throw new TypeError('the request stream must yield bytes');
 }
 
 /** Returns the length of the message whose prefix is at the start of `data`. */
-function lengthIn(data: Uint8Array): number {
+function readLengthPrefix(data: Uint8Array): number {
   return new DataView(data.buffer, data.byteOffset).getUint32(1);
 }
 
-function bodyBytes(data: Uint8Array, bytesMax: number): number {
+function checkedMessageLength(data: Uint8Array, maxBytes: number): number {
   if (data[0] !== 0) throw new EtcdError(GRPC.UNIMPLEMENTED, 'compressed requests are not supported');
-  const length = lengthIn(data);
-  if (length <= bytesMax) return length;
-  const received = bytesMax + OVERHEAD_BYTES;
+  const length = readLengthPrefix(data);
+  if (length <= maxBytes) return length;
+  const received = maxBytes + OVERHEAD_BYTES;
   if (length <= received) throw etcdError('requestTooLarge');
   const message = `grpc: received message larger than max (${length} vs. ${received})`;
   throw new EtcdError(GRPC.RESOURCE_EXHAUSTED, message);

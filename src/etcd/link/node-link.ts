@@ -3,8 +3,8 @@
  * they do not block the event loop, and tells the node how much memory the client's calls hold.
  */
 import type { Writable } from 'node:stream';
-import type { Connect, NodeResponse } from '../../api/connection.ts';
-import { asQuorateError, CLOSED, idsOf, LocalClient } from '../../api/local-client.ts';
+import type { Connect, ApiResponse } from '../../api/connection.ts';
+import { asQuorateError, CLOSED, requestIdsOf, LocalClient } from '../../api/local-client.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 
 /** The memory of the promises and callbacks of a request or response that waits in a stream, however small it is. */
@@ -13,7 +13,7 @@ export const PENDING_BYTES = 2 * 1024;
 /** How many responses of the node are passed on in a row before other work may run. */
 const RESPONSES_PER_PIECE = 8;
 
-interface LinkParts {
+interface NodeLinkOptions {
   readonly connect: Connect;
   readonly turn: () => Promise<void>;
   /** Called when the node disconnects the client to free memory. */
@@ -23,11 +23,11 @@ interface LinkParts {
 export class NodeLink extends LocalClient {
   /** Resolves when this client may use the event loop again. Await it before each small step of a long task. */
   readonly turn: () => Promise<void>;
-  readonly #parts: LinkParts;
+  readonly #parts: NodeLinkOptions;
   /** Resolves when all responses that the node has delivered so far were passed to their calls. */
   #dispatched: Promise<void> = Promise.resolve();
   /** The large responses that are currently being encoded. Further responses of the node wait for them. */
-  readonly #writing = new Set<Promise<unknown>>();
+  readonly #encoding = new Set<Promise<unknown>>();
   /**
    * For each response stream, a promise that resolves when all responses queued so far have been passed to the stream.
    */
@@ -35,7 +35,7 @@ export class NodeLink extends LocalClient {
   #unsentBytes = 0;
   #requestBytes = 0;
 
-  constructor(parts: LinkParts) {
+  constructor(parts: NodeLinkOptions) {
     super(parts.connect);
     this.#parts = parts;
     this.turn = parts.turn;
@@ -50,7 +50,7 @@ export class NodeLink extends LocalClient {
    * Opens a new connection to the node with the same client identity, for cleanup that must run even if this connection
    * is closed.
    */
-  another(): NodeLink {
+  openSiblingLink(): NodeLink {
     return new NodeLink({ connect: this.#parts.connect, turn: this.turn });
   }
 
@@ -59,24 +59,24 @@ export class NodeLink extends LocalClient {
    * further responses of the node. The node sees them as unread and stops answering this client, so large responses
    * cannot pile up in memory.
    */
-  async whileWriting<T>(writing: Promise<T>): Promise<T> {
-    this.#writing.add(writing);
+  async pauseWhileEncoding<T>(writing: Promise<T>): Promise<T> {
+    this.#encoding.add(writing);
     try {
       return await writing;
     } finally {
-      this.#writing.delete(writing);
+      this.#encoding.delete(writing);
     }
   }
 
   /** Adds the size of an unsent response to `unsentBytes`, until the returned function is called. */
-  hold(bytes: number): () => void {
+  reserveUnsent(bytes: number): () => void {
     this.#addUnsent(bytes);
     return () => this.#addUnsent(-bytes);
   }
 
   #addUnsent(bytes: number): void {
     this.#unsentBytes += bytes;
-    this.connection?.unsentChanged();
+    this.connection?.onUnsentBytesChanged();
   }
 
   /**
@@ -85,28 +85,28 @@ export class NodeLink extends LocalClient {
    * Node.js's HTTP/2 would otherwise copy all of them in one event-loop turn.
    */
   async writeTo(stream: Writable, parts: readonly Uint8Array[]): Promise<void> {
-    const held = parts.map((part) => ({ part, release: this.hold(part.length + PENDING_BYTES) }));
+    const held = parts.map((part) => ({ part, release: this.reserveUnsent(part.length + PENDING_BYTES) }));
     const previous = this.#written.get(stream);
-    let taken = Promise.resolve();
+    let flushed = Promise.resolve();
     const writeAll = async (): Promise<void> => {
       await previous;
       for (const { part, release } of held) {
-        await taken;
-        taken = write(stream, part).then(release);
+        await flushed;
+        flushed = write(stream, part).then(release);
       }
     };
     const written = writeAll();
     this.#written.set(stream, written);
     await written;
-    await taken;
+    await flushed;
   }
 
   /**
    * Counts data that a call has to keep against the client's memory limit, until the returned function is called: a
    * part of a response, or a request of a stream that waits for its response.
    */
-  gather(bytes: number): () => void {
-    const setBytes = this.meter();
+  reserveRequestBytes(bytes: number): () => void {
+    const setBytes = this.createBufferMeter();
     setBytes(bytes);
     return () => setBytes(0);
   }
@@ -115,13 +115,13 @@ export class NodeLink extends LocalClient {
    * Returns a function that counts a growing buffer against the client's memory limit. Call that function with the
    * number of bytes buffered so far, and with 0 when the buffer is released.
    */
-  meter(): (bytes: number) => void {
+  createBufferMeter(): (bytes: number) => void {
     let counted = 0;
     return (bytes) => {
       if (bytes === counted) return;
       this.#requestBytes += bytes - counted;
       counted = bytes;
-      this.connection?.holdsRequests(this.#requestBytes);
+      this.connection?.setBufferedRequestBytes(this.#requestBytes);
     };
   }
 
@@ -129,8 +129,9 @@ export class NodeLink extends LocalClient {
     return this.#unsentBytes;
   }
 
-  override deliver(responses: readonly NodeResponse[], bytes: number): void {
-    // Do not call `hold`. The node is in the middle of sending, and would react by sending the same responses again.
+  override deliver(responses: readonly ApiResponse[], bytes: number): void {
+    // Do not call `reserveUnsent`. The node is in the middle of sending, and would react by sending the same responses
+    // again.
     this.#unsentBytes += bytes;
     this.#dispatched = this.#dispatched
       .then(() => this.#dispatchInPieces(responses))
@@ -159,11 +160,11 @@ export class NodeLink extends LocalClient {
     }
   }
 
-  async #dispatchInPieces(responses: readonly NodeResponse[]): Promise<void> {
+  async #dispatchInPieces(responses: readonly ApiResponse[]): Promise<void> {
     await this.#nextPiece();
     let count = 0;
     for (const response of responses) {
-      for (const id of idsOf(response)) {
+      for (const id of requestIdsOf(response)) {
         this.dispatch(id, response);
         count += 1;
         if (response.type === 'changes' || count % RESPONSES_PER_PIECE === 0) await this.#nextPiece();
@@ -172,7 +173,7 @@ export class NodeLink extends LocalClient {
   }
 
   async #nextPiece(): Promise<void> {
-    if (this.#writing.size > 0) await Promise.allSettled(this.#writing);
+    if (this.#encoding.size > 0) await Promise.allSettled(this.#encoding);
     await this.turn();
   }
 }

@@ -1,75 +1,81 @@
 /**
  * Defines an etcd method independently of its encoding, which is Protocol Buffers for gRPC and JSON for the gateway.
  */
-import type { Call } from '../contract/call.ts';
-import { isLong } from '../protobuf/long-message.ts';
-import type { Draft, MessageType } from '../protobuf/message.ts';
+import type { CallContext } from '../contract/call-context.ts';
+import { isLargeMessage } from '../protobuf/large-message.ts';
+import type { PartialMessage, MessageType } from '../protobuf/message.ts';
 
 /** An encoded response, in one or more parts. */
-export type Parts = readonly Uint8Array[];
+export type EncodedParts = readonly Uint8Array[];
 
 /** An encoding of messages: Protocol Buffers or JSON. */
-export interface Format<Body> {
+export interface MessageFormat<Body> {
   read<T>(type: MessageType<T>, body: Body): T;
-  write<T>(type: MessageType<T>, draft: Draft<T>): Uint8Array;
+  write<T>(type: MessageType<T>, draft: PartialMessage<T>): Uint8Array;
   /** Like `write`, but encodes a large message in steps, and awaits `pause` before each step. */
-  writeInSteps<T>(type: MessageType<T>, draft: Draft<T>, pause: () => Promise<void>): Promise<Parts>;
+  writeInSteps<T>(
+    type: MessageType<T>,
+    draft: PartialMessage<T>,
+    pause: () => Promise<void>,
+  ): Promise<EncodedParts>;
 }
 
-export interface Unary {
+export interface UnaryMethod {
   readonly kind: 'unary';
-  answer<Body>(format: Format<Body>, request: Body, call: Call): Promise<Parts>;
+  respond<Body>(format: MessageFormat<Body>, request: Body, call: CallContext): Promise<EncodedParts>;
 }
 
 /** A streaming method: one call can have any number of requests and responses. */
-export interface Streaming {
+export interface StreamingMethod {
   readonly kind: 'stream';
   /**
    * Serves one call. Responses are delivered in the order in which `send` is called. `send` resolves when its response
    * has been written to the client.
    */
   serve<Body>(
-    format: Format<Body>,
+    format: MessageFormat<Body>,
     requests: AsyncIterable<Body>,
-    send: (response: Parts) => Promise<void>,
-    call: Call,
+    send: (response: EncodedParts) => Promise<void>,
+    call: CallContext,
   ): Promise<void>;
 }
 
-export type Method = Unary | Streaming;
+export type EtcdMethod = UnaryMethod | StreamingMethod;
 
-export function unary<Request, Response>(
+export function unaryMethod<Request, Response>(
   request: MessageType<Request>,
   response: MessageType<Response>,
-  answer: (request: Request, call: Call) => Promise<Draft<Response>>,
-): Unary {
+  handle: (request: Request, call: CallContext) => Promise<PartialMessage<Response>>,
+): UnaryMethod {
   return {
     kind: 'unary',
-    answer: async (format, body, call) =>
-      await encoded(format, response, await answer(format.read(request, body), call), call),
+    respond: async (format, body, call) =>
+      await encodeResponse(format, response, await handle(format.read(request, body), call), call),
   };
 }
 
-export function stream<Request, Response>(
+export function streamingMethod<Request, Response>(
   request: MessageType<Request>,
   response: MessageType<Response>,
   serve: (
     requests: AsyncIterable<Request>,
-    send: (response: Draft<Response>) => Promise<void>,
-    call: Call,
+    send: (response: PartialMessage<Response>) => Promise<void>,
+    call: CallContext,
   ) => Promise<void>,
-): Streaming {
+): StreamingMethod {
   return {
     kind: 'stream',
     serve: async (format, bodies, send, call) => {
-      const requests = each(bodies, (body) => format.read(request, body), call);
+      const requests = decodeRequests(bodies, (body) => format.read(request, body), call);
       // Resolves when the previous response has been passed to `send`. Waiting for it keeps a small response from
       // overtaking a large one that is still being encoded.
       let previous: Promise<unknown> = Promise.resolve();
-      const sendInOrder = async (draft: Draft<Response>): Promise<void> => {
-        const passed = Promise.all([encoded(format, response, draft, call), previous]).then(([parts]) => ({
-          taken: send(parts),
-        }));
+      const sendInOrder = async (draft: PartialMessage<Response>): Promise<void> => {
+        const passed = Promise.all([encodeResponse(format, response, draft, call), previous]).then(
+          ([parts]) => ({
+            taken: send(parts),
+          }),
+        );
         previous = passed;
         await (await passed).taken;
       };
@@ -78,20 +84,20 @@ export function stream<Request, Response>(
   };
 }
 
-async function encoded<Body, T>(
-  format: Format<Body>,
+async function encodeResponse<Body, T>(
+  format: MessageFormat<Body>,
   type: MessageType<T>,
-  draft: Draft<T>,
-  { link }: Call,
-): Promise<Parts> {
-  if (!isLong(draft)) return [format.write(type, draft)];
-  return await link.whileWriting(format.writeInSteps(type, draft, link.turn));
+  draft: PartialMessage<T>,
+  { link }: CallContext,
+): Promise<EncodedParts> {
+  if (!isLargeMessage(draft)) return [format.write(type, draft)];
+  return await link.pauseWhileEncoding(format.writeInSteps(type, draft, link.turn));
 }
 
-async function* each<Body, Item>(
+async function* decodeRequests<Body, Item>(
   bodies: AsyncIterable<Body>,
   read: (body: Body) => Item,
-  { link }: Call,
+  { link }: CallContext,
 ): AsyncGenerator<Item> {
   for await (const body of bodies) {
     await link.turn();

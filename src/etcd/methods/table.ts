@@ -16,148 +16,158 @@ import * as schema from '../schema/kv.ts';
 import * as lease from '../schema/lease.ts';
 import * as locks from '../schema/lock.ts';
 import { WatchRequest, WatchResponse } from '../schema/watch.ts';
-import { type Method, stream, unary } from './method.ts';
+import { type EtcdMethod, streamingMethod, unaryMethod } from './method.ts';
 
 /** One etcd method: its `Service/Method` name, its JSON gateway path (null if it has none), and its handler. */
-type Row = readonly [name: string, gateway: string | null, method: Method];
+type MethodEntry = readonly [name: string, gateway: string | null, method: EtcdMethod];
 
-const KV: readonly Row[] = [
-  ['KV/Range', '/kv/range', unary(schema.RangeRequest, schema.RangeResponse, readRange)],
-  ['KV/Put', '/kv/put', unary(schema.PutRequest, schema.PutResponse, kv.put)],
+const KV: readonly MethodEntry[] = [
+  ['KV/Range', '/kv/range', unaryMethod(schema.RangeRequest, schema.RangeResponse, readRange)],
+  ['KV/Put', '/kv/put', unaryMethod(schema.PutRequest, schema.PutResponse, kv.put)],
   [
     'KV/DeleteRange',
     '/kv/deleterange',
-    unary(schema.DeleteRangeRequest, schema.DeleteRangeResponse, kv.deleteRange),
+    unaryMethod(schema.DeleteRangeRequest, schema.DeleteRangeResponse, kv.deleteRange),
   ],
-  ['KV/Txn', '/kv/txn', unary(schema.TxnRequest, schema.TxnResponse, txn)],
-  ['KV/Compact', '/kv/compaction', unary(schema.CompactionRequest, schema.CompactionResponse, kv.compact)],
+  ['KV/Txn', '/kv/txn', unaryMethod(schema.TxnRequest, schema.TxnResponse, txn)],
+  [
+    'KV/Compact',
+    '/kv/compaction',
+    unaryMethod(schema.CompactionRequest, schema.CompactionResponse, kv.compact),
+  ],
 ];
 
-const LEASE: readonly Row[] = [
+const LEASE: readonly MethodEntry[] = [
   [
     'Lease/LeaseGrant',
     '/lease/grant',
-    unary(lease.LeaseGrantRequest, lease.LeaseGrantResponse, leases.grant),
+    unaryMethod(lease.LeaseGrantRequest, lease.LeaseGrantResponse, leases.grantLease),
   ],
   [
     'Lease/LeaseRevoke',
     '/lease/revoke',
-    unary(lease.LeaseRevokeRequest, lease.LeaseRevokeResponse, leases.revoke),
+    unaryMethod(lease.LeaseRevokeRequest, lease.LeaseRevokeResponse, leases.revokeLease),
   ],
   [
     'Lease/LeaseKeepAlive',
     '/lease/keepalive',
-    stream(lease.LeaseKeepAliveRequest, lease.LeaseKeepAliveResponse, leases.keepAlive),
+    streamingMethod(lease.LeaseKeepAliveRequest, lease.LeaseKeepAliveResponse, leases.keepAlive),
   ],
   [
     'Lease/LeaseTimeToLive',
     '/lease/timetolive',
-    unary(lease.LeaseTimeToLiveRequest, lease.LeaseTimeToLiveResponse, leases.timeToLive),
+    unaryMethod(lease.LeaseTimeToLiveRequest, lease.LeaseTimeToLiveResponse, leases.timeToLive),
   ],
   [
     'Lease/LeaseLeases',
     '/lease/leases',
-    unary(lease.LeaseLeasesRequest, lease.LeaseLeasesResponse, leases.list),
+    unaryMethod(lease.LeaseLeasesRequest, lease.LeaseLeasesResponse, leases.listLeases),
   ],
 ];
 
-const WATCH: readonly Row[] = [['Watch/Watch', '/watch', stream(WatchRequest, WatchResponse, watch)]];
+const WATCH: readonly MethodEntry[] = [
+  ['Watch/Watch', '/watch', streamingMethod(WatchRequest, WatchResponse, watch)],
+];
 
-const CLUSTER: readonly Row[] = [
+const CLUSTER: readonly MethodEntry[] = [
   [
     'Cluster/MemberList',
     '/cluster/member/list',
-    unary(members.MemberListRequest, members.MembersResponse, cluster.listMembers),
+    unaryMethod(members.MemberListRequest, members.MembersResponse, cluster.listMembers),
   ],
   [
     'Cluster/MemberAdd',
     '/cluster/member/add',
-    unary(members.MemberAddRequest, members.MemberAddResponse, cluster.addMember),
+    unaryMethod(members.MemberAddRequest, members.MemberAddResponse, cluster.addMember),
   ],
   [
     'Cluster/MemberRemove',
     '/cluster/member/remove',
-    unary(members.MemberIdRequest, members.MembersResponse, cluster.removeMember),
+    unaryMethod(members.MemberIdRequest, members.MembersResponse, cluster.removeMember),
   ],
   [
     'Cluster/MemberUpdate',
     '/cluster/member/update',
-    unary(members.MemberUpdateRequest, members.MembersResponse, cluster.updateMember),
+    unaryMethod(members.MemberUpdateRequest, members.MembersResponse, cluster.updateMember),
   ],
   [
     'Cluster/MemberPromote',
     '/cluster/member/promote',
-    unary(members.MemberIdRequest, members.MembersResponse, cluster.promoteMember),
+    unaryMethod(members.MemberIdRequest, members.MembersResponse, cluster.promoteMember),
   ],
 ];
 
-const LOCK: readonly Row[] = [
-  ['Lock/Lock', '/lock/lock', unary(locks.LockRequest, locks.LockResponse, lock.lock)],
-  ['Lock/Unlock', '/lock/unlock', unary(locks.UnlockRequest, locks.UnlockResponse, lock.unlock)],
+const LOCK: readonly MethodEntry[] = [
+  ['Lock/Lock', '/lock/lock', unaryMethod(locks.LockRequest, locks.LockResponse, lock.lock)],
+  ['Lock/Unlock', '/lock/unlock', unaryMethod(locks.UnlockRequest, locks.UnlockResponse, lock.unlock)],
 ];
 
-const ELECTION: readonly Row[] = [
+const ELECTION: readonly MethodEntry[] = [
   [
     'Election/Campaign',
     '/election/campaign',
-    unary(locks.CampaignRequest, locks.CampaignResponse, election.campaign),
+    unaryMethod(locks.CampaignRequest, locks.CampaignResponse, election.campaign),
   ],
   [
     'Election/Proclaim',
     '/election/proclaim',
-    unary(locks.ProclaimRequest, locks.ProclaimResponse, election.proclaim),
+    unaryMethod(locks.ProclaimRequest, locks.ProclaimResponse, election.proclaim),
   ],
   [
     'Election/Leader',
     '/election/leader',
-    unary(locks.LeaderRequest, locks.LeaderResponse, election.leaderOf),
+    unaryMethod(locks.LeaderRequest, locks.LeaderResponse, election.getLeader),
   ],
   [
     'Election/Observe',
     '/election/observe',
-    stream(locks.LeaderRequest, locks.LeaderResponse, election.observe),
+    streamingMethod(locks.LeaderRequest, locks.LeaderResponse, election.observe),
   ],
-  ['Election/Resign', '/election/resign', unary(locks.ResignRequest, locks.ResignResponse, election.resign)],
+  [
+    'Election/Resign',
+    '/election/resign',
+    unaryMethod(locks.ResignRequest, locks.ResignResponse, election.resign),
+  ],
 ];
 
-const MAINTENANCE: readonly Row[] = [
+const MAINTENANCE: readonly MethodEntry[] = [
   [
     'Maintenance/Status',
     '/maintenance/status',
-    unary(members.Nothing, members.StatusResponse, maintenance.status),
+    unaryMethod(members.EmptyMessage, members.StatusResponse, maintenance.status),
   ],
   [
     'Maintenance/Alarm',
     '/maintenance/alarm',
-    unary(members.AlarmRequest, members.AlarmResponse, maintenance.alarm),
+    unaryMethod(members.AlarmRequest, members.AlarmResponse, maintenance.alarm),
   ],
   [
     'Maintenance/Defragment',
     '/maintenance/defragment',
-    unary(members.Nothing, members.HeaderResponse, maintenance.defragment),
+    unaryMethod(members.EmptyMessage, members.HeaderResponse, maintenance.defragment),
   ],
-  ['Maintenance/Hash', null, unary(members.Nothing, members.HashResponse, maintenance.hash)],
+  ['Maintenance/Hash', null, unaryMethod(members.EmptyMessage, members.HashResponse, maintenance.hash)],
   [
     'Maintenance/HashKV',
     '/maintenance/hash',
-    unary(members.HashKVRequest, members.HashKVResponse, maintenance.hashOfKeys),
+    unaryMethod(members.HashKVRequest, members.HashKVResponse, maintenance.hashKv),
   ],
   [
     'Maintenance/Snapshot',
     '/maintenance/snapshot',
-    stream(members.Nothing, members.SnapshotResponse, async (_, send, call) => {
+    streamingMethod(members.EmptyMessage, members.SnapshotResponse, async (_, send, call) => {
       await maintenance.snapshot(send, call);
     }),
   ],
   [
     'Maintenance/MoveLeader',
     '/maintenance/transfer-leadership',
-    unary(members.MoveLeaderRequest, members.HeaderResponse, maintenance.moveLeader),
+    unaryMethod(members.MoveLeaderRequest, members.HeaderResponse, maintenance.moveLeader),
   ],
 ];
 
 /** The `Auth` methods that manage users and roles. They are all refused, because Quorate has neither. */
-const REFUSED: readonly (readonly [name: string, gateway: string])[] = [
+const REJECTED_AUTH_METHODS: readonly (readonly [name: string, gateway: string])[] = [
   ['AuthEnable', '/enable'],
   ['AuthDisable', '/disable'],
   ['UserAdd', '/user/add'],
@@ -175,28 +185,32 @@ const REFUSED: readonly (readonly [name: string, gateway: string])[] = [
   ['RoleRevokePermission', '/role/revoke'],
 ];
 
-const AUTH: readonly Row[] = [
+const AUTH: readonly MethodEntry[] = [
   [
     'Auth/Authenticate',
     '/auth/authenticate',
-    unary(access.AuthenticateRequest, access.AuthenticateResponse, auth.authenticate),
+    unaryMethod(access.AuthenticateRequest, access.AuthenticateResponse, auth.authenticate),
   ],
-  ['Auth/AuthStatus', '/auth/status', unary(members.Nothing, access.AuthStatusResponse, auth.authStatus)],
-  ...REFUSED.map(
-    ([name, gateway]): Row => [
+  [
+    'Auth/AuthStatus',
+    '/auth/status',
+    unaryMethod(members.EmptyMessage, access.AuthStatusResponse, auth.authStatus),
+  ],
+  ...REJECTED_AUTH_METHODS.map(
+    ([name, gateway]): MethodEntry => [
       `Auth/${name}`,
       `/auth${gateway}`,
-      unary(members.Nothing, members.Nothing, auth.refuseChange),
+      unaryMethod(members.EmptyMessage, members.EmptyMessage, auth.rejectAuthManagement),
     ],
   ),
 ];
 
-const HEALTH: readonly Row[] = [
-  ['Health/Check', null, unary(access.HealthCheckRequest, access.HealthCheckResponse, checkHealth)],
+const HEALTH: readonly MethodEntry[] = [
+  ['Health/Check', null, unaryMethod(access.HealthCheckRequest, access.HealthCheckResponse, checkHealth)],
 ];
 
 /** All methods, grouped by the Protocol Buffers package of their service. */
-const PACKAGES: Readonly<Record<string, readonly Row[]>> = {
+const PACKAGES: Readonly<Record<string, readonly MethodEntry[]>> = {
   etcdserverpb: [...KV, ...LEASE, ...WATCH, ...CLUSTER, ...MAINTENANCE, ...AUTH],
   v3lockpb: LOCK,
   v3electionpb: ELECTION,
@@ -204,9 +218,9 @@ const PACKAGES: Readonly<Record<string, readonly Row[]>> = {
 };
 
 /** Maps a gRPC path, such as `/etcdserverpb.KV/Range`, to its method. */
-export const BY_GRPC_PATH: ReadonlyMap<string, Method> = new Map(
+export const METHODS_BY_GRPC_PATH: ReadonlyMap<string, EtcdMethod> = new Map(
   Object.entries(PACKAGES).flatMap(([name, rows]) =>
-    rows.map(([method, , answer]) => [`/${name}.${method}`, answer] as const),
+    rows.map(([method, , handler]) => [`/${name}.${method}`, handler] as const),
   ),
 );
 
@@ -219,7 +233,7 @@ const GATEWAY_ALIASES: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Maps a JSON gateway path without its `/v3` prefix, such as `/kv/range`, to its method. */
-export const BY_GATEWAY_PATH: ReadonlyMap<string, Method> = new Map(
+export const METHODS_BY_GATEWAY_PATH: ReadonlyMap<string, EtcdMethod> = new Map(
   Object.values(PACKAGES)
     .flat()
     .flatMap(([, path, method]) =>

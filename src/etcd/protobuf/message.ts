@@ -5,92 +5,100 @@
  *   const KeyValue = message({ key: field(1, bytes), version: field(4, int64) });
  *   type KeyValue = MessageOf<typeof KeyValue>;    // { key: Uint8Array; version: number }
  */
-import type { Json, Room, Type } from './types.ts';
+import type { Json, DecodeLimits, FieldCodec } from './types.ts';
 import {
-  DEPTH_MAX,
-  FIELDS_MAX,
+  MAX_DEPTH,
+  MAX_FIELDS,
   MalformedMessage,
   newWriter,
-  type Reader,
-  readerOf,
+  type ProtobufReader,
+  newReader,
   TooManyFields,
-  type Writer,
+  type ProtobufWriter,
 } from './wire.ts';
 
 /** A message of type `T` as input for encoding: every field is optional, at any depth. */
-export type Draft<T> = T extends Uint8Array | string | number | bigint | boolean
+export type PartialMessage<T> = T extends Uint8Array | string | number | bigint | boolean
   ? T
   : T extends readonly (infer Item)[]
-    ? readonly Draft<Item>[]
-    : { readonly [Name in keyof T]?: Draft<T[Name]> | undefined };
+    ? readonly PartialMessage<Item>[]
+    : { readonly [Name in keyof T]?: PartialMessage<T[Name]> | undefined };
 
-interface Field<T> {
+interface FieldDefinition<T> {
   readonly number: number;
-  readonly type: Type<unknown, unknown>;
+  readonly type: FieldCodec<unknown, unknown>;
   /**
-   * `one` is a plain field, omitted if it has its default value. `maybe` is an optional field, encoded whenever it is
-   * set, even to 0. `many` is a repeated field.
+   * `one` is a plain field, omitted if it has its default value. `optional` is an optional field, encoded whenever it
+   * is set, even to 0. `repeated` is a repeated field.
    */
   readonly rule: 'one' | 'maybe' | 'many';
   /** Never set at runtime. It only carries the type `T` for type inference. */
   readonly value?: T;
 }
 
-type Fields = Readonly<Record<string, Field<unknown>>>;
-type ValuesOf<F extends Fields> = {
-  readonly [Name in keyof F]: F[Name] extends Field<infer T> ? T : never;
+type FieldDefinitions = Readonly<Record<string, FieldDefinition<unknown>>>;
+type ValuesOf<F extends FieldDefinitions> = {
+  readonly [Name in keyof F]: F[Name] extends FieldDefinition<infer T> ? T : never;
 };
 
-export function field<T>(number: number, type: Type<T>): Field<T> {
+export function field<T>(number: number, type: FieldCodec<T>): FieldDefinition<T> {
   return { number, type, rule: 'one' };
 }
 
 /** Defines an optional field, which is undefined if absent. Used for nested messages and members of a `oneof`. */
-export function maybe<T>(number: number, type: Type<T, Draft<T>>): Field<T | undefined> {
+export function optional<T>(
+  number: number,
+  type: FieldCodec<T, PartialMessage<T>>,
+): FieldDefinition<T | undefined> {
   return { number, type, rule: 'maybe' };
 }
 
-export function many<T>(number: number, type: Type<T, Draft<T>>): Field<readonly T[]> {
+export function repeated<T>(
+  number: number,
+  type: FieldCodec<T, PartialMessage<T>>,
+): FieldDefinition<readonly T[]> {
   return { number, type, rule: 'many' };
 }
 
 export type MessageOf<M> = M extends MessageType<infer T> ? T : never;
 
-export function message<F extends Fields>(fields: F): MessageType<ValuesOf<F>> {
+export function message<F extends FieldDefinitions>(fields: F): MessageType<ValuesOf<F>> {
   return new MessageType(() => fields);
 }
 
 /** Defines a message that contains itself. TypeScript cannot infer such a type, so `T` must be given explicitly. */
-export function recursive<T>(fields: () => { readonly [Name in keyof T]-?: Field<T[Name]> }): MessageType<T> {
+export function recursiveMessage<T>(
+  fields: () => { readonly [Name in keyof T]-?: FieldDefinition<T[Name]> },
+): MessageType<T> {
   return new MessageType(fields);
 }
 
 const NO_BYTES = new Uint8Array(0);
 
-type Values = Readonly<Record<string, unknown>>;
+type FieldValues = Readonly<Record<string, unknown>>;
 
-export class MessageType<T> implements Type<T, Draft<T>> {
+export class MessageType<T> implements FieldCodec<T, PartialMessage<T>> {
   readonly wire = 2;
-  readonly absent = undefined;
-  readonly #fields: () => Fields;
-  #table: Table | null = null;
+  readonly defaultValue = undefined;
+  readonly #fields: () => FieldDefinitions;
+  #table: FieldTable | null = null;
 
-  constructor(fields: () => Fields) {
+  constructor(fields: () => FieldDefinitions) {
     this.#fields = fields;
   }
 
-  get #rows(): Table {
-    this.#table ??= tableOf(this.#fields());
+  get #rows(): FieldTable {
+    this.#table ??= buildFieldTable(this.#fields());
     return this.#table;
   }
 
   /** The fields in the order in which they are written. */
-  get rows(): readonly Row[] {
+  get rows(): readonly NamedField[] {
     return this.#rows.all;
   }
 
   /** Encodes the message. The result begins with a copy of `prefix`. */
-  encode(draft: Draft<T>, prefix: Uint8Array = NO_BYTES): Uint8Array {
+  encode(draft: PartialMessage<T>, prefix: Uint8Array = NO_BYTES): Uint8Array {
     const to = newWriter().raw(prefix);
     this.#writeFields(to, draft);
     return to.finish();
@@ -99,54 +107,54 @@ export class MessageType<T> implements Type<T, Draft<T>> {
   /** Decodes a message, and ignores unknown fields. Throws `MalformedMessage` or `TooManyFields`. */
   decode(data: Uint8Array): T {
     try {
-      return this.#readFields(readerOf(data), { fields: FIELDS_MAX, depth: DEPTH_MAX });
+      return this.#readFields(newReader(data), { fields: MAX_FIELDS, depth: MAX_DEPTH });
     } catch (error) {
       if (error instanceof TooManyFields || !(error instanceof Error)) throw error;
       throw new MalformedMessage(error.message);
     }
   }
 
-  isAbsent(): boolean {
+  isDefault(): boolean {
     return false;
   }
 
-  write(to: Writer, draft: Draft<T>): void {
+  write(to: ProtobufWriter, draft: PartialMessage<T>): void {
     this.#writeFields(to.fork(), draft);
     to.ldelim();
   }
 
-  read(from: Reader, room: Room): T {
-    room.depth -= 1;
-    const outerEnd = enter(from);
-    const value = this.#readFields(from, room);
+  read(from: ProtobufReader, limits: DecodeLimits): T {
+    limits.depth -= 1;
+    const outerEnd = enterNestedField(from);
+    const value = this.#readFields(from, limits);
     from.len = outerEnd;
-    room.depth += 1;
+    limits.depth += 1;
     return value;
   }
 
-  #readFields(from: Reader, room: Room): T {
+  #readFields(from: ProtobufReader, limits: DecodeLimits): T {
     const { absent, byNumber } = this.#rows;
     const values: Record<string, unknown> = { ...absent };
     while (from.pos < from.len) {
-      takeField(room);
+      countField(limits);
       const tag = from.tag();
       const row = byNumber.get(tag >>> 3);
-      if (row === undefined) skip(from, tag & 7);
-      else if (tag === row.tag) set(values, row, row.type.read(from, room));
-      else if (row.rule === 'many' && (tag & 7) === 2) readPacked(from, room, row, values);
+      if (row === undefined) skipField(from, tag & 7);
+      else if (tag === row.tag) setField(values, row, row.type.read(from, limits));
+      else if (row.rule === 'many' && (tag & 7) === 2) readPacked(from, limits, row, values);
       else throw new MalformedMessage(`the field ${row.name} has the wire type ${tag & 7}`);
     }
     return asMessage<T>(values);
   }
 
   /** Converts a message to JSON. As in etcd, fields that are unset or have their default value are omitted. */
-  toJson(draft: Draft<T>): { readonly [name: string]: Json } {
+  toJson(draft: PartialMessage<T>): { readonly [name: string]: Json } {
     const json: Record<string, Json> = {};
     for (const row of this.#rows.all) {
       const { name, rule, type } = row;
-      const value = presentIn(draft, row);
+      const value = valueToEncode(draft, row);
       if (value === undefined) continue;
-      json[name] = rule === 'many' ? listIn(value).map((each) => type.toJson(each)) : type.toJson(value);
+      json[name] = rule === 'many' ? asList(value).map((each) => type.toJson(each)) : type.toJson(value);
     }
     return json;
   }
@@ -165,27 +173,27 @@ export class MessageType<T> implements Type<T, Draft<T>> {
       if (row === undefined || value === null) continue;
       values[row.name] =
         row.rule === 'many'
-          ? itemsIn(value).map((each) => row.type.fromJson(each))
+          ? requireJsonArray(value).map((each) => row.type.fromJson(each))
           : row.type.fromJson(value);
     }
     return asMessage<T>(values);
   }
 
-  #writeFields(to: Writer, draft: Draft<T>): void {
+  #writeFields(to: ProtobufWriter, draft: PartialMessage<T>): void {
     for (const row of this.#rows.all) {
-      const value = presentIn(draft, row);
+      const value = valueToEncode(draft, row);
       if (value === undefined) continue;
       if (row.rule !== 'many') row.type.write(to.uint32(row.tag), value);
-      else for (const each of listIn(value)) row.type.write(to.uint32(row.tag), each);
+      else for (const each of asList(value)) row.type.write(to.uint32(row.tag), each);
     }
   }
 }
 
 /** Returns the value of a field in `draft`, or undefined if the field is to be omitted from the encoding. */
-export function presentIn(draft: unknown, { name, rule, type }: Row): unknown {
+export function valueToEncode(draft: unknown, { name, rule, type }: NamedField): unknown {
   const value: unknown = Reflect.get(Object(draft), name);
   if (value === undefined) return undefined;
-  const isAbsent = rule === 'many' ? listIn(value).length === 0 : rule === 'one' && type.isAbsent(value);
+  const isAbsent = rule === 'many' ? asList(value).length === 0 : rule === 'one' && type.isDefault(value);
   return isAbsent ? undefined : value;
 }
 
@@ -194,25 +202,25 @@ export function presentIn(draft: unknown, { name, rule, type }: Row): unknown {
  * has an entry for every field in that table.
  */
 // oxlint-disable-next-line typescript/no-unnecessary-type-parameters
-function asMessage<T>(values: Values): T {
+function asMessage<T>(values: FieldValues): T {
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- see above
   return values as T;
 }
 
-export interface Row extends Field<unknown> {
+export interface NamedField extends FieldDefinition<unknown> {
   readonly name: string;
   /** The tag that precedes each value of this field on the wire. It combines the field number and the wire type. */
   readonly tag: number;
 }
 
-interface Table {
-  readonly all: readonly Row[];
-  readonly byNumber: ReadonlyMap<number, Row>;
-  readonly byName: ReadonlyMap<string, Row>;
-  readonly absent: Values;
+interface FieldTable {
+  readonly all: readonly NamedField[];
+  readonly byNumber: ReadonlyMap<number, NamedField>;
+  readonly byName: ReadonlyMap<string, NamedField>;
+  readonly absent: FieldValues;
 }
 
-function tableOf(fields: Fields): Table {
+function buildFieldTable(fields: FieldDefinitions): FieldTable {
   const all = Object.entries(fields).map(([name, row]) => ({
     ...row,
     name,
@@ -220,7 +228,7 @@ function tableOf(fields: Fields): Table {
   }));
   const absent = all.map(({ name, rule, type }) => [
     name,
-    rule === 'many' ? [] : rule === 'one' ? type.absent : undefined,
+    rule === 'many' ? [] : rule === 'one' ? type.defaultValue : undefined,
   ]);
   return {
     all,
@@ -230,13 +238,13 @@ function tableOf(fields: Fields): Table {
   };
 }
 
-function takeField(room: Room): void {
-  room.fields -= 1;
-  if (room.fields < 0 || room.depth < 0) throw new TooManyFields();
+function countField(limits: DecodeLimits): void {
+  limits.fields -= 1;
+  if (limits.fields < 0 || limits.depth < 0) throw new TooManyFields();
 }
 
 /** Reads the length prefix of a field, and limits the reader to the field's bytes. Returns the previous limit. */
-function enter(from: Reader): number {
+function enterNestedField(from: ProtobufReader): number {
   const outerEnd = from.len;
   const end = from.size() + from.pos;
   if (end > outerEnd) throw new MalformedMessage('a field is longer than its message');
@@ -246,24 +254,29 @@ function enter(from: Reader): number {
 
 /**
  * Skips an unknown field. Groups (wire type 3) are rejected: etcd does not use them, and the fields inside a group
- * would not count against `FIELDS_MAX`.
+ * would not count against `MAX_FIELDS`.
  */
-function skip(from: Reader, wireType: number): void {
+function skipField(from: ProtobufReader, wireType: number): void {
   if (wireType === 3) throw new MalformedMessage('groups are not supported');
   from.skipType(wireType);
 }
 
 /** Reads a list of numbers that is packed into one field. */
-function readPacked(from: Reader, room: Room, row: Row, values: Record<string, unknown>): void {
-  const outerEnd = enter(from);
+function readPacked(
+  from: ProtobufReader,
+  limits: DecodeLimits,
+  row: NamedField,
+  values: Record<string, unknown>,
+): void {
+  const outerEnd = enterNestedField(from);
   while (from.pos < from.len) {
-    takeField(room);
-    set(values, row, row.type.read(from, room));
+    countField(limits);
+    setField(values, row, row.type.read(from, limits));
   }
   from.len = outerEnd;
 }
 
-function set(values: Record<string, unknown>, { name, rule }: Row, value: unknown): void {
+function setField(values: Record<string, unknown>, { name, rule }: NamedField, value: unknown): void {
   const list = values[name];
   if (rule !== 'many') values[name] = value;
   else if (Array.isArray(list) && list.length > 0) list.push(value);
@@ -275,11 +288,11 @@ function camelCase(name: string): string {
   return name.replace(/_([a-z])/gu, (_, letter: string) => letter.toUpperCase());
 }
 
-export function listIn(value: unknown): readonly unknown[] {
+export function asList(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : [];
 }
 
-function itemsIn(json: Json): readonly Json[] {
+function requireJsonArray(json: Json): readonly Json[] {
   if (Array.isArray(json)) return json;
   throw new MalformedMessage(`expected a list, not ${JSON.stringify(json)}`);
 }

@@ -2,25 +2,25 @@
  * The field types, each with its binary and its JSON encoding (https://protobuf.dev/programming-guides/json). In JSON,
  * 64-bit integers are strings, bytes are base64, and enum values are names.
  */
-import { MalformedMessage, type Reader, type WireType, type Writer } from './wire.ts';
+import { MalformedMessage, type ProtobufReader, type WireType, type ProtobufWriter } from './wire.ts';
 
 export type Json = string | number | boolean | null | readonly Json[] | { readonly [name: string]: Json };
 
 /** The remaining limits while a request is decoded: how many more fields and nesting levels it may have. */
-export interface Room {
+export interface DecodeLimits {
   fields: number;
   depth: number;
 }
 
 /** The codec of a field type. `T` is the type of a decoded value, and `D` is the type that encoding accepts. */
-export interface Type<T, D = T> {
+export interface FieldCodec<T, D = T> {
   readonly wire: WireType;
   /** The default value, which a field has if it is missing from a message; undefined for nested messages. */
-  readonly absent: T | undefined;
+  readonly defaultValue: T | undefined;
   /** Whether `value` is the default value, which is omitted from the encoding. */
-  isAbsent(value: D): boolean;
-  write(to: Writer, value: D): void;
-  read(from: Reader, room: Room): T;
+  isDefault(value: D): boolean;
+  write(to: ProtobufWriter, value: D): void;
+  read(from: ProtobufReader, limits: DecodeLimits): T;
   toJson(value: D): Json;
   /** Converts a JSON value to this type. Throws `MalformedMessage` if the value is invalid. */
   fromJson(json: Json): T;
@@ -30,28 +30,28 @@ export interface Type<T, D = T> {
  * A 64-bit integer that is decoded as a `number`. Used for revisions, counts and times, which never reach 2^53 - 1. A
  * value beyond ±(2^53 - 1) is decoded as that bound, so it compares with them as the exact value does.
  */
-export const int64: Type<number> = {
+export const int64: FieldCodec<number> = {
   wire: 0,
-  absent: 0,
-  isAbsent: (value) => value === 0,
+  defaultValue: 0,
+  isDefault: (value) => value === 0,
   write: (to, value) => to.int64(value),
   read: (from) => {
     const { low, high } = from.int64();
-    return saturated((high | 0) * 2 ** 32 + (low >>> 0));
+    return clampToSafeInteger((high | 0) * 2 ** 32 + (low >>> 0));
   },
   toJson: String,
-  fromJson: (json) => saturated(Number(integerIn(json, INT64))),
+  fromJson: (json) => clampToSafeInteger(Number(parseIntegerInRange(json, INT64))),
 };
 
-function saturated(value: number): number {
+function clampToSafeInteger(value: number): number {
   return Math.max(Number.MIN_SAFE_INTEGER, Math.min(value, Number.MAX_SAFE_INTEGER));
 }
 
 /** A signed 64-bit integer that is decoded as a `bigint`. Used for ids, which must not be rounded. */
-export const id64: Type<bigint> = {
+export const id64: FieldCodec<bigint> = {
   wire: 0,
-  absent: 0n,
-  isAbsent: (value) => value === 0n,
+  defaultValue: 0n,
+  isDefault: (value) => value === 0n,
   write: (to, value) =>
     to.int64({
       low: Number(BigInt.asUintN(32, value)),
@@ -63,29 +63,29 @@ export const id64: Type<bigint> = {
     return (BigInt(high | 0) << 32n) | BigInt(low >>> 0);
   },
   toJson: String,
-  fromJson: (json) => integerIn(json, INT64),
+  fromJson: (json) => parseIntegerInRange(json, INT64),
 };
 
-export const uint64: Type<bigint> = {
+export const uint64: FieldCodec<bigint> = {
   ...id64,
-  read: (from, room) => BigInt.asUintN(64, id64.read(from, room)),
-  fromJson: (json) => integerIn(json, UINT64),
+  read: (from, limits) => BigInt.asUintN(64, id64.read(from, limits)),
+  fromJson: (json) => parseIntegerInRange(json, UINT64),
 };
 
-export const uint32: Type<number> = {
+export const uint32: FieldCodec<number> = {
   wire: 0,
-  absent: 0,
-  isAbsent: (value) => value === 0,
+  defaultValue: 0,
+  isDefault: (value) => value === 0,
   write: (to, value) => to.uint32(value),
   read: (from) => from.uint32(),
   toJson: (value) => value,
-  fromJson: (json) => Number(integerIn(json, UINT32)),
+  fromJson: (json) => Number(parseIntegerInRange(json, UINT32)),
 };
 
-export const bool: Type<boolean> = {
+export const bool: FieldCodec<boolean> = {
   wire: 0,
-  absent: false,
-  isAbsent: (value) => !value,
+  defaultValue: false,
+  isDefault: (value) => !value,
   write: (to, value) => to.bool(value),
   read: (from) => from.bool(),
   toJson: (value) => value,
@@ -95,10 +95,10 @@ export const bool: Type<boolean> = {
   },
 };
 
-export const bytes: Type<Uint8Array> = {
+export const bytes: FieldCodec<Uint8Array> = {
   wire: 2,
-  absent: new Uint8Array(0),
-  isAbsent: (value) => value.length === 0,
+  defaultValue: new Uint8Array(0),
+  isDefault: (value) => value.length === 0,
   write: (to, value) => to.bytes(value),
   read: (from) => from.bytes(),
   toJson: (value) => Buffer.from(value.buffer, value.byteOffset, value.length).toString('base64'),
@@ -111,10 +111,10 @@ export const bytes: Type<Uint8Array> = {
 
 const BASE64 = /^[A-Za-z0-9+/_-]*={0,2}$/u;
 
-export const string: Type<string> = {
+export const string: FieldCodec<string> = {
   wire: 2,
-  absent: '',
-  isAbsent: (value) => value === '',
+  defaultValue: '',
+  isDefault: (value) => value === '',
   write: (to, value) => to.string(value),
   read: (from) => from.string(),
   toJson: (value) => value,
@@ -129,12 +129,12 @@ export const UNKNOWN_VALUE = 'UNRECOGNIZED';
 /** Defines an enum whose values are `names`, numbered from 0. Any other number is decoded as `UNKNOWN_VALUE`. */
 export function enumOf<const Names extends readonly [string, ...string[]]>(
   names: Names,
-): Type<Names[number] | typeof UNKNOWN_VALUE> {
+): FieldCodec<Names[number] | typeof UNKNOWN_VALUE> {
   const [first] = names;
   return {
     wire: 0,
-    absent: first,
-    isAbsent: (value) => value === first,
+    defaultValue: first,
+    isDefault: (value) => value === first,
     write: (to, value) => to.uint32(names.indexOf(value)),
     read: (from) => names[from.uint32()] ?? UNKNOWN_VALUE,
     toJson: (value) => value,
@@ -151,13 +151,13 @@ const INT64 = { min: -(2n ** 63n), max: 2n ** 63n - 1n };
 const UINT64 = { min: 0n, max: 2n ** 64n - 1n };
 const UINT32 = { min: 0n, max: 2n ** 32n - 1n };
 
-function integerIn(json: Json, { min, max }: typeof INT64): bigint {
-  const value = wholeIn(json);
+function parseIntegerInRange(json: Json, { min, max }: typeof INT64): bigint {
+  const value = parseInteger(json);
   if (value >= min && value <= max) return value;
   throw new MalformedMessage(`expected a number from ${min} to ${max}, not ${value}`);
 }
 
-function wholeIn(json: Json): bigint {
+function parseInteger(json: Json): bigint {
   if (typeof json === 'number' && Number.isInteger(json)) return BigInt(json);
   if (typeof json === 'string' && /^-?\d{1,20}$/u.test(json)) return BigInt(json);
   throw new MalformedMessage(`expected a whole number, not ${JSON.stringify(json)}`);

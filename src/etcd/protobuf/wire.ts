@@ -9,21 +9,21 @@ import protobuf from 'protobufjs/minimal.js';
 export type WireType = 0 | 2;
 
 /** A 64-bit number as two 32-bit halves. */
-interface Halves {
+interface Int64Halves {
   readonly low: number;
   readonly high: number;
   readonly unsigned: boolean;
 }
 
 /** The part of protobufjs's `Reader` that is used here. All methods throw if the data is invalid or truncated. */
-export interface Reader {
+export interface ProtobufReader {
   pos: number;
   /** The position at which the current message ends. */
   len: number;
   tag(): number;
   size(): number;
   uint32(): number;
-  int64(): Halves;
+  int64(): Int64Halves;
   bool(): boolean;
   /** Returns a view of the data, not a copy. */
   bytes(): Uint8Array;
@@ -31,38 +31,38 @@ export interface Reader {
   skipType(wireType: number): unknown;
 }
 
-export interface Writer {
-  uint32(value: number): Writer;
-  int64(value: number | Halves): Writer;
-  bool(value: boolean): Writer;
-  bytes(value: Uint8Array): Writer;
-  string(value: string): Writer;
-  raw(value: Uint8Array): Writer;
+export interface ProtobufWriter {
+  uint32(value: number): ProtobufWriter;
+  int64(value: number | Int64Halves): ProtobufWriter;
+  bool(value: boolean): ProtobufWriter;
+  bytes(value: Uint8Array): ProtobufWriter;
+  string(value: string): ProtobufWriter;
+  raw(value: Uint8Array): ProtobufWriter;
   /** Begins a nested message. */
-  fork(): Writer;
+  fork(): ProtobufWriter;
   /** Ends a nested message, and writes its length in front of it. */
-  ldelim(): Writer;
+  ldelim(): ProtobufWriter;
   finish(): Uint8Array;
 }
 
-export function readerOf(data: Uint8Array): Reader {
+export function newReader(data: Uint8Array): ProtobufReader {
   return new protobuf.Reader(data);
 }
 
-export function newWriter(): Writer {
+export function newWriter(): ProtobufWriter {
   return protobuf.Writer.create();
 }
 
 /** Thrown if a message cannot be decoded, either from binary Protocol Buffers or from JSON. */
 export class MalformedMessage extends Error {}
 
-/** Thrown if a message has more fields than `FIELDS_MAX` or more nesting levels than `DEPTH_MAX`. */
+/** Thrown if a message has more fields than `MAX_FIELDS` or more nesting levels than `MAX_DEPTH`. */
 export class TooManyFields extends Error {}
 
 /**
  * Maximum number of fields in a request, including nested fields and list items. Decoding this many takes about 3 ms.
  * For comparison, a transaction with 128 operations in each list has at most 5,000 fields.
  */
-export const FIELDS_MAX = 16_384;
+export const MAX_FIELDS = 16_384;
 /** Maximum nesting depth of a request. Each nested transaction adds two levels, or three in JSON. */
-export const DEPTH_MAX = 64;
+export const MAX_DEPTH = 64;

@@ -3,12 +3,12 @@
  */
 import {
   field,
-  many,
-  maybe,
+  repeated,
+  optional,
   message,
   type MessageOf,
   type MessageType,
-  recursive,
+  recursiveMessage,
 } from '../protobuf/message.ts';
 import { bool, bytes, enumOf, id64, int64, uint64 } from '../protobuf/types.ts';
 
@@ -32,8 +32,8 @@ export type KeyValue = MessageOf<typeof KeyValue>;
 
 export const Event = message({
   type: field(1, enumOf(['PUT', 'DELETE'])),
-  kv: maybe(2, KeyValue),
-  prev_kv: maybe(3, KeyValue),
+  kv: optional(2, KeyValue),
+  prev_kv: optional(3, KeyValue),
 });
 
 export const RangeRequest = message({
@@ -54,8 +54,8 @@ export const RangeRequest = message({
 export type RangeRequest = MessageOf<typeof RangeRequest>;
 
 export const RangeResponse = message({
-  header: maybe(1, ResponseHeader),
-  kvs: many(2, KeyValue),
+  header: optional(1, ResponseHeader),
+  kvs: repeated(2, KeyValue),
   more: field(3, bool),
   count: field(4, int64),
 });
@@ -71,7 +71,7 @@ export const PutRequest = message({
 });
 export type PutRequest = MessageOf<typeof PutRequest>;
 
-export const PutResponse = message({ header: maybe(1, ResponseHeader), prev_kv: maybe(2, KeyValue) });
+export const PutResponse = message({ header: optional(1, ResponseHeader), prev_kv: optional(2, KeyValue) });
 export type PutResponse = MessageOf<typeof PutResponse>;
 
 export const DeleteRangeRequest = message({
@@ -82,9 +82,9 @@ export const DeleteRangeRequest = message({
 export type DeleteRangeRequest = MessageOf<typeof DeleteRangeRequest>;
 
 export const DeleteRangeResponse = message({
-  header: maybe(1, ResponseHeader),
+  header: optional(1, ResponseHeader),
   deleted: field(2, int64),
-  prev_kvs: many(3, KeyValue),
+  prev_kvs: repeated(3, KeyValue),
 });
 export type DeleteRangeResponse = MessageOf<typeof DeleteRangeResponse>;
 
@@ -92,11 +92,11 @@ export const Compare = message({
   result: field(1, enumOf(['EQUAL', 'GREATER', 'LESS', 'NOT_EQUAL'])),
   target: field(2, enumOf(['VERSION', 'CREATE', 'MOD', 'VALUE', 'LEASE'])),
   key: field(3, bytes),
-  version: maybe(4, int64),
-  create_revision: maybe(5, int64),
-  mod_revision: maybe(6, int64),
-  value: maybe(7, bytes),
-  lease: maybe(8, id64),
+  version: optional(4, int64),
+  create_revision: optional(5, int64),
+  mod_revision: optional(6, int64),
+  value: optional(7, bytes),
+  lease: optional(8, id64),
   range_end: field(64, bytes),
 });
 export type Compare = MessageOf<typeof Compare>;
@@ -115,17 +115,17 @@ export interface TxnRequest {
   readonly failure: readonly RequestOp[];
 }
 
-const RequestOp: MessageType<RequestOp> = recursive(() => ({
-  request_range: maybe(1, RangeRequest),
-  request_put: maybe(2, PutRequest),
-  request_delete_range: maybe(3, DeleteRangeRequest),
-  request_txn: maybe(4, TxnRequest),
+const RequestOp: MessageType<RequestOp> = recursiveMessage(() => ({
+  request_range: optional(1, RangeRequest),
+  request_put: optional(2, PutRequest),
+  request_delete_range: optional(3, DeleteRangeRequest),
+  request_txn: optional(4, TxnRequest),
 }));
 
-export const TxnRequest: MessageType<TxnRequest> = recursive(() => ({
-  compare: many(1, Compare),
-  success: many(2, RequestOp),
-  failure: many(3, RequestOp),
+export const TxnRequest: MessageType<TxnRequest> = recursiveMessage(() => ({
+  compare: repeated(1, Compare),
+  success: repeated(2, RequestOp),
+  failure: repeated(3, RequestOp),
 }));
 
 /** The result of one operation of a transaction. This is a `oneof`: only one of the fields is set. */
@@ -142,18 +142,18 @@ export interface TxnResponse {
   readonly responses: readonly ResponseOp[];
 }
 
-const ResponseOp: MessageType<ResponseOp> = recursive(() => ({
-  response_range: maybe(1, RangeResponse),
-  response_put: maybe(2, PutResponse),
-  response_delete_range: maybe(3, DeleteRangeResponse),
-  response_txn: maybe(4, TxnResponse),
+const ResponseOp: MessageType<ResponseOp> = recursiveMessage(() => ({
+  response_range: optional(1, RangeResponse),
+  response_put: optional(2, PutResponse),
+  response_delete_range: optional(3, DeleteRangeResponse),
+  response_txn: optional(4, TxnResponse),
 }));
 
-export const TxnResponse: MessageType<TxnResponse> = recursive(() => ({
-  header: maybe(1, ResponseHeader),
+export const TxnResponse: MessageType<TxnResponse> = recursiveMessage(() => ({
+  header: optional(1, ResponseHeader),
   succeeded: field(2, bool),
-  responses: many(3, ResponseOp),
+  responses: repeated(3, ResponseOp),
 }));
 
 export const CompactionRequest = message({ revision: field(1, int64), physical: field(2, bool) });
-export const CompactionResponse = message({ header: maybe(1, ResponseHeader) });
+export const CompactionResponse = message({ header: optional(1, ResponseHeader) });

@@ -1,5 +1,5 @@
 /** Messages of the service `etcdserverpb.Watch`. */
-import { field, many, maybe, message, type MessageOf } from '../protobuf/message.ts';
+import { field, repeated, optional, message, type MessageOf } from '../protobuf/message.ts';
 import { bool, bytes, enumOf, id64, int64, string } from '../protobuf/types.ts';
 import { Event, ResponseHeader } from './kv.ts';
 
@@ -8,7 +8,7 @@ export const WatchCreateRequest = message({
   range_end: field(2, bytes),
   start_revision: field(3, int64),
   progress_notify: field(4, bool),
-  filters: many(5, enumOf(['NOPUT', 'NODELETE'])),
+  filters: repeated(5, enumOf(['NOPUT', 'NODELETE'])),
   prev_kv: field(6, bool),
   watch_id: field(7, id64),
   fragment: field(8, bool),
@@ -17,21 +17,21 @@ export type WatchCreateRequest = MessageOf<typeof WatchCreateRequest>;
 
 /** A request in a watch stream. This is a `oneof`: only one of the fields is set. */
 export const WatchRequest = message({
-  create_request: maybe(1, WatchCreateRequest),
-  cancel_request: maybe(2, message({ watch_id: field(1, id64) })),
-  progress_request: maybe(3, message({})),
+  create_request: optional(1, WatchCreateRequest),
+  cancel_request: optional(2, message({ watch_id: field(1, id64) })),
+  progress_request: optional(3, message({})),
 });
 
 export type WatchRequest = MessageOf<typeof WatchRequest>;
 
 export const WatchResponse = message({
-  header: maybe(1, ResponseHeader),
+  header: optional(1, ResponseHeader),
   watch_id: field(2, id64),
   created: field(3, bool),
   canceled: field(4, bool),
   compact_revision: field(5, int64),
   cancel_reason: field(6, string),
   fragment: field(7, bool),
-  events: many(11, Event),
+  events: repeated(11, Event),
 });
 export type WatchResponse = MessageOf<typeof WatchResponse>;

@@ -1,6 +1,8 @@
-/** Everything that the state machine takes and returns: the operations of `src/ops`, the queries, and their replies. */
+/**
+ * Everything that the state machine takes and returns: the operations of `src/ops`, the queries, and their responses.
+ */
 import type { Failure } from '../../ops/failures.ts';
-import type { ReadTxn, TxnReply } from '../../ops/index.ts';
+import type { ReadTxn, TxnResponse } from '../../ops/index.ts';
 import type { Read, ReadResult } from '../../ops/reads.ts';
 import type {
   FenceQuery,
@@ -20,10 +22,10 @@ export type * from './queries.ts';
 
 export type Query = Read | ReadTxn;
 /** Every query that a node answers. */
-export type AnyQuery = Query | FactQuery;
-export type AnyQueryResult = QueryResult | FactResult;
+export type AnyQuery = Query | MetadataQuery;
+export type AnyQueryResult = QueryResult | MetadataResult;
 /** Queries about leases, fences and sessions. */
-export type FactQuery = LeaseQuery | FenceQuery | SessionQuery;
-export type FactResult = LeaseResult | FenceResult | SessionResult;
+export type MetadataQuery = LeaseQuery | FenceQuery | SessionQuery;
+export type MetadataResult = LeaseResult | FenceResult | SessionResult;
 
-export type QueryResult = ReadResult | TxnReply | { readonly type: 'failure'; readonly failure: Failure };
+export type QueryResult = ReadResult | TxnResponse | { readonly type: 'failure'; readonly failure: Failure };

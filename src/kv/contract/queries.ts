@@ -1,6 +1,6 @@
 /** The queries about leases, fences and sessions, and their results. */
 import type { Bytes, Fence, Revision } from '../../ops/records.ts';
-import type { Caller } from './caller.ts';
+import type { Principal } from './principal.ts';
 
 export type LeaseQuery =
   | { readonly type: 'leaseInspect'; readonly id: bigint }
@@ -18,7 +18,7 @@ export type LeaseResult =
 export interface LeaseInfo {
   readonly id: bigint;
   /** The identity of the client that the lease was granted to. */
-  readonly caller: Caller;
+  readonly principal: Principal;
   readonly ttlMs: number;
   /**
    * Time until the lease's deadline, as of the last applied log entry. 0 means that the lease is about to expire,
@@ -32,15 +32,15 @@ export interface FencedPrefix {
   readonly prefix: Bytes;
   /**
    * Identifies the lock whose fencing token is required for writes under `prefix`. A lock is a wait queue of keys, and
-   * `line` is their common prefix. Neither `line` nor `prefix` may start with the other. Otherwise a client could need
-   * the lock's token to add its own key to the queue.
+   * `waitQueue` is their common prefix. Neither `waitQueue` nor `prefix` may start with the other. Otherwise a client
+   * could need the lock's token to add its own key to the queue.
    */
-  readonly line: Bytes;
+  readonly waitQueue: Bytes;
 }
 
 /** A key prefix whose writes need a fencing token, together with the client identity that set this requirement. */
 export interface OwnedFence extends FencedPrefix {
-  readonly caller: Caller;
+  readonly principal: Principal;
 }
 
 export type FenceQuery =
@@ -76,14 +76,14 @@ export interface SessionInfo {
   /** The session's public number. The secret id is never listed. */
   readonly id: bigint;
   /** The identity of the client that opened the session. */
-  readonly caller: Caller;
+  readonly principal: Principal;
   readonly ttlMs: number;
   /**
    * Time until the session's deadline, as of the last applied log entry. 0 means that the session is about to expire,
    * although a renewal may still save it.
    */
   readonly remainingMs: number;
-  /** Number of replies that the session stores because the client has not acknowledged them yet. */
-  readonly replyCount: number;
-  readonly replyBytes: number;
+  /** Number of responses that the session stores because the client has not acknowledged them yet. */
+  readonly responseCount: number;
+  readonly responseBytes: number;
 }

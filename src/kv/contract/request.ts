@@ -1,30 +1,30 @@
-import type { Caller } from './caller.ts';
+import type { Principal } from './principal.ts';
 import type { Operation } from './operation.ts';
 
 /** A committed request from the log. */
-export interface Request {
+export interface CommittedRequest {
   /** The id of the request's session; 0n for a request without a session. */
   readonly session: bigint;
   /** The request's number within its session, from 1. Requests may arrive in any order. */
   readonly sequence: number;
   /**
-   * The client acknowledges that it has received the replies to all requests of its session up to this sequence number.
-   * Always less than `sequence`; 0 acknowledges nothing.
+   * The client acknowledges that it has received the responses to all requests of its session up to this sequence
+   * number. Always less than `sequence`; 0 acknowledges nothing.
    */
   readonly acknowledgedThrough: number;
-  readonly caller: Caller;
+  readonly principal: Principal;
   /**
    * True if access rules restrict the client. The state machine then hides other clients' leases and sessions from this
    * request.
    * @default false
    */
   readonly isConfined?: boolean;
-  /** The client's quota weight. A client with weight n gets n times the usual quota (`CallerWeights`). @default 1 */
+  /** The client's quota weight. A client with weight n gets n times the usual quota (`PrincipalWeights`). @default 1 */
   readonly weight?: number;
   readonly operation: Operation;
 }
 
 export interface PageLimits {
-  readonly pageRecordsMax: number;
-  readonly pageBytesMax: number;
+  readonly maxPageRecords: number;
+  readonly maxPageBytes: number;
 }

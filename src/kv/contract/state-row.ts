@@ -2,8 +2,8 @@
  * The content of a snapshot: the state as a sequence of plain objects, called rows. `capture.ts` produces the rows and
  * `restore.ts` reads them. A `ScalarsRow` comes first, then the rows of each table in the order of `TableRows`.
  */
-import type { Caller } from './caller.ts';
-import type { Bytes, KvRecord, OwnedFence, Reply, Revision } from './operation.ts';
+import type { Principal } from './principal.ts';
+import type { Bytes, KvRecord, OwnedFence, OperationResponse, Revision } from './operation.ts';
 
 export type StateRow = ScalarsRow | TableRows[keyof TableRows];
 
@@ -12,12 +12,12 @@ export interface ScalarsRow {
   readonly appliedIndex: number;
   readonly clusterTimeMs: number;
   readonly revision: Revision;
-  readonly floor: Revision;
-  readonly origin: Origin;
+  readonly compactRevision: Revision;
+  readonly origin: ClusterOrigin;
 }
 
 /** What a cluster fixes when it begins, by founding or by a restore (new-cluster.ts). */
-export interface Origin {
+export interface ClusterOrigin {
   /** The revision at which the cluster began. It has issued every higher fencing token, and no other. */
   readonly revision: Revision;
   /** Added to each generated lease or session id, so that two restores of one backup generate different ids. */
@@ -25,7 +25,7 @@ export interface Origin {
 }
 
 /**
- * The snapshot row types of each table. If you add a table to `Tables`, the compiler requires an entry here. The
+ * The snapshot row types of each table. If you add a table to `KvTables`, the compiler requires an entry here. The
  * compiler then also makes you handle the new rows in `capture.ts`, in `restore.ts` and in the snapshot codec in
  * `wire`.
  */
@@ -37,9 +37,9 @@ export interface TableRows {
     readonly deadlineMs: number;
     /** True if the lease comes from a backup. It cannot be renewed, and no key can be attached to it. */
     readonly isInherited: boolean;
-    readonly caller: Caller;
+    readonly principal: Principal;
   };
-  readonly sessions: SessionRow | AnsweredRow;
+  readonly sessions: SessionRow | StoredResponseRow;
   readonly fences: { readonly type: 'fence' } & OwnedFence;
   /** The starting point for replaying `history`: the records as they were just before the oldest readable revision. */
   readonly records: { readonly type: 'record'; readonly record: KvRecord };
@@ -57,18 +57,18 @@ interface SessionRow {
   readonly ttlMs: number;
   readonly deadlineMs: number;
   readonly acknowledgedThrough: number;
-  readonly caller: Caller;
+  readonly principal: Principal;
 }
 
 /**
- * A snapshot row for one reply that a session stores. It comes after the row of its session. `reply` is null if the
- * request was cancelled by a `resolve` operation.
+ * A snapshot row for one response that a session stores. It comes after the row of its session. `response` is null if
+ * the request was cancelled by a `resolve` operation.
  */
-interface AnsweredRow {
-  readonly type: 'answered';
+interface StoredResponseRow {
+  readonly type: 'storedResponse';
   readonly session: bigint;
   readonly sequence: number;
-  readonly reply: Reply | null;
+  readonly response: OperationResponse | null;
 }
 
 interface PutRow {

@@ -8,7 +8,7 @@
  */
 
 /** A 128-bit hash as four 32-bit words. */
-export interface Lanes {
+export interface Hash128 {
   readonly a: number;
   readonly b: number;
   readonly c: number;
@@ -21,7 +21,7 @@ const B = 0xab0e9789;
 const C = 0x38b34ae5;
 const D = 0xa1e38b93;
 
-export class Murmur128 implements Lanes {
+export class Murmur128 implements Hash128 {
   a = 0;
   b = 0;
   c = 0;
@@ -49,10 +49,10 @@ export class Murmur128 implements Lanes {
     this.b = b ^ mixB(wordAt(view, tail + 4, end));
     this.c = c ^ mixC(wordAt(view, tail + 8, end));
     this.d = d ^ mixD(wordAt(view, tail + 12, end));
-    this.#close(length);
+    this.#finalize(length);
   }
 
-  #close(length: number): void {
+  #finalize(length: number): void {
     let a = this.a ^ length;
     let b = this.b ^ length;
     let c = this.c ^ length;
@@ -104,14 +104,14 @@ function avalanche(word: number): number {
   return mixed ^ (mixed >>> 16);
 }
 
-export function writeLanes(fields: DataView, at: number, { a, b, c, d }: Lanes): void {
+export function writeHash128(fields: DataView, at: number, { a, b, c, d }: Hash128): void {
   fields.setInt32(at, a, true);
   fields.setInt32(at + 4, b, true);
   fields.setInt32(at + 8, c, true);
   fields.setInt32(at + 12, d, true);
 }
 
-export function readLanes(fields: DataView, at: number): Lanes {
+export function readHash128(fields: DataView, at: number): Hash128 {
   return {
     a: fields.getInt32(at, true),
     b: fields.getInt32(at + 4, true),

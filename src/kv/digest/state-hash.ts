@@ -3,11 +3,11 @@
  * session, for example, hash differently even if their bytes are equal. All nodes must hash the same way, so any change
  * here must increase `STATE_DIGEST_FORMAT`.
  */
-import type { Caller } from '../contract/caller.ts';
-import { type Lanes, Murmur128, writeLanes } from './murmur128.ts';
+import type { Principal } from '../contract/principal.ts';
+import { type Hash128, Murmur128, writeHash128 } from './murmur128.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation.ts';
-import type { ReplyBytes } from './reply-bytes.ts';
-import type { Origin } from '../contract/state-row.ts';
+import type { CanonicalEncoder } from './canonical-encoder.ts';
+import type { ClusterOrigin } from '../contract/state-row.ts';
 
 /**
  * The version of the state digest's format. Increase it with every change to what is hashed. Nodes compare their
@@ -20,10 +20,10 @@ const SEEDS = {
   record: 1,
   removal: 2,
   session: 3,
-  answered: 4,
+  storedResponse: 4,
   lease: 5,
   fence: 6,
-  caller: 7,
+  principal: 7,
   inheritedLease: 8,
 } as const;
 
@@ -43,7 +43,7 @@ export class RecordHasher {
   #view: DataView = new DataView(new ArrayBuffer(0));
 
   /** Returns the hash of a record. The result is overwritten by the next call. */
-  hash(record: KvRecord): Lanes {
+  hash(record: KvRecord): Hash128 {
     this.#murmur.start(SEEDS.record);
     this.#absorb(record.key);
     this.#absorb(record.value);
@@ -56,8 +56,8 @@ export class RecordHasher {
   }
 
   /** Returns the hash of a record's deletion at `revision`. The result is overwritten by the next call. */
-  hashRemoval(removed: Lanes, revision: Revision): Lanes {
-    writeLanes(this.#numbers, 0, removed);
+  hashRemoval(removed: Hash128, revision: Revision): Hash128 {
+    writeHash128(this.#numbers, 0, removed);
     this.#numbers.setFloat64(16, revision, true);
     this.#murmur.start(SEEDS.removal);
     this.#murmur.absorb(this.#numbers, 0, REMOVAL_BYTES);
@@ -71,14 +71,14 @@ export class RecordHasher {
 }
 
 /** Size of a 128-bit hash, in bytes. */
-const LANES_BYTES = 16;
+const HASH_BYTES = 16;
 const encoder = new TextEncoder();
 
 /** Returns the hash of a client identity. A table computes it once and reuses it for all rows that the client owns. */
-export function hashCaller(caller: Caller): Lanes {
-  const { buffer, byteOffset, byteLength } = encoder.encode(caller);
+export function hashPrincipal(principal: Principal): Hash128 {
+  const { buffer, byteOffset, byteLength } = encoder.encode(principal);
   const murmur = new Murmur128();
-  murmur.start(SEEDS.caller);
+  murmur.start(SEEDS.principal);
   murmur.absorb(new DataView(buffer), byteOffset, byteLength);
   return murmur;
 }
@@ -86,25 +86,25 @@ export function hashCaller(caller: Caller): Lanes {
 /** Hashes fences for the state digest. A fence makes writes under a key prefix require a fencing token. */
 export class FenceHasher {
   readonly #murmur = new Murmur128();
-  readonly #caller = new DataView(new ArrayBuffer(LANES_BYTES));
+  readonly #principal = new DataView(new ArrayBuffer(HASH_BYTES));
 
   /**
-   * Hashes one fence: the rule that writes under the key prefix `prefix` need a lock's fencing token. `line` is the key
-   * prefix of that lock's wait queue, and `caller` is the hash of the client identity that set the rule. The next call
-   * overwrites the returned object.
+   * Hashes one fence: the rule that writes under the key prefix `prefix` need a lock's fencing token. `waitQueue` is
+   * the key prefix of that lock's wait queue, and `principal` is the hash of the client identity that set the rule. The
+   * next call overwrites the returned object.
    */
-  hash(prefix: Bytes, line: Bytes, caller: Lanes): Lanes {
+  hash(prefix: Bytes, waitQueue: Bytes, principal: Hash128): Hash128 {
     this.#murmur.start(SEEDS.fence);
-    for (const { buffer, byteOffset, byteLength } of [prefix, line]) {
+    for (const { buffer, byteOffset, byteLength } of [prefix, waitQueue]) {
       this.#murmur.absorb(new DataView(buffer), byteOffset, byteLength);
     }
-    writeLanes(this.#caller, 0, caller);
-    this.#murmur.absorb(this.#caller, 0, LANES_BYTES);
+    writeHash128(this.#principal, 0, principal);
+    this.#murmur.absorb(this.#principal, 0, HASH_BYTES);
     return this.#murmur;
   }
 }
 
-const LEASE_BYTES: number = 24 + LANES_BYTES;
+const LEASE_BYTES: number = 24 + HASH_BYTES;
 
 export interface LeaseFields {
   readonly id: bigint;
@@ -118,20 +118,20 @@ export class LeaseHasher {
   readonly #numbers = new DataView(new ArrayBuffer(LEASE_BYTES));
 
   /** Returns the hash of a lease. The result is overwritten by the next call. */
-  hash({ id, ttlMs, deadlineMs, isInherited }: LeaseFields, caller: Lanes): Lanes {
+  hash({ id, ttlMs, deadlineMs, isInherited }: LeaseFields, principal: Hash128): Hash128 {
     this.#numbers.setBigInt64(0, id, true);
     this.#numbers.setFloat64(8, ttlMs, true);
     this.#numbers.setFloat64(16, deadlineMs, true);
-    writeLanes(this.#numbers, 24, caller);
+    writeHash128(this.#numbers, 24, principal);
     this.#murmur.start(isInherited ? SEEDS.inheritedLease : SEEDS.lease);
     this.#murmur.absorb(this.#numbers, 0, LEASE_BYTES);
     return this.#murmur;
   }
 }
 
-const SESSION_BYTES: number = 40 + LANES_BYTES;
-/** Size of the session id and sequence number, which are hashed before the bytes of a stored reply. */
-const ANSWERED_BYTES = 16;
+const SESSION_BYTES: number = 40 + HASH_BYTES;
+/** Size of the session id and sequence number, which are hashed before the bytes of a stored response. */
+const RESPONSE_HEADER_BYTES = 16;
 
 export interface SessionFields {
   readonly id: bigint;
@@ -139,32 +139,32 @@ export interface SessionFields {
   readonly ttlMs: number;
   readonly deadlineMs: number;
   readonly acknowledgedThrough: number;
-  readonly owner: { readonly hash: Lanes };
+  readonly owner: { readonly hash: Hash128 };
 }
 
-/** Hashes sessions and their replies. Each result is valid until the next call. */
+/** Hashes sessions and their responses. Each result is valid until the next call. */
 export class SessionHasher {
   readonly #murmur = new Murmur128();
   readonly #numbers = new DataView(new ArrayBuffer(SESSION_BYTES));
 
-  hash({ id, number, ttlMs, deadlineMs, acknowledgedThrough, owner }: SessionFields): Lanes {
+  hash({ id, number, ttlMs, deadlineMs, acknowledgedThrough, owner }: SessionFields): Hash128 {
     this.#numbers.setBigInt64(0, id, true);
     this.#numbers.setFloat64(8, ttlMs, true);
     this.#numbers.setFloat64(16, deadlineMs, true);
     this.#numbers.setFloat64(24, acknowledgedThrough, true);
     this.#numbers.setBigInt64(32, number, true);
-    writeLanes(this.#numbers, 40, owner.hash);
+    writeHash128(this.#numbers, 40, owner.hash);
     this.#murmur.start(SEEDS.session);
     this.#murmur.absorb(this.#numbers, 0, SESSION_BYTES);
     return this.#murmur;
   }
 
-  /** Returns the hash of a stored reply. `bytes` holds the encoded reply. */
-  hashReply(session: bigint, sequence: number, bytes: ReplyBytes): Lanes {
+  /** Returns the hash of a stored response. `bytes` holds the encoded response. */
+  hashResponse(session: bigint, sequence: number, bytes: CanonicalEncoder): Hash128 {
     this.#numbers.setBigInt64(0, session, true);
     this.#numbers.setFloat64(8, sequence, true);
-    this.#murmur.start(SEEDS.answered);
-    this.#murmur.absorb(this.#numbers, 0, ANSWERED_BYTES);
+    this.#murmur.start(SEEDS.storedResponse);
+    this.#murmur.absorb(this.#numbers, 0, RESPONSE_HEADER_BYTES);
     this.#murmur.absorb(bytes.view, 0, bytes.length);
     return this.#murmur;
   }
@@ -173,13 +173,13 @@ export class SessionHasher {
 export function hashScalars(
   revision: Revision,
   clusterTimeMs: number,
-  floor: Revision,
-  origin: Origin,
-): Lanes {
+  compactRevision: Revision,
+  origin: ClusterOrigin,
+): Hash128 {
   const numbers = new DataView(new ArrayBuffer(SCALARS_BYTES));
   numbers.setFloat64(0, revision, true);
   numbers.setFloat64(8, clusterTimeMs, true);
-  numbers.setFloat64(16, floor, true);
+  numbers.setFloat64(16, compactRevision, true);
   numbers.setFloat64(24, origin.revision, true);
   numbers.setBigInt64(32, origin.idOffset, true);
   const murmur = new Murmur128();

@@ -2,10 +2,10 @@
  * Either a finished result, or a generator that computes the result in steps of about 2 µs each. A generator does no
  * work before its first step.
  */
-export type Steps<T> = T | Generator<unknown, T>;
+export type Resumable<T> = T | Generator<unknown, T>;
 
 /** Runs `work` to completion and returns its result. */
-export function allOf<T extends object>(work: Steps<T>): T {
+export function runToCompletion<T extends object>(work: Resumable<T>): T {
   if (!('next' in work)) return work;
   for (;;) {
     const { done, value } = work.next();
@@ -18,10 +18,10 @@ export function allOf<T extends object>(work: Steps<T>): T {
  * consider a node dead if it blocked that long. So an entry is applied in small steps, with other work in between. Code
  * that reads the state must call `finish` first.
  */
-export class Unfinished {
+export class UnfinishedEntry {
   #work: Iterator<unknown> | null = null;
 
-  get isThere(): boolean {
+  get hasWork(): boolean {
     return this.#work !== null;
   }
 
@@ -35,10 +35,10 @@ export class Unfinished {
     this.advance(1);
   }
 
-  /** Continues the partly applied entry for at most `stepsMax` steps of about 2 µs. Returns the number of steps run. */
-  advance(stepsMax: number): number {
+  /** Continues the partly applied entry for at most `maxSteps` steps of about 2 µs. Returns the number of steps run. */
+  advance(maxSteps: number): number {
     let steps = 0;
-    for (; this.#work !== null && steps < stepsMax; steps += 1) {
+    for (; this.#work !== null && steps < maxSteps; steps += 1) {
       if (this.#work.next().done === true) this.#work = null;
     }
     return steps;

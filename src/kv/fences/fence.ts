@@ -1,7 +1,7 @@
 /** Checks the fencing tokens of writes, and executes the operations and queries on fenced prefixes. */
 import { accessesOf, rangeOf } from '../../ops/access.ts';
-import type { FenceName, Handlers } from '../../ops/index.ts';
-import type { Access } from '../../ops/spec.ts';
+import type { FenceName, OperationHandlers } from '../../ops/index.ts';
+import type { KeyAccess } from '../../ops/spec.ts';
 import type { FenceTable } from './fence-table.ts';
 import { keyText, textRange } from '../tables/key-text.ts';
 import type {
@@ -13,7 +13,7 @@ import type {
   StepFailure,
   WriteOperation,
 } from '../contract/operation.ts';
-import type { StateWith } from '../entry/progress.ts';
+import type { StateWith } from '../entry/apply-progress.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import type { PageLimits } from '../contract/request.ts';
 
@@ -24,18 +24,21 @@ type FenceState = StateWith<{ readonly fences: FenceTable; readonly records: Rec
  * Returns a `FENCED` failure if the write's fencing token is stale or missing; null if the write may proceed. Every
  * write passes through this check. Only keys that are deleted together with their lease bypass it.
  */
-export function barrierTo(state: FenceState, operation: WriteOperation): StepFailure | null {
+export function checkFence(state: FenceState, operation: WriteOperation): StepFailure | null {
   const { fence } = operation;
   if (fence === undefined && state.tables.fences.size === 0) return null;
-  const line = fence === undefined ? null : keyText(fence.line);
-  if (fence !== undefined && !holds(state, fence)) return fenced(state, keyText(fence.line));
+  const waitQueue = fence === undefined ? null : keyText(fence.waitQueue);
+  if (fence !== undefined && !isTokenCurrent(state, fence))
+    return fencedFailure(state, keyText(fence.waitQueue));
   for (const access of accessesOf(operation)) {
     // A range delete may lack the fencing tokens of several locks. Sort the locks, so that every node reports the same
     // one: the insertion order of the fences can differ between nodes.
-    const [missing] = [...linesOver(state, access)].filter((needed) => needed !== line).toSorted();
+    const [missing] = [...waitQueuesGuarding(state, access)]
+      .filter((needed) => needed !== waitQueue)
+      .toSorted();
     if (missing === undefined) continue;
-    state.tables.fences.keptOut(keyText(access.key), missing, state.clusterTimeMs);
-    return fenced(state, missing);
+    state.tables.fences.recordFencedWrite(keyText(access.key), missing, state.clusterTimeMs);
+    return fencedFailure(state, missing);
   }
   return null;
 }
@@ -43,42 +46,42 @@ export function barrierTo(state: FenceState, operation: WriteOperation): StepFai
 const NONE: readonly string[] = [];
 
 /** Returns the locks whose fencing tokens the access needs, each as the key prefix of its wait queue. */
-function linesOver(state: FenceState, access: Access): Iterable<string> {
+function waitQueuesGuarding(state: FenceState, access: KeyAccess): Iterable<string> {
   const { fences } = state.tables;
   if (fences.size === 0 || access.does === 'read') return NONE;
-  if (access.does === 'delete') return fences.linesIn(textRange(rangeOf(access)));
-  const line = fences.lineOver(keyText(access.key));
-  return line === null ? NONE : [line];
+  if (access.does === 'delete') return fences.waitQueuesForRange(textRange(rangeOf(access)));
+  const waitQueue = fences.waitQueueForKey(keyText(access.key));
+  return waitQueue === null ? NONE : [waitQueue];
 }
 
-function fenced(state: FenceState, line: string): StepFailure {
-  return { code: 'FENCED', current: tokenOf(state, line) };
+function fencedFailure(state: FenceState, waitQueue: string): StepFailure {
+  return { code: 'FENCED', current: currentTokenOf(state, waitQueue) };
 }
 
-function holds(state: FenceState, { line, token }: Fence): boolean {
-  return tokenOf(state, keyText(line)) === token;
+function isTokenCurrent(state: FenceState, { waitQueue, token }: Fence): boolean {
+  return currentTokenOf(state, keyText(waitQueue)) === token;
 }
 
 /**
- * Returns the fencing token of the lock's current holder. Returns null if the lock is free, or if its first ticket comes
- * from a backup: the old cluster may have given the lock to another program after the backup.
+ * Returns the fencing token of the lock's current holder. Returns null if the lock is free, or if its first sequential
+ * key comes from a backup: the old cluster may have given the lock to another program after the backup.
  */
-function tokenOf(state: FenceState, line: string): Revision | null {
+function currentTokenOf(state: FenceState, waitQueue: string): Revision | null {
   const { records } = state.tables;
-  const [first] = records.keys({ start: line, end: null }, false, 1);
-  if (first?.startsWith(line) !== true) return null;
+  const [first] = records.keys({ start: waitQueue, end: null }, false, 1);
+  if (first?.startsWith(waitQueue) !== true) return null;
   const token = records.createRevision(records.rowOf(first));
   return token > state.origin.revision ? token : null;
 }
 
-export const FENCE_HANDLERS: Handlers<FenceState, FenceName> = {
+export const FENCE_HANDLERS: OperationHandlers<FenceState, FenceName> = {
   fenceSet: (state, operation) => {
     const { fences } = state.tables;
-    const { revision, caller } = state;
-    const isOwn = fences.callerOf(keyText(operation.prefix)) === caller;
-    const failure = isOwn ? null : fences.shares.refusal('TOO_MANY_FENCES', state);
+    const { revision, principal } = state;
+    const isOwn = fences.principalOf(keyText(operation.prefix)) === principal;
+    const failure = isOwn ? null : fences.quotas.checkQuota('TOO_MANY_FENCES', state);
     if (failure !== null) return { type: 'failure', revision, failure };
-    fences.set({ ...operation, caller });
+    fences.set({ ...operation, principal });
     return { type: 'fenceSet', revision };
   },
   fenceRemove: ({ tables, revision }, { prefix }) => ({
@@ -88,26 +91,29 @@ export const FENCE_HANDLERS: Handlers<FenceState, FenceName> = {
   }),
 };
 
-export function answerFenceQuery(state: FenceState, query: FenceQuery, limits: PageLimits): FenceResult {
+export function runFenceQuery(state: FenceState, query: FenceQuery, limits: PageLimits): FenceResult {
   if (query.type === 'fenceVerify') {
-    const current = tokenOf(state, keyText(query.line));
+    const current = currentTokenOf(state, keyText(query.waitQueue));
     return { type: 'fenceVerify', holds: current === query.token, current };
   }
   const after = query.after === null ? null : keyText(query.after);
   const all = state.tables.fences.list();
   const left = all.filter(({ prefix }) => after === null || keyText(prefix) > after);
-  const fences = page(left, limits);
+  const fences = firstPage(left, limits);
   return { type: 'fenceList', fences, more: fences.length < left.length };
 }
 
 /**
  * Returns the leading fences that fit within the page limits. Always includes the first fence, even if it is too large.
  */
-function page(fences: readonly OwnedFence[], { pageRecordsMax, pageBytesMax }: PageLimits): OwnedFence[] {
+function firstPage(
+  fences: readonly OwnedFence[],
+  { maxPageRecords, maxPageBytes }: PageLimits,
+): OwnedFence[] {
   let bytes = 0;
-  const end = fences.findIndex(({ prefix, line }, number) => {
-    bytes += prefix.length + line.length;
-    return number === pageRecordsMax || (number > 0 && bytes > pageBytesMax);
+  const end = fences.findIndex(({ prefix, waitQueue }, number) => {
+    bytes += prefix.length + waitQueue.length;
+    return number === maxPageRecords || (number > 0 && bytes > maxPageBytes);
   });
   return fences.slice(0, end < 0 ? fences.length : end);
 }

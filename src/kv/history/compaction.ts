@@ -1,11 +1,11 @@
-/** Decides when to compact history. The leader calls `compactionDue` periodically and proposes the result. */
+/** Decides when to compact history. The leader calls `dueCompactRevision` periodically and proposes the result. */
 import type { Revision } from '../contract/operation.ts';
 
-export interface HistoryKept {
+export interface HistoryRetention {
   /** A change stays in history until it is older than `keptMs` milliseconds or `keptRevisions` revisions. */
   readonly keptMs: number;
   readonly keptRevisions: number;
-  /** It also leaves once this many bytes were written after it. The leader counts them (history-keeper.ts). */
+  /** It also leaves once this many bytes were written after it. The leader counts them (auto-compactor.ts). */
   readonly keptBytes: number;
 }
 
@@ -14,19 +14,19 @@ export interface HistoryKept {
  * either the age limit or the revision limit. If even the newest change is too old, returns the current revision plus
  * one, which discards all history.
  */
-export function compactionDue(
+export function dueCompactRevision(
   history: HistoryInfo,
-  { keptMs, keptRevisions }: Omit<HistoryKept, 'keptBytes'>,
+  { keptMs, keptRevisions }: Omit<HistoryRetention, 'keptBytes'>,
 ): Revision | null {
   const reached = history.revisionAt(history.clusterTimeMs - keptMs);
   const old = reached === history.revision ? reached + 1 : reached;
   const due = Math.max(old, history.revision - keptRevisions);
-  return due > history.floor && due > 0 ? due : null;
+  return due > history.compactRevision && due > 0 ? due : null;
 }
 
 export interface HistoryInfo {
   /** The oldest revision that can be read; 0 if nothing was compacted. */
-  readonly floor: Revision;
+  readonly compactRevision: Revision;
   readonly revision: Revision;
   readonly clusterTimeMs: number;
   /** Number of history events (key changes) in memory, including compacted events that are not freed yet. */

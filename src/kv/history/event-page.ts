@@ -12,18 +12,18 @@
  */
 import { MOD_REVISION, ROW_BYTES } from '../rows/record-layout.ts';
 
-export interface Page {
+export interface EventPage {
   readonly fields: DataView;
   readonly texts: string[];
   /** The records that this page's events replaced or deleted; null if all its events created a key. */
-  before: Before | null;
+  before: PreviousRecords | null;
 }
 
 /**
  * The record that each event of a page replaced or deleted. `rows` holds the records without their values. `blocks`
  * holds, for each record, the number of the block that stores the value (rows/value-blocks.ts).
  */
-export interface Before {
+export interface PreviousRecords {
   readonly rows: DataView;
   readonly blocks: Uint32Array;
 }
@@ -32,24 +32,24 @@ export const PAGE_BITS = 12;
 export const PAGE_EVENTS: number = 1 << PAGE_BITS;
 export const REVISION = 0;
 export const PREVIOUS = 8;
-export const FAR = 12;
+export const SKIP_POINTER = 12;
 export const DIGEST = 16;
 export const EVENT_BYTES = 32;
 /**
  * An event points to an earlier event by storing how many events back it lies. This is the largest distance that fits
  * in the 32-bit field. The history never holds nearly that many events.
  */
-const AGO_MAX = 2 ** 32 - 1;
+const MAX_EVENT_DISTANCE = 2 ** 32 - 1;
 
 /**
  * Returns the distance from event `number` back to event `earlier`. Returns 0 if `earlier` is 0 (no event), or if the
  * distance does not fit in 32 bits.
  */
-export function ago(number: number, earlier: number): number {
-  return earlier === 0 || number - earlier > AGO_MAX ? 0 : number - earlier;
+export function distanceBack(number: number, earlier: number): number {
+  return earlier === 0 || number - earlier > MAX_EVENT_DISTANCE ? 0 : number - earlier;
 }
 
-export function emptyPage(): Page {
+export function emptyPage(): EventPage {
   return {
     fields: new DataView(new ArrayBuffer(PAGE_EVENTS * EVENT_BYTES)),
     texts: Array.from<string>({ length: PAGE_EVENTS }).fill(''),
@@ -57,13 +57,13 @@ export function emptyPage(): Page {
   };
 }
 
-export function nothingBefore(): Before {
+export function emptyPreviousRecords(): PreviousRecords {
   return {
     rows: new DataView(new ArrayBuffer(PAGE_EVENTS * ROW_BYTES)),
     blocks: new Uint32Array(PAGE_EVENTS),
   };
 }
 
-export function isNothing({ rows }: Before, slot: number): boolean {
+export function hasNoPreviousRecord({ rows }: PreviousRecords, slot: number): boolean {
   return rows.getFloat64(slot * ROW_BYTES + MOD_REVISION, true) === 0;
 }

@@ -14,20 +14,20 @@
  */
 import { invariant } from '../contract/assert.ts';
 import {
-  ago,
+  distanceBack,
   DIGEST,
   emptyPage,
   EVENT_BYTES,
-  FAR,
-  isNothing,
-  nothingBefore,
-  type Page,
+  SKIP_POINTER,
+  hasNoPreviousRecord,
+  emptyPreviousRecords,
+  type EventPage,
   PAGE_BITS,
   PAGE_EVENTS,
   PREVIOUS,
   REVISION,
 } from './event-page.ts';
-import { type Lanes, readLanes, writeLanes } from '../digest/murmur128.ts';
+import { type Hash128, readHash128, writeHash128 } from '../digest/murmur128.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation.ts';
 import {
   MOD_REVISION,
@@ -37,10 +37,10 @@ import {
   ROW_BYTES,
   VALUE_LENGTH,
 } from '../rows/record-layout.ts';
-import type { RecordRows, Row } from '../rows/record-rows.ts';
+import type { RecordRows, RowNumber } from '../rows/record-rows.ts';
 import { SetDigest } from '../digest/set-digest.ts';
-import { type BlockNumber, NO_BLOCK, type ValueBlocks, type ValueWanted } from '../rows/value-blocks.ts';
-import type { ValueOwners } from '../rows/value-packing.ts';
+import { type BlockNumber, NO_BLOCK, type ValueBlocks, type ValueReadMode } from '../rows/value-blocks.ts';
+import type { ValueOwners } from '../rows/value-defragmenter.ts';
 
 export type EventNumber = number;
 
@@ -48,13 +48,13 @@ export type EventNumber = number;
  * Notified when a history event is appended or undone. `previous` is the number of the same key's previous event, which
  * may already have been freed.
  */
-export interface EventListener {
-  appended(event: EventNumber, previous: EventNumber): void;
-  takenBack(previous: EventNumber): void;
+export interface HistoryEventListener {
+  onAppend(event: EventNumber, previous: EventNumber): void;
+  onRollBack(previous: EventNumber): void;
 }
 
 const GOLDEN_RATIO = 0x9e3779b1;
-const FAR_BITS = 6;
+const SKIP_LEVEL_BITS = 6;
 
 export class EventRing implements ValueOwners {
   /**
@@ -63,15 +63,15 @@ export class EventRing implements ValueOwners {
    */
   readonly total = new SetDigest();
   /** Notified of appended and undone events while a snapshot is being written; null at other times. */
-  listener: EventListener | null = null;
+  listener: HistoryEventListener | null = null;
   readonly #values: ValueBlocks;
-  readonly #pages: Page[] = [];
+  readonly #pages: EventPage[] = [];
   /** The event number of the first slot of the first page. */
   #base: EventNumber = 1;
   #front: EventNumber = 1;
   #next: EventNumber = 1;
   /** The page that was freed last. It is kept for reuse, which is cheaper than allocating a new page. */
-  #spare: Page | null = null;
+  #spare: EventPage | null = null;
   #lastRevision: Revision = 0;
   #ordinal = 0;
 
@@ -89,7 +89,7 @@ export class EventRing implements ValueOwners {
   }
 
   /** Adds an event for the creation of a key. `previous` is the event that last deleted the key; 0 if unknown. */
-  created(text: string, revision: Revision, previous: EventNumber, hash: Lanes): EventNumber {
+  appendCreation(text: string, revision: Revision, previous: EventNumber, hash: Hash128): EventNumber {
     const { before, texts } = this.#append(revision, previous, hash);
     const slot = this.#slot(this.#next - 1);
     before?.rows.setFloat64(slot * ROW_BYTES + MOD_REVISION, 0, true);
@@ -98,16 +98,16 @@ export class EventRing implements ValueOwners {
   }
 
   /** Adds an event that saves the record in `row`. Call it before that record is replaced or deleted. */
-  replaced(rows: RecordRows, row: Row, revision: Revision, hash: Lanes): EventNumber {
+  appendReplacement(rows: RecordRows, row: RowNumber, revision: Revision, hash: Hash128): EventNumber {
     const page = this.#append(revision, rows.lastEvent(row), hash);
     const slot = this.#slot(this.#next - 1);
-    page.before ??= nothingBefore();
+    page.before ??= emptyPreviousRecords();
     page.before.blocks[slot] = rows.copy(row, page.before.rows, slot * ROW_BYTES);
     page.texts[slot] = rows.text(row);
     return this.#next - 1;
   }
 
-  #append(revision: Revision, previous: EventNumber, hash: Lanes): Page {
+  #append(revision: Revision, previous: EventNumber, hash: Hash128): EventPage {
     const number = this.#next;
     if (number - this.#base === this.#pages.length * PAGE_EVENTS) this.#addPage();
     this.#next += 1;
@@ -117,10 +117,14 @@ export class EventRing implements ValueOwners {
     const page = this.#page(number);
     const at = this.#slot(number) * EVENT_BYTES;
     page.fields.setFloat64(at + REVISION, revision, true);
-    page.fields.setUint32(at + PREVIOUS, ago(number, previous), true);
-    page.fields.setUint32(at + FAR, ago(number, this.#lastAsFar(levelOf(number), previous)), true);
-    writeLanes(page.fields, at + DIGEST, this.total);
-    this.listener?.appended(number, previous);
+    page.fields.setUint32(at + PREVIOUS, distanceBack(number, previous), true);
+    page.fields.setUint32(
+      at + SKIP_POINTER,
+      distanceBack(number, this.#findSkipTarget(skipLevelOf(number), previous)),
+      true,
+    );
+    writeHash128(page.fields, at + DIGEST, this.total);
+    this.listener?.onAppend(number, previous);
     return page;
   }
 
@@ -134,11 +138,11 @@ export class EventRing implements ValueOwners {
    * skip-list level of at least `level`; the search walks back from the event `previous`. Returns 0 if there is no such
    * event, or if `level` is 0.
    */
-  #lastAsFar(level: number, previous: EventNumber): EventNumber {
+  #findSkipTarget(level: number, previous: EventNumber): EventNumber {
     if (level === 0) return 0;
     let number = previous;
-    while (number >= this.#front && levelOf(number) < level) {
-      number = levelOf(number) === 0 ? this.previous(number) : this.#earlier(number, FAR);
+    while (number >= this.#front && skipLevelOf(number) < level) {
+      number = skipLevelOf(number) === 0 ? this.previous(number) : this.#followPointer(number, SKIP_POINTER);
     }
     return number >= this.#front ? number : 0;
   }
@@ -152,7 +156,7 @@ export class EventRing implements ValueOwners {
    * a freed event; both are below `front`.
    */
   previous(number: EventNumber): EventNumber {
-    return this.#earlier(number, PREVIOUS);
+    return this.#followPointer(number, PREVIOUS);
   }
 
   text(number: EventNumber): string {
@@ -162,14 +166,14 @@ export class EventRing implements ValueOwners {
   /** Whether the key was absent before the event. */
   isCreation(number: EventNumber): boolean {
     const { before } = this.#page(number);
-    return before === null || isNothing(before, this.#slot(number));
+    return before === null || hasNoPreviousRecord(before, this.#slot(number));
   }
 
   /** Returns the record that this event replaced or deleted; null if the event created the key. */
-  before(number: EventNumber, key: Bytes, wanted: ValueWanted = 'value'): KvRecord | null {
+  recordBefore(number: EventNumber, key: Bytes, wanted: ValueReadMode = 'value'): KvRecord | null {
     const { before } = this.#page(number);
     const slot = this.#slot(number);
-    if (before === null || isNothing(before, slot)) return null;
+    if (before === null || hasNoPreviousRecord(before, slot)) return null;
     const at = slot * ROW_BYTES;
     const block = before.blocks[slot] ?? NO_BLOCK;
     return readRecord(before.rows, at, key, readValue(before.rows, at, this.#values, block, wanted));
@@ -186,13 +190,13 @@ export class EventRing implements ValueOwners {
   moveValue(number: EventNumber): void {
     const { before } = this.#page(number);
     const slot = this.#slot(number);
-    invariant(before !== null, 'only what stood there before an event has a value');
+    invariant(before !== null, 'an event whose value is moved must have a previous record');
     before.blocks[slot] = moveValue(before.rows, slot * ROW_BYTES, this.#values, this.blockOf(number));
   }
 
   /** Returns the digest of all events up to and including the event `number`. */
-  digest(number: EventNumber): Lanes {
-    return readLanes(this.#page(number).fields, this.#slot(number) * EVENT_BYTES + DIGEST);
+  digest(number: EventNumber): Hash128 {
+    return readHash128(this.#page(number).fields, this.#slot(number) * EVENT_BYTES + DIGEST);
   }
 
   /** Returns the first event whose revision is greater than `revision`; `next` if there is no such event. */
@@ -214,7 +218,7 @@ export class EventRing implements ValueOwners {
   earliest(last: EventNumber, boundary: EventNumber): EventNumber {
     let number = last;
     for (;;) {
-      const far = this.#earlier(number, FAR);
+      const far = this.#followPointer(number, SKIP_POINTER);
       const back = far >= boundary ? far : this.previous(number);
       if (back < boundary) return number;
       number = back;
@@ -222,7 +226,7 @@ export class EventRing implements ValueOwners {
   }
 
   dropFront(): void {
-    invariant(this.#front < this.#next, 'only what is there is dropped');
+    invariant(this.#front < this.#next, 'cannot drop an event from an empty history');
     const { before } = this.#page(this.#front);
     const slot = this.#slot(this.#front);
     const block = before?.blocks[slot] ?? NO_BLOCK;
@@ -239,11 +243,11 @@ export class EventRing implements ValueOwners {
   }
 
   /** Writes the record that the newest event replaced or deleted back into `row`, to undo that event. */
-  putBack(rows: RecordRows, row: Row): void {
+  restorePreviousRecord(rows: RecordRows, row: RowNumber): void {
     const { before } = this.#page(this.#next - 1);
     const slot = this.#slot(this.#next - 1);
-    invariant(before !== null, 'something stood before what replaced or removed it');
-    rows.paste(row, before.rows, slot * ROW_BYTES, before.blocks[slot] ?? NO_BLOCK);
+    invariant(before !== null, 'an update or delete to roll back must have a previous record');
+    rows.restoreFrom(row, before.rows, slot * ROW_BYTES, before.blocks[slot] ?? NO_BLOCK);
   }
 
   /**
@@ -251,16 +255,16 @@ export class EventRing implements ValueOwners {
    * running hash `total` after the rollback. The old value that the event saved stays allocated, because the restored
    * record owns it again.
    */
-  takeBack(): void {
-    invariant(this.#front < this.#next, 'only what is there is taken back');
+  removeLast(): void {
+    invariant(this.#front < this.#next, 'cannot roll back an event of an empty history');
     this.#next -= 1;
-    this.listener?.takenBack(this.previous(this.#next));
+    this.listener?.onRollBack(this.previous(this.#next));
     this.#lastRevision = 0;
     const { before } = this.#page(this.#next);
     if (before !== null) before.blocks[this.#slot(this.#next)] = NO_BLOCK;
   }
 
-  #earlier(number: EventNumber, field: number): EventNumber {
+  #followPointer(number: EventNumber, field: number): EventNumber {
     const events = this.#page(number).fields.getUint32(this.#slot(number) * EVENT_BYTES + field, true);
     return events === 0 ? 0 : number - events;
   }
@@ -269,9 +273,9 @@ export class EventRing implements ValueOwners {
     return (number - this.#base) & (PAGE_EVENTS - 1);
   }
 
-  #page(number: EventNumber): Page {
+  #page(number: EventNumber): EventPage {
     const page = this.#pages[(number - this.#base) >>> PAGE_BITS];
-    invariant(page !== undefined, 'an event that history knows is on a page');
+    invariant(page !== undefined, 'the history event must be on an allocated page');
     return page;
   }
 }
@@ -280,6 +284,6 @@ export class EventRing implements ValueOwners {
  * Returns an event's skip-list level, derived from a hash of its number. One event in 64 reaches level 1, one in 64 of
  * those reaches level 2, and so on.
  */
-function levelOf(number: EventNumber): number {
-  return Math.floor(Math.clz32(Math.imul(number, GOLDEN_RATIO)) / FAR_BITS);
+function skipLevelOf(number: EventNumber): number {
+  return Math.floor(Math.clz32(Math.imul(number, GOLDEN_RATIO)) / SKIP_LEVEL_BITS);
 }

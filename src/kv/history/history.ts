@@ -1,23 +1,23 @@
 /**
  * The store's history: the events (key changes) that can still be read, and an index of deleted keys. The oldest
- * readable revision is called the floor.
+ * readable revision is called the compact revision.
  *
- * Compaction has two parts. `compact` raises the floor. It is an operation in the log, so every node applies it at the
- * same index. `cleanUp` frees the events below the floor. Each node does that in small steps when it has time, and no
- * reply or digest depends on it.
+ * Compaction has two parts. `compact` raises the compact revision. It is an operation in the log, so every node applies
+ * it at the same index. `cleanUp` frees the events below the compact revision. Each node does that in small steps when
+ * it has time, and no response or digest depends on it.
  *
- *   request, with floor F   result                                       what must be kept for it
+ *   request, compacted to F result                                       what must be kept for it
  *   read below F            COMPACTED                                    nothing
  *   read at F               the state right after revision F             the record of each key at F
  *   watch from F            all changes from F on, including deletions   all events of F and above
  *
- * The floor may be the current revision plus one. Then only the current state can be read.
+ * The compact revision may be the current revision plus one. Then only the current state can be read.
  */
 import { invariant } from '../contract/assert.ts';
-import { type EventListener, type EventNumber, EventRing } from './event-ring.ts';
-import { KeyDirectory } from '../tables/key-directory.ts';
-import { after, type TextRange } from '../tables/key-text.ts';
-import type { Lanes } from '../digest/murmur128.ts';
+import { type HistoryEventListener, type EventNumber, EventRing } from './event-ring.ts';
+import { KeyHashTable } from '../tables/key-hash-table.ts';
+import { keyAfter, type TextRange } from '../tables/key-text.ts';
+import type { Hash128 } from '../digest/murmur128.ts';
 import type { Revision } from '../contract/operation.ts';
 import { OrderedKeys } from '../tables/ordered-keys.ts';
 import { SetDigest } from '../digest/set-digest.ts';
@@ -26,72 +26,72 @@ import type { ValueBlocks } from '../rows/value-blocks.ts';
 /** A point in history to which a failed transaction can be rolled back. */
 export interface Savepoint {
   readonly next: EventNumber;
-  readonly total: Lanes;
+  readonly total: Hash128;
 }
 
 /**
  * The index of deleted keys stores event numbers modulo this value, so that they fit in 32 bits. The full number can be
  * recovered, because history never holds this many events at once.
  */
-const NUMBER_ENDS = 2 ** 31;
+const EVENT_NUMBER_MODULUS = 2 ** 31;
 
 /**
- * Recovers a full event number from `end`, its remainder modulo `NUMBER_ENDS`. Returns the smallest number that has
- * this remainder and is at least `front`.
+ * Recovers a full event number from `end`, its remainder modulo `EVENT_NUMBER_MODULUS`. Returns the smallest number
+ * that has this remainder and is at least `front`.
  */
-export function withEnd(end: number, front: EventNumber): EventNumber {
-  const behind = (end - (front % NUMBER_ENDS) + NUMBER_ENDS) % NUMBER_ENDS;
+export function unwrapEventNumber(end: number, front: EventNumber): EventNumber {
+  const behind = (end - (front % EVENT_NUMBER_MODULUS) + EVENT_NUMBER_MODULUS) % EVENT_NUMBER_MODULUS;
   return front + behind;
 }
 
-/** The value of `floor` (the oldest readable revision) while history has never been compacted. */
-export const NO_FLOOR: Revision = 0;
+/** The value of `compactRevision` (the oldest readable revision) while history has never been compacted. */
+export const NO_COMPACT_REVISION: Revision = 0;
 
-export class History {
+export class KeyHistory {
   readonly events: EventRing;
-  /** Maps each deleted key to the number of the event that deleted it, modulo `NUMBER_ENDS`. */
-  readonly #gone: KeyDirectory;
-  readonly #goneOrder = new OrderedKeys();
-  readonly #totalAtFloor = new SetDigest();
-  #floor: Revision = NO_FLOOR;
+  /** Maps each deleted key to the number of the event that deleted it, modulo `EVENT_NUMBER_MODULUS`. */
+  readonly #tombstones: KeyHashTable;
+  readonly #orderedTombstones = new OrderedKeys();
+  readonly #totalAtCompactRevision = new SetDigest();
+  #compactRevision: Revision = NO_COMPACT_REVISION;
   /** The oldest event that the snapshot in progress needs, which `cleanUp` must keep; null if there is no snapshot. */
-  #heldFrom: EventNumber | null = null;
+  #pinnedFrom: EventNumber | null = null;
 
-  /** `keySeed` seeds the hash table of deleted keys (see `StateMemory`). */
+  /** `keySeed` seeds the hash table of deleted keys (see `MemoryOptions`). */
   constructor(values: ValueBlocks, keySeed: number) {
     const events = new EventRing(values);
     this.events = events;
-    this.#gone = new KeyDirectory(keySeed, (end) => events.text(withEnd(end, events.front)));
+    this.#tombstones = new KeyHashTable(keySeed, (end) => events.text(unwrapEventNumber(end, events.front)));
   }
 
   /** The oldest revision that can be read. */
-  get floor(): Revision {
-    return this.#floor;
+  get compactRevision(): Revision {
+    return this.#compactRevision;
   }
 
   /** An order-sensitive hash of all history events after the oldest readable revision. */
   get digest(): SetDigest {
     const digest = new SetDigest();
     digest.add(this.events.total);
-    digest.subtract(this.#throughFloor());
+    digest.subtract(this.#hashAtCompactRevision());
     return digest;
   }
 
   /**
-   * Returns the running hash of all events up to and including the floor (the oldest readable revision). The hash is
-   * read from the last such event. The copy that `compact` saved in `#totalAtFloor` is used only if that event was
-   * freed. The copy can be stale: if the floor was set to the current revision plus one, that revision's events came
-   * later.
+   * Returns the running hash of all events up to and including the compact revision. The hash is
+   * read from the last such event. The copy that `compact` saved in `#totalAtCompactRevision` is used only if that
+   * event was freed. The copy can be stale: if the compact revision was set to the current revision plus one, that
+   * revision's events came later.
    */
-  #throughFloor(): Lanes {
-    const last = this.events.firstAfter(this.#floor) - 1;
-    return last < this.events.front ? this.#totalAtFloor : this.events.digest(last);
+  #hashAtCompactRevision(): Hash128 {
+    const last = this.events.firstAfter(this.#compactRevision) - 1;
+    return last < this.events.front ? this.#totalAtCompactRevision : this.events.digest(last);
   }
 
   /** Returns the number of the event that deleted the key; 0 if history has no record of the key as deleted. */
-  goneAt(text: string): EventNumber {
-    const end = this.#gone.find(text);
-    return end === undefined ? 0 : withEnd(end, this.events.front);
+  deletionEventOf(text: string): EventNumber {
+    const end = this.#tombstones.find(text);
+    return end === undefined ? 0 : unwrapEventNumber(end, this.events.front);
   }
 
   /**
@@ -99,88 +99,93 @@ export class History {
    * ascending order or, with `reverse`, in descending order. Skips keys that were deleted at or before the oldest
    * readable revision. There may be a million such keys, so the generator yields after skipping each one.
    */
-  *goneKeys(range: TextRange, reverse: boolean, max: number): Generator<unknown, string[]> {
+  *deletedKeys(range: TextRange, reverse: boolean, max: number): Generator<unknown, string[]> {
     const found: string[] = [];
     let rest = range;
     while (found.length < max) {
-      const some = reverse ? this.#goneOrder.keysReversed(rest, max) : this.#goneOrder.keys(rest, max);
+      const some = reverse
+        ? this.#orderedTombstones.keysReversed(rest, max)
+        : this.#orderedTombstones.keys(rest, max);
       for (const text of some) {
         // Look the key up again: `cleanUp` may have removed it while this generator was paused.
-        const event = this.goneAt(text);
-        if (event !== 0 && this.events.revision(event) > this.#floor) found.push(text);
+        const event = this.deletionEventOf(text);
+        if (event !== 0 && this.events.revision(event) > this.#compactRevision) found.push(text);
         else yield;
       }
       const last = some.at(-1);
       if (last === undefined || some.length < max) break;
-      rest = reverse ? { start: rest.start, end: last } : { start: after(last), end: rest.end };
+      rest = reverse ? { start: rest.start, end: last } : { start: keyAfter(last), end: rest.end };
     }
     return found.slice(0, max);
   }
 
   /** Returns at most `max` deleted keys of the range in order, including compacted keys that are not freed yet. */
-  goneKeysKept(range: TextRange, max: number): string[] {
-    return this.#goneOrder.keys(range, max);
+  deletedKeysInMemory(range: TextRange, max: number): string[] {
+    return this.#orderedTombstones.keys(range, max);
   }
 
-  setGone(text: string, event: EventNumber): void {
-    this.#gone.add(text, event % NUMBER_ENDS);
-    this.#goneOrder.insert(text);
+  addTombstone(text: string, event: EventNumber): void {
+    this.#tombstones.add(text, event % EVENT_NUMBER_MODULUS);
+    this.#orderedTombstones.insert(text);
   }
 
   /**
    * Removes a key from the index of deleted keys; call it when the key is created again. Returns the number of the
    * event that had deleted the key, or 0 if the key was not in the index.
    */
-  takeGone(text: string): EventNumber {
-    if (this.#goneOrder.size === 0) return 0;
-    const event = this.goneAt(text);
-    if (event !== 0) this.#forgetGone(text);
+  takeTombstone(text: string): EventNumber {
+    if (this.#orderedTombstones.size === 0) return 0;
+    const event = this.deletionEventOf(text);
+    if (event !== 0) this.#removeTombstone(text);
     return event;
   }
 
-  #forgetGone(text: string): void {
-    this.#gone.delete(text);
-    this.#goneOrder.remove(text);
+  #removeTombstone(text: string): void {
+    this.#tombstones.delete(text);
+    this.#orderedTombstones.remove(text);
   }
 
   /**
-   * Makes `floor` the oldest readable revision; it may be at most the current revision plus one. This takes only a
-   * binary search, because `cleanUp` frees the events later.
+   * Makes `compactRevision` the oldest readable revision; it may be at most the current revision plus one. This takes
+   * only a binary search, because `cleanUp` frees the events later.
    */
-  compact(floor: Revision): void {
-    this.#floor = floor;
-    this.#totalAtFloor.set(this.#throughFloor());
+  compact(compactRevision: Revision): void {
+    this.#compactRevision = compactRevision;
+    this.#totalAtCompactRevision.set(this.#hashAtCompactRevision());
   }
 
   /**
-   * Keeps `cleanUp` from freeing the events numbered `from` and above, because a snapshot needs them. Call `letGo` as
-   * the snapshot progresses, and `release` when it ends.
+   * Keeps `cleanUp` from freeing the events numbered `from` and above, because a snapshot needs them. Call
+   * `unpinBefore` as the snapshot progresses, and `unpin` when it ends.
    */
-  hold(from: EventNumber, listener: EventListener): void {
-    invariant(this.#heldFrom === null, 'one snapshot is made at a time');
-    this.#heldFrom = from;
+  pin(from: EventNumber, listener: HistoryEventListener): void {
+    invariant(this.#pinnedFrom === null, 'only one snapshot may pin the history at a time');
+    this.#pinnedFrom = from;
     this.events.listener = listener;
   }
 
   /** Allows `cleanUp` to free the events below `before`, which the snapshot in progress no longer needs. */
-  letGo(before: EventNumber): void {
-    invariant(this.#heldFrom !== null && before >= this.#heldFrom, 'what was let go of is not held again');
-    this.#heldFrom = before;
+  unpinBefore(before: EventNumber): void {
+    invariant(
+      this.#pinnedFrom !== null && before >= this.#pinnedFrom,
+      'the pinned start of the history must only move forward',
+    );
+    this.#pinnedFrom = before;
   }
 
-  release(): void {
-    this.#heldFrom = null;
+  unpin(): void {
+    this.#pinnedFrom = null;
     this.events.listener = null;
   }
 
-  /** Frees at most `eventsMax` compacted events, except those that a snapshot needs. Returns how many were freed. */
-  cleanUp(eventsMax: number): number {
+  /** Frees at most `maxEvents` compacted events, except those that a snapshot needs. Returns how many were freed. */
+  cleanUp(maxEvents: number): number {
     const { events } = this;
-    const end = Math.min(events.next, this.#heldFrom ?? Infinity, events.front + eventsMax);
+    const end = Math.min(events.next, this.#pinnedFrom ?? Infinity, events.front + maxEvents);
     let freed = 0;
-    while (events.front < end && events.revision(events.front) < this.#floor) {
+    while (events.front < end && events.revision(events.front) < this.#compactRevision) {
       const text = events.text(events.front);
-      if (this.goneAt(text) === events.front) this.#forgetGone(text);
+      if (this.deletionEventOf(text) === events.front) this.#removeTombstone(text);
       events.dropFront();
       freed += 1;
     }

@@ -7,26 +7,26 @@
  */
 import type { Revision } from '../contract/operation.ts';
 
-interface Mark {
+interface RevisionSample {
   readonly clusterTimeMs: number;
   /** The store's revision at `clusterTimeMs`. */
   readonly revision: Revision;
 }
 
 const STEP_MS = 10_000;
-const MARKS_MAX = 1_024;
+const MAX_SAMPLES = 1_024;
 
 export class RevisionTimes {
-  #marks: Mark[] = [];
+  #samples: RevisionSample[] = [];
   #stepMs = STEP_MS;
   #nextMs = 0;
 
   /** Records that the store is at `revision` when cluster time reaches `clusterTimeMs`. */
-  passed(clusterTimeMs: number, revision: Revision): void {
-    if (clusterTimeMs < this.#nextMs || this.#marks.at(-1)?.revision === revision) return;
-    this.#marks.push({ clusterTimeMs, revision });
-    if (this.#marks.length > MARKS_MAX) {
-      this.#marks = this.#marks.filter((_, place) => place % 2 === 0);
+  record(clusterTimeMs: number, revision: Revision): void {
+    if (clusterTimeMs < this.#nextMs || this.#samples.at(-1)?.revision === revision) return;
+    this.#samples.push({ clusterTimeMs, revision });
+    if (this.#samples.length > MAX_SAMPLES) {
+      this.#samples = this.#samples.filter((_, index) => index % 2 === 0);
       this.#stepMs *= 2;
     }
     this.#nextMs = clusterTimeMs + this.#stepMs;
@@ -34,10 +34,10 @@ export class RevisionTimes {
 
   /** Returns the revision of the last sample taken at or before `clusterTimeMs`; 0 if there is no such sample. */
   revisionAt(clusterTimeMs: number): Revision {
-    return this.#marks.findLast((mark) => mark.clusterTimeMs <= clusterTimeMs)?.revision ?? 0;
+    return this.#samples.findLast((mark) => mark.clusterTimeMs <= clusterTimeMs)?.revision ?? 0;
   }
 
-  forgetBelow(floor: Revision): void {
-    this.#marks = this.#marks.filter(({ revision }) => revision >= floor);
+  forgetBelow(compactRevision: Revision): void {
+    this.#samples = this.#samples.filter(({ revision }) => revision >= compactRevision);
   }
 }

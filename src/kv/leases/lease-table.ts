@@ -3,63 +3,66 @@
  * each lease is only a reverse index: `record-table.ts` keeps it up to date, and it is not part of the state's hash.
  */
 import { invariant } from '../contract/assert.ts';
-import { CallerShares, type Share } from '../tables/caller-shares.ts';
-import type { Caller } from '../contract/caller.ts';
-import { type Capturable, CapturedRows } from '../tables/captured-rows.ts';
-import { Deadlines } from '../tables/deadlines.ts';
+import { PrincipalQuotas, type QuotaUsage } from '../tables/principal-quotas.ts';
+import type { Principal } from '../contract/principal.ts';
+import { type CopyOnWriteRow, CopyOnWriteRows } from '../tables/copy-on-write-rows.ts';
+import { DeadlineHeap } from '../tables/deadline-heap.ts';
 import { IdMap } from '../tables/id-map.ts';
 import { NO_LEASE } from '../../ops/records.ts';
-import type { Lanes } from '../digest/murmur128.ts';
+import type { Hash128 } from '../digest/murmur128.ts';
 import { OrderedIds } from '../tables/ordered-ids.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { type LeaseFields, LeaseHasher } from '../digest/state-hash.ts';
 import type { TableRows } from '../contract/state-row.ts';
 
 /** Maximum number of leases; the same on every node. Each lease takes about 500 bytes of memory. */
-export const LEASES_MAX = 100_000;
+export const MAX_LEASES = 100_000;
 
-export interface Lease {
+export interface StoredLease {
   readonly id: bigint;
   readonly ttlMs: number;
   readonly deadlineMs: number;
   /** True if the lease comes from a backup. It cannot be renewed, and no key can be attached to it. */
   readonly isInherited: boolean;
   /** The identity and quota usage of the client that the lease was granted to. */
-  readonly owner: Readonly<Share>;
+  readonly owner: Readonly<QuotaUsage>;
   readonly keys: ReadonlySet<string>;
 }
 
-interface Row extends Lease, Capturable {
+interface LeaseRow extends StoredLease, CopyOnWriteRow {
   deadlineMs: number;
   isInherited: boolean;
-  readonly owner: Share;
-  hash: Lanes;
+  readonly owner: QuotaUsage;
+  hash: Hash128;
   readonly keys: Set<string>;
 }
 
 export class LeaseTable {
   readonly digest = new SetDigest();
-  readonly #rows = new IdMap<bigint, Row>();
-  readonly captured: CapturedRows<Row, TableRows['leases']> = new CapturedRows(this.#rows, rowsOf);
+  readonly #rows = new IdMap<bigint, LeaseRow>();
+  readonly captured: CopyOnWriteRows<LeaseRow, TableRows['leases']> = new CopyOnWriteRows(
+    this.#rows,
+    toSnapshotRows,
+  );
   readonly #order = new OrderedIds();
-  readonly shares = new CallerShares(LEASES_MAX);
-  readonly #deadlines = new Deadlines();
+  readonly quotas = new PrincipalQuotas(MAX_LEASES);
+  readonly #deadlines = new DeadlineHeap();
   readonly #hasher = new LeaseHasher();
   /** The most recently removed lease. Its keys are deleted after its removal, and `detach` still needs its key set. */
-  #ending: Pick<Row, 'id' | 'keys'> = { id: NO_LEASE, keys: new Set() };
+  #lastRemoved: Pick<LeaseRow, 'id' | 'keys'> = { id: NO_LEASE, keys: new Set() };
 
   get size(): number {
     return this.#rows.size;
   }
 
-  find(id: bigint): Lease | null {
+  find(id: bigint): StoredLease | null {
     return this.#rows.get(id) ?? null;
   }
 
   /** Adds a lease. `id` must not be in use. */
-  grant(lease: LeaseFields, caller: Caller): void {
+  grant(lease: LeaseFields, principal: Principal): void {
     const { id, ttlMs, deadlineMs, isInherited } = lease;
-    const owner = this.shares.add(caller);
+    const owner = this.quotas.add(principal);
     const hash = this.#hashOf(lease, owner);
     const { capture } = this.captured;
     this.#rows.set(id, { id, ttlMs, deadlineMs, isInherited, owner, hash, keys: new Set(), capture });
@@ -70,7 +73,7 @@ export class LeaseTable {
 
   renew(id: bigint, deadlineMs: number): void {
     const row = this.#row(id);
-    this.captured.changes(row);
+    this.captured.beforeChange(row);
     this.digest.subtract(row.hash);
     row.deadlineMs = deadlineMs;
     row.hash = this.#hashOf(row, row.owner);
@@ -81,7 +84,7 @@ export class LeaseTable {
   /** Marks a lease as coming from a backup, and gives it its full time to live from `clusterTimeMs` on. */
   inherit(id: bigint, clusterTimeMs: number): void {
     const row = this.#row(id);
-    this.captured.changes(row);
+    this.captured.beforeChange(row);
     row.isInherited = true;
     this.renew(id, clusterTimeMs + row.ttlMs);
   }
@@ -89,14 +92,17 @@ export class LeaseTable {
   /** Removes the lease from the table. The calling code must then delete the lease's keys. */
   remove(id: bigint): void {
     const row = this.#row(id);
-    invariant(this.#ending.keys.size === 0, 'one lease ends after the other');
-    this.#ending = row;
-    this.captured.changes(row);
+    invariant(
+      this.#lastRemoved.keys.size === 0,
+      'the keys of a removed lease must be deleted before the next is removed',
+    );
+    this.#lastRemoved = row;
+    this.captured.beforeChange(row);
     this.digest.subtract(row.hash);
     this.#rows.delete(id);
     this.#order.remove(id);
     this.#deadlines.delete(id);
-    this.shares.remove(row.owner);
+    this.quotas.remove(row.owner);
   }
 
   attach(id: bigint, text: string): void {
@@ -108,8 +114,8 @@ export class LeaseTable {
   }
 
   #keysOf(id: bigint): Set<string> {
-    const lease = this.#rows.get(id) ?? this.#ending;
-    invariant(lease.id === id, 'a key hangs on a lease that is there, or ends');
+    const lease = this.#rows.get(id) ?? this.#lastRemoved;
+    invariant(lease.id === id, 'the lease of a key must exist, or be the one that was just removed');
     return lease.keys;
   }
 
@@ -131,18 +137,24 @@ export class LeaseTable {
     return this.#order.after(after, max);
   }
 
-  #row(id: bigint): Row {
+  #row(id: bigint): LeaseRow {
     const row = this.#rows.get(id);
-    invariant(row !== undefined, 'only a lease that is there is changed');
+    invariant(row !== undefined, 'a lease to change must exist');
     return row;
   }
 
-  #hashOf(lease: LeaseFields, owner: Share): Lanes {
+  #hashOf(lease: LeaseFields, owner: QuotaUsage): Hash128 {
     const { a, b, c, d } = this.#hasher.hash(lease, owner.hash);
     return { a, b, c, d };
   }
 }
 
-function rowsOf({ id, ttlMs, deadlineMs, isInherited, owner }: Lease): readonly TableRows['leases'][] {
-  return [{ type: 'lease', id, ttlMs, deadlineMs, isInherited, caller: owner.caller }];
+function toSnapshotRows({
+  id,
+  ttlMs,
+  deadlineMs,
+  isInherited,
+  owner,
+}: StoredLease): readonly TableRows['leases'][] {
+  return [{ type: 'lease', id, ttlMs, deadlineMs, isInherited, principal: owner.principal }];
 }

@@ -1,35 +1,38 @@
 /** Executes the operations and queries of leases. */
-import type { Handled, Handlers, LeaseName, ReplyOf } from '../../ops/index.ts';
+import type { HandlerResult, OperationHandlers, LeaseName, ResponseOf } from '../../ops/index.ts';
 import { textBytes } from '../tables/key-text.ts';
-import type { Lease, LeaseTable } from './lease-table.ts';
-import type { Failure, FailureReply, LeaseInfo, LeaseQuery, LeaseResult } from '../contract/operation.ts';
-import type { StateWith } from '../entry/progress.ts';
+import type { StoredLease, LeaseTable } from './lease-table.ts';
+import type { Failure, FailureResponse, LeaseInfo, LeaseQuery, LeaseResult } from '../contract/operation.ts';
+import type { StateWith } from '../entry/apply-progress.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import type { PageLimits } from '../contract/request.ts';
 
 /** The part of the state that operations on leases use. */
-type LeaseState = StateWith<{ readonly leases: LeaseTable; readonly records: RecordTable }>;
+type LeaseTableState = StateWith<{ readonly leases: LeaseTable; readonly records: RecordTable }>;
 
 /**
  * Returns the lease, or null if it does not exist. If access rules restrict the client (`isConfined`), the leases of
  * other clients are treated as nonexistent.
  */
-function findLease(state: StateWith<{ readonly leases: LeaseTable }>, id: bigint): Lease | null {
+function findLease(state: StateWith<{ readonly leases: LeaseTable }>, id: bigint): StoredLease | null {
   const lease = state.tables.leases.find(id);
   if (lease === null || !state.isConfined) return lease;
-  return state.caller === lease.owner.caller ? lease : null;
+  return state.principal === lease.owner.principal ? lease : null;
 }
 
 /**
  * Returns the lease if the client may renew it and attach keys to it; otherwise null. A lease from a backup counts as
  * ended here, because it may have ended in the old cluster. It can still be inspected and revoked.
  */
-export function findLivingLease(state: StateWith<{ readonly leases: LeaseTable }>, id: bigint): Lease | null {
+export function findRenewableLease(
+  state: StateWith<{ readonly leases: LeaseTable }>,
+  id: bigint,
+): StoredLease | null {
   const lease = findLease(state, id);
   return lease?.isInherited === true ? null : lease;
 }
 
-export const LEASE_HANDLERS: Handlers<LeaseState, LeaseName> = {
+export const LEASE_HANDLERS: OperationHandlers<LeaseTableState, LeaseName> = {
   leaseGrant: (state, { id, ttlMs }) => grant(state, id, ttlMs),
   leaseRenew: (state, { ids }) => ({
     type: 'leaseRenew',
@@ -40,30 +43,30 @@ export const LEASE_HANDLERS: Handlers<LeaseState, LeaseName> = {
   leaseExpire: (state, { ids, term }) => expire(state, ids, term),
 };
 
-function grant(state: LeaseState, chosen: bigint, ttlMs: number): Handled<'leaseGrant'> {
+function grant(state: LeaseTableState, chosen: bigint, ttlMs: number): HandlerResult<'leaseGrant'> {
   const { leases } = state.tables;
-  const lease = chosen === 0n ? state.madeId((id) => leases.find(id) !== null) : chosen;
+  const lease = chosen === 0n ? state.generateId((id) => leases.find(id) !== null) : chosen;
   if (leases.find(lease) !== null) return fail(state, { code: 'LEASE_EXISTS', lease });
-  const refusal = leases.shares.refusal('TOO_MANY_LEASES', state);
-  if (refusal !== null) return fail(state, refusal);
+  const rejection = leases.quotas.checkQuota('TOO_MANY_LEASES', state);
+  if (rejection !== null) return fail(state, rejection);
   leases.grant(
     { id: lease, ttlMs, deadlineMs: state.clusterTimeMs + ttlMs, isInherited: false },
-    state.caller,
+    state.principal,
   );
   return { type: 'leaseGrant', revision: state.revision, lease, ttlMs };
 }
 
-function renew(state: LeaseState, id: bigint): number {
-  const lease = findLivingLease(state, id);
+function renew(state: LeaseTableState, id: bigint): number {
+  const lease = findRenewableLease(state, id);
   if (lease === null) return 0;
   state.tables.leases.renew(id, state.clusterTimeMs + lease.ttlMs);
   return lease.ttlMs;
 }
 
-function revoke(state: LeaseState, id: bigint): Handled<'leaseRevoke'> {
+function revoke(state: LeaseTableState, id: bigint): HandlerResult<'leaseRevoke'> {
   const lease = findLease(state, id);
   if (lease === null) return fail(state, { code: 'LEASE_NOT_FOUND', lease: id });
-  const deleted = end(state, lease);
+  const deleted = removeLease(state, lease);
   return { type: 'leaseRevoke', revision: state.revision, deleted };
 }
 
@@ -71,53 +74,53 @@ function revoke(state: LeaseState, id: bigint): Handled<'leaseRevoke'> {
  * Removes the expired leases among `ids`, with their keys. Skips leases renewed after the leader proposed the expiry.
  */
 function* expire(
-  state: LeaseState,
+  state: LeaseTableState,
   ids: readonly bigint[],
   term: number,
-): Generator<unknown, ReplyOf<'leaseExpire'>> {
+): Generator<unknown, ResponseOf<'leaseExpire'>> {
   const { leases } = state.tables;
   const expired: bigint[] = [];
   let deleted = 0;
   for (const id of term === state.term ? ids : []) {
     yield;
-    const rest = state.takeRest();
+    const rest = state.takeDeferredWork();
     if (rest !== null) yield* rest;
     const lease = leases.find(id);
     if (lease === null || lease.deadlineMs > state.clusterTimeMs) continue;
     state.beginChange();
-    deleted += end(state, lease);
+    deleted += removeLease(state, lease);
     expired.push(id);
   }
   return { type: 'leaseExpire', revision: state.revision, expired, deleted };
 }
 
 /** Removes a lease and schedules the deletion of its keys, in key order and in one revision. Returns the key count. */
-function end(state: LeaseState, { id, keys }: Lease): number {
+function removeLease(state: LeaseTableState, { id, keys }: StoredLease): number {
   const { records, leases } = state.tables;
   const { size } = keys;
   leases.remove(id);
-  if (size > 0) state.leave(records.removeKeys(keys, state.revisionOfChange()));
+  if (size > 0) state.deferWork(records.removeKeys(keys, state.revisionOfChange()));
   return size;
 }
 
-function fail(state: LeaseState, failure: Failure): FailureReply {
+function fail(state: LeaseTableState, failure: Failure): FailureResponse {
   return { type: 'failure', revision: state.revision, failure };
 }
 
-export function answerLeaseQuery(state: LeaseState, query: LeaseQuery, limits: PageLimits): LeaseResult {
+export function runLeaseQuery(state: LeaseTableState, query: LeaseQuery, limits: PageLimits): LeaseResult {
   const { leases } = state.tables;
   if (query.type === 'leaseInspect') {
     const lease = leases.find(query.id);
     if (lease === null) return { type: 'leaseInspect', lease: null, keys: [] };
-    const texts = firstOf(lease.keys, limits.pageRecordsMax);
-    return { type: 'leaseInspect', lease: infoOf(state, lease), keys: texts.map(textBytes) };
+    const texts = smallestKeys(lease.keys, limits.maxPageRecords);
+    return { type: 'leaseInspect', lease: toLeaseInfo(state, lease), keys: texts.map(textBytes) };
   }
   const { limit, after } = query;
-  const max = limit === 0 ? limits.pageRecordsMax : Math.min(limit, limits.pageRecordsMax);
+  const max = limit === 0 ? limits.maxPageRecords : Math.min(limit, limits.maxPageRecords);
   // Fetch one id more than the page holds, to find out whether the list continues.
   const ids = leases.idsAfter(after, max + 1);
   const found = ids.slice(0, max).map((id) => leases.find(id));
-  const infos = found.filter((lease) => lease !== null).map((lease) => infoOf(state, lease));
+  const infos = found.filter((lease) => lease !== null).map((lease) => toLeaseInfo(state, lease));
   return { type: 'leaseList', leases: infos, more: ids.length > max };
 }
 
@@ -125,7 +128,7 @@ export function answerLeaseQuery(state: LeaseState, query: LeaseQuery, limits: P
  * Returns the `max` smallest keys in order, without sorting all keys: a lease may have a million, and clients may ask
  * often.
  */
-function firstOf(texts: Iterable<string>, max: number): readonly string[] {
+function smallestKeys(texts: Iterable<string>, max: number): readonly string[] {
   let found: string[] = [];
   let last: string | undefined;
   for (const text of texts) {
@@ -138,7 +141,10 @@ function firstOf(texts: Iterable<string>, max: number): readonly string[] {
   return found.toSorted().slice(0, max);
 }
 
-function infoOf({ clusterTimeMs }: LeaseState, { id, ttlMs, deadlineMs, owner, keys }: Lease): LeaseInfo {
+function toLeaseInfo(
+  { clusterTimeMs }: LeaseTableState,
+  { id, ttlMs, deadlineMs, owner, keys }: StoredLease,
+): LeaseInfo {
   const remainingMs = Math.max(0, deadlineMs - clusterTimeMs);
-  return { id, caller: owner.caller, ttlMs, remainingMs, keyCount: keys.size };
+  return { id, principal: owner.principal, ttlMs, remainingMs, keyCount: keys.size };
 }

@@ -5,144 +5,146 @@
  */
 import { accessesOf, rangeOf } from '../../ops/access.ts';
 import { isRead } from '../../ops/index.ts';
-import { recordsIn } from '../../ops/replies.ts';
-import type { Access } from '../../ops/spec.ts';
-import { AnswerSize, tooLarge } from '../records/answer-size.ts';
-import { answerRead } from '../records/answer.ts';
+import { recordsIn } from '../../ops/responses.ts';
+import type { KeyAccess } from '../../ops/spec.ts';
+import { ResponseSizeLimiter, resultTooLarge } from '../records/response-size.ts';
+import { runRead } from '../records/reads.ts';
 import { InvariantError } from '../contract/assert.ts';
-import { compareHolds } from '../records/compare.ts';
+import { evaluateCompare } from '../records/compare.ts';
 import { inRange, keyText, textRange } from '../tables/key-text.ts';
 import type {
   Failure,
-  FailureReply,
+  FailureResponse,
   QueryResult,
   Read,
   ReadTxn,
   StepFailure,
   StepResult,
   TxnOperation,
-  TxnReply,
+  TxnResponse,
   WriteOperation,
-  WriteReply,
+  WriteResponse,
 } from '../contract/operation.ts';
-import type { Past } from '../records/past.ts';
+import type { ReadView } from '../records/historical-reads.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import type { PageLimits } from '../contract/request.ts';
-import type { State } from '../state/state.ts';
-import { numbered } from './ticket.ts';
-import type { Steps } from '../entry/unfinished-entry.ts';
+import type { KvState } from '../state/state.ts';
+import { withSequentialSuffix } from './sequential-key.ts';
+import type { Resumable } from '../entry/unfinished-entry.ts';
 
 /**
  * Page limits for scans in a transaction. They are fixed, because a replicated result must not depend on a node's
  * settings.
  */
-export const TXN_PAGE: PageLimits = { pageRecordsMax: 1_000, pageBytesMax: 1 << 20 };
+export const TXN_PAGE_LIMITS: PageLimits = { maxPageRecords: 1_000, maxPageBytes: 1 << 20 };
 
 /** A transaction pauses after this many single-key comparisons or operations, so that the node can do other work. */
 const ITEMS_PER_STEP = 4;
 
 /** The steps of the branch that a transaction's comparisons selected. A nested transaction appears as its own plan. */
-interface Plan {
+interface TxnPlan {
   readonly branch: 'do' | 'otherwise';
-  readonly steps: readonly (Simple | Plan)[];
+  readonly steps: readonly (SimpleStep | TxnPlan)[];
 }
 
-type Simple = WriteOperation | Read;
-type Done = StepResult | { readonly type: 'failure'; readonly failure: Failure };
-type Outcome = TxnReply | Extract<Failure, { code: 'TXN_FAILED' }>;
+type SimpleStep = WriteOperation | Read;
+type TxnStepOutcome = StepResult | { readonly type: 'failure'; readonly failure: Failure };
+type TxnOutcome = TxnResponse | Extract<Failure, { code: 'TXN_FAILED' }>;
 
 export function* performTxn(
-  state: State,
+  state: KvState,
   txn: TxnOperation,
-  write: (operation: WriteOperation) => Steps<WriteReply | FailureReply>,
-): Generator<unknown, TxnReply | FailureReply> {
+  write: (operation: WriteOperation) => Resumable<WriteResponse | FailureResponse>,
+): Generator<unknown, TxnResponse | FailureResponse> {
   const start = state.savepoint();
-  const changes = new Changes(state.tables.records, start.next);
-  const outcome = yield* run(yield* planOf(state.tables.records, txn), '', {
+  const changes = new DuplicateKeyDetector(state.tables.records, start.next);
+  const outcome = yield* runPlan(yield* planTxn(state.tables.records, txn), '', {
     revision: () => state.revision,
-    takeRest: () => state.takeRest(),
+    takeRest: () => state.takeDeferredWork(),
     perform: (planned) => {
-      if (isRead(planned)) return answerRead(state.view(state.wanted), planned, TXN_PAGE);
-      const step = numbered(state, planned);
-      return changes.twice(step) ? { type: 'failure', failure: { code: 'DUPLICATE_KEY' } } : write(step);
+      if (isRead(planned)) return runRead(state.view(state.valueMode), planned, TXN_PAGE_LIMITS);
+      const step = withSequentialSuffix(state, planned);
+      return changes.isDuplicate(step)
+        ? { type: 'failure', failure: { code: 'DUPLICATE_KEY' } }
+        : write(step);
     },
-    size: new AnswerSize(),
+    size: new ResponseSizeLimiter(),
   });
   if ('type' in outcome) return outcome;
-  const rest = state.takeRest();
+  const rest = state.takeDeferredWork();
   if (rest !== null) yield* rest;
-  yield* state.takeBack(start);
+  yield* state.rollBack(start);
   return { type: 'failure', revision: state.revision, failure: outcome };
 }
 
 /** Answers a transaction that only reads, outside of the log. */
-export function* answerTxn(state: Past, txn: ReadTxn): Generator<unknown, QueryResult> {
-  const outcome = yield* run(yield* planOf(state.records, txn), '', {
+export function* runReadTxn(state: ReadView, txn: ReadTxn): Generator<unknown, QueryResult> {
+  const outcome = yield* runPlan(yield* planTxn(state.records, txn), '', {
     revision: () => state.revision,
     takeRest: () => null,
     perform: (step) => {
-      if (isRead(step)) return answerRead(state, step, TXN_PAGE);
-      throw new InvariantError('a transaction that reads has no other steps');
+      if (isRead(step)) return runRead(state, step, TXN_PAGE_LIMITS);
+      throw new InvariantError('a read-only transaction must not contain a write');
     },
-    size: new AnswerSize(),
+    size: new ResponseSizeLimiter(),
   });
   return 'type' in outcome ? outcome : { type: 'failure', failure: outcome };
 }
 
-function* planOf(records: RecordTable, txn: TxnOperation): Generator<unknown, Plan> {
-  let branch: Plan['branch'] = 'do';
+function* planTxn(records: RecordTable, txn: TxnOperation): Generator<unknown, TxnPlan> {
+  let branch: TxnPlan['branch'] = 'do';
   for (const [number, compare] of txn.when.entries()) {
     if (number % ITEMS_PER_STEP === ITEMS_PER_STEP - 1) yield;
-    const holds = compareHolds(records, compare);
+    const holds = evaluateCompare(records, compare);
     if (typeof holds === 'boolean' ? holds : yield* holds) continue;
     branch = 'otherwise';
     break;
   }
-  const steps: (Simple | Plan)[] = [];
-  for (const step of txn[branch]) steps.push(step.type === 'txn' ? yield* planOf(records, step) : step);
+  const steps: (SimpleStep | TxnPlan)[] = [];
+  for (const step of txn[branch]) steps.push(step.type === 'txn' ? yield* planTxn(records, step) : step);
   return { branch, steps };
 }
 
-/** The callbacks and the reply size counter that `run` uses to execute the steps of a transaction. */
-interface Means {
+/** The callbacks and the response size counter that `runPlan` uses to execute the steps of a transaction. */
+interface TxnContext {
   readonly revision: () => number;
-  readonly perform: (step: Simple) => Steps<Done>;
+  readonly perform: (step: SimpleStep) => Resumable<TxnStepOutcome>;
   /** Returns the work that the previous operation deferred, such as the deletions of a range; null for none. */
   readonly takeRest: () => Iterable<unknown> | null;
-  /** Counts the total size of the transaction's results, to enforce the limit for one reply. */
-  readonly size: AnswerSize;
+  /** Counts the total size of the transaction's results, to enforce the limit for one response. */
+  readonly size: ResponseSizeLimiter;
 }
 
 /**
  * Executes the steps of a transaction's chosen branch in order. Yields after each record that is read, because one log
  * entry may read a very large number of records.
  */
-function* run(plan: Plan, place: string, means: Means): Generator<unknown, Outcome> {
+function* runPlan(plan: TxnPlan, path: string, context: TxnContext): Generator<unknown, TxnOutcome> {
   const results: StepResult[] = [];
   for (const [number, step] of plan.steps.entries()) {
     if (number % ITEMS_PER_STEP === ITEMS_PER_STEP - 1) yield;
-    const at = `${place}${plan.branch}[${number}]`;
+    const at = `${path}${plan.branch}[${number}]`;
     if ('branch' in step) {
-      const outcome = yield* run(step, `${at}.`, means);
+      const outcome = yield* runPlan(step, `${at}.`, context);
       if ('code' in outcome) return outcome;
       results.push(outcome);
       continue;
     }
-    const rest = means.takeRest();
+    const rest = context.takeRest();
     if (rest !== null) yield* rest;
-    const work = means.perform(step);
+    const work = context.perform(step);
     const done = 'next' in work ? yield* work : work;
-    if (done.type === 'failure') return { code: 'TXN_FAILED', at, cause: stepFailure(done.failure) };
+    if (done.type === 'failure') return { code: 'TXN_FAILED', at, cause: asStepFailure(done.failure) };
     for (const record of recordsIn(done)) {
-      if (!means.size.takes(record)) return { code: 'TXN_FAILED', at, cause: tooLarge() };
+      if (!context.size.tryAdd(record)) return { code: 'TXN_FAILED', at, cause: resultTooLarge() };
       if (record !== null) yield;
     }
     results.push(done);
   }
-  return { type: 'txn', revision: means.revision(), succeeded: plan.branch === 'do', results };
+  return { type: 'txn', revision: context.revision(), succeeded: plan.branch === 'do', results };
 }
 
-function stepFailure(failure: Failure): StepFailure {
+function asStepFailure(failure: Failure): StepFailure {
   switch (failure.code) {
     case 'TXN_FAILED':
     case 'LEASE_EXISTS':
@@ -154,7 +156,7 @@ function stepFailure(failure: Failure): StepFailure {
     case 'SEQUENCE_ACKNOWLEDGED':
     case 'RESOLVED_NEVER':
     case 'TOO_MANY_UNACKNOWLEDGED':
-      throw new InvariantError('a step is no transaction, no request, and grants nothing');
+      throw new InvariantError('a transaction step must not fail with a session, quota or grant error');
     case 'CONFLICT':
     case 'FENCED':
     case 'NOT_A_COUNTER':
@@ -173,7 +175,7 @@ function stepFailure(failure: Failure): StepFailure {
  * refused if the transaction has already put or deleted the key. A delete is refused if the transaction has already put
  * the key. Deleting a key twice is allowed.
  */
-class Changes {
+class DuplicateKeyDetector {
   readonly #records: RecordTable;
   /** The number of the first history event that this transaction creates. */
   readonly #start: number;
@@ -188,11 +190,11 @@ class Changes {
    * Returns true if the step would change a key that the transaction has already changed. Otherwise returns false, and
    * remembers the keys that the step writes.
    */
-  twice(step: WriteOperation): boolean {
-    return accessesOf(step).some((access) => this.#changesAgain(access));
+  isDuplicate(step: WriteOperation): boolean {
+    return accessesOf(step).some((access) => this.#isDuplicateAccess(access));
   }
 
-  #changesAgain(access: Access): boolean {
+  #isDuplicateAccess(access: KeyAccess): boolean {
     if (access.does === 'read') return false;
     if (access.does === 'delete') {
       const range = textRange(rangeOf(access));

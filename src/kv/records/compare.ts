@@ -8,38 +8,41 @@ import type { RecordTable } from './record-table.ts';
 const NO_KEY = new Uint8Array(0);
 
 /** Returns whether a comparison holds. For a range, which may be huge, returns a generator that yields per key. */
-export function compareHolds(records: RecordTable, compare: Compare): boolean | Generator<unknown, boolean> {
+export function evaluateCompare(
+  records: RecordTable,
+  compare: Compare,
+): boolean | Generator<unknown, boolean> {
   const { start, end } = compare.target;
-  return end === null ? holdsAt(records, keyText(start), compare) : holdsInRange(records, compare);
+  return end === null ? evaluateForKey(records, keyText(start), compare) : evaluateForRange(records, compare);
 }
 
-function* holdsInRange(records: RecordTable, compare: Compare): Generator<unknown, boolean> {
+function* evaluateForRange(records: RecordTable, compare: Compare): Generator<unknown, boolean> {
   const range = textRange(compare.target);
-  if (records.count(range) === 0) return holdsForNothing(compare);
+  if (records.count(range) === 0) return evaluateForMissingKey(compare);
   for (const text of records.eachKey(range)) {
-    if (!holdsAt(records, text, compare)) return false;
+    if (!evaluateForKey(records, text, compare)) return false;
     yield;
   }
   return true;
 }
 
-function holdsAt(records: RecordTable, text: string, compare: Compare): boolean {
+function evaluateForKey(records: RecordTable, text: string, compare: Compare): boolean {
   const row = records.find(text);
-  if (row === undefined) return holdsForNothing(compare);
+  if (row === undefined) return evaluateForMissingKey(compare);
   const { operator, operand } = compare;
   const record = records.read(row, NO_KEY, operand.type === 'value' ? 'value' : 'nothing');
-  return accepts(operator, order(record, operand));
+  return satisfiesOperator(operator, compareField(record, operand));
 }
 
 /**
  * Evaluates a comparison for a key that does not exist. As in etcd, the key's version, revisions and lease count as 0,
  * and every comparison of its value is false.
  */
-function holdsForNothing({ operator, operand }: Compare): boolean {
-  return operand.type !== 'value' && accepts(operator, sign(0, zeroOf(operand)));
+function evaluateForMissingKey({ operator, operand }: Compare): boolean {
+  return operand.type !== 'value' && satisfiesOperator(operator, compareNumbers(0, numericOperand(operand)));
 }
 
-function zeroOf(operand: Exclude<Operand, { type: 'value' }>): number | bigint {
+function numericOperand(operand: Exclude<Operand, { type: 'value' }>): number | bigint {
   return operand.type === 'lease' ? operand.lease : operand.number;
 }
 
@@ -47,22 +50,22 @@ function zeroOf(operand: Exclude<Operand, { type: 'value' }>): number | bigint {
  * Compares the record's field with the operand. The result is negative if the field is less, 0 if it is equal, and
  * positive if it is greater.
  */
-function order(record: KvRecord, operand: Operand): number {
+function compareField(record: KvRecord, operand: Operand): number {
   switch (operand.type) {
     case 'value':
       return compareBytes(record.value, operand.value);
     case 'lease':
-      return sign(record.lease, operand.lease);
+      return compareNumbers(record.lease, operand.lease);
     case 'version':
     case 'createRevision':
     case 'modRevision':
-      return sign(record[operand.type], operand.number);
+      return compareNumbers(record[operand.type], operand.number);
     default:
       return unreachable(operand);
   }
 }
 
-function accepts(operator: Compare['operator'], difference: number): boolean {
+function satisfiesOperator(operator: Compare['operator'], difference: number): boolean {
   switch (operator) {
     case '=':
       return difference === 0;
@@ -78,7 +81,7 @@ function accepts(operator: Compare['operator'], difference: number): boolean {
 }
 
 /** Compares two numbers and returns -1, 0 or 1. Avoids `===`, which is always false for a number and a bigint. */
-function sign(left: number | bigint, right: number | bigint): number {
+function compareNumbers(left: number | bigint, right: number | bigint): number {
   return Number(left > right) - Number(left < right);
 }
 

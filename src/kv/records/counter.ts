@@ -6,21 +6,21 @@ import type { Bytes } from '../contract/operation.ts';
 
 const INT64_MIN = -(2n ** 63n);
 const INT64_MAX = 2n ** 63n - 1n;
-const DIGITS_MAX = INT64_MIN.toString().length;
+const MAX_DIGITS = INT64_MIN.toString().length;
 
 /** Matches the canonical decimal form of an integer: no plus sign, no leading zeros, no minus zero. */
 const CANONICAL = /^(?:0|-?[1-9][0-9]*)$/u;
 
 /** Parses a stored counter. Returns null unless the value is a signed 64-bit integer in canonical decimal form. */
 export function parseCounter(value: Bytes): bigint | null {
-  if (value.length > DIGITS_MAX) return null;
+  if (value.length > MAX_DIGITS) return null;
   const digits = keyText(value);
   if (!CANONICAL.test(digits)) return null;
   const counter = BigInt(digits);
   return isInt64(counter) ? counter : null;
 }
 
-export function printCounter(counter: bigint): Bytes {
+export function formatCounter(counter: bigint): Bytes {
   return textBytes(counter.toString());
 }
 

@@ -5,72 +5,72 @@
  */
 import { invariant } from '../contract/assert.ts';
 import type { EventNumber } from '../history/event-ring.ts';
-import type { History, Savepoint } from '../history/history.ts';
-import { KeyDirectory } from '../tables/key-directory.ts';
+import type { KeyHistory, Savepoint } from '../history/history.ts';
+import { KeyHashTable } from '../tables/key-hash-table.ts';
 import { keyText, type TextRange } from '../tables/key-text.ts';
 import { NO_LEASE } from '../../ops/records.ts';
-import type { Lanes } from '../digest/murmur128.ts';
+import type { Hash128 } from '../digest/murmur128.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation.ts';
 import { OrderedKeys } from '../tables/ordered-keys.ts';
-import { RecordRows, type Row } from '../rows/record-rows.ts';
+import { RecordRows, type RowNumber } from '../rows/record-rows.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { RecordHasher } from '../digest/state-hash.ts';
-import type { ValueBlocks, ValueWanted } from '../rows/value-blocks.ts';
-import { ValuePacking } from '../rows/value-packing.ts';
+import type { ValueBlocks, ValueReadMode } from '../rows/value-blocks.ts';
+import { ValueDefragmenter } from '../rows/value-defragmenter.ts';
 
 /** Stands for "no history event". Real events are numbered from 1. */
 const NO_EVENT: EventNumber = 0;
-const SORTED_AT_ONCE = 16;
+const MAX_KEYS_SORTED_AT_ONCE = 16;
 
 /** The index of each lease's keys, which the record table keeps up to date. */
-interface LeasedKeys {
+interface LeaseKeyIndex {
   attach(lease: bigint, text: string): void;
   detach(lease: bigint, text: string): void;
 }
 
-interface RecordTableParts {
-  readonly history: History;
-  readonly leases: LeasedKeys;
+interface RecordTableOptions {
+  readonly history: KeyHistory;
+  readonly leases: LeaseKeyIndex;
   readonly values: ValueBlocks;
-  /** The secret seed of the hash table of keys (see `StateMemory`). */
+  /** The secret seed of the hash table of keys (see `MemoryOptions`). */
   readonly keySeed: number;
 }
 
 export class RecordTable {
   /** Digest of all records, updated with every change. */
   readonly digest = new SetDigest();
-  readonly #history: History;
-  readonly #leases: LeasedKeys;
-  readonly #rowOf: KeyDirectory;
+  readonly #history: KeyHistory;
+  readonly #leases: LeaseKeyIndex;
+  readonly #rowOf: KeyHashTable;
   readonly #order = new OrderedKeys();
   readonly #rows: RecordRows;
   readonly #hasher = new RecordHasher();
   /** Defragments value storage: moves the values of current records and of history out of mostly empty blocks. */
-  readonly packing: ValuePacking;
+  readonly defragmenter: ValueDefragmenter;
   /** Number of keys that `removeKeys` has scheduled for deletion but not deleted yet. */
-  #leaving = 0;
+  #pendingDeletes = 0;
 
-  constructor({ history, leases, values, keySeed }: RecordTableParts) {
+  constructor({ history, leases, values, keySeed }: RecordTableOptions) {
     const rows = new RecordRows(values);
     this.#history = history;
     this.#leases = leases;
     this.#rows = rows;
-    this.packing = new ValuePacking(values, [rows, history.events]);
-    this.#rowOf = new KeyDirectory(keySeed, (row) => rows.text(row));
+    this.defragmenter = new ValueDefragmenter(values, [rows, history.events]);
+    this.#rowOf = new KeyHashTable(keySeed, (row) => rows.text(row));
   }
 
   get size(): number {
-    return this.#order.size - this.#leaving;
+    return this.#order.size - this.#pendingDeletes;
   }
 
-  find(text: string): Row | undefined {
+  find(text: string): RowNumber | undefined {
     return this.#rowOf.find(text);
   }
 
   /** Returns the row of a key that is known to exist, for example from a scan. Throws if the key is absent. */
-  rowOf(text: string): Row {
+  rowOf(text: string): RowNumber {
     const row = this.#rowOf.find(text);
-    invariant(row !== undefined, 'every ordered key has a record');
+    invariant(row !== undefined, 'every key in the ordered key set must have a record');
     return row;
   }
 
@@ -78,29 +78,29 @@ export class RecordTable {
    * Returns the record for a single-key read. If the value is on disk, it may be moved back into memory. Scans use
    * `read` instead, which never moves a value.
    */
-  get(row: Row, key: Bytes, wanted: ValueWanted): KvRecord {
+  get(row: RowNumber, key: Bytes, wanted: ValueReadMode): KvRecord {
     return wanted === 'value'
-      ? this.#rows.read(row, key, this.#rows.recall(row))
+      ? this.#rows.read(row, key, this.#rows.readAndPromote(row))
       : this.read(row, key, wanted);
   }
 
-  read(row: Row, key: Bytes, wanted: ValueWanted = 'value'): KvRecord {
+  read(row: RowNumber, key: Bytes, wanted: ValueReadMode = 'value'): KvRecord {
     return this.#rows.read(row, key, this.#rows.value(row, wanted));
   }
 
-  value(row: Row): Bytes {
+  value(row: RowNumber): Bytes {
     return this.#rows.value(row);
   }
 
-  lease(row: Row): bigint {
+  lease(row: RowNumber): bigint {
     return this.#rows.lease(row);
   }
 
-  createRevision(row: Row): Revision {
+  createRevision(row: RowNumber): Revision {
     return this.#rows.createRevision(row);
   }
 
-  valueBytes(row: Row): number {
+  valueBytes(row: RowNumber): number {
     return this.#rows.valueBytes(row);
   }
 
@@ -123,7 +123,7 @@ export class RecordTable {
    */
   lastEvent(text: string): EventNumber {
     const row = this.#rowOf.find(text);
-    return row === undefined ? this.#history.goneAt(text) : this.#rows.lastEvent(row);
+    return row === undefined ? this.#history.deletionEventOf(text) : this.#rows.lastEvent(row);
   }
 
   /**
@@ -137,18 +137,18 @@ export class RecordTable {
   }
 
   /** Returns the key's record as it was just before the history event numbered `boundary`; null if it did not exist. */
-  readBefore(boundary: EventNumber, text: string, key: Bytes, wanted?: ValueWanted): KvRecord | null {
+  readBefore(boundary: EventNumber, text: string, key: Bytes, wanted?: ValueReadMode): KvRecord | null {
     const row = this.#rowOf.find(text);
-    const last = row === undefined ? this.#history.goneAt(text) : this.#rows.lastEvent(row);
+    const last = row === undefined ? this.#history.deletionEventOf(text) : this.#rows.lastEvent(row);
     const { events } = this.#history;
-    if (last >= boundary) return events.before(events.earliest(last, boundary), key, wanted);
+    if (last >= boundary) return events.recordBefore(events.earliest(last, boundary), key, wanted);
     return row === undefined ? null : this.read(row, key, wanted);
   }
 
   /** Creates or overwrites the key's record. `row` must be the result of `find(text)`. */
   put(
     text: string,
-    row: Row | undefined,
+    row: RowNumber | undefined,
     key: Bytes,
     value: Bytes,
     revision: Revision,
@@ -165,7 +165,7 @@ export class RecordTable {
     const hash = this.#hasher.hash(record);
     this.digest.subtract(this.#rows.hash(row));
     this.digest.add(hash);
-    const event = this.#history.events.replaced(this.#rows, row, revision, hash);
+    const event = this.#history.events.appendReplacement(this.#rows, row, revision, hash);
     this.#moveLease(text, this.#rows.lease(row), lease);
     this.#rows.write(row, record, hash, event);
   }
@@ -178,32 +178,32 @@ export class RecordTable {
 
   #insert(text: string, record: KvRecord): void {
     const hash = this.#hasher.hash(record);
-    const previous = this.#history.takeGone(text);
-    const event = this.#history.events.created(text, record.modRevision, previous, hash);
-    this.#place(text, record, hash, event);
+    const previous = this.#history.takeTombstone(text);
+    const event = this.#history.events.appendCreation(text, record.modRevision, previous, hash);
+    this.#store(text, record, hash, event);
   }
 
   /** Adds a record from a snapshot without a history event. The snapshot's events are replayed afterwards. */
   restore(record: KvRecord): void {
-    this.#place(keyText(record.key), record, this.#hasher.hash(record), NO_EVENT);
+    this.#store(keyText(record.key), record, this.#hasher.hash(record), NO_EVENT);
   }
 
-  #place(text: string, record: KvRecord, hash: Lanes, lastEvent: EventNumber): void {
+  #store(text: string, record: KvRecord, hash: Hash128, lastEvent: EventNumber): void {
     this.digest.add(hash);
     this.#leases.attach(record.lease, text);
     this.#rows.write(this.#allocate(text), record, hash, lastEvent);
   }
 
-  #allocate(text: string): Row {
+  #allocate(text: string): RowNumber {
     const row = this.#rows.allocate(text);
     this.#rowOf.add(text, row);
     this.#order.insert(text);
     return row;
   }
 
-  remove(text: string, row: Row, revision: Revision): void {
+  remove(text: string, row: RowNumber, revision: Revision): void {
     this.#order.remove(text);
-    this.#removed(text, row, revision);
+    this.#recordDeletion(text, row, revision);
   }
 
   /**
@@ -211,14 +211,14 @@ export class RecordTable {
    * drops by the number of keys immediately, even before the iterator runs.
    */
   removeKeys(texts: ReadonlySet<string>, revision: Revision): Iterable<unknown> {
-    this.#leaving += texts.size;
-    return this.#removeLeaving(texts, revision);
+    this.#pendingDeletes += texts.size;
+    return this.#removePending(texts, revision);
   }
 
-  *#removeLeaving(texts: ReadonlySet<string>, revision: Revision): Generator<void> {
-    for (const text of yield* inOrder(texts)) {
+  *#removePending(texts: ReadonlySet<string>, revision: Revision): Generator<void> {
+    for (const text of yield* sortKeys(texts)) {
       this.remove(text, this.rowOf(text), revision);
-      this.#leaving -= 1;
+      this.#pendingDeletes -= 1;
       yield;
     }
   }
@@ -238,20 +238,20 @@ export class RecordTable {
   *#removeEach(chunks: readonly (readonly string[])[], revision: Revision): Generator<void> {
     for (const texts of chunks) {
       for (const text of texts) {
-        this.#removed(text, this.rowOf(text), revision);
+        this.#recordDeletion(text, this.rowOf(text), revision);
         yield;
       }
     }
   }
 
-  #removed(text: string, row: Row, revision: Revision): void {
+  #recordDeletion(text: string, row: RowNumber, revision: Revision): void {
     const hash = this.#hasher.hashRemoval(this.#rows.hash(row), revision);
-    const event = this.#history.events.replaced(this.#rows, row, revision, hash);
-    this.#history.setGone(text, event);
-    this.#forget(text, row);
+    const event = this.#history.events.appendReplacement(this.#rows, row, revision, hash);
+    this.#history.addTombstone(text, event);
+    this.#releaseRow(text, row);
   }
 
-  #forget(text: string, row: Row): void {
+  #releaseRow(text: string, row: RowNumber): void {
     this.#rowOf.delete(text);
     this.#leases.detach(this.#rows.lease(row), text);
     this.digest.subtract(this.#rows.hash(row));
@@ -259,11 +259,11 @@ export class RecordTable {
   }
 
   /** Rolls back all changes made since the savepoint, newest first. Yields after each undone change. */
-  *takeBack({ next, total }: Savepoint): Generator<void> {
+  *rollBack({ next, total }: Savepoint): Generator<void> {
     const { events } = this.#history;
     while (events.next > next) {
       this.#undo(events.next - 1);
-      events.takeBack();
+      events.removeLast();
       yield;
     }
     events.total.set(total);
@@ -278,26 +278,26 @@ export class RecordTable {
       const created = this.rowOf(text);
       this.#order.remove(text);
       this.#rows.releaseValue(created);
-      this.#forget(text, created);
-      if (previous !== 0) this.#history.setGone(text, previous);
+      this.#releaseRow(text, created);
+      if (previous !== 0) this.#history.addTombstone(text, previous);
       return;
     }
     const lease = row === undefined ? NO_LEASE : this.#rows.lease(row);
-    if (row === undefined) this.#history.takeGone(text);
+    if (row === undefined) this.#history.takeTombstone(text);
     else {
       this.digest.subtract(this.#rows.hash(row));
       this.#rows.releaseValue(row);
     }
     const restored = row ?? this.#allocate(text);
-    events.putBack(this.#rows, restored);
+    events.restorePreviousRecord(this.#rows, restored);
     this.digest.add(this.#rows.hash(restored));
     this.#moveLease(text, lease, this.#rows.lease(restored));
   }
 }
 
 /** Returns the keys in sorted order. A small set is sorted at once; for a large set the generator yields per key. */
-function* inOrder(texts: ReadonlySet<string>): Generator<void, Iterable<string>> {
-  if (texts.size <= SORTED_AT_ONCE) return [...texts].toSorted();
+function* sortKeys(texts: ReadonlySet<string>): Generator<void, Iterable<string>> {
+  if (texts.size <= MAX_KEYS_SORTED_AT_ONCE) return [...texts].toSorted();
   const ordered = new OrderedKeys();
   for (const text of texts) {
     ordered.insert(text);

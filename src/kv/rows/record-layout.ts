@@ -10,9 +10,9 @@
  * The row contains neither the key nor the value. The value is in a shared block (value-blocks.ts). The row has the
  * value's offset within that block, and the block's number is stored in a separate array.
  */
-import { type Lanes, writeLanes } from '../digest/murmur128.ts';
+import { type Hash128, writeHash128 } from '../digest/murmur128.ts';
 import type { Bytes, KvRecord } from '../contract/operation.ts';
-import type { BlockNumber, ValueBlocks, ValueWanted } from './value-blocks.ts';
+import type { BlockNumber, ValueBlocks, ValueReadMode } from './value-blocks.ts';
 
 export const ROW_BYTES = 64;
 export const CREATE_REVISION = 0;
@@ -29,13 +29,13 @@ export function writeRecord(
   at: number,
   record: KvRecord,
   valueOffset: number,
-  hash: Lanes,
+  hash: Hash128,
 ): void {
   fields.setFloat64(at + CREATE_REVISION, record.createRevision, true);
   fields.setFloat64(at + MOD_REVISION, record.modRevision, true);
   fields.setFloat64(at + VERSION, record.version, true);
   fields.setBigInt64(at + LEASE, record.lease, true);
-  writeLanes(fields, at + HASH, hash);
+  writeHash128(fields, at + HASH, hash);
   fields.setUint32(at + VALUE_OFFSET, valueOffset, true);
   fields.setUint32(at + VALUE_LENGTH, record.value.length, true);
 }
@@ -56,10 +56,10 @@ export function readValue(
   at: number,
   values: ValueBlocks,
   block: BlockNumber,
-  wanted: ValueWanted = 'value',
+  wanted: ValueReadMode = 'value',
 ): Bytes {
   const length = wanted === 'nothing' ? 0 : fields.getUint32(at + VALUE_LENGTH, true);
-  if (wanted !== 'value') return values.blank(length);
+  if (wanted !== 'value') return values.zeros(length);
   return values.read(block, fields.getUint32(at + VALUE_OFFSET, true), length);
 }
 

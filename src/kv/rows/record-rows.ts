@@ -11,7 +11,7 @@
  * takes 200 ms instead of over 500 ms. Puts and gets are equally fast.
  */
 import { invariant } from '../contract/assert.ts';
-import { type Lanes, readLanes } from '../digest/murmur128.ts';
+import { type Hash128, readHash128 } from '../digest/murmur128.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation.ts';
 import {
   copyRow,
@@ -27,18 +27,18 @@ import {
   VERSION,
   writeRecord,
 } from './record-layout.ts';
-import { type BlockNumber, NO_BLOCK, type ValueBlocks, type ValueWanted } from './value-blocks.ts';
-import type { ValueOwners } from './value-packing.ts';
+import { type BlockNumber, NO_BLOCK, type ValueBlocks, type ValueReadMode } from './value-blocks.ts';
+import type { ValueOwners } from './value-defragmenter.ts';
 
 /** The number of a row. It may be used again after the row was released. */
-export type Row = number;
+export type RowNumber = number;
 
-interface Page {
+interface RecordRowPage {
   readonly fields: DataView;
   readonly blocks: Uint32Array;
   readonly texts: string[];
   /** Number of slots in this page that were ever allocated, including freed slots (listed in `released`). */
-  given: number;
+  allocatedSlots: number;
   readonly released: number[];
 }
 
@@ -47,16 +47,19 @@ const PAGE_ROWS = 1 << PAGE_BITS;
 
 export class RecordRows implements ValueOwners {
   readonly #values: ValueBlocks;
-  /** The pages, indexed by page number. A freed page leaves null here, and its number goes into `#gone` for reuse. */
-  readonly #pages: (Page | null)[] = [];
-  readonly #gone: number[] = [];
+  /**
+   * The pages, indexed by page number. A freed page leaves null here, and its number goes into `#freePageNumbers` for
+   * reuse.
+   */
+  readonly #pages: (RecordRowPage | null)[] = [];
+  readonly #freePageNumbers: number[] = [];
   /** Numbers of the pages with a free row. */
   readonly #open: number[] = [];
   /**
    * The page that was freed last, kept for reuse. Without it, repeatedly creating and deleting one key could allocate
    * and free a whole page each time.
    */
-  #spare: Page | null = null;
+  #spare: RecordRowPage | null = null;
 
   constructor(values: ValueBlocks) {
     this.#values = values;
@@ -64,30 +67,30 @@ export class RecordRows implements ValueOwners {
 
   /** Number of pages in memory. */
   get pageCount(): number {
-    return this.#pages.length - this.#gone.length + (this.#spare === null ? 0 : 1);
+    return this.#pages.length - this.#freePageNumbers.length + (this.#spare === null ? 0 : 1);
   }
 
   /** The lowest row number. All rows are numbered from `front` up to, but not including, `next`. */
-  readonly front: Row = 0;
+  readonly front: RowNumber = 0;
 
-  get next(): Row {
+  get next(): RowNumber {
     return this.#pages.length * PAGE_ROWS;
   }
 
   /** Allocates a row for the record of the key `text`. */
-  allocate(text: string): Row {
+  allocate(text: string): RowNumber {
     const number = this.#open.at(-1) ?? this.#addPage();
     const row = number * PAGE_ROWS;
     const page = this.#page(row);
-    const place = page.released.pop() ?? page.given;
-    if (place === page.given) page.given += 1;
+    const freeSlot = page.released.pop() ?? page.allocatedSlots;
+    if (freeSlot === page.allocatedSlots) page.allocatedSlots += 1;
     if (isFull(page)) this.#open.pop();
-    page.texts[place] = text;
-    return row + place;
+    page.texts[freeSlot] = text;
+    return row + freeSlot;
   }
 
   #addPage(): number {
-    const number = this.#gone.pop() ?? this.#pages.length;
+    const number = this.#freePageNumbers.pop() ?? this.#pages.length;
     this.#pages[number] = this.#spare ?? emptyPage();
     this.#spare = null;
     this.#open.push(number);
@@ -95,20 +98,20 @@ export class RecordRows implements ValueOwners {
   }
 
   /** Frees the row but not its value. The value must already have been released, or taken over by a history event. */
-  release(row: Row): void {
+  release(row: RowNumber): void {
     const page = this.#page(row);
     if (isFull(page)) this.#open.push(row >>> PAGE_BITS);
     page.blocks[slot(row)] = NO_BLOCK;
     page.texts[slot(row)] = '';
     page.released.push(slot(row));
-    if (page.released.length === page.given) this.#dropPage(row >>> PAGE_BITS, page);
+    if (page.released.length === page.allocatedSlots) this.#dropPage(row >>> PAGE_BITS, page);
   }
 
-  #dropPage(number: number, page: Page): void {
+  #dropPage(number: number, page: RecordRowPage): void {
     this.#pages[number] = null;
-    this.#gone.push(number);
+    this.#freePageNumbers.push(number);
     this.#open.splice(this.#open.indexOf(number), 1);
-    page.given = 0;
+    page.allocatedSlots = 0;
     page.released.length = 0;
     this.#spare = page;
   }
@@ -117,7 +120,7 @@ export class RecordRows implements ValueOwners {
    * Writes a record into the row. This does not free the row's old value: that value must already have been released,
    * or taken over by a history event.
    */
-  write(row: Row, record: KvRecord, hash: Lanes, lastEvent: number): void {
+  write(row: RowNumber, record: KvRecord, hash: Hash128, lastEvent: number): void {
     const { fields, blocks } = this.#page(row);
     const at = slot(row) * ROW_BYTES;
     const { block, offset } = this.#values.add(record.value);
@@ -126,12 +129,12 @@ export class RecordRows implements ValueOwners {
     fields.setFloat64(at + LAST_EVENT, lastEvent, true);
   }
 
-  releaseValue(row: Row): void {
+  releaseValue(row: RowNumber): void {
     this.#values.release(this.blockOf(row), this.valueBytes(row));
   }
 
   /** Moves the row's value to the newest value block, which is in memory. */
-  moveValue(row: Row, value?: Bytes): void {
+  moveValue(row: RowNumber, value?: Bytes): void {
     const { fields, blocks } = this.#page(row);
     blocks[slot(row)] = moveValue(fields, slot(row) * ROW_BYTES, this.#values, this.blockOf(row), value);
   }
@@ -140,14 +143,14 @@ export class RecordRows implements ValueOwners {
    * Returns the row's value for a single-key read. Some reads from disk also move the value back into memory, so
    * frequently read values end up in memory.
    */
-  recall(row: Row): Bytes {
+  readAndPromote(row: RowNumber): Bytes {
     const value = this.value(row);
-    if (this.#values.comesBack(this.blockOf(row))) this.moveValue(row, value);
+    if (this.#values.shouldPromote(this.blockOf(row))) this.moveValue(row, value);
     return value;
   }
 
   /** Returns the row as a record. The caller passes `key`, because rows store their key only as a string. */
-  read(row: Row, key: Bytes, value: Bytes = this.value(row)): KvRecord {
+  read(row: RowNumber, key: Bytes, value: Bytes = this.value(row)): KvRecord {
     return readRecord(this.#page(row).fields, slot(row) * ROW_BYTES, key, value);
   }
 
@@ -155,75 +158,75 @@ export class RecordRows implements ValueOwners {
    * Copies the row into the buffer `target`, and returns the number of the block that holds its value. The owner of
    * `target` becomes responsible for releasing that value.
    */
-  copy(row: Row, target: DataView, targetAt: number): BlockNumber {
+  copy(row: RowNumber, target: DataView, targetAt: number): BlockNumber {
     copyRow(this.#page(row).fields, slot(row) * ROW_BYTES, target, targetAt);
     return this.blockOf(row);
   }
 
   /** Reverses `copy`: writes a saved record back into the row, which takes over the ownership of its value again. */
-  paste(row: Row, source: DataView, sourceAt: number, block: BlockNumber): void {
+  restoreFrom(row: RowNumber, source: DataView, sourceAt: number, block: BlockNumber): void {
     const { fields, blocks } = this.#page(row);
     copyRow(source, sourceAt, fields, slot(row) * ROW_BYTES);
     blocks[slot(row)] = block;
   }
 
-  text(row: Row): string {
+  text(row: RowNumber): string {
     return this.#page(row).texts[slot(row)] ?? '';
   }
 
-  value(row: Row, wanted: ValueWanted = 'value'): Bytes {
+  value(row: RowNumber, wanted: ValueReadMode = 'value'): Bytes {
     return readValue(this.#page(row).fields, slot(row) * ROW_BYTES, this.#values, this.blockOf(row), wanted);
   }
 
-  valueBytes(row: Row): number {
+  valueBytes(row: RowNumber): number {
     return this.#page(row).fields.getUint32(slot(row) * ROW_BYTES + VALUE_LENGTH, true);
   }
 
-  createRevision(row: Row): Revision {
+  createRevision(row: RowNumber): Revision {
     return this.#page(row).fields.getFloat64(slot(row) * ROW_BYTES + CREATE_REVISION, true);
   }
 
-  version(row: Row): number {
+  version(row: RowNumber): number {
     return this.#page(row).fields.getFloat64(slot(row) * ROW_BYTES + VERSION, true);
   }
 
-  lease(row: Row): bigint {
+  lease(row: RowNumber): bigint {
     return this.#page(row).fields.getBigInt64(slot(row) * ROW_BYTES + LEASE, true);
   }
 
-  lastEvent(row: Row): number {
+  lastEvent(row: RowNumber): number {
     return this.#page(row).fields.getFloat64(slot(row) * ROW_BYTES + LAST_EVENT, true);
   }
 
-  hash(row: Row): Lanes {
-    return readLanes(this.#page(row).fields, slot(row) * ROW_BYTES + HASH);
+  hash(row: RowNumber): Hash128 {
+    return readHash128(this.#page(row).fields, slot(row) * ROW_BYTES + HASH);
   }
 
-  blockOf(row: Row): BlockNumber {
+  blockOf(row: RowNumber): BlockNumber {
     return this.#pages[row >>> PAGE_BITS]?.blocks[slot(row)] ?? NO_BLOCK;
   }
 
-  #page(row: Row): Page {
+  #page(row: RowNumber): RecordRowPage {
     const page = this.#pages[row >>> PAGE_BITS];
-    invariant(page !== undefined && page !== null, 'a row is on a page');
+    invariant(page !== undefined && page !== null, 'a record row must be on an allocated page');
     return page;
   }
 }
 
-function slot(row: Row): number {
+function slot(row: RowNumber): number {
   return row & (PAGE_ROWS - 1);
 }
 
-function isFull({ given, released }: Page): boolean {
-  return given === PAGE_ROWS && released.length === 0;
+function isFull({ allocatedSlots, released }: RecordRowPage): boolean {
+  return allocatedSlots === PAGE_ROWS && released.length === 0;
 }
 
-function emptyPage(): Page {
+function emptyPage(): RecordRowPage {
   return {
     fields: new DataView(new ArrayBuffer(PAGE_ROWS * ROW_BYTES)),
     blocks: new Uint32Array(PAGE_ROWS),
     texts: Array.from<string>({ length: PAGE_ROWS }).fill(''),
-    given: 0,
+    allocatedSlots: 0,
     released: [],
   };
 }

@@ -1,119 +1,122 @@
 /**
- * Maintains the hash of all sessions and their stored replies. The hash is rarely read, and most replies are dropped
- * between two reads. So hashing is lazy: a new or changed item is only marked as pending (`isOpen`).
+ * Maintains the hash of all sessions and their stored responses. The hash is rarely read, and most responses are
+ * dropped between two reads. So hashing is lazy: a new or changed item is only marked as pending (`isOpen`).
  *
  *   item added or changed   mark it as pending; hash it when the digest is read, or when too many items are pending
  *   item removed            subtract its hash from the digest, if it was ever hashed
  */
-import type { Lanes } from '../digest/murmur128.ts';
-import type { Reply } from '../contract/operation.ts';
-import { ReplyBytes } from '../digest/reply-bytes.ts';
+import type { Hash128 } from '../digest/murmur128.ts';
+import type { OperationResponse } from '../contract/operation.ts';
+import { CanonicalEncoder } from '../digest/canonical-encoder.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { type SessionFields, SessionHasher } from '../digest/state-hash.ts';
 
 /**
- * The hashing state of a session or a stored reply. The state is kept on the object itself, because looking it up in a
- * map would cost as much as hashing.
+ * The hashing state of a session or a stored response. The state is kept on the object itself, because looking it up in
+ * a map would cost as much as hashing.
  */
-interface Member {
+interface DigestItem {
   /** This item's hash as it was added to the digest; null if the item is not in the digest. */
-  hash: Lanes | null;
+  hash: Hash128 | null;
   /** True if this item is new or has changed, so that it must be hashed before the digest is read. */
-  isOpen: boolean;
+  isDirty: boolean;
 }
 
-export type SessionMember = SessionFields & Member;
+export type HashedSession = SessionFields & DigestItem;
 
-/** A reply that a session stores. `reply` is null if the request was cancelled by a `resolve` operation. */
-export interface ReplyFields extends Member {
+/** A response that a session stores. `response` is null if the request was cancelled by a `resolve` operation. */
+export interface HashedResponse extends DigestItem {
   readonly session: bigint;
   readonly sequence: number;
-  readonly reply: Reply | null;
-  /** Approximate size of the reply, in bytes. */
+  readonly response: OperationResponse | null;
+  /** Approximate size of the response, in bytes. */
   readonly bytes: number;
 }
 
 /**
- * If more than this many sessions and replies wait to be added to the digest, they are all hashed at once, which takes
- * a millisecond or two. Closed sessions and dropped replies do not count. `#boundListed` checks this limit whenever the
- * backlog has doubled in length.
+ * If more than this many sessions and responses wait to be added to the digest, they are all hashed at once, which
+ * takes a millisecond or two. Closed sessions and dropped responses do not count. `#limitBacklog` checks this limit
+ * whenever the backlog has doubled in length.
  */
-const OPEN_MAX = 2_048;
-const OPEN_BYTES_MAX = 1 << 20;
-const LOOK_THROUGH_MIN = 128;
+const MAX_DIRTY = 2_048;
+const MAX_DIRTY_BYTES = 1 << 20;
+const MIN_PRUNE_LENGTH = 128;
 
 export class SessionDigest {
   readonly #sum = new SetDigest();
-  #sessions: SessionMember[] = [];
-  #replies: ReplyFields[] = [];
-  #replyBytesListed = 0;
-  #lookThroughAt = LOOK_THROUGH_MIN;
+  #sessions: HashedSession[] = [];
+  #responses: HashedResponse[] = [];
+  #backlogBytes = 0;
+  #pruneAtLength = MIN_PRUNE_LENGTH;
   readonly #hasher = new SessionHasher();
-  readonly #replyBytes = new ReplyBytes();
+  readonly #responseBytes = new CanonicalEncoder();
 
   get value(): SetDigest {
-    this.#hashOpen();
+    this.#hashDirty();
     return this.#sum;
   }
 
   /** Marks a new or changed session as needing to be hashed. */
-  changed(session: SessionMember): void {
-    if (session.isOpen) return;
-    session.isOpen = true;
+  markDirty(session: HashedSession): void {
+    if (session.isDirty) return;
+    session.isDirty = true;
     this.#sessions.push(session);
-    this.#boundListed();
+    this.#limitBacklog();
   }
 
-  closed(session: SessionMember): void {
-    session.isOpen = false;
-    this.#takeBack(session);
+  removeSession(session: HashedSession): void {
+    session.isDirty = false;
+    this.#subtract(session);
   }
 
-  kept(reply: ReplyFields): void {
-    reply.isOpen = true;
-    this.#replies.push(reply);
-    this.#replyBytesListed += reply.bytes;
-    this.#boundListed();
+  addResponse(response: HashedResponse): void {
+    response.isDirty = true;
+    this.#responses.push(response);
+    this.#backlogBytes += response.bytes;
+    this.#limitBacklog();
   }
 
-  forgotten(reply: ReplyFields): void {
-    reply.isOpen = false;
-    this.#takeBack(reply);
+  removeResponse(response: HashedResponse): void {
+    response.isDirty = false;
+    this.#subtract(response);
   }
 
-  #boundListed(): void {
-    if (!this.#areListed(this.#lookThroughAt, 2 * OPEN_BYTES_MAX)) return;
-    this.#sessions = this.#sessions.filter(({ isOpen }) => isOpen);
-    this.#replies = this.#replies.filter(({ isOpen }) => isOpen);
-    this.#replyBytesListed = this.#replies.reduce((sum, { bytes }) => sum + bytes, 0);
-    if (this.#areListed(OPEN_MAX, OPEN_BYTES_MAX)) this.#hashOpen();
-    this.#lookThroughAt = Math.max(LOOK_THROUGH_MIN, 2 * (this.#replies.length + this.#sessions.length));
+  #limitBacklog(): void {
+    if (!this.#backlogExceeds(this.#pruneAtLength, 2 * MAX_DIRTY_BYTES)) return;
+    this.#sessions = this.#sessions.filter(({ isDirty }) => isDirty);
+    this.#responses = this.#responses.filter(({ isDirty }) => isDirty);
+    this.#backlogBytes = this.#responses.reduce((sum, { bytes }) => sum + bytes, 0);
+    if (this.#backlogExceeds(MAX_DIRTY, MAX_DIRTY_BYTES)) this.#hashDirty();
+    this.#pruneAtLength = Math.max(MIN_PRUNE_LENGTH, 2 * (this.#responses.length + this.#sessions.length));
   }
 
-  #areListed(count: number, bytes: number): boolean {
-    return this.#replies.length + this.#sessions.length > count || this.#replyBytesListed > bytes;
+  #backlogExceeds(count: number, bytes: number): boolean {
+    return this.#responses.length + this.#sessions.length > count || this.#backlogBytes > bytes;
   }
 
-  #hashOpen(): void {
-    for (const session of this.#sessions) if (session.isOpen) this.#add(session, this.#hasher.hash(session));
+  #hashDirty(): void {
+    for (const session of this.#sessions) if (session.isDirty) this.#add(session, this.#hasher.hash(session));
     this.#sessions = [];
-    for (const reply of this.#replies) {
-      if (!reply.isOpen) continue;
-      this.#replyBytes.write(reply.reply, reply.bytes);
-      this.#add(reply, this.#hasher.hashReply(reply.session, reply.sequence, this.#replyBytes));
+    for (const response of this.#responses) {
+      if (!response.isDirty) continue;
+      this.#responseBytes.write(response.response, response.bytes);
+      this.#add(
+        response,
+        this.#hasher.hashResponse(response.session, response.sequence, this.#responseBytes),
+      );
     }
-    this.#replies = [];
-    this.#replyBytesListed = 0;
+    this.#responses = [];
+    this.#backlogBytes = 0;
   }
 
-  #add(member: Member, { a, b, c, d }: Lanes): void {
-    this.#takeBack(member);
+  #add(member: DigestItem, { a, b, c, d }: Hash128): void {
+    this.#subtract(member);
     member.hash = { a, b, c, d };
-    member.isOpen = false;
+    member.isDirty = false;
     this.#sum.add(member.hash);
   }
 
-  #takeBack(member: Member): void {
+  #subtract(member: DigestItem): void {
     if (member.hash === null) return;
     this.#sum.subtract(member.hash);
     member.hash = null;

@@ -1,57 +1,60 @@
 /** Executes the operations and queries of sessions, and makes requests in a session take effect once. */
-import type { Handled, Handlers, SessionName } from '../../ops/index.ts';
-import { isSameOwner } from '../contract/caller.ts';
+import type { HandlerResult, OperationHandlers, SessionName } from '../../ops/index.ts';
+import { isSameOwner } from '../contract/principal.ts';
 import type {
-  FailureReply,
+  FailureResponse,
   Operation,
   QuotaFailure,
-  Reply,
+  OperationResponse,
   SessionFailure,
   SessionInfo,
   SessionOperation,
   SessionQuery,
   SessionResult,
 } from '../contract/operation.ts';
-import type { StateWith } from '../entry/progress.ts';
-import type { PageLimits, Request } from '../contract/request.ts';
-import { type Session, SESSION_TTL_MS_MAX, type SessionTable } from './session-table.ts';
+import type { StateWith } from '../entry/apply-progress.ts';
+import type { PageLimits, CommittedRequest } from '../contract/request.ts';
+import { type StoredSession, MAX_SESSION_TTL_MS, type SessionTable } from './session-table.ts';
 
 /** The part of the state that sessions use. */
-type SessionState = StateWith<{ readonly sessions: SessionTable }>;
+type SessionTableState = StateWith<{ readonly sessions: SessionTable }>;
 
 /**
- * Deduplicates a request that belongs to a session. Returns the stored reply if the request was executed before, or a
- * failure if the session refuses the request. Returns null if the request is new: it must then be executed, and its
- * reply stored.
+ * Deduplicates a request that belongs to a session. Returns the stored response if the request was executed before, or
+ * a failure if the session refuses the request. Returns null if the request is new: it must then be executed, and its
+ * response stored.
  */
-export function answeredBefore(state: SessionState, request: Request): Reply | null {
+export function deduplicate(state: SessionTableState, request: CommittedRequest): OperationResponse | null {
   const { session: id, sequence } = request;
   const { sessions } = state.tables;
-  const session = ownSession(state, id);
-  if ('code' in session) return refuse(state, session);
+  const session = findOwnSession(state, id);
+  if ('code' in session) return reject(state, session);
   sessions.acknowledge(id, Math.min(request.acknowledgedThrough, sequence - 1));
   const { acknowledgedThrough } = session;
   if (sequence <= acknowledgedThrough) {
-    return refuse(state, { code: 'SEQUENCE_ACKNOWLEDGED', acknowledgedThrough });
+    return reject(state, { code: 'SEQUENCE_ACKNOWLEDGED', acknowledgedThrough });
   }
-  const answered = session.answered.get(sequence);
-  if (answered !== undefined) return answered.reply ?? refuse(state, { code: 'RESOLVED_NEVER' });
-  if (!sessions.hasRoom(id, sequence, state.weight)) {
-    return refuse(state, { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough });
+  const stored = session.responses.get(sequence);
+  if (stored !== undefined) return stored.response ?? reject(state, { code: 'RESOLVED_NEVER' });
+  if (!sessions.canStoreResponse(id, sequence, state.weight)) {
+    return reject(state, { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough });
   }
   return null;
 }
 
 /** Returns the session with this id, or a failure if the session does not exist or belongs to another client. */
-function ownSession({ tables, caller, isConfined }: SessionState, id: bigint): Session | SessionFailure {
+function findOwnSession(
+  { tables, principal, isConfined }: SessionTableState,
+  id: bigint,
+): StoredSession | SessionFailure {
   const session = tables.sessions.find(id);
   if (session === null) return { code: 'SESSION_EXPIRED' };
-  const owner = session.owner.caller;
-  if (isSameOwner(caller, owner)) return session;
+  const owner = session.owner.principal;
+  if (isSameOwner(principal, owner)) return session;
   return isConfined ? { code: 'SESSION_EXPIRED' } : { code: 'SESSION_NOT_OWNED', owner };
 }
 
-export const SESSION_HANDLERS: Handlers<SessionState, SessionName> = {
+export const SESSION_HANDLERS: OperationHandlers<SessionTableState, SessionName> = {
   sessionOpen: (state, { ttlMs, secret = 0n }) => open(state, ttlMs, secret),
   sessionRenew: (state, { ids }) => ({
     type: 'sessionRenew',
@@ -71,17 +74,19 @@ export function isSessionOperation(operation: Operation): operation is SessionOp
   return Object.hasOwn(SESSION_HANDLERS, operation.type);
 }
 
-function open(state: SessionState, wantedMs: number, secret: bigint): Handled<'sessionOpen'> {
+function open(state: SessionTableState, requestedMs: number, secret: bigint): HandlerResult<'sessionOpen'> {
   const { sessions } = state.tables;
-  const refusal = sessions.shares.refusal('TOO_MANY_SESSIONS', state);
-  if (refusal !== null) return refuse(state, refusal);
-  const isTaken = (made: bigint): boolean =>
-    sessions.numbered(made) !== null || sessions.find(made ^ secret) !== null || made === secret;
-  const number = state.madeId(isTaken);
+  const rejection = sessions.quotas.checkQuota('TOO_MANY_SESSIONS', state);
+  if (rejection !== null) return reject(state, rejection);
+  const isTaken = (candidate: bigint): boolean =>
+    sessions.findByNumber(candidate) !== null ||
+    sessions.find(candidate ^ secret) !== null ||
+    candidate === secret;
+  const number = state.generateId(isTaken);
   const id = number ^ secret;
   // Cap the time to live. This is only a safeguard: the leader refuses a longer one before it enters the log.
-  const ttlMs = Math.min(wantedMs, SESSION_TTL_MS_MAX);
-  sessions.open({ id, number, ttlMs, deadlineMs: state.clusterTimeMs + ttlMs, caller: state.caller });
+  const ttlMs = Math.min(requestedMs, MAX_SESSION_TTL_MS);
+  sessions.open({ id, number, ttlMs, deadlineMs: state.clusterTimeMs + ttlMs, principal: state.principal });
   return { type: 'sessionOpen', revision: state.revision, session: id };
 }
 
@@ -90,15 +95,15 @@ function open(state: SessionState, wantedMs: number, secret: bigint): Handled<'s
  * without credentials may close its session from a new IP address. Any client may know the public number, so closing by
  * number requires exactly the identity that opened the session.
  */
-function close(state: SessionState, idOrNumber: bigint): Handled<'sessionClose'> {
+function close(state: SessionTableState, idOrNumber: bigint): HandlerResult<'sessionClose'> {
   const { sessions } = state.tables;
-  const { revision, caller, isConfined } = state;
-  const numbered = sessions.numbered(idOrNumber);
-  const session = numbered?.owner.caller === caller ? numbered : ownSession(state, idOrNumber);
+  const { revision, principal, isConfined } = state;
+  const numbered = sessions.findByNumber(idOrNumber);
+  const session = numbered?.owner.principal === principal ? numbered : findOwnSession(state, idOrNumber);
   if (!('code' in session)) return { type: 'sessionClose', revision, closed: sessions.close(session.id) };
   if (isConfined) return { type: 'sessionClose', revision, closed: false };
-  if (numbered !== null) return refuse(state, { code: 'SESSION_NOT_OWNED', owner: numbered.owner.caller });
-  if (session.code === 'SESSION_NOT_OWNED') return refuse(state, session);
+  if (numbered !== null) return reject(state, { code: 'SESSION_NOT_OWNED', owner: numbered.owner.principal });
+  if (session.code === 'SESSION_NOT_OWNED') return reject(state, session);
   return { type: 'sessionClose', revision, closed: false };
 }
 
@@ -106,15 +111,15 @@ function close(state: SessionState, idOrNumber: bigint): Handled<'sessionClose'>
  * Renews a session and returns its time to live in milliseconds; 0 if this client has no such session. Renewal works
  * even after the deadline, as long as no `sessionExpire` has removed the session.
  */
-function renew(state: SessionState, id: bigint): number {
-  const session = ownSession(state, id);
+function renew(state: SessionTableState, id: bigint): number {
+  const session = findOwnSession(state, id);
   if ('code' in session) return 0;
   state.tables.sessions.renew(id, state.clusterTimeMs + session.ttlMs);
   return session.ttlMs;
 }
 
 /** Removes the expired sessions among `ids`. Skips sessions that were renewed after the leader proposed the expiry. */
-function expire(state: SessionState, ids: readonly bigint[], term: number): bigint[] {
+function expire(state: SessionTableState, ids: readonly bigint[], term: number): bigint[] {
   if (term !== state.term) return [];
   const { sessions } = state.tables;
   return ids.filter((id) => {
@@ -123,54 +128,60 @@ function expire(state: SessionState, ids: readonly bigint[], term: number): bigi
   });
 }
 
-function resolve(state: SessionState, id: bigint, sequence: number): Handled<'resolve'> {
+function resolve(state: SessionTableState, id: bigint, sequence: number): HandlerResult<'resolve'> {
   const { sessions } = state.tables;
-  const session = ownSession(state, id);
-  if ('code' in session) return refuse(state, session);
+  const session = findOwnSession(state, id);
+  if ('code' in session) return reject(state, session);
   const { acknowledgedThrough } = session;
   if (sequence <= acknowledgedThrough) {
-    return refuse(state, { code: 'SEQUENCE_ACKNOWLEDGED', acknowledgedThrough });
+    return reject(state, { code: 'SEQUENCE_ACKNOWLEDGED', acknowledgedThrough });
   }
-  const answered = session.answered.get(sequence);
-  if (answered === undefined) {
-    // The request was not applied, so cancel it by storing a null reply. The session then refuses the request if it
-    // arrives later. The session's byte limits are ignored here, because a null reply is small and the client will soon
-    // acknowledge it. Only the limit on unacknowledged sequence numbers applies.
-    if (!sessions.isWithin(id, sequence)) {
-      return refuse(state, { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough });
+  const stored = session.responses.get(sequence);
+  if (stored === undefined) {
+    // The request was not applied, so cancel it by storing a null response. The session then refuses the request if it
+    // arrives later. The session's byte limits are ignored here, because a null response is small and the client will
+    // soon acknowledge it. Only the limit on unacknowledged sequence numbers applies.
+    if (!sessions.isWithinWindow(id, sequence)) {
+      return reject(state, { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough });
     }
-    sessions.keep(id, sequence, null);
+    sessions.storeResponse(id, sequence, null);
   }
-  const reply = answered?.reply ?? null;
-  const resolution = reply === null ? ({ type: 'never' } as const) : ({ type: 'applied', reply } as const);
+  const response = stored?.response ?? null;
+  const resolution =
+    response === null ? ({ type: 'never' } as const) : ({ type: 'applied', response } as const);
   return { type: 'resolve', revision: state.revision, resolution };
 }
 
-function refuse(state: SessionState, failure: SessionFailure | QuotaFailure): FailureReply {
+function reject(state: SessionTableState, failure: SessionFailure | QuotaFailure): FailureResponse {
   return { type: 'failure', revision: state.revision, failure };
 }
 
-export function answerSessionQuery(
-  { clusterTimeMs, tables: { sessions } }: SessionState,
+export function runSessionQuery(
+  { clusterTimeMs, tables: { sessions } }: SessionTableState,
   { after, limit }: SessionQuery,
-  { pageRecordsMax }: PageLimits,
+  { maxPageRecords }: PageLimits,
 ): SessionResult {
-  const max = limit === 0 ? pageRecordsMax : Math.min(limit, pageRecordsMax);
+  const max = limit === 0 ? maxPageRecords : Math.min(limit, maxPageRecords);
   // Fetch one session more than the page holds, to find out whether the list continues.
   const numbers = sessions.numbersAfter(after, max + 1);
-  const found = numbers.slice(0, max).map((number) => sessions.numbered(number));
-  const infos = found.filter((session) => session !== null).map((session) => infoOf(session, clusterTimeMs));
+  const found = numbers.slice(0, max).map((number) => sessions.findByNumber(number));
+  const infos = found
+    .filter((session) => session !== null)
+    .map((session) => toSessionInfo(session, clusterTimeMs));
   return { type: 'sessionList', sessions: infos, more: numbers.length > max };
 }
 
-function infoOf({ number, ttlMs, deadlineMs, owner, answered, bytes }: Session, nowMs: number): SessionInfo {
+function toSessionInfo(
+  { number, ttlMs, deadlineMs, owner, responses, bytes }: StoredSession,
+  nowMs: number,
+): SessionInfo {
   const remainingMs = Math.max(0, deadlineMs - nowMs);
   return {
     id: number,
-    caller: owner.caller,
+    principal: owner.principal,
     ttlMs,
     remainingMs,
-    replyCount: answered.size,
-    replyBytes: bytes,
+    responseCount: responses.size,
+    responseBytes: bytes,
   };
 }

@@ -4,25 +4,25 @@
  * version is kept for the view.
  */
 import { invariant } from '../contract/assert.ts';
-import { CapturedPast } from './captured-past.ts';
+import { CapturedHistory } from './captured-history.ts';
 import type { Revision } from '../contract/operation.ts';
-import { STEP_COST } from '../tables/row-page.ts';
-import type { Origin, ScalarsRow, StateRow, TableRows } from '../contract/state-row.ts';
-import type { State, Tables } from './state.ts';
-import type { Unfinished } from '../entry/unfinished-entry.ts';
+import { DEFAULT_PAGE_COST } from '../tables/row-page.ts';
+import type { ClusterOrigin, ScalarsRow, StateRow, TableRows } from '../contract/state-row.ts';
+import type { KvState, KvTables } from './state.ts';
+import type { UnfinishedEntry } from '../entry/unfinished-entry.ts';
 
 export interface StateCapture {
   readonly appliedIndex: number;
   readonly clusterTimeMs: number;
   readonly revision: Revision;
-  readonly floor: Revision;
+  readonly compactRevision: Revision;
   /** The hash of the captured state. A state that is restored from the snapshot's rows has the same hash. */
   readonly digest: string;
   /**
    * Yields all rows of the snapshot in pages; a page may be empty. Log entries may be applied between two pages.
-   * `costMax` limits the work per page (see `RowPage`). With the default, a page takes less than half a millisecond.
+   * `maxCost` limits the work per page (see `RowPage`). With the default, a page takes less than half a millisecond.
    */
-  pages(costMax?: number): IterableIterator<readonly StateRow[]>;
+  pages(maxCost?: number): IterableIterator<readonly StateRow[]>;
   /** Closes this view. Always call it: until then, history events that `pages` has not reached cannot be freed. */
   release(): void;
 }
@@ -34,60 +34,67 @@ export interface StateCapture {
 const STEPS_PER_PAGE = 256;
 
 /** The snapshot rows of each table, in pages. The tables are read in the order in which they must be restored. */
-type CapturedTables = { readonly [K in keyof Tables]: Iterable<readonly TableRows[K][]> };
+type CapturedTables = { readonly [K in keyof KvTables]: Iterable<readonly TableRows[K][]> };
 
-export class Capture implements StateCapture {
+export class CopyOnWriteCapture implements StateCapture {
   readonly appliedIndex: number;
   readonly clusterTimeMs: number;
   readonly revision: Revision;
-  readonly floor: Revision;
+  readonly compactRevision: Revision;
   readonly digest: string;
-  readonly #origin: Origin;
-  readonly #tables: Tables;
-  readonly #unfinished: Unfinished;
-  readonly #past: CapturedPast;
+  readonly #origin: ClusterOrigin;
+  readonly #tables: KvTables;
+  readonly #unfinished: UnfinishedEntry;
+  readonly #history: CapturedHistory;
   /** A copy of all fenced prefixes, made when the snapshot begins. The table is small, so it needs no copy-on-write. */
   readonly #fences: readonly TableRows['fences'][];
-  #isGiven = false;
+  #hasStarted = false;
   #isReleased = false;
 
-  constructor(state: State) {
+  constructor(state: KvState) {
     const { leases, sessions, fences, records, history } = state.tables;
-    this.#past = new CapturedPast(records, history);
+    this.#history = new CapturedHistory(records, history);
     leases.captured.begin();
     sessions.captured.begin();
     this.#fences = fences.rows();
     this.appliedIndex = state.appliedIndex;
     this.clusterTimeMs = state.clusterTimeMs;
     this.revision = state.revision;
-    this.floor = history.floor;
+    this.compactRevision = history.compactRevision;
     this.digest = state.digest();
     this.#origin = state.origin;
     this.#tables = state.tables;
     this.#unfinished = state.unfinished;
   }
 
-  *pages(costMax: number = STEP_COST): Generator<readonly StateRow[]> {
-    invariant(!this.#isGiven, 'the rows of a capture are given once');
-    this.#isGiven = true;
-    const { appliedIndex, clusterTimeMs, revision, floor } = this;
+  *pages(maxCost: number = DEFAULT_PAGE_COST): Generator<readonly StateRow[]> {
+    invariant(!this.#hasStarted, 'the rows of a state capture may be read only once');
+    this.#hasStarted = true;
+    const { appliedIndex, clusterTimeMs, revision, compactRevision } = this;
     const origin = this.#origin;
-    const scalars: ScalarsRow = { type: 'scalars', appliedIndex, clusterTimeMs, revision, floor, origin };
+    const scalars: ScalarsRow = {
+      type: 'scalars',
+      appliedIndex,
+      clusterTimeMs,
+      revision,
+      compactRevision,
+      origin,
+    };
     const captured: CapturedTables = {
-      leases: this.#tables.leases.captured.pages(costMax),
-      sessions: this.#tables.sessions.captured.pages(costMax),
+      leases: this.#tables.leases.captured.pages(maxCost),
+      sessions: this.#tables.sessions.captured.pages(maxCost),
       fences: [this.#fences],
-      records: this.#past.records(costMax),
-      history: this.#past.events(costMax),
+      records: this.#history.records(maxCost),
+      history: this.#history.events(maxCost),
     };
     for (const pages of [[[scalars]], ...Object.values(captured)]) {
       for (const page of pages) {
         yield page;
-        while (this.#unfinished.isThere) {
+        while (this.#unfinished.hasWork) {
           this.#unfinished.advance(STEPS_PER_PAGE);
           yield [];
         }
-        invariant(!this.#isReleased, 'the rows of a capture are given before it is released');
+        invariant(!this.#isReleased, 'a state capture must not be read after its release');
       }
     }
   }
@@ -98,6 +105,6 @@ export class Capture implements StateCapture {
     const { leases, sessions, history } = this.#tables;
     leases.captured.end();
     sessions.captured.end();
-    history.release();
+    history.unpin();
   }
 }

@@ -6,19 +6,19 @@
  *               with correct clocks this is above every revision issued before. Records keep their revisions.
  *   tokens      are refused up to that revision (fence.ts): the old cluster may have replaced any of them.
  *   ids         of leases and sessions get an offset that is derived from the new cluster id.
- *   leases      get their full time to live once more, and cannot be renewed. So an old ticket keeps the next holder
+ *   leases      get their full time to live once more, and cannot be renewed. So an old lock key keeps the next holder
  *               waiting until its owner must have noticed the loss, and then disappears.
  *   history     is compacted, because the changes made after the backup are missing.
  *   sessions    are closed, because the outcome of their writes in the old cluster is unknown.
  */
 import { invariant } from '../contract/assert.ts';
 import type { Revision } from '../contract/operation.ts';
-import type { State } from './state.ts';
+import type { KvState } from './state.ts';
 
 /** 2026-01-01T00:00:00Z, in milliseconds since 1970. */
 const REVISION_EPOCH_MS = 1_767_225_600_000;
 /** The highest revision at which a cluster may begin. It leaves 10^15 revisions below 2^53; clocks reach it in 2279. */
-export const FIRST_REVISION_MAX = 8e15;
+export const MAX_FIRST_REVISION = 8e15;
 /** The offset of generated ids has 62 bits. So ids stay positive 64-bit integers up to log index 2^42. */
 const ID_OFFSET_BITS = 62;
 
@@ -27,23 +27,33 @@ export function revisionOfTime(timeOfDayMs: number): Revision {
   return Math.floor((timeOfDayMs - REVISION_EPOCH_MS) * 1_000);
 }
 
-export interface Beginning {
-  /** The first revision of the new cluster: above the state's, and at most `FIRST_REVISION_MAX`. */
+export interface NewClusterIdentity {
+  /** The first revision of the new cluster: above the state's, and at most `MAX_FIRST_REVISION`. */
   readonly revision: Revision;
   /** The id of the new cluster, in hexadecimal. */
   readonly clusterId: string;
 }
 
-export function beginNewCluster(state: State, { revision, clusterId }: Beginning): void {
+export function beginNewCluster(state: KvState, { revision, clusterId }: NewClusterIdentity): void {
   const { leases, sessions, history } = state.tables;
   const { clusterTimeMs } = state;
-  invariant(revision > state.revision && revision <= FIRST_REVISION_MAX, 'a new cluster has new revisions');
+  invariant(
+    revision > state.revision && revision <= MAX_FIRST_REVISION,
+    'the first revision of a new cluster must be above that of the backup, and at most 8e15',
+  );
   // The new log begins behind a snapshot, and a snapshot covers at least one entry.
   const appliedIndex = Math.max(1, state.appliedIndex);
   const origin = { revision, idOffset: BigInt.asUintN(ID_OFFSET_BITS, BigInt(`0x${clusterId}`)) };
   for (const id of sessions.due(Number.POSITIVE_INFINITY, sessions.size)) sessions.close(id);
   for (const id of leases.idsAfter(null, leases.size)) leases.inherit(id, clusterTimeMs);
-  state.restore({ type: 'scalars', appliedIndex, clusterTimeMs, revision, floor: revision, origin });
+  state.restore({
+    type: 'scalars',
+    appliedIndex,
+    clusterTimeMs,
+    revision,
+    compactRevision: revision,
+    origin,
+  });
   history.compact(revision);
   history.cleanUp(Number.POSITIVE_INFINITY);
 }

@@ -1,7 +1,7 @@
 /**
  * A map whose keys are numbers that clients choose, such as the ids of leases and requests. V8 hashes numbers and
- * bigints without a seed, so a client can compute thousands of ids that share one bucket of a built-in Map. Every lookup
- * then compares with all of them. V8 does seed the hash of strings, so this map stores each id as a string.
+ * bigints without a seed, so a client can compute thousands of ids that share one bucket of a built-in Map. Every
+ * lookup then compares with all of them. V8 does seed the hash of strings, so this map stores each id as a string.
  *
  * It iterates like a Map: in the order of insertion, and without the entries that are deleted meanwhile.
  */
@@ -17,16 +17,16 @@ export class IdMap<Id extends bigint | number, Value> {
   }
 
   get(id: Id): Value | undefined {
-    return this.#entries.size === 0 ? undefined : this.#entries.get(textOf(id))?.[1];
+    return this.#entries.size === 0 ? undefined : this.#entries.get(toMapKey(id))?.[1];
   }
 
   set(id: Id, value: Value): this {
-    this.#entries.set(textOf(id), [id, value]);
+    this.#entries.set(toMapKey(id), [id, value]);
     return this;
   }
 
   delete(id: Id): boolean {
-    return this.#entries.size > 0 && this.#entries.delete(textOf(id));
+    return this.#entries.size > 0 && this.#entries.delete(toMapKey(id));
   }
 
   clear(): void {
@@ -43,6 +43,6 @@ export class IdMap<Id extends bigint | number, Value> {
 }
 
 /** The first character is not a digit, because older versions of V8 hash a string of digits as its number. */
-function textOf(id: bigint | number): string {
+function toMapKey(id: bigint | number): string {
   return `#${id}`;
 }

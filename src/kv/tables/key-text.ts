@@ -29,14 +29,14 @@ export function textBytes(text: string): Bytes {
 }
 
 /** Returns the smallest key that sorts after `text`. */
-export function after(text: string): string {
+export function keyAfter(text: string): string {
   return text + LOWEST_BYTE;
 }
 
 /** Converts a key range to strings. A single key becomes a range that contains only that key. */
 export function textRange({ start, end }: KeyRange): TextRange {
   const first = keyText(start);
-  if (end === null) return { start: first, end: after(first) };
+  if (end === null) return { start: first, end: keyAfter(first) };
   return { start: first, end: end.length === 0 ? null : keyText(end) };
 }
 
@@ -48,17 +48,17 @@ export function inRange(text: string, { start, end }: TextRange): boolean {
  * Whether every key in the range begins with `prefix`. Checks only the range's end, so the caller must already know
  * that the range's start begins with `prefix`.
  */
-export function liesUnder({ end }: TextRange, prefix: string): boolean {
-  const behind = afterPrefix(prefix);
+export function isUnderPrefix({ end }: TextRange, prefix: string): boolean {
+  const behind = prefixEnd(prefix);
   return behind === null || (end !== null && end <= behind);
 }
 
 /** Returns the smallest string above all strings that begin with the prefix; null if there is none. */
-function afterPrefix(prefix: string): string | null {
+function prefixEnd(prefix: string): string | null {
   const last = prefix.length - 1;
   if (last < 0) return null;
   const code = prefix.charCodeAt(last);
   return code === HIGHEST_BYTE
-    ? afterPrefix(prefix.slice(0, last))
+    ? prefixEnd(prefix.slice(0, last))
     : prefix.slice(0, last) + String.fromCharCode(code + 1);
 }

@@ -16,24 +16,24 @@
 import { invariant } from '../contract/assert.ts';
 import type { TextRange } from './key-text.ts';
 
-const CHUNK_KEYS_MAX = 512;
+const MAX_CHUNK_KEYS = 512;
 
 /**
  * A position in the sorted key list: just before `chunks[chunk][at]`. The end of the list is
  * `{ chunk: chunks.length, at: 0 }`.
  */
-interface Place {
+interface ChunkCursor {
   readonly chunk: number;
   readonly at: number;
 }
 
 export class OrderedKeys {
   readonly #chunks: string[][] = [];
-  readonly #chunkKeysMax: number;
+  readonly #maxChunkKeys: number;
   #size = 0;
 
-  constructor(chunkKeysMax: number = CHUNK_KEYS_MAX) {
-    this.#chunkKeysMax = chunkKeysMax;
+  constructor(maxChunkKeys: number = MAX_CHUNK_KEYS) {
+    this.#maxChunkKeys = maxChunkKeys;
   }
 
   get size(): number {
@@ -53,7 +53,7 @@ export class OrderedKeys {
   }
 
   #append(last: string[] | undefined, key: string): void {
-    if (last === undefined || last.length >= this.#chunkKeysMax) this.#chunks.push([key]);
+    if (last === undefined || last.length >= this.#maxChunkKeys) this.#chunks.push([key]);
     else last.push(key);
   }
 
@@ -61,11 +61,11 @@ export class OrderedKeys {
     const number = this.#chunkFor(key);
     const chunk = this.#chunks[number] ?? [];
     const at = lowerBound(chunk, key);
-    invariant(chunk[at] === key, 'a key that disappears was there');
+    invariant(chunk[at] === key, 'a key to remove must be in the ordered key set');
     chunk.splice(at, 1);
     this.#size -= 1;
     if (chunk.length === 0) this.#chunks.splice(number, 1);
-    this.#joinAround(number);
+    this.#mergeAround(number);
   }
 
   /** Removes the keys of the range and returns them in order, chunk by chunk. A million keys take about 10 ms. */
@@ -76,14 +76,14 @@ export class OrderedKeys {
     const left = this.#chunks[from.chunk]?.slice(0, from.at) ?? [];
     const right = to.at === 0 ? [] : (this.#chunks[to.chunk]?.slice(to.at) ?? []);
     const touched = to.chunk - from.chunk + (to.at === 0 ? 0 : 1);
-    const kept = left.length + right.length > this.#chunkKeysMax ? [left, right] : [[...left, ...right]];
+    const kept = left.length + right.length > this.#maxChunkKeys ? [left, right] : [[...left, ...right]];
     const taken = this.#chunks.splice(from.chunk, touched, ...kept.filter((chunk) => chunk.length > 0));
-    this.#joinAround(from.chunk);
+    this.#mergeAround(from.chunk);
     this.#size -= count;
     const last = to.chunk - from.chunk;
-    return taken.map((chunk, place) => {
-      const isWhole = place > 0 && place < last;
-      return isWhole ? chunk : chunk.slice(place === 0 ? from.at : 0, place === last ? to.at : chunk.length);
+    return taken.map((chunk, index) => {
+      const isWhole = index > 0 && index < last;
+      return isWhole ? chunk : chunk.slice(index === 0 ? from.at : 0, index === last ? to.at : chunk.length);
     });
   }
 
@@ -133,14 +133,14 @@ export class OrderedKeys {
   }
 
   /** Returns cursors for the start and end of a range. If the range ends before it begins, both cursors are equal. */
-  #span({ start, end }: TextRange): { readonly from: Place; readonly to: Place } {
-    const from = this.#placeOf(start);
+  #span({ start, end }: TextRange): { readonly from: ChunkCursor; readonly to: ChunkCursor } {
+    const from = this.#seek(start);
     if (end === null) return { from, to: { chunk: this.#chunks.length, at: 0 } };
-    return { from, to: end <= start ? from : this.#placeOf(end) };
+    return { from, to: end <= start ? from : this.#seek(end) };
   }
 
   /** Returns the cursor just before the first key that is greater than or equal to `key`. */
-  #placeOf(key: string): Place {
+  #seek(key: string): ChunkCursor {
     const number = this.#chunkFor(key);
     const chunk = this.#chunks[number] ?? [];
     const at = lowerBound(chunk, key);
@@ -162,9 +162,9 @@ export class OrderedKeys {
   #insertInto(number: number, key: string): void {
     const chunk = this.#chunks[number] ?? [];
     const at = lowerBound(chunk, key);
-    invariant(chunk[at] !== key, 'a key appears once');
+    invariant(chunk[at] !== key, 'a key to insert must not be in the ordered key set already');
     chunk.splice(at, 0, key);
-    if (chunk.length <= this.#chunkKeysMax) return;
+    if (chunk.length <= this.#maxChunkKeys) return;
     this.#chunks.splice(number + 1, 0, chunk.splice(chunk.length >>> 1));
   }
 
@@ -172,12 +172,12 @@ export class OrderedKeys {
    * Merges adjacent chunks around chunk `number` if together they fill at most half a chunk. Call it after that chunk
    * or the next one has shrunk. The loop runs from right to left, so that each pair is checked once.
    */
-  #joinAround(number: number): void {
+  #mergeAround(number: number): void {
     for (let left = number + 1; left >= Math.max(0, number - 1); left--) {
       const first = this.#chunks[left];
       const second = this.#chunks[left + 1];
       if (first === undefined || second === undefined) continue;
-      if (first.length + second.length > this.#chunkKeysMax >>> 1) continue;
+      if (first.length + second.length > this.#maxChunkKeys >>> 1) continue;
       this.#chunks.splice(left, 2, [...first, ...second]);
     }
   }

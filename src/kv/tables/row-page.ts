@@ -5,25 +5,25 @@ import type { Bytes } from '../contract/operation.ts';
  * Default number of rows that are examined to produce one page of a snapshot. A row takes up to 2 µs. Large values take
  * longer, so every 512 bytes of a value count as one more row.
  */
-export const STEP_COST: number = 128;
-const VALUE_BYTES_PER_LOOK = 512;
+export const DEFAULT_PAGE_COST: number = 128;
+const VALUE_BYTES_PER_COST_UNIT = 512;
 
 export class RowPage<Row> {
-  readonly #costMax: number;
+  readonly #maxCost: number;
   #rows: Row[] = [];
   #cost = 0;
 
-  constructor(costMax: number) {
-    this.#costMax = costMax;
+  constructor(maxCost: number) {
+    this.#maxCost = maxCost;
   }
 
   get isFull(): boolean {
-    return this.#cost >= this.#costMax;
+    return this.#cost >= this.#maxCost;
   }
 
   /** Adds a row and counts its cost. Pass null to count a row that was examined but is not part of the snapshot. */
   add(row: Row | null, value?: Bytes): void {
-    this.#cost += 1 + (value === undefined ? 0 : value.length / VALUE_BYTES_PER_LOOK);
+    this.#cost += 1 + (value === undefined ? 0 : value.length / VALUE_BYTES_PER_COST_UNIT);
     if (row !== null) this.#rows.push(row);
   }
 

@@ -31,6 +31,6 @@ export interface MembershipEntry {
 export type Entry = CommandEntry | NoopEntry | MembershipEntry;
 
 /** Returns the run that begins with `entry`, which must be the first entry of its term. */
-export function runFrom(entry: Entry): TermRun {
+export function termRunFrom(entry: Entry): TermRun {
   return { from: entry.index, term: entry.term, id: entry.kind === 'noop' ? entry.termId : 0 };
 }

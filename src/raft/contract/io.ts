@@ -1,14 +1,13 @@
 import type { Entry } from './entry.ts';
-import type { Explain } from './explain.ts';
 import type { Membership, MembershipAt } from './membership.ts';
 import type { Message } from './message.ts';
 import type {
   HardState,
   LogIndex,
+  LogPosition,
   MemberId,
   Millis,
-  Position,
-  Ref,
+  RequestRef,
   Term,
   TermId,
   TermRun,
@@ -21,7 +20,7 @@ import type {
  *   raft.step(input, now)   updates the state; any number of steps, then one drain
  *   raft.drain(now)         returns everything that is safe to send, persist or apply now
  *
- * The caller must handle the fields of each `Output` that `drain` returns:
+ * The caller must handle the fields of each `RaftOutput` that `drain` returns:
  *
  * 1. Write `persist` to disk as one atomic, synced batch, after all earlier writes. Then pass a `persisted` input.
  * 2. Send `messages`. Any of them may be lost.
@@ -31,7 +30,7 @@ import type {
  *
  * Log indexes are ordered: base (the last compacted index) ≤ applied ≤ committed ≤ last, and durable ≤ last.
  */
-export type Input =
+export type RaftInput =
   | { readonly type: 'wake' }
   /**
    * Reports that this process runs `forMs` later than it should, so that messages may be waiting unread. The core may
@@ -48,7 +47,7 @@ export type Input =
   /** Asks the leader to append one command entry for each payload, in order. All payloads are appended, or none. */
   | {
       readonly type: 'propose';
-      readonly ref: Ref;
+      readonly ref: RequestRef;
       readonly payloads: readonly Uint8Array[];
       /** Peers whose clients wait for these entries. The leader notifies these peers as soon as the entries commit. */
       readonly awaitedBy?: Iterable<MemberId>;
@@ -57,21 +56,21 @@ export type Input =
    * Asks for the index at which a linearizable read can be answered (ReadIndex, thesis §6.4). One request may serve any
    * number of client reads, provided that they all began before this input.
    */
-  | { readonly type: 'read'; readonly ref: Ref }
+  | { readonly type: 'read'; readonly ref: RequestRef }
   /**
    * Asks the leader to transfer leadership to `to`. If `to` is null, the leader chooses the reachable voter with the
    * most up-to-date log. The transfer fails if this node is not the leader.
    */
-  | { readonly type: 'transfer'; readonly ref: Ref; readonly to: MemberId | null }
+  | { readonly type: 'transfer'; readonly ref: RequestRef; readonly to: MemberId | null }
   /**
    * Asks the leader to change the voters and learners. Leave `membership.outgoing` (the old voters during joint
-   * consensus) empty, because the core fills it in. The result is reported in `Output.members`. The input is ignored if
-   * `status().mayReconfigure` is false.
+   * consensus) empty, because the core fills it in. The result is reported in `RaftOutput.members`. The input is
+   * ignored if `status().mayReconfigure` is false.
    */
   | { readonly type: 'reconfigure'; readonly membership: Membership }
   /**
-   * Delivers the entries that storage read for a request in `Output.fetches`. `entries` starts at the requested index
-   * and has no gap. It is empty if storage has compacted the range.
+   * Delivers the entries that storage read for a request in `RaftOutput.fetches`. `entries` starts at the requested
+   * index and has no gap. It is empty if storage has compacted the range.
    */
   | { readonly type: 'fetched'; readonly fetch: number; readonly entries: readonly Entry[] }
   /**
@@ -86,16 +85,16 @@ export type Input =
    */
   | { readonly type: 'arriving'; readonly peer: MemberId };
 
-export interface Output {
+export interface RaftOutput {
   /** The next write to disk; null if there is none. The caller must execute writes in the order it receives them. */
-  readonly persist: Write | null;
+  readonly persist: LogWrite | null;
   /** Messages for the caller to send to peers now. The caller may drop any of them. */
   readonly messages: readonly Message[];
   /** Committed entries for the state machine, without gaps. One `Raft` instance returns each entry only once. */
   readonly apply: readonly Entry[];
   /** Ranges of the log that the caller must read from storage, because they are no longer in memory. */
-  readonly fetches: readonly Fetch[];
-  readonly settled: readonly Settled[];
+  readonly fetches: readonly LogFetch[];
+  readonly results: readonly RaftResult[];
   /**
    * The leader from which this node must fetch a snapshot; null if no snapshot is needed. Set when the leader has
    * compacted entries that this node lacks, and again at each heartbeat. The caller must fetch the snapshot and then
@@ -106,20 +105,20 @@ export interface Output {
    * Peers that have lost entries which they had acknowledged to this leader, for example because their data directory
    * was replaced with an older copy.
    */
-  readonly forgetful: readonly MemberId[];
+  readonly regressedPeers: readonly MemberId[];
   /**
    * The current membership, if it changed or became committed since the last `drain`; otherwise null. A new membership
    * is never reported later than the write (`persist`) that contains its log entry.
    */
-  readonly members: MembersInForce | null;
+  readonly members: EffectiveMembership | null;
   /** Set when term, leader or role changed since the last drain. */
-  readonly leadership: Leadership | null;
+  readonly leadership: LeadershipStatus | null;
   /** The time by which the caller must pass a `wake` input to `step`, so that the core's timers fire. */
   readonly wakeAt: Millis;
 }
 
 /** Changes that storage must write as one atomic, synced batch, in the order of the fields below. */
-export interface Write {
+export interface LogWrite {
   readonly seq: WriteSeq;
   readonly hardState: HardState | null;
   /** Removes all entries from this index on; null for none. */
@@ -132,7 +131,7 @@ export interface Write {
   readonly commitHint: LogIndex;
 }
 
-export interface Fetch {
+export interface LogFetch {
   readonly fetch: number;
   /**
    * Why the core needs the entries, so that the caller can prioritize. Reads for `apply` and `election` are urgent,
@@ -146,10 +145,10 @@ export interface Fetch {
   /**
    * Soft size limit in bytes: storage stops after the entry that reaches the limit, so it returns at least one entry.
    */
-  readonly bytesMax: number;
+  readonly maxBytes: number;
 }
 
-export type Settled =
+export type RaftResult =
   /**
    * The leader appended the proposed entries in `term`, starting at index `first`. They are not committed yet. To learn
    * the outcome, the caller checks the entries that are later applied at those indexes: the same term means that the
@@ -157,36 +156,36 @@ export type Settled =
    */
   | {
       readonly type: 'proposed';
-      readonly ref: Ref;
+      readonly ref: RequestRef;
       readonly term: Term;
       readonly first: LogIndex;
     }
   /** The proposal was refused: none of its entries was appended to any log. */
   | {
-      readonly type: 'refused';
-      readonly ref: Ref;
-      readonly reason: RefusalReason;
+      readonly type: 'rejected';
+      readonly ref: RequestRef;
+      readonly reason: ProposalRejectionReason;
       readonly leader: MemberId | null;
     }
   /**
    * A quorum confirmed this node's leadership after the read began. The caller may answer the read once the state
    * machine has applied `index`.
    */
-  | { readonly type: 'readable'; readonly ref: Ref; readonly index: LogIndex }
+  | { readonly type: 'readable'; readonly ref: RequestRef; readonly index: LogIndex }
   /** This node does not lead, or lost leadership before a quorum confirmed the read. The caller should retry. */
-  | { readonly type: 'unreadable'; readonly ref: Ref; readonly leader: MemberId | null }
-  | { readonly type: 'transferred'; readonly ref: Ref; readonly ok: boolean };
+  | { readonly type: 'unreadable'; readonly ref: RequestRef; readonly leader: MemberId | null }
+  | { readonly type: 'transferred'; readonly ref: RequestRef; readonly ok: boolean };
 
-export type RefusalReason =
+export type ProposalRejectionReason =
   | 'not-leader'
   /** This node is transferring leadership. The caller should propose again at the successor. */
   | 'transferring'
-  /** The proposal would raise the size of the leader's uncommitted entries above `uncommittedBytesMax`. */
+  /** The proposal would raise the size of the leader's uncommitted entries above `maxUncommittedBytes`. */
   | 'overloaded';
 
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
-export interface MembersInForce extends MembershipAt {
+export interface EffectiveMembership extends MembershipAt {
   /**
    * Whether the membership's log entry is committed. An uncommitted entry may still be truncated, which restores the
    * previous membership. So the members that the entry removes are needed until it is committed.
@@ -194,7 +193,7 @@ export interface MembersInForce extends MembershipAt {
   readonly isCommitted: boolean;
 }
 
-export interface Leadership {
+export interface LeadershipStatus {
   readonly term: Term;
   readonly leader: MemberId | null;
   readonly role: Role;
@@ -202,16 +201,16 @@ export interface Leadership {
    * True if a leadership transfer began the current term and the new leader is not known yet. False for ordinary
    * elections, including those that follow a failed transfer.
    */
-  readonly isHandover: boolean;
+  readonly isTransfer: boolean;
 }
 
 /** The state that storage found on disk when it was opened. The core fetches the entries themselves on demand. */
 export interface DurableState {
   readonly hardState: HardState;
   /** The index and term of the last compacted entry; both are 0 if the log was never compacted. */
-  readonly base: Position;
+  readonly base: LogPosition;
   /** The index and term of the last entry; equal to `base` if the log is empty. */
-  readonly last: Position;
+  readonly last: LogPosition;
   /**
    * The terms of all entries in the log, run-length encoded in index order. They may be preceded by the runs of
    * compacted entries, up to the one that contains `base`.
@@ -230,13 +229,13 @@ export interface RaftOptions {
   readonly id: MemberId;
   readonly heartbeatMs: Millis;
   /** The election timeout is drawn from [min, max) each time it is restarted. */
-  readonly electionTimeoutMinMs: Millis;
-  readonly electionTimeoutMaxMs: Millis;
+  readonly minElectionTimeoutMs: Millis;
+  readonly maxElectionTimeoutMs: Millis;
   /**
    * Maximum number of writes that the core has issued to storage and that are not durable yet. At the limit, further
    * changes are collected into the next write (group commit).
    */
-  readonly writesInFlightMax: number;
+  readonly maxWritesInFlight: number;
   /**
    * How long the leader may wait before it tells a peer about a new commit index, in milliseconds. Waiting lets the
    * next regular append carry the index. After this time the leader sends an append without entries.
@@ -255,17 +254,17 @@ export interface RaftOptions {
   /**
    * Maximum total size of the entries in one append, in bytes. A single larger entry is sent in an append of its own.
    */
-  readonly appendBytesMax: number;
+  readonly maxAppendBytes: number;
   /**
    * Limit for the size of the leader's uncommitted entries, in bytes. Proposals that would exceed it are refused. When
    * nothing is uncommitted, a proposal of any size is accepted.
    */
-  readonly uncommittedBytesMax: number;
+  readonly maxUncommittedBytes: number;
   /**
    * Size of the in-memory cache of the newest entries, in bytes. Older entries are evicted once they are durable and
    * applied, and read from disk when needed. A node that does not lead uses a quarter of this size.
    */
-  readonly tailBytesMax: number;
+  readonly maxTailBytes: number;
   /** Returns a uniformly distributed 32-bit unsigned integer. The caller seeds it. */
   readonly random: () => number;
   /**
@@ -279,5 +278,19 @@ export interface RaftOptions {
    */
   readonly checkInvariants?: 'all' | 'cheap';
   /** Called during a step with the reason of each decision about elections and leadership. */
-  readonly explain?: Explain | undefined;
+  readonly explain?: DecisionLogger | undefined;
+}
+
+/**
+ * Callback that receives the reason for a decision of the Raft core, for logging. The callback must not affect the
+ * core. Omit it if the reasons are not logged, so that the core does not build their text.
+ */
+export type DecisionLogger = (facts: DecisionContext, text: string) => void;
+
+export interface DecisionContext {
+  /** The subject of the decision, by which a log can be filtered. */
+  readonly about: 'election' | 'members' | 'writes' | 'snapshots' | 'message';
+  readonly term?: Term;
+  /** The other node that the logged reason refers to. */
+  readonly peer?: MemberId | null;
 }

@@ -1,23 +1,23 @@
 import type { Entry } from './entry.ts';
-import type { LogIndex, MemberId, Millis, Position, ReadSeq, Term } from './types.ts';
+import type { LogIndex, MemberId, Millis, LogPosition, ReadSeq, Term } from './types.ts';
 
 /**
- * The Raft messages between nodes. Every message, including a refusal, carries a term, so that a peer in an older term
- * learns the current term. Any message may be lost, duplicated, delayed or reordered.
+ * The Raft messages between nodes. Every message, including a rejection, carries a term, so that a peer in an older
+ * term learns the current term. Any message may be lost, duplicated, delayed or reordered.
  */
 export type Message =
   | PreVote
-  | PreVoteReply
+  | PreVoteResponse
   | Vote
-  | VoteReply
+  | VoteResponse
   | Append
-  | AppendReply
+  | AppendResponse
   | InstallSnapshot
   | TimeoutNow
-  | Pull
-  | PullReply;
+  | PullRequest
+  | PullResponse;
 
-interface Head {
+interface MessageHeader {
   readonly from: MemberId;
   readonly to: MemberId;
   readonly term: Term;
@@ -27,34 +27,34 @@ interface Head {
  * Asks whether the receiver would vote for the sender. `term` is the term that the sender would use in the election.
  * Neither node changes its term (thesis §9.6).
  */
-export interface PreVote extends Head {
+export interface PreVote extends MessageHeader {
   readonly type: 'preVote';
-  readonly last: Position;
+  readonly last: LogPosition;
 }
 
-/** Answers a pre-vote. In a grant, `term` is the term of the request; in a refusal, it is the voter's own term. */
-export interface PreVoteReply extends Head {
-  readonly type: 'preVoteReply';
+/** Answers a pre-vote. In a grant, `term` is the term of the request; in a rejection, it is the voter's own term. */
+export interface PreVoteResponse extends MessageHeader {
+  readonly type: 'preVoteResponse';
   readonly granted: boolean;
   /**
    * The voter's last log position, if the voter refused only because its log is newer than the pre-candidate's log.
    * Otherwise null.
    */
-  readonly ahead: Position | null;
+  readonly ahead: LogPosition | null;
 }
 
 /**
  * Asks for a vote (RequestVote). Voters normally ignore this request while they hear from a leader. If `reason` is
  * `transfer`, they answer anyway, because the leader itself asked for the election (thesis §4.2.3).
  */
-export interface Vote extends Head {
+export interface Vote extends MessageHeader {
   readonly type: 'vote';
-  readonly last: Position;
+  readonly last: LogPosition;
   readonly reason: 'election' | 'transfer';
 }
 
-export interface VoteReply extends Head {
-  readonly type: 'voteReply';
+export interface VoteResponse extends MessageHeader {
+  readonly type: 'voteResponse';
   readonly granted: boolean;
 }
 
@@ -62,23 +62,24 @@ export interface VoteReply extends Head {
  * Replicates the entries that follow `prev` (AppendEntries), and serves as the heartbeat. `readSeq` is the leader's
  * newest read barrier: a sequence number that followers echo to confirm its leadership for ReadIndex reads.
  */
-export interface Append extends Head {
+export interface Append extends MessageHeader {
   readonly type: 'append';
-  readonly prev: Position;
+  readonly prev: LogPosition;
   readonly entries: readonly Entry[];
   readonly commit: LogIndex;
   readonly readSeq: ReadSeq;
   /**
-   * The leader's clock when it sent this append. The reply echoes the value; it is never compared with another clock.
+   * The leader's clock when it sent this append. The response echoes the value; it is never compared with another
+   * clock.
    */
   readonly sentAt: Millis;
 }
 
-export interface AppendReply extends Head {
-  readonly type: 'appendReply';
+export interface AppendResponse extends MessageHeader {
+  readonly type: 'appendResponse';
   readonly result: AppendAccepted | AppendRejected;
   /**
-   * `readSeq` and `sentAt` are copied from the newest append that this reply answers. Echoing `readSeq` confirms the
+   * `readSeq` and `sentAt` are copied from the newest append that this response answers. Echoing `readSeq` confirms the
    * leader for all ReadIndex reads with that sequence number or a lower one.
    */
   readonly readSeq: ReadSeq;
@@ -88,11 +89,11 @@ export interface AppendReply extends Head {
 /**
  * Tells a follower that it needs a snapshot. The leader sends this message instead of an append when it has compacted
  * the entries that the follower needs. `base` is the leader's last compacted entry, which is always committed. The
- * follower answers with an `AppendReply`. The snapshot data is transferred separately, outside the Raft core.
+ * follower answers with an `AppendResponse`. The snapshot data is transferred separately, outside the Raft core.
  */
-export interface InstallSnapshot extends Head {
+export interface InstallSnapshot extends MessageHeader {
   readonly type: 'installSnapshot';
-  readonly base: Position;
+  readonly base: LogPosition;
   readonly readSeq: ReadSeq;
   readonly sentAt: Millis;
 }
@@ -110,37 +111,37 @@ export interface AppendAccepted {
 export interface AppendRejected {
   readonly accepted: false;
   readonly prevIndex: LogIndex;
-  readonly hint: Position;
+  readonly hint: LogPosition;
 }
 
 /**
  * Tells the target of a leadership transfer to start an election without a pre-vote (thesis §3.10). The target ignores
  * the message if its own log does not end at `last`.
  */
-export interface TimeoutNow extends Head {
+export interface TimeoutNow extends MessageHeader {
   readonly type: 'timeoutNow';
-  readonly last: Position;
+  readonly last: LogPosition;
 }
 
 /**
  * Asks a voter for its log entries after `after`. A pre-candidate sends this to a voter that refused the pre-vote only
  * because the pre-candidate's log is too old (catch-up.ts).
  */
-export interface Pull extends Head {
+export interface PullRequest extends MessageHeader {
   readonly type: 'pull';
-  readonly after: Position;
+  readonly after: LogPosition;
 }
 
 /**
- * Answers a `Pull`, a pre-candidate's request for entries that it lacks. `entries` follow the position `prev`, as in an
- * append. The sender chooses `prev` as the last position at which the two logs may match, at or before the requested
- * position `asked`. If the sender has compacted the requested entries, `prev` has index 0 and term 0, and `entries` is
- * empty. Unlike an append, this reply never commits anything.
+ * Answers a `PullRequest`, a pre-candidate's request for entries that it lacks. `entries` follow the position `prev`,
+ * as in an append. The sender chooses `prev` as the last position at which the two logs may match, at or before the
+ * requested position `after`. If the sender has compacted the requested entries, `prev` has index 0 and term 0, and
+ * `entries` is empty. Unlike an append, this response never commits anything.
  */
-export interface PullReply extends Head {
-  readonly type: 'pullReply';
-  /** The `after` position of the `Pull` request that this reply answers. */
-  readonly asked: Position;
-  readonly prev: Position;
+export interface PullResponse extends MessageHeader {
+  readonly type: 'pullResponse';
+  /** The `after` position of the `PullRequest` request that this response answers. */
+  readonly after: LogPosition;
+  readonly prev: LogPosition;
   readonly entries: readonly Entry[];
 }

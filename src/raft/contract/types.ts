@@ -30,11 +30,13 @@ export type WriteSeq = number;
  */
 export type ReadSeq = number;
 
-/** A request id that the caller chooses. The Raft core returns it unchanged with the result, in `Output.settled`. */
-export type Ref = number;
+/**
+ * A request id that the caller chooses. The Raft core returns it unchanged with the result, in `RaftOutput.results`.
+ */
+export type RequestRef = number;
 
 /** Identifies one entry. Two logs that contain the same position are equal up to it (Log Matching). */
-export interface Position {
+export interface LogPosition {
   readonly index: LogIndex;
   readonly term: Term;
 }

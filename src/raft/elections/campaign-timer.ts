@@ -9,10 +9,11 @@
  *   startup         has just started, and is connected to a quorum      2 to 3 H, plus H for each voter before it
  *   disconnected    loses its connection to the leader                  up to H; 2 to 3 H if it still hears the leader
  *
- * The last two are early campaigns. An early campaign is never later than the timeout that it replaces, and that timeout
- * applies again if the campaign is cancelled. A pause of the process postpones a timeout, but not an early campaign.
+ * The last two are early campaigns. An early campaign is never later than the timeout that it replaces, and that
+ * timeout applies again if the campaign is cancelled. A pause of the process postpones a timeout, but not an early
+ * campaign.
  */
-import type { Campaign, Core, EarlyCampaign, ElectionTimeout } from '../state/core.ts';
+import type { Campaign, RaftState, EarlyCampaign, ElectionTimeout } from '../state/raft-state.ts';
 import { isQuorum, votersOf } from '../members/quorum.ts';
 import type { MemberId, Millis } from '../contract/types.ts';
 
@@ -24,27 +25,27 @@ import type { MemberId, Millis } from '../contract/types.ts';
 export const EARLY_CAMPAIGN_HEARTBEATS = 2;
 
 /** Starts the election timer of a node that has just started. The only voter of a cluster does not wait for it. */
-export function startElectionTimer(core: Core, now: Millis): void {
-  const timeoutMs = drawTimeoutMs(core, now);
+export function startElectionTimer(core: RaftState, now: Millis): void {
+  const timeoutMs = randomElectionTimeoutMs(core, now);
   const voters = votersOf(core.log.membership);
   const isOnlyVoter = voters.length === 1 && voters[0] === core.id;
   core.campaign = { reason: 'firstTimeout', at: isOnlyVoter ? now : now + timeoutMs, connected: new Set() };
 }
 
 /** Replaces the next campaign with a new election timeout, which is extended by `extraMs`. */
-export function restartElectionTimer(core: Core, now: Millis, extraMs: Millis = 0): void {
-  core.campaign = { reason: 'timeout', at: now + drawTimeoutMs(core, now) + extraMs };
+export function restartElectionTimer(core: RaftState, now: Millis, extraMs: Millis = 0): void {
+  core.campaign = { reason: 'timeout', at: now + randomElectionTimeoutMs(core, now) + extraMs };
 }
 
 /** Restarts the election timer as if one more election timeout had passed, so that another node can win first. */
-export function yieldCampaign(core: Core, now: Millis): void {
-  const from = now + core.options.electionTimeoutMaxMs;
-  core.campaign = { reason: 'yielded', at: from + drawTimeoutMs(core, from) };
+export function yieldCampaign(core: RaftState, now: Millis): void {
+  const from = now + core.options.maxElectionTimeoutMs;
+  core.campaign = { reason: 'yielded', at: from + randomElectionTimeoutMs(core, from) };
 }
 
 /** Postpones the election timeout to `until`, unless it is later anyway. */
-export function postponeTimeout(core: Core, until: Millis): void {
-  const timeout = timeoutOf(core.campaign);
+export function postponeTimeout(core: RaftState, until: Millis): void {
+  const timeout = electionTimeoutOf(core.campaign);
   timeout.at = Math.max(timeout.at, until);
 }
 
@@ -53,33 +54,33 @@ export function postponeTimeout(core: Core, until: Millis): void {
  * one more interval keeps two followers from starting at the same time.
  */
 export function campaignEarly(
-  core: Core,
+  core: RaftState,
   reason: EarlyCampaign['reason'],
   heartbeats: number,
   now: Millis,
 ): void {
   const { heartbeatMs } = core.options;
-  const timeout = timeoutOf(core.campaign);
-  const at = Math.min(timeout.at, now + heartbeats * heartbeatMs + draw(core, heartbeatMs));
+  const timeout = electionTimeoutOf(core.campaign);
+  const at = Math.min(timeout.at, now + heartbeats * heartbeatMs + randomDelayMs(core, heartbeatMs));
   core.campaign = { reason, at, timeout };
 }
 
 /** Postpones an early campaign, if one is scheduled, so that it does not disturb the campaign of another node. */
-export function postponeEarlyCampaign(core: Core, now: Millis): void {
+export function postponeEarlyCampaign(core: RaftState, now: Millis): void {
   if ('timeout' in core.campaign) campaignEarly(core, core.campaign.reason, EARLY_CAMPAIGN_HEARTBEATS, now);
 }
 
-export function cancelEarlyCampaign(core: Core): void {
-  core.campaign = timeoutOf(core.campaign);
+export function cancelEarlyCampaign(core: RaftState): void {
+  core.campaign = electionTimeoutOf(core.campaign);
 }
 
 /**
  * Records a peer that connected after startup, and schedules an early campaign once a quorum is connected. The voters'
- * campaigns are one heartbeat interval apart, so that they do not split the votes. Does nothing once this node has heard
- * from a leader, voted or campaigned.
+ * campaigns are one heartbeat interval apart, so that they do not split the votes. Does nothing once this node has
+ * heard from a leader, voted or campaigned.
  */
-export function noteStartupPeer(core: Core, peer: MemberId, now: Millis): void {
-  const timeout = timeoutOf(core.campaign);
+export function recordStartupPeer(core: RaftState, peer: MemberId, now: Millis): void {
+  const timeout = electionTimeoutOf(core.campaign);
   if (timeout.reason !== 'firstTimeout') return;
   const { membership } = core.log;
   timeout.connected.add(peer);
@@ -93,9 +94,9 @@ export function noteStartupPeer(core: Core, peer: MemberId, now: Millis): void {
  * startup leaves the election timeout as it is: if the peers are not ready to vote yet, the regular campaign should
  * still happen on time.
  */
-export function takeCampaign(core: Core, now: Millis): Campaign['reason'] {
+export function takeDueCampaign(core: RaftState, now: Millis): Campaign['reason'] {
   const { reason } = core.campaign;
-  const { at } = timeoutOf(core.campaign);
+  const { at } = electionTimeoutOf(core.campaign);
   if (reason === 'startup' && now < at) {
     core.campaign = { reason: 'timeout', at };
     return reason;
@@ -104,35 +105,36 @@ export function takeCampaign(core: Core, now: Millis): Campaign['reason'] {
   return reason === 'startup' ? 'firstTimeout' : reason;
 }
 
-function timeoutOf(campaign: Campaign): ElectionTimeout {
+function electionTimeoutOf(campaign: Campaign): ElectionTimeout {
   return 'timeout' in campaign ? campaign.timeout : campaign;
 }
 
 /**
  * Returns a random election timeout, so that followers do not time out together (Raft §5.2):
  *
- *   a leader is known      [min, max), multiplied by up to 3 if heartbeats were often delayed recently (silences.ts)
- *   no leader is known     [min + 2 P, max + 4 P), where P is the extra time that a slow disk needs per sync (pace.ts)
+ *   a leader is known      [min, max), times up to 3 after frequent gaps between heartbeats (heartbeat-gaps.ts)
+ *   no leader is known     [min + 2 P, max + 4 P), where P is the extra time per sync of a slow disk (disk-latency.ts)
  *
  * The minimum grows by 2 P, because a voter may have to finish another write before it can write its vote. The timeout
- * does not end within the grace period after a pause (pause.ts).
+ * does not end within the grace period after a pause (process-pause.ts).
  */
-function drawTimeoutMs(core: Core, now: Millis): Millis {
-  const [minMs, maxMs] = core.leader === null ? timeoutsInElection(core, now) : timeoutsOfFollower(core, now);
-  return Math.max(minMs + draw(core, maxMs - minMs), core.graceUntil - now);
+function randomElectionTimeoutMs(core: RaftState, now: Millis): Millis {
+  const [minMs, maxMs] =
+    core.leader === null ? leaderlessTimeoutRange(core, now) : followerTimeoutRange(core, now);
+  return Math.max(minMs + randomDelayMs(core, maxMs - minMs), core.graceUntil - now);
 }
 
-function timeoutsInElection({ options, pace }: Core, now: Millis): readonly [Millis, Millis] {
-  const slownessMs = pace.slownessMs(now);
-  return [options.electionTimeoutMinMs + 2 * slownessMs, options.electionTimeoutMaxMs + 4 * slownessMs];
+function leaderlessTimeoutRange({ options, diskLatency }: RaftState, now: Millis): readonly [Millis, Millis] {
+  const excessMs = diskLatency.excessLatencyMs(now);
+  return [options.minElectionTimeoutMs + 2 * excessMs, options.maxElectionTimeoutMs + 4 * excessMs];
 }
 
-function timeoutsOfFollower({ options, silences }: Core, now: Millis): readonly [Millis, Millis] {
-  const patience = silences.patience(now);
-  return [options.electionTimeoutMinMs * patience, options.electionTimeoutMaxMs * patience];
+function followerTimeoutRange({ options, heartbeatGaps }: RaftState, now: Millis): readonly [Millis, Millis] {
+  const multiplier = heartbeatGaps.timeoutMultiplier(now);
+  return [options.minElectionTimeoutMs * multiplier, options.maxElectionTimeoutMs * multiplier];
 }
 
 /** Returns a uniformly distributed whole number of milliseconds in [0, span). */
-function draw(core: Core, span: Millis): Millis {
+function randomDelayMs(core: RaftState, span: Millis): Millis {
   return Math.floor((core.options.random() / 2 ** 32) * span);
 }

@@ -1,12 +1,12 @@
-import type { CatchUp, Core, PreCandidate } from '../state/core.ts';
+import type { CatchUpState, RaftState, PreCandidate } from '../state/raft-state.ts';
 import { entryBytes } from '../log/entry-tail.ts';
 import type { Entry } from '../contract/entry.ts';
-import type { PullReply } from '../contract/message.ts';
-import { tally } from '../members/quorum.ts';
+import type { PullResponse } from '../contract/message.ts';
+import { tallyVotes } from '../members/quorum.ts';
 import { storeEntries } from '../state/store-entries.ts';
 import { restartElectionTimer } from './campaign-timer.ts';
-import { becomeFollower, becomePreCandidate } from './transitions.ts';
-import type { MemberId, Millis, Position } from '../contract/types.ts';
+import { becomeFollower, becomePreCandidate } from './role-transitions.ts';
+import type { MemberId, Millis, LogPosition } from '../contract/types.ts';
 
 /**
  * Lets a node fetch missing entries from a voter, so that the node can win an election (constrained election;
@@ -38,115 +38,116 @@ import type { MemberId, Millis, Position } from '../contract/types.ts';
  *    The argument also holds if the leader commits e only after the fetch, by counting A's earlier acknowledgement.
  * 3. A may remove entries that it acknowledged to the current leader but that could not be committed yet, because they
  *    precede the leader's no-op. That leader would still count A's acknowledgement. So whenever A removes entries, it
- *    starts a new term in the same write. A's next reply to that leader makes the leader step down.
- * 4. A's log only becomes more up to date (Raft §5.4.1), so A's earlier votes remain valid. transition-laws.ts checks
- *    this invariant.
+ *    starts a new term in the same write. A's next response to that leader makes the leader step down.
+ * 4. A's log only becomes more up to date (Raft §5.4.1), so A's earlier votes remain valid. transition-invariants.ts
+ *    checks this invariant.
  *
- * A starts fetching no earlier than its second pre-vote round without a leader (`ROUNDS_ALONE_MIN`), and only if a
+ * A starts fetching no earlier than its second pre-vote round without a leader (`MIN_LEADERLESS_ROUNDS`), and only if a
  * newer log would win it a quorum. A has one pull request in flight at a time, and starts over in the next round if a
- * request is lost. A reply is at most as large as an append.
+ * request is lost. A response is at most as large as an append.
  *
  * If a voter has compacted the entries that A lacks, A asks the next voter. If all voters have compacted them, A gives
  * up, because only leaders offer snapshots. The cluster then has no leader until another connection recovers.
  */
-const ROUNDS_ALONE_MIN = 2;
+const MIN_LEADERLESS_ROUNDS = 2;
 
 /**
  * Starts to fetch missing entries from a voter if they would let this node win the election. Returns true while entries
  * are being fetched; the caller must then not treat the pre-vote as lost.
  */
-export function catchUpIfAlone(core: Core, role: PreCandidate): boolean {
+export function tryCatchUp(core: RaftState, role: PreCandidate): boolean {
   if (role.catchUp !== null) return true;
-  if (core.roundsAlone < ROUNDS_ALONE_MIN || !wouldWin(core, role)) return false;
-  const [from, goal] = furthest(role.ahead) ?? [];
+  if (core.leaderlessRounds < MIN_LEADERLESS_ROUNDS || !wouldWinAfterCatchUp(core, role)) return false;
+  const [from, goal] = mostUpToDateVoter(role.ahead) ?? [];
   if (from === undefined || goal === undefined) return false;
   core.options.explain?.(
     { about: 'election', term: core.term, peer: from },
     'asks the peer for entries: this node alone reaches a majority, and its log is too old to win',
   );
-  ask(core, { from, goal, asked: core.log.last, pulled: [] });
+  sendPull(core, { from, goal, after: core.log.last, pulled: [] });
   return true;
 }
 
-function wouldWin(core: Core, role: PreCandidate): boolean {
+function wouldWinAfterCatchUp(core: RaftState, role: PreCandidate): boolean {
   const votes = new Map(role.votes);
   for (const id of role.ahead.keys()) votes.set(id, true);
-  return tally(core.log.membership, votes) === 'won';
+  return tallyVotes(core.log.membership, votes) === 'won';
 }
 
-function furthest(ahead: PreCandidate['ahead']): readonly [MemberId, Position] | null {
-  let best: readonly [MemberId, Position] | null = null;
+function mostUpToDateVoter(ahead: PreCandidate['ahead']): readonly [MemberId, LogPosition] | null {
+  let best: readonly [MemberId, LogPosition] | null = null;
   for (const [id, end] of ahead) {
-    if (end !== null && (best === null || isBeyond(end, best[1]))) best = [id, end];
+    if (end !== null && (best === null || isMoreUpToDate(end, best[1]))) best = [id, end];
   }
   return best;
 }
 
-function isBeyond(left: Position, right: Position): boolean {
+function isMoreUpToDate(left: LogPosition, right: LogPosition): boolean {
   return left.term === right.term ? left.index > right.index : left.term > right.term;
 }
 
-export function onPullReply(core: Core, message: PullReply, now: Millis): void {
+export function onPullResponse(core: RaftState, message: PullResponse, now: Millis): void {
   const catchUp = core.role.kind === 'preCandidate' ? core.role.catchUp : null;
-  if (catchUp === null || message.from !== catchUp.from || !isSame(message.asked, catchUp.asked)) return;
+  if (catchUp === null || message.from !== catchUp.from || !isSamePosition(message.after, catchUp.after))
+    return;
   const { prev, entries } = message;
-  if (entries.length === 0 && prev.index === 0) return askAnother(core, message.from);
-  if (!isSame(prev, catchUp.asked) && core.log.termAt(prev.index) !== prev.term) {
+  if (entries.length === 0 && prev.index === 0) return pullFromAnotherVoter(core, message.from);
+  if (!isSamePosition(prev, catchUp.after) && core.log.termAt(prev.index) !== prev.term) {
     // This node's log differs from the voter's log at `prev`. Ask again from the last earlier position at which the
     // logs can match.
-    const asked = core.log.lastWithTermAtMost(prev.index, prev.term);
-    return asked === null ? giveUp(core) : ask(core, { ...catchUp, asked, pulled: [] });
+    const after = core.log.lastWithTermAtMost(prev.index, prev.term);
+    return after === null ? abortCatchUp(core) : sendPull(core, { ...catchUp, after, pulled: [] });
   }
   const last = entries[entries.length - 1];
-  if (last === undefined) return giveUp(core);
+  if (last === undefined) return abortCatchUp(core);
   restartElectionTimer(core, now);
-  const pulled = isSame(prev, catchUp.asked) ? [...catchUp.pulled, ...entries] : entries;
-  if (core.log.isAtLeast(last)) return keepForLater(core, { ...catchUp, asked: last, pulled });
-  adopt(core, pulled, now);
+  const pulled = isSamePosition(prev, catchUp.after) ? [...catchUp.pulled, ...entries] : entries;
+  if (core.log.isAtLeast(last)) return bufferAndPullMore(core, { ...catchUp, after: last, pulled });
+  storePulledEntries(core, pulled, now);
   if (core.log.isAtLeast(catchUp.goal)) becomePreCandidate(core, now);
-  else ask(core, { ...catchUp, asked: core.log.last, pulled: [] });
+  else sendPull(core, { ...catchUp, after: core.log.last, pulled: [] });
 }
 
 /**
  * Buffers the entries fetched from a voter so far, and requests more. The entries cannot be stored yet, because they
- * would not make this node's log more up to date. Gives up if the buffer exceeds `uncommittedBytesMax`, which is the
+ * would not make this node's log more up to date. Gives up if the buffer exceeds `maxUncommittedBytes`, which is the
  * limit for a leader's uncommitted entries.
  */
-function keepForLater(core: Core, catchUp: CatchUp): void {
+function bufferAndPullMore(core: RaftState, catchUp: CatchUpState): void {
   let bytes = 0;
   for (const entry of catchUp.pulled) bytes += entryBytes(entry);
-  if (bytes > core.options.uncommittedBytesMax) return giveUp(core);
-  ask(core, catchUp);
+  if (bytes > core.options.maxUncommittedBytes) return abortCatchUp(core);
+  sendPull(core, catchUp);
 }
 
-function adopt(core: Core, entries: readonly Entry[], now: Millis): void {
-  const cuts = entries.some(({ index, term }) => (core.log.termAt(index) ?? term) !== term);
-  if (cuts) {
+function storePulledEntries(core: RaftState, entries: readonly Entry[], now: Millis): void {
+  const truncates = entries.some(({ index, term }) => (core.log.termAt(index) ?? term) !== term);
+  if (truncates) {
     becomeFollower(core, core.term + 1, null, now);
-    becomePreCandidate(core, now).asked = true;
+    becomePreCandidate(core, now).hasSentRequests = true;
   }
   storeEntries(core, entries);
 }
 
-function ask(core: Core, catchUp: CatchUp): void {
+function sendPull(core: RaftState, catchUp: CatchUpState): void {
   if (core.role.kind !== 'preCandidate') return;
   core.role.catchUp = catchUp;
-  core.outbox.push({ type: 'pull', from: core.id, to: catchUp.from, term: core.term, after: catchUp.asked });
+  core.outbox.push({ type: 'pull', from: core.id, to: catchUp.from, term: core.term, after: catchUp.after });
 }
 
-/** Asks another voter for the missing entries. `than` is the previous voter, which has compacted those entries. */
-function askAnother(core: Core, than: MemberId): void {
+/** Asks another voter for the missing entries. `previous` is the previous voter, which has compacted those entries. */
+function pullFromAnotherVoter(core: RaftState, previous: MemberId): void {
   if (core.role.kind !== 'preCandidate') return;
-  core.role.ahead.set(than, null);
+  core.role.ahead.set(previous, null);
   core.role.catchUp = null;
-  catchUpIfAlone(core, core.role);
+  tryCatchUp(core, core.role);
 }
 
 /** Stops fetching entries, for example because the voter has no more. The next pre-vote round starts over. */
-function giveUp(core: Core): void {
+function abortCatchUp(core: RaftState): void {
   if (core.role.kind === 'preCandidate') core.role.catchUp = null;
 }
 
-function isSame(left: Position, right: Position): boolean {
+function isSamePosition(left: LogPosition, right: LogPosition): boolean {
   return left.index === right.index && left.term === right.term;
 }

@@ -1,15 +1,15 @@
 import {
   postponeEarlyCampaign,
   restartElectionTimer,
-  takeCampaign,
+  takeDueCampaign,
   yieldCampaign,
 } from './campaign-timer.ts';
-import { catchUpIfAlone } from './catch-up.ts';
-import type { Campaign, Candidate, Core } from '../state/core.ts';
-import type { PreVote, PreVoteReply, TimeoutNow, Vote, VoteReply } from '../contract/message.ts';
-import { isVoter, tally, votersOf } from '../members/quorum.ts';
-import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './transitions.ts';
-import type { MemberId, Millis, Position } from '../contract/types.ts';
+import { tryCatchUp } from './catch-up.ts';
+import type { Campaign, Candidate, RaftState } from '../state/raft-state.ts';
+import type { PreVote, PreVoteResponse, TimeoutNow, Vote, VoteResponse } from '../contract/message.ts';
+import { isVoter, tallyVotes, votersOf } from '../members/quorum.ts';
+import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './role-transitions.ts';
+import type { MemberId, Millis, LogPosition } from '../contract/types.ts';
 
 /**
  * How long a follower keeps supporting a leader whose messages all arrive late, in election timeouts. Messages arrive
@@ -19,22 +19,22 @@ import type { MemberId, Millis, Position } from '../contract/types.ts';
 const LATE_ELECTION_TIMEOUTS = 3;
 
 /** Starts a pre-vote if a campaign is due (campaign-timer.ts). Called on each `wake` unless this node leads. */
-export function onElectionTimer(core: Core, now: Millis): void {
+export function onElectionTimer(core: RaftState, now: Millis): void {
   if (now < core.campaign.at) return;
-  if (core.role.kind === 'candidate') learnFromSilence(core, core.role, now);
-  const reason = takeCampaign(core, now);
+  if (core.role.kind === 'candidate') observeUnansweredVotes(core, core.role, now);
+  const reason = takeDueCampaign(core, now);
   const { explain } = core.options;
   const { term, leader: peer } = core;
-  const obstacle = obstacleToCampaign(core, now) ?? unwrittenVote(core);
+  const obstacle = reasonNotToCampaign(core, now) ?? reasonToAwaitVoteWrite(core);
   if (obstacle !== null) return explain?.({ about: 'election', term, peer }, `no election: ${obstacle}`);
   explain?.({ about: 'election', term, peer }, `pre-vote begins: ${describeReason(core, reason, now)}`);
-  if (reason !== 'startup') core.roundsAlone += 1;
+  if (reason !== 'startup') core.leaderlessRounds += 1;
   becomePreCandidate(core, now);
   countPreVotes(core, now);
 }
 
-function describeReason(core: Core, reason: Campaign['reason'], now: Millis): string {
-  const silentMs = now - core.leaderHeardAt;
+function describeReason(core: RaftState, reason: Campaign['reason'], now: Millis): string {
+  const silentMs = now - core.leaderContactAt;
   switch (reason) {
     case 'startup':
       return 'a majority is connected, and no leader was heard since the start';
@@ -45,7 +45,7 @@ function describeReason(core: Core, reason: Campaign['reason'], now: Millis): st
     case 'firstTimeout':
     case 'timeout':
       return core.leader === null
-        ? `there is no leader, attempt ${core.roundsAlone + 1}`
+        ? `there is no leader, attempt ${core.leaderlessRounds + 1}`
         : `the leader was last heard ${silentMs} ms ago`;
   }
 }
@@ -57,13 +57,13 @@ function describeReason(core: Core, reason: Campaign['reason'], now: Millis): st
  *   committed yet still qualifies, because it may be the only node with an up-to-date log.
  * - The node's disk must not be stuck. A candidate that cannot store its vote can never win.
  */
-function obstacleToCampaign(core: Core, now: Millis): string | null {
+function reasonNotToCampaign(core: RaftState, now: Millis): string | null {
   const voter =
     isVoter(core.log.membership, core.id) ||
     isVoter(core.log.membershipAt(core.committed).membership, core.id);
   if (!voter) return 'this node is not a voter';
   const oldest = core.writes.oldestIssuedAt;
-  if (oldest === null || now - oldest < core.options.electionTimeoutMaxMs) return null;
+  if (oldest === null || now - oldest < core.options.maxElectionTimeoutMs) return null;
   return `the disk has not finished a write for ${now - oldest} ms`;
 }
 
@@ -71,60 +71,60 @@ function obstacleToCampaign(core: Core, now: Millis): string | null {
  * Returns a reason to postpone an election while this node's latest vote is still being written to disk; otherwise
  * null. The vote may be for this node or for another candidate. The election timer restarts once the vote is durable.
  */
-function unwrittenVote(core: Core): string | null {
-  const isUnderWay = core.leader === null && core.votedFor !== null && !voteIsDurable(core, core.votedFor);
+function reasonToAwaitVoteWrite(core: RaftState): string | null {
+  const isUnderWay = core.leader === null && core.votedFor !== null && !isVoteDurable(core, core.votedFor);
   return isUnderWay ? 'the vote of this node is not on disk yet' : null;
 }
 
 /**
  * Lengthens future election timeouts if peers that granted the pre-vote did not answer the vote request in time. Their
- * disks are presumably slower than this node's disk (pace.ts).
+ * disks are presumably slower than this node's disk (disk-latency.ts).
  */
-function learnFromSilence(core: Core, role: Candidate, now: Millis): void {
-  const silent = role.asked && role.preVoters.some((id) => !role.votes.has(id));
-  if (silent) core.pace.observe(now - role.voteDurableAt, now);
+function observeUnansweredVotes(core: RaftState, role: Candidate, now: Millis): void {
+  const silent = role.hasSentRequests && role.preVoters.some((id) => !role.votes.has(id));
+  if (silent) core.diskLatency.observe(now - role.voteDurableAt, now);
 }
 
 /**
- * Returns why this node must refuse to help `asker` replace the current leader, or null if it may help. A leader always
- * refuses. A follower refuses if it has heard from its leader within the minimum election timeout (thesis §4.2.3),
- * except in three cases:
+ * Returns why this node must refuse to help `candidate` replace the current leader, or null if it may help. A leader
+ * always refuses. A follower refuses if it has heard from its leader within the minimum election timeout (thesis
+ * §4.2.3), except in three cases:
  *
- * - `asker` is the leader itself, which therefore no longer leads.
+ * - `candidate` is the leader itself, which therefore no longer leads.
  * - The connection to the leader is closed, so the leader is probably down.
  * - The leader's messages have been arriving late for several election timeouts, so they may be stale.
  */
-export function reasonToKeepLeader(core: Core, asker: MemberId, now: Millis): string | null {
+export function reasonToKeepLeader(core: RaftState, candidate: MemberId, now: Millis): string | null {
   if (core.role.kind === 'leader') return 'this node leads';
-  if (core.leader === null || core.leader === asker || core.linksDown.has(core.leader)) return null;
+  if (core.leader === null || core.leader === candidate || core.linksDown.has(core.leader)) return null;
   if (now < core.graceUntil) return 'this process was held up, and has messages of the leader to read';
-  const { electionTimeoutMinMs, electionTimeoutMaxMs } = core.options;
+  const { minElectionTimeoutMs, maxElectionTimeoutMs } = core.options;
   const isLate =
     core.role.kind === 'follower' &&
-    now - core.role.inTime.heardAt >= LATE_ELECTION_TIMEOUTS * electionTimeoutMaxMs;
-  const silentMs = now - core.leaderHeardAt;
-  if (isLate || silentMs >= electionTimeoutMinMs * core.silences.patience(now)) return null;
+    now - core.role.lastOnTime.receivedAt >= LATE_ELECTION_TIMEOUTS * maxElectionTimeoutMs;
+  const silentMs = now - core.leaderContactAt;
+  if (isLate || silentMs >= minElectionTimeoutMs * core.heartbeatGaps.timeoutMultiplier(now)) return null;
   return `the leader was heard ${silentMs} ms ago`;
 }
 
 /**
  * Answers a pre-vote request, without changing this node's term or vote. If this node grants the request, it postpones
- * any early election that it has scheduled, and may abandon its own pre-vote round (see `givesWay`).
+ * any early election that it has scheduled, and may abandon its own pre-vote round (see `shouldYieldTo`).
  */
-export function onPreVote(core: Core, message: PreVote, now: Millis): void {
+export function onPreVote(core: RaftState, message: PreVote, now: Millis): void {
   const { term, from: peer } = message;
-  const hindrance =
+  const leaderReason =
     term > core.term ? reasonToKeepLeader(core, peer, now) : `this node is in term ${core.term} already`;
-  const mayHelp = hindrance === null;
-  const refusal = hindrance ?? olderLog(core, message.last);
-  const granted = refusal === null;
+  const mayHelp = leaderReason === null;
+  const rejection = leaderReason ?? checkCandidateLog(core, message.last);
+  const granted = rejection === null;
   core.options.explain?.(
     { about: 'election', term, peer },
-    granted ? 'pre-vote granted' : `pre-vote refused: ${refusal}`,
+    granted ? 'pre-vote granted' : `pre-vote refused: ${rejection}`,
   );
   if (granted) postponeEarlyCampaign(core, now);
   core.outbox.push({
-    type: 'preVoteReply',
+    type: 'preVoteResponse',
     from: core.id,
     to: message.from,
     term: granted ? message.term : core.term,
@@ -133,38 +133,40 @@ export function onPreVote(core: Core, message: PreVote, now: Millis): void {
   });
   // If this node is a pre-candidate too and has the newer log, the sender would grant it a pre-vote. Ask the sender now
   // instead of in the next round, because the sender may have missed this round's first request.
-  if (mayHelp && !granted && core.role.kind === 'preCandidate') askForPreVote(core, message.from);
-  if (!granted || !givesWay(core, peer)) return;
+  if (mayHelp && !granted && core.role.kind === 'preCandidate') requestPreVote(core, message.from);
+  if (!granted || !shouldYieldTo(core, peer)) return;
   core.options.explain?.({ about: 'election', term, peer }, 'pre-vote withdrawn: the peer goes first');
   becomeFollower(core, core.term, null, now);
-  core.gaveWayIn = core.term;
+  core.yieldedInTerm = core.term;
   // Wait one extra election timeout. The other candidate needs one round trip for its pre-vote and another for the
   // votes, which together may take longer than a normal timeout.
   yieldCampaign(core, now);
 }
 
 /**
- * Whether this node abandons its own pre-vote round in favour of `asker`. If two nodes start pre-votes within one round
- * trip, both can win them and then split the real vote, term after term. So the node with the higher id yields. It
- * yields only once per term, because an `asker` that cannot reach a quorum would otherwise block elections forever.
+ * Whether this node abandons its own pre-vote round in favour of `candidate`. If two nodes start pre-votes within one
+ * round trip, both can win them and then split the real vote, term after term. So the node with the higher id yields.
+ * It yields only once per term, because an `candidate` that cannot reach a quorum would otherwise block elections
+ * forever.
  */
-function givesWay({ role, term, gaveWayIn, id }: Core, asker: MemberId): boolean {
-  return role.kind === 'preCandidate' && role.catchUp === null && gaveWayIn !== term && asker < id;
+function shouldYieldTo({ role, term, yieldedInTerm, id }: RaftState, candidate: MemberId): boolean {
+  return role.kind === 'preCandidate' && role.catchUp === null && yieldedInTerm !== term && candidate < id;
 }
 
-export function onPreVoteReply(core: Core, message: PreVoteReply, now: Millis): void {
+export function onPreVoteResponse(core: RaftState, message: PreVoteResponse, now: Millis): void {
   if (core.role.kind !== 'preCandidate') return;
-  // A grant carries the proposed term, and a refusal the sender's own term. Ignore replies to a round for another term.
+  // A grant carries the proposed term, and a rejection the sender's own term. Ignore responses to a round for another
+  // term.
   if (message.granted !== (message.term === core.term + 1)) return;
-  if (message.ahead !== null && core.log.isAtLeast(message.ahead)) return; // Stale refusal: we have caught up.
-  explainReply(core, message, 'pre-vote');
+  if (message.ahead !== null && core.log.isAtLeast(message.ahead)) return; // Stale rejection: we have caught up.
+  explainResponse(core, message, 'pre-vote');
   core.role.votes.set(message.from, message.granted);
   if (message.ahead !== null) core.role.ahead.set(message.from, message.ahead);
   countPreVotes(core, now);
 }
 
 /** Returns a reason to refuse a candidate whose log is older than this node's, otherwise null (Raft §5.4.1). */
-function olderLog({ log }: Core, theirs: Position): string | null {
+function checkCandidateLog({ log }: RaftState, theirs: LogPosition): string | null {
   if (log.isUpToDate(theirs)) return null;
   const { index, term } = log.last;
   return `its log ends at entry ${theirs.index} of term ${theirs.term}, this node's at entry ${index} of term ${term}`;
@@ -172,20 +174,21 @@ function olderLog({ log }: Core, theirs: Position): string | null {
 
 /**
  * Answers a vote request. Grants at most one vote per term, to the first candidate whose log is at least as up to date
- * as this node's log (Raft §5.2, §5.4.1): its last entry has a higher term, or the same term and at least the same index.
- * dispatch.ts has already adopted the request's term. `sendElectionMessages` sends the grant once the vote is durable.
+ * as this node's log (Raft §5.2, §5.4.1): its last entry has a higher term, or the same term and at least the same
+ * index. dispatch.ts has already adopted the request's term. `sendElectionMessages` sends the grant once the vote is
+ * durable.
  */
-export function onVote(core: Core, message: Vote, now: Millis): void {
+export function onVote(core: RaftState, message: Vote, now: Millis): void {
   const { role } = core;
   const { term, from: peer } = message;
-  if (message.reason === 'transfer') core.handoverTerm = term;
+  if (message.reason === 'transfer') core.transferTerm = term;
   // Compare the logs for a repeated request too: this node's log may have grown since it first granted the vote.
-  const refusal = voteGivenAway(core, peer) ?? olderLog(core, message.last);
+  const rejection = checkVoteAvailable(core, peer) ?? checkCandidateLog(core, message.last);
   core.options.explain?.(
     { about: 'election', term, peer },
-    refusal === null ? 'vote granted' : `vote refused: ${refusal}`,
+    rejection === null ? 'vote granted' : `vote refused: ${rejection}`,
   );
-  if (refusal !== null) return refuseVote(core, peer);
+  if (rejection !== null) return rejectVote(core, peer);
   const follower = role.kind === 'follower' ? role : becomeFollower(core, core.term, null, now);
   core.votedFor = message.from;
   follower.voteOwedTo = message.from;
@@ -193,28 +196,32 @@ export function onVote(core: Core, message: Vote, now: Millis): void {
 }
 
 /** Returns why this node's vote in this term is not available to `candidate`, or null if it is available. */
-function voteGivenAway({ role, votedFor, leader }: Core, candidate: MemberId): string | null {
+function checkVoteAvailable({ role, votedFor, leader }: RaftState, candidate: MemberId): string | null {
   if (role.kind === 'candidate') return 'this node is a candidate itself';
   if (role.kind === 'leader') return 'this node leads';
   if (votedFor === null) return leader === null ? null : 'this term has a leader';
   return votedFor === candidate ? null : 'this node has voted for another candidate';
 }
 
-function refuseVote(core: Core, to: MemberId): void {
-  core.outbox.push({ type: 'voteReply', from: core.id, to, term: core.term, granted: false });
+function rejectVote(core: RaftState, to: MemberId): void {
+  core.outbox.push({ type: 'voteResponse', from: core.id, to, term: core.term, granted: false });
 }
 
-export function onVoteReply(core: Core, message: VoteReply, now: Millis): void {
-  if (core.role.kind !== 'candidate' || !core.role.asked) return;
-  explainReply(core, message, 'vote');
+export function onVoteResponse(core: RaftState, message: VoteResponse, now: Millis): void {
+  if (core.role.kind !== 'candidate' || !core.role.hasSentRequests) return;
+  explainResponse(core, message, 'vote');
   core.role.votes.set(message.from, message.granted);
   countVotes(core, core.role, now);
 }
 
-function explainReply({ options, term }: Core, reply: PreVoteReply | VoteReply, kind: string): void {
+function explainResponse(
+  { options, term }: RaftState,
+  response: PreVoteResponse | VoteResponse,
+  kind: string,
+): void {
   options.explain?.(
-    { about: 'election', term, peer: reply.from },
-    `${kind} ${reply.granted ? 'granted' : 'refused'} by the peer`,
+    { about: 'election', term, peer: response.from },
+    `${kind} ${response.granted ? 'granted' : 'refused'} by the peer`,
   );
 }
 
@@ -222,10 +229,10 @@ function explainReply({ options, term }: Core, reply: PreVoteReply | VoteReply, 
  * Starts an election without a pre-vote, because the leader chose this node as its successor (thesis §3.10). Ignores
  * the message if it is not from the current leader, or if this node's log does not end at `message.last`.
  */
-export function onTimeoutNow(core: Core, message: TimeoutNow, now: Millis): void {
+export function onTimeoutNow(core: RaftState, message: TimeoutNow, now: Millis): void {
   const { index, term } = message.last;
   if (core.leader !== message.from || index !== core.log.lastIndex || term !== core.log.lastTerm) return;
-  const obstacle = obstacleToCampaign(core, now);
+  const obstacle = reasonNotToCampaign(core, now);
   if (obstacle === null) return void becomeCandidate(core, 'transfer', [], now);
   core.options.explain?.(
     { about: 'election', term: core.term, peer: message.from },
@@ -238,49 +245,49 @@ export function onTimeoutNow(core: Core, message: TimeoutNow, now: Millis): void
  * vote and restarts its election timer. A follower that voted for another node also restarts its timer, so that the
  * winner has time to send its first heartbeat.
  */
-export function onVoteDurable(core: Core, now: Millis): void {
+export function onVoteDurable(core: RaftState, now: Millis): void {
   const { role } = core;
-  if (role.kind === 'follower' && role.voteOwedTo !== null && voteIsDurable(core, role.voteOwedTo)) {
+  if (role.kind === 'follower' && role.voteOwedTo !== null && isVoteDurable(core, role.voteOwedTo)) {
     // The winner may have been heard and lost again while the vote was being written. Keep the early campaign then.
     if (core.campaign.reason !== 'disconnected') restartElectionTimer(core, now);
     return;
   }
-  if (role.kind !== 'candidate' || !voteIsDurable(core, core.id) || role.votes.has(core.id)) return;
+  if (role.kind !== 'candidate' || !isVoteDurable(core, core.id) || role.votes.has(core.id)) return;
   role.voteDurableAt = now;
   restartElectionTimer(core, now, role.preVoteMs);
   role.votes.set(core.id, true);
   countVotes(core, role, now);
 }
 
-function voteIsDurable(core: Core, candidate: MemberId): boolean {
+function isVoteDurable(core: RaftState, candidate: MemberId): boolean {
   const { durable } = core.writes;
   return durable.term === core.term && durable.votedFor === candidate;
 }
 
-function countPreVotes(core: Core, now: Millis): void {
+function countPreVotes(core: RaftState, now: Millis): void {
   if (core.role.kind !== 'preCandidate') return;
   const { votes } = core.role;
-  const verdict = tally(core.log.membership, votes);
-  if (verdict === 'won') becomeCandidate(core, 'election', grantersOf(core, votes), now);
-  else if (catchUpIfAlone(core, core.role)) return;
-  else if (verdict === 'lost') {
+  const result = tallyVotes(core.log.membership, votes);
+  if (result === 'won') becomeCandidate(core, 'election', grantingPeers(core, votes), now);
+  else if (tryCatchUp(core, core.role)) return;
+  else if (result === 'lost') {
     core.options.explain?.({ about: 'election', term: core.term }, 'pre-vote lost: too many voters refused');
     becomeFollower(core, core.term, null, now);
   }
 }
 
-function grantersOf(core: Core, votes: ReadonlyMap<MemberId, boolean>): readonly MemberId[] {
+function grantingPeers(core: RaftState, votes: ReadonlyMap<MemberId, boolean>): readonly MemberId[] {
   return [...votes].filter(([id, granted]) => granted && id !== core.id).map(([id]) => id);
 }
 
-function countVotes(core: Core, role: Candidate, now: Millis): void {
-  const verdict = tally(core.log.membership, role.votes);
-  if (verdict === 'pending') return;
+function countVotes(core: RaftState, role: Candidate, now: Millis): void {
+  const result = tallyVotes(core.log.membership, role.votes);
+  if (result === 'pending') return;
   core.options.explain?.(
     { about: 'election', term: core.term },
-    verdict === 'won' ? 'election won' : 'election lost: too many voters refused',
+    result === 'won' ? 'election won' : 'election lost: too many voters refused',
   );
-  if (verdict === 'won') becomeLeader(core, now);
+  if (result === 'won') becomeLeader(core, now);
   else becomeFollower(core, core.term, null, now);
 }
 
@@ -288,23 +295,23 @@ function countVotes(core: Core, role: Candidate, now: Millis): void {
  * Adds pending election messages to the outbox. Pre-vote requests are added at once. Vote requests and granted votes
  * are added only after this node's vote is durable.
  */
-export function sendElectionMessages(core: Core): void {
+export function sendElectionMessages(core: RaftState): void {
   switch (core.role.kind) {
     case 'preCandidate':
-      if (!core.role.asked) askForPreVotes(core);
-      core.role.asked = true;
+      if (!core.role.hasSentRequests) requestPreVotes(core);
+      core.role.hasSentRequests = true;
       return;
     case 'candidate':
       // Request votes only once this node's own vote is durable. Otherwise a crash could make the node forget its vote,
       // and it could lead this term twice.
-      if (core.role.asked || !voteIsDurable(core, core.id)) return;
-      core.role.asked = true;
-      return askForVotes(core, core.role);
+      if (core.role.hasSentRequests || !isVoteDurable(core, core.id)) return;
+      core.role.hasSentRequests = true;
+      return requestVotes(core, core.role);
     case 'follower':
       // Send the grant only once the vote is durable (thesis §3.8).
-      if (core.role.voteOwedTo === null || !voteIsDurable(core, core.role.voteOwedTo)) return;
+      if (core.role.voteOwedTo === null || !isVoteDurable(core, core.role.voteOwedTo)) return;
       core.outbox.push({
-        type: 'voteReply',
+        type: 'voteResponse',
         from: core.id,
         to: core.role.voteOwedTo,
         term: core.term,
@@ -317,15 +324,15 @@ export function sendElectionMessages(core: Core): void {
   }
 }
 
-function askForPreVotes(core: Core): void {
-  for (const to of votersOf(core.log.membership)) if (to !== core.id) askForPreVote(core, to);
+function requestPreVotes(core: RaftState): void {
+  for (const to of votersOf(core.log.membership)) if (to !== core.id) requestPreVote(core, to);
 }
 
-function askForPreVote(core: Core, to: MemberId): void {
+function requestPreVote(core: RaftState, to: MemberId): void {
   core.outbox.push({ type: 'preVote', from: core.id, to, term: core.term + 1, last: core.log.last });
 }
 
-function askForVotes(core: Core, role: Candidate): void {
+function requestVotes(core: RaftState, role: Candidate): void {
   for (const to of votersOf(core.log.membership)) {
     if (to === core.id) continue;
     core.outbox.push({

@@ -1,6 +1,6 @@
-import type { Core, Follower } from '../state/core.ts';
+import type { RaftState, Follower } from '../state/raft-state.ts';
 import { campaignEarly, EARLY_CAMPAIGN_HEARTBEATS, restartElectionTimer } from './campaign-timer.ts';
-import { becomeFollower } from './transitions.ts';
+import { becomeFollower } from './role-transitions.ts';
 import type { MemberId, Millis } from '../contract/types.ts';
 
 /**
@@ -8,18 +8,18 @@ import type { MemberId, Millis } from '../contract/types.ts';
  * §5.2). Returns the follower state, or null if another node is known to lead this term, which means that the sender is
  * faulty.
  */
-export function hearLeader(core: Core, leader: MemberId, now: Millis): Follower | null {
+export function recordLeaderContact(core: RaftState, leader: MemberId, now: Millis): Follower | null {
   if (core.leader !== null && core.leader !== leader) {
     core.malformed += 1;
     return null;
   }
   const follower = core.role.kind === 'follower' ? core.role : becomeFollower(core, core.term, leader, now);
   core.leader = leader;
-  if (core.leaderHeardIn === core.term) core.silences.ended(now - core.leaderHeardAt, now);
+  if (core.leaderContactTerm === core.term) core.heartbeatGaps.recordGap(now - core.leaderContactAt, now);
   else core.leaderSentAt = -Infinity;
-  core.leaderHeardAt = now;
-  core.leaderHeardIn = core.term;
-  core.roundsAlone = 0;
+  core.leaderContactAt = now;
+  core.leaderContactTerm = core.term;
+  core.leaderlessRounds = 0;
   restartElectionTimer(core, now);
   // If the connection to the leader is closed, schedule an early election after only a few missed heartbeats. Otherwise
   // the normal election timeout applies.

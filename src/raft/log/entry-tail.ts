@@ -10,7 +10,7 @@ export function entryBytes(entry: Entry): number {
 }
 
 /** The array is not shrunk until at least this many slots at its start are unused, to avoid frequent copying. */
-const HEAD_SLACK = 1024;
+const MIN_SLOTS_TO_SHRINK = 1024;
 
 /**
  * The newest log entries, cached in memory in a deque that starts at index `first`. Entries are evicted from the front
@@ -42,25 +42,28 @@ export class EntryTail {
 
   get(index: LogIndex): Entry {
     const entry = this.#entries[this.#head + index - this.#first];
-    invariant(entry !== undefined && index >= this.#first, 'the entry is in memory');
+    invariant(entry !== undefined && index >= this.#first, 'the requested log entry must be in the cache');
     return entry;
   }
 
   push(entry: Entry): void {
-    invariant(entry.index === this.end, 'entries in memory have no gap');
+    invariant(entry.index === this.end, 'a cached entry must follow the previous one without a gap');
     this.#entries.push(entry);
     this.#bytes += entryBytes(entry);
   }
 
-  /** Returns the entries from `from` to `to`, inclusive, up to a total of `bytesMax`, but at least one entry. */
-  slice(from: LogIndex, to: LogIndex, bytesMax: number): readonly Entry[] {
-    invariant(from >= this.#first && from <= to && to < this.end, 'the range is in memory');
+  /** Returns the entries from `from` to `to`, inclusive, up to a total of `maxBytes`, but at least one entry. */
+  slice(from: LogIndex, to: LogIndex, maxBytes: number): readonly Entry[] {
+    invariant(
+      from >= this.#first && from <= to && to < this.end,
+      'the requested range of the log must be in the cache',
+    );
     const slice: Entry[] = [];
     let bytes = 0;
     for (let index = from; index <= to; index += 1) {
       const entry = this.get(index);
       bytes += entryBytes(entry);
-      if (slice.length > 0 && bytes > bytesMax) break;
+      if (slice.length > 0 && bytes > maxBytes) break;
       slice.push(entry);
     }
     return slice;
@@ -69,21 +72,21 @@ export class EntryTail {
   truncateFrom(index: LogIndex): void {
     while (this.end > Math.max(index, this.#first)) {
       const entry = this.#entries.pop();
-      invariant(entry !== undefined, 'an entry is there to pop');
+      invariant(entry !== undefined, 'the entry cache must not be empty while it is truncated');
       this.#bytes -= entryBytes(entry);
     }
     if (index < this.#first) this.#first = index;
   }
 
-  /** Evicts the oldest entries until at most `bytesMax` bytes remain. Never evicts an entry after index `through`. */
-  evict(through: LogIndex, bytesMax: number): void {
-    while (this.#bytes > bytesMax && this.#first <= through && this.#first < this.end) {
+  /** Evicts the oldest entries until at most `maxBytes` bytes remain. Never evicts an entry after index `through`. */
+  evict(through: LogIndex, maxBytes: number): void {
+    while (this.#bytes > maxBytes && this.#first <= through && this.#first < this.end) {
       this.#bytes -= entryBytes(this.get(this.#first));
       this.#entries[this.#head] = undefined;
       this.#head += 1;
       this.#first += 1;
     }
-    if (this.#head < HEAD_SLACK || this.#head * 2 < this.#entries.length) return;
+    if (this.#head < MIN_SLOTS_TO_SHRINK || this.#head * 2 < this.#entries.length) return;
     this.#entries = this.#entries.slice(this.#head);
     this.#head = 0;
   }

@@ -5,10 +5,10 @@ import type { DurableState } from '../contract/io.ts';
 import type { Membership, MembershipAt } from '../contract/membership.ts';
 import { MembershipHistory } from './membership-history.ts';
 import { TermRuns } from './term-runs.ts';
-import type { LogIndex, Position, Term, TermRun } from '../contract/types.ts';
+import type { LogIndex, LogPosition, Term, TermRun } from '../contract/types.ts';
 
 /** Log changes that have not been handed to storage yet: truncate from `truncateFrom`, then append. */
-export interface Unwritten {
+export interface UnwrittenChanges {
   readonly truncateFrom: LogIndex | null;
   readonly append: readonly Entry[];
 }
@@ -32,7 +32,7 @@ export class RaftLog {
     this.#terms = new TermRuns(durable.base, durable.terms, durable.last.index);
     invariant(
       this.#terms.lastTerm === durable.last.term,
-      'the last entry in storage has the last term of the log',
+      'the term of the last stored entry must equal the last term of the log',
     );
     this.#memberships = new MembershipHistory(durable.memberships, durable.base.index);
     this.#tail = new EntryTail(durable.last.index + 1);
@@ -40,7 +40,7 @@ export class RaftLog {
   }
 
   /** The index and term of the last compacted entry. */
-  get base(): Position {
+  get base(): LogPosition {
     return this.#terms.base;
   }
 
@@ -56,7 +56,7 @@ export class RaftLog {
     return this.#terms.lastTerm;
   }
 
-  get last(): Position {
+  get last(): LogPosition {
     return { index: this.#terms.lastIndex, term: this.#terms.lastTerm };
   }
 
@@ -95,7 +95,7 @@ export class RaftLog {
   }
 
   termsThrough(index: LogIndex): readonly TermRun[] {
-    return this.#terms.newest(index);
+    return this.#terms.runsThrough(index);
   }
 
   termAt(index: LogIndex): Term | null {
@@ -108,9 +108,9 @@ export class RaftLog {
   }
 
   /** Returns the index and term of the entry at `index`, which must be in the log or be the last compacted entry. */
-  positionAt(index: LogIndex): Position {
+  positionAt(index: LogIndex): LogPosition {
     const term = this.#terms.termAt(index);
-    invariant(term !== null, 'the position is in the log');
+    invariant(term !== null, 'the requested index must be in the log');
     return { index, term };
   }
 
@@ -118,7 +118,7 @@ export class RaftLog {
    * Returns the last position with an index ≤ `index` and a term ≤ `term`. Returns null if that position would lie
    * before the last compacted entry.
    */
-  lastWithTermAtMost(index: LogIndex, term: Term): Position | null {
+  lastWithTermAtMost(index: LogIndex, term: Term): LogPosition | null {
     return this.#terms.lastWithTermAtMost(index, term);
   }
 
@@ -126,19 +126,19 @@ export class RaftLog {
    * Whether a log that ends at `other` is at least as up to date as this log. Compares the last terms first, and then
    * the last indexes (Raft §5.4.1).
    */
-  isUpToDate(other: Position): boolean {
+  isUpToDate(other: LogPosition): boolean {
     if (other.term !== this.lastTerm) return other.term > this.lastTerm;
     return other.index >= this.lastIndex;
   }
 
   /** Whether the end of this log is at least as new as `other`. */
-  isAtLeast(other: Position): boolean {
+  isAtLeast(other: LogPosition): boolean {
     if (other.term !== this.lastTerm) return other.term < this.lastTerm;
     return other.index <= this.lastIndex;
   }
 
   append(entry: Entry): void {
-    invariant(entry.index === this.lastIndex + 1, 'the log has no gap');
+    invariant(entry.index === this.lastIndex + 1, 'an appended entry must have the next log index');
     this.#terms.append(entry);
     this.#tail.push(entry);
     if (entry.kind === 'membership') this.#memberships.push(entry);
@@ -161,15 +161,15 @@ export class RaftLog {
   }
 
   /**
-   * Returns the entries from `from` to `to`, inclusive, up to a total of `bytesMax`, but at least one entry. The range
+   * Returns the entries from `from` to `to`, inclusive, up to a total of `maxBytes`, but at least one entry. The range
    * must be in memory.
    */
-  slice(from: LogIndex, to: LogIndex, bytesMax: number): readonly Entry[] {
-    return this.#tail.slice(from, to, bytesMax);
+  slice(from: LogIndex, to: LogIndex, maxBytes: number): readonly Entry[] {
+    return this.#tail.slice(from, to, maxBytes);
   }
 
-  evict(through: LogIndex, bytesMax: number): void {
-    if (this.#tail.bytes > bytesMax) this.#tail.evict(through, bytesMax);
+  evict(through: LogIndex, maxBytes: number): void {
+    if (this.#tail.bytes > maxBytes) this.#tail.evict(through, maxBytes);
   }
 
   hasUnwritten(): boolean {
@@ -177,7 +177,7 @@ export class RaftLog {
   }
 
   /** Returns the log changes that have not been handed to storage yet, and marks them as handed over. */
-  takeUnwritten(): Unwritten {
+  takeUnwritten(): UnwrittenChanges {
     const from = this.#written + 1;
     const append = from <= this.lastIndex ? this.#tail.slice(from, this.lastIndex, Infinity) : [];
     const truncateFrom = this.#truncateFrom;

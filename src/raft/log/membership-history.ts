@@ -17,7 +17,7 @@ export class MembershipHistory {
     const [first] = memberships;
     invariant(
       first !== undefined && first.index <= base,
-      'the history starts with the membership at the base',
+      'the first membership must take effect at or before the last compacted index',
     );
     this.#stack = [];
     this.#latest = first.membership;
@@ -52,8 +52,8 @@ export class MembershipHistory {
 
   push(next: MembershipAt): void {
     const top = this.#stack[this.#stack.length - 1];
-    invariant(top === undefined || next.index > top.index, 'memberships are in the order of the log');
-    invariant(next.membership.voters.length > 0, 'a membership has a voter');
+    invariant(top === undefined || next.index > top.index, 'memberships must be added in log order');
+    invariant(next.membership.voters.length > 0, 'a membership must have at least one voter');
     this.#stack.push(next);
     this.#latest = next.membership;
   }
@@ -63,7 +63,7 @@ export class MembershipHistory {
       this.#stack.pop();
     }
     const top = this.#stack[this.#stack.length - 1];
-    invariant(top !== undefined && top.index < index, 'the membership at the base is never removed');
+    invariant(top !== undefined && top.index < index, 'truncation must not remove the oldest membership');
     this.#latest = top.membership;
   }
 

@@ -1,16 +1,16 @@
 import { invariant } from '../contract/assert.ts';
-import { type Entry, runFrom } from '../contract/entry.ts';
-import type { LogIndex, Position, Term, TermRun } from '../contract/types.ts';
+import { type Entry, termRunFrom } from '../contract/entry.ts';
+import type { LogIndex, LogPosition, Term, TermRun } from '../contract/types.ts';
 
 /**
  * How many runs are kept beyond compaction, stored in a snapshot and shown to a peer. Two nodes cannot compare their
  * histories if one of them has seen more leaders than this since they parted.
  */
-export const TERMS_KEPT = 256;
+export const MAX_TERM_RUNS = 256;
 
 /**
  * The terms of all log entries, run-length encoded, so that looking up a term never needs the disk. The log begins at
- * the base, which is the last compacted entry. Runs before the base are kept only for `newest`.
+ * the base, which is the last compacted entry. Runs before the base are kept only for `runsThrough`.
  *
  *   index   0 1 2 3 4 5 6      runs  {from 0, term 0} {from 1, term 1} {from 4, term 3} {from 6, term 4}
  *   term    0 1 1 1 3 3 4
@@ -24,10 +24,13 @@ export class TermRuns {
   #lastIndex: LogIndex;
 
   /** `runs` are the term runs of the entries up to `lastIndex`. They must cover at least the entries after `base`. */
-  constructor(base: Position, runs: readonly TermRun[], lastIndex: LogIndex) {
+  constructor(base: LogPosition, runs: readonly TermRun[], lastIndex: LogIndex) {
     const [first] = runs;
-    invariant(first !== undefined || lastIndex === base.index, 'a log with entries has runs');
-    invariant(first === undefined || first.from <= base.index + 1, 'the first run reaches back to the base');
+    invariant(first !== undefined || lastIndex === base.index, 'a log with entries must have term runs');
+    invariant(
+      first === undefined || first.from <= base.index + 1,
+      'the first term run must start at or before the first entry',
+    );
     // If no run contains the base, add one. Merge it with `runs[0]` if both have the same term.
     this.#runs =
       first !== undefined && first.from <= base.index
@@ -35,17 +38,23 @@ export class TermRuns {
         : [{ from: base.index, term: base.term, id: 0 }, ...runs.slice(first?.term === base.term ? 1 : 0)];
     let previous = { from: -1, term: -1 };
     for (const run of this.#runs) {
-      invariant(run.from > previous.from && run.term > previous.term, 'term runs grow strictly');
+      invariant(
+        run.from > previous.from && run.term > previous.term,
+        'the indexes and terms of term runs must increase strictly',
+      );
       previous = run;
     }
-    invariant(previous.from <= lastIndex, 'the last run is not empty');
+    invariant(previous.from <= lastIndex, 'the last term run must start at or before the last index');
     this.#baseIndex = base.index;
     this.#lastIndex = lastIndex;
-    invariant(this.termAt(base.index) === base.term, 'the base has the term of its run');
+    invariant(
+      this.termAt(base.index) === base.term,
+      'the term of the last compacted entry must match its term run',
+    );
   }
 
   /** The index and term of the last compacted entry. */
-  get base(): Position {
+  get base(): LogPosition {
     return { index: this.#baseIndex, term: this.#at(this.#runAt(this.#baseIndex)).term };
   }
 
@@ -71,42 +80,45 @@ export class TermRuns {
    * Returns the last position with an index ≤ `index` and a term ≤ `term`. Returns null if that position would lie
    * before the last compacted entry.
    */
-  lastWithTermAtMost(index: LogIndex, term: Term): Position | null {
+  lastWithTermAtMost(index: LogIndex, term: Term): LogPosition | null {
     const bounded = Math.min(index, this.#lastIndex);
     if (bounded < this.#baseIndex) return null;
     const end = this.#runAt(bounded);
     const run = this.#runs[end];
     if (run !== undefined && run.term <= term) return { index: bounded, term: run.term };
-    const at = lastWhere(this.#runs, end, (each) => each.term <= term);
+    const at = findLastRun(this.#runs, end, (each) => each.term <= term);
     const last = this.#at(at + 1).from - 1;
     return last < this.#baseIndex ? null : { index: last, term: this.#at(at).term };
   }
 
-  /** Returns the last `TERMS_KEPT` runs that begin at or before `index`, including runs of compacted entries. */
-  newest(index: LogIndex): readonly TermRun[] {
+  /** Returns the last `MAX_TERM_RUNS` runs that begin at or before `index`, including runs of compacted entries. */
+  runsThrough(index: LogIndex): readonly TermRun[] {
     const end = this.#runAt(index) + 1;
-    return this.#runs.slice(Math.max(0, end - TERMS_KEPT), end);
+    return this.#runs.slice(Math.max(0, end - MAX_TERM_RUNS), end);
   }
 
   append(entry: Entry): void {
-    invariant(entry.term >= this.lastTerm, 'terms never fall along a log');
+    invariant(
+      entry.term >= this.lastTerm,
+      'an appended entry must not have a lower term than the previous entry',
+    );
     this.#lastIndex += 1;
-    if (entry.term > this.lastTerm) this.#runs.push(runFrom(entry));
+    if (entry.term > this.lastTerm) this.#runs.push(termRunFrom(entry));
   }
 
   /** Discards the terms of all entries from `index` on. */
   truncateFrom(index: LogIndex): void {
-    invariant(index > this.baseIndex, 'compacted entries are never truncated');
+    invariant(index > this.baseIndex, 'compacted entries must not be truncated');
     if (index > this.#lastIndex) return;
     this.#lastIndex = index - 1;
     while (this.last.from >= index) this.#runs.pop();
   }
 
-  /** Moves the base to index `base`, and discards the runs before it that exceed `TERMS_KEPT`. */
+  /** Moves the base to index `base`, and discards the runs before it that exceed `MAX_TERM_RUNS`. */
   compact(base: LogIndex): void {
-    invariant(this.termAt(base) !== null, 'the new base is in the log');
+    invariant(this.termAt(base) !== null, 'the index to compact through must be in the log');
     this.#baseIndex = base;
-    this.#runs.splice(0, this.#runAt(base) + 1 - TERMS_KEPT);
+    this.#runs.splice(0, this.#runAt(base) + 1 - MAX_TERM_RUNS);
   }
 
   /** The run of the last entry. It is the same object until a run is added or removed. */
@@ -114,9 +126,9 @@ export class TermRuns {
     return this.#at(this.#runs.length - 1);
   }
 
-  #at(place: number): TermRun {
-    const run = this.#runs[place];
-    invariant(run !== undefined, 'there is such a run');
+  #at(position: number): TermRun {
+    const run = this.#runs[position];
+    invariant(run !== undefined, 'the requested term run must exist');
     return run;
   }
 
@@ -126,7 +138,7 @@ export class TermRuns {
    */
   #runAt(index: LogIndex): number {
     if (index >= this.last.from) return this.#runs.length - 1;
-    return lastWhere(this.#runs, this.#runs.length - 1, (run) => run.from <= index);
+    return findLastRun(this.#runs, this.#runs.length - 1, (run) => run.from <= index);
   }
 }
 
@@ -134,13 +146,13 @@ export class TermRuns {
  * Returns the array position of the last run before `end` that satisfies `holds`; -1 for none. This is a binary search,
  * so the runs that satisfy `holds` must all come first.
  */
-function lastWhere(runs: readonly TermRun[], end: number, holds: (run: TermRun) => boolean): number {
+function findLastRun(runs: readonly TermRun[], end: number, holds: (run: TermRun) => boolean): number {
   let low = -1;
   let high = end;
   while (high - low > 1) {
     const middle = (low + high) >> 1;
     const run = runs[middle];
-    invariant(run !== undefined, 'the search stays inside the runs');
+    invariant(run !== undefined, 'the binary search must stay inside the term runs');
     if (holds(run)) low = middle;
     else high = middle;
   }

@@ -2,11 +2,11 @@ import { invariant } from '../contract/assert.ts';
 import type { HardState, LogIndex, Millis, WriteSeq } from '../contract/types.ts';
 
 /** The term, vote and last log index that are synced to disk and would survive a crash now. */
-export interface Durable extends HardState {
+export interface DurablePoint extends HardState {
   readonly index: LogIndex;
 }
 
-interface InFlight {
+interface IssuedWrite {
   readonly seq: WriteSeq;
   readonly hardState: HardState;
   readonly issuedAt: Millis;
@@ -27,9 +27,9 @@ interface InFlight {
  *   ack #1                     durable 4, not 6: the entry at 5 is not on disk yet
  */
 export class WriteQueue {
-  #inFlight: InFlight[] = [];
+  #inFlight: IssuedWrite[] = [];
   #issued: WriteSeq = 0;
-  #durable: Durable;
+  #durable: DurablePoint;
   #lastHardState: HardState;
 
   constructor(hardState: HardState, lastIndex: LogIndex) {
@@ -37,7 +37,7 @@ export class WriteQueue {
     this.#lastHardState = hardState;
   }
 
-  get durable(): Durable {
+  get durable(): DurablePoint {
     return this.#durable;
   }
 
@@ -56,7 +56,7 @@ export class WriteQueue {
   }
 
   /** Returns the queue's state without times and sequence numbers, so that the simulator can compare states. */
-  inside(): unknown {
+  fingerprint(): unknown {
     const inFlight = this.#inFlight.map(({ hardState, lastIndex }) => [hardState, lastIndex]);
     return [this.#durable, this.#lastHardState, inFlight];
   }
@@ -80,7 +80,7 @@ export class WriteQueue {
 
   /** Records that every write with a sequence number up to and including `through` is durable. */
   acknowledge(through: WriteSeq): void {
-    invariant(through <= this.#issued, 'storage acknowledges only writes that were issued');
+    invariant(through <= this.#issued, 'storage must acknowledge only writes that were issued');
     const count = this.#inFlight.findIndex((write) => write.seq > through);
     const done = this.#inFlight.splice(0, count === -1 ? this.#inFlight.length : count);
     const newest = done[done.length - 1];

@@ -13,21 +13,21 @@ import type { MemberId } from '../contract/types.ts';
  * The values are deliberately sorted on every call, which is cheap for at most 15 values. In openraft, a bug in an
  * incrementally sorted list committed entries without a quorum (issue 1802).
  */
-export function quorumMin(membership: Membership, valueOf: (id: MemberId) => number): number {
-  return Math.min(majorityMin(membership.voters, valueOf), majorityMin(membership.outgoing, valueOf));
+export function quorumValue(membership: Membership, valueOf: (id: MemberId) => number): number {
+  return Math.min(majorityValue(membership.voters, valueOf), majorityValue(membership.outgoing, valueOf));
 }
 
 /** Whether the members for which `holds` is true form a quorum. */
 export function isQuorum(membership: Membership, holds: (id: MemberId) => boolean): boolean {
-  return quorumMin(membership, (id) => Number(holds(id))) === 1;
+  return quorumValue(membership, (id) => Number(holds(id))) === 1;
 }
 
-export type Verdict = 'won' | 'lost' | 'pending';
+export type VoteResult = 'won' | 'lost' | 'pending';
 
 /** Counts votes. A voter that is absent from `votes` has not answered. */
-export function tally(membership: Membership, votes: ReadonlyMap<MemberId, boolean>): Verdict {
-  const voters = majorityVerdict(membership.voters, votes);
-  const outgoing = majorityVerdict(membership.outgoing, votes);
+export function tallyVotes(membership: Membership, votes: ReadonlyMap<MemberId, boolean>): VoteResult {
+  const voters = majorityVoteResult(membership.voters, votes);
+  const outgoing = majorityVoteResult(membership.outgoing, votes);
   if (voters === 'lost' || outgoing === 'lost') return 'lost';
   return voters === 'won' && outgoing === 'won' ? 'won' : 'pending';
 }
@@ -55,23 +55,23 @@ function majority(size: number): number {
   return Math.floor(size / 2) + 1;
 }
 
-function majorityMin(ids: readonly MemberId[], valueOf: (id: MemberId) => number): number {
+function majorityValue(ids: readonly MemberId[], valueOf: (id: MemberId) => number): number {
   if (ids.length === 0) return Infinity;
   const values = ids.map(valueOf).toSorted((a, b) => b - a);
   const reached = values[majority(ids.length) - 1];
-  invariant(reached !== undefined, 'a majority is never larger than the whole');
+  invariant(reached !== undefined, 'a majority must not be larger than the set of voters');
   return reached;
 }
 
-function majorityVerdict(ids: readonly MemberId[], votes: ReadonlyMap<MemberId, boolean>): Verdict {
+function majorityVoteResult(ids: readonly MemberId[], votes: ReadonlyMap<MemberId, boolean>): VoteResult {
   if (ids.length === 0) return 'won';
   let granted = 0;
-  let refused = 0;
+  let rejected = 0;
   for (const id of ids) {
     const vote = votes.get(id);
     if (vote === true) granted += 1;
-    if (vote === false) refused += 1;
+    if (vote === false) rejected += 1;
   }
   if (granted >= majority(ids.length)) return 'won';
-  return ids.length - refused < majority(ids.length) ? 'lost' : 'pending';
+  return ids.length - rejected < majority(ids.length) ? 'lost' : 'pending';
 }

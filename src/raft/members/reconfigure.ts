@@ -1,12 +1,12 @@
 import { invariant } from '../contract/assert.ts';
-import type { Core, Leader } from '../state/core.ts';
-import type { Input, MembersInForce } from '../contract/io.ts';
+import type { RaftState, Leader } from '../state/raft-state.ts';
+import type { RaftInput, EffectiveMembership } from '../contract/io.ts';
 import type { Membership } from '../contract/membership.ts';
 import { Progress } from '../state/progress.ts';
 import { membersOf } from './quorum.ts';
 import type { MemberId, Millis } from '../contract/types.ts';
 
-type Wish = Extract<Input, { type: 'reconfigure' }>;
+type ReconfigureInput = Extract<RaftInput, { type: 'reconfigure' }>;
 
 /**
  * Starts a membership change. Every change of voters uses joint consensus (Raft §6). In this example D replaces C:
@@ -23,16 +23,16 @@ type Wish = Extract<Input, { type: 'reconfigure' }>;
  * leaders could append different memberships and find majorities without a common voter (Ongaro, "bug in single-server
  * membership changes", raft-dev, 2015).
  */
-export function reconfigure(core: Core, { membership }: Wish, now: Millis): void {
+export function reconfigure(core: RaftState, { membership }: ReconfigureInput, now: Millis): void {
   if (core.role.kind !== 'leader' || !mayReconfigure(core)) return;
   const { voters } = core.log.membership;
-  const outgoing = isSame(voters, membership.voters) ? [] : voters;
-  enter(core, core.role, { ...membership, outgoing }, now);
+  const outgoing = isSameIdList(voters, membership.voters) ? [] : voters;
+  appendMembership(core, core.role, { ...membership, outgoing }, now);
 }
 
-export function mayReconfigure({ role, handover, committed, log }: Core): boolean {
+export function mayReconfigure({ role, transfer, committed, log }: RaftState): boolean {
   return (
-    role.kind === 'leader' && handover === null && committed >= Math.max(role.noopIndex, log.membershipIndex)
+    role.kind === 'leader' && transfer === null && committed >= Math.max(role.noopIndex, log.membershipIndex)
   );
 }
 
@@ -41,10 +41,11 @@ export function mayReconfigure({ role, handover, committed, log }: Core): boolea
  * appends the final membership, even if an earlier leader began the change. After a final membership, the leader stops
  * replicating to the removed members.
  */
-export function settleMembership(core: Core, leader: Leader, now: Millis): void {
+export function advanceMembershipChange(core: RaftState, leader: Leader, now: Millis): void {
   const { membership, membershipIndex } = core.log;
   if (core.committed < membershipIndex) return;
-  if (membership.outgoing.length > 0) return enter(core, leader, { ...membership, outgoing: [] }, now);
+  if (membership.outgoing.length > 0)
+    return appendMembership(core, leader, { ...membership, outgoing: [] }, now);
   const members = new Set(membersOf(membership));
   for (const id of leader.peers.keys()) if (!members.has(id)) leader.peers.delete(id);
 }
@@ -53,11 +54,11 @@ export function settleMembership(core: Core, leader: Leader, now: Millis): void 
  * Appends a membership entry and starts replicating to new members. Removed members still receive the log until the
  * entry is committed, because the commit may need their acknowledgements.
  */
-function enter(core: Core, leader: Leader, membership: Membership, now: Millis): void {
-  invariant(membership.voters.length > 0, 'a membership has a voter');
+function appendMembership(core: RaftState, leader: Leader, membership: Membership, now: Millis): void {
+  invariant(membership.voters.length > 0, 'a membership must have at least one voter');
   const index = core.log.lastIndex + 1;
   core.log.append({ kind: 'membership', index, term: core.term, membership });
-  leader.backlog.add(index, 0, now);
+  leader.uncommitted.add(index, 0, now);
   for (const id of membersOf(membership)) {
     if (id !== core.id && !leader.peers.has(id))
       leader.peers.set(id, new Progress(id, index, core.options, now));
@@ -65,7 +66,7 @@ function enter(core: Core, leader: Leader, membership: Membership, now: Millis):
 }
 
 /** Returns the current membership if it changed or became committed since the last call; otherwise null. */
-export function takeMembers(core: Core): MembersInForce | null {
+export function takeMembershipChange(core: RaftState): EffectiveMembership | null {
   const { committed, log, announcedMembers: told } = core;
   const { membership, membershipIndex: index } = log;
   const isCommitted = committed >= index;
@@ -75,11 +76,11 @@ export function takeMembers(core: Core): MembersInForce | null {
 }
 
 /** Whether this node's removal from the voters is committed. Until then a removed leader keeps leading. */
-export function hasLeft({ id, committed, log }: Core): boolean {
+export function isRemovalCommitted({ id, committed, log }: RaftState): boolean {
   const { membership, membershipIndex } = log;
   return committed >= membershipIndex && membership.outgoing.length === 0 && !membership.voters.includes(id);
 }
 
-function isSame(left: readonly MemberId[], right: readonly MemberId[]): boolean {
-  return left.length === right.length && left.every((id, place) => id === right[place]);
+function isSameIdList(left: readonly MemberId[], right: readonly MemberId[]): boolean {
+  return left.length === right.length && left.every((id, at) => id === right[at]);
 }

@@ -1,29 +1,30 @@
-import type { Core, Follower } from '../state/core.ts';
-import { hearLeader } from '../elections/leader-contact.ts';
+import type { RaftState, Follower } from '../state/raft-state.ts';
+import { recordLeaderContact } from '../elections/leader-contact.ts';
 import type { Append, InstallSnapshot } from '../contract/message.ts';
 import { storeEntries } from '../state/store-entries.ts';
-import type { MemberId, Millis, Position } from '../contract/types.ts';
+import type { MemberId, Millis, LogPosition } from '../contract/types.ts';
 
 /**
- * A follower normally replies to an append only after the entries are durable. If it has sent no reply for this many
- * heartbeat intervals, it sends an extra reply at once. The value is above 1, so that most appends get only one reply.
+ * A follower normally responds to an append only after the entries are durable. If it has sent no response for this
+ * many heartbeat intervals, it sends an extra response at once. The value is above 1, so that most appends get only one
+ * response.
  */
-const SILENT_HEARTBEATS_MAX = 2;
+const MAX_SILENT_HEARTBEATS = 2;
 
 /**
  * If all of the leader's messages arrive late for this many milliseconds, the follower accepts the delay as the new
  * normal latency, and counts the messages as on time again.
  */
-const LATE_MS_MAX = 10_000;
+const MAX_LATE_MS = 10_000;
 
-/** Handles an append from this term's leader: checks `prev`, stores new entries and schedules the reply. */
-export function onAppend(core: Core, message: Append, now: Millis): void {
+/** Handles an append from this term's leader: checks `prev`, stores new entries and schedules the response. */
+export function onAppend(core: RaftState, message: Append, now: Millis): void {
   if (isOutdated(core, message.sentAt)) return;
-  const follower = hearLeader(core, message.from, now);
+  const follower = recordLeaderContact(core, message.from, now);
   if (follower === null) return;
   follower.leaderCommitted = Math.max(follower.leaderCommitted ?? 0, message.commit);
-  if (!holds(core, message.prev)) return reject(core, message);
-  const known = isKnownAlready(core, follower, message, now);
+  if (!logMatchesAt(core, message.prev)) return rejectAppend(core, message);
+  const isSkippable = canSkipResponse(core, follower, message, now);
   storeEntries(core, message.entries);
   const matched = message.prev.index + message.entries.length;
   // `accepted` is the index up to which this log matches the leader's log. It is at least this node's commit index,
@@ -32,9 +33,9 @@ export function onAppend(core: Core, message: Append, now: Millis): void {
   // Commit only up to `accepted`, the last index known to match the leader's log. Later entries may be from another
   // leader. `accepted` is the "index of last new entry" in Figure 2 of the Raft paper.
   core.committed = Math.max(core.committed, Math.min(message.commit, follower.accepted));
-  if (!known && !mayWaitForDisk(core, follower, message, now)) follower.ackOwed = true;
+  if (!isSkippable && !canDeferResponse(core, follower, message, now)) follower.ackOwed = true;
   follower.readSeq = Math.max(follower.readSeq, message.readSeq);
-  noteSentAt(core, follower, message.sentAt, now);
+  recordSendTime(core, follower, message.sentAt, now);
 }
 
 /**
@@ -42,55 +43,57 @@ export function onAppend(core: Core, message: Append, now: Millis): void {
  * leader's last compacted entry (`message.base`), it treats the message as a heartbeat. Otherwise the next `drain`
  * tells the caller to fetch a snapshot.
  */
-export function onInstallSnapshot(core: Core, message: InstallSnapshot, now: Millis): void {
+export function onInstallSnapshot(core: RaftState, message: InstallSnapshot, now: Millis): void {
   if (isOutdated(core, message.sentAt)) return;
-  const follower = hearLeader(core, message.from, now);
+  const follower = recordLeaderContact(core, message.from, now);
   if (follower === null) return;
-  if (holds(core, message.base)) core.committed = Math.max(core.committed, message.base.index);
+  if (logMatchesAt(core, message.base)) core.committed = Math.max(core.committed, message.base.index);
   else follower.snapshotOffered = true;
   follower.accepted = Math.max(follower.accepted, core.committed);
   follower.ackOwed = true;
   follower.readSeq = Math.max(follower.readSeq, message.readSeq);
-  noteSentAt(core, follower, message.sentAt, now);
+  recordSendTime(core, follower, message.sentAt, now);
 }
 
 /**
  * Whether the leader sent a message more than an election timeout before one that this follower has accepted. The
  * follower drops such a message, so that old copies of a dead leader's messages do not restart the election timer.
  */
-function isOutdated(core: Core, sentAt: Millis): boolean {
-  return core.leaderHeardIn === core.term && core.leaderSentAt - sentAt > core.options.electionTimeoutMinMs;
+function isOutdated(core: RaftState, sentAt: Millis): boolean {
+  return (
+    core.leaderContactTerm === core.term && core.leaderSentAt - sentAt > core.options.minElectionTimeoutMs
+  );
 }
 
 /**
- * Records the send time of a message from the leader, and updates `follower.inTime` if the message arrived on time.
+ * Records the send time of a message from the leader, and updates `follower.lastOnTime` if the message arrived on time.
  * Late messages do not prove that the leader is alive: on a slow link, queued data keeps arriving long after its sender
  * has stopped.
  *
  * A message is late if, since the last on-time message, the leader's clock has advanced less than half as much as this
  * node's clock. Comparing elapsed times cancels out both a constant latency and an offset between the clocks.
  */
-function noteSentAt(core: Core, follower: Follower, sentAt: Millis, now: Millis): void {
+function recordSendTime(core: RaftState, follower: Follower, sentAt: Millis, now: Millis): void {
   core.leaderSentAt = Math.max(core.leaderSentAt, sentAt);
-  const { inTime } = follower;
-  const sinceMs = now - inTime.heardAt;
-  if (2 * (core.leaderSentAt - inTime.sentAt) < sinceMs && sinceMs < LATE_MS_MAX) return;
-  follower.inTime = { sentAt: core.leaderSentAt, heardAt: now };
+  const { lastOnTime } = follower;
+  const sinceMs = now - lastOnTime.receivedAt;
+  if (2 * (core.leaderSentAt - lastOnTime.sentAt) < sinceMs && sinceMs < MAX_LATE_MS) return;
+  follower.lastOnTime = { sentAt: core.leaderSentAt, receivedAt: now };
 }
 
 /** Returns the leader if it has offered this node a snapshot since the last call; otherwise null. */
-export function takeSnapshotOffer(core: Core): MemberId | null {
+export function takeSnapshotOffer(core: RaftState): MemberId | null {
   if (core.role.kind !== 'follower' || !core.role.snapshotOffered) return null;
   core.role.snapshotOffered = false;
   return core.leader;
 }
 
 /**
- * Whether the follower can skip its reply to an append. The reply is unnecessary if the append only announces a new
- * commit index and the follower has replied within the last half heartbeat interval. Entries of earlier appends are
+ * Whether the follower can skip its response to an append. The response is unnecessary if the append only announces a
+ * new commit index and the follower has replied within the last half heartbeat interval. Entries of earlier appends are
  * still acknowledged as soon as they are durable.
  */
-function isKnownAlready(core: Core, follower: Follower, message: Append, now: Millis): boolean {
+function canSkipResponse(core: RaftState, follower: Follower, message: Append, now: Millis): boolean {
   return (
     follower.acked > 0 &&
     message.entries.length === 0 &&
@@ -104,28 +107,28 @@ function isKnownAlready(core: Core, follower: Follower, message: Append, now: Mi
  * Whether this log matches the leader's at the given position. A committed index always matches, even if it is
  * compacted, because every later leader has all committed entries.
  */
-function holds(core: Core, { index, term }: Position): boolean {
+function logMatchesAt(core: RaftState, { index, term }: LogPosition): boolean {
   return index <= core.committed || core.log.termAt(index) === term;
 }
 
 /**
- * Rejects an append whose `prev` entry is not in this log. The reply has a hint that tells the leader where to retry.
- * The hint skips this node's entries with a term above `prev.term`, because those cannot match. In the example, entries
- * are written as index@term:
+ * Rejects an append whose `prev` entry is not in this log. The response has a hint that tells the leader where to
+ * retry. The hint skips this node's entries with a term above `prev.term`, because those cannot match. In the example,
+ * entries are written as index@term:
  *
  *   follower  1@1 2@1 3@2 4@2      prev 4@3 is rejected with hint 4@2, so the leader skips its terms above 2
  *   leader    1@1 2@1 3@1 4@3      prev 3@1 is rejected with hint 2@1, where the logs match
  *
  * The logs always match at the commit index, so the search for a hint never goes past the last compacted entry.
  */
-function reject(core: Core, message: Append): void {
+function rejectAppend(core: RaftState, message: Append): void {
   const hint = core.log.lastWithTermAtMost(message.prev.index, message.prev.term);
   if (hint === null) {
     core.malformed += 1;
     return;
   }
   core.outbox.push({
-    type: 'appendReply',
+    type: 'appendResponse',
     from: core.id,
     to: message.from,
     term: core.term,
@@ -136,22 +139,22 @@ function reject(core: Core, message: Append): void {
 }
 
 /**
- * Whether the reply to an append can wait until the new entries are durable, which saves a second reply. The reply
- * cannot wait if the leader needs it to confirm a read (a new `readSeq`), or if this node has not replied for two
- * heartbeat intervals.
+ * Whether the response to an append can wait until the new entries are durable, which saves a second response. The
+ * response cannot wait if the leader needs it to confirm a read (a new `readSeq`), or if this node has not replied for
+ * two heartbeat intervals.
  */
-function mayWaitForDisk(core: Core, follower: Follower, message: Append, now: Millis): boolean {
+function canDeferResponse(core: RaftState, follower: Follower, message: Append, now: Millis): boolean {
   const barrier = message.readSeq > follower.readSeq;
-  const overdue = now - follower.ackedAt >= SILENT_HEARTBEATS_MAX * core.options.heartbeatMs;
+  const overdue = now - follower.ackedAt >= MAX_SILENT_HEARTBEATS * core.options.heartbeatMs;
   const matched = message.prev.index + message.entries.length;
   return message.entries.length > 0 && matched > core.writes.durable.index && !barrier && !overdue;
 }
 
 /**
  * Acknowledges to the leader the entries that are durable here and match the leader's log. Called once per `drain`, so
- * one reply covers any number of appends and writes.
+ * one response covers any number of appends and writes.
  */
-export function acknowledgeAppends(core: Core, now: Millis): void {
+export function acknowledgeAppends(core: RaftState, now: Millis): void {
   const { role, leader, writes } = core;
   if (role.kind !== 'follower' || leader === null || writes.durable.term !== core.term) return;
   const match = Math.min(writes.durable.index, role.accepted);
@@ -160,7 +163,7 @@ export function acknowledgeAppends(core: Core, now: Millis): void {
   role.ackedAt = now;
   role.ackOwed = false;
   core.outbox.push({
-    type: 'appendReply',
+    type: 'appendResponse',
     from: core.id,
     to: leader,
     term: core.term,

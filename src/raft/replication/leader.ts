@@ -1,40 +1,41 @@
 import { invariant } from '../contract/assert.ts';
-import type { Core, Leader } from '../state/core.ts';
-import type { Input, RefusalReason } from '../contract/io.ts';
-import type { AppendRejected, AppendReply } from '../contract/message.ts';
+import type { RaftState, Leader } from '../state/raft-state.ts';
+import type { RaftInput, ProposalRejectionReason } from '../contract/io.ts';
+import type { AppendRejected, AppendResponse } from '../contract/message.ts';
 import type { Progress } from '../state/progress.ts';
-import { quorumMin } from '../members/quorum.ts';
-import { settleMembership } from '../members/reconfigure.ts';
-import { becomeFollower } from '../elections/transitions.ts';
-import type { MemberId, Millis, Ref } from '../contract/types.ts';
+import { quorumValue } from '../members/quorum.ts';
+import { advanceMembershipChange } from '../members/reconfigure.ts';
+import { becomeFollower } from '../elections/role-transitions.ts';
+import type { MemberId, Millis, RequestRef } from '../contract/types.ts';
 
-type Proposal = Extract<Input, { type: 'propose' }>;
+type ProposeInput = Extract<RaftInput, { type: 'propose' }>;
 
 /**
  * Steps down if the leader has not heard from a quorum for an election timeout (CheckQuorum, thesis §6.2). The timeout
- * is up to three times as long if replies were often delayed recently (silences.ts). Runs before each step, so that a
- * leader whose process was paused steps down before it sends anything.
+ * is up to three times as long if responses were often delayed recently (heartbeat-gaps.ts). Runs before each step, so
+ * that a leader whose process was paused steps down before it sends anything.
  */
-export function checkQuorum(core: Core, leader: Leader, now: Millis): void {
+export function checkQuorum(core: RaftState, leader: Leader, now: Millis): void {
   if (now < Math.max(leader.quorumDeadline, core.graceUntil)) return;
   leader.quorumDeadline =
-    quorumContact(core, leader, now) + core.options.electionTimeoutMaxMs * core.silences.patience(now);
+    lastQuorumContactAt(core, leader, now) +
+    core.options.maxElectionTimeoutMs * core.heartbeatGaps.timeoutMultiplier(now);
   if (now < leader.quorumDeadline) return;
   core.options.explain?.(
     { about: 'election', term: core.term },
-    `this node gives up leadership: no majority has answered for ${now - quorumContact(core, leader, now)} ms`,
+    `this node gives up leadership: no majority has answered for ${now - lastQuorumContactAt(core, leader, now)} ms`,
   );
   becomeFollower(core, core.term, null, now);
 }
 
 /** Returns the latest time at which a quorum is known to have been alive. */
-export function quorumContact(core: Core, leader: Leader, now: Millis): Millis {
-  return quorumMin(core.log.membership, (id) =>
+export function lastQuorumContactAt(core: RaftState, leader: Leader, now: Millis): Millis {
+  return quorumValue(core.log.membership, (id) =>
     id === core.id ? now : (leader.peers.get(id)?.contactAt ?? -Infinity),
   );
 }
 
-export function onAppendReply(core: Core, message: AppendReply, now: Millis): void {
+export function onAppendResponse(core: RaftState, message: AppendResponse, now: Millis): void {
   const { role } = core;
   if (role.kind !== 'leader') return;
   const peer = role.peers.get(message.from);
@@ -45,46 +46,46 @@ export function onAppendReply(core: Core, message: AppendReply, now: Millis): vo
     core.malformed += 1; // Echoes a barrier or index that this leader never sent.
     return;
   }
-  if (!result.accepted && hasLost(peer, result, message.sentAt)) {
-    peer.forget();
+  if (!result.accepted && hasLostEntries(peer, result, message.sentAt)) {
+    peer.markLogRegressed();
     // The peer has lost entries, so the index that a quorum has stored (`quorumMatch`) may now be lower. Reset that
     // index, so that it grows again as the other peers catch up. Also restart the timer that detects stalled
     // replication.
     role.quorumMatch = 0;
     role.progressAt = now;
   }
-  if (peer.hasForgotten) return void core.forgetful.push(peer.id);
-  // Record when the answered append was sent, not when the reply arrived. A reply that waited in a queue while this
-  // process was paused does not prove that the peer is alive now.
-  peer.answeredAt = Math.max(peer.answeredAt, Math.min(message.sentAt, now));
-  noteContact(core, role, peer, now);
+  if (peer.hasLogRegressed) return void core.regressedPeers.push(peer.id);
+  // Record when the answered append was sent, not when the response arrived. A response that waited in a queue while
+  // this process was paused does not prove that the peer is alive now.
+  peer.ackedSentAt = Math.max(peer.ackedSentAt, Math.min(message.sentAt, now));
+  recordPeerContact(core, role, peer, now);
   peer.readSeq = Math.max(peer.readSeq, message.readSeq);
   if (result.accepted) {
     const hasMore = result.match > peer.match;
-    peer.accepted(result.match, now);
+    peer.recordAccepted(result.match, now);
     // If the peer acknowledges new entries while more are in flight, record it as alive now. Normally the time of
     // contact is derived from the append's send time, but that time is too old when appends queue up on a slow link.
     if (hasMore && peer.inFlight > 0 && now >= core.graceUntil) peer.contactAt = now;
     advanceCommit(core, role, now);
   } else {
-    onRejected(core, peer, result);
+    onAppendRejected(core, peer, result);
   }
-  settleReads(core, role);
+  releaseConfirmedReads(core, role);
 }
 
 /**
  * Updates the time at which the peer was last known to be alive. The estimate is the send time of the answered append
  * plus the shortest round trip. With the send time alone, a leader with distant followers would step down needlessly.
- * If the leader had not heard from a quorum for a while before this reply, the gap is recorded, because frequent gaps
- * lengthen the timeouts (silences.ts).
+ * If the leader had not heard from a quorum for a while before this response, the gap is recorded, because frequent
+ * gaps lengthen the timeouts (heartbeat-gaps.ts).
  */
-function noteContact(core: Core, leader: Leader, peer: Progress, now: Millis): void {
-  peer.roundTripMs = Math.min(peer.roundTripMs, now - peer.answeredAt);
-  const silentMs = peer.heardAt - peer.contactAt;
+function recordPeerContact(core: RaftState, leader: Leader, peer: Progress, now: Millis): void {
+  peer.roundTripMs = Math.min(peer.roundTripMs, now - peer.ackedSentAt);
+  const silentMs = peer.lastResponseAt - peer.contactAt;
   if (silentMs <= 0) return;
-  const before = core.silences.isNoticed(silentMs) ? quorumContact(core, leader, now) : null;
-  peer.contactAt = peer.heardAt;
-  if (before !== null) core.silences.ended(quorumContact(core, leader, now) - before, now);
+  const before = core.heartbeatGaps.isGap(silentMs) ? lastQuorumContactAt(core, leader, now) : null;
+  peer.contactAt = peer.lastResponseAt;
+  if (before !== null) core.heartbeatGaps.recordGap(lastQuorumContactAt(core, leader, now) - before, now);
 }
 
 /**
@@ -93,7 +94,7 @@ function noteContact(core: Core, leader: Leader, peer: Progress, now: Millis): v
  * append that was sent after the acknowledgement, and whose `prev` is an acknowledged entry. A rejection with
  * `prevIndex` 0 is ignored, because it answers a message from an older term (dispatch.ts).
  */
-function hasLost(peer: Progress, { prevIndex }: AppendRejected, sentAt: Millis): boolean {
+function hasLostEntries(peer: Progress, { prevIndex }: AppendRejected, sentAt: Millis): boolean {
   return prevIndex > 0 && prevIndex <= peer.match && sentAt > peer.matchedAt;
 }
 
@@ -103,11 +104,11 @@ function hasLost(peer: Progress, { prevIndex }: AppendRejected, sentAt: Millis):
  * term, because those cannot match. So each round trip can skip a whole term instead of one entry. If the search
  * reaches compacted entries, the follower is offered a snapshot (replication.ts).
  */
-function onRejected(core: Core, peer: Progress, rejection: AppendRejected): void {
+function onAppendRejected(core: RaftState, peer: Progress, rejection: AppendRejected): void {
   if (peer.isStaleRejection(rejection.prevIndex)) return;
   const below = Math.min(rejection.hint.index, rejection.prevIndex - 1);
   const meeting = core.log.lastWithTermAtMost(below, rejection.hint.term);
-  peer.probe((meeting?.index ?? 0) + 1);
+  peer.becomeProbe((meeting?.index ?? 0) + 1);
 }
 
 /**
@@ -115,8 +116,8 @@ function onRejected(core: Core, peer: Progress, rejection: AppendRejected): void
  * on, are committed by counting replicas; earlier entries are committed with them (Raft §5.4.2). The leader's own copy
  * counts once it is durable.
  */
-export function advanceCommit(core: Core, leader: Leader, now: Millis): void {
-  const index = quorumMin(core.log.membership, (id) =>
+export function advanceCommit(core: RaftState, leader: Leader, now: Millis): void {
+  const index = quorumValue(core.log.membership, (id) =>
     id === core.id ? core.writes.durable.index : (leader.peers.get(id)?.match ?? 0),
   );
   if (index > leader.quorumMatch) {
@@ -125,57 +126,62 @@ export function advanceCommit(core: Core, leader: Leader, now: Millis): void {
   }
   if (index <= core.committed || index < leader.noopIndex) return;
   core.committed = index;
-  leader.backlog.commit(index);
-  settleReads(core, leader);
-  settleMembership(core, leader, now);
+  leader.uncommitted.commit(index);
+  releaseConfirmedReads(core, leader);
+  advanceMembershipChange(core, leader, now);
 }
 
-export function propose(core: Core, { ref, payloads, awaitedBy = [] }: Proposal, now: Millis): void {
+export function propose(core: RaftState, { ref, payloads, awaitedBy = [] }: ProposeInput, now: Millis): void {
   const { role } = core;
-  invariant(payloads.length > 0, 'a proposal has a payload');
-  if (role.kind !== 'leader') return refuse(core, ref, 'not-leader', core.leader);
-  if (core.handover !== null) return refuse(core, ref, 'transferring', core.handover.to);
+  invariant(payloads.length > 0, 'a proposal must have at least one payload');
+  if (role.kind !== 'leader') return rejectProposal(core, ref, 'not-leader', core.leader);
+  if (core.transfer !== null) return rejectProposal(core, ref, 'transferring', core.transfer.to);
   let bytes = 0;
   for (const payload of payloads) bytes += payload.length;
-  if (!role.backlog.admits(bytes, core.options.uncommittedBytesMax)) {
-    return refuse(core, ref, 'overloaded', core.id);
+  if (!role.uncommitted.canAccept(bytes, core.options.maxUncommittedBytes)) {
+    return rejectProposal(core, ref, 'overloaded', core.id);
   }
   const first = core.log.lastIndex + 1;
   for (const data of payloads) {
     core.log.append({ kind: 'command', index: core.log.lastIndex + 1, term: core.term, data });
   }
-  role.backlog.add(core.log.lastIndex, bytes, now);
+  role.uncommitted.add(core.log.lastIndex, bytes, now);
   for (const id of awaitedBy) {
     const peer = role.peers.get(id);
-    if (peer !== undefined) peer.awaits = core.log.lastIndex;
+    if (peer !== undefined) peer.awaitedIndex = core.log.lastIndex;
   }
-  core.settled.push({ type: 'proposed', ref, term: core.term, first });
+  core.results.push({ type: 'proposed', ref, term: core.term, first });
 }
 
-function refuse(core: Core, ref: Ref, reason: RefusalReason, leader: MemberId | null): void {
-  core.settled.push({ type: 'refused', ref, reason, leader });
+function rejectProposal(
+  core: RaftState,
+  ref: RequestRef,
+  reason: ProposalRejectionReason,
+  leader: MemberId | null,
+): void {
+  core.results.push({ type: 'rejected', ref, reason, leader });
 }
 
 /**
  * Starts a linearizable read (ReadIndex, thesis §6.4). The read index is at least the index of this term's no-op,
  * because a new leader does not know the true commit index until its no-op is committed.
  */
-export function read(core: Core, ref: Ref): void {
+export function startRead(core: RaftState, ref: RequestRef): void {
   const { role } = core;
   if (role.kind !== 'leader') {
-    core.settled.push({ type: 'unreadable', ref, leader: core.leader });
+    core.results.push({ type: 'unreadable', ref, leader: core.leader });
     return;
   }
   role.reads.add(ref, Math.max(core.committed, role.noopIndex));
-  settleReads(core, role);
+  releaseConfirmedReads(core, role);
 }
 
-function settleReads(core: Core, leader: Leader): void {
+function releaseConfirmedReads(core: RaftState, leader: Leader): void {
   if (leader.reads.pending === 0) return;
-  const confirmed = quorumMin(core.log.membership, (id) =>
+  const confirmed = quorumValue(core.log.membership, (id) =>
     id === core.id ? leader.reads.latest : (leader.peers.get(id)?.readSeq ?? 0),
   );
-  for (const { ref, index } of leader.reads.take(confirmed, core.committed)) {
-    core.settled.push({ type: 'readable', ref, index });
+  for (const { ref, index } of leader.reads.takeConfirmed(confirmed, core.committed)) {
+    core.results.push({ type: 'readable', ref, index });
   }
 }

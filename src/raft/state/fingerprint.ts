@@ -1,5 +1,5 @@
 import { unreachable } from '../contract/assert.ts';
-import type { Campaign, Candidate, Core, Leader, RoleState } from './core.ts';
+import type { Campaign, Candidate, RaftState, Leader, RoleState } from './raft-state.ts';
 import type { Millis } from '../contract/types.ts';
 
 /**
@@ -10,45 +10,49 @@ import type { Millis } from '../contract/types.ts';
  * The outbox and the unwritten entries are left out. They are empty directly after `drain`, which is when fingerprints
  * are taken.
  */
-export function fingerprintOf(core: Core, now: Millis): string {
-  const age = agesAt(core, now);
+export function fingerprintOf(core: RaftState, now: Millis): string {
+  const age = createAgeFunction(core, now);
   return JSON.stringify([
-    [core.term, core.votedFor, core.leader, core.committed, core.handedOut, core.applied],
+    [core.term, core.votedFor, core.leader, core.committed, core.applying, core.applied],
     [
-      age(core.leaderHeardAt),
-      core.leaderHeardIn === core.term,
+      age(core.leaderContactAt),
+      core.leaderContactTerm === core.term,
       age(core.leaderSentAt),
-      insideOfCampaign(core.campaign, now),
+      campaignFingerprint(core.campaign, now),
       age(core.graceUntil),
     ],
     [
-      Math.min(core.roundsAlone, 2),
-      core.gaveWayIn === core.term,
+      Math.min(core.leaderlessRounds, 2),
+      core.yieldedInTerm === core.term,
       [...core.linksDown].toSorted(),
-      core.serving,
-      core.handover,
+      core.pendingPull,
+      core.transfer,
     ],
-    [core.log.base, core.log.last, core.log.tailFirst, core.log.hasUnwritten(), core.writes.inside()],
-    [age(core.writes.oldestIssuedAt ?? now), core.pace.slownessMs(now), core.silences.inside(now)],
-    insideOf(core.role, age),
+    [core.log.base, core.log.last, core.log.tailFirst, core.log.hasUnwritten(), core.writes.fingerprint()],
+    [
+      age(core.writes.oldestIssuedAt ?? now),
+      core.diskLatency.excessLatencyMs(now),
+      core.heartbeatGaps.fingerprint(now),
+    ],
+    roleFingerprint(core.role, age),
   ]);
 }
 
-type Age = (at: Millis) => Millis;
+type AgeFunction = (at: Millis) => Millis;
 
-function agesAt(core: Core, now: Millis): Age {
-  const longest = 4 * core.options.electionTimeoutMaxMs;
+function createAgeFunction(core: RaftState, now: Millis): AgeFunction {
+  const longest = 4 * core.options.maxElectionTimeoutMs;
   return (at) => Math.min(now - at, longest);
 }
 
-function insideOfCampaign(campaign: Campaign, now: Millis): unknown {
+function campaignFingerprint(campaign: Campaign, now: Millis): unknown {
   const inMs = campaign.at - now;
-  if ('timeout' in campaign) return [campaign.reason, inMs, insideOfCampaign(campaign.timeout, now)];
+  if ('timeout' in campaign) return [campaign.reason, inMs, campaignFingerprint(campaign.timeout, now)];
   // The reasons `timeout` and `yielded` differ only in their explanation.
   return campaign.reason === 'firstTimeout' ? [inMs, [...campaign.connected].toSorted()] : inMs;
 }
 
-function insideOf(role: RoleState, age: Age): unknown {
+function roleFingerprint(role: RoleState, age: AgeFunction): unknown {
   switch (role.kind) {
     case 'follower':
       // Replace `leaderCommitted` with a constant, because its value affects no Raft decision.
@@ -56,46 +60,53 @@ function insideOf(role: RoleState, age: Age): unknown {
         ...role,
         leaderCommitted: 0,
         ackedAt: age(role.ackedAt),
-        inTime: [age(role.inTime.sentAt), age(role.inTime.heardAt)],
+        inTime: [age(role.lastOnTime.sentAt), age(role.lastOnTime.receivedAt)],
       };
     case 'preCandidate':
-      return [role.kind, age(role.since), sorted(role.votes), role.asked, sorted(role.ahead), role.catchUp];
+      return [
+        role.kind,
+        age(role.since),
+        sortedEntries(role.votes),
+        role.hasSentRequests,
+        sortedEntries(role.ahead),
+        role.catchUp,
+      ];
     case 'candidate':
       return [
         role.kind,
         role.reason,
-        sorted(role.votes),
-        role.asked,
+        sortedEntries(role.votes),
+        role.hasSentRequests,
         age(role.voteDurableAt),
         role.preVoteMs,
-        silent(role),
+        unansweredPreVoters(role),
       ];
     case 'leader':
-      return insideOfLeader(role, age);
+      return leaderFingerprint(role, age);
     default:
       return unreachable(role);
   }
 }
 
-function insideOfLeader(role: Leader, age: Age): unknown {
+function leaderFingerprint(role: Leader, age: AgeFunction): unknown {
   const peers = Array.from(role.peers.values(), (peer) => [
-    peer.inside(),
+    peer.fingerprint(),
     age(peer.contactAt),
-    age(peer.answeredAt),
+    age(peer.ackedSentAt),
     peer.roundTripMs,
     age(peer.sentAt),
   ]);
-  const backlog = [role.backlog.bytes, age(role.backlog.oldestSince ?? Infinity)];
+  const backlog = [role.uncommitted.bytes, age(role.uncommitted.oldestSince ?? Infinity)];
   const reads = [role.reads.latest, role.reads.pending];
-  const progress = [role.noopIndex, role.quorumMatch, age(role.progressAt), role.abdicating];
+  const progress = [role.noopIndex, role.quorumMatch, age(role.progressAt), role.isSteppingDown];
   return [role.kind, progress, age(role.quorumDeadline), peers, backlog, reads];
 }
 
-function sorted(map: ReadonlyMap<string, unknown>): unknown {
+function sortedEntries(map: ReadonlyMap<string, unknown>): unknown {
   return [...map].toSorted(([left], [right]) => (left < right ? -1 : 1));
 }
 
 /** Returns the peers that granted the pre-vote and have not answered the vote request yet, sorted. */
-function silent({ preVoters, votes }: Candidate): unknown {
+function unansweredPreVoters({ preVoters, votes }: Candidate): unknown {
   return preVoters.filter((id) => !votes.has(id)).toSorted();
 }

@@ -1,6 +1,5 @@
 import type { Entry } from '../contract/entry.ts';
 import type { LogIndex, MemberId, Millis, ReadSeq } from '../contract/types.ts';
-import { Window } from './window.ts';
 
 export interface WindowLimits {
   readonly windowMessages: number;
@@ -27,21 +26,21 @@ export class Progress {
   readonly #limits: WindowLimits;
   #state: 'probe' | 'replicate' = 'probe';
   #match: LogIndex = 0;
-  #matchEver: LogIndex = 0;
-  #hasForgotten = false;
+  #maxMatch: LogIndex = 0;
+  #hasLogRegressed = false;
   #next: LogIndex;
-  #window: Window;
+  #window: InflightWindow;
   /** True once the leader has sent the append that probes where the logs match. Used only in the probe state. */
   #probed = false;
   /** The last index in the append that probes where the logs match. Used only in the probe state. */
   #probedThrough: LogIndex = 0;
 
   /** Send time, by the leader's clock, of the newest append that the peer has answered. */
-  answeredAt: Millis = -Infinity;
-  /** The shortest time between an append and its answer in this term. */
+  ackedSentAt: Millis = -Infinity;
+  /** The shortest time between an append and its response in this term. */
   roundTripMs: Millis = Infinity;
   /**
-   * When the peer was last known to be alive. Replies to appends update this time, and so does data that is still
+   * When the peer was last known to be alive. Responses to appends update this time, and so does data that is still
    * flowing to or from the peer on a slow connection.
    */
   contactAt: Millis;
@@ -63,7 +62,7 @@ export class Progress {
    * Clients of this peer wait for the entries up to this index, so the leader notifies the peer as soon as those
    * entries commit.
    */
-  awaits: LogIndex = 0;
+  awaitedIndex: LogIndex = 0;
   /** The id of the pending storage read of entries for this peer, or null. `fetched` holds the entries once read. */
   fetch: number | null = null;
   fetched: readonly Entry[] | null = null;
@@ -76,7 +75,7 @@ export class Progress {
     this.id = id;
     this.#next = next;
     this.#limits = limits;
-    this.#window = new Window(limits.windowMessages, limits.windowBytes);
+    this.#window = new InflightWindow(limits.windowMessages, limits.windowBytes);
     this.contactAt = now;
   }
 
@@ -93,13 +92,13 @@ export class Progress {
    * The highest value that `match` ever had, even if the peer has lost data since. Only invariant checks use it, to
    * verify that committed entries were durable on a quorum.
    */
-  get matchEver(): LogIndex {
-    return this.#matchEver;
+  get maxMatch(): LogIndex {
+    return this.#maxMatch;
   }
 
   /** Whether the peer has lost entries that it had acknowledged. */
-  get hasForgotten(): boolean {
-    return this.#hasForgotten;
+  get hasLogRegressed(): boolean {
+    return this.#hasLogRegressed;
   }
 
   /** The next index to send. */
@@ -108,11 +107,11 @@ export class Progress {
   }
 
   /**
-   * Estimates when the peer's newest reply arrived: the send time of the answered append plus the shortest round trip.
-   * The estimate is never later than the real arrival.
+   * Estimates when the peer's newest response arrived: the send time of the answered append plus the shortest round
+   * trip. The estimate is never later than the real arrival.
    */
-  get heardAt(): Millis {
-    return this.answeredAt === -Infinity ? -Infinity : this.answeredAt + this.roundTripMs;
+  get lastResponseAt(): Millis {
+    return this.ackedSentAt === -Infinity ? -Infinity : this.ackedSentAt + this.roundTripMs;
   }
 
   get inFlight(): number {
@@ -120,18 +119,29 @@ export class Progress {
   }
 
   /** Returns this peer's state without times and pending reads, so that the simulator can compare states. */
-  inside(): unknown {
-    const { id, match, next, state, readSeq, readSeqSent, commitSent, awaits } = this;
-    const probe = [this.#probed, this.#probedThrough, this.#hasForgotten];
-    return [id, match, next, state, readSeq, readSeqSent, commitSent, awaits, probe, this.#window.inside()];
+  fingerprint(): unknown {
+    const { id, match, next, state, readSeq, readSeqSent, commitSent, awaitedIndex } = this;
+    const becomeProbe = [this.#probed, this.#probedThrough, this.#hasLogRegressed];
+    return [
+      id,
+      match,
+      next,
+      state,
+      readSeq,
+      readSeqSent,
+      commitSent,
+      awaitedIndex,
+      becomeProbe,
+      this.#window.fingerprint(),
+    ];
   }
 
   get canSendEntries(): boolean {
-    return this.#state === 'probe' ? !this.#probed : !this.#window.full;
+    return this.#state === 'probe' ? !this.#probed : !this.#window.isFull;
   }
 
   /** Notes that entries from `next` to `last` were sent. */
-  sent(last: LogIndex, bytes: number): void {
+  recordSent(last: LogIndex, bytes: number): void {
     if (last >= this.#next) this.#window.add(last, bytes);
     if (this.#state === 'replicate') {
       this.#next = last + 1;
@@ -141,10 +151,10 @@ export class Progress {
     this.#probedThrough = Math.max(this.#probedThrough, last);
   }
 
-  accepted(match: LogIndex, now: Millis): void {
+  recordAccepted(match: LogIndex, now: Millis): void {
     if (match > this.#match) this.matchedAt = now;
     this.#match = Math.max(this.#match, match);
-    this.#matchEver = Math.max(this.#matchEver, match);
+    this.#maxMatch = Math.max(this.#maxMatch, match);
     this.#window.release(this.#match);
     if (this.#state === 'probe' && match >= this.#next - 1) {
       this.#state = 'replicate';
@@ -159,17 +169,17 @@ export class Progress {
   }
 
   /**
-   * Marks the peer as having lost acknowledged entries. Its replies no longer count; it must rejoin as a new member.
+   * Marks the peer as having lost acknowledged entries. Its responses no longer count; it must rejoin as a new member.
    */
-  forget(): void {
-    this.#hasForgotten = true;
+  markLogRegressed(): void {
+    this.#hasLogRegressed = true;
     this.#match = 0;
   }
 
   /**
    * Whether the peer's rejection of an append is outdated and must be ignored. `prevIndex` is the index that the
-   * rejected append followed. In the probe state, every rejection is outdated except the reply to the current probe. In
-   * the replicate state, a rejection is outdated if `prevIndex` is known to match, or is at or beyond `next`.
+   * rejected append followed. In the probe state, every rejection is outdated except the response to the current probe.
+   * In the replicate state, a rejection is outdated if `prevIndex` is known to match, or is at or beyond `next`.
    */
   isStaleRejection(prevIndex: LogIndex): boolean {
     if (this.#state === 'probe') return prevIndex !== this.#next - 1;
@@ -180,14 +190,65 @@ export class Progress {
    * Enters the probe state, in which the leader searches for the index at which the logs match. The next append starts
    * at `next`, or at `match + 1` if that is higher.
    */
-  probe(next: LogIndex): void {
+  becomeProbe(next: LogIndex): void {
     this.#state = 'probe';
     this.#next = Math.max(next, this.#match + 1);
-    this.#window = new Window(this.#limits.windowMessages, this.#limits.windowBytes);
+    this.#window = new InflightWindow(this.#limits.windowMessages, this.#limits.windowBytes);
     this.#probed = false;
     this.#probedThrough = 0;
     this.commitSent = 0;
     this.fetch = null;
     this.fetched = null;
+  }
+}
+
+interface InflightAppend {
+  readonly lastIndex: LogIndex;
+  readonly bytes: number;
+}
+
+/** Unanswered appends to one peer, bounded by number and bytes. An empty window admits an append of any size. */
+export class InflightWindow {
+  readonly #maxMessages: number;
+  readonly #maxBytes: number;
+  readonly #appends: InflightAppend[] = [];
+  #bytes = 0;
+
+  constructor(maxMessages: number, maxBytes: number) {
+    this.#maxMessages = maxMessages;
+    this.#maxBytes = maxBytes;
+  }
+
+  get messages(): number {
+    return this.#appends.length;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Returns the unacknowledged appends, so that the simulator can compare states. */
+  fingerprint(): unknown {
+    return this.#appends;
+  }
+
+  get isFull(): boolean {
+    return this.#appends.length >= this.#maxMessages || (this.#bytes >= this.#maxBytes && this.messages > 0);
+  }
+
+  add(lastIndex: LogIndex, bytes: number): void {
+    this.#appends.push({ lastIndex, bytes });
+    this.#bytes += bytes;
+  }
+
+  /** Removes appends up to `match`, which the peer has acknowledged. */
+  release(match: LogIndex): void {
+    let count = 0;
+    for (const flight of this.#appends) {
+      if (flight.lastIndex > match) break;
+      this.#bytes -= flight.bytes;
+      count += 1;
+    }
+    if (count > 0) this.#appends.splice(0, count);
   }
 }

@@ -1,4 +1,4 @@
-import type { Core } from './core.ts';
+import type { RaftState } from './raft-state.ts';
 import type { Entry } from '../contract/entry.ts';
 import type { LogIndex } from '../contract/types.ts';
 
@@ -11,7 +11,7 @@ import type { LogIndex } from '../contract/types.ts';
  *   1@1 2@1 3@1 4@1      2@1 3@1              no change; 4@1 stays
  *   1@1 2@1 3@1 4@1      3@2                  3@2 replaces 3@1 and 4@1
  */
-export function storeEntries(core: Core, entries: readonly Entry[]): void {
+export function storeEntries(core: RaftState, entries: readonly Entry[]): void {
   for (const entry of entries) {
     if (entry.index <= core.committed) continue;
     const term = core.log.termAt(entry.index);
@@ -21,7 +21,7 @@ export function storeEntries(core: Core, entries: readonly Entry[]): void {
   }
 }
 
-function truncateFrom(core: Core, index: LogIndex): void {
+function truncateFrom(core: RaftState, index: LogIndex): void {
   core.log.truncateFrom(index);
   core.writes.truncateFrom(index);
 }

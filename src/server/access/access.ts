@@ -10,23 +10,30 @@
 import type { IncomingMessage } from 'node:http';
 import path from 'node:path';
 import type { SecureContext } from 'node:tls';
-import { OPEN_GATEWAY_PATHS, OPEN_GRPC_PATHS } from '../../etcd/contract/open-paths.ts';
-import type { ClientCaller } from '../../kv/contract/caller.ts';
-import { peerContext, SecureDials } from '../../transport/index.ts';
-import type { AnyRequest, Clock, DialPeer, HttpRefusal, Keys, Shown } from '../../transport/index.ts';
-import { callerAt, callerNamed } from '../../wire/names/callers.ts';
+import { ANONYMOUS_GATEWAY_PATHS, ANONYMOUS_GRPC_PATHS } from '../../etcd/contract/anonymous-paths.ts';
+import type { ClientPrincipal } from '../../kv/contract/principal.ts';
+import { createPeerTlsContext, TlsDialler } from '../../transport/index.ts';
+import type {
+  AnyRequest,
+  Clock,
+  DialPeer,
+  HttpRejection,
+  TlsKeys,
+  PresentedCertificate,
+} from '../../transport/index.ts';
+import { addressPrincipal, namedPrincipal } from '../../wire/names/principals.ts';
 import { TLS_FILES } from '../../wire/defaults.ts';
-import { certificateFault } from '../../wire/tls-failures.ts';
+import { describeCertificateError } from '../../wire/tls-failures.ts';
 import { DASHBOARD_PATHS } from '../http/dashboard-files.ts';
 import { HttpTarget } from '../http/target.ts';
-import type { Audit } from '../contract/audit.ts';
-import type { Logger } from '../contract/logger.ts';
-import { EndingCertificates } from './expiry-warnings.ts';
-import { FollowedFile, RegularLooks } from './followed-files.ts';
-import { checkedKeys, type KeyTexts, type NodeKeys, readKeyTexts } from './key-files.ts';
-import { Proxies } from './proxies.ts';
-import { readTokens, tokenIn, Tokens } from './tokens.ts';
-import { type Credential, Unauthenticated } from './unauthenticated.ts';
+import type { AuditSink } from '../host/audit.ts';
+import type { Logger } from '../host/logger.ts';
+import { ExpiryWarnings } from './expiry-warnings.ts';
+import { PolledFile, FilePoller } from './polled-files.ts';
+import { parseNodeKeys, type TlsFileContents, type NodeKeys, readTlsFiles } from './key-files.ts';
+import { TrustedProxies } from './proxies.ts';
+import { readTokens, extractToken, AccessTokens } from './tokens.ts';
+import { type Credential, AuthFailureLog } from './auth-failures.ts';
 
 const OPEN_PATHS: ReadonlySet<string> = new Set([
   '/livez',
@@ -35,12 +42,12 @@ const OPEN_PATHS: ReadonlySet<string> = new Set([
   '/leader',
   '/health',
   '/version',
-  ...OPEN_GATEWAY_PATHS,
-  ...OPEN_GRPC_PATHS,
+  ...ANONYMOUS_GATEWAY_PATHS,
+  ...ANONYMOUS_GRPC_PATHS,
   ...DASHBOARD_PATHS,
 ]);
 
-export interface AccessSettings {
+export interface AuthenticatorSettings {
   readonly id: string;
   readonly tls: string;
   readonly accessTokens: string | null;
@@ -48,84 +55,84 @@ export interface AccessSettings {
   readonly trustedProxies?: readonly string[] | undefined;
 }
 
-interface KeysInUse extends NodeKeys {
+interface LoadedKeys extends NodeKeys {
   readonly context: SecureContext;
 }
 
-export class Access {
-  readonly #settings: AccessSettings;
+export class Authenticator {
+  readonly #settings: AuthenticatorSettings;
   readonly #log: Logger;
-  readonly #ending: EndingCertificates;
-  readonly #unauthenticated: Unauthenticated;
-  readonly #audit: Pick<Audit, 'record'> | null;
-  readonly #dials: SecureDials;
-  readonly #keyFiles: FollowedFile<KeyTexts, KeysInUse>;
-  readonly #tokenFile: FollowedFile<string, Tokens>;
-  readonly #looks: RegularLooks;
-  readonly #proxies: Proxies;
+  readonly #expiryWarnings: ExpiryWarnings;
+  readonly #authFailures: AuthFailureLog;
+  readonly #audit: Pick<AuditSink, 'record'> | null;
+  readonly #dials: TlsDialler;
+  readonly #keyFiles: PolledFile<TlsFileContents, LoadedKeys>;
+  readonly #tokenFile: PolledFile<string, AccessTokens>;
+  readonly #poller: FilePoller;
+  readonly #proxies: TrustedProxies;
   /** The earliest expiry time of all accepted client certificates, in milliseconds since 1970. */
-  #firstEndsAt = Number.POSITIVE_INFINITY;
+  #earliestExpiry = Number.POSITIVE_INFINITY;
 
   private constructor(
-    settings: AccessSettings,
+    settings: AuthenticatorSettings,
     log: Logger,
-    audit: Pick<Audit, 'record'> | null,
-    keyFiles: FollowedFile<KeyTexts, KeysInUse>,
-    tokenFile: FollowedFile<string, Tokens>,
+    audit: Pick<AuditSink, 'record'> | null,
+    keyFiles: PolledFile<TlsFileContents, LoadedKeys>,
+    tokenFile: PolledFile<string, AccessTokens>,
   ) {
     this.#audit = audit;
     this.#settings = settings;
     this.#log = log;
-    this.#ending = new EndingCertificates(log);
-    this.#unauthenticated = new Unauthenticated(log);
+    this.#expiryWarnings = new ExpiryWarnings(log);
+    this.#authFailures = new AuthFailureLog(log);
     this.#keyFiles = keyFiles;
     this.#tokenFile = tokenFile;
     // Poll the token file before the certificate files, so that a revoked token is noticed as early as possible.
-    this.#looks = new RegularLooks([tokenFile, keyFiles]);
-    this.#proxies = new Proxies(settings.trustedProxies ?? []);
-    this.#dials = new SecureDials({
+    this.#poller = new FilePoller([tokenFile, keyFiles]);
+    this.#proxies = new TrustedProxies(settings.trustedProxies ?? []);
+    this.#dials = new TlsDialler({
       context: () => this.#keys.context,
-      faultOf: (shown) => this.#keys.trust.faultOf(shown),
+      verifyChain: (certificate) => this.#keys.trust.verifyChain(certificate),
     });
-    this.#warnOfPublicKey();
+    this.#warnIfKeyIsWorldReadable();
   }
 
   /** Reads the certificates and the access tokens. Rejects with RESOURCE_UNAVAILABLE or CONFIG_INVALID. */
   static async open(
-    settings: AccessSettings,
+    settings: AuthenticatorSettings,
     log: Logger,
-    audit: Pick<Audit, 'record'> | null = null,
-  ): Promise<Access> {
+    audit: Pick<AuditSink, 'record'> | null = null,
+  ): Promise<Authenticator> {
     const { id, tls, accessTokens } = settings;
-    const keyFiles = await FollowedFile.open(
+    const keyFiles = await PolledFile.open(
       {
         what: 'the certificates',
-        read: async () => await readKeyTexts(tls),
+        read: async () => await readTlsFiles(tls),
         textOf: ({ cert, key, ca, revoked }) => [cert, key, ca, revoked].join('\n'),
         parse: (texts) => {
-          const keys = checkedKeys(texts, tls, id, Date.now());
-          return { ...keys, context: peerContext(keys) };
+          const keys = parseNodeKeys(texts, tls, id, Date.now());
+          return { ...keys, context: createPeerTlsContext(keys) };
         },
       },
       log,
     );
-    const tokenFile = await FollowedFile.open(
+    const tokenFile = await PolledFile.open(
       {
         what: 'the access tokens',
         read: async () => await readTokens(accessTokens),
         textOf: (text) => text,
-        parse: (text) => Tokens.parse(text, accessTokens ?? ''),
+        parse: (text) => AccessTokens.parse(text, accessTokens ?? ''),
       },
       log,
     );
-    return new Access(settings, log, audit, keyFiles, tokenFile);
+    return new Authenticator(settings, log, audit, keyFiles, tokenFile);
   }
 
-  get #keys(): KeysInUse {
+  get #keys(): LoadedKeys {
     return this.#keyFiles.value;
   }
 
-  get keys(): Keys {
+  get keys(): TlsKeys {
     return this.#keys;
   }
 
@@ -137,7 +144,7 @@ export class Access {
   readonly validMs = (): number => Math.max(0, this.#keys.endsAt - Date.now());
 
   /** Returns the number of requests that failed authentication, by the kind of credential that they had. */
-  readonly unauthenticated = (): ReadonlyMap<Credential, number> => this.#unauthenticated.counts;
+  readonly unauthenticated = (): ReadonlyMap<Credential, number> => this.#authFailures.counts;
 
   /** Returns true if `host` is one of the host names in this node's certificate. */
   isOwnHost(host: string): boolean {
@@ -146,36 +153,37 @@ export class Access {
 
   /** Returns the name of the node in the sender's certificate, or '' if the sender has no valid node certificate. */
   peerOf(request: Pick<IncomingMessage, 'socket'>): string {
-    const shown = this.#certificateOf(request);
-    return shown.kind === 'valid' ? (shown.node ?? '') : '';
+    const certificate = this.#certificateOf(request);
+    return certificate.kind === 'valid' ? (certificate.node ?? '') : '';
   }
 
-  refusalOfPeer(request: AnyRequest): HttpRefusal | null {
+  checkPeer(request: AnyRequest): HttpRejection | null {
     if (this.peerOf(request) !== '') return null;
-    const shown = this.#certificateOf(request);
-    const what = shown.kind === 'valid' ? 'a client certificate was sent' : whatWasShown(shown);
-    return this.#refuse(request, `a peer needs the certificate of its node; ${what}`);
+    const certificate = this.#certificateOf(request);
+    const what =
+      certificate.kind === 'valid' ? 'a client certificate was sent' : describeCertificate(certificate);
+    return this.#reject(request, `a peer needs the certificate of its node; ${what}`);
   }
 
   /**
    * Returns the client's identity: the name in its certificate or, without a valid certificate, the name of its access
    * token. Returns null if the request has neither a valid certificate nor a valid token.
    */
-  callerOf(request: Pick<IncomingMessage, 'headers' | 'socket'>): ClientCaller | null {
-    const shown = this.#clientCertificateOf(request);
-    if (shown.kind === 'valid' && shown.node === null) {
-      this.#firstEndsAt = Math.min(this.#firstEndsAt, shown.endsAt);
-      this.#ending.look(`the client ${shown.name}`, shown.endsAt, Date.now());
-      return callerNamed('cert', shown.name);
+  principalOf(request: Pick<IncomingMessage, 'headers' | 'socket'>): ClientPrincipal | null {
+    const certificate = this.#clientCertificateOf(request);
+    if (certificate.kind === 'valid' && certificate.node === null) {
+      this.#earliestExpiry = Math.min(this.#earliestExpiry, certificate.endsAt);
+      this.#expiryWarnings.check(`the client ${certificate.name}`, certificate.endsAt, Date.now());
+      return namedPrincipal('cert', certificate.name);
     }
-    return this.holderOf(request);
+    return this.tokenPrincipalOf(request);
   }
 
-  /** Returns the caller that owns the request's access token, or null if the token is missing or unknown. */
-  holderOf({ headers }: Pick<IncomingMessage, 'headers'>): ClientCaller | null {
-    const token = tokenIn(headers);
-    const name = token === null ? null : this.#tokenFile.value.holderOf(token);
-    return name === null ? null : callerNamed('token', name);
+  /** Returns the principal that owns the request's access token, or null if the token is missing or unknown. */
+  tokenPrincipalOf({ headers }: Pick<IncomingMessage, 'headers'>): ClientPrincipal | null {
+    const token = extractToken(headers);
+    const name = token === null ? null : this.#tokenFile.value.ownerOf(token);
+    return name === null ? null : namedPrincipal('token', name);
   }
 
   /**
@@ -183,30 +191,30 @@ export class Access {
    * match. A mismatch is recorded as a failed authentication.
    */
   readonly logIn = (name: string, token: string, address: string): boolean => {
-    if (this.#tokenFile.value.holderOf(token) === name) return true;
+    if (this.#tokenFile.value.ownerOf(token) === name) return true;
     // Do not log the user name: the user may have typed the secret token into the name field.
-    this.#recordRefusal('token', address, 'an etcd client sent a wrong user or password');
+    this.#recordRejection('token', address, 'an etcd client sent a wrong user or password');
     return false;
   };
 
-  refusalOfClient(request: AnyRequest, wants: 'answer' | 'webSocket'): HttpRefusal | null {
-    if (this.callerOf(request) !== null) return null;
-    if (wants === 'answer' && OPEN_PATHS.has(new HttpTarget(request.url ?? '/').path)) return null;
+  checkClient(request: AnyRequest, wants: 'response' | 'webSocket'): HttpRejection | null {
+    if (this.principalOf(request) !== null) return null;
+    if (wants === 'response' && OPEN_PATHS.has(new HttpTarget(request.url ?? '/').path)) return null;
     // An OPTIONS request is allowed: it is a browser's CORS preflight request, which never carries a token.
-    if (wants === 'answer' && request.method === 'OPTIONS') return null;
-    const token = tokenIn(request.headers) === null ? '' : ', and the access token is unknown';
-    const shown = this.#clientCertificateOf(request);
+    if (wants === 'response' && request.method === 'OPTIONS') return null;
+    const token = extractToken(request.headers) === null ? '' : ', and the access token is unknown';
+    const certificate = this.#clientCertificateOf(request);
     const what =
-      shown.kind === 'valid'
-        ? `the certificate of node ${shown.name} is only for connections between nodes: make one for clients with quorate certs --clients NAME`
-        : whatWasShown(shown);
-    return this.#refuse(
+      certificate.kind === 'valid'
+        ? `the certificate of node ${certificate.name} is only for connections between nodes: make one for clients with quorate certs --clients NAME`
+        : describeCertificate(certificate);
+    return this.#reject(
       request,
       `this node needs a client certificate of its CA, or an access token; ${what}${token}`,
     );
   }
 
-  #certificateOf(request: Pick<IncomingMessage, 'socket'>): Shown {
+  #certificateOf(request: Pick<IncomingMessage, 'socket'>): PresentedCertificate {
     return this.#keys.trust.certificateOf(request);
   }
 
@@ -214,28 +222,29 @@ export class Access {
    * Returns the sender's certificate. Refuses a client certificate that has expired since the connection was opened. An
    * expired node certificate stays accepted until its connection closes, so that the cluster keeps working.
    */
-  #clientCertificateOf(request: Pick<IncomingMessage, 'socket'>): Shown {
-    const shown = this.#certificateOf(request);
-    const hasEnded = shown.kind === 'valid' && shown.node === null && shown.endsAt <= Date.now();
-    return hasEnded ? { kind: 'refused', fault: 'CERT_HAS_EXPIRED' } : shown;
+  #clientCertificateOf(request: Pick<IncomingMessage, 'socket'>): PresentedCertificate {
+    const certificate = this.#certificateOf(request);
+    const hasExpired =
+      certificate.kind === 'valid' && certificate.node === null && certificate.endsAt <= Date.now();
+    return hasExpired ? { kind: 'rejected', fault: 'CERT_HAS_EXPIRED' } : certificate;
   }
 
-  #refuse(request: AnyRequest, message: string): HttpRefusal {
+  #reject(request: AnyRequest, message: string): HttpRejection {
     const credential =
-      tokenIn(request.headers) !== null
+      extractToken(request.headers) !== null
         ? 'token'
         : this.#certificateOf(request).kind === 'none'
           ? 'none'
           : 'certificate';
-    this.#recordRefusal(credential, this.#proxies.addressOf(request), message);
+    this.#recordRejection(credential, this.#proxies.addressOf(request), message);
     return { status: 401, code: 'UNAUTHENTICATED', message };
   }
 
-  #recordRefusal(credential: Credential, address: string, message: string): void {
-    this.#unauthenticated.take(credential, address, message);
+  #recordRejection(credential: Credential, address: string, message: string): void {
+    this.#authFailures.record(credential, address, message);
     this.#audit?.record({
-      audit: 'refused',
-      caller: callerAt(address),
+      audit: 'rejected',
+      principal: addressPrincipal(address),
       address,
       operation: 'connect',
       outcome: 'not-applied',
@@ -247,40 +256,40 @@ export class Access {
    * Polls the certificate and token files until `stop` is called. Calls `renewed` when a file has changed or a client's
    * certificate has expired, so that open connections can be authenticated again.
    */
-  follow(clock: Pick<Clock, 'schedule'>, renewed: () => void): void {
-    this.#tellOperators();
-    this.#looks.follow(clock, (changed) => {
+  watch(clock: Pick<Clock, 'schedule'>, renewed: () => void): void {
+    this.#logWarnings();
+    this.#poller.start(clock, (changed) => {
       if (changed.has(this.#keyFiles)) {
-        this.#dials.renew();
-        this.#warnOfPublicKey();
+        this.#dials.recheckCertificates();
+        this.#warnIfKeyIsWorldReadable();
         this.#log.info({ validUntil: new Date(this.#keys.endsAt).toISOString() }, 'certificates reloaded');
       }
       if (changed.has(this.#tokenFile)) this.#log.info({}, 'access tokens reloaded');
-      const hasEnded = this.#firstEndsAt <= Date.now();
-      // If a client certificate has expired, reset `#firstEndsAt`, the earliest expiry time. `renewed()` below
+      const hasExpired = this.#earliestExpiry <= Date.now();
+      // If a client certificate has expired, reset `#earliestExpiry`, the earliest expiry time. `renewed()` below
       // authenticates all open connections again, and that sets the field to the next expiry time.
-      if (hasEnded) this.#firstEndsAt = Number.POSITIVE_INFINITY;
-      if (changed.size > 0 || hasEnded) renewed();
-      this.#tellOperators();
+      if (hasExpired) this.#earliestExpiry = Number.POSITIVE_INFINITY;
+      if (changed.size > 0 || hasExpired) renewed();
+      this.#logWarnings();
     });
   }
 
   stop(): void {
-    this.#looks.stop();
+    this.#poller.stop();
   }
 
   /** Logs a warning if this node's certificate expires soon, and a summary of failed authentications. */
-  #tellOperators(): void {
-    this.#ending.look('this node or its CA', this.#keys.endsAt, Date.now());
-    this.#unauthenticated.look();
+  #logWarnings(): void {
+    this.#expiryWarnings.check('this node or its CA', this.#keys.endsAt, Date.now());
+    this.#authFailures.logSummary();
   }
 
   /**
    * Logs a warning if every user of the machine can read the private key. This is only a warning, because Kubernetes
    * mounts secrets world-readable, and the container has no other users.
    */
-  #warnOfPublicKey(): void {
-    if (!this.#keys.isKeyPublic) return;
+  #warnIfKeyIsWorldReadable(): void {
+    if (!this.#keys.isKeyWorldReadable) return;
     const file = path.join(this.#settings.tls, TLS_FILES.key);
     this.#log.warn(
       { file },
@@ -289,7 +298,7 @@ export class Access {
   }
 }
 
-function whatWasShown(shown: Exclude<Shown, { readonly kind: 'valid' }>): string {
-  if (shown.kind === 'none') return 'no certificate was sent';
-  return `the certificate ${certificateFault(shown.fault) ?? 'is not accepted'}`;
+function describeCertificate(certificate: Exclude<PresentedCertificate, { readonly kind: 'valid' }>): string {
+  if (certificate.kind === 'none') return 'no certificate was sent';
+  return `the certificate ${describeCertificateError(certificate.fault) ?? 'is not accepted'}`;
 }

@@ -4,24 +4,24 @@
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import path from 'node:path';
-import { type Keys, nodeNamed } from '../../transport/index.ts';
+import { type TlsKeys, nodeIdOfCertificate } from '../../transport/index.ts';
 import { TLS_FILES } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { readOwnFile } from './protected-file.ts';
+import { readProtectedFile } from './protected-file.ts';
 import { parseRevoked } from './revoked.ts';
-import { chainOf, endOf, Trust } from './trust.ts';
+import { buildChain, earliestExpiryOf, TrustStore } from './trust-store.ts';
 
 /** The text of the files in the TLS folder. */
-export interface KeyTexts extends Keys {
+export interface TlsFileContents extends TlsKeys {
   /** The list of revoked certificates; empty if its file does not exist. */
   readonly revoked: string;
-  readonly isKeyPublic: boolean;
+  readonly isKeyWorldReadable: boolean;
 }
 
-export interface NodeKeys extends KeyTexts {
+export interface NodeKeys extends TlsFileContents {
   readonly own: X509Certificate;
   /** Checks the certificates of other nodes and of clients. */
-  readonly trust: Trust;
+  readonly trust: TrustStore;
   /** When the node's certificate or its CA expires, whichever is first, in milliseconds since 1970. */
   readonly endsAt: number;
 }
@@ -33,25 +33,27 @@ const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu;
  */
 export const CERTS_HINT = 'quorate certs makes all certificates of a cluster';
 
-/** Reads the files in the TLS folder. Rejects as `readOwnFile` does. */
-export async function readKeyTexts(folder: string): Promise<KeyTexts> {
-  const read = async (name: string): Promise<{ readonly text: string; readonly isPublic: boolean }> =>
-    await readOwnFile(path.join(folder, name), 'a file for TLS', CERTS_HINT);
+/** Reads the files in the TLS folder. Rejects as `readProtectedFile` does. */
+export async function readTlsFiles(folder: string): Promise<TlsFileContents> {
+  const read = async (name: string): Promise<{ readonly text: string; readonly isWorldReadable: boolean }> =>
+    await readProtectedFile(path.join(folder, name), 'a file for TLS', CERTS_HINT);
   // Read one file at a time. If the folder hangs, each read blocks one of the four threads that LevelDB also needs.
   const cert = await read(TLS_FILES.cert);
   const key = await read(TLS_FILES.key);
   const ca = await read(TLS_FILES.ca);
-  const revoked = await readOwnFile(path.join(folder, TLS_FILES.revoked), 'a file for TLS').catch(absent);
+  const revoked = await readProtectedFile(path.join(folder, TLS_FILES.revoked), 'a file for TLS').catch(
+    emptyIfMissing,
+  );
   return {
     cert: cert.text,
     key: key.text,
     ca: ca.text,
     revoked: revoked.text,
-    isKeyPublic: key.isPublic,
+    isKeyWorldReadable: key.isWorldReadable,
   };
 }
 
-function absent(error: unknown): { readonly text: string } {
+function emptyIfMissing(error: unknown): { readonly text: string } {
   if (error instanceof Error && Object(error.cause).code === 'ENOENT') return { text: '' };
   throw error;
 }
@@ -61,41 +63,43 @@ function absent(error: unknown): { readonly text: string } {
  * certificate of another node. Throws RESOURCE_UNAVAILABLE for faults that can pass by themselves: the files are being
  * written or renewed, or the clock is not set yet.
  */
-export function checkedKeys(texts: KeyTexts, folder: string, id: string, now: number): NodeKeys {
+export function parseNodeKeys(texts: TlsFileContents, folder: string, id: string, now: number): NodeKeys {
   const files = {
     cert: path.join(folder, TLS_FILES.cert),
     key: path.join(folder, TLS_FILES.key),
     ca: path.join(folder, TLS_FILES.ca),
     revoked: path.join(folder, TLS_FILES.revoked),
   };
-  const [own, ...between] = certificatesIn(texts.cert, files.cert);
-  const authorities = certificatesIn(texts.ca, files.ca);
-  if (own === undefined) throw unusable(files.cert, 'has no certificate');
-  if (!isKeyOf(own, texts.key, files.key)) throw unusable(files.key, `is not the key of ${files.cert}`);
-  const named = nodeNamed(own.toLegacyObject());
+  const [own, ...intermediates] = parseCertificates(texts.cert, files.cert);
+  const authorities = parseCertificates(texts.ca, files.ca);
+  if (own === undefined) throw unusableFileError(files.cert, 'has no certificate');
+  if (!isKeyOf(own, texts.key, files.key))
+    throw unusableFileError(files.key, `is not the key of ${files.cert}`);
+  const named = nodeIdOfCertificate(own.toLegacyObject());
   if (named !== id) {
     const message = `${files.cert} is the certificate of ${named ?? 'no node'}, not of ${id}`;
     throw new QuorateError('CONFIG_INVALID', message, { details: { hint: CERTS_HINT } });
   }
-  const chain = chainOf(own, between, authorities);
-  if (chain === null) throw unusable(files.cert, `is not signed by the CA in ${files.ca}`);
-  const endsAt = endOf(chain);
+  const chain = buildChain(own, intermediates, authorities);
+  if (chain === null) throw unusableFileError(files.cert, `is not signed by the CA in ${files.ca}`);
+  const endsAt = earliestExpiryOf(chain);
   if (endsAt <= now)
-    throw unusable(files.cert, `or its CA has expired, at ${new Date(endsAt).toISOString()}`);
-  if (Date.parse(own.validFrom) > now) throw unusable(files.cert, `is not valid before ${own.validFrom}`);
-  const trust = new Trust(authorities, parseRevoked(texts.revoked, files.revoked));
+    throw unusableFileError(files.cert, `or its CA has expired, at ${new Date(endsAt).toISOString()}`);
+  if (Date.parse(own.validFrom) > now)
+    throw unusableFileError(files.cert, `is not valid before ${own.validFrom}`);
+  const trust = new TrustStore(authorities, parseRevoked(texts.revoked, files.revoked));
   return { ...texts, own, trust, endsAt };
 }
 
-function certificatesIn(text: string, file: string): readonly X509Certificate[] {
+function parseCertificates(text: string, file: string): readonly X509Certificate[] {
   const found = text.match(PEM) ?? [];
-  if (found.length === 0) throw unusable(file, 'has no certificate in PEM');
+  if (found.length === 0) throw unusableFileError(file, 'has no certificate in PEM');
   if (text.split('-----BEGIN CERTIFICATE').length - 1 > found.length)
-    throw unusable(file, 'has an incomplete certificate');
+    throw unusableFileError(file, 'has an incomplete certificate');
   try {
     return found.map((each) => new X509Certificate(each));
   } catch (cause) {
-    throw unusable(file, 'has a certificate that cannot be read', cause);
+    throw unusableFileError(file, 'has a certificate that cannot be read', cause);
   }
 }
 
@@ -103,11 +107,11 @@ function isKeyOf(certificate: X509Certificate, key: string, file: string): boole
   try {
     return certificate.checkPrivateKey(createPrivateKey(key));
   } catch (cause) {
-    throw unusable(file, 'has no PEM private key, or the key is password-protected', cause);
+    throw unusableFileError(file, 'has no PEM private key, or the key is password-protected', cause);
   }
 }
 
-function unusable(file: string, what: string, cause?: unknown): QuorateError {
+function unusableFileError(file: string, what: string, cause?: unknown): QuorateError {
   return new QuorateError('RESOURCE_UNAVAILABLE', `${file} ${what}`, {
     cause,
     details: { hint: CERTS_HINT },

@@ -5,22 +5,22 @@
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { QuorateError } from '../../wire/errors.ts';
-import { textOfFile } from '../config/file-text.ts';
+import { decodeTextFile } from '../config/file-text.ts';
 
 const OTHERS_WRITE = 0o002;
 const OTHERS_READ = 0o004;
 
-export interface OwnFile {
+export interface ProtectedFile {
   readonly text: string;
   /** Every user of this machine can read the file. */
-  readonly isPublic: boolean;
+  readonly isWorldReadable: boolean;
 }
 
 /**
- * Reads a file. Rejects with RESOURCE_UNAVAILABLE if it is unreadable, and with CONFIG_INVALID if it is world-writable or
- * not a regular file. `what` describes the file in the error message, and `hint` is added to that error.
+ * Reads a file. Rejects with RESOURCE_UNAVAILABLE if it is unreadable, and with CONFIG_INVALID if it is world-writable
+ * or not a regular file. `what` describes the file in the error message, and `hint` is added to that error.
  */
-export async function readOwnFile(file: string, what: string, hint?: string): Promise<OwnFile> {
+export async function readProtectedFile(file: string, what: string, hint?: string): Promise<ProtectedFile> {
   try {
     // Without O_NONBLOCK, opening a named pipe would block a thread of Node.js until the pipe has a writer.
     await using opened = await open(file, constants.O_RDONLY | constants.O_NONBLOCK);
@@ -35,7 +35,7 @@ export async function readOwnFile(file: string, what: string, hint?: string): Pr
       const message = `${file} can be written by every user of this machine (mode ${rights.toString(8)})`;
       throw new QuorateError('CONFIG_INVALID', message, { details: { hint: `chmod o-w ${file}` } });
     }
-    return { text: textOfFile(await opened.readFile()), isPublic: (rights & OTHERS_READ) !== 0 };
+    return { text: decodeTextFile(await opened.readFile()), isWorldReadable: (rights & OTHERS_READ) !== 0 };
   } catch (cause) {
     if (QuorateError.is(cause)) throw cause;
     const why = cause instanceof Error ? cause.message : String(cause);

@@ -1,24 +1,24 @@
-/** Recognizes the proxies in `trustedProxies`, and finds the address of the client behind a proxy (see callers.ts). */
+/** Recognizes the proxies in `trustedProxies`, and finds the address of the client behind a proxy (principals.ts). */
 import type { IncomingMessage } from 'node:http';
 import { BlockList, isIP } from 'node:net';
-import { plainAddress } from '../../wire/names/networks.ts';
+import { unmapIpv4 } from '../../wire/names/networks.ts';
 
-type Request = Pick<IncomingMessage, 'headers' | 'socket'>;
+type ProxiedRequest = Pick<IncomingMessage, 'headers' | 'socket'>;
 
-export class Proxies {
+export class TrustedProxies {
   readonly #listed = new BlockList();
 
   /** `listed` contains the trusted proxies: IP addresses, and networks in the form `10.0.0.0/8`. */
   constructor(listed: readonly string[]) {
     for (const each of listed) {
       const [network = '', bits] = each.split('/');
-      if (bits === undefined) this.#listed.addAddress(network, familyOf(network));
-      else this.#listed.addSubnet(network, Number(bits), familyOf(network));
+      if (bits === undefined) this.#listed.addAddress(network, ipFamilyOf(network));
+      else this.#listed.addSubnet(network, Number(bits), ipFamilyOf(network));
     }
   }
 
   /** Returns true if the request comes from a trusted proxy and has an `X-Forwarded-For` header. */
-  isForOthers({ headers, socket }: Request): boolean {
+  isForwarded({ headers, socket }: ProxiedRequest): boolean {
     return headers['x-forwarded-for'] !== undefined && this.#has(socket.remoteAddress ?? '');
   }
 
@@ -26,12 +26,12 @@ export class Proxies {
    * Returns the client's IP address. If a trusted proxy sent the request with a valid `X-Forwarded-For` header, the
    * address is taken from that header.
    */
-  addressOf(request: Request): string {
+  addressOf(request: ProxiedRequest): string {
     const address = request.socket.remoteAddress ?? '';
-    return plainAddress((this.isForOthers(request) ? this.#addressBehind(request) : null) ?? address);
+    return unmapIpv4((this.isForwarded(request) ? this.#forwardedAddress(request) : null) ?? address);
   }
 
-  #addressBehind({ headers }: Request): string | null {
+  #forwardedAddress({ headers }: ProxiedRequest): string | null {
     const named = String(headers['x-forwarded-for'] ?? '')
       .split(',')
       .map((each) => withoutPort(each.trim()));
@@ -40,7 +40,7 @@ export class Proxies {
   }
 
   #has(address: string): boolean {
-    return isIP(address) !== 0 && this.#listed.check(address, familyOf(address));
+    return isIP(address) !== 0 && this.#listed.check(address, ipFamilyOf(address));
   }
 }
 
@@ -49,6 +49,6 @@ function withoutPort(address: string): string {
   return /^(?:\[([^\]]*)\](?::\d+)?|([\d.]+):\d+)$/u.exec(address)?.slice(1).find(Boolean) ?? address;
 }
 
-function familyOf(address: string): 'ipv4' | 'ipv6' {
+function ipFamilyOf(address: string): 'ipv4' | 'ipv6' {
   return isIP(address) === 6 ? 'ipv6' : 'ipv4';
 }

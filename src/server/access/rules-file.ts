@@ -1,34 +1,34 @@
 /** The file with the access rules. It is read again while the node runs, so rules change without a restart. */
 import type { Clock } from '../../transport/index.ts';
 import { AccessRules } from '../authorization/access-rules.ts';
-import type { RulesSource } from '../contract/host.ts';
-import type { Logger } from '../contract/logger.ts';
-import { FollowedFile, RegularLooks } from './followed-files.ts';
-import { readOwnFile } from './protected-file.ts';
+import type { RulesSource } from '../host/node-host.ts';
+import type { Logger } from '../host/logger.ts';
+import { PolledFile, FilePoller } from './polled-files.ts';
+import { readProtectedFile } from './protected-file.ts';
 
 export class RulesFile implements RulesSource {
   readonly #path: string;
   readonly #log: Logger;
-  readonly #file: FollowedFile<string, AccessRules>;
-  readonly #looks: RegularLooks;
+  readonly #file: PolledFile<string, AccessRules>;
+  readonly #poller: FilePoller;
 
-  private constructor(path: string, log: Logger, file: FollowedFile<string, AccessRules>) {
+  private constructor(path: string, log: Logger, file: PolledFile<string, AccessRules>) {
     this.#path = path;
     this.#log = log;
     this.#file = file;
-    this.#looks = new RegularLooks([file]);
+    this.#poller = new FilePoller([file]);
   }
 
   /** Reads and parses the access rules. Rejects with RESOURCE_UNAVAILABLE or CONFIG_INVALID. */
   static async open(path: string, log: Logger): Promise<RulesFile> {
     const what = 'the access rules';
-    const form = {
+    const format = {
       what,
-      read: async () => (await readOwnFile(path, what)).text,
+      read: async () => (await readProtectedFile(path, what)).text,
       textOf: (text: string) => text,
       parse: (text: string) => AccessRules.parse(text, path),
     };
-    return new RulesFile(path, log, await FollowedFile.open(form, log));
+    return new RulesFile(path, log, await PolledFile.open(format, log));
   }
 
   get rules(): AccessRules {
@@ -39,8 +39,8 @@ export class RulesFile implements RulesSource {
     return this.#file.fault;
   }
 
-  follow(clock: Pick<Clock, 'schedule'>, changed: (rules: AccessRules) => void): void {
-    this.#looks.follow(clock, ({ size }) => {
+  watch(clock: Pick<Clock, 'schedule'>, changed: (rules: AccessRules) => void): void {
+    this.#poller.start(clock, ({ size }) => {
       if (size === 0) return;
       this.#log.info({ file: this.#path, digest: this.rules.digest }, 'the access rules have changed');
       changed(this.rules);
@@ -48,6 +48,6 @@ export class RulesFile implements RulesSource {
   }
 
   stop(): void {
-    this.#looks.stop();
+    this.#poller.stop();
   }
 }

@@ -6,12 +6,12 @@ import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { QuorateError } from '../../wire/errors.ts';
 import { TOKEN_SUBPROTOCOL } from '../../wire/versions.ts';
-import { readOwnFile } from './protected-file.ts';
+import { readProtectedFile } from './protected-file.ts';
 
 const TOKEN_BYTES = 32;
 const LINE = /^([\w.-]+) sha256:([0-9a-f]{64})$/u;
 
-interface Holder {
+interface TokenEntry {
   readonly name: string;
   readonly hash: Uint8Array;
 }
@@ -21,23 +21,23 @@ export function newToken(): string {
 }
 
 /** Returns the line that adds this token to the token file: the name and the token's hash. */
-export function lineFor(name: string, token: string): string {
+export function formatTokenLine(name: string, token: string): string {
   return `${name} sha256:${hashOf(token).toString('hex')}\n`;
 }
 
-export class Tokens {
-  readonly #holders: readonly Holder[];
+export class AccessTokens {
+  readonly #entries: readonly TokenEntry[];
 
-  private constructor(holders: readonly Holder[]) {
-    this.#holders = holders;
+  private constructor(entries: readonly TokenEntry[]) {
+    this.#entries = entries;
   }
 
   /**
    * Parses the token file. Ignores empty lines and lines that begin with #. Throws CONFIG_INVALID for an invalid line.
    */
-  static parse(text: string, file: string): Tokens {
+  static parse(text: string, file: string): AccessTokens {
     const lines = text.split('\n').map((line, at) => ({ line: line.trim(), at: at + 1 }));
-    return new Tokens(
+    return new AccessTokens(
       lines.flatMap(({ line, at }) => {
         if (line === '' || line.startsWith('#')) return [];
         const [, name, hash] = LINE.exec(line) ?? [];
@@ -51,16 +51,16 @@ export class Tokens {
   }
 
   /** Returns the name of the token's owner, or null for an unknown token. Compares the hashes in constant time. */
-  holderOf(token: string): string | null {
+  ownerOf(token: string): string | null {
     const hash = hashOf(token);
-    const found = this.#holders.filter((holder) => timingSafeEqual(holder.hash, hash));
+    const found = this.#entries.filter((entry) => timingSafeEqual(entry.hash, hash));
     return found[0]?.name ?? null;
   }
 }
 
-/** Returns the text of the token file, or '' if none is configured. Rejects as `readOwnFile` does. */
+/** Returns the text of the token file, or '' if none is configured. Rejects as `readProtectedFile` does. */
 export async function readTokens(file: string | null): Promise<string> {
-  return file === null ? '' : (await readOwnFile(file, 'the access tokens')).text;
+  return file === null ? '' : (await readProtectedFile(file, 'the access tokens')).text;
 }
 
 function hashOf(token: string): Buffer {
@@ -72,7 +72,7 @@ function hashOf(token: string): Buffer {
  * the prefix `Bearer` is optional, because etcd clients omit it. Browsers cannot set that header for a WebSocket, so
  * they send the token as a WebSocket subprotocol instead.
  */
-export function tokenIn(
+export function extractToken(
   headers: Pick<IncomingHttpHeaders, 'authorization' | 'sec-websocket-protocol'>,
 ): string | null {
   const [, bearer] = /^(?:Bearer +)?(\S+)$/iu.exec(headers.authorization ?? '') ?? [];

@@ -1,10 +1,10 @@
 /** The audit trail of a node. It is written to a dedicated file, or else to the node's logger. */
 import type { NodeSettings } from '../config/settings.ts';
-import type { Audit, AuditRecord } from '../contract/audit.ts';
-import type { NodeHost } from '../contract/host.ts';
-import type { Logger } from '../contract/logger.ts';
+import type { AuditSink, AuditRecord } from '../host/audit.ts';
+import type { NodeHost } from '../host/node-host.ts';
+import type { Logger } from '../host/logger.ts';
 import { AuditFile } from './audit-file.ts';
-import { RefusalLimit } from './refusal-limit.ts';
+import { RejectionRateLimiter } from './rejection-limit.ts';
 
 /**
  * Opens the audit trail. Records go to `auditFile`, or to `log` if no file is set. Write errors of the file are also
@@ -14,21 +14,21 @@ export async function openAuditTrail(
   { id, auditFile = null }: Pick<NodeSettings, 'id' | 'auditFile'>,
   { clock, wallNow = () => 0 }: Pick<NodeHost, 'clock' | 'wallNow'>,
   log: Logger,
-): Promise<Audit> {
+): Promise<AuditSink> {
   if (auditFile === null) return new AuditTrail(clock, (record) => log.info(record, 'audit'), null);
   const file = await AuditFile.open(auditFile, { clock, wallNow, log, node: id });
   return new AuditTrail(clock, (record) => file.write(record), file);
 }
 
-class AuditTrail implements Audit {
+class AuditTrail implements AuditSink {
   readonly #write: (record: AuditRecord) => void;
   readonly #file: AuditFile | null;
-  readonly #refusals: RefusalLimit;
+  readonly #rejections: RejectionRateLimiter;
 
   constructor(clock: NodeHost['clock'], write: (record: AuditRecord) => void, file: AuditFile | null) {
     this.#write = write;
     this.#file = file;
-    this.#refusals = new RefusalLimit(clock, write);
+    this.#rejections = new RejectionRateLimiter(clock, write);
   }
 
   get dropped(): number {
@@ -40,12 +40,12 @@ class AuditTrail implements Audit {
   }
 
   record(record: AuditRecord): void {
-    if (record.audit === 'refused') this.#refusals.take(record);
+    if (record.audit === 'rejected') this.#rejections.add(record);
     else this.#write(record);
   }
 
   async stop(): Promise<void> {
-    this.#refusals.end();
+    this.#rejections.endInterval();
     await this.#file?.stop();
   }
 }

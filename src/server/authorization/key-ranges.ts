@@ -1,28 +1,28 @@
 /** A set of keys, stored as sorted ranges that are neither overlapping nor adjacent. */
 import type { TextRange } from '../../kv/tables/key-text.ts';
 
-export class KeyRanges {
+export class KeyRangeSet {
   readonly #ranges: readonly TextRange[];
 
   constructor(ranges: readonly TextRange[]) {
-    this.#ranges = merged(ranges);
+    this.#ranges = mergeRanges(ranges);
   }
 
   /** Returns true if every key of the range is in the set. */
   contains({ start, end }: TextRange): boolean {
-    const range = this.#lastFrom(start);
+    const range = this.#lastStartingAtOrBefore(start);
     return range !== undefined && (range.end === null || (end !== null && end <= range.end));
   }
 
   /** Returns true if the range overlaps the set. */
-  touches({ start, end }: TextRange): boolean {
+  overlaps({ start, end }: TextRange): boolean {
     return this.#ranges.some(
       (range) => (end === null || range.start < end) && (range.end === null || start < range.end),
     );
   }
 
   /** Returns the last range that begins at or before the key. */
-  #lastFrom(key: string): TextRange | undefined {
+  #lastStartingAtOrBefore(key: string): TextRange | undefined {
     let low = 0;
     let high = this.#ranges.length;
     while (low < high) {
@@ -36,17 +36,17 @@ export class KeyRanges {
 }
 
 /** Merges overlapping and adjacent ranges, so that several rules together can cover one requested range. */
-function merged(ranges: readonly TextRange[]): readonly TextRange[] {
+function mergeRanges(ranges: readonly TextRange[]): readonly TextRange[] {
   const result: TextRange[] = [];
   for (const range of ranges.toSorted((a, b) => (a.start < b.start ? -1 : 1))) {
     const last = result.at(-1);
     if (last === undefined || (last.end !== null && last.end < range.start)) result.push(range);
-    else result[result.length - 1] = { start: last.start, end: laterOf(last.end, range.end) };
+    else result[result.length - 1] = { start: last.start, end: maxEnd(last.end, range.end) };
   }
   return result;
 }
 
-function laterOf(a: string | null, b: string | null): string | null {
+function maxEnd(a: string | null, b: string | null): string | null {
   if (a === null || b === null) return null;
   return a < b ? b : a;
 }

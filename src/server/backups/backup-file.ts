@@ -1,5 +1,5 @@
 /**
- * The format of a backup: one snapshot and its manifest in one file. A node writes it as the answer to a request
+ * The format of a backup: one snapshot and its manifest in one file. A node writes it as the response to a request
  * (serve-backup.ts).
  *
  *   offset 0   "quorate snapshot"   16 bytes
@@ -33,7 +33,7 @@ export function paddingAfter(length: number): number {
 }
 
 /** Yields the backup file in pieces, with at most one snapshot chunk in memory. Rejects if `read` rejects. */
-export async function* backupPieces(
+export async function* encodeBackup(
   manifest: SnapshotManifest,
   read: (chunk: number) => Promise<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
@@ -44,8 +44,8 @@ export async function* backupPieces(
   const head = Buffer.concat([MAGIC, length, record]);
   hash.update(head);
   yield head;
-  for (const place of manifest.chunks.keys()) {
-    const chunk = await read(place);
+  for (const index of manifest.chunks.keys()) {
+    const chunk = await read(index);
     hash.update(chunk);
     yield chunk;
   }

@@ -2,21 +2,21 @@
 import { randomBytes } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import type { StateMachine } from '../../kv/index.ts';
-import { SNAPSHOT_CHUNK_BYTES, type SnapshotFacts } from '../../storage/index.ts';
-import { chunksOf } from '../snapshots/chunks.ts';
-import { backupPieces } from './backup-file.ts';
+import { SNAPSHOT_CHUNK_BYTES, type SnapshotMetadata } from '../../storage/index.ts';
+import { encodeChunks } from '../snapshots/chunks.ts';
+import { encodeBackup } from './backup-file.ts';
 
 /**
  * Yields the backup file in pieces. A piece is valid only until the next one is requested. The state is encoded twice:
  * first to compute the checksums for the manifest at the start of the file, then to yield the chunks.
  */
-export async function* backupOfState(
+export async function* encodeStateAsBackup(
   machine: StateMachine,
-  origin: Pick<SnapshotFacts, 'clusterId' | 'last' | 'term' | 'membership'>,
+  origin: Pick<SnapshotMetadata, 'clusterId' | 'last' | 'term' | 'membership'>,
 ): AsyncGenerator<Uint8Array> {
   const chunks: number[] = [];
   let bytes = 0;
-  for (const chunk of chunksIn(machine)) {
+  for (const chunk of stateChunks(machine)) {
     chunks.push(crc32(chunk));
     bytes += chunk.length;
   }
@@ -29,23 +29,23 @@ export async function* backupOfState(
     id: `${origin.last.index}-${randomBytes(4).toString('hex')}`,
     clusterTimeMs,
     revision,
-    floor: history.floor,
+    compactRevision: history.compactRevision,
     digest: machine.digest(),
     bytes,
     chunks,
   };
-  const again = chunksIn(machine);
+  const again = stateChunks(machine);
   try {
-    yield* backupPieces(manifest, () => Promise.resolve(again.next().value ?? new Uint8Array(0)));
+    yield* encodeBackup(manifest, () => Promise.resolve(again.next().value ?? new Uint8Array(0)));
   } finally {
     again.return();
   }
 }
 
-function* chunksIn(machine: StateMachine): Generator<Uint8Array, void> {
+function* stateChunks(machine: StateMachine): Generator<Uint8Array, void> {
   const capture = machine.capture();
   try {
-    for (const chunk of chunksOf(capture.pages(), SNAPSHOT_CHUNK_BYTES)) if (chunk !== null) yield chunk;
+    for (const chunk of encodeChunks(capture.pages(), SNAPSHOT_CHUNK_BYTES)) if (chunk !== null) yield chunk;
   } finally {
     capture.release();
   }

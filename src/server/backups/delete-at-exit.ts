@@ -1,10 +1,10 @@
 /** Deletes unfinished files if the process exits early, for example after a second Ctrl-C. */
 import { rmSync } from 'node:fs';
 
-export function goneAtExit(place: string): Disposable {
+export function deleteAtExit(target: string): Disposable {
   const remove = (): void => {
     try {
-      rmSync(place, { recursive: true, force: true });
+      rmSync(target, { recursive: true, force: true });
     } catch {
       // The process is exiting, so the error cannot be reported.
     }

@@ -6,14 +6,14 @@
  */
 import type { KeyRange, TxnOperation, TxnStep } from '../../kv/contract/operation.ts';
 import { BACKUPS_PREFIX } from '../../wire/keys/node-records.ts';
-import { allDated, datedKey } from '../contract/dated-records.ts';
+import { scanDatedRecords, datedKey } from '../events/dated-records.ts';
 
 /**
  * Returns a transaction that records a backup at `date` (milliseconds since 1970) and deletes all other such records.
  */
 export function recordBackup(date: number): TxnOperation {
   const key = Buffer.from(datedKey(BACKUPS_PREFIX, date));
-  const { start, end } = allDated(BACKUPS_PREFIX).range;
+  const { start, end } = scanDatedRecords(BACKUPS_PREFIX).range;
   const plain = { conditions: [], returnPrevious: false };
   const without = (target: KeyRange): TxnStep => ({ type: 'delete', target, ...plain });
   // Delete the other backup records as two ranges, before and after the new key, because a transaction cannot write a

@@ -10,11 +10,11 @@ import { randomBytes } from 'node:crypto';
 import path from 'node:path';
 import type { StateMachine } from '../../kv/index.ts';
 import { type DataDirectory, openDataDirectory, type SnapshotManifest } from '../../storage/index.ts';
-import { type PeerAddress, systemClock } from '../../transport/index.ts';
-import { StateFromChunks } from '../snapshots/chunks.ts';
-import { type Restore, type Restored, restoreInto } from './restored-directories.ts';
-import { besideOffline } from '../inspection/offline-state.ts';
-import { NewPlace } from './staging-folder.ts';
+import { type PeerEndpoint, systemClock } from '../../transport/index.ts';
+import { SnapshotDecoder } from '../snapshots/chunks.ts';
+import { type RestoreOptions, type RestoredCluster, restoreInto } from './restored-directories.ts';
+import { withScratchFile } from '../inspection/offline-state.ts';
+import { StagingFolder } from './staging-folder.ts';
 import { openBackup } from './read-backup.ts';
 import type { StateOptions } from '../snapshots/chunks.ts';
 
@@ -29,14 +29,14 @@ export interface NewClusterOptions {
    * The members of the new cluster: at least one, with distinct names. Their addresses are stored in the membership, so
    * the nodes find each other even if their settings list fewer peers.
    */
-  readonly members: readonly PeerAddress[];
+  readonly members: readonly PeerEndpoint[];
   /** The new cluster begins at least this many revisions above the backup, whatever the time of day is. */
   readonly bumpRevision?: number | undefined;
   /** Aborting this signal stops the restore and deletes everything that it has created. */
   readonly interrupt?: AbortSignal;
 }
 
-export interface NewCluster extends Restored {
+export interface NewCluster extends RestoredCluster {
   /** The manifest of the backup. */
   readonly backup: SnapshotManifest;
   /** The paths of the new data directories, in the order of `members`. */
@@ -47,23 +47,23 @@ export interface NewCluster extends Restored {
  * Restores a backup into new data directories. Never overwrites existing files. Rejects with CORRUPT,
  * FORMAT_UNSUPPORTED, INVALID_ARGUMENT, DATA_DIR_UNUSABLE or IO_FAILED, and then leaves nothing behind.
  */
-export async function makeNewCluster(options: NewClusterOptions): Promise<NewCluster> {
+export async function restoreNewCluster(options: NewClusterOptions): Promise<NewCluster> {
   const { output, members } = options;
   const ids = members.map(({ id }) => id);
-  await NewPlace.assertFree(output, ids);
-  return await besideOffline(output, (state) => makeOf(options, state));
+  await StagingFolder.assertFree(output, ids);
+  return await withScratchFile(output, (state) => restoreWithStateOptions(options, state));
 }
 
-async function makeOf(options: NewClusterOptions, state: StateOptions): Promise<NewCluster> {
+async function restoreWithStateOptions(options: NewClusterOptions, state: StateOptions): Promise<NewCluster> {
   const { backup, output, members, interrupt } = options;
-  await using place = await NewPlace.make(output);
-  const { machine, manifest } = await readState(backup, state, interrupt);
+  await using staging = await StagingFolder.create(output);
+  const { machine, manifest } = await loadBackupState(backup, state, interrupt);
   try {
     const restore = { ...options, machine, manifest, randomBytes, timeOfDayMs: Date.now() };
-    const made = await makeDirectories(place.folder, restore);
+    const made = await makeDirectories(staging.folder, restore);
     interrupt?.throwIfAborted();
     const ids = members.map(({ id }) => id);
-    await place.appear(ids);
+    await staging.publish(ids);
     return { ...made, backup: manifest, directories: ids.map((id) => path.join(output, id)) };
   } finally {
     machine.close();
@@ -74,7 +74,7 @@ async function makeOf(options: NewClusterOptions, state: StateOptions): Promise<
  * Loads the state from a backup file. Rejects with CORRUPT if a chunk is damaged, or if the digest of the state differs
  * from the one in the manifest.
  */
-export async function readState(
+export async function loadBackupState(
   file: string,
   options: StateOptions,
   interrupt?: AbortSignal,
@@ -84,7 +84,7 @@ export async function readState(
 }> {
   await using backup = await openBackup(file);
   const { manifest } = backup;
-  const state = new StateFromChunks(manifest, options);
+  const state = new SnapshotDecoder(manifest, options);
   await backup.check((chunk) => {
     interrupt?.throwIfAborted();
     state.add(chunk);
@@ -92,7 +92,7 @@ export async function readState(
   return { machine: state.finish(), manifest };
 }
 
-async function makeDirectories(folder: string, restore: Restore): Promise<Restored> {
+async function makeDirectories(folder: string, restore: RestoreOptions): Promise<RestoredCluster> {
   const directories: DataDirectory[] = [];
   try {
     for (const { id: nodeId } of restore.members) {

@@ -2,22 +2,22 @@
 import { createHash, type Hash } from 'node:crypto';
 import { type FileHandle, open, stat } from 'node:fs/promises';
 import {
-  assertLevel,
+  assertFeatureLevel,
   chunkRange,
   decodeManifest,
-  isSoundChunk,
+  isValidChunk,
   SNAPSHOT_CHUNK_BYTES,
 } from '../../storage/index.ts';
 import type { SnapshotManifest } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { LEVELS } from '../../wire/versions.ts';
+import { FEATURE_LEVELS } from '../../wire/versions.ts';
 import { HASH, HASH_BYTES, HEADER_BYTES, MAGIC, paddingAfter } from './backup-file.ts';
 
 /** The size limit for a backup's manifest. With 12 bytes per chunk, it allows a state of about 1.4 TB. */
-const MANIFEST_BYTES_MAX = 64 * 1024 * 1024;
+const MAX_MANIFEST_BYTES = 64 * 1024 * 1024;
 
 /** A damaged part of the file. */
-export interface Flaw {
+export interface BackupDamage {
   /** The number of the chunk, from 0; null if another part is damaged. */
   readonly chunk: number | null;
   /** The offset of the damaged part in the file, in bytes. */
@@ -40,13 +40,17 @@ export async function openBackup(path: string): Promise<BackupFile> {
   try {
     const head = await readPart(file, 0, HEADER_BYTES);
     if (!head.subarray(0, MAGIC.length).equals(MAGIC)) {
-      throw damaged(path, 'is not a snapshot made by quorate snapshot save, or its header is damaged');
+      throw corruptBackupError(
+        path,
+        'is not a snapshot made by quorate snapshot save, or its header is damaged',
+      );
     }
     const length = head.length === HEADER_BYTES ? head.readUInt32BE(MAGIC.length) : 0;
-    const record = await readPart(file, HEADER_BYTES, Math.min(length, MANIFEST_BYTES_MAX));
+    const record = await readPart(file, HEADER_BYTES, Math.min(length, MAX_MANIFEST_BYTES));
     const manifest = record.length === length ? decodeManifest(record, SNAPSHOT_CHUNK_BYTES) : null;
-    if (manifest === null) throw damaged(path, `is damaged: invalid manifest at byte ${HEADER_BYTES}`);
-    assertLevel(manifest.membership, LEVELS, path);
+    if (manifest === null)
+      throw corruptBackupError(path, `is damaged: invalid manifest at byte ${HEADER_BYTES}`);
+    assertFeatureLevel(manifest.membership, FEATURE_LEVELS, path);
     return new BackupFile(path, file, manifest, Buffer.concat([head, record]));
   } catch (error) {
     await file.close();
@@ -73,31 +77,31 @@ export class BackupFile implements AsyncDisposable {
   }
 
   /**
-   * Reads the whole file and yields each damaged part. `sound` is called with each intact chunk, until the first
-   * damaged chunk is found.
+   * Reads the whole file and yields each damaged part. `onIntactChunk` is called with each intact chunk, until the
+   * first damaged chunk is found.
    */
-  async *flaws(sound: (chunk: Uint8Array) => void = () => {}): AsyncGenerator<Flaw> {
+  async *findDamage(onIntactChunk: (chunk: Uint8Array) => void = () => {}): AsyncGenerator<BackupDamage> {
     const hash = createHash(HASH).update(this.#head);
     let isSound = true;
-    for (const place of this.manifest.chunks.keys()) {
-      const [from, to] = chunkRange(this.manifest, place, SNAPSHOT_CHUNK_BYTES);
+    for (const index of this.manifest.chunks.keys()) {
+      const [from, to] = chunkRange(this.manifest, index, SNAPSHOT_CHUNK_BYTES);
       const offset = this.#head.length + from;
       const chunk = await readPart(this.#file, offset, to - from);
       hash.update(chunk);
-      if (isSoundChunk(this.manifest, place, chunk, SNAPSHOT_CHUNK_BYTES)) {
-        if (isSound) sound(chunk);
+      if (isValidChunk(this.manifest, index, chunk, SNAPSHOT_CHUNK_BYTES)) {
+        if (isSound) onIntactChunk(chunk);
         continue;
       }
       isSound = false;
       const what = chunk.length < to - from ? 'is cut short' : 'fails its check';
-      yield { chunk: place, offset, what: `chunk ${place} ${what}` };
+      yield { chunk: index, offset, what: `chunk ${index} ${what}` };
     }
     // Check the file's hash only if all chunks are intact. A damaged chunk is already reported, and always causes a
     // hash mismatch too.
-    if (isSound) yield* this.#flawsOfEnd(hash);
+    if (isSound) yield* this.#findTrailerDamage(hash);
   }
 
-  async *#flawsOfEnd(hash: Hash): AsyncGenerator<Flaw> {
+  async *#findTrailerDamage(hash: Hash): AsyncGenerator<BackupDamage> {
     const rest = await readPart(this.#file, this.#end, paddingAfter(this.#end) + HASH_BYTES + 1);
     // Backups of version 0.2 have no padding before the hash.
     const padding = rest.length === HASH_BYTES ? 0 : paddingAfter(this.#end);
@@ -112,13 +116,14 @@ export class BackupFile implements AsyncDisposable {
   }
 
   /**
-   * Verifies the file. Rejects with CORRUPT and one message that lists the damaged parts. `sound` is called with each
-   * chunk up to the first damaged one.
+   * Verifies the file. Rejects with CORRUPT and one message that lists the damaged parts. `onIntactChunk` is called
+   * with each chunk up to the first damaged one.
    */
-  async check(sound?: (chunk: Uint8Array) => void): Promise<void> {
+  async check(onIntactChunk?: (chunk: Uint8Array) => void): Promise<void> {
     const found: string[] = [];
-    for await (const { what, offset } of this.flaws(sound)) found.push(`${what} (at byte ${offset})`);
-    if (found.length > 0) throw damaged(this.path, `is damaged: ${listed(found)}`);
+    for await (const { what, offset } of this.findDamage(onIntactChunk))
+      found.push(`${what} (at byte ${offset})`);
+    if (found.length > 0) throw corruptBackupError(this.path, `is damaged: ${formatList(found)}`);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -126,14 +131,14 @@ export class BackupFile implements AsyncDisposable {
   }
 }
 
-const LISTED_MAX = 10;
+const MAX_LISTED = 10;
 
-function listed(flaws: readonly string[]): string {
-  const rest = flaws.length - LISTED_MAX;
-  return [...flaws.slice(0, LISTED_MAX), ...(rest > 0 ? [`and ${rest} more`] : [])].join(', ');
+function formatList(findDamage: readonly string[]): string {
+  const rest = findDamage.length - MAX_LISTED;
+  return [...findDamage.slice(0, MAX_LISTED), ...(rest > 0 ? [`and ${rest} more`] : [])].join(', ');
 }
 
-function damaged(path: string, what: string): QuorateError {
+function corruptBackupError(path: string, what: string): QuorateError {
   const hint = 'Nothing can be restored from it; use another snapshot file.';
   return new QuorateError('CORRUPT', `${path} ${what}`, { details: { hint } });
 }

@@ -2,26 +2,26 @@
  * Turns the state of a backup into the first state of a new cluster, and writes it to that cluster's data directories.
  * The caller supplies the directories, random bytes and the time of day, so the simulator runs the same code.
  */
-import { FIRST_REVISION_MAX, type Revision, revisionOfTime, type StateMachine } from '../../kv/index.ts';
+import { MAX_FIRST_REVISION, type Revision, revisionOfTime, type StateMachine } from '../../kv/index.ts';
 import type { MemberRecord, Membership } from '../../raft/contract/membership.ts';
 import { type DataDirectory, SNAPSHOT_CHUNK_BYTES } from '../../storage/index.ts';
 import type { SnapshotManifest, SnapshotWriter } from '../../storage/index.ts';
-import type { PeerAddress } from '../../transport/index.ts';
+import type { PeerEndpoint } from '../../transport/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { memberId } from '../../wire/names/member-id.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
-import { genesisMembership } from '../contract/genesis-members.ts';
-import { chunksOf } from '../snapshots/chunks.ts';
+import { genesisMembership } from '../cluster/genesis-members.ts';
+import { encodeChunks } from '../snapshots/chunks.ts';
 
-export interface Restore {
+export interface RestoreOptions {
   /** The state of the backup. The restore changes it; the caller closes it afterwards. */
   readonly machine: StateMachine;
   /** The manifest of the backup. */
   readonly manifest: Pick<SnapshotManifest, 'last' | 'membership'>;
   readonly clusterName: string;
   /** The peer address of each member, which is stored in the membership. */
-  readonly members: readonly PeerAddress[];
+  readonly members: readonly PeerEndpoint[];
   /** Milliseconds since 1970. The first revision of the new cluster is derived from it. */
   readonly timeOfDayMs: number;
   /** The new cluster begins at least this many revisions above the backup, whatever the time of day is. */
@@ -30,7 +30,7 @@ export interface Restore {
   readonly interrupt?: AbortSignal | undefined;
 }
 
-export interface Restored {
+export interface RestoredCluster {
   readonly genesis: Genesis;
   /** The manifest of the new cluster's first snapshot. */
   readonly start: SnapshotManifest;
@@ -42,11 +42,11 @@ export interface Restored {
  */
 export async function restoreInto(
   directories: readonly DataDirectory[],
-  restore: Restore,
-): Promise<Restored> {
+  restore: RestoreOptions,
+): Promise<RestoredCluster> {
   const { machine, manifest, clusterName, members, randomBytes } = restore;
   const voters = directories.map(({ identity: { nodeId, incarnation } }) => ({ id: nodeId, incarnation }));
-  const clusterId = hex(randomBytes(16));
+  const clusterId = toHex(randomBytes(16));
   const genesis = { clusterId, clusterName, voters: voters.toSorted((a, b) => (a.id < b.id ? -1 : 1)) };
   const { level } = manifest.membership;
   const membership = {
@@ -57,30 +57,30 @@ export async function restoreInto(
     ...(level === undefined ? {} : { level }),
   };
   machine.beginNewCluster({ revision: firstRevision(restore), clusterId });
-  return { genesis, start: await fill(directories, genesis, membership, restore) };
+  return { genesis, start: await writeDirectories(directories, genesis, membership, restore) };
 }
 
-function firstRevision({ machine: { revision: old }, timeOfDayMs, bumpRevision }: Restore): Revision {
+function firstRevision({ machine: { revision: old }, timeOfDayMs, bumpRevision }: RestoreOptions): Revision {
   const ofTime = revisionOfTime(timeOfDayMs);
-  const isClockPlausible = ofTime > old && ofTime <= FIRST_REVISION_MAX;
+  const isClockPlausible = ofTime > old && ofTime <= MAX_FIRST_REVISION;
   if (bumpRevision !== undefined) {
     const bumped = old + bumpRevision;
-    if (bumped <= FIRST_REVISION_MAX) return isClockPlausible ? Math.max(ofTime, bumped) : bumped;
-    const message = `--bump-revision must be at most ${FIRST_REVISION_MAX - old} for this snapshot, not ${bumpRevision}`;
+    if (bumped <= MAX_FIRST_REVISION) return isClockPlausible ? Math.max(ofTime, bumped) : bumped;
+    const message = `--bump-revision must be at most ${MAX_FIRST_REVISION - old} for this snapshot, not ${bumpRevision}`;
     throw new QuorateError('INVALID_ARGUMENT', message);
   }
   if (isClockPlausible) return ofTime;
-  const flaw = ofTime > old ? 'too high' : `not above the snapshot's revision ${old}`;
+  const problem = ofTime > old ? 'too high' : `not above the snapshot's revision ${old}`;
   const message =
     `this machine's clock says ${new Date(timeOfDayMs).toISOString()}, so the new cluster would begin at ` +
-    `revision ${ofTime}, which is ${flaw}`;
+    `revision ${ofTime}, which is ${problem}`;
   const hint =
     'set the clock. If it is right, pass --bump-revision N, with an N that is more than the old cluster and every ' +
     "earlier restore have added to the snapshot's revision";
   throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
 }
 
-function hex(bytes: Uint8Array): string {
+function toHex(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('hex');
 }
 
@@ -89,11 +89,11 @@ function hex(bytes: Uint8Array): string {
  * opened twice. The first open creates the log. The second open finds the snapshot and moves the start of the log past
  * the snapshot's last entry.
  */
-async function fill(
+async function writeDirectories(
   directories: readonly DataDirectory[],
   genesis: Genesis,
   membership: Membership,
-  { machine, manifest, randomBytes, interrupt }: Restore,
+  { machine, manifest, randomBytes, interrupt }: RestoreOptions,
 ): Promise<SnapshotManifest> {
   for (const directory of directories) {
     await directory.saveGenesis(genesis);
@@ -101,15 +101,15 @@ async function fill(
   }
   const { term } = manifest.last;
   const last = { index: machine.appliedIndex, term };
-  const name = `${last.index}-${hex(randomBytes(4))}`;
+  const name = `${last.index}-${toHex(randomBytes(4))}`;
   const writers = directories.map(({ snapshots }) => snapshots.begin(name));
   const capture = machine.capture();
   const chunkBytes = directories[0]?.snapshots.chunkBytes ?? SNAPSHOT_CHUNK_BYTES;
-  for (const chunk of chunksOf(capture.pages(), chunkBytes)) {
+  for (const chunk of encodeChunks(capture.pages(), chunkBytes)) {
     interrupt?.throwIfAborted();
-    if (chunk !== null) await Promise.all(writers.map((writer) => written(writer, chunk)));
+    if (chunk !== null) await Promise.all(writers.map((writer) => writeChunk(writer, chunk)));
   }
-  const { clusterTimeMs, revision, floor, digest } = capture;
+  const { clusterTimeMs, revision, compactRevision, digest } = capture;
   const facts = {
     clusterId: genesis.clusterId,
     last,
@@ -119,21 +119,21 @@ async function fill(
     terms: [],
     clusterTimeMs,
     revision,
-    floor,
+    compactRevision,
     digest,
   };
   const [start] = await Promise.all(writers.map((writer) => writer.finish(facts)));
   for (const directory of directories) {
     const { baseIndex } = await directory.openLog(membership);
     if (baseIndex !== last.index)
-      throw new Error(`a log begins at ${baseIndex} and not behind ${last.index}`);
+      throw new Error(`the restored log has base index ${baseIndex}; expected ${last.index}`);
     await directory.saveMembership({ index: last.index, membership });
   }
-  if (start === undefined) throw new Error('a cluster has members');
+  if (start === undefined) throw new Error('a restored cluster must have at least one member');
   return start;
 }
 
-function rosterOf(members: readonly PeerAddress[], { voters }: Genesis): readonly MemberRecord[] {
+function rosterOf(members: readonly PeerEndpoint[], { voters }: Genesis): readonly MemberRecord[] {
   const addresses = new Map(members.map(({ id, address }) => [id, formatEndpoint(address)]));
   return voters.map(({ id, incarnation }) => ({
     id: memberId(id, incarnation),
@@ -141,7 +141,7 @@ function rosterOf(members: readonly PeerAddress[], { voters }: Genesis): readonl
   }));
 }
 
-async function written(writer: SnapshotWriter, chunk: Uint8Array): Promise<void> {
+async function writeChunk(writer: SnapshotWriter, chunk: Uint8Array): Promise<void> {
   await new Promise<void>((resolve, reject) => {
     writer.write(chunk, (error) => (error === null ? resolve() : reject(error)));
   });

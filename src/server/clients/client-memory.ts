@@ -6,26 +6,27 @@
  *
  *   condition                                     effect
  *   less than half of the read budget is used     no read waits
- *   a caller holds more than its weight times     its reads wait until clients have read some answers. Clients that
+ *   a principal holds more than its weight times  its reads wait until clients have read some responses. Clients that
  *   the free part of the read budget              make no progress for STALLED_MS are disconnected
- *   requests use half of the limit                the caller that holds most for requests loses its largest connection
- *   the whole limit is used                       the caller that holds most for answers loses the connection that has
- *                                                 stalled longest
+ *   requests use half of the limit                the principal that holds most for requests loses its largest
+ *                                                 connection
+ *   the whole limit is used                       the principal that holds most for responses loses the connection
+ *                                                 that has stalled longest
  *
  * In both cases, connections without credentials go first. So they cannot make a node disconnect any other client.
  */
-import type { Caller, CallerWeights } from '../../kv/contract/caller.ts';
+import type { Principal, PrincipalWeights } from '../../kv/contract/principal.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Cancel } from '../../transport/index.ts';
-import type { HostClock } from '../contract/host.ts';
-import type { AnswerMemory } from '../contract/loop-io.ts';
-import { type Account, Budget } from '../scheduling/budget.ts';
+import type { HostClock } from '../host/node-host.ts';
+import type { ResponseMemory } from '../loop/loop-io.ts';
+import { type BudgetAccount, MemoryBudget } from '../scheduling/memory-budget.ts';
 
 /**
  * When a memory limit is exceeded, clients are disconnected until usage has fallen to this fraction of the limit.
  * Finding the slowest clients scans all clients, so the margin keeps that scan rare.
  */
-const SHARE_LEFT = 7 / 8;
+const LOW_WATER_FRACTION = 7 / 8;
 /**
  * The fraction of the client memory limit that answers to reads may use. The rest is for data that cannot be delayed:
  * results of writes, and incoming requests.
@@ -37,28 +38,28 @@ const SHARE_FOR_REQUESTS = 1 / 2;
  * progress is visible only when a whole frame was sent, which takes many seconds on a slow, shared link.
  */
 const STALLED_MS = 30_000;
-const LOOK_EVERY_MS = 1_000;
+const STALL_CHECK_INTERVAL_MS = 1_000;
 
 /** What a client's memory is used for: answers that it has not read yet, or its requests and open calls. */
-type Use = 'answers' | 'requests';
+type MemoryUse = 'responses' | 'requests';
 
-/** The memory that one client holds, either for its answers or for its requests. */
-export class Held {
-  readonly account: Account;
+/** The memory that one client holds, either for its responses or for its requests. */
+export class Reservation {
+  readonly account: BudgetAccount;
   readonly disconnect: () => void;
-  readonly use: Use;
+  readonly use: MemoryUse;
   sentBytes = 0;
   waitingBytes = 0;
   /**
    * When the client last made progress. If this object counts answers, progress means that the socket's send buffer
    * shrank or was empty. If it counts requests, progress means that a whole request arrived; single bytes do not count.
    */
-  movedAt: Millis;
+  lastProgressAt: Millis;
   isOpen = true;
 
-  constructor(account: Account, movedAt: Millis, disconnect: () => void, use: Use) {
+  constructor(account: BudgetAccount, lastProgressAt: Millis, disconnect: () => void, use: MemoryUse) {
     this.account = account;
-    this.movedAt = movedAt;
+    this.lastProgressAt = lastProgressAt;
     this.disconnect = disconnect;
     this.use = use;
   }
@@ -69,170 +70,177 @@ export class Held {
 }
 
 interface ClientMemoryParts {
-  readonly bytesMax: number;
+  readonly maxBytes: number;
   readonly clock: Pick<HostClock, 'now' | 'schedule'>;
-  readonly hasRoomAgain: () => void;
-  readonly weights?: CallerWeights | undefined;
+  readonly onMemoryFreed: () => void;
+  readonly weights?: PrincipalWeights | undefined;
 }
 
-export class ClientMemory implements AnswerMemory {
-  readonly #bytesMax: number;
+export class ClientMemory implements ResponseMemory {
+  readonly #maxBytes: number;
   readonly #clock: Pick<HostClock, 'now' | 'schedule'>;
-  readonly #hasRoomAgain: () => void;
-  readonly #clients = new Set<Held>();
-  /** A principal may hold as much for answers as is free. Its share of `requests` is not limited here. */
-  readonly #pools: Readonly<Record<Use, Budget>>;
-  /** The size of answers that were created in this event-loop turn and are not sent yet. */
-  #comingBytes = 0;
-  /** True while a read is waiting for memory for its answer. */
-  #isWaitedFor = false;
-  #cancelLook: Cancel | null = null;
+  readonly #onMemoryFreed: () => void;
+  readonly #clients = new Set<Reservation>();
+  /** A principal may hold as much for responses as is free. Its share of `requests` is not limited here. */
+  readonly #pools: Readonly<Record<MemoryUse, MemoryBudget>>;
+  /** The size of responses that were created in this event-loop turn and are not sent yet. */
+  #pendingResponseBytes = 0;
+  /** True while a read is waiting for memory for its response. */
+  #hasWaiters = false;
+  #cancelStallCheck: Cancel | null = null;
 
-  /** `hasRoomAgain` is called when memory may have become free after a read had to wait for it. */
-  constructor({ bytesMax, clock, hasRoomAgain, weights }: ClientMemoryParts) {
-    this.#pools = { answers: new Budget(1, weights), requests: new Budget(1, weights) };
-    this.#bytesMax = bytesMax;
+  /** `onMemoryFreed` is called when memory may have become free after a read had to wait for it. */
+  constructor({ maxBytes, clock, onMemoryFreed, weights }: ClientMemoryParts) {
+    this.#pools = { responses: new MemoryBudget(1, weights), requests: new MemoryBudget(1, weights) };
+    this.#maxBytes = maxBytes;
     this.#clock = clock;
-    this.#hasRoomAgain = hasRoomAgain;
+    this.#onMemoryFreed = onMemoryFreed;
   }
 
   /**
-   * Registers a client. `disconnect` is called if the client must be dropped to free memory, but never after `closed`.
-   * `caller` is null for a connection that has shown no credentials.
+   * Registers a client. `disconnect` is called if the client must be dropped to free memory, but never after `close`.
+   * `principal` is null for a connection that has shown no credentials.
    */
-  opened(caller: Caller | null, disconnect: () => void, use: Use = 'answers'): Held {
-    const held = new Held(this.#pools[use].open(caller), this.#clock.now(), disconnect, use);
-    this.#clients.add(held);
-    return held;
+  open(principal: Principal | null, disconnect: () => void, use: MemoryUse = 'responses'): Reservation {
+    const reservation = new Reservation(this.#pools[use].open(principal), this.#clock.now(), disconnect, use);
+    this.#clients.add(reservation);
+    return reservation;
   }
 
-  closed(held: Held): void {
-    if (!held.isOpen) return;
-    this.holds(held, 0, 0);
-    held.isOpen = false;
-    this.#clients.delete(held);
-    this.#pools[held.use].close(held.account);
+  close(reservation: Reservation): void {
+    if (!reservation.isOpen) return;
+    this.setUsage(reservation, 0, 0);
+    reservation.isOpen = false;
+    this.#clients.delete(reservation);
+    this.#pools[reservation.use].close(reservation.account);
     if (this.#clients.size > 0) return;
-    this.#cancelLook?.();
-    this.#cancelLook = null;
+    this.#cancelStallCheck?.();
+    this.#cancelStallCheck = null;
   }
 
   /** Sets the memory that a client holds now: `sentBytes` in its socket's send buffer, and `waitingBytes` elsewhere. */
-  holds(held: Held, sentBytes: number, waitingBytes = held.waitingBytes): void {
-    if (!held.isOpen) return;
-    const change = sentBytes + waitingBytes - held.bytes;
-    const moves =
-      held.use === 'requests'
-        ? held.bytes === 0 || change < 0
-        : held.sentBytes === 0 || sentBytes < held.sentBytes;
-    if (moves) held.movedAt = this.#clock.now();
-    this.#pools[held.use].reserve(held.account, change);
-    held.sentBytes = sentBytes;
-    held.waitingBytes = waitingBytes;
-    if (change < 0) this.#tellWaiting();
+  setUsage(reservation: Reservation, sentBytes: number, waitingBytes = reservation.waitingBytes): void {
+    if (!reservation.isOpen) return;
+    const change = sentBytes + waitingBytes - reservation.bytes;
+    const hasProgressed =
+      reservation.use === 'requests'
+        ? reservation.bytes === 0 || change < 0
+        : reservation.sentBytes === 0 || sentBytes < reservation.sentBytes;
+    if (hasProgressed) reservation.lastProgressAt = this.#clock.now();
+    this.#pools[reservation.use].reserve(reservation.account, change);
+    reservation.sentBytes = sentBytes;
+    reservation.waitingBytes = waitingBytes;
+    if (change < 0) this.#notifyWaiters();
   }
 
   /** Sets how many bytes a client holds for requests, and enforces the limits. */
-  receives(held: Held, bytes: number): void {
-    this.holds(held, 0, bytes);
-    const bytesMax = this.#bytesMax * SHARE_FOR_REQUESTS;
-    if (this.#pools.requests.bytes > bytesMax)
-      this.#disconnectWhile(() => this.#pools.requests.bytes > bytesMax * SHARE_LEFT, 'requests');
-    this.makeRoom();
+  setRequestBytes(reservation: Reservation, bytes: number): void {
+    this.setUsage(reservation, 0, bytes);
+    const maxBytes = this.#maxBytes * SHARE_FOR_REQUESTS;
+    if (this.#pools.requests.bytes > maxBytes)
+      this.#disconnectWhile(() => this.#pools.requests.bytes > maxBytes * LOW_WATER_FRACTION, 'requests');
+    this.enforceLimit();
   }
 
-  /** Disconnects clients while all clients together hold more memory than `#bytesMax`. */
-  makeRoom(): void {
-    if (this.#allBytes <= this.#bytesMax) return;
-    this.#disconnectWhile(() => this.#allBytes > this.#bytesMax * SHARE_LEFT, 'answers');
+  /** Disconnects clients while all clients together hold more memory than `#maxBytes`. */
+  enforceLimit(): void {
+    if (this.#allBytes <= this.#maxBytes) return;
+    this.#disconnectWhile(() => this.#allBytes > this.#maxBytes * LOW_WATER_FRACTION, 'responses');
   }
 
   get #allBytes(): number {
-    return this.#pools.answers.bytes + this.#pools.requests.bytes;
+    return this.#pools.responses.bytes + this.#pools.requests.bytes;
   }
 
   /**
-   * Returns true if there is memory to answer a read of this caller. If not, its reads must wait for `hasRoomAgain`.
+   * Returns true if there is memory to answer a read of this principal. If not, its reads must wait for
+   * `onMemoryFreed`.
    */
-  hasRoomFor(caller: Caller): boolean {
-    const { answers } = this.#pools;
-    const maxBytes = this.#bytesMax * SHARE_FOR_READS - this.#comingBytes;
-    if (answers.bytes < maxBytes && answers.exceeded(caller, 0, maxBytes) === null) return true;
-    this.#isWaitedFor = true;
-    this.#lookLater();
+  hasBudgetFor(principal: Principal): boolean {
+    const { responses } = this.#pools;
+    const maxBytes = this.#maxBytes * SHARE_FOR_READS - this.#pendingResponseBytes;
+    if (responses.bytes < maxBytes && responses.exceededLimit(principal, 0, maxBytes) === null) return true;
+    this.#hasWaiters = true;
+    this.#scheduleStallCheck();
     return false;
   }
 
-  willSend(bytes: number): void {
-    this.#comingBytes += bytes;
+  reserve(bytes: number): void {
+    this.#pendingResponseBytes += bytes;
   }
 
   /**
-   * Releases the memory that `willSend` has reserved. Call it at the end of an event-loop turn, after `holds` has
-   * accounted for all answers of the turn.
+   * Releases the memory that `reserve` has reserved. Call it at the end of an event-loop turn, after `setUsage` has
+   * accounted for all responses of the turn.
    */
-  flushed(): void {
-    if (this.#comingBytes === 0) return;
-    this.#comingBytes = 0;
-    this.#tellWaiting();
+  onFlushed(): void {
+    if (this.#pendingResponseBytes === 0) return;
+    this.#pendingResponseBytes = 0;
+    this.#notifyWaiters();
   }
 
-  #tellWaiting(): void {
-    if (!this.#isWaitedFor) return;
-    this.#isWaitedFor = false;
-    this.#hasRoomAgain();
+  #notifyWaiters(): void {
+    if (!this.#hasWaiters) return;
+    this.#hasWaiters = false;
+    this.#onMemoryFreed();
   }
 
-  #lookLater(): void {
-    this.#cancelLook ??= this.#clock.schedule(LOOK_EVERY_MS, () => {
-      this.#cancelLook = null;
-      if (!this.#isWaitedFor) return;
+  #scheduleStallCheck(): void {
+    this.#cancelStallCheck ??= this.#clock.schedule(STALL_CHECK_INTERVAL_MS, () => {
+      this.#cancelStallCheck = null;
+      if (!this.#hasWaiters) return;
       const stalledSince = this.#clock.now() - STALLED_MS;
-      for (const held of this.#clients) {
-        if (held.use === 'answers' && held.bytes > 0 && held.movedAt <= stalledSince) this.#disconnect(held);
+      for (const reservation of this.#clients) {
+        if (
+          reservation.use === 'responses' &&
+          reservation.bytes > 0 &&
+          reservation.lastProgressAt <= stalledSince
+        )
+          this.#disconnect(reservation);
       }
-      if (this.#isWaitedFor) this.#lookLater();
+      if (this.#hasWaiters) this.#scheduleStallCheck();
     });
   }
 
   /** Disconnects clients while `isNeeded` returns true, in the order that the table at the top of this file gives. */
-  #disconnectWhile(isNeeded: () => boolean, use: Use): void {
+  #disconnectWhile(isNeeded: () => boolean, use: MemoryUse): void {
     const holding = [...this.#clients].filter(
-      (held) => held.bytes > 0 && (held.use === use || held.account.principal === null),
+      (reservation) =>
+        reservation.bytes > 0 && (reservation.use === use || reservation.account.principal === null),
     );
-    for (const held of greatestHoldersFirst(holding.toSorted(WITHIN_CALLER[use]))) {
+    for (const reservation of sortByLargestHolder(holding.toSorted(EVICTION_ORDER[use]))) {
       if (!isNeeded()) return;
-      this.#disconnect(held);
+      this.#disconnect(reservation);
     }
   }
 
-  #disconnect(held: Held): void {
-    if (!held.isOpen) return;
-    this.closed(held);
-    held.disconnect();
+  #disconnect(reservation: Reservation): void {
+    if (!reservation.isOpen) return;
+    this.close(reservation);
+    reservation.disconnect();
   }
 }
 
-/** The order in which a caller loses its connections. */
-const WITHIN_CALLER: Readonly<Record<Use, (one: Held, other: Held) => number>> = {
-  requests: (one, other) => other.bytes - one.bytes || one.movedAt - other.movedAt,
-  answers: (one, other) => one.movedAt - other.movedAt,
+/** The order in which a principal loses its connections. */
+const EVICTION_ORDER: Readonly<Record<MemoryUse, (one: Reservation, other: Reservation) => number>> = {
+  requests: (one, other) => other.bytes - one.bytes || one.lastProgressAt - other.lastProgressAt,
+  responses: (one, other) => one.lastProgressAt - other.lastProgressAt,
 };
 
 /**
- * Orders connections so that each belongs to the caller that holds most, for its weight, once the connections before it
- * are gone. The connections of one caller keep their order.
+ * Orders connections so that each belongs to the principal that holds most, for its weight, once the connections before
+ * it are gone. The connections of one principal keep their order.
  */
-function greatestHoldersFirst(connections: readonly Held[]): readonly Held[] {
-  const totals = new Map<Account, number>();
-  const ranked = connections.toReversed().map((held) => {
-    const { account } = held;
-    const total = (totals.get(account) ?? 0) + held.bytes;
+function sortByLargestHolder(connections: readonly Reservation[]): readonly Reservation[] {
+  const totals = new Map<BudgetAccount, number>();
+  const ranked = connections.toReversed().map((reservation) => {
+    const { account } = reservation;
+    const total = (totals.get(account) ?? 0) + reservation.bytes;
     totals.set(account, total);
-    return { held, rank: account.principal === null ? Number.MAX_VALUE : total / account.weight };
+    return { reservation, rank: account.principal === null ? Number.MAX_VALUE : total / account.weight };
   });
   return ranked
     .toReversed()
     .toSorted((one, other) => other.rank - one.rank)
-    .map(({ held }) => held);
+    .map(({ reservation }) => reservation);
 }

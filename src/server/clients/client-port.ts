@@ -1,27 +1,26 @@
 /**
  * The node's end of all client connections, whatever their protocol (api/connection.ts). All messages for a client from
- * one event-loop turn are delivered together. A client that does not read its answers gets backpressure: the node stops
- * reading from it, sends it no watch events, and does not answer its reads. So only the results of writes in flight can
- * accumulate. If those results become too large, the client is disconnected.
+ * one event-loop turn are delivered together. A client that does not read its responses gets backpressure: the node
+ * stops reading from it, sends it no watch events, and does not answer its reads. So only the results of writes in
+ * flight can accumulate. If those results become too large, the client is disconnected.
  */
-import type { Adapter, ClientInfo, Connection, NodeResponse } from '../../api/connection.ts';
-import type { Caller } from '../../kv/contract/caller.ts';
+import type { ProtocolAdapter, ClientInfo, ApiConnection, ApiResponse } from '../../api/connection.ts';
+import type { Principal } from '../../kv/contract/principal.ts';
 import type { Cancel } from '../../transport/index.ts';
-import { clientFrameBytesMax } from '../../wire/defaults.ts';
-import type { QuorateError } from '../../wire/errors.ts';
-import type { ReceivedMessage } from '../../wire/messages/client-protocol.ts';
-import type { ClientMemory, Held } from './client-memory.ts';
-import { checkedLocally } from './local-requests.ts';
-import { groupByBytes } from '../contract/group-by-bytes.ts';
-import type { HostClock } from '../contract/host.ts';
-import type { ConnectionId, LoopEvent } from '../contract/loop-io.ts';
-import { messageBytes } from '../contract/message-bytes.ts';
+import { maxClientFrameBytes } from '../../wire/defaults.ts';
+import type { ErrorCode, QuorateError } from '../../wire/errors.ts';
+import type { InvalidRequest, ReceivedMessage } from '../../wire/messages/client-protocol.ts';
+import type { ClientMemory, Reservation } from './client-memory.ts';
+import { groupByBytes } from '../requests/group-by-bytes.ts';
+import type { HostClock } from '../host/node-host.ts';
+import type { ConnectionId, LoopEvent } from '../loop/loop-io.ts';
+import { messageBytes } from './message-bytes.ts';
 import type { NodeLimits } from '../config/settings.ts';
 
 /** If an adapter holds more unsent bytes than this, the node stops reading from that client. */
 const BUFFERED_BYTES_PAUSE = 1024 * 1024;
 /**
- * The target size of one delivery, which is one frame for a WebSocket client; one large answer may exceed it. The SDK
+ * The target size of one delivery, which is one frame for a WebSocket client; one large response may exceed it. The SDK
  * accepts much larger frames.
  */
 const FRAME_BYTES = 4 * 1024 * 1024;
@@ -29,23 +28,23 @@ const FRAME_BYTES = 4 * 1024 * 1024;
  * A client is disconnected if the unsent results of its writes exceed this size. This can happen only if the client
  * asks for large previous values and uses no session. A session has its own, much lower limit for results.
  */
-const UNTAKEN_BYTES_MAX = 64 * 1024 * 1024;
+const MAX_UNSENT_BYTES = 64 * 1024 * 1024;
 
 /**
  * The maximum number of clients that get low-priority messages in one flush. A new leader, for example, is announced to
  * all clients. Sending that to ten thousand at once would delay votes, heartbeats and answers by 0.1 s.
  */
-const TOLD_PER_FLUSH = 100;
+const MAX_NOTIFIED_PER_FLUSH = 100;
 
-interface Client {
+interface PortClient {
   readonly info: ClientInfo;
-  readonly adapter: Adapter;
-  readonly outbox: NodeResponse[];
-  readonly untaken: Held;
+  readonly adapter: ProtocolAdapter;
+  readonly outbox: ApiResponse[];
+  readonly responseMemory: Reservation;
   /** The memory that the adapter holds for the client's requests. */
-  readonly unfinished: Held;
+  readonly requestMemory: Reservation;
   closing: boolean;
-  /** True while the adapter holds too many unsent bytes, because the client does not read its answers fast enough. */
+  /** True while the adapter holds too many unsent bytes, because the client does not read its responses fast enough. */
   paused: boolean;
 }
 
@@ -55,21 +54,24 @@ interface ClientPortParts {
   readonly clock: HostClock;
   readonly memory: ClientMemory;
   /** Tells the scheduler of the requests of etcd and HTTP clients. `FrameIntake` does that for frames. */
-  readonly arrived?: (caller: Caller) => void;
+  readonly recordArrival?: (principal: Principal) => void;
 }
 
 export class ClientPort {
   readonly #parts: ClientPortParts;
   readonly #post: (event: LoopEvent) => void;
-  readonly #clients = new Map<ConnectionId, Client>();
-  /** The connections that have answers or watch events to send. Those with low-priority messages are in `#told`. */
-  #answered = new Set<ConnectionId>();
-  readonly #told = new Set<ConnectionId>();
+  readonly #clients = new Map<ConnectionId, PortClient>();
+  /**
+   * The connections that have answers or watch events to send. Those with low-priority messages are in
+   * `#withNotifications`.
+   */
+  #withResponses = new Set<ConnectionId>();
+  readonly #withNotifications = new Set<ConnectionId>();
   readonly #memory: ClientMemory;
   #lastId: ConnectionId = 0;
   #httpCount = 0;
   /** Cancels the scheduled flush of the remaining low-priority messages; null if no flush is scheduled. */
-  #cancelRest: Cancel | null = null;
+  #cancelNextFlush: Cancel | null = null;
 
   constructor(parts: ClientPortParts) {
     this.#parts = parts;
@@ -82,57 +84,63 @@ export class ClientPort {
     return this.#clients.size - this.#httpCount;
   }
 
-  open(info: ClientInfo, adapter: Adapter): Connection {
-    const { caller, address, protocol } = info;
+  open(info: ClientInfo, adapter: ProtocolAdapter): ApiConnection {
+    const { principal, address, protocol } = info;
     this.#lastId += 1;
     const connection = this.#lastId;
-    const client: Client = {
+    const client: PortClient = {
       info,
       adapter,
       outbox: [],
-      untaken: this.#memory.opened(caller, () => this.#giveUp(client)),
-      unfinished: this.#memory.opened(caller, () => this.#giveUp(client), 'requests'),
+      responseMemory: this.#memory.open(principal, () => this.#terminate(client)),
+      requestMemory: this.#memory.open(principal, () => this.#terminate(client), 'requests'),
       closing: false,
       paused: false,
     };
     this.#clients.set(connection, client);
     if (protocol === 'http') this.#httpCount += 1;
-    this.#post({ type: 'clientOpened', connection, caller, address, isLocal: protocol !== 'websocket' });
+    this.#post({ type: 'clientOpened', connection, principal, address, isLocal: protocol !== 'websocket' });
     return {
       get isClosing() {
         return client.closing;
       },
       send: (requests) => this.#receive(connection, client, requests),
-      unsentChanged: () => this.#unsentChanged(connection, client),
-      holdsRequests: (bytes) => this.#memory.receives(client.unfinished, bytes),
+      onUnsentBytesChanged: () => this.#onUnsentBytesChanged(connection, client),
+      setBufferedRequestBytes: (bytes) => this.#memory.setRequestBytes(client.requestMemory, bytes),
       close: () => this.#closed(connection, client),
     };
   }
 
-  #receive(connection: ConnectionId, { info, closing }: Client, requests: readonly ReceivedMessage[]): void {
+  #receive(
+    connection: ConnectionId,
+    { info, closing }: PortClient,
+    requests: readonly ReceivedMessage[],
+  ): void {
     if (closing) return;
-    if (info.protocol !== 'websocket') this.#parts.arrived?.(info.caller);
-    const maxBytes = clientFrameBytesMax(this.#parts.limits.requestBytesMax);
+    if (info.protocol !== 'websocket') this.#parts.recordArrival?.(info.principal);
+    const maxBytes = maxClientFrameBytes(this.#parts.limits.maxRequestBytes);
     const messages =
-      info.protocol === 'websocket' ? requests : requests.map((request) => checkedLocally(request, maxBytes));
+      info.protocol === 'websocket'
+        ? requests
+        : requests.map((request) => validateLocalRequest(request, maxBytes));
     this.#post({ type: 'clientMessages', connection, messages });
   }
 
-  #closed(connection: ConnectionId, client: Client): void {
+  #closed(connection: ConnectionId, client: PortClient): void {
     if (!this.#clients.delete(connection)) return;
     client.closing = true;
     if (client.info.protocol === 'http') this.#httpCount -= 1;
-    this.#forget(client);
-    this.#answered.delete(connection);
-    this.#told.delete(connection);
+    this.#releaseMemory(client);
+    this.#withResponses.delete(connection);
+    this.#withNotifications.delete(connection);
     this.#post({ type: 'clientClosed', connection });
   }
 
-  send(connection: ConnectionId, message: NodeResponse): void {
+  send(connection: ConnectionId, message: ApiResponse): void {
     const client = this.#clients.get(connection);
     if (client === undefined) return;
     client.outbox.push(message);
-    (isNews(message) ? this.#told : this.#answered).add(connection);
+    (isNotification(message) ? this.#withNotifications : this.#withResponses).add(connection);
   }
 
   /** Closes the connection after all queued messages are sent, or at once if the client has stopped reading. */
@@ -141,35 +149,35 @@ export class ClientPort {
     if (client === undefined) return;
     client.closing = true;
     if (client.paused) return client.adapter.terminate();
-    this.#answered.add(connection);
+    this.#withResponses.add(connection);
   }
 
   /** Delivers the queued messages of each client together. Called at the end of an event-loop turn. */
   flush(): void {
-    // Most event-loop turns have no answer to send, so check for that first. Replacing `#answered` with a new set
-    // afterwards is cheaper than `clear()`.
-    if (this.#answered.size > 0) {
-      for (const connection of this.#answered) {
-        this.#told.delete(connection);
+    // Most event-loop turns have no response to send, so check for that first. Replacing `#withResponses` with a new
+    // set afterwards is cheaper than `clear()`.
+    if (this.#withResponses.size > 0) {
+      for (const connection of this.#withResponses) {
+        this.#withNotifications.delete(connection);
         this.#flushTo(connection);
       }
-      this.#answered = new Set();
+      this.#withResponses = new Set();
     }
-    this.#memory.flushed();
-    if (this.#told.size > 0) this.#flushNews();
+    this.#memory.onFlushed();
+    if (this.#withNotifications.size > 0) this.#flushNotifications();
   }
 
-  #flushNews(): void {
+  #flushNotifications(): void {
     let count = 0;
-    for (const connection of this.#told) {
-      if (count === TOLD_PER_FLUSH) break;
-      this.#told.delete(connection);
+    for (const connection of this.#withNotifications) {
+      if (count === MAX_NOTIFIED_PER_FLUSH) break;
+      this.#withNotifications.delete(connection);
       this.#flushTo(connection);
       count += 1;
     }
-    if (this.#told.size === 0) return;
-    this.#cancelRest ??= this.#parts.clock.endOfTurn(() => {
-      this.#cancelRest = null;
+    if (this.#withNotifications.size === 0) return;
+    this.#cancelNextFlush ??= this.#parts.clock.endOfTurn(() => {
+      this.#cancelNextFlush = null;
       this.flush();
     });
   }
@@ -183,46 +191,46 @@ export class ClientPort {
    * Sends the client's queued messages until its send buffer is full. The other messages stay queued and unencoded,
    * which costs little memory: they mostly refer to values that the state machine holds anyway.
    */
-  #flushClient(connection: ConnectionId, client: Client): void {
+  #flushClient(connection: ConnectionId, client: PortClient): void {
     const { adapter } = client;
     deliver(client, client.closing ? Number.POSITIVE_INFINITY : BUFFERED_BYTES_PAUSE);
     if (client.closing) return adapter.close();
     const waitingBytes = totalBytes(client.outbox);
-    if (waitingBytes > UNTAKEN_BYTES_MAX) return this.#giveUp(client);
-    this.#memory.holds(client.untaken, adapter.unsentBytes, waitingBytes);
+    if (waitingBytes > MAX_UNSENT_BYTES) return this.#terminate(client);
+    this.#memory.setUsage(client.responseMemory, adapter.unsentBytes, waitingBytes);
     this.#pauseIfSlow(connection, client);
-    this.#memory.makeRoom();
+    this.#memory.enforceLimit();
   }
 
-  #pauseIfSlow(connection: ConnectionId, client: Client): void {
+  #pauseIfSlow(connection: ConnectionId, client: PortClient): void {
     if (client.paused || client.adapter.unsentBytes <= BUFFERED_BYTES_PAUSE) return;
     client.paused = true;
     client.adapter.setSlow?.(true);
     this.#post({ type: 'clientSlow', connection, isSlow: true });
   }
 
-  #unsentChanged(connection: ConnectionId, client: Client): void {
+  #onUnsentBytesChanged(connection: ConnectionId, client: PortClient): void {
     this.#drained(connection, client);
     if (client.closing) return;
     this.#pauseIfSlow(connection, client);
-    this.#memory.makeRoom();
+    this.#memory.enforceLimit();
   }
 
-  #giveUp(client: Client): void {
+  #terminate(client: PortClient): void {
     client.closing = true;
     client.outbox.length = 0;
-    this.#forget(client);
+    this.#releaseMemory(client);
     client.adapter.terminate();
   }
 
-  #forget({ untaken, unfinished }: Client): void {
-    this.#memory.closed(untaken);
-    this.#memory.closed(unfinished);
+  #releaseMemory({ responseMemory, requestMemory }: PortClient): void {
+    this.#memory.close(responseMemory);
+    this.#memory.close(requestMemory);
   }
 
-  #drained(connection: ConnectionId, client: Client): void {
+  #drained(connection: ConnectionId, client: PortClient): void {
     if (!this.#clients.has(connection)) return;
-    this.#memory.holds(client.untaken, client.adapter.unsentBytes);
+    this.#memory.setUsage(client.responseMemory, client.adapter.unsentBytes);
     if (!client.paused || client.adapter.unsentBytes > BUFFERED_BYTES_PAUSE / 2) return;
     if (client.outbox.length > 0) return this.#flushClient(connection, client);
     client.paused = false;
@@ -232,9 +240,9 @@ export class ClientPort {
 
   /** Closes all connections. Queued messages are sent first, so that clients get the results of their writes. */
   closeAll(reason: QuorateError): void {
-    this.#cancelRest?.();
-    this.#cancelRest = null;
-    this.#told.clear();
+    this.#cancelNextFlush?.();
+    this.#cancelNextFlush = null;
+    this.#withNotifications.clear();
     for (const client of this.#clients.values()) {
       deliver(client, Number.POSITIVE_INFINITY);
       client.adapter.interrupt(reason);
@@ -243,7 +251,7 @@ export class ClientPort {
 }
 
 /** Passes a client's queued messages to its adapter, until that holds more than `maxUnsentBytes`. */
-function deliver({ info, adapter, outbox }: Client, maxUnsentBytes: number): void {
+function deliver({ info, adapter, outbox }: PortClient, maxUnsentBytes: number): void {
   let count = 0;
   for (const messages of groupByBytes(outbox, bytesOf, FRAME_BYTES)) {
     if (adapter.unsentBytes > maxUnsentBytes) break;
@@ -254,11 +262,11 @@ function deliver({ info, adapter, outbox }: Client, maxUnsentBytes: number): voi
   outbox.splice(0, count);
 }
 
-function bytesOf(message: NodeResponse): number {
+function bytesOf(message: ApiResponse): number {
   return message.type === 'changes' ? message.bytes : messageBytes(message);
 }
 
-function totalBytes(messages: readonly NodeResponse[]): number {
+function totalBytes(messages: readonly ApiResponse[]): number {
   return messages.reduce((bytes, message) => bytes + bytesOf(message), 0);
 }
 
@@ -266,6 +274,45 @@ function totalBytes(messages: readonly NodeResponse[]): number {
  * Returns true for low-priority messages, which are sent after answers and watch events. They are small notifications
  * that may go to thousands of clients at once.
  */
-function isNews({ type }: NodeResponse): boolean {
+function isNotification({ type }: ApiResponse): boolean {
   return type === 'progress' || type === 'topology' || type === 'goodbye';
+}
+
+/**
+ * Checks what the type system cannot check in a request that an adapter has built in this process. For a WebSocket
+ * client, the frame decoder makes these checks. The node then checks sizes and rights for all clients alike.
+ * Returns the request, or an `InvalidRequest` in its place, which fails only that request.
+ */
+function validateLocalRequest(request: ReceivedMessage, maxOperationBytes: number): ReceivedMessage {
+  if (request.type !== 'read' && request.type !== 'write' && request.type !== 'watch') return request;
+  const invalid = (code: ErrorCode, message: string): InvalidRequest => ({
+    type: 'invalid',
+    id: request.id,
+    code,
+    message,
+  });
+  // A larger write would not fit into a frame between nodes.
+  if (request.type === 'write' && request.operation.length > maxOperationBytes) {
+    const message = `a write of ${request.operation.length} bytes; the limit is ${maxOperationBytes}`;
+    return invalid('REQUEST_TOO_LARGE', message);
+  }
+  if (request.type === 'watch' && request.from < 1)
+    return invalid('INVALID_ARGUMENT', `a watch begins at revision 1 or later, not at ${request.from}`);
+  const number = findInvalidNumber(request);
+  return number === null ? request : invalid('INVALID_ARGUMENT', `the number ${number} is out of range`);
+}
+
+/**
+ * Returns a number in `value` that no request may have, or null if there is none. Every `number` of a request is a
+ * count, a revision or a duration, and every `bigint` is a signed 64-bit integer.
+ */
+function findInvalidNumber(value: unknown): number | bigint | null {
+  if (typeof value === 'number') return Number.isSafeInteger(value) && value >= 0 ? null : value;
+  if (typeof value === 'bigint') return BigInt.asIntN(64, value) === value ? null : value;
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return null;
+  for (const field of Object.values(value)) {
+    const number = findInvalidNumber(field);
+    if (number !== null) return number;
+  }
+  return null;
 }

@@ -2,8 +2,8 @@
  * Handles client connections inside the node's event loop: admission, limits and answers. A connection is only a
  * numeric id here, and may stand for a WebSocket, an etcd client or a single HTTP request.
  */
-import type { Caller } from '../../kv/contract/caller.ts';
-import type { AnyQueryResult, Failure, Reply } from '../../kv/contract/operation.ts';
+import type { Principal } from '../../kv/contract/principal.ts';
+import type { AnyQueryResult, Failure, OperationResponse } from '../../kv/contract/operation.ts';
 import type { TextRange } from '../../kv/tables/key-text.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Millis, Term } from '../../raft/contract/types.ts';
@@ -16,59 +16,60 @@ import type {
 import type { ErrorCode, ErrorDetails } from '../../wire/errors.ts';
 import { isLinearizable } from '../../wire/messages/read-level.ts';
 import { nameOfOperation } from '../../wire/operations/header.ts';
-import { AuditedRequests } from '../audit/audited-requests.ts';
+import { RequestAuditor } from '../audit/request-auditor.ts';
 import type { AccessRules } from '../authorization/access-rules.ts';
-import { needsOfQuery, needsOfWatch } from '../authorization/needs.ts';
-import type { Denial, Rights } from '../authorization/rights.ts';
-import { Admission } from './admission.ts';
-import { becauseOfBug, clientFailure, type Why } from '../contract/client-failure.ts';
-import { answerHello, notAMember } from './greeting.ts';
-import type { LeaderView } from '../contract/leader-view.ts';
+import { requiredRightsForQuery, requiredRightsForWatch } from '../authorization/required-rights.ts';
+import type { PermissionDenial, Rights } from '../authorization/rights.ts';
+import { AdmissionControl } from './admission.ts';
+import { bugFailure, toFailedMessage, type RequestFailure } from '../requests/client-failure.ts';
+import { respondToHello, notMemberRejection } from './handshake.ts';
+import type { LeaderView } from '../loop/leader-view.ts';
 import type { MemberDirectory } from './member-directory.ts';
-import type {
-  ClusterFacts,
-  ConnectionId,
-  LoopEvent,
-  LoopPorts,
-  NodeLoopOptions,
-} from '../contract/loop-io.ts';
-import { messageBytes } from '../contract/message-bytes.ts';
-import type { Meters } from '../metrics/meters.ts';
-import { checkQuery, checkRequest, type Refusal } from '../authorization/request-checks.ts';
+import type { NodeIdentity, ConnectionId, LoopEvent, LoopPorts, NodeLoopOptions } from '../loop/loop-io.ts';
+import { messageBytes } from './message-bytes.ts';
+import type { NodeMetrics } from '../metrics/node-metrics.ts';
+import { checkQuery, checkRequest, type RequestRejection } from '../authorization/request-checks.ts';
 import type { ReadPath } from '../reads/read-path.ts';
-import { readRequest, RequestTable, writeRequest } from '../contract/requests.ts';
+import { toReadRequest, RequestTable, toWriteRequest } from '../requests/request-table.ts';
 import type {
   ClientRequest,
   ReadMessage,
   ReadRequest,
-  Sender,
+  RequestSender,
   WriteMessage,
   WriteRequest,
-} from '../contract/requests.ts';
+} from '../requests/request-table.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { Micros } from '../scheduling/lane.ts';
 import { Watches } from '../watches/watches.ts';
 import type { WritePath } from '../writes/write-path.ts';
 
 /** Clients send something at least every few seconds. A client that sends nothing for this long is disconnected. */
-const SILENCE_MS_MAX = 30_000;
+const IDLE_TIMEOUT_MS = 30_000;
 
 interface ClientConnectionsOptions
   extends Pick<
     NodeLoopOptions,
-    'facts' | 'limits' | 'meters' | 'openMin' | 'openAtFirst' | 'heldBytesMax' | 'rules' | 'auditedWrites'
+    | 'identity'
+    | 'limits'
+    | 'meters'
+    | 'minOpenLimit'
+    | 'initialOpenLimit'
+    | 'maxOpenRequestBytes'
+    | 'rules'
+    | 'auditedWrites'
   > {
   readonly members: MemberDirectory;
 }
 
-const TRAIL_IS_BEHIND =
+const AUDIT_BACKLOG_MESSAGE =
   'too many administrative actions wait for the audit file of this node; try again, and check its disk if this lasts';
 
 const NO_LEASE: AnyQueryResult = { type: 'leaseInspect', lease: null, keys: [] };
 
-interface ConnectedClient extends Sender {
-  heardAt: Millis;
-  greeted: boolean;
+interface ConnectedClient extends RequestSender {
+  lastReceivedAt: Millis;
+  isHandshakeDone: boolean;
   readonly address: string | undefined;
   /** True for a client in the same process. It sends no `hello`, and is never disconnected for being idle. */
   readonly isLocal: boolean;
@@ -92,15 +93,15 @@ export class ClientConnections {
   readonly #ports: LoopPorts;
   readonly #writes: WritePath;
   readonly #reads: ReadPath;
-  readonly #facts: ClusterFacts;
+  readonly #identity: NodeIdentity;
   readonly #limits: NodeLimits;
-  readonly #meters: Meters;
+  readonly #meters: NodeMetrics;
   readonly #requests: RequestTable;
-  readonly #audit: AuditedRequests | null;
-  readonly #admission: Admission;
+  readonly #audit: RequestAuditor | null;
+  readonly #admission: AdmissionControl;
   readonly #clients = new Map<ConnectionId, ConnectedClient>();
-  #silenceCheckAt: Millis = 0;
-  #leaving = false;
+  #idleCheckAt: Millis = 0;
+  #isDraining = false;
   #rules: AccessRules | null;
   #rulesSince: Millis = Number.NEGATIVE_INFINITY;
 
@@ -110,23 +111,23 @@ export class ClientConnections {
     this.#ports = ports;
     this.#writes = writes;
     this.#reads = reads;
-    this.#facts = options.facts;
+    this.#identity = options.identity;
     this.#limits = options.limits;
     this.#meters = options.meters;
-    this.#requests = new RequestTable(options.limits.callerWeights, (request) =>
-      this.#audit?.abandoned(request),
+    this.#requests = new RequestTable(options.limits.principalWeights, (request) =>
+      this.#audit?.recordAbandoned(request),
     );
-    this.#admission = new Admission(this.#requests, options.limits.inFlightPerConnectionMax, options);
+    this.#admission = new AdmissionControl(this.#requests, options.limits.maxInFlightPerConnection, options);
     this.#rules = options.rules ?? null;
     const { audit } = ports;
     this.#audit =
-      audit === undefined ? null : new AuditedRequests(audit, machine, options.auditedWrites ?? null);
+      audit === undefined ? null : new RequestAuditor(audit, machine, options.auditedWrites ?? null);
     this.watches = new Watches({
       view,
       machine,
       ports,
       limits: options.limits,
-      denialOf: (...watch) => this.#denialOf(...watch),
+      authorizeWatch: (...watch) => this.#authorizeWatch(...watch),
     });
     this.members = options.members;
   }
@@ -141,20 +142,28 @@ export class ClientConnections {
 
   get wakeAt(): Millis {
     return Math.min(
-      this.#requests.lookAt,
+      this.#requests.nextScanAt,
       this.watches.wakeAt,
-      this.#clients.size > 0 ? this.#silenceCheckAt : Number.POSITIVE_INFINITY,
+      this.#clients.size > 0 ? this.#idleCheckAt : Number.POSITIVE_INFINITY,
     );
   }
 
-  opened(
-    { connection, caller, address, isLocal = false }: Extract<LoopEvent, { type: 'clientOpened' }>,
+  onOpened(
+    { connection, principal, address, isLocal = false }: Extract<LoopEvent, { type: 'clientOpened' }>,
     now: Millis,
   ): void {
-    this.#clients.set(connection, { connection, caller, address, isLocal, heardAt: now, greeted: false });
+    this.#clients.set(connection, {
+      connection,
+      principal,
+      address,
+      isLocal,
+      lastReceivedAt: now,
+      isHandshakeDone: false,
+    });
     this.#requests.openConnection(connection);
-    if (this.#clients.size === 1) this.#silenceCheckAt = now + SILENCE_MS_MAX;
-    if (isLocal && !this.members.hasSelf) this.#hangUp(connection, ...notAMember(this.#facts.self));
+    if (this.#clients.size === 1) this.#idleCheckAt = now + IDLE_TIMEOUT_MS;
+    if (isLocal && !this.members.hasSelf)
+      this.#closeWithError(connection, ...notMemberRejection(this.#identity.self));
   }
 
   /**
@@ -164,45 +173,47 @@ export class ClientConnections {
   setRules(rules: AccessRules | null, now: Millis): void {
     this.#rules = rules;
     this.#rulesSince = now;
-    this.watches.recheck();
+    this.watches.recheckRights();
   }
 
-  /** Returns the rights of a caller, or null if the caller may do everything. */
-  #rightsOf(caller: Caller): Rights | null {
-    return this.#rules?.rightsOf(caller) ?? null;
+  /** Returns the rights of a principal, or null if the principal may do everything. */
+  #rightsOf(principal: Principal): Rights | null {
+    return this.#rules?.rightsOf(principal) ?? null;
   }
 
-  /** Returns why the caller of a connection may not watch these keys, or null if it may. */
-  #denialOf(connection: ConnectionId, keys: TextRange): Refusal | null {
+  /** Returns why the principal of a connection may not watch these keys, or null if it may. */
+  #authorizeWatch(connection: ConnectionId, keys: TextRange): RequestRejection | null {
     const client = this.#clients.get(connection);
     if (client === undefined) return null;
-    const denial = this.#checked(() => this.#rightsOf(client.caller)?.refusalOf(needsOfWatch(keys)) ?? null);
-    if (denial !== null) this.#audit?.refused(client, 'watch', denial);
+    const denial = this.#runCheck(
+      () => this.#rightsOf(client.principal)?.check(requiredRightsForWatch(keys)) ?? null,
+    );
+    if (denial !== null) this.#audit?.recordRejection(client, 'watch', denial);
     return denial;
   }
 
-  closed(connection: ConnectionId): void {
+  onClosed(connection: ConnectionId): void {
     const client = this.#clients.get(connection);
-    if (client !== undefined) this.#reads.room.forget(client);
+    if (client !== undefined) this.#reads.throttle.removeConnection(client);
     this.#clients.delete(connection);
     this.#requests.closeConnection(connection);
     this.watches.closeConnection(connection);
   }
 
-  allClosed(): void {
-    for (const connection of this.#clients.keys()) this.closed(connection);
+  onAllClosed(): void {
+    for (const connection of this.#clients.keys()) this.onClosed(connection);
   }
 
   /**
-   * Called when a client falls behind in reading its answers, and when it has caught up. The node does not read from a
-   * slow client, so the idle timeout is suspended. The client port disconnects the client if necessary.
+   * Called when a client falls behind in reading its responses, and when it has caught up. The node does not read from
+   * a slow client, so the idle timeout is suspended. The client port disconnects the client if necessary.
    */
-  isSlow(connection: ConnectionId, isSlow: boolean, now: Millis): void {
+  setSlow(connection: ConnectionId, isSlow: boolean, now: Millis): void {
     const client = this.#clients.get(connection);
     if (client === undefined) return;
-    client.heardAt = isSlow ? Number.POSITIVE_INFINITY : now;
-    this.watches.isSlow(connection, isSlow);
-    this.#reads.room.isSlow(client, isSlow);
+    client.lastReceivedAt = isSlow ? Number.POSITIVE_INFINITY : now;
+    this.watches.setSlow(connection, isSlow);
+    this.#reads.throttle.setSlow(client, isSlow);
   }
 
   receive(
@@ -214,17 +225,18 @@ export class ClientConnections {
     const client = this.#clients.get(connection);
     if (client === undefined) return;
     this.#requests.now = now;
-    // Never lower `heardAt`. While a slow client is paused, `heardAt` is Infinity in order to suspend the idle timeout.
-    // A message that was received before the pause can still arrive here, and must not restart the timeout.
-    client.heardAt = Math.max(client.heardAt, now);
+    // Never lower `lastReceivedAt`. While a slow client is paused, `lastReceivedAt` is Infinity in order to suspend the
+    // idle timeout. A message that was received before the pause can still arrive here, and must not restart the
+    // timeout.
+    client.lastReceivedAt = Math.max(client.lastReceivedAt, now);
     for (const message of messages) {
-      if (!client.greeted && !client.isLocal && message.type !== 'hello') {
-        return this.#hangUp(connection, 'FRAME_INVALID', 'the first message must be hello');
+      if (!client.isHandshakeDone && !client.isLocal && message.type !== 'hello') {
+        return this.#closeWithError(connection, 'FRAME_INVALID', 'the first message must be hello');
       }
       switch (message.type) {
         case 'hello':
-          if (!this.#greet(connection, message)) return;
-          client.greeted = true;
+          if (!this.#handleHello(connection, message)) return;
+          client.isHandshakeDone = true;
           break;
         case 'write':
           this.#write(client, message, leaderless, now);
@@ -233,185 +245,187 @@ export class ClientConnections {
           this.#read(client, message, leaderless, now);
           break;
         case 'invalid':
-          if (!this.#isFree(connection, message.id)) return;
-          this.#send(connection, message.id, message.code, message.message, 'not-applied');
+          if (!this.#ensureIdUnused(connection, message.id)) return;
+          this.#sendFailure(connection, message.id, message.code, message.message, 'not-applied');
           break;
         case 'cancel':
           if (!this.watches.cancel(connection, message.id)) this.#requests.cancel(connection, message.id);
           break;
         case 'watch':
-          if (!this.#isFree(connection, message.id)) return;
+          if (!this.#ensureIdUnused(connection, message.id)) return;
           this.watches.open(client, message, leaderless, now);
           break;
         case 'credit':
           this.watches.credit(connection, message.id, message.bytes);
           break;
-        case 'askProgress':
-          this.watches.askProgress(connection, message.id);
+        case 'requestProgress':
+          this.watches.requestProgress(connection, message.id);
           break;
         case 'ping':
-          this.#ports.toClient(connection, { type: 'pong', nonce: message.nonce });
+          this.#ports.sendToClient(connection, { type: 'pong', nonce: message.nonce });
           break;
       }
     }
   }
 
-  #greet(connection: ConnectionId, hello: Extract<ClientMessage, { type: 'hello' }>): boolean {
-    const answer = answerHello(hello, this.members, this.#facts, this.#limits);
-    if (!('type' in answer)) {
-      this.#hangUp(connection, ...answer);
+  #handleHello(connection: ConnectionId, hello: Extract<ClientMessage, { type: 'hello' }>): boolean {
+    const response = respondToHello(hello, this.members, this.#identity, this.#limits);
+    if (!('type' in response)) {
+      this.#closeWithError(connection, ...response);
       return false;
     }
-    this.#ports.toClient(connection, answer);
-    if (this.#leaving) this.#ports.toClient(connection, { type: 'goodbye' });
+    this.#ports.sendToClient(connection, response);
+    if (this.#isDraining) this.#ports.sendToClient(connection, { type: 'goodbye' });
     return true;
   }
 
-  #hangUp(connection: ConnectionId, code: ErrorCode, message: string, more?: ErrorDetails): void {
-    this.#send(connection, 0, code, message, 'not-applied', more);
+  #closeWithError(connection: ConnectionId, code: ErrorCode, message: string, more?: ErrorDetails): void {
+    this.#sendFailure(connection, 0, code, message, 'not-applied', more);
     this.#ports.closeClient(connection);
   }
 
   #write(sender: ConnectedClient, message: WriteMessage, leaderless: string | null, now: Millis): void {
     const { connection } = sender;
-    if (!this.#isFree(connection, message.id)) return;
-    const full = this.#admission.refusalOfWrite(sender, message.operation);
-    if (full !== null) return this.#send(connection, message.id, 'OVERLOADED', full, 'not-applied');
-    const rights = this.#rightsOf(sender.caller);
-    const refusal = this.#checked(() =>
+    if (!this.#ensureIdUnused(connection, message.id)) return;
+    const full = this.#admission.checkWrite(sender, message.operation);
+    if (full !== null) return this.#sendFailure(connection, message.id, 'OVERLOADED', full, 'not-applied');
+    const rights = this.#rightsOf(sender.principal);
+    const rejection = this.#runCheck(() =>
       checkRequest(message, this.#limits, this.#ports.featureLevel(), rights),
     );
-    if (refusal !== null)
-      return this.#refuse(sender, message.id, nameOfOperation(message.operation), refusal);
+    if (rejection !== null)
+      return this.#reject(sender, message.id, nameOfOperation(message.operation), rejection);
     if (leaderless !== null)
-      return this.#send(connection, message.id, 'NO_QUORUM', leaderless, 'not-applied');
-    const request = writeRequest(
-      { connection, caller: sender.caller, isConfined: rights !== null },
+      return this.#sendFailure(connection, message.id, 'NO_QUORUM', leaderless, 'not-applied');
+    const request = toWriteRequest(
+      { connection, principal: sender.principal, isConfined: rights !== null },
       message,
       now,
     );
-    if (this.#audit?.begins(request, sender) === false)
-      return this.#send(connection, message.id, 'OVERLOADED', TRAIL_IS_BEHIND, 'not-applied');
+    if (this.#audit?.trackWrite(request, sender) === false)
+      return this.#sendFailure(connection, message.id, 'OVERLOADED', AUDIT_BACKLOG_MESSAGE, 'not-applied');
     this.#requests.add(request);
     this.#writes.route(request);
   }
 
   #read(sender: ConnectedClient, message: ReadMessage, leaderless: string | null, now: Millis): void {
     const { connection } = sender;
-    if (!this.#isFree(connection, message.id)) return;
-    const request = readRequest(sender, message, now);
-    const full = this.#admission.refusalOfRead(sender, request.bytes);
-    if (full !== null) return this.#send(connection, message.id, 'OVERLOADED', full, 'not-applied');
-    const refusal = this.#checked(() =>
-      checkQuery(message.query, this.#limits, this.#rightsOf(sender.caller)),
+    if (!this.#ensureIdUnused(connection, message.id)) return;
+    const request = toReadRequest(sender, message, now);
+    const full = this.#admission.checkRead(sender, request.bytes);
+    if (full !== null) return this.#sendFailure(connection, message.id, 'OVERLOADED', full, 'not-applied');
+    const rejection = this.#runCheck(() =>
+      checkQuery(message.query, this.#limits, this.#rightsOf(sender.principal)),
     );
-    if (refusal !== null) return this.#refuse(sender, message.id, message.query.type, refusal);
+    if (rejection !== null) return this.#reject(sender, message.id, message.query.type, rejection);
     if (leaderless !== null && isLinearizable(message.level)) {
-      return this.#send(connection, message.id, 'NO_QUORUM', leaderless, 'not-applied');
+      return this.#sendFailure(connection, message.id, 'NO_QUORUM', leaderless, 'not-applied');
     }
     this.#requests.add(request);
     this.#reads.admit(request, now);
   }
 
   /** Runs a check, which must change nothing. If the check throws, the request is refused. */
-  #checked(check: () => Refusal | null): Refusal | null {
+  #runCheck(check: () => RequestRejection | null): RequestRejection | null {
     try {
       return check();
     } catch (error) {
-      this.#ports.requestBug?.(error);
-      const [code, message] = becauseOfBug(error);
+      this.#ports.logRequestBug?.(error);
+      const [code, message] = bugFailure(error);
       return { code, message };
     }
   }
 
   /** Fails a read whose query has thrown an exception. */
-  readThrew(request: ReadRequest, error: unknown): void {
-    this.#ports.requestBug?.(error);
-    this.failed(request, ...becauseOfBug(error));
+  failReadWithBug(request: ReadRequest, error: unknown): void {
+    this.#ports.logRequestBug?.(error);
+    this.fail(request, ...bugFailure(error));
   }
 
-  #refuse(sender: ConnectedClient, id: number, operation: string, refusal: Refusal): void {
-    const { code, message, details } = refusal;
-    this.#audit?.refused(sender, operation, refusal);
-    this.#send(sender.connection, id, code, message, 'not-applied', details);
+  #reject(sender: ConnectedClient, id: number, operation: string, rejection: RequestRejection): void {
+    const { code, message, details } = rejection;
+    this.#audit?.recordRejection(sender, operation, rejection);
+    this.#sendFailure(sender.connection, id, code, message, 'not-applied', details);
   }
 
-  #isFree(connection: ConnectionId, id: number): boolean {
+  #ensureIdUnused(connection: ConnectionId, id: number): boolean {
     if (!this.#requests.has(connection, id) && !this.watches.has(connection, id)) return true;
-    this.#hangUp(connection, 'FRAME_INVALID', `request ${id} is already open`);
+    this.#closeWithError(connection, 'FRAME_INVALID', `request ${id} is already open`);
     return false;
   }
 
-  /** Sends the result of a read to its client. Returns the cost of the answer, or 0 if it was not sent. */
-  answerRead(request: ReadRequest, level: ReadLevel, ageMs: Millis, found: AnyQueryResult): Micros {
-    const denial = this.#denialSince(request);
+  /** Sends the result of a read to its client. Returns the cost of the response, or 0 if it was not sent. */
+  respondToRead(request: ReadRequest, level: ReadLevel, ageMs: Millis, found: AnyQueryResult): Micros {
+    const denial = this.#reauthorizeRead(request);
     if (denial !== null) {
       const sender = this.#clients.get(request.connection);
-      if (sender !== undefined) this.#audit?.refused(sender, request.query.type, denial);
-      this.failed(request, denial.code, denial.message, 'not-applied', denial.details);
+      if (sender !== undefined) this.#audit?.recordRejection(sender, request.query.type, denial);
+      this.fail(request, denial.code, denial.message, 'not-applied', denial.details);
       return 0;
     }
     if (!this.#settle(request)) return 0;
-    const result = this.#mayShow(request.caller, found) ? found : NO_LEASE;
-    if (result.type === 'failure') this.#meters.failed(result.failure);
-    this.#admission.ended(request);
+    const result = this.#mayShow(request.principal, found) ? found : NO_LEASE;
+    if (result.type === 'failure') this.#meters.recordFailure(result.failure);
+    this.#admission.recordLatency(request);
     const { connection, id } = request;
     const { term } = this.#view;
     const { revision } = this.#machine;
-    const answer = { type: 'answer', id, term, revision, level, ageMs, result } as const;
-    this.#ports.toClient(connection, answer);
-    return this.#reads.room.sent(request.caller, messageBytes(answer), recordCount(result));
+    const response = { type: 'readResponse', id, term, revision, level, ageMs, result } as const;
+    this.#ports.sendToClient(connection, response);
+    return this.#reads.throttle.charge(request.principal, messageBytes(response), recordCount(result));
   }
 
   /**
-   * Checks the caller's rights again if the access rules changed while the read was waiting. Returns null if allowed.
+   * Checks the principal's rights again if the access rules changed while the read was waiting. Returns null if
+   * allowed.
    */
-  #denialSince(request: ReadRequest): Denial | null {
-    if (request.takenAt > this.#rulesSince) return null;
-    return this.#rightsOf(request.caller)?.refusalOf(needsOfQuery(request.query)) ?? null;
+  #reauthorizeRead(request: ReadRequest): PermissionDenial | null {
+    if (request.receivedAt > this.#rulesSince) return null;
+    return this.#rightsOf(request.principal)?.check(requiredRightsForQuery(request.query)) ?? null;
   }
 
   /**
-   * Returns false if the result describes a lease that the caller may not see. Only the lease's owner and callers with
-   * all rights may see a lease, because the result lists its keys. The check runs after the read, because only the read
-   * reveals the owner.
+   * Returns false if the result describes a lease that the principal may not see. Only the lease's owner and principals
+   * with all rights may see a lease, because the result lists its keys. The check runs after the read, because only the
+   * read reveals the owner.
    */
-  #mayShow(caller: Caller, found: AnyQueryResult): boolean {
+  #mayShow(principal: Principal, found: AnyQueryResult): boolean {
     if (found.type !== 'leaseInspect' || found.lease === null) return true;
-    return caller === found.lease.caller || this.#rightsOf(caller) === null;
+    return principal === found.lease.principal || this.#rightsOf(principal) === null;
   }
 
-  written(request: WriteRequest, term: Term, reply: Reply): void {
+  respondToWrite(request: WriteRequest, term: Term, response: OperationResponse): void {
     if (!this.#settle(request)) return;
-    this.#admission.ended(request);
-    const isAudited = this.#audit?.answered(request, reply) ?? false;
-    if (reply.type === 'failure') this.#failedWith(reply.failure, request, isAudited);
-    this.#ports.toClient(request.connection, { type: 'written', id: request.id, term, reply });
+    this.#admission.recordLatency(request);
+    const isAudited = this.#audit?.recordResponse(request, response) ?? false;
+    if (response.type === 'failure') this.#recordFailure(response.failure, request, isAudited);
+    this.#ports.sendToClient(request.connection, { type: 'writeResponse', id: request.id, term, response });
   }
 
-  #failedWith(failure: Failure, { connection, operation }: WriteRequest, isAudited: boolean): void {
-    this.#meters.failed(failure);
+  #recordFailure(failure: Failure, { connection, operation }: WriteRequest, isAudited: boolean): void {
+    this.#meters.recordFailure(failure);
     const client = this.#clients.get(connection);
-    if (client !== undefined && !isAudited) this.#audit?.refused(client, nameOfOperation(operation), failure);
+    if (client !== undefined && !isAudited)
+      this.#audit?.recordRejection(client, nameOfOperation(operation), failure);
   }
 
-  failed(request: ClientRequest, ...why: Why): void {
+  fail(request: ClientRequest, ...failure: RequestFailure): void {
     if (!this.#settle(request)) return;
-    const [code, , outcome] = why;
-    this.#audit?.failed(request, code, outcome);
-    this.#send(request.connection, request.id, ...why);
+    const [code, , outcome] = failure;
+    this.#audit?.recordFailure(request, code, outcome);
+    this.#sendFailure(request.connection, request.id, ...failure);
   }
 
   /** Closes a request and records its latency. Returns false if it was closed already and must not be answered. */
   #settle(request: ClientRequest): boolean {
     if (!this.#requests.settle(request)) return false;
-    this.#meters.answered(request.kind, this.#requests.now - request.takenAt);
+    this.#meters.recordResponse(request.kind, this.#requests.now - request.receivedAt);
     return true;
   }
 
-  #send(connection: ConnectionId, id: number, ...why: Why): void {
-    this.#meters.refused(why[0]);
-    this.#ports.toClient(connection, clientFailure(this.#view, id, ...why));
+  #sendFailure(connection: ConnectionId, id: number, ...failure: RequestFailure): void {
+    this.#meters.recordRejection(failure[0]);
+    this.#ports.sendToClient(connection, toFailedMessage(this.#view, id, ...failure));
   }
 
   /** Answers requests whose deadline has passed, and disconnects clients that have sent nothing for too long. */
@@ -421,17 +435,17 @@ export class ClientConnections {
     for (const request of this.#requests.expired(now)) {
       const unknown = request.kind === 'write' && request.mayApply;
       const code = this.#view.leader === null ? 'NO_QUORUM' : 'TIMEOUT';
-      const isOwnFault = request.kind === 'read' && this.#reads.isOwnFault(request);
-      if (code === 'TIMEOUT' && !isOwnFault) this.#admission.ended(request);
+      const isDelayedByClient = request.kind === 'read' && this.#reads.isDelayedByClient(request);
+      if (code === 'TIMEOUT' && !isDelayedByClient) this.#admission.recordLatency(request);
       const message = unknown
         ? 'the deadline passed before the write was known to be committed'
         : 'the deadline passed before the request could be served';
-      this.failed(request, code, message, unknown ? 'unknown' : 'not-applied');
+      this.fail(request, code, message, unknown ? 'unknown' : 'not-applied');
     }
-    if (this.#clients.size === 0 || now < this.#silenceCheckAt) return;
-    this.#silenceCheckAt = now + SILENCE_MS_MAX / 2;
-    for (const [connection, { heardAt, isLocal }] of this.#clients) {
-      if (!isLocal && now - heardAt >= SILENCE_MS_MAX) this.#ports.closeClient(connection);
+    if (this.#clients.size === 0 || now < this.#idleCheckAt) return;
+    this.#idleCheckAt = now + IDLE_TIMEOUT_MS / 2;
+    for (const [connection, { lastReceivedAt, isLocal }] of this.#clients) {
+      if (!isLocal && now - lastReceivedAt >= IDLE_TIMEOUT_MS) this.#ports.closeClient(connection);
     }
   }
 
@@ -439,8 +453,8 @@ export class ClientConnections {
    * Writes the audit records of audited writes that are still unanswered. Called when the node's event loop has stopped
    * permanently.
    */
-  halted(): void {
-    this.#audit?.halted();
+  onHalted(): void {
+    this.#audit?.recordUnanswered();
   }
 
   publishTopology(): void {
@@ -448,13 +462,13 @@ export class ClientConnections {
   }
 
   sayGoodbye(): void {
-    this.#leaving = true;
+    this.#isDraining = true;
     this.#broadcast({ type: 'goodbye' });
   }
 
   #broadcast(message: ServerMessage): void {
     for (const [connection, client] of this.#clients) {
-      if (client.greeted) this.#ports.toClient(connection, message);
+      if (client.isHandshakeDone) this.#ports.sendToClient(connection, message);
     }
   }
 }

@@ -3,36 +3,36 @@
  * the scheduler's lane `io`; its cost is estimated from the messages and not from the frame size. Frames beyond the
  * budget wait for a later turn, and their sockets are paused meanwhile.
  */
-import type { Caller } from '../../kv/contract/caller.ts';
+import type { Principal } from '../../kv/contract/principal.ts';
 import { openClientFrame } from '../../wire/messages/client-codec.ts';
 import type { ReceivedMessage } from '../../wire/messages/client-protocol.ts';
 import type { FrameLimits } from '../../wire/frames/frame.ts';
-import type { OpenFrame } from '../../wire/frames/open-frame.ts';
+import type { IncrementalFrameDecoder } from '../../wire/frames/incremental-decoder.ts';
 import type { IoLane } from '../scheduling/io-lane.ts';
-import type { Micros, Task } from '../scheduling/lane.ts';
+import type { Micros, LaneTask } from '../scheduling/lane.ts';
 
 /** A frame up to this size has only a few requests, and goes ahead of its principal's larger frames. */
 const SMALL_BYTES = 4 * 1024;
 
 /** A connection as a source of frames. */
 export interface FrameSource {
-  readonly caller: Caller;
+  readonly principal: Principal;
   receive(messages: readonly ReceivedMessage[]): void;
-  condemn(reason: string): void;
+  reject(reason: string): void;
   /** Reports how many received bytes wait to be decoded. The socket must stay paused until this is called with 0. */
-  waits(bytes: number): void;
+  setBacklogBytes(bytes: number): void;
 }
 
 /** The frames of one connection that are not completely decoded, and their total size. */
-interface Backlog extends Task {
-  readonly frames: OpenFrame<ReceivedMessage>[];
+interface FrameBacklog extends LaneTask {
+  readonly frames: IncrementalFrameDecoder<ReceivedMessage>[];
   bytes: number;
 }
 
 export class FrameIntake {
   readonly #limits: FrameLimits;
   readonly #lane: IoLane;
-  readonly #backlogs = new Map<FrameSource, Backlog>();
+  readonly #backlogs = new Map<FrameSource, FrameBacklog>();
 
   constructor(limits: FrameLimits, lane: IoLane) {
     this.#limits = limits;
@@ -41,27 +41,27 @@ export class FrameIntake {
 
   receive(source: FrameSource, data: Uint8Array): void {
     const opened = openClientFrame(data, this.#limits);
-    if (!opened.ok) return this.#condemn(source, opened.reason);
-    const { caller: principal } = source;
+    if (!opened.ok) return this.#reject(source, opened.reason);
+    const { principal } = source;
     const frame = opened.value;
-    this.#lane.arrived(principal);
+    this.#lane.recordArrival(principal);
     const waiting = this.#backlogs.get(source);
     if (waiting !== undefined) {
       waiting.frames.push(frame);
       waiting.bytes += frame.bytes;
-      return source.waits(waiting.bytes);
+      return source.setBacklogBytes(waiting.bytes);
     }
     const isBegun = this.#lane.mayRun(principal);
-    if (isBegun && (!this.#decode(source, frame, this.#lane.leftUs(principal)) || frame.isRead)) return;
+    if (isBegun && (!this.#decode(source, frame, this.#lane.remainingUs(principal)) || frame.isDone)) return;
     const run = (sliceUs: Micros): 'done' | 'more' => this.#continue(source, backlog, sliceUs);
-    const backlog: Backlog = { principal, frames: [frame], bytes: frame.bytes, run };
+    const backlog: FrameBacklog = { principal, frames: [frame], bytes: frame.bytes, run };
     this.#backlogs.set(source, backlog);
     this.#lane.add(backlog, frame.bytes <= SMALL_BYTES && !isBegun ? 'urgent' : undefined);
-    source.waits(backlog.bytes);
+    source.setBacklogBytes(backlog.bytes);
   }
 
   /** Drops the waiting frames of a connection that is closed. */
-  forget(source: FrameSource): void {
+  removeSource(source: FrameSource): void {
     const backlog = this.#backlogs.get(source);
     if (backlog !== undefined) this.#lane.delete(backlog);
     this.#backlogs.delete(source);
@@ -69,38 +69,38 @@ export class FrameIntake {
 
   /** Drops all waiting frames. Also ends a pause, so that the lane's other work can finish. */
   close(): void {
-    for (const source of this.#backlogs.keys()) this.forget(source);
+    for (const source of this.#backlogs.keys()) this.removeSource(source);
     this.#lane.pauses.end();
   }
 
-  #continue(source: FrameSource, backlog: Backlog, sliceUs: Micros): 'done' | 'more' {
+  #continue(source: FrameSource, backlog: FrameBacklog, sliceUs: Micros): 'done' | 'more' {
     const [frame] = backlog.frames;
     if (frame === undefined || !this.#decode(source, frame, sliceUs)) {
-      source.waits(0);
+      source.setBacklogBytes(0);
       return 'done';
     }
-    if (!frame.isRead) return 'more';
+    if (!frame.isDone) return 'more';
     backlog.frames.shift();
     backlog.bytes -= frame.bytes;
     if (backlog.frames.length === 0) this.#backlogs.delete(source);
-    source.waits(backlog.bytes);
+    source.setBacklogBytes(backlog.bytes);
     return backlog.frames.length === 0 ? 'done' : 'more';
   }
 
   /** Decodes and delivers messages of a frame for about `maxUs`. Returns false if the frame is invalid. */
-  #decode(source: FrameSource, frame: OpenFrame<ReceivedMessage>, maxUs: Micros): boolean {
+  #decode(source: FrameSource, frame: IncrementalFrameDecoder<ReceivedMessage>, maxUs: Micros): boolean {
     const part = frame.take(maxUs);
     if (!part.ok) {
-      this.#condemn(source, part.reason);
+      this.#reject(source, part.reason);
       return false;
     }
-    this.#lane.charge(source.caller, part.value.costUs);
+    this.#lane.charge(source.principal, part.value.costUs);
     source.receive(part.value.messages);
     return true;
   }
 
-  #condemn(source: FrameSource, reason: string): void {
-    this.forget(source);
-    source.condemn(reason);
+  #reject(source: FrameSource, reason: string): void {
+    this.removeSource(source);
+    source.reject(reason);
   }
 }

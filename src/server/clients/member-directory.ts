@@ -1,11 +1,11 @@
-import type { MembersInForce } from '../../raft/contract/io.ts';
+import type { EffectiveMembership } from '../../raft/contract/io.ts';
 import { membersOf } from '../../raft/members/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { LogIndex, MemberId } from '../../raft/contract/types.ts';
 import type { Topology } from '../../wire/messages/client-protocol.ts';
 import { nameOf } from '../../wire/names/member-id.ts';
-import type { LeaderView } from '../contract/leader-view.ts';
-import type { ClusterFacts } from '../contract/loop-io.ts';
+import type { LeaderView } from '../loop/leader-view.ts';
+import type { NodeIdentity } from '../loop/loop-io.ts';
 
 /** The members of the cluster and their client addresses, as far as this node knows them. */
 export class MemberDirectory {
@@ -19,7 +19,7 @@ export class MemberDirectory {
   #hasSelf: boolean;
   readonly #addresses = new Map<MemberId, string>();
 
-  constructor(view: LeaderView, { self, client }: ClusterFacts, raft: Pick<Raft, 'status'>) {
+  constructor(view: LeaderView, { self, client }: NodeIdentity, raft: Pick<Raft, 'status'>) {
     const { membership, membershipIndex, committed } = raft.status();
     this.#view = view;
     this.#members = membersOf(membership);
@@ -37,7 +37,7 @@ export class MemberDirectory {
   }
 
   /** Applies a change of membership. Returns true if the committed members have changed and clients must be told. */
-  become({ membership, index, isCommitted }: MembersInForce): boolean {
+  applyMembership({ membership, index, isCommitted }: EffectiveMembership): boolean {
     const members = membersOf(membership);
     this.#hasSelf = members.includes(this.#view.self);
     // Clients are told only of committed changes: an uncommitted one may be overwritten, and its index reused.
@@ -48,7 +48,7 @@ export class MemberDirectory {
   }
 
   /** Stores the client address of a member. Returns true if the address has changed. */
-  learn(id: MemberId, client: string): boolean {
+  setAddress(id: MemberId, client: string): boolean {
     if (this.#addresses.get(id) === client) return false;
     this.#addresses.set(id, client);
     return true;
@@ -58,7 +58,7 @@ export class MemberDirectory {
    * Returns the client address for each node name. Two members can have the same name while a node that lost its data
    * directory rejoins under a new member id. In that case, the member whose address is known takes precedence.
    */
-  #named(): ReadonlyMap<string, string> {
+  #addressesByName(): ReadonlyMap<string, string> {
     const found = new Map<string, string>();
     for (const id of this.#members) {
       const client = this.#addresses.get(id) ?? '';
@@ -73,7 +73,7 @@ export class MemberDirectory {
       term: this.#view.term,
       leader: leader === null ? null : nameOf(leader),
       membersIndex: this.#index,
-      members: [...this.#named()].map(([id, client]) => ({ id, client })),
+      members: [...this.#addressesByName()].map(([id, client]) => ({ id, client })),
     };
   }
 }

@@ -7,11 +7,11 @@ import { QuorateError } from '../../wire/errors.ts';
 
 /**
  * The gap between the retry times that are assigned to refused clients. Refusing a client takes about 0.5 ms, so the
- * node spends about a tenth of its time on refusals.
+ * node spends about a tenth of its time on rejections.
  */
 const GAP_MS: Millis = 5;
 /** The longest retry delay, so that clients return soon after the node begins to serve. */
-const WAIT_MS_MAX: Millis = 10_000;
+const MAX_WAIT_MS: Millis = 10_000;
 
 export class ReconnectDelays {
   #last: Millis = 0;
@@ -28,7 +28,7 @@ export class ReconnectDelays {
 
   /** Returns how many milliseconds the next client should wait. */
   #next(now: Millis): Millis {
-    this.#last = Math.min(Math.max(this.#last, now) + GAP_MS, now + WAIT_MS_MAX);
+    this.#last = Math.min(Math.max(this.#last, now) + GAP_MS, now + MAX_WAIT_MS);
     return Math.ceil(this.#last - now);
   }
 }

@@ -2,13 +2,19 @@
  * The adapter for Quorate's own protocol. It decodes the frames of a WebSocket into requests, and sends the responses
  * of one event-loop turn as one frame. It stops reading from a client that does not read its responses.
  */
-import type { Adapter, ClientInfo, Connection, NodeResponse, OpenConnection } from '../../api/connection.ts';
-import type { Caller } from '../../kv/contract/caller.ts';
+import type {
+  ProtocolAdapter,
+  ClientInfo,
+  ApiConnection,
+  ApiResponse,
+  OpenConnection,
+} from '../../api/connection.ts';
+import type { Principal } from '../../kv/contract/principal.ts';
 import type { FrameSocket } from '../../transport/index.ts';
 import { type ErrorCode, type ErrorDetails, QuorateError } from '../../wire/errors.ts';
 import { encodeServerMessages } from '../../wire/messages/client-codec.ts';
 import type { ReceivedMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
-import { becauseOfBug } from '../contract/client-failure.ts';
+import { bugFailure } from '../requests/client-failure.ts';
 import type { FrameIntake, FrameSource } from './frame-intake.ts';
 
 /** The most bytes of an incomplete message that are kept for a connection that was rejected. */
@@ -37,11 +43,11 @@ export function serveWebSocket(
   }
 }
 
-class WebSocketAdapter implements Adapter, FrameSource {
-  readonly caller: Caller;
+class WebSocketAdapter implements ProtocolAdapter, FrameSource {
+  readonly principal: Principal;
   readonly #socket: FrameSocket;
   readonly #intake: FrameIntake;
-  readonly #connection: Connection;
+  readonly #connection: ApiConnection;
   #isSlow = false;
   /** True after an invalid frame. */
   #isRejected = false;
@@ -51,7 +57,7 @@ class WebSocketAdapter implements Adapter, FrameSource {
   #partialBytes = 0;
 
   constructor(socket: FrameSocket, client: ClientInfo, open: OpenConnection, intake: FrameIntake) {
-    this.caller = client.caller;
+    this.principal = client.principal;
     this.#socket = socket;
     this.#intake = intake;
     this.#connection = open(client, this);
@@ -62,14 +68,14 @@ class WebSocketAdapter implements Adapter, FrameSource {
     socket.on('message', (data, isBinary) => {
       if (this.#isRejected || this.#connection.isClosing) return;
       if (isBinary && data instanceof Uint8Array) this.#intake.receive(this, data);
-      else this.condemn('text frames are not supported');
+      else this.reject('text frames are not supported');
     });
     socket.on('unfinished', (bytes) => {
       this.#partialBytes = bytes;
-      this.#connection.holdsRequests(bytes + this.#waitingBytes);
+      this.#connection.setBufferedRequestBytes(bytes + this.#waitingBytes);
     });
     socket.on('close', () => {
-      this.#intake.forget(this);
+      this.#intake.removeSource(this);
       this.#connection.close();
     });
     // Ignore the error: the `ws` library closes the connection itself, and the close event follows.
@@ -80,14 +86,14 @@ class WebSocketAdapter implements Adapter, FrameSource {
     if (!this.#isRejected) this.#connection.send(messages);
   }
 
-  condemn(reason: string): void {
+  reject(reason: string): void {
     this.#isRejected = true;
     reject(this.#socket, 'FRAME_INVALID', reason);
   }
 
-  waits(bytes: number): void {
+  setBacklogBytes(bytes: number): void {
     this.#waitingBytes = bytes;
-    this.#connection.holdsRequests(bytes + this.#partialBytes);
+    this.#connection.setBufferedRequestBytes(bytes + this.#partialBytes);
     this.#pauseOrResume();
   }
 
@@ -95,12 +101,12 @@ class WebSocketAdapter implements Adapter, FrameSource {
     return this.#socket.bufferedAmount;
   }
 
-  deliver(responses: readonly NodeResponse[]): void {
+  deliver(responses: readonly ApiResponse[]): void {
     // The node sends `changes` only to clients in its own process. The filter tells that to the compiler.
-    this.#socket.send(frameOf(responses.filter((each) => each.type !== 'changes')), this.#sent);
+    this.#socket.send(encodeFrame(responses.filter((each) => each.type !== 'changes')), this.#sent);
   }
 
-  readonly #sent = (): void => this.#connection.unsentChanged();
+  readonly #sent = (): void => this.#connection.onUnsentBytesChanged();
 
   setSlow(isSlow: boolean): void {
     this.#isSlow = isSlow;
@@ -128,26 +134,26 @@ class WebSocketAdapter implements Adapter, FrameSource {
   }
 }
 
-/** Encodes messages. An answer that cannot be encoded is replaced by a failure of its request. */
-function frameOf(messages: readonly ServerMessage[]): Uint8Array {
+/** Encodes messages. A response that cannot be encoded is replaced by a failure of its request. */
+function encodeFrame(messages: readonly ServerMessage[]): Uint8Array {
   try {
     return encodeServerMessages(messages);
   } catch {
-    return encodeServerMessages(messages.map(encodable));
+    return encodeServerMessages(messages.map(toEncodable));
   }
 }
 
-function encodable(answer: ServerMessage): ServerMessage {
-  if (answer.type !== 'answer' && answer.type !== 'written') return answer;
+function toEncodable(response: ServerMessage): ServerMessage {
+  if (response.type !== 'readResponse' && response.type !== 'writeResponse') return response;
   try {
-    encodeServerMessages([answer]);
-    return answer;
+    encodeServerMessages([response]);
+    return response;
   } catch (error) {
-    const [code, message, outcome] = becauseOfBug(
+    const [code, message, outcome] = bugFailure(
       error,
-      answer.type === 'answer' ? 'not-applied' : 'unknown',
+      response.type === 'readResponse' ? 'not-applied' : 'unknown',
     );
-    return { type: 'failed', id: answer.id, code, message, outcome, details: {} };
+    return { type: 'failed', id: response.id, code, message, outcome, details: {} };
   }
 }
 

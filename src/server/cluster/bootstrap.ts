@@ -26,7 +26,7 @@
  * If a node crashes before it has stored the record, any member that has the record sends it again.
  *
  * Not covered: two processes that run at the same time on copies of the founder's fresh directory. Each can found a
- * cluster. The ids differ, so the clusters never mix, and the nodes report the copies (`contested`).
+ * cluster. The ids differ, so the clusters never mix, and the nodes report the copies (`duplicateIds`).
  */
 import type { ErrorCode } from '../../wire/errors.ts';
 import type {
@@ -45,14 +45,14 @@ export interface BootstrapSelf {
   readonly voters: readonly string[];
 }
 
-type Peer = Pick<PeerHello, 'nodeId' | 'incarnation' | 'clusterId'>;
+type BootstrapPeer = Pick<PeerHello, 'nodeId' | 'incarnation' | 'clusterId'>;
 
-interface Linked {
+interface ConnectedPeers {
   /** The connected nodes by id, with the hello that each sent. */
-  readonly linked: ReadonlyMap<string, Peer>;
+  readonly linked: ReadonlyMap<string, BootstrapPeer>;
 }
 
-interface Fresh extends Linked {
+interface FreshState extends ConnectedPeers {
   readonly phase: 'fresh';
   /** A node that is, or was, a member of an existing cluster; null if this node has heard of none. */
   readonly knownMember: string | null;
@@ -62,9 +62,9 @@ interface Fresh extends Linked {
   readonly awaited: readonly string[];
 }
 
-export type Bootstrap = Linked &
+export type BootstrapState = ConnectedPeers &
   (
-    | Fresh
+    | FreshState
     | { readonly phase: 'storing'; readonly genesis: Genesis }
     | { readonly phase: 'founded'; readonly genesis: Genesis }
   );
@@ -76,7 +76,7 @@ export type BootstrapInput =
    */
   | { readonly type: 'start'; readonly stored: Genesis | null }
   /** A connection is complete: both sides have accepted the other's hello. */
-  | { readonly type: 'linkUp'; readonly hello: Peer }
+  | { readonly type: 'linkUp'; readonly hello: BootstrapPeer }
   | { readonly type: 'linkDown'; readonly peer: string }
   /** `member` is a member of an existing cluster, or was one until it lost its data. It may be this node. */
   | { readonly type: 'clusterExists'; readonly member: string }
@@ -91,7 +91,7 @@ export type BootstrapInput =
       readonly uptimeMs: number;
     }
   | { readonly type: 'genesis'; readonly from: string; readonly genesis: Genesis }
-  /** The genesis record (cluster id and first voters) that the `store` action requested is now on disk. */
+  /** The genesis record (cluster id and first voters) that the `storeGenesis` action requested is now on disk. */
   | { readonly type: 'stored' };
 
 /** An effect of a bootstrap step. The caller must execute the actions of a step in order. */
@@ -104,7 +104,7 @@ export type BootstrapAction =
   /** Write `genesis` to the identity file in the data directory, then send the event `stored`. */
   | { readonly type: 'store'; readonly genesis: Genesis }
   | { readonly type: 'send'; readonly peer: string; readonly genesis: Genesis }
-  | { readonly type: 'tell'; readonly peer: string; readonly message: InitMessage }
+  | { readonly type: 'sendInit'; readonly peer: string; readonly message: InitMessage }
   /** Reports that an attempt of `init` has failed, because the node `by` objects. It may be this node. */
   | { readonly type: 'objected'; readonly by: string; readonly objection: InitObjection }
   /** The genesis record (cluster id and first voters) is on disk: the node must open its log and may begin to vote. */
@@ -113,11 +113,11 @@ export type BootstrapAction =
   | { readonly type: 'reject'; readonly from: string; readonly code: ErrorCode; readonly message: string };
 
 export interface BootstrapStep {
-  readonly state: Bootstrap;
+  readonly state: BootstrapState;
   readonly actions: readonly BootstrapAction[];
 }
 
-export const NOT_STARTED: Bootstrap = {
+export const NOT_STARTED: BootstrapState = {
   phase: 'fresh',
   linked: new Map(),
   knownMember: null,
@@ -126,14 +126,14 @@ export const NOT_STARTED: Bootstrap = {
 };
 
 /**
- * Applies one event, and returns the new state and the actions to execute. `drawn` is the cluster id that is used if
- * this node founds the cluster: 128 random bits as 32 hex digits, different in each process.
+ * Applies one event, and returns the new state and the actions to execute. `newClusterId` is the cluster id that is
+ * used if this node founds the cluster: 128 random bits as 32 hex digits, different in each process.
  */
 export function bootstrapStep(
   self: BootstrapSelf,
-  state: Bootstrap,
+  state: BootstrapState,
   input: BootstrapInput,
-  drawn: string,
+  newClusterId: string,
 ): BootstrapStep {
   switch (input.type) {
     case 'start':
@@ -146,7 +146,7 @@ export function bootstrapStep(
         ],
       };
     case 'linkUp':
-      return linkUp(state, input.hello);
+      return onLinkUp(state, input.hello);
     case 'linkDown': {
       const linked = new Map(state.linked);
       linked.delete(input.peer);
@@ -157,108 +157,112 @@ export function bootstrapStep(
       return { state: { ...state, knownMember: input.member }, actions: [] };
     case 'init':
       if (state.phase !== 'fresh') return { state, actions: [] };
-      return beginPoll(self, state, input, drawn);
+      return beginPoll(self, state, input, newClusterId);
     case 'initAbandoned':
       return { state: withoutPoll(state), actions: [] };
     case 'initMessage':
-      return initMessage(self, state, input, drawn);
+      return onInitMessage(self, state, input, newClusterId);
     case 'genesis':
-      return received(self, state, input.from, input.genesis);
+      return onGenesis(self, state, input.from, input.genesis);
     case 'stored':
-      return stored(state);
+      return onStored(state);
   }
 }
 
-function linkUp(state: Bootstrap, hello: Peer): BootstrapStep {
+function onLinkUp(state: BootstrapState, hello: BootstrapPeer): BootstrapStep {
   const linked = new Map([...state.linked, [hello.nodeId, hello]]);
-  const actions = state.phase === 'founded' ? handOut(state.genesis, [hello]) : [];
+  const actions = state.phase === 'founded' ? sendGenesis(state.genesis, [hello]) : [];
   return { state: { ...state, linked }, actions };
 }
 
-function withoutPoll(state: Bootstrap): Bootstrap {
+function withoutPoll(state: BootstrapState): BootstrapState {
   return state.phase === 'fresh' ? { ...state, awaited: [] } : state;
 }
 
 /** Returns why this node does not agree to a new cluster now, or null if it agrees. */
-function objectionOf(self: BootstrapSelf, state: Bootstrap, lacksUptimeMs: number): InitObjection | null {
+function objectionOf(
+  self: BootstrapSelf,
+  state: BootstrapState,
+  missingUptimeMs: number,
+): InitObjection | null {
   if (state.phase !== 'fresh') return { reason: 'cluster', nodes: [self.nodeId] };
   const member = knownMemberOf(state);
   if (member !== null) return { reason: 'cluster', nodes: [member] };
-  const unlinked = unlinkedOf(self, state);
+  const unlinked = disconnectedVoters(self, state);
   if (unlinked.length > 0) return { reason: 'unlinked', nodes: unlinked };
-  return lacksUptimeMs > 0 ? { reason: 'young', nodes: [] } : null;
+  return missingUptimeMs > 0 ? { reason: 'young', nodes: [] } : null;
 }
 
 /** Returns a node that is, or was, a member of an existing cluster; null if this node has heard of none. */
-export function knownMemberOf({ knownMember, linked }: Fresh): string | null {
+export function knownMemberOf({ knownMember, linked }: FreshState): string | null {
   return knownMember ?? [...linked.values()].find(({ clusterId }) => clusterId !== null)?.nodeId ?? null;
 }
 
 /** Returns the other configured voters that are not connected. */
-export function unlinkedOf(self: BootstrapSelf, { linked }: Linked): readonly string[] {
+export function disconnectedVoters(self: BootstrapSelf, { linked }: ConnectedPeers): readonly string[] {
   return self.voters.filter((id) => id !== self.nodeId && !linked.has(id));
 }
 
-function objected(state: Bootstrap, by: string, objection: InitObjection): BootstrapStep {
+function failAttempt(state: BootstrapState, by: string, objection: InitObjection): BootstrapStep {
   return { state: withoutPoll(state), actions: [{ type: 'objected', by, objection }] };
 }
 
 function beginPoll(
   self: BootstrapSelf,
-  state: Fresh,
+  state: FreshState,
   { minUptimeMs, uptimeMs }: Extract<BootstrapInput, { type: 'init' }>,
-  drawn: string,
+  newClusterId: string,
 ): BootstrapStep {
   const objection = objectionOf(self, state, minUptimeMs - uptimeMs);
-  if (objection !== null) return objected(state, self.nodeId, objection);
+  if (objection !== null) return failAttempt(state, self.nodeId, objection);
   // A running poll is not replaced: with a long round trip, no poll would ever be complete.
   if (state.awaited.length > 0) return { state, actions: [] };
   const awaited = self.voters.filter((id) => id !== self.nodeId);
-  if (awaited.length === 0) return agreed(self, state, drawn);
+  if (awaited.length === 0) return onAllAgreed(self, state, newClusterId);
   const message = { type: 'initPoll', round: state.round + 1, minUptimeMs } as const;
   return {
     state: { ...state, round: message.round, awaited },
-    actions: awaited.map((peer) => ({ type: 'tell', peer, message })),
+    actions: awaited.map((peer) => ({ type: 'sendInit', peer, message })),
   };
 }
 
-function initMessage(
+function onInitMessage(
   self: BootstrapSelf,
-  state: Bootstrap,
+  state: BootstrapState,
   { from, message, uptimeMs }: Extract<BootstrapInput, { type: 'initMessage' }>,
-  drawn: string,
+  newClusterId: string,
 ): BootstrapStep {
   switch (message.type) {
     case 'initPoll': {
       const objection = objectionOf(self, state, message.minUptimeMs - uptimeMs);
-      const answer = { type: 'initAnswer', round: message.round, objection } as const;
-      return { state, actions: [{ type: 'tell', peer: from, message: answer }] };
+      const response = { type: 'initResponse', round: message.round, objection } as const;
+      return { state, actions: [{ type: 'sendInit', peer: from, message: response }] };
     }
-    case 'initAnswer': {
+    case 'initResponse': {
       const isAwaited =
         state.phase === 'fresh' && state.round === message.round && state.awaited.includes(from);
       if (!isAwaited) return { state, actions: [] };
-      if (message.objection !== null) return objected(state, from, message.objection);
+      if (message.objection !== null) return failAttempt(state, from, message.objection);
       const next = { ...state, awaited: state.awaited.filter((id) => id !== from) };
-      return next.awaited.length > 0 ? { state: next, actions: [] } : agreed(self, next, drawn);
+      return next.awaited.length > 0 ? { state: next, actions: [] } : onAllAgreed(self, next, newClusterId);
     }
     case 'initAgreed':
-      return found(self, state, message.voters, drawn);
+      return foundCluster(self, state, message.voters, newClusterId);
   }
 }
 
 /** Ends a poll in which no other node has objected. This node may have heard of a cluster since the poll began. */
-function agreed(self: BootstrapSelf, state: Fresh, drawn: string): BootstrapStep {
+function onAllAgreed(self: BootstrapSelf, state: FreshState, newClusterId: string): BootstrapStep {
   const objection = objectionOf(self, state, 0);
-  if (objection !== null) return objected(state, self.nodeId, objection);
+  if (objection !== null) return failAttempt(state, self.nodeId, objection);
   const voters = directoriesOf(self, state);
   const [founder = self.nodeId] = self.voters;
-  if (founder === self.nodeId) return found(self, state, voters, drawn);
-  return { state, actions: [{ type: 'tell', peer: founder, message: { type: 'initAgreed', voters } }] };
+  if (founder === self.nodeId) return foundCluster(self, state, voters, newClusterId);
+  return { state, actions: [{ type: 'sendInit', peer: founder, message: { type: 'initAgreed', voters } }] };
 }
 
 /** Returns the data directories of this node and of the connected voters. */
-function directoriesOf(self: BootstrapSelf, { linked }: Linked): readonly GenesisVoter[] {
+function directoriesOf(self: BootstrapSelf, { linked }: ConnectedPeers): readonly GenesisVoter[] {
   return self.voters.flatMap((id) => {
     const node = id === self.nodeId ? self : linked.get(id);
     return node === undefined ? [] : [{ id, incarnation: node.incarnation }];
@@ -269,21 +273,21 @@ function directoriesOf(self: BootstrapSelf, { linked }: Linked): readonly Genesi
  * Founds the cluster by creating its genesis record. Does nothing unless this node has the smallest id, has no
  * objection itself, and is connected to exactly the data directories that were polled.
  */
-function found(
+function foundCluster(
   self: BootstrapSelf,
-  state: Bootstrap,
+  state: BootstrapState,
   polled: readonly GenesisVoter[],
-  drawn: string,
+  newClusterId: string,
 ): BootstrapStep {
   const voters = directoriesOf(self, state);
-  const arePolled = voters.every(({ incarnation }, place) => incarnation === polled[place]?.incarnation);
+  const arePolled = voters.every(({ incarnation }, index) => incarnation === polled[index]?.incarnation);
   const mayFound = self.voters[0] === self.nodeId && arePolled && objectionOf(self, state, 0) === null;
   return mayFound
-    ? store(state, { clusterId: drawn, clusterName: self.clusterName, voters })
+    ? storeGenesis(state, { clusterId: newClusterId, clusterName: self.clusterName, voters })
     : { state, actions: [] };
 }
 
-function store(state: Bootstrap, genesis: Genesis): BootstrapStep {
+function storeGenesis(state: BootstrapState, genesis: Genesis): BootstrapStep {
   return {
     state: { phase: 'storing', linked: state.linked, genesis },
     actions: [
@@ -293,16 +297,21 @@ function store(state: Bootstrap, genesis: Genesis): BootstrapStep {
   };
 }
 
-function received(self: BootstrapSelf, state: Bootstrap, from: string, genesis: Genesis): BootstrapStep {
-  const refusal =
+function onGenesis(
+  self: BootstrapSelf,
+  state: BootstrapState,
+  from: string,
+  genesis: Genesis,
+): BootstrapStep {
+  const rejection =
     state.phase === 'fresh'
-      ? notOurs(self, genesis, state.linked.get(from))
-      : notTheSame(state.genesis, genesis);
-  if (refusal !== null) return { state, actions: [{ type: 'reject', from, ...refusal }] };
-  return state.phase === 'fresh' ? store(state, genesis) : { state, actions: [] };
+      ? checkGenesisMatchesSelf(self, genesis, state.linked.get(from))
+      : checkSameCluster(state.genesis, genesis);
+  if (rejection !== null) return { state, actions: [{ type: 'reject', from, ...rejection }] };
+  return state.phase === 'fresh' ? storeGenesis(state, genesis) : { state, actions: [] };
 }
 
-interface Refusal {
+interface GenesisRejection {
   readonly code: ErrorCode;
   readonly message: string;
 }
@@ -312,9 +321,13 @@ interface Refusal {
  * must match this node's cluster name and voters. It must also list the data directories of this node and of the
  * sender.
  */
-function notOurs(self: BootstrapSelf, genesis: Genesis, sender: Peer | undefined): Refusal | null {
+function checkGenesisMatchesSelf(
+  self: BootstrapSelf,
+  genesis: Genesis,
+  sender: BootstrapPeer | undefined,
+): GenesisRejection | null {
   const ids = genesis.voters.map((voter) => voter.id).toSorted();
-  const sameVoters = ids.length === self.voters.length && ids.every((id, place) => id === self.voters[place]);
+  const sameVoters = ids.length === self.voters.length && ids.every((id, index) => id === self.voters[index]);
   if (genesis.clusterName !== self.clusterName || !sameVoters) {
     const message = `a genesis of cluster "${genesis.clusterName}" with the voters ${ids.join(', ')} is not ours`;
     return { code: 'WRONG_CLUSTER', message };
@@ -322,25 +335,26 @@ function notOurs(self: BootstrapSelf, genesis: Genesis, sender: Peer | undefined
   const names = (peer: { nodeId: string; incarnation: string }): boolean =>
     genesis.voters.some((voter) => voter.id === peer.nodeId && voter.incarnation === peer.incarnation);
   if (names(self) && sender !== undefined && names(sender)) return null;
-  const stranger = names(self) ? 'its sender' : self.nodeId;
+  const unlisted = names(self) ? 'its sender' : self.nodeId;
   return {
     code: 'INCARNATION_FENCED',
-    message: `cluster ${genesis.clusterId} was founded with another data directory of ${stranger}`,
+    message: `cluster ${genesis.clusterId} was founded with another data directory of ${unlisted}`,
   };
 }
 
-function notTheSame(own: Genesis, other: Genesis): Refusal | null {
+function checkSameCluster(own: Genesis, other: Genesis): GenesisRejection | null {
   if (own.clusterId === other.clusterId) return null;
   const message = `a genesis of cluster ${other.clusterId} came to a member of cluster ${own.clusterId}`;
   return { code: 'WRONG_CLUSTER', message };
 }
 
-function stored(state: Bootstrap): BootstrapStep {
-  if (state.phase !== 'storing') throw new Error(`a genesis became durable while ${state.phase}`);
+function onStored(state: BootstrapState): BootstrapStep {
+  if (state.phase !== 'storing')
+    throw new Error(`the genesis record was stored in the unexpected bootstrap phase ${state.phase}`);
   const { genesis, linked } = state;
   return {
     state: { phase: 'founded', genesis, linked },
-    actions: [{ type: 'founded', genesis }, ...handOut(genesis, [...linked.values()])],
+    actions: [{ type: 'founded', genesis }, ...sendGenesis(genesis, [...linked.values()])],
   };
 }
 
@@ -348,7 +362,7 @@ function stored(state: Bootstrap): BootstrapStep {
  * Returns actions that send the genesis record (cluster id and first voters) to each first voter that connected without
  * one. A node that has received the record meanwhile ignores the duplicate.
  */
-function handOut(genesis: Genesis, peers: readonly Peer[]): readonly BootstrapAction[] {
+function sendGenesis(genesis: Genesis, peers: readonly BootstrapPeer[]): readonly BootstrapAction[] {
   const members = new Map(genesis.voters.map((voter) => [voter.id, voter.incarnation]));
   return peers
     .filter((peer) => peer.clusterId === null && members.get(peer.nodeId) === peer.incarnation)

@@ -8,47 +8,47 @@ import type { RaftStatus } from '../../raft/status.ts';
 import type { MemberId, Millis } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { nameOf } from '../../wire/names/member-id.ts';
-import { FIRST_LEVEL } from '../../wire/versions.ts';
-import { MEMBERS_MAX, name as nameKind } from '../config/kinds.ts';
+import { INITIAL_FEATURE_LEVEL } from '../../wire/versions.ts';
+import { MAX_MEMBERS, name as nameKind } from '../config/kinds.ts';
 import type { SupportedLevels } from './supported-levels.ts';
 import { isReachable } from './moved-members.ts';
 
-export interface MemberWish {
+export interface MemberChange {
   readonly type: 'add' | 'remove';
   /** The name of the node. */
   readonly id: string;
 }
 
-export interface Applicant extends MemberRecord {
+export interface JoiningNode extends MemberRecord {
   /** If the joining node reports that it has lost its data directory, its previous member id; otherwise null. */
   readonly replaces: MemberId | null;
 }
 
-export interface Situation {
+export interface MembershipContext {
   readonly status: Pick<RaftStatus, 'id' | 'membership' | 'leader' | 'role' | 'mayReconfigure'>;
   /** The id and peer address of each current member. */
   readonly roster: readonly MemberRecord[];
   readonly isUp: (id: MemberId) => boolean;
   /** How long the member has not been connected to this node. */
-  readonly awayMs: (id: MemberId) => Millis;
+  readonly disconnectedMs: (id: MemberId) => Millis;
 }
 
 /**
  * A member must be disconnected for this long before a node with the same name and a new data directory may replace it.
  * A node that merely restarts is back sooner, with its data. Safety does not depend on this value.
  */
-const AWAY_MS: Millis = 5_000;
+const REPLACE_AFTER_MS: Millis = 5_000;
 
 /**
  * Returns the membership to propose, or null if nothing has to change. Throws INVALID_ARGUMENT, CONFLICT or NO_QUORUM.
  */
-export function membershipFor(wish: MemberWish, situation: Situation): Membership | null {
-  const { status } = situation;
+export function planMemberChange(change: MemberChange, context: MembershipContext): Membership | null {
+  const { status } = context;
   if (status.role !== 'leader') {
     const leader = status.leader === null ? 'there is none now' : nameOf(status.leader);
     throw new QuorateError('NO_QUORUM', `only the leader can change members: ${leader}`);
   }
-  const next = wish.type === 'add' ? invited(wish.id, situation) : removed(wish.id, situation);
+  const next = change.type === 'add' ? planInvitation(change.id, context) : planRemoval(change.id, context);
   if (next === null) return null;
   if (!status.mayReconfigure)
     throw new QuorateError('CONFLICT', 'another change of members is in progress; try again when it is done');
@@ -60,30 +60,30 @@ export function membershipFor(wish: MemberWish, situation: Situation): Membershi
  * is already a member or already invited. A node that wants to join sends a join request every second; its first
  * request after the invitation makes it a learner.
  */
-function invited(name: string, { status, roster }: Situation): Membership | null {
+function planInvitation(name: string, { status, roster }: MembershipContext): Membership | null {
   const { membership } = status;
-  const names = namesIn(membership);
+  const names = nodeNamesOf(membership);
   if (names.has(name)) return null;
   const valid = nameKind.parse(name);
   if (!valid.ok) throw new QuorateError('INVALID_ARGUMENT', `"${name}" is an invalid node id: ${valid.rule}`);
-  if (names.size >= MEMBERS_MAX)
-    throw new QuorateError('INVALID_ARGUMENT', `a cluster has at most ${MEMBERS_MAX} members`);
+  if (names.size >= MAX_MEMBERS)
+    throw new QuorateError('INVALID_ARGUMENT', `a cluster has at most ${MAX_MEMBERS} members`);
   return { ...membership, roster, invited: [...(membership.invited ?? []), name].toSorted() };
 }
 
-export function namesIn({ voters, learners, invited: names = [] }: Membership): ReadonlySet<string> {
+export function nodeNamesOf({ voters, learners, invited: names = [] }: Membership): ReadonlySet<string> {
   return new Set([...[...voters, ...learners].map(nameOf), ...names]);
 }
 
 /** Whether a membership is as the wish asks. A voter is removed only once the joint membership has ended. */
-export function isFulfilled({ type, id }: MemberWish, membership: Membership): boolean {
-  if (namesIn(membership).has(id)) return type === 'add';
+export function isChangeApplied({ type, id }: MemberChange, membership: Membership): boolean {
+  if (nodeNamesOf(membership).has(id)) return type === 'add';
   return type === 'remove' && !membership.outgoing.some((each) => nameOf(each) === id);
 }
 
-function removed(name: string, { status, roster, isUp }: Situation): Membership | null {
+function planRemoval(name: string, { status, roster, isUp }: MembershipContext): Membership | null {
   const { membership } = status;
-  if (!namesIn(membership).has(name)) return null;
+  if (!nodeNamesOf(membership).has(name)) return null;
   const voters = membership.voters.filter((id) => nameOf(id) !== name);
   const learners = membership.learners.filter((id) => nameOf(id) !== name);
   if (voters.length < membership.voters.length && 2 * voters.filter(isUp).length <= voters.length) {
@@ -98,26 +98,26 @@ function withoutInvitation({ invited: names = [] }: Membership, name: string): P
   return { invited: names.filter((each) => each !== name) };
 }
 
-export function notLetIn(name: string): string {
+export function notAMemberMessage(name: string): string {
   return `${name} is not a member; to add it, run quorate member add ${name}`;
 }
 
 /**
  * Returns a membership that adds the joining node as a learner, or a message that says why the node cannot join now.
- * When the learner has caught up, it becomes a voter and replaces any voter with the same name (promotions.ts).
+ * When the learner has caught up, it becomes a voter and replaces any voter with the same name (learner-promoter.ts).
  */
-export function admissionOf(applicant: Applicant, situation: Situation): Membership | string {
-  const { status, roster, isUp, awayMs } = situation;
+export function planJoin(joiner: JoiningNode, context: MembershipContext): Membership | string {
+  const { status, roster, isUp, disconnectedMs } = context;
   const { membership } = status;
-  const name = nameOf(applicant.id);
+  const name = nameOf(joiner.id);
   const present = [...membership.voters, ...membership.learners].filter((id) => nameOf(id) === name);
-  if (present.includes(applicant.id)) return `${name} is being added`;
-  if (present.length === 0 && membership.invited?.includes(name) !== true) return notLetIn(name);
+  if (present.includes(joiner.id)) return `${name} is being added`;
+  if (present.length === 0 && membership.invited?.includes(name) !== true) return notAMemberMessage(name);
   if (present.some(isUp)) return `${name} is already running with another data directory`;
-  if (present.some((id) => id !== applicant.replaces && awayMs(id) < AWAY_MS))
-    return `the former ${name} may come back with its data; it is replaced after ${AWAY_MS / 1_000} s`;
-  const { id, address } = applicant;
-  if (!isReachable(address, addressesBut(name, roster)))
+  if (present.some((id) => id !== joiner.replaces && disconnectedMs(id) < REPLACE_AFTER_MS))
+    return `the former ${name} may come back with its data; it is replaced after ${REPLACE_AFTER_MS / 1_000} s`;
+  const { id, address } = joiner;
+  if (!isReachable(address, addressesExcept(name, roster)))
     return `${name} reports the address ${address}, which other machines cannot reach; set its address in --peers`;
   if (!status.mayReconfigure) return 'another change of members is in progress';
   const others = membership.learners.filter((each) => nameOf(each) !== name);
@@ -130,7 +130,7 @@ export function admissionOf(applicant: Applicant, situation: Situation): Members
 }
 
 /** Returns the known peer addresses of all nodes except `name`. */
-function addressesBut(name: string, roster: readonly MemberRecord[]): readonly string[] {
+function addressesExcept(name: string, roster: readonly MemberRecord[]): readonly string[] {
   return roster.flatMap(({ id, address }) => (nameOf(id) === name || address === '' ? [] : address));
 }
 
@@ -138,13 +138,13 @@ function addressesBut(name: string, roster: readonly MemberRecord[]): readonly s
  * Returns a membership with the new address of a member that has moved. Returns null if the address is unchanged or
  * unreachable for the others, or if the membership cannot change now.
  */
-export function relocationOf(
+export function planAddressChange(
   { id, address }: MemberRecord,
-  { status, roster }: Situation,
+  { status, roster }: MembershipContext,
 ): Membership | null {
   const known = roster.find((each) => each.id === id);
   if (known === undefined || known.address === address || !status.mayReconfigure) return null;
-  if (!isReachable(address, addressesBut(nameOf(id), roster))) return null;
+  if (!isReachable(address, addressesExcept(nameOf(id), roster))) return null;
   return { ...status.membership, roster: roster.map((each) => (each === known ? { id, address } : each)) };
 }
 
@@ -152,12 +152,12 @@ export function relocationOf(
  * Returns a membership with the highest feature level (format and protocol version) that all members support. Returns
  * null if the level cannot be raised now.
  */
-export function raisedLevelOf(
-  { status, roster }: Situation,
-  supported: Pick<SupportedLevels, 'commonTo'>,
+export function planLevelUpgrade(
+  { status, roster }: MembershipContext,
+  supported: Pick<SupportedLevels, 'highestCommonLevel'>,
 ): Membership | null {
   const { membership, mayReconfigure } = status;
-  const level = supported.commonTo(membersOf(membership), status.id);
-  if (level === null || level <= (membership.level ?? FIRST_LEVEL) || !mayReconfigure) return null;
+  const level = supported.highestCommonLevel(membersOf(membership), status.id);
+  if (level === null || level <= (membership.level ?? INITIAL_FEATURE_LEVEL) || !mayReconfigure) return null;
   return { ...membership, roster, level };
 }

@@ -1,49 +1,53 @@
 /**
  * Tracks the members of the cluster as this node knows them. They come from the genesis record (cluster id and first
  * voters) until the first membership change, and from the log afterwards. This class also answers join requests
- * (`placeWanted`), which other nodes send every second:
+ * (`joinRequest`), which other nodes send every second:
  *
- *   the asking node                   the answer
- *   is new, or has lost its data      the leader adds it as a learner, or says why it cannot yet. The answer is
+ *   the asking node                   the response
+ *   is new, or has lost its data      the leader adds it as a learner, or says why it cannot yet. The response is
  *                                     `admitted` once that change is committed
- *   was replaced while it was away    `refuse` with EPOCH_FENCED, based only on a committed membership
+ *   was replaced while it was away    `reject` with EPOCH_FENCED, based only on a committed membership
  */
-import type { Explain } from '../../raft/contract/explain.ts';
-import type { MembersInForce } from '../../raft/contract/io.ts';
+import type { DecisionLogger, EffectiveMembership } from '../../raft/contract/io.ts';
 import type { MemberRecord, Membership, MembershipAt } from '../../raft/contract/membership.ts';
 import { membersOf, votersOf } from '../../raft/members/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { MemberId, Millis } from '../../raft/contract/types.ts';
-import { assertLevel } from '../../storage/index.ts';
-import type { KnownMembers, PeerAddress, PeerLinks } from '../../transport/index.ts';
+import { assertFeatureLevel } from '../../storage/index.ts';
+import type { KnownMembers, PeerEndpoint, PeerLinks } from '../../transport/index.ts';
 import { formatEndpoint, parseEndpoint } from '../../wire/names/endpoints.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
 import { incarnationOf, memberId, nameOf } from '../../wire/names/member-id.ts';
-import type { Genesis, PeerMessage, PlaceWanted } from '../../wire/messages/peer-protocol.ts';
-import { FIRST_LEVEL, versionFor, versionOf, type VersionRange } from '../../wire/versions.ts';
-import { genesisMembership } from '../contract/genesis-members.ts';
-import type { NodeDirectory } from '../contract/host.ts';
-import type { RunningCore } from '../contract/core.ts';
-import type { LeaderView } from '../contract/leader-view.ts';
-import { address as addressKind, isName, MEMBERS_MAX } from '../config/kinds.ts';
+import type { Genesis, PeerMessage, JoinRequest } from '../../wire/messages/peer-protocol.ts';
+import {
+  INITIAL_FEATURE_LEVEL,
+  describeRequiredRelease,
+  releaseOfLevel,
+  type VersionRange,
+} from '../../wire/versions.ts';
+import { genesisMembership } from './genesis-members.ts';
+import type { NodeDirectory } from '../host/node-host.ts';
+import type { RunningCore } from '../loop/running-core.ts';
+import type { LeaderView } from '../loop/leader-view.ts';
+import { address as addressKind, isName, MAX_MEMBERS } from '../config/kinds.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import {
-  admissionOf,
-  type MemberWish,
-  membershipFor,
-  namesIn,
-  notLetIn,
-  raisedLevelOf,
-  relocationOf,
-  type Situation,
+  planJoin,
+  type MemberChange,
+  planMemberChange,
+  nodeNamesOf,
+  notAMemberMessage,
+  planLevelUpgrade,
+  planAddressChange,
+  type MembershipContext,
 } from './changes.ts';
 import type { SupportedLevels } from './supported-levels.ts';
 import { MovedMembers } from './moved-members.ts';
 
 /** The longest address that the log can store (membership-codec.ts). */
-const ADDRESS_BYTES_MAX = 255;
+const MAX_ADDRESS_BYTES = 255;
 
-export interface MemberFacts {
+export interface MemberInfo {
   /** The node's name. */
   readonly id: string;
   /** The member id: the node's name and the random id of its data directory. null before the cluster is founded. */
@@ -53,51 +57,51 @@ export interface MemberFacts {
 }
 
 export interface MemberList {
-  readonly members: readonly MemberFacts[];
+  readonly members: readonly MemberInfo[];
   /** The names that may join and have not joined yet. */
   readonly invited: readonly string[];
 }
 
-export interface ChangingCore extends Pick<RunningCore, 'post'> {
-  readonly raft: { status(): Situation['status'] };
-  readonly loop: { readonly view: Pick<LeaderView, 'isLeader' | 'linkTo'> };
+export interface MembershipCore extends Pick<RunningCore, 'post'> {
+  readonly raft: { status(): MembershipContext['status'] };
+  readonly loop: { readonly view: Pick<LeaderView, 'isLeader' | 'linkIdOf'> };
 }
 
-type Directory = Pick<NodeDirectory, 'identity' | 'saveMembership'>;
-type Links = Pick<PeerLinks, 'setMembers'>;
+type MembershipStore = Pick<NodeDirectory, 'identity' | 'saveMembership'>;
+type MemberLinks = Pick<PeerLinks, 'setMembers'>;
 
 export interface MembersEffects {
   /** How long the member has not been connected. */
-  awayMs(id: MemberId): Millis;
+  disconnectedMs(id: MemberId): Millis;
   /** The range of feature levels (format and protocol versions) that this node supports. */
   readonly levels: VersionRange;
   failed(error: unknown): void;
-  readonly explain?: Explain | undefined;
+  readonly explain?: DecisionLogger | undefined;
 }
 
 export class ClusterMembers {
   readonly #settings: NodeSettings;
-  readonly #directory: Directory;
+  readonly #directory: MembershipStore;
   readonly #effects: MembersEffects;
   /**
    * The uncommitted membership at the end of this node's log; null if there is none. Usually the change is still in
    * progress. It is also possible that a newer leader has discarded the change and this node does not know that yet.
    */
-  #open: MembershipAt | null = null;
+  #uncommitted: MembershipAt | null = null;
   /**
    * The newest committed membership, from the log, the data directory or another node. null means that the cluster's
    * initial membership applies.
    */
-  #told: MembershipAt | null;
+  #latestCommitted: MembershipAt | null;
   readonly #moved = new MovedMembers();
   /** The addresses of the members that have greeted this node while it was empty, by name. */
   readonly #greeters = new Map<string, string>();
 
-  constructor(settings: NodeSettings, directory: Directory, effects: MembersEffects) {
+  constructor(settings: NodeSettings, directory: MembershipStore, effects: MembersEffects) {
     this.#settings = settings;
     this.#directory = directory;
     this.#effects = effects;
-    this.#told = directory.identity.membership;
+    this.#latestCommitted = directory.identity.membership;
   }
 
   get #genesis(): Genesis | null {
@@ -106,7 +110,7 @@ export class ClusterMembers {
 
   /** The newest committed membership; null while this node is not a member of a cluster. */
   get #committed(): MembershipAt | null {
-    return this.#told ?? (this.#genesis === null ? null : genesisMembership(this.#genesis));
+    return this.#latestCommitted ?? (this.#genesis === null ? null : genesisMembership(this.#genesis));
   }
 
   /** The voters of the newest committed membership. */
@@ -120,19 +124,19 @@ export class ClusterMembers {
    * because a new leader could still discard an uncommitted one.
    */
   get level(): number {
-    return this.#committed?.membership.level ?? FIRST_LEVEL;
+    return this.#committed?.membership.level ?? INITIAL_FEATURE_LEVEL;
   }
 
   /**
    * Applies a membership change from the core: updates the peer connections, and stores the membership if it is
    * committed. Throws FORMAT_UNSUPPORTED if this version does not support the membership's feature level.
    */
-  changed({ membership, index, isCommitted }: MembersInForce, links: Links): void {
-    assertLevel(membership, this.#effects.levels, `cluster "${this.#settings.clusterName}"`);
+  onMembershipChanged({ membership, index, isCommitted }: EffectiveMembership, links: MemberLinks): void {
+    assertFeatureLevel(membership, this.#effects.levels, `cluster "${this.#settings.clusterName}"`);
     const isNew = index > (this.#committed?.index ?? 0);
-    this.#open = isNew && !isCommitted ? { membership, index } : null;
-    if (isNew && isCommitted) this.#told = { membership, index };
-    this.#link(links);
+    this.#uncommitted = isNew && !isCommitted ? { membership, index } : null;
+    if (isNew && isCommitted) this.#latestCommitted = { membership, index };
+    this.#updateLinks(links);
     // Store only committed memberships. Stored memberships are compared by log index. An uncommitted membership may be
     // overwritten by one with a lower index, and would then wrongly appear to be the newer of the two.
     if (!isCommitted || membership.roster === undefined) return;
@@ -143,19 +147,19 @@ export class ClusterMembers {
   }
 
   /**
-   * Adopts and stores `told`, a committed membership that another node has sent. Does nothing unless `told` is newer
-   * than this node's committed membership. An uncommitted membership is dropped unless its index is higher than
-   * `told`'s.
+   * Adopts and stores `latest`, a committed membership that another node has sent. Does nothing unless `latest` is
+   * newer than this node's committed membership. An uncommitted membership is dropped unless its index is higher than
+   * `latest`'s.
    */
-  async heard(told: MembershipAt, links: Links): Promise<void> {
-    if (told.index <= (this.#committed?.index ?? 0)) return;
-    this.#told = told;
-    if (this.#open !== null && this.#open.index <= told.index) this.#open = null;
-    this.#link(links);
-    await this.#directory.saveMembership(told);
+  async adopt(latest: MembershipAt, links: MemberLinks): Promise<void> {
+    if (latest.index <= (this.#committed?.index ?? 0)) return;
+    this.#latestCommitted = latest;
+    if (this.#uncommitted !== null && this.#uncommitted.index <= latest.index) this.#uncommitted = null;
+    this.#updateLinks(links);
+    await this.#directory.saveMembership(latest);
   }
 
-  #link(links: Links): void {
+  #updateLinks(links: MemberLinks): void {
     this.#moved.keepOnly(new Set(this.#memberships.flatMap(membersOf)));
     if (this.known !== null) links.setMembers(this.known);
   }
@@ -175,11 +179,13 @@ export class ClusterMembers {
 
   /** The uncommitted membership, if there is one, followed by the committed membership. */
   get #memberships(): readonly Membership[] {
-    return [this.#open, this.#committed].flatMap((each) => each?.membership ?? []);
+    return [this.#uncommitted, this.#committed].flatMap((each) => each?.membership ?? []);
   }
 
-  /** The addresses of all other known nodes, from the settings, the memberships and greetings. Join requests go to them. */
-  get others(): readonly PeerAddress[] {
+  /**
+   * The addresses of all other known nodes, from the settings, the memberships and greetings. Join requests go to them.
+   */
+  get others(): readonly PeerEndpoint[] {
     const { id: self, peers } = this.#settings;
     const { replaces } = this.#directory.identity;
     const names = new Set([
@@ -193,20 +199,22 @@ export class ClusterMembers {
 
   /**
    * Handles the join request of another node while this node is empty. Returns true if the sender belongs to a cluster
-   * with this node's cluster name, or did. If it is a member, this node asks it for a place from now on.
+   * with this node's cluster name, or did. If it is a member, this node sends it join requests from now on.
    */
-  greeted({ clusterName, clusterId, nodeId, address, memberSince }: PlaceWanted): boolean {
+  recordGreeting({ clusterName, clusterId, nodeId, address, memberSince }: JoinRequest): boolean {
     const isValid = clusterName === this.#settings.clusterName && isName(nodeId) && isAddress(address);
     if (this.#genesis !== null || clusterId === null || !isValid) return false;
     // The number of addresses is limited, because any process that reaches the peer port can send a greeting.
-    const hasRoom = this.#greeters.has(nodeId) || this.#greeters.size < MEMBERS_MAX;
-    if (memberSince !== null && hasRoom) this.#greeters.set(nodeId, address);
+    const isBelowLimit = this.#greeters.has(nodeId) || this.#greeters.size < MAX_MEMBERS;
+    if (memberSince !== null && isBelowLimit) this.#greeters.set(nodeId, address);
     return true;
   }
 
-  /** Returns true if the change has begun, or false if nothing has to change. Throws the errors of `membershipFor`. */
-  change(wish: MemberWish, core: ChangingCore): boolean {
-    const membership = membershipFor(wish, this.#situation(core));
+  /**
+   * Returns true if the change has begun, or false if nothing has to change. Throws the errors of `planMemberChange`.
+   */
+  change(change: MemberChange, core: MembershipCore): boolean {
+    const membership = planMemberChange(change, this.#context(core));
     if (membership === null) return false;
     core.post({ type: 'reconfigure', membership });
     return true;
@@ -216,18 +224,18 @@ export class ClusterMembers {
    * Raises the feature level (format and protocol version) of the cluster if this node leads and all members support a
    * higher one.
    */
-  raiseLevel(core: ChangingCore | null, supported: SupportedLevels): void {
-    if (isLeading(core)) post(core, raisedLevelOf(this.#situation(core), supported));
+  raiseLevel(core: MembershipCore | null, supported: SupportedLevels): void {
+    if (isLeading(core)) proposeMembership(core, planLevelUpgrade(this.#context(core), supported));
   }
 
-  #situation(core: ChangingCore): Situation {
+  #context(core: MembershipCore): MembershipContext {
     const status = core.raft.status();
     const members = membersOf(status.membership);
     return {
       status,
-      roster: members.map((id) => ({ id, address: this.#whereIs(id) })),
-      isUp: (id) => id === status.id || core.loop.view.linkTo(id) !== null,
-      awayMs: (id) => this.#effects.awayMs(id),
+      roster: members.map((id) => ({ id, address: this.#addressOf(id) })),
+      isUp: (id) => id === status.id || core.loop.view.linkIdOf(id) !== null,
+      disconnectedMs: (id) => this.#effects.disconnectedMs(id),
     };
   }
 
@@ -236,15 +244,15 @@ export class ClusterMembers {
    * same name (the node is rejoining with a new data directory), the former one is listed until it is finally replaced.
    */
   list(raft: Pick<Raft, 'status' | 'membershipAt'> | null): MemberList {
-    const told = this.#committed;
-    if (told === null) return listOf(this.#settings);
+    const latest = this.#committed;
+    if (latest === null) return configuredMembers(this.#settings);
     // The core reports only the last membership of its log. An earlier one may have been committed without a report.
     const committed = raft?.status().committed ?? 0;
     const membership =
-      raft !== null && committed > told.index ? raft.membershipAt(committed).membership : told.membership;
-    const found = new Map<string, MemberFacts>();
+      raft !== null && committed > latest.index ? raft.membershipAt(committed).membership : latest.membership;
+    const found = new Map<string, MemberInfo>();
     for (const id of [...membership.learners, ...membership.voters, ...membership.outgoing]) {
-      const facts = { id: nameOf(id), member: id, peer: this.#whereIs(id), role: roleOf(id, membership) };
+      const facts = { id: nameOf(id), member: id, peer: this.#addressOf(id), role: roleOf(id, membership) };
       found.set(facts.id, facts);
     }
     const members = [...found.values()].toSorted((one, other) => (one.id < other.id ? -1 : 1));
@@ -254,13 +262,14 @@ export class ClusterMembers {
   /**
    * Answers a join request. `core` is null while this node's consensus core is not running. Only the leader adds nodes.
    */
-  answer(question: PlaceWanted, core: ChangingCore | null, links: Links): PeerMessage {
-    const answer = this.#answer(question, core);
-    const id = memberId(question.nodeId, question.incarnation);
-    if (answer.type === 'refuse')
-      this.#effects.explain?.({ about: 'members', peer: id }, `request to join refused: ${answer.message}`);
-    if (answer.type === 'admitted' && this.#moved.hear(id, question, this.#whereIs(id))) this.#link(links);
-    return answer;
+  respondToJoin(request: JoinRequest, core: MembershipCore | null, links: MemberLinks): PeerMessage {
+    const response = this.#decideJoin(request, core);
+    const id = memberId(request.nodeId, request.incarnation);
+    if (response.type === 'reject')
+      this.#effects.explain?.({ about: 'members', peer: id }, `request to join refused: ${response.message}`);
+    if (response.type === 'admitted' && this.#moved.record(id, request, this.#addressOf(id)))
+      this.#updateLinks(links);
+    return response;
   }
 
   /**
@@ -268,73 +277,77 @@ export class ClusterMembers {
    * node, the leader adds the node. If it is from a member that has moved, the leader writes the new address to the
    * log.
    */
-  passedOn(question: PlaceWanted, core: ChangingCore | null): void {
-    if (!isLeading(core) || this.#answer(question, core).type !== 'admitted') return;
+  handleForwardedJoin(request: JoinRequest, core: MembershipCore | null): void {
+    if (!isLeading(core) || this.#decideJoin(request, core).type !== 'admitted') return;
     // Only an existing member can change its address here. A new node's request (`memberSince` is null) is forwarded
     // without any check that the node is reachable at that address.
-    if (question.memberSince === null) return;
-    const { nodeId, incarnation, address } = question;
-    post(core, relocationOf({ id: memberId(nodeId, incarnation), address }, this.#situation(core)));
+    if (request.memberSince === null) return;
+    const { nodeId, incarnation, address } = request;
+    proposeMembership(
+      core,
+      planAddressChange({ id: memberId(nodeId, incarnation), address }, this.#context(core)),
+    );
   }
 
   /**
    * Returns the join requests of members that have moved: this node has reached them at a new address, but the log
    * still has their old address.
    */
-  moved(reachedAt: (name: string) => string | null): readonly PlaceWanted[] {
-    return this.#moved.confirmed(reachedAt, (id) => this.#whereIs(id));
+  confirmedMoves(reachedAt: (name: string) => string | null): readonly JoinRequest[] {
+    return this.#moved.confirmed(reachedAt, (id) => this.#addressOf(id));
   }
 
-  #answer(question: PlaceWanted, core: ChangingCore | null): PeerMessage {
-    const { clusterName, clusterId, nodeId: name, incarnation, address, memberSince } = question;
+  #decideJoin(request: JoinRequest, core: MembershipCore | null): PeerMessage {
+    const { clusterName, clusterId, nodeId: name, incarnation, address, memberSince } = request;
     const { clusterName: own, id: self } = this.#settings;
     if (clusterName !== own)
-      return refuse('WRONG_CLUSTER', `${self} belongs to cluster "${own}"; use that name`);
+      return reject('WRONG_CLUSTER', `${self} belongs to cluster "${own}"; use that name`);
     const [genesis, committed] = [this.#genesis, this.#committed];
     if (genesis === null || committed === null)
-      return refuse(
+      return reject(
         'NOT_FOUNDED',
         `${self} is empty, and its list of peers is ${this.#settings.peers.map(({ id }) => id).join(', ')}`,
       );
     if (clusterId !== null && clusterId !== genesis.clusterId)
-      return refuse('WRONG_CLUSTER', `${self} belongs to another cluster with the name "${own}"`);
+      return reject('WRONG_CLUSTER', `${self} belongs to another cluster with the name "${own}"`);
     if (!isName(name) || !isAddress(address))
-      return refuse('INVALID_ARGUMENT', 'the name or the address of the new member is not valid');
-    const needed = versionFor(this.level, { min: question.levelMin, max: question.levelMax });
+      return reject('INVALID_ARGUMENT', 'the name or the address of the new member is not valid');
+    const needed = describeRequiredRelease(this.level, { min: request.minLevel, max: request.maxLevel });
     if (needed !== null)
-      return refuse(
+      return reject(
         'PROTOCOL_MISMATCH',
-        `cluster "${own}" has feature level ${versionOf(this.level)}, which ${name} does not support; run ${needed} there`,
+        `cluster "${own}" has feature level ${releaseOfLevel(this.level)}, which ${name} does not support; run ${needed} there`,
       );
     const id = memberId(name, incarnation);
     const present = membersOf(committed.membership).filter((each) => nameOf(each) === name);
     if (present.includes(id)) return { type: 'admitted', genesis, ...committed };
-    if (core !== null && present.some((each) => core.loop.view.linkTo(each) !== null))
-      return refuse(
+    if (core !== null && present.some((each) => core.loop.view.linkIdOf(each) !== null))
+      return reject(
         'INCARNATION_FENCED',
         `${name} is already running as the member, using another data directory`,
       );
     if (memberSince !== null && committed.index > memberSince)
-      return refuse('EPOCH_FENCED', `this data directory is no longer a member of cluster "${own}"`);
+      return reject('EPOCH_FENCED', `this data directory is no longer a member of cluster "${own}"`);
     // Only the leader can add nodes, so a follower refers members and invited nodes to the leader. Any other node may
     // lack the leader's address, so the follower itself replies with instructions for adding that node.
-    const isKnown = memberSince !== null || namesIn(committed.membership).has(name);
-    if (!isLeading(core)) return isKnown ? this.#sendToLeader(core) : refuse('WRONG_NODE', notLetIn(name));
-    const replaces = question.replaces === null ? null : memberId(name, question.replaces);
-    const next = admissionOf({ id, address, replaces }, this.#situation(core));
-    if (typeof next === 'string') return refuse('WRONG_NODE', next);
-    post(core, next);
-    return refuse('WRONG_NODE', `${name} is being added`);
+    const isKnown = memberSince !== null || nodeNamesOf(committed.membership).has(name);
+    if (!isLeading(core))
+      return isKnown ? this.#referToLeader(core) : reject('WRONG_NODE', notAMemberMessage(name));
+    const replaces = request.replaces === null ? null : memberId(name, request.replaces);
+    const next = planJoin({ id, address, replaces }, this.#context(core));
+    if (typeof next === 'string') return reject('WRONG_NODE', next);
+    proposeMembership(core, next);
+    return reject('WRONG_NODE', `${name} is being added`);
   }
 
-  #sendToLeader(core: ChangingCore | null): PeerMessage {
+  #referToLeader(core: MembershipCore | null): PeerMessage {
     const leader = core?.raft.status().leader ?? null;
-    if (leader !== null) return refuse('NO_QUORUM', `only the leader ${nameOf(leader)} can add nodes`);
+    if (leader !== null) return reject('NO_QUORUM', `only the leader ${nameOf(leader)} can add nodes`);
     const { id: self, dataDir, clusterName } = this.#settings;
     const peers = this.list(null)
       .members.map(({ id, peer }) => `${id}=${peer}`)
       .join();
-    return refuse(
+    return reject(
       'UNAVAILABLE',
       `${self} has data but no leader: a majority of ${this.voters.map(nameOf).join(', ')} has to run with its former data. ` +
         `If that data is lost, make a new cluster from what is left: from the node with the highest revision in quorate status. ` +
@@ -349,7 +362,7 @@ export class ClusterMembers {
    * Returns all addresses to try for a node: from the log, from the settings, and from the node's own join request.
    * After the node has moved, some of these addresses are outdated.
    */
-  #addressesOf(name: string): readonly PeerAddress[] {
+  #addressesOf(name: string): readonly PeerEndpoint[] {
     const records = this.#records.filter(({ id }) => nameOf(id) === name).map(({ address }) => address);
     const settings = this.#settings.peers
       .filter(({ id }) => id === name)
@@ -370,7 +383,7 @@ export class ClusterMembers {
   }
 
   /** Returns a member's peer address from the roster, or else from the settings; '' if the address is unknown. */
-  #whereIs(id: MemberId): string {
+  #addressOf(id: MemberId): string {
     const record = this.#records.find((each) => each.id === id);
     if (record !== undefined) return record.address;
     const settings = this.#settings.peers.find((each) => each.id === nameOf(id));
@@ -378,37 +391,37 @@ export class ClusterMembers {
   }
 }
 
-function isLeading(core: ChangingCore | null): core is ChangingCore {
+function isLeading(core: MembershipCore | null): core is MembershipCore {
   return core?.loop.view.isLeader === true;
 }
 
-function post(core: ChangingCore, membership: Membership | null): void {
+function proposeMembership(core: MembershipCore, membership: Membership | null): void {
   if (membership !== null) core.post({ type: 'reconfigure', membership });
 }
 
 /** Checks an address before it is written to the log, because any process that reaches the peer port can send one. */
 function isAddress(text: string): boolean {
   const parsed = addressKind.parse(text);
-  const isPlain = parsed.ok && addressKind.show(parsed.value) === text && text.length <= ADDRESS_BYTES_MAX;
+  const isPlain = parsed.ok && addressKind.show(parsed.value) === text && text.length <= MAX_ADDRESS_BYTES;
   // `node.1` looks like a host name, but is not valid in a URL, so opening a WebSocket to it throws. With that address
   // in the log, every node that dials it would fail at each start.
   return isPlain && URL.canParse(`ws://${text}`);
 }
 
 /** Returns the member list that is shown before the cluster is founded: the peers in the settings. */
-export function listOf({ peers }: NodeSettings): MemberList {
+export function configuredMembers({ peers }: NodeSettings): MemberList {
   const members = peers.map(
-    ({ id, address }): MemberFacts => ({ id, member: null, peer: formatEndpoint(address), role: 'voter' }),
+    ({ id, address }): MemberInfo => ({ id, member: null, peer: formatEndpoint(address), role: 'voter' }),
   );
   return { members, invited: [] };
 }
 
 /** A joint membership is half of a change: the new voters still count as learners, and the former ones as voters. */
-function roleOf(id: MemberId, { voters, outgoing }: Membership): MemberFacts['role'] {
+function roleOf(id: MemberId, { voters, outgoing }: Membership): MemberInfo['role'] {
   if (!(outgoing.length === 0 ? voters : outgoing).includes(id)) return 'learner';
   return voters.some((voter) => nameOf(voter) === nameOf(id)) ? 'voter' : 'leaving';
 }
 
-function refuse(code: ErrorCode, message: string): PeerMessage {
-  return { type: 'refuse', code, message };
+function reject(code: ErrorCode, message: string): PeerMessage {
+  return { type: 'reject', code, message };
 }

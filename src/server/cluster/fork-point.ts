@@ -19,10 +19,10 @@ import { nameOf } from '../../wire/names/member-id.ts';
  * Returns the first index at which the two logs differ, if that is proof of a fork. Otherwise returns null, also if the
  * outlines have no index in common.
  */
-export function forkPoint(one: LogOutline, other: LogOutline): LogIndex | null {
+export function findForkPoint(one: LogOutline, other: LogOutline): LogIndex | null {
   const differing = firstDifference(one, other);
-  const contested = firstContested(one, other);
-  if (contested !== null) return Math.min(contested, differing ?? contested);
+  const twoLeadersAt = firstTermWithTwoLeaders(one, other);
+  if (twoLeadersAt !== null) return Math.min(twoLeadersAt, differing ?? twoLeadersAt);
   if (differing === null) return null;
   return lacksCommitted(one, other, differing) || lacksCommitted(other, one, differing) ? differing : null;
 }
@@ -49,7 +49,7 @@ function firstDifference(one: LogOutline, other: LogOutline): LogIndex | null {
 }
 
 /** Returns the first index of the first term that has a different leader in each log. */
-function firstContested(one: LogOutline, other: LogOutline): LogIndex | null {
+function firstTermWithTwoLeaders(one: LogOutline, other: LogOutline): LogIndex | null {
   const byTerm = new Map(other.terms.map((run) => [run.term, run]));
   for (const run of one.terms) {
     const rival = byTerm.get(run.term);

@@ -4,24 +4,24 @@
  *
  * A node sends the outline of its log before its first Raft message, and again whenever the log's terms have changed.
  * So the receiver can compare the histories (fork-point.ts) before it acts on a message. Members that have no link
- * exchange outlines in join requests and their answers. After a fork is proven:
+ * exchange outlines in join requests and their responses. After a fork is proven:
  *
  *   both nodes    ignore each other's messages, and raise the alarm
  *   one of them   stops serving for good and keeps its data, until an operator decides which history goes on
  */
 import type { LogIndex, LogOutline, MemberId, Millis, TermRun } from '../../raft/contract/types.ts';
 import type { Raft } from '../../raft/raft.ts';
-import type { Forked } from '../../storage/index.ts';
-import type { HistoryReport, PeerMessage, PlaceWanted } from '../../wire/messages/peer-protocol.ts';
+import type { ForkPoint } from '../../storage/index.ts';
+import type { LogHistoryMessage, PeerMessage, JoinRequest } from '../../wire/messages/peer-protocol.ts';
 import { nameOf } from '../../wire/names/member-id.ts';
-import type { HostClock } from '../contract/host.ts';
-import { forkPoint, isSameRun, mustStop } from './fork-point.ts';
+import type { HostClock } from '../host/node-host.ts';
+import { findForkPoint, isSameRun, mustStop } from './fork-point.ts';
 
 /** How long an alarm lasts after the last contact with the other history, if its node is no longer a member. */
 const ALARM_MS: Millis = 10_000;
 
 const UNDECIDED: PeerMessage = {
-  type: 'refuse',
+  type: 'reject',
   code: 'NO_QUORUM',
   message: 'this node cannot decide that now',
 };
@@ -37,58 +37,58 @@ export interface Fork {
   readonly message: string;
 }
 
-export interface ForksOptions {
+export interface ForkDetectorOptions {
   /** This node's name. */
   readonly self: string;
   /** The fork because of which this node has stopped; null if it has not. */
-  readonly forked: Forked | null;
+  readonly forked: ForkPoint | null;
   readonly clock: Pick<HostClock, 'now'>;
   /** How long a node may still believe in a leader that is gone. */
-  readonly leaderDoubtMs: Millis;
+  readonly staleLeaderMs: Millis;
   /** Returns the Raft core; null while the log is not open. */
   readonly raft: () => Pick<Raft, 'lastRun' | 'outline'> | null;
   readonly isMember: (name: string) => boolean;
   /** Sends a message on the link to `peer`, even if that peer has another history. */
   readonly send: (peer: MemberId, message: PeerMessage) => void;
   /** Called when this node must stop. */
-  readonly stop: (forked: Forked) => void;
+  readonly stop: (forked: ForkPoint) => void;
   /** Called once for each new or changed alarm. */
   readonly alarm: (fork: Fork) => void;
 }
 
-interface Link {
+interface PeerHistory {
   /** The peer's latest report; null until the first. */
-  heard: HistoryReport | null;
+  received: LogHistoryMessage | null;
   /** The last run of the outline that was last sent on this link. */
-  told: TermRun | null;
+  lastSentRun: TermRun | null;
   isForked: boolean;
 }
 
-interface Alarm {
+interface ForkAlarm {
   readonly fork: Fork;
   /** The times of the first and the latest contact with the other history. */
   readonly since: Millis;
-  readonly heardAt: Millis;
+  readonly lastContactAt: Millis;
 }
 
-export class Forks {
-  readonly #options: ForksOptions;
-  readonly #links = new Map<MemberId, Link>();
-  readonly #alarms = new Map<string, Alarm>();
+export class ForkDetector {
+  readonly #options: ForkDetectorOptions;
+  readonly #links = new Map<MemberId, PeerHistory>();
+  readonly #alarms = new Map<string, ForkAlarm>();
 
-  constructor(options: ForksOptions) {
+  constructor(options: ForkDetectorOptions) {
     this.#options = options;
   }
 
   /** The alarms of this node: one for each node that is known to have another history. */
   get list(): readonly Fork[] {
     const { self, forked } = this.#options;
-    if (forked !== null) return [forkOf(self, { ...forked, stopped: self })];
+    if (forked !== null) return [describeFork(self, { ...forked, stopped: self })];
     return [...this.#alarms.values()].map(({ fork }) => fork);
   }
 
   /** What this node can tell about its history now; null while its log is not open. */
-  get #report(): HistoryReport | null {
+  get #report(): LogHistoryMessage | null {
     const { forked } = this.#options;
     if (forked !== null) return { type: 'forked', index: forked.index };
     const { outline } = this;
@@ -105,8 +105,8 @@ export class Forks {
   }
 
   linkUp(peer: MemberId): void {
-    this.#links.set(peer, { heard: null, told: null, isForked: false });
-    this.#tell(peer);
+    this.#links.set(peer, { received: null, lastSentRun: null, isForked: false });
+    this.#sendReport(peer);
   }
 
   linkDown(peer: MemberId): void {
@@ -117,103 +117,103 @@ export class Forks {
   beforeSend(peer: MemberId): void {
     const link = this.#links.get(peer);
     const run = this.#options.raft()?.lastRun;
-    if (link !== undefined && run !== undefined && link.told !== run) this.#tell(peer);
+    if (link !== undefined && run !== undefined && link.lastSentRun !== run) this.#sendReport(peer);
   }
 
   /** Takes the reports out of a peer's messages. Returns whether the peer has another history than this node. */
   isForked(peer: MemberId, messages: readonly PeerMessage[]): boolean {
     const link = this.#links.get(peer);
     if (link === undefined) return false;
-    const report = messages.findLast(isReport);
-    link.heard = report ?? link.heard;
-    if (link.heard === null) return false;
+    const report = messages.findLast(isHistoryReport);
+    link.received = report ?? link.received;
+    if (link.received === null) return false;
     const wasForked = link.isForked;
     // This node's own log changes too, so an earlier report is compared again.
-    link.isForked = this.#judge(nameOf(peer), link.heard, report !== undefined);
-    if (link.isForked && !wasForked) this.#tell(peer);
+    link.isForked = this.#compare(nameOf(peer), link.received, report !== undefined);
+    if (link.isForked && !wasForked) this.#sendReport(peer);
     if (!link.isForked && report !== undefined && this.#options.raft() !== null)
       this.#alarms.delete(nameOf(peer));
     return link.isForked;
   }
 
   /**
-   * Answers a join request that concerns this node's cluster. The ordinary answer tells a member to adopt a membership or
-   * to give up its data, so it is given only after the histories have been compared.
+   * Answers a join request that concerns this node's cluster. The ordinary answer tells a member to adopt a membership
+   * or to give up its data, so it is given only after the histories have been compared.
    */
-  answer({ nodeId, memberSince, outline }: PlaceWanted, ordinary: () => PeerMessage): PeerMessage {
+  respondToJoin({ nodeId, memberSince, outline }: JoinRequest, ordinary: () => PeerMessage): PeerMessage {
     const report = this.#report;
     // An empty node no longer has the other history.
     if (memberSince === null) this.#alarms.delete(nodeId);
     if (memberSince === null) return report?.type === 'forked' ? UNDECIDED : ordinary();
     if (report === null || outline === null) return UNDECIDED;
-    if (this.#judge(nodeId, { type: 'outline', outline }, true) || report.type === 'forked') return report;
-    const answer = ordinary();
+    if (this.#compare(nodeId, { type: 'outline', outline }, true) || report.type === 'forked') return report;
+    const respondToJoin = ordinary();
     // A node that is still catching up may know of the sender's removal, but cannot see a fork beyond its own log.
-    const isFenced = answer.type === 'refuse' && answer.code === 'EPOCH_FENCED';
-    return isFenced && report.outline.committed < outline.committed ? UNDECIDED : answer;
+    const isFenced = respondToJoin.type === 'reject' && respondToJoin.code === 'EPOCH_FENCED';
+    return isFenced && report.outline.committed < outline.committed ? UNDECIDED : respondToJoin;
   }
 
   /** Judges the report with which a peer has answered this node's join request. */
-  met(name: string, report: HistoryReport): void {
-    this.#judge(name, report, true);
+  onJoinResponse(name: string, report: LogHistoryMessage): void {
+    this.#compare(name, report, true);
   }
 
   /**
    * Repeats this node's report to the peers of another history, because one side may have gained or lost its leader.
    * Also ends the alarms that are over. Call it periodically.
    */
-  look(): void {
-    for (const [peer, { isForked }] of this.#links) if (isForked) this.#tell(peer);
+  poll(): void {
+    for (const [peer, { isForked }] of this.#links) if (isForked) this.#sendReport(peer);
     const agreeing = [...this.#links].flatMap(([peer, link]) =>
-      link.heard === null || link.isForked ? [] : nameOf(peer),
+      link.received === null || link.isForked ? [] : nameOf(peer),
     );
     const now = this.#options.clock.now();
-    for (const [name, { heardAt }] of this.#alarms) {
+    for (const [name, { lastContactAt }] of this.#alarms) {
       // A member that has merely been switched off still has the other history.
       const isOver = agreeing.includes(name) || !this.#options.isMember(name);
-      if (isOver && now - heardAt > ALARM_MS) this.#alarms.delete(name);
+      if (isOver && now - lastContactAt > ALARM_MS) this.#alarms.delete(name);
     }
   }
 
-  #tell(peer: MemberId): void {
+  #sendReport(peer: MemberId): void {
     const [link, report] = [this.#links.get(peer), this.#report];
     if (link === undefined || report === null) return;
-    link.told = this.#options.raft()?.lastRun ?? null;
+    link.lastSentRun = this.#options.raft()?.lastRun ?? null;
     this.#options.send(peer, report);
   }
 
   /** Only a report that has just arrived (`isFresh`) may stop this node, because it says who has a leader now. */
-  #judge(peer: string, report: HistoryReport, isFresh: boolean): boolean {
+  #compare(peer: string, report: LogHistoryMessage, isFresh: boolean): boolean {
     if (this.#options.forked !== null) return true;
     if (report.type === 'forked') {
-      this.#raise({ peer, index: report.index, stopped: peer });
+      this.#raiseAlarm({ peer, index: report.index, stopped: peer });
       return true;
     }
     const raft = this.#options.raft();
     if (raft === null || isSameRun(raft.lastRun, report.outline.terms.at(-1))) return false;
     const now = this.#options.clock.now();
     const own = raft.outline(now);
-    const index = forkPoint(own, report.outline);
+    const index = findForkPoint(own, report.outline);
     if (index === null) return false;
-    const isLasting = now - (this.#alarms.get(peer)?.since ?? now) > this.#options.leaderDoubtMs;
+    const isLasting = now - (this.#alarms.get(peer)?.since ?? now) > this.#options.staleLeaderMs;
     if (isFresh && mustStop(own, report.outline, index, isLasting)) this.#options.stop({ peer, index });
-    else this.#raise({ peer, index, stopped: null });
+    else this.#raiseAlarm({ peer, index, stopped: null });
     return true;
   }
 
-  #raise(facts: Omit<Fork, 'message'>): void {
-    const fork = forkOf(this.#options.self, facts);
+  #raiseAlarm(facts: Omit<Fork, 'message'>): void {
+    const fork = describeFork(this.#options.self, facts);
     const [known, now] = [this.#alarms.get(fork.peer), this.#options.clock.now()];
-    this.#alarms.set(fork.peer, { fork, since: known?.since ?? now, heardAt: now });
+    this.#alarms.set(fork.peer, { fork, since: known?.since ?? now, lastContactAt: now });
     if (known?.fork.message !== fork.message) this.#options.alarm(fork);
   }
 }
 
-function isReport(message: PeerMessage): message is HistoryReport {
+function isHistoryReport(message: PeerMessage): message is LogHistoryMessage {
   return message.type === 'outline' || message.type === 'forked';
 }
 
-function forkOf(self: string, facts: Omit<Fork, 'message'>): Fork {
+function describeFork(self: string, facts: Omit<Fork, 'message'>): Fork {
   const { peer, index, stopped } = facts;
   const what = `the history has forked at index ${index}, because some node was started on an older copy of its data`;
   const message =

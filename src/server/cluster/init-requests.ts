@@ -4,12 +4,12 @@
  * process.
  */
 import type { Millis } from '../../raft/contract/types.ts';
-import type { Identity } from '../../storage/index.ts';
+import type { IdentityRecord } from '../../storage/index.ts';
 import type { Cancel, Clock } from '../../transport/index.ts';
 import { INIT_MIN_UPTIME_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { Deferred } from '../contract/deferred.ts';
-import type { Founding, InitObstacle } from './founding.ts';
+import { Deferred } from '../host/deferred.ts';
+import type { BootstrapRunner, InitObstacle } from './bootstrap-runner.ts';
 
 export interface InitOptions {
   /**
@@ -35,8 +35,8 @@ export interface InitResult {
 
 /** What the requests need of the node. Both are null while it opens its data directory. */
 export interface InitOwner {
-  identity(): Identity | null;
-  founding(): Pick<Founding, 'attemptInit' | 'abandonInit'> | null;
+  identity(): IdentityRecord | null;
+  founding(): Pick<BootstrapRunner, 'attemptInit' | 'abandonInit'> | null;
 }
 
 const TIMEOUT_MS: Millis = 30_000;
@@ -45,19 +45,19 @@ const ATTEMPT_EVERY_MS: Millis = 50;
  * How long a request still waits after a node has reported an existing cluster. That cluster may be the one that an
  * interrupted or concurrent `init` has founded, whose genesis record is on its way to this node.
  */
-const RECORD_ON_ITS_WAY_MS: Millis = 1_000;
+const GENESIS_GRACE_MS: Millis = 1_000;
 
-const REFUSED_HINT =
+const REJECTED_HINT =
   'an empty node rejoins its cluster by itself, and quorate status shows what it waits for. ' +
   'Only if that cluster is given up: stop all its nodes, start all nodes of the new one with empty data directories, and repeat init';
 const NOT_FOUNDED_HINT = 'start every node of --peers, all with the same list, and repeat init';
 
-interface Request {
+interface PendingInit {
   readonly result: Deferred<InitResult>;
   readonly minUptimeMs: Millis;
-  readonly untilMs: Millis;
+  readonly deadline: Millis;
   /** When a node first reported an existing cluster; null if none has. */
-  refusedAt: Millis | null;
+  rejectedAt: Millis | null;
   /** True once the request has found the node without a cluster. */
   wasEmpty: boolean;
 }
@@ -65,7 +65,7 @@ interface Request {
 export class InitRequests {
   readonly #clock: Clock;
   readonly #owner: InitOwner;
-  readonly #open = new Set<Request>();
+  readonly #open = new Set<PendingInit>();
   #cancelAttempt: Cancel = () => {};
   #isClosed = false;
 
@@ -84,12 +84,12 @@ export class InitRequests {
         'INVALID_ARGUMENT',
         'timeoutMs and minUptimeMs must be whole numbers of at least 0',
       );
-    if (this.#isClosed) throw stopping();
-    if (signal?.aborted === true) throw aborted();
+    if (this.#isClosed) throw shuttingDownError();
+    if (signal?.aborted === true) throw abortedError();
     const result = new Deferred<InitResult>();
-    const untilMs = this.#clock.now() + timeoutMs;
-    const request: Request = { result, minUptimeMs, untilMs, refusedAt: null, wasEmpty: false };
-    const abort = (): void => this.#end(request, aborted());
+    const deadline = this.#clock.now() + timeoutMs;
+    const request: PendingInit = { result, minUptimeMs, deadline, rejectedAt: null, wasEmpty: false };
+    const abort = (): void => this.#end(request, abortedError());
     signal?.addEventListener('abort', abort);
     this.#open.add(request);
     this.#attempt();
@@ -102,20 +102,20 @@ export class InitRequests {
 
   close(): void {
     this.#isClosed = true;
-    for (const request of this.#open) this.#end(request, stopping());
+    for (const request of this.#open) this.#end(request, shuttingDownError());
   }
 
   #attempt(): void {
     this.#cancelAttempt();
     this.#cancelAttempt = this.#clock.schedule(ATTEMPT_EVERY_MS, () => this.#attempt());
     for (const request of this.#open) {
-      const ending = this.#endingOf(request);
-      if (ending !== null) this.#end(request, ending);
+      const outcome = this.#tryOnce(request);
+      if (outcome !== null) this.#end(request, outcome);
     }
   }
 
   /** Makes one attempt. Returns the result of the request, or null if it goes on. */
-  #endingOf(request: Request): InitResult | QuorateError | null {
+  #tryOnce(request: PendingInit): InitResult | QuorateError | null {
     const identity = this.#owner.identity();
     if (identity !== null && identity.genesis !== null) {
       const { clusterId, voters } = identity.genesis;
@@ -126,36 +126,36 @@ export class InitRequests {
     request.wasEmpty ||= identity !== null;
     const obstacle = this.#owner.founding()?.attemptInit(request.minUptimeMs) ?? null;
     const now = this.#clock.now();
-    if (obstacle?.isFinal === true) request.refusedAt ??= now;
-    const isRefused = obstacle?.isFinal === true && now - (request.refusedAt ?? now) >= RECORD_ON_ITS_WAY_MS;
-    return isRefused || now >= request.untilMs ? failureOf(obstacle) : null;
+    if (obstacle?.isFinal === true) request.rejectedAt ??= now;
+    const isRejected = obstacle?.isFinal === true && now - (request.rejectedAt ?? now) >= GENESIS_GRACE_MS;
+    return isRejected || now >= request.deadline ? initError(obstacle) : null;
   }
 
-  #end(request: Request, ending: InitResult | QuorateError): void {
+  #end(request: PendingInit, outcome: InitResult | QuorateError): void {
     this.#open.delete(request);
-    if (QuorateError.is(ending)) request.result.reject(ending);
-    else request.result.resolve(ending);
+    if (QuorateError.is(outcome)) request.result.reject(outcome);
+    else request.result.resolve(outcome);
     if (this.#open.size > 0) return;
     this.#cancelAttempt();
     this.#owner.founding()?.abandonInit();
   }
 }
 
-function failureOf(obstacle: InitObstacle | null): QuorateError {
+function initError(obstacle: InitObstacle | null): QuorateError {
   if (obstacle === null) {
     const details = { hint: 'repeat init: it finishes what has begun' };
     return new QuorateError('TIMEOUT', 'init has not finished in time', { details });
   }
   const [code, hint] = obstacle.isFinal
-    ? (['INIT_REFUSED', REFUSED_HINT] as const)
+    ? (['INIT_REJECTED', REJECTED_HINT] as const)
     : (['NOT_FOUNDED', NOT_FOUNDED_HINT] as const);
   return new QuorateError(code, `no cluster was founded: ${obstacle.message}`, { details: { hint } });
 }
 
-function stopping(): QuorateError {
+function shuttingDownError(): QuorateError {
   return new QuorateError('SHUTTING_DOWN', 'the node is stopping', { outcome: 'unknown' });
 }
 
-function aborted(): QuorateError {
+function abortedError(): QuorateError {
   return new QuorateError('ABORTED', 'init was cancelled');
 }

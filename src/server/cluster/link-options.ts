@@ -1,31 +1,31 @@
 /** Builds the options for peer connections, including the identity that this node sends in the handshake. */
-import type { Identity } from '../../storage/index.ts';
+import type { IdentityRecord } from '../../storage/index.ts';
 import type { PeerIdentity, PeerLinksOptions } from '../../transport/index.ts';
-import { peerFrameBytesMax } from '../../wire/defaults.ts';
+import { maxPeerFrameBytes } from '../../wire/defaults.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
-import { LEVELS, type VersionRange } from '../../wire/versions.ts';
+import { FEATURE_LEVELS, type VersionRange } from '../../wire/versions.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import { type NodeHost, randomUint32 } from '../contract/host.ts';
+import { type NodeHost, randomUint32 } from '../host/node-host.ts';
 
-const SHOWN_LENGTH_MAX = 200;
+const MAX_SHOWN_LENGTH = 200;
 
 /** The settings that should be the same on all nodes, by name. */
 export function sharedSettings(settings: NodeSettings): Readonly<Record<string, string>> {
-  const { heartbeatMs, electionTimeoutMinMs, electionTimeoutMaxMs, limits, history } = settings;
-  const { keyBytesMax, valueBytesMax, requestBytesMax } = limits;
+  const { heartbeatMs, minElectionTimeoutMs, maxElectionTimeoutMs, limits, history } = settings;
+  const { maxKeyBytes, maxValueBytes, maxRequestBytes } = limits;
   const { auditWrites = [] } = settings;
   const shared = {
     heartbeatMs,
-    electionTimeoutMinMs,
-    electionTimeoutMaxMs,
-    keyBytesMax,
-    valueBytesMax,
-    requestBytesMax,
+    minElectionTimeoutMs,
+    maxElectionTimeoutMs,
+    maxKeyBytes,
+    maxValueBytes,
+    maxRequestBytes,
     historyKeptMs: history.keptMs,
     historyKeptRevisions: history.keptRevisions,
     historyKeptBytes: history.keptBytes,
     // The text of `auditWrites` may be long, so only its beginning is sent to other nodes for comparison.
-    ...(auditWrites.length === 0 ? {} : { auditWrites: auditWrites.join(' ').slice(0, SHOWN_LENGTH_MAX) }),
+    ...(auditWrites.length === 0 ? {} : { auditWrites: auditWrites.join(' ').slice(0, MAX_SHOWN_LENGTH) }),
   };
   return Object.fromEntries(Object.entries(shared).map(([name, value]) => [name, String(value)]));
 }
@@ -34,11 +34,11 @@ export function sharedSettings(settings: NodeSettings): Readonly<Record<string, 
 function selfIdentity(
   settings: NodeSettings,
   incarnation: string,
-  { min: levelMin, max: levelMax }: VersionRange,
+  { min: minLevel, max: maxLevel }: VersionRange,
 ): PeerIdentity {
   return {
-    levelMin,
-    levelMax,
+    minLevel,
+    maxLevel,
     clusterName: settings.clusterName,
     nodeId: settings.id,
     incarnation,
@@ -49,13 +49,17 @@ function selfIdentity(
 }
 
 /** Returns the options for the connections to other nodes. */
-export function linkOptions(settings: NodeSettings, identity: Identity, host: NodeHost): PeerLinksOptions {
+export function linkOptions(
+  settings: NodeSettings,
+  identity: IdentityRecord,
+  host: NodeHost,
+): PeerLinksOptions {
   return {
-    self: selfIdentity(settings, identity.incarnation, host.levels ?? LEVELS),
+    self: selfIdentity(settings, identity.incarnation, host.levels ?? FEATURE_LEVELS),
     genesis: identity.genesis,
     peers: settings.peers,
     heartbeatMs: settings.heartbeatMs,
-    frameBytesMax: peerFrameBytesMax(settings.limits.requestBytesMax),
+    maxFrameBytes: maxPeerFrameBytes(settings.limits.maxRequestBytes),
     random: () => randomUint32(host) / 2 ** 32,
     clock: host.clock,
     dial: host.dialPeer,

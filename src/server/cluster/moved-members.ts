@@ -3,7 +3,7 @@
  * a node that has moved cannot simply reconnect; its peers must first learn the new address:
  *
  *   n3 has moved     n1 still dials the old address. n3 notices that n1 has not connected, and sends it a join request
- *                    (place-search.ts)
+ *                    (join-scheduler.ts)
  *   n1 is asked      n1 now also dials the address in that request
  *   n1 reaches n3    n1 forwards the request to the leader, which appends the new address to the log
  *
@@ -12,11 +12,11 @@
 import type { MemberId } from '../../raft/contract/types.ts';
 import { parseEndpoint } from '../../wire/names/endpoints.ts';
 import { nameOf } from '../../wire/names/member-id.ts';
-import type { PlaceWanted } from '../../wire/messages/peer-protocol.ts';
+import type { JoinRequest } from '../../wire/messages/peer-protocol.ts';
 import { isLoopback } from '../../wire/names/networks.ts';
 
-interface Heard {
-  readonly question: PlaceWanted;
+interface ReportedAddress {
+  readonly request: JoinRequest;
   /**
    * The member's address in the log at the time when its join request arrived. Once the log has a different address,
    * the request is ignored. Otherwise two peers that reach the member at different addresses would keep overwriting
@@ -26,24 +26,24 @@ interface Heard {
 }
 
 export class MovedMembers {
-  readonly #heard = new Map<MemberId, Heard>();
+  readonly #reported = new Map<MemberId, ReportedAddress>();
 
   /**
    * Stores a member's join request. Returns true if its address differs from that of the previous request. Do not call
    * it for non-members, whose requests could fill the memory.
    */
-  hear(id: MemberId, question: PlaceWanted, inLog: string): boolean {
-    const isNew = this.#heard.get(id)?.question.address !== question.address;
-    this.#heard.set(id, { question, replaces: inLog });
+  record(id: MemberId, request: JoinRequest, inLog: string): boolean {
+    const isNew = this.#reported.get(id)?.request.address !== request.address;
+    this.#reported.set(id, { request, replaces: inLog });
     return isNew;
   }
 
   keepOnly(members: ReadonlySet<MemberId>): void {
-    for (const id of this.#heard.keys()) if (!members.has(id)) this.#heard.delete(id);
+    for (const id of this.#reported.keys()) if (!members.has(id)) this.#reported.delete(id);
   }
 
   addressesOf(name: string): readonly string[] {
-    return [...this.#heard].flatMap(([id, { question }]) => (nameOf(id) === name ? question.address : []));
+    return [...this.#reported].flatMap(([id, { request }]) => (nameOf(id) === name ? request.address : []));
   }
 
   /**
@@ -53,11 +53,11 @@ export class MovedMembers {
   confirmed(
     reachedAt: (name: string) => string | null,
     inLog: (id: MemberId) => string,
-  ): readonly PlaceWanted[] {
-    return [...this.#heard].flatMap(([id, { question, replaces }]) => {
-      const { nodeId, address } = question;
-      const isNews = address !== replaces && inLog(id) === replaces;
-      return isNews && reachedAt(nodeId) === address ? question : [];
+  ): readonly JoinRequest[] {
+    return [...this.#reported].flatMap(([id, { request, replaces }]) => {
+      const { nodeId, address } = request;
+      const hasMoved = address !== replaces && inLog(id) === replaces;
+      return hasMoved && reachedAt(nodeId) === address ? request : [];
     });
   }
 }

@@ -1,24 +1,24 @@
 /** Manages this node's peers: the connections to them, the founding of the cluster, and the membership. */
-import type { MembersInForce } from '../../raft/contract/io.ts';
+import type { EffectiveMembership } from '../../raft/contract/io.ts';
 import type { MembershipAt } from '../../raft/contract/membership.ts';
 import type { LogOutline, MemberId, Millis } from '../../raft/contract/types.ts';
 import type { Raft } from '../../raft/raft.ts';
-import type { Forked, Identity } from '../../storage/index.ts';
+import type { ForkPoint, IdentityRecord } from '../../storage/index.ts';
 import { type LinkWarning, PeerLinks, type RejectedPeer } from '../../transport/index.ts';
-import type { FrameSocket, PeerAddress } from '../../transport/index.ts';
+import type { FrameSocket, PeerEndpoint } from '../../transport/index.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { memberId, nameOf } from '../../wire/names/member-id.ts';
-import type { Genesis, PeerHello, PeerMessage, PlaceWanted } from '../../wire/messages/peer-protocol.ts';
-import { LEVELS, type VersionRange } from '../../wire/versions.ts';
-import { Forks } from './forks.ts';
-import { Founding } from './founding.ts';
-import type { HostClock, NodeDirectory, NodeHost } from '../contract/host.ts';
-import { explainAt } from '../contract/logger.ts';
-import type { LoopEvent } from '../contract/loop-io.ts';
+import type { Genesis, PeerHello, PeerMessage, JoinRequest } from '../../wire/messages/peer-protocol.ts';
+import { FEATURE_LEVELS, type VersionRange } from '../../wire/versions.ts';
+import { ForkDetector } from './forks.ts';
+import { BootstrapRunner } from './bootstrap-runner.ts';
+import type { HostClock, NodeDirectory, NodeHost } from '../host/node-host.ts';
+import { createExplainer } from '../host/logger.ts';
+import type { LoopEvent } from '../loop/loop-io.ts';
 import { ClusterMembers } from './cluster-members.ts';
-import { PlaceSearch } from './place-search.ts';
+import { JoinScheduler } from './join-scheduler.ts';
 import { SupportedLevels } from './supported-levels.ts';
-import type { RunningCore } from '../contract/core.ts';
+import type { RunningCore } from '../loop/running-core.ts';
 import { isName } from '../config/kinds.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { RecentEvents } from '../events/recent-events.ts';
@@ -41,11 +41,11 @@ export interface PeersEffects {
   /** A cluster has accepted this node as a member. */
   admitted(genesis: Genesis, membership: MembershipAt): void;
   /** Called when the cluster has permanently removed this node's data directory from the membership, or replaced it. */
-  replaced(why: string): void;
+  replaced(reason: string): void;
   /** Called when this node must stop, because it has another history than its cluster. */
-  forked(forked: Forked): void;
+  forked(forked: ForkPoint): void;
   /** Returns the factor by which timeouts for silent peers are currently extended (1 to 3). */
-  patience(): number;
+  timeoutMultiplier(): number;
   /** Called on a fatal error: this node can never join the cluster, or its disk has failed. */
   failed(error: unknown): void;
 }
@@ -60,14 +60,14 @@ interface PeersParts {
 
 export class Peers {
   readonly members: ClusterMembers;
-  readonly founding: Founding;
-  readonly forks: Forks;
+  readonly founding: BootstrapRunner;
+  readonly forks: ForkDetector;
   /** The connected nodes with their client addresses, except for those that have another history. */
   readonly linked = new Map<MemberId, string>();
   /** Each connected node by its name: its member id, which identifies its data directory, and its client address. */
   readonly #connected = new Map<string, { readonly peer: MemberId; readonly client: string }>();
   /** When each member last disconnected. A member without an entry counts as disconnected since `#startedAt`. */
-  readonly #goneSince = new Map<MemberId, Millis>();
+  readonly #disconnectedAt = new Map<MemberId, Millis>();
   /** Why the latest handshake with each node of `--peers` has failed. `init` reports it. */
   readonly #linkFailures: Map<string, string | null>;
   readonly #supportedLevels: SupportedLevels;
@@ -75,11 +75,11 @@ export class Peers {
   readonly #clock: HostClock;
   readonly #directory: Pick<NodeDirectory, 'identity'>;
   /** The identity with which this object was made. */
-  readonly #identity: Identity;
+  readonly #identity: IdentityRecord;
   readonly #recentEvents: RecentEvents;
   readonly #effects: PeersEffects;
   readonly #links: PeerLinks;
-  readonly #search: PlaceSearch;
+  readonly #joinScheduler: JoinScheduler;
 
   constructor({ settings, directory, host, recentEvents, effects }: PeersParts) {
     this.#clock = host.clock;
@@ -89,30 +89,30 @@ export class Peers {
     this.#recentEvents = recentEvents;
     this.#effects = effects;
     this.#linkFailures = new Map(settings.peers.map(({ id }) => [id, null]));
-    const levels = host.levels ?? LEVELS;
+    const levels = host.levels ?? FEATURE_LEVELS;
     this.#supportedLevels = new SupportedLevels(host.clock, levels.max);
     this.members = new ClusterMembers(settings, directory, {
       levels,
-      awayMs: (id) => this.#clock.now() - (this.#goneSince.get(id) ?? this.#startedAt),
+      disconnectedMs: (id) => this.#clock.now() - (this.#disconnectedAt.get(id) ?? this.#startedAt),
       failed: (error) => effects.failed(error),
-      explain: explainAt('debug', recentEvents.log),
+      explain: createExplainer('debug', recentEvents.log),
     });
     const options = { ...linkOptions(settings, directory.identity, host), ...this.members.known };
     this.#links = new PeerLinks(
-      { ...options, patience: () => effects.patience() },
+      { ...options, timeoutMultiplier: () => effects.timeoutMultiplier() },
       {
-        onUp: (peer, hello) => this.#up(peer, hello),
-        onDown: (peer, reason) => this.#down(peer, reason),
-        onMessages: (peer, messages) => this.#heard(peer, messages),
-        onPlaceWanted: (question) => this.#asked(question),
-        onWarning: (warning) => this.#warned(warning),
+        onUp: (peer, hello) => this.#onLinkUp(peer, hello),
+        onDown: (peer, reason) => this.#onLinkDown(peer, reason),
+        onMessages: (peer, messages) => this.#onMessages(peer, messages),
+        onJoinRequest: (request) => this.#onJoinRequest(request),
+        onWarning: (warning) => this.#onLinkWarning(warning),
       },
     );
-    this.forks = new Forks({
+    this.forks = new ForkDetector({
       self: settings.id,
       forked: directory.identity.forked,
       clock: host.clock,
-      leaderDoubtMs: 2 * settings.electionTimeoutMaxMs,
+      staleLeaderMs: 2 * settings.maxElectionTimeoutMs,
       raft: () => effects.raft(),
       isMember: (name) => this.members.known?.members.has(name) === true,
       send: (peer, message) => this.#links.send(nameOf(peer), message),
@@ -120,41 +120,41 @@ export class Peers {
       alarm: ({ peer, index, message }) =>
         recentEvents.log.error({ code: 'HISTORY_FORKED', peer, index }, message),
     });
-    const drawn = Buffer.from(host.randomBytes(16)).toString('hex');
-    this.founding = new Founding({
+    const newClusterId = Buffer.from(host.randomBytes(16)).toString('hex');
+    this.founding = new BootstrapRunner({
       self: options.self,
       links: this.#links,
-      drawn,
+      newClusterId,
       clock: host.clock,
       effects: {
-        whyUnlinked: (peer) => this.#linkFailures.get(peer) ?? this.#search.answerOf(peer),
+        linkFailureOf: (peer) => this.#linkFailures.get(peer) ?? this.#joinScheduler.lastRejectionBy(peer),
         store: (genesis) => directory.saveGenesis(genesis),
         founded: (genesis) => effects.founded(genesis),
         failed: (error) => effects.failed(error),
       },
     });
-    this.#search = new PlaceSearch(
+    this.#joinScheduler = new JoinScheduler(
       options,
       {
         clock: host.clock,
-        everyMs: SEARCH_ELECTION_TIMEOUTS * settings.electionTimeoutMaxMs,
-        question: () => questionOf(settings, directory.identity, levels, this.forks.outline),
-        peers: () => this.#withoutLeader(directory.identity.genesis !== null),
+        everyMs: SEARCH_ELECTION_TIMEOUTS * settings.maxElectionTimeoutMs,
+        buildRequest: () => buildJoinRequest(settings, directory.identity, levels, this.forks.outline),
+        peers: () => this.#joinTargets(directory.identity.genesis !== null),
         missing: () =>
           (this.members.known?.peers ?? []).filter(({ id }) => id !== settings.id && !this.#links.isUp(id)),
-        looked: () => {
-          this.#tellMoves();
-          this.forks.look();
+        onPoll: () => {
+          this.#forwardMoves();
+          this.forks.poll();
           this.#links.flush();
           this.members.raiseLevel(this.#effects.core(), this.#supportedLevels);
         },
       },
       {
-        admitted: (...place) => this.#admitted(...place),
-        replaced: (why) => effects.replaced(why),
-        metMember: (peer) => this.#clusterExists(peer),
-        waits: (why) => recentEvents.log.warn({}, why),
-        reported: (peer, report) => this.forks.met(peer, report),
+        admitted: (...admission) => this.#onAdmitted(...admission),
+        replaced: (reason) => effects.replaced(reason),
+        onMemberFound: (peer) => this.#clusterExists(peer),
+        onWaiting: (reason) => recentEvents.log.warn({}, reason),
+        reported: (peer, report) => this.forks.onJoinResponse(peer, report),
         failed: (error) => effects.failed(error),
       },
     );
@@ -166,8 +166,8 @@ export class Peers {
   }
 
   /** One sentence for each setting that differs between this node and a connected peer. */
-  get settingsDiffer(): readonly string[] {
-    return this.#links.settingsDiffer;
+  get settingMismatches(): readonly string[] {
+    return this.#links.settingMismatches;
   }
 
   get rejectedPeers(): readonly RejectedPeer[] {
@@ -177,11 +177,12 @@ export class Peers {
   /** A status message that says what this node is waiting for while it is not a member yet. */
   get waitingFor(): string {
     const { replaces } = this.#identity;
-    const { refusal } = this.#search;
+    const { rejection } = this.#joinScheduler;
     const { awaitsInit, waitingFor } = this.founding;
-    if (replaces === null && refusal !== null) return awaitsInit ? `${refusal}; ${waitingFor}` : refusal;
+    if (replaces === null && rejection !== null)
+      return awaitsInit ? `${rejection}; ${waitingFor}` : rejection;
     if (replaces === null) return waitingFor;
-    return `${replaces.reason}; asking the other nodes to let it join again${refusal === null ? '' : `: ${refusal}`}`;
+    return `${replaces.reason}; asking the other nodes to let it join again${rejection === null ? '' : `: ${rejection}`}`;
   }
 
   start(): void {
@@ -192,7 +193,7 @@ export class Peers {
     if (replaces !== null) this.founding.clusterExists(nodeId);
     if (this.founding.awaitsInit) this.#recentEvents.log.info({}, this.founding.waitingFor);
     this.forks.start();
-    this.#search.start();
+    this.#joinScheduler.start();
   }
 
   /** Accepts an incoming peer connection. `certified` is the node that the peer's certificate names, if TLS is used. */
@@ -213,12 +214,12 @@ export class Peers {
     this.#links.flush();
   }
 
-  changed(change: MembersInForce): void {
-    this.members.changed(change, this.#links);
+  onMembershipChanged(change: EffectiveMembership): void {
+    this.members.onMembershipChanged(change, this.#links);
   }
 
   async close(): Promise<void> {
-    this.#search.stop();
+    this.#joinScheduler.stop();
     await this.#links.close();
   }
 
@@ -227,31 +228,31 @@ export class Peers {
    * voters) yet, it now joins the cluster. Otherwise it only updates its membership. The second case includes a new
    * node that received the genesis record while it waited for the confirmation.
    */
-  #admitted(genesis: Genesis, membership: MembershipAt): void {
+  #onAdmitted(genesis: Genesis, membership: MembershipAt): void {
     if (this.#identity.genesis === null && this.founding.isFresh)
       return this.#effects.admitted(genesis, membership);
-    this.members.heard(membership, this.#links).catch((error: unknown) => this.#effects.failed(error));
+    this.members.adopt(membership, this.#links).catch((error: unknown) => this.#effects.failed(error));
   }
 
-  #up(name: string, hello: PeerHello): void {
+  #onLinkUp(name: string, hello: PeerHello): void {
     const peer = memberId(name, hello.incarnation);
     this.#connected.set(name, { peer, client: hello.client });
-    this.#linkFailed(name, null);
+    this.#setLinkFailure(name, null);
     this.linked.set(peer, hello.client);
-    this.#supportedLevels.linkUp(peer, hello.levelMax);
+    this.#supportedLevels.linkUp(peer, hello.maxLevel);
     this.#recentEvents.linkUp(name, hello.client);
     this.forks.linkUp(peer);
     this.founding.linkUp(hello);
     this.#effects.post({ type: 'peerUp', peer, client: hello.client });
   }
 
-  #down(name: string, reason: string): void {
+  #onLinkDown(name: string, reason: string): void {
     const { peer } = this.#connectionTo(name);
     this.#connected.delete(name);
     const wasLinked = this.linked.delete(peer);
     this.forks.linkDown(peer);
     this.#supportedLevels.linkDown(peer);
-    this.#goneSince.set(peer, this.#clock.now());
+    this.#disconnectedAt.set(peer, this.#clock.now());
     this.#recentEvents.log.info({ event: 'link-down', peer: name, reason }, 'link down');
     this.founding.linkDown(name);
     if (wasLinked) this.#effects.post({ type: 'peerDown', peer, closed: reason === 'closed' });
@@ -259,11 +260,12 @@ export class Peers {
 
   #connectionTo(name: string): { readonly peer: MemberId; readonly client: string } {
     const connection = this.#connected.get(name);
-    if (connection === undefined) throw new Error(`no link to ${name} is up`);
+    if (connection === undefined)
+      throw new Error(`received an event for peer ${name}, which is not connected`);
     return connection;
   }
 
-  #heard(name: string, messages: readonly PeerMessage[]): void {
+  #onMessages(name: string, messages: readonly PeerMessage[]): void {
     const { peer, client } = this.#connectionTo(name);
     // For the rest of this node, a peer with another history is not connected.
     if (this.forks.isForked(peer, messages)) {
@@ -275,8 +277,8 @@ export class Peers {
       this.#effects.post({ type: 'peerUp', peer, client });
     }
     for (const message of messages) {
-      this.founding.heard(name, message);
-      if (message.type === 'placeWanted') this.members.passedOn(message, this.#effects.core());
+      this.founding.receive(name, message);
+      if (message.type === 'joinRequest') this.members.handleForwardedJoin(message, this.#effects.core());
     }
     this.#effects.post({ type: 'peerMessages', peer, messages });
   }
@@ -284,19 +286,20 @@ export class Peers {
   /**
    * Answers a join request. A new node's request is also forwarded to all connected peers, because only the leader adds
    * members and the new node may not know the leader's address. An existing member sends a join request to announce its
-   * new address. That request is forwarded later (`#tellMoves`), once this node has connected to the new address.
+   * new address. That request is forwarded later (`#forwardMoves`), once this node has connected to the new address.
    */
-  #asked(question: PlaceWanted): PeerMessage {
-    const ordinary = (): PeerMessage => this.members.answer(question, this.#effects.core(), this.#links);
+  #onJoinRequest(request: JoinRequest): PeerMessage {
+    const ordinary = (): PeerMessage =>
+      this.members.respondToJoin(request, this.#effects.core(), this.#links);
     const own = this.#directory.identity.genesis?.clusterId;
-    const isOwnCluster = own !== undefined && (question.clusterId ?? own) === own && isName(question.nodeId);
-    const answer = isOwnCluster ? this.forks.answer(question, ordinary) : ordinary();
-    if (answer.type !== 'admitted' && question.memberSince === null) this.#passOn(question);
-    if (this.members.greeted(question)) {
-      this.#clusterExists(question.nodeId);
-      this.#search.hurry();
+    const isOwnCluster = own !== undefined && (request.clusterId ?? own) === own && isName(request.nodeId);
+    const response = isOwnCluster ? this.forks.respondToJoin(request, ordinary) : ordinary();
+    if (response.type !== 'admitted' && request.memberSince === null) this.#forward(request);
+    if (this.members.recordGreeting(request)) {
+      this.#clusterExists(request.nodeId);
+      this.#joinScheduler.requestNow();
     }
-    return answer;
+    return response;
   }
 
   #clusterExists(member: string): void {
@@ -305,48 +308,50 @@ export class Peers {
     if (didAwaitInit) this.#recentEvents.log.info({}, this.founding.waitingFor);
   }
 
-  #passOn(question: PlaceWanted): void {
-    for (const peer of this.linked.keys()) this.send(peer, question);
+  #forward(request: JoinRequest): void {
+    for (const peer of this.linked.keys()) this.send(peer, request);
     this.#links.flush();
   }
 
   /** Returns all other nodes if this node is not a member, or if its running core has no leader; otherwise none. */
-  #withoutLeader(hasPlace: boolean): readonly PeerAddress[] {
-    return !hasPlace || this.#effects.core()?.loop.view.isLed === false ? this.members.others : [];
+  #joinTargets(isMember: boolean): readonly PeerEndpoint[] {
+    return !isMember || this.#effects.core()?.loop.view.hasReachableLeader === false
+      ? this.members.others
+      : [];
   }
 
-  #tellMoves(): void {
+  #forwardMoves(): void {
     const reachedAt = (name: string): string | null => {
-      const address = this.#links.reachedAt(name);
+      const address = this.#links.dialledAddress(name);
       return address === null ? null : formatEndpoint(address);
     };
-    for (const question of this.members.moved(reachedAt)) {
-      this.members.passedOn(question, this.#effects.core());
-      this.#passOn(question);
+    for (const request of this.members.confirmedMoves(reachedAt)) {
+      this.members.handleForwardedJoin(request, this.#effects.core());
+      this.#forward(request);
     }
   }
 
-  #linkFailed(peer: string | null, why: string | null): void {
-    if (peer !== null && this.#linkFailures.has(peer)) this.#linkFailures.set(peer, why);
+  #setLinkFailure(peer: string | null, reason: string | null): void {
+    if (peer !== null && this.#linkFailures.has(peer)) this.#linkFailures.set(peer, reason);
   }
 
-  #warned(warning: LinkWarning): void {
-    if (warning.kind !== 'settings') this.#linkFailed(warning.peer, warning.message);
+  #onLinkWarning(warning: LinkWarning): void {
+    if (warning.kind !== 'settings') this.#setLinkFailure(warning.peer, warning.message);
     if (warning.code !== 'INCARNATION_FENCED') return this.#recentEvents.linkWarning(warning);
     // This node and the peer disagree about which incarnations are members. Fetching the current membership resolves
     // that, so no warning is logged.
-    this.#search.hurry();
+    this.#joinScheduler.requestNow();
   }
 }
 
-function questionOf(
+function buildJoinRequest(
   { clusterName, id, peers, peerListen }: NodeSettings,
-  { incarnation, genesis, memberSince, replaces }: Identity,
-  { min: levelMin, max: levelMax }: VersionRange,
+  { incarnation, genesis, memberSince, replaces }: IdentityRecord,
+  { min: minLevel, max: maxLevel }: VersionRange,
   outline: LogOutline | null,
-): PlaceWanted {
+): JoinRequest {
   return {
-    type: 'placeWanted',
+    type: 'joinRequest',
     clusterName,
     clusterId: genesis?.clusterId ?? replaces?.clusterId ?? null,
     nodeId: id,
@@ -355,7 +360,7 @@ function questionOf(
     memberSince: genesis === null ? null : memberSince,
     replaces: replaces?.incarnation ?? null,
     outline,
-    levelMin,
-    levelMax,
+    minLevel,
+    maxLevel,
   };
 }

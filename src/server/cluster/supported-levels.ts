@@ -4,7 +4,7 @@
  * its start, the cluster's level has not been raised yet, and the node can still be downgraded.
  */
 import type { MemberId, Millis } from '../../raft/contract/types.ts';
-import type { HostClock } from '../contract/host.ts';
+import type { HostClock } from '../host/node-host.ts';
 
 const CONNECTED_MS: Millis = 10_000;
 
@@ -33,7 +33,7 @@ export class SupportedLevels {
    * Returns the highest feature level (format and protocol version) that all `members` support. Returns null unless all
    * of them have been connected for `CONNECTED_MS`.
    */
-  commonTo(members: readonly MemberId[], self: MemberId): number | null {
+  highestCommonLevel(members: readonly MemberId[], self: MemberId): number | null {
     const since = this.#clock.now() - CONNECTED_MS;
     if (this.#startedAt > since) return null;
     let common = this.#own;

@@ -1,9 +1,9 @@
 /** The settings of the audit trail. They are rows of the table in table.ts. */
-import { parseKeys } from './keys-text.ts';
+import { parseKeys } from './key-patterns.ts';
 import * as kinds from './kinds.ts';
 import type { Setting } from './rows.ts';
 
-const keys: kinds.Kind<string> = {
+const keys: kinds.SettingKind<string> = {
   metavar: 'KEYS',
   parse: (raw) =>
     typeof raw === 'string' && parseKeys(raw) !== null

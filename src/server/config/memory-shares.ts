@@ -14,25 +14,25 @@ const MIB = 1_024 * 1_024;
 const IDLE_BYTES = 96 * MIB;
 
 /** The least memory that a node needs if no stored value may be larger than `SMALL_VALUE_BYTES`. */
-const SMALLEST_BYTES = 128 * MIB;
+const MIN_MEMORY_BYTES = 128 * MIB;
 const SMALL_VALUE_BYTES = 64 * 1_024;
 /**
- * If the size limit for values (`valueBytesMax`) exceeds `SMALL_VALUE_BYTES`, each extra byte needs this many bytes of
+ * If the size limit for values (`maxValueBytes`) exceeds `SMALL_VALUE_BYTES`, each extra byte needs this many bytes of
  * memory. A value that is being written is in many buffers at once: for the client, the log, LevelDB and the peers.
  */
-const FOR_EACH_VALUE_BYTE = 256;
+const MEMORY_PER_VALUE_BYTE = 256;
 
 /**
  * Returns the least memory with which a node survives writes of the largest values that it accepts: 128 MiB with values
  * up to 64 KiB, and 368 MiB with the default of 1 MiB. Measured with 16 writing clients, followed by a restart
  * (test/process/small-memory.test.ts). Node.js 24 and 26 need the most: up to 300 MiB.
  */
-export function smallestMemoryFor(valueBytesMax: number): number {
-  return SMALLEST_BYTES + FOR_EACH_VALUE_BYTE * Math.max(0, valueBytesMax - SMALL_VALUE_BYTES);
+export function minMemoryFor(maxValueBytes: number): number {
+  return MIN_MEMORY_BYTES + MEMORY_PER_VALUE_BYTE * Math.max(0, maxValueBytes - SMALL_VALUE_BYTES);
 }
 
 /** The minimum memory for open requests: enough for one request of the default maximum size and several others. */
-const REQUESTS_MIN = 8 * MIB;
+const MIN_REQUESTS = 8 * MIB;
 
 /** How the memory of a node is divided. All fields are in bytes. */
 export interface MemoryShares {
@@ -44,22 +44,22 @@ export interface MemoryShares {
    * The minimum memory budget for current and historical values. Larger machines get a larger budget (memory.ts).
    * Values that exceed the budget are moved to a scratch file on disk.
    */
-  readonly valuesMin: number;
-  /** The memory for answers that clients have not read yet, and for their watches. */
+  readonly minValues: number;
+  /** The memory for responses that clients have not read yet, and for their watches. */
   readonly clients: number;
   /** The memory for caching the newest log entries, which lagging followers will need. */
   readonly logTail: number;
 }
 
-export function sharesOf(memoryBytes: number): MemoryShares {
+export function divideMemory(memoryBytes: number): MemoryShares {
   const spareBytes = Math.max(0, memoryBytes - IDLE_BYTES);
-  const share = (part: number, mostMib: number): number =>
-    Math.floor(Math.max(MIB, Math.min(mostMib * MIB, spareBytes / part)));
+  const share = (part: number, maxMib: number): number =>
+    Math.floor(Math.max(MIB, Math.min(maxMib * MIB, spareBytes / part)));
   return {
     garbage: share(4, 128),
-    requests: Math.max(REQUESTS_MIN, share(8, 256)),
+    requests: Math.max(MIN_REQUESTS, share(8, 256)),
     logTail: share(16, 16),
-    valuesMin: share(4, 64),
+    minValues: share(4, 64),
     clients: Math.min(share(4, Infinity), Math.floor(memoryBytes / 5)),
   };
 }

@@ -3,10 +3,10 @@
  *
  *   with 1 GiB   with 4 GiB   limit for
  *       64 MiB      1 GiB     values
- *      204 MiB    768 MiB     clients: two thirds for unread answers and incomplete requests, one third for watches
+ *      204 MiB    768 MiB     clients: two thirds for unread responses and incomplete requests, one third for watches
  */
 import { DEFAULT_LIMITS } from '../../wire/defaults.ts';
-import { sharesOf } from './memory-shares.ts';
+import { divideMemory } from './memory-shares.ts';
 import * as kinds from './kinds.ts';
 import type { Setting } from './rows.ts';
 import type { NodeLimits } from './settings.ts';
@@ -38,7 +38,10 @@ export const MEMORY_BUDGET_BYTES: Setting<number> = {
  * of the rest; the other half is for keys and the page cache.
  */
 export function memoryBudgetFor(memoryBytes: number): number {
-  return Math.min(GIB, Math.max(sharesOf(memoryBytes).valuesMin, Math.floor((memoryBytes - 896 * MIB) / 2)));
+  return Math.min(
+    GIB,
+    Math.max(divideMemory(memoryBytes).minValues, Math.floor((memoryBytes - 896 * MIB) / 2)),
+  );
 }
 
 export const CLIENT_MEMORY_BYTES: Setting<number> = {
@@ -55,13 +58,13 @@ export const CLIENT_MEMORY_BYTES: Setting<number> = {
 };
 
 export function clientMemoryFor(memoryBytes: number): number {
-  return Math.min(DEFAULT_LIMITS.clientMemoryBytes, sharesOf(memoryBytes).clients);
+  return Math.min(DEFAULT_LIMITS.clientMemoryBytes, divideMemory(memoryBytes).clients);
 }
 
-export function untakenBytesMax({ clientMemoryBytes }: Pick<NodeLimits, 'clientMemoryBytes'>): number {
+export function maxUnsentBytes({ clientMemoryBytes }: Pick<NodeLimits, 'clientMemoryBytes'>): number {
   return Math.floor((clientMemoryBytes * 2) / 3);
 }
 
-export function watchBytesMax({ clientMemoryBytes }: Pick<NodeLimits, 'clientMemoryBytes'>): number {
+export function maxWatchBytes({ clientMemoryBytes }: Pick<NodeLimits, 'clientMemoryBytes'>): number {
   return Math.floor(clientMemoryBytes / 3);
 }

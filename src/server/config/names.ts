@@ -1,15 +1,15 @@
 /** The names of a setting as a flag and as a variable. */
 
 /** `heartbeatMs` → `--heartbeat-ms` */
-export function flagOf(key: string): string {
-  return `--${words(key).join('-')}`;
+export function toFlagName(key: string): string {
+  return `--${splitCamelCase(key).join('-')}`;
 }
 
 /** `heartbeatMs` → `QUORATE_HEARTBEAT_MS` */
-export function variableOf(key: string): string {
-  return `QUORATE_${words(key).join('_').toUpperCase()}`;
+export function toEnvName(key: string): string {
+  return `QUORATE_${splitCamelCase(key).join('_').toUpperCase()}`;
 }
 
-function words(key: string): readonly string[] {
+function splitCamelCase(key: string): readonly string[] {
   return key.split(/(?=[A-Z])/).map((word) => word.toLowerCase());
 }

@@ -1,16 +1,16 @@
 /** The type of a row in the table of settings. */
-import type { Kind, Parsed } from './kinds.ts';
+import type { SettingKind, ParsedSetting } from './kinds.ts';
 
 export interface Setting<T> {
   readonly key: string;
-  readonly kind: Kind<T>;
+  readonly kind: SettingKind<T>;
   readonly group: 'node' | 'listening' | 'security' | 'timing' | 'limits' | 'history';
   /** One or two sentences for the help: what the setting does, and the reason for its default. */
   readonly about: string;
-  readonly fallback: Fallback<T>;
+  readonly fallback: SettingDefault<T>;
 }
 
-export type Fallback<T> =
+export type SettingDefault<T> =
   | { readonly type: 'value'; readonly value: T }
   /** The default follows from other settings; `from` describes how. */
   | { readonly type: 'derived'; readonly from: string }
@@ -21,12 +21,12 @@ export type Fallback<T> =
  */
 export interface SettingRow extends Pick<Setting<unknown>, 'key' | 'group' | 'about'> {
   readonly metavar: string;
-  readonly fallback: Fallback<string>;
+  readonly fallback: SettingDefault<string>;
   /** Validates a raw value. Returns it formatted as on a command line, or the rule that it violates. */
-  check(raw: unknown): Parsed<string>;
+  check(raw: unknown): ParsedSetting<string>;
 }
 
-export function row<T>({ key, group, about, kind, fallback }: Setting<T>): SettingRow {
+export function toSettingRow<T>({ key, group, about, kind, fallback }: Setting<T>): SettingRow {
   return {
     key,
     group,

@@ -1,5 +1,5 @@
-import type { CallerWeights } from '../../kv/contract/caller.ts';
-import type { HistoryKept } from '../../kv/history/compaction.ts';
+import type { PrincipalWeights } from '../../kv/contract/principal.ts';
+import type { HistoryRetention } from '../../kv/history/compaction.ts';
 
 /** All settings of a node after validation, as `quorate start` and `startNode` use them. */
 export interface NodeSettings {
@@ -25,8 +25,8 @@ export interface NodeSettings {
    */
   readonly accessTokens?: string | null;
   /**
-   * The file that says which caller may do what.
-   * @default null: every caller may do everything
+   * The file that says which principal may do what.
+   * @default null: every principal may do everything
    */
   readonly accessRules?: string | null;
   /**
@@ -40,8 +40,8 @@ export interface NodeSettings {
    */
   readonly auditWrites?: readonly string[];
   readonly heartbeatMs: number;
-  readonly electionTimeoutMinMs: number;
-  readonly electionTimeoutMaxMs: number;
+  readonly minElectionTimeoutMs: number;
+  readonly maxElectionTimeoutMs: number;
   readonly limits: NodeLimits;
   /** The disk space to keep free, in bytes. 0 disables the check of free space. */
   readonly diskReserveBytes: number;
@@ -52,7 +52,7 @@ export interface NodeSettings {
   readonly memoryBytes: number;
   /** The memory for stored values, in bytes; a part of `memoryBytes`. Further values move to a temporary file. */
   readonly memoryBudgetBytes: number;
-  readonly history: HistoryKept;
+  readonly history: HistoryRetention;
   /** The minimum number of bytes that are appended to the log between two snapshots. */
   readonly snapshotLogBytes: number;
   /** The exact origins of web pages that may connect; none by default. */
@@ -87,19 +87,19 @@ export interface PeerAddress {
 export type LogLevel = 'silent' | 'error' | 'warn' | 'info' | 'debug' | 'trace';
 
 export interface NodeLimits {
-  readonly keyBytesMax: number;
-  readonly valueBytesMax: number;
-  readonly requestBytesMax: number;
-  readonly pageRecordsMax: number;
-  readonly pageBytesMax: number;
-  readonly connectionsMax: number;
-  readonly inFlightPerConnectionMax: number;
-  readonly watchesPerConnectionMax: number;
+  readonly maxKeyBytes: number;
+  readonly maxValueBytes: number;
+  readonly maxRequestBytes: number;
+  readonly maxPageRecords: number;
+  readonly maxPageBytes: number;
+  readonly maxConnections: number;
+  readonly maxInFlightPerConnection: number;
+  readonly maxWatchesPerConnection: number;
   readonly clientMemoryBytes: number;
   /**
-   * The weights of callers (client identities). Wherever the node divides capacity among callers, a caller with weight
+   * The weights of principals. Wherever the node divides capacity among principals, a principal with weight
    * N gets N times the normal share.
-   * @default 1 for every caller
+   * @default 1 for every principal
    */
-  readonly callerWeights?: CallerWeights;
+  readonly principalWeights?: PrincipalWeights;
 }

@@ -3,8 +3,8 @@
  * default. Unknown keys are errors, because a misspelt setting must not be ignored.
  */
 import { QuorateError } from '../../wire/errors.ts';
-import { nearest } from './spelling.ts';
-import { flagOf, variableOf } from './names.ts';
+import { closestSpelling } from './spelling.ts';
+import { toFlagName, toEnvName } from './names.ts';
 import { SETTINGS } from './table.ts';
 import type { Setting, SettingRow } from './rows.ts';
 
@@ -22,39 +22,40 @@ export interface SettingsFile {
   readonly content: unknown;
 }
 
-export interface Source {
+export interface SettingSource {
   readonly from: 'flag' | 'variable' | 'file' | 'default';
   /** The name of the flag, variable or file. */
   readonly name: string;
 }
 
-interface Given {
+interface GivenValue {
   readonly raw: unknown;
-  readonly source: Source;
+  readonly source: SettingSource;
 }
 
 export interface EffectiveSetting {
   readonly key: string;
   /** The value, formatted for display; null if the setting is required but not given. */
   readonly value: string | null;
-  readonly source: Source;
+  readonly source: SettingSource;
 }
 
 const KEYS = SETTINGS.map(({ key }) => key);
-const VARIABLES = KEYS.map(variableOf);
-const DEFAULT: Source = { from: 'default', name: 'default' };
+const VARIABLES = KEYS.map(toEnvName);
+const DEFAULT: SettingSource = { from: 'default', name: 'default' };
 
 /** The settings from flags, variables and the configuration file, by key. The constructor throws for unknown keys. */
 export class GivenSettings {
-  readonly #given = new Map<string, Given>();
+  readonly #given = new Map<string, GivenValue>();
 
   constructor({ flags = {}, env = {}, file = null }: SettingsInput) {
     if (file !== null) this.#addFile(file);
     this.#addVariables(env);
     for (const [key, raw] of Object.entries(flags)) {
       if (raw === undefined) continue;
-      if (!KEYS.includes(key)) throw unknownKey(flagOf(key), nearest(key, KEYS), flagOf);
-      this.#given.set(key, { raw, source: { from: 'flag', name: flagOf(key) } });
+      if (!KEYS.includes(key))
+        throw unknownSettingError(toFlagName(key), closestSpelling(key, KEYS), toFlagName);
+      this.#given.set(key, { raw, source: { from: 'flag', name: toFlagName(key) } });
     }
   }
 
@@ -65,7 +66,8 @@ export class GivenSettings {
     }
     for (const [key, raw] of Object.entries(content)) {
       if (key.startsWith('//')) continue;
-      if (!KEYS.includes(key)) throw unknownKey(`"${key}" in ${path}`, nearest(key, KEYS), quoted);
+      if (!KEYS.includes(key))
+        throw unknownSettingError(`"${key}" in ${path}`, closestSpelling(key, KEYS), quote);
       this.#given.set(key, { raw, source: { from: 'file', name: path } });
     }
   }
@@ -77,7 +79,7 @@ export class GivenSettings {
    */
   #addVariables(env: Readonly<Record<string, string | undefined>>): void {
     for (const { key } of SETTINGS) {
-      const variable = variableOf(key);
+      const variable = toEnvName(key);
       // A value from a file of variables or from a Kubernetes secret often ends with a line break.
       const raw = env[variable]?.replace(/[\r\n]+$/u, '');
       if (raw !== undefined && raw !== '') {
@@ -85,17 +87,18 @@ export class GivenSettings {
       }
     }
     for (const variable of Object.keys(env)) {
-      if (!variable.startsWith('QUORATE_') || VARIABLES.includes(variable) || isForeign(variable)) continue;
+      if (!variable.startsWith('QUORATE_') || VARIABLES.includes(variable) || isUnrelatedVariable(variable))
+        continue;
       const word = variable.slice('QUORATE_'.length);
-      const meant = nearest(
+      const meant = closestSpelling(
         word,
-        KEYS.map((key) => variableOf(key).slice('QUORATE_'.length)),
+        KEYS.map((key) => toEnvName(key).slice('QUORATE_'.length)),
       );
-      if (meant !== null) throw unknownKey(variable, meant, (each) => `QUORATE_${each}`);
+      if (meant !== null) throw unknownSettingError(variable, meant, (each) => `QUORATE_${each}`);
     }
   }
 
-  sourceOf(key: string): Source {
+  sourceOf(key: string): SettingSource {
     return this.#given.get(key)?.source ?? DEFAULT;
   }
 
@@ -103,21 +106,21 @@ export class GivenSettings {
    * Returns the validated value that the user gave for the setting. If the user gave none, returns the setting's fixed
    * default, or undefined if it has no fixed default.
    */
-  take<T>(setting: Setting<T>): T | undefined {
+  get<T>(setting: Setting<T>): T | undefined {
     const given = this.#given.get(setting.key);
     if (given === undefined) return setting.fallback.type === 'value' ? setting.fallback.value : undefined;
     const parsed = setting.kind.parse(given.raw);
     if (parsed.ok) return parsed.value;
-    throw badValue(setting.key, given, parsed.rule);
+    throw invalidValueError(setting.key, given, parsed.rule);
   }
 
   /** Returns the validated value of the setting, or its default. Throws CONFIG_INVALID if there is neither. */
   require<T>(setting: Setting<T>): T {
-    const value = this.take(setting);
+    const value = this.get(setting);
     if (value !== undefined) return value;
     throw new QuorateError('CONFIG_INVALID', `${setting.key} is not set. ${setting.about}`, {
       details: {
-        hint: `give ${flagOf(setting.key)} ${setting.kind.metavar}, ${variableOf(setting.key)}, or "${setting.key}" in a --config file`,
+        hint: `give ${toFlagName(setting.key)} ${setting.kind.metavar}, ${toEnvName(setting.key)}, or "${setting.key}" in a --config file`,
       },
     });
   }
@@ -125,14 +128,14 @@ export class GivenSettings {
   effective(row: SettingRow): EffectiveSetting {
     const { key, fallback } = row;
     const given = this.#given.get(key);
-    if (given === undefined) return { key, value: shown(fallback), source: DEFAULT };
+    if (given === undefined) return { key, value: formatDefault(fallback), source: DEFAULT };
     const checked = row.check(given.raw);
-    if (!checked.ok) throw badValue(key, given, checked.rule);
+    if (!checked.ok) throw invalidValueError(key, given, checked.rule);
     return { key, value: checked.value, source: given.source };
   }
 }
 
-function shown(fallback: SettingRow['fallback']): string | null {
+function formatDefault(fallback: SettingRow['fallback']): string | null {
   if (fallback.type === 'required') return null;
   return fallback.type === 'value' ? fallback.value : `(${fallback.from})`;
 }
@@ -141,24 +144,28 @@ function shown(fallback: SettingRow['fallback']): string | null {
  * Returns true for a QUORATE_ variable that is not a node setting: it belongs to another command, or Kubernetes creates
  * it for a service named quorate.
  */
-function isForeign(variable: string): boolean {
+function isUnrelatedVariable(variable: string): boolean {
   return (
     /^QUORATE_(?:PORT|SERVICE_HOST|SERVICE_PORT)(?:_|$)/.test(variable) ||
     /^QUORATE_(?:CONFIG|ENDPOINTS|ACCESS_TOKEN|OUTPUT|TIMEOUT|NODES)$/.test(variable)
   );
 }
 
-function badValue(key: string, { raw, source }: Given, rule: string): QuorateError {
+function invalidValueError(key: string, { raw, source }: GivenValue, rule: string): QuorateError {
   const value = typeof raw === 'string' ? `"${raw}"` : JSON.stringify(raw);
   const where = source.from === 'file' ? ` in ${source.name}` : ` (from ${source.name})`;
   return new QuorateError('CONFIG_INVALID', `${key} is ${value}${where}; allowed: ${rule}`);
 }
 
-function unknownKey(what: string, meant: string | null, name: (key: string) => string): QuorateError {
+function unknownSettingError(
+  what: string,
+  meant: string | null,
+  name: (key: string) => string,
+): QuorateError {
   const hint = meant === null ? 'quorate config print lists every setting' : `did you mean ${name(meant)}?`;
   return new QuorateError('CONFIG_INVALID', `${what} is not a setting`, { details: { hint } });
 }
 
-function quoted(key: string): string {
+function quote(key: string): string {
   return `"${key}"`;
 }

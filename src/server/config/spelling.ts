@@ -1,7 +1,7 @@
 import { closestMatch } from 'leven';
 
 /** Returns the candidate that is closest to a misspelt word, or null if none is close. */
-export function nearest(word: string, candidates: readonly string[]): string | null {
+export function closestSpelling(word: string, candidates: readonly string[]): string | null {
   const maxDistance = Math.ceil(word.length / 3);
   const lowered = candidates.map((each) => each.toLowerCase());
   const found = closestMatch(word.toLowerCase(), lowered, { maxDistance });

@@ -9,14 +9,14 @@ import {
   DEFAULT_CLIENT_PORT,
   DEFAULT_HISTORY,
   DEFAULT_LIMITS,
-  KEYS_IN_READ_MAX,
-  LONGEST_KEY_BYTES,
+  MAX_KEYS_IN_READ,
+  KEY_BYTES_HARD_LIMIT,
 } from '../../wire/defaults.ts';
-import type { CallerWeights } from '../../kv/contract/caller.ts';
-import { callerWeights } from './caller-weights.ts';
+import type { PrincipalWeights } from '../../kv/contract/principal.ts';
+import { principalWeights } from './principal-weights.ts';
 import { AUDIT_FILE, AUDIT_WRITES } from './audit.ts';
 import * as kinds from './kinds.ts';
-import { row } from './rows.ts';
+import { toSettingRow } from './rows.ts';
 import type { Setting, SettingRow } from './rows.ts';
 import { CLIENT_MEMORY_BYTES, MEMORY_BUDGET_BYTES } from './memory.ts';
 import { ACCESS_RULES, ACCESS_TOKENS, TLS } from './tls.ts';
@@ -136,8 +136,8 @@ export const HEARTBEAT_MS: Setting<number> = {
   fallback: { type: 'value', value: 50 },
 };
 
-export const ELECTION_TIMEOUT_MIN_MS: Setting<number> = {
-  key: 'electionTimeoutMinMs',
+export const MIN_ELECTION_TIMEOUT_MS: Setting<number> = {
+  key: 'minElectionTimeoutMs',
   kind: kinds.integer('ms', 50, 60_000),
   group: 'timing',
   about:
@@ -145,8 +145,8 @@ export const ELECTION_TIMEOUT_MIN_MS: Setting<number> = {
   fallback: { type: 'value', value: 300 },
 };
 
-export const ELECTION_TIMEOUT_MAX_MS: Setting<number> = {
-  key: 'electionTimeoutMaxMs',
+export const MAX_ELECTION_TIMEOUT_MS: Setting<number> = {
+  key: 'maxElectionTimeoutMs',
   kind: kinds.integer('ms', 100, 120_000),
   group: 'timing',
   about:
@@ -156,62 +156,62 @@ export const ELECTION_TIMEOUT_MAX_MS: Setting<number> = {
   fallback: { type: 'value', value: 600 },
 };
 
-export const KEY_BYTES_MAX = limit(
-  'keyBytesMax',
-  kinds.integer('bytes', 16, LONGEST_KEY_BYTES),
+export const MAX_KEY_BYTES = limitSetting(
+  'maxKeyBytes',
+  kinds.integer('bytes', 16, KEY_BYTES_HARD_LIMIT),
   'Size limit for a key. All keys stay in memory.',
 );
 
-export const VALUE_BYTES_MAX = limit(
-  'valueBytesMax',
+export const MAX_VALUE_BYTES = limitSetting(
+  'maxValueBytes',
   kinds.integer('bytes', 1, 8 * MIB),
   'Size limit for a value. A large value delays the writes of all clients.',
 );
 
-export const REQUEST_BYTES_MAX = limit(
-  'requestBytesMax',
+export const MAX_REQUEST_BYTES = limitSetting(
+  'maxRequestBytes',
   kinds.integer('bytes', 1_024, 16 * MIB),
   'Size limit for a request. It must have room for the largest key and value.',
 );
 
-export const PAGE_RECORDS_MAX = limit(
-  'pageRecordsMax',
-  kinds.integer('count', 1, KEYS_IN_READ_MAX),
+export const MAX_PAGE_RECORDS = limitSetting(
+  'maxPageRecords',
+  kinds.integer('count', 1, MAX_KEYS_IN_READ),
   'Maximum number of records in one page of a scan. While a page is read, other requests wait.',
 );
 
-export const PAGE_BYTES_MAX = limit(
-  'pageBytesMax',
+export const MAX_PAGE_BYTES = limitSetting(
+  'maxPageBytes',
   kinds.integer('bytes', 1_024, 16 * MIB),
   'Size limit for one page of a scan. A page has at least one record.',
 );
 
-export const CONNECTIONS_MAX = limit(
-  'connectionsMax',
+export const MAX_CONNECTIONS = limitSetting(
+  'maxConnections',
   kinds.integer('count', 1, 100_000),
   'Maximum number of client connections to this node. A low limit of open files lowers it.',
 );
 
-export const IN_FLIGHT_PER_CONNECTION_MAX = limit(
-  'inFlightPerConnectionMax',
+export const MAX_IN_FLIGHT_PER_CONNECTION = limitSetting(
+  'maxInFlightPerConnection',
   kinds.integer('count', 1, 65_536),
   'Maximum number of requests in progress on one connection, so that one client cannot use the whole node.',
 );
 
-export const WATCHES_PER_CONNECTION_MAX = limit(
-  'watchesPerConnectionMax',
+export const MAX_WATCHES_PER_CONNECTION = limitSetting(
+  'maxWatchesPerConnection',
   kinds.integer('count', 1, 65_536),
   'Maximum number of watches on one connection. A program that needs more can watch wider ranges.',
 );
 
-export const CALLER_WEIGHTS: Setting<CallerWeights> = {
-  key: 'callerWeights',
-  kind: callerWeights,
+export const PRINCIPAL_WEIGHTS: Setting<PrincipalWeights> = {
+  key: 'principalWeights',
+  kind: principalWeights,
   group: 'limits',
   about:
-    'Raise the quotas of a caller that many clients use. A caller is a client identity: cert:NAME, token:NAME or ' +
+    'Raise the quotas of a principal that many clients use. A principal is a client identity: cert:NAME, token:NAME or ' +
     'address:IP. With token:fleet=10, the clients with the access token fleet may together use as much of the ' +
-    'node’s capacity as ten other callers. For the quotas of sessions, leases and fences, the leader’s setting ' +
+    'node’s capacity as ten other principals. For the quotas of sessions, leases and fences, the leader’s setting ' +
     'applies.',
   fallback: { type: 'value', value: new Map() },
 };
@@ -283,46 +283,50 @@ export const DRILLS: Setting<boolean> = {
   fallback: { type: 'value', value: false },
 };
 
-function limit(key: keyof typeof DEFAULT_LIMITS, kind: kinds.Kind<number>, about: string): Setting<number> {
+function limitSetting(
+  key: keyof typeof DEFAULT_LIMITS,
+  kind: kinds.SettingKind<number>,
+  about: string,
+): Setting<number> {
   return { key, kind, group: 'limits', about, fallback: { type: 'value', value: DEFAULT_LIMITS[key] } };
 }
 
 export const SETTINGS: readonly SettingRow[] = [
-  row(ID),
-  row(DATA),
-  row(CLUSTER),
-  row(PEERS),
-  row(LOG_LEVEL),
-  row(DRILLS),
-  row(CLIENT),
-  row(PEER),
-  row(ADVERTISE),
-  row(INSECURE),
-  row(ALLOWED_ORIGINS),
-  row(ALLOWED_HOSTS),
-  row(TRUSTED_PROXIES),
-  row(TLS),
-  row(ACCESS_TOKENS),
-  row(ACCESS_RULES),
-  row(AUDIT_FILE),
-  row(AUDIT_WRITES),
-  row(HEARTBEAT_MS),
-  row(ELECTION_TIMEOUT_MIN_MS),
-  row(ELECTION_TIMEOUT_MAX_MS),
-  row(KEY_BYTES_MAX),
-  row(VALUE_BYTES_MAX),
-  row(REQUEST_BYTES_MAX),
-  row(PAGE_RECORDS_MAX),
-  row(PAGE_BYTES_MAX),
-  row(CONNECTIONS_MAX),
-  row(IN_FLIGHT_PER_CONNECTION_MAX),
-  row(WATCHES_PER_CONNECTION_MAX),
-  row(CALLER_WEIGHTS),
-  row(DISK_RESERVE_BYTES),
-  row(MEMORY_BUDGET_BYTES),
-  row(CLIENT_MEMORY_BYTES),
-  row(HISTORY_KEPT_MS),
-  row(HISTORY_KEPT_REVISIONS),
-  row(HISTORY_KEPT_BYTES),
-  row(SNAPSHOT_LOG_BYTES),
+  toSettingRow(ID),
+  toSettingRow(DATA),
+  toSettingRow(CLUSTER),
+  toSettingRow(PEERS),
+  toSettingRow(LOG_LEVEL),
+  toSettingRow(DRILLS),
+  toSettingRow(CLIENT),
+  toSettingRow(PEER),
+  toSettingRow(ADVERTISE),
+  toSettingRow(INSECURE),
+  toSettingRow(ALLOWED_ORIGINS),
+  toSettingRow(ALLOWED_HOSTS),
+  toSettingRow(TRUSTED_PROXIES),
+  toSettingRow(TLS),
+  toSettingRow(ACCESS_TOKENS),
+  toSettingRow(ACCESS_RULES),
+  toSettingRow(AUDIT_FILE),
+  toSettingRow(AUDIT_WRITES),
+  toSettingRow(HEARTBEAT_MS),
+  toSettingRow(MIN_ELECTION_TIMEOUT_MS),
+  toSettingRow(MAX_ELECTION_TIMEOUT_MS),
+  toSettingRow(MAX_KEY_BYTES),
+  toSettingRow(MAX_VALUE_BYTES),
+  toSettingRow(MAX_REQUEST_BYTES),
+  toSettingRow(MAX_PAGE_RECORDS),
+  toSettingRow(MAX_PAGE_BYTES),
+  toSettingRow(MAX_CONNECTIONS),
+  toSettingRow(MAX_IN_FLIGHT_PER_CONNECTION),
+  toSettingRow(MAX_WATCHES_PER_CONNECTION),
+  toSettingRow(PRINCIPAL_WEIGHTS),
+  toSettingRow(DISK_RESERVE_BYTES),
+  toSettingRow(MEMORY_BUDGET_BYTES),
+  toSettingRow(CLIENT_MEMORY_BYTES),
+  toSettingRow(HISTORY_KEPT_MS),
+  toSettingRow(HISTORY_KEPT_REVISIONS),
+  toSettingRow(HISTORY_KEPT_BYTES),
+  toSettingRow(SNAPSHOT_LOG_BYTES),
 ];

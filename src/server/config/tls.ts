@@ -30,7 +30,7 @@ export const ACCESS_RULES: Setting<string> = {
   kind: kinds.file,
   group: 'security',
   about:
-    'File with the access rules, which say what each caller may do; the same on every node. quorate access check FILE ' +
+    'File with the access rules, which say what each principal may do; the same on every node. quorate access check FILE ' +
     'checks it. Reloaded when it changes.',
-  fallback: { type: 'derived', from: 'none: every caller may do everything' },
+  fallback: { type: 'derived', from: 'none: every principal may do everything' },
 };

@@ -9,29 +9,29 @@ import type { PeerStatus } from '../../raft/status.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { ErrorDetails } from '../../wire/errors.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { nameOf } from '../../wire/names/member-id.ts';
 import type { NodeStatus } from '../status/node-status.ts';
-import { drillRefusal } from './preconditions.ts';
 import { DRILLS_PREFIX } from '../../wire/keys/node-records.ts';
 import { ALL_DRILLS, recordDrill } from './records.ts';
-import type { DrillFacts } from './records.ts';
-import { dateOf, datedKey, NewestDate } from '../contract/dated-records.ts';
-import type { FaultName, Faults } from '../contract/faults.ts';
+import type { DrillDetails } from './records.ts';
+import { dateOf, datedKey, NewestRecordDate } from '../events/dated-records.ts';
+import type { FaultName, FaultInjector } from '../host/faults.ts';
 
 /**
  * The minimum time between the starts of two drills (failover tests), even if the leader has changed in between. It is
  * longer than the injected fault plus an election.
  */
-export const BETWEEN_DRILLS_MS = 10_000;
+export const MIN_DRILL_INTERVAL_MS = 10_000;
 const TIMEOUT_MS = 2_000;
 
-export interface DrillOrder {
+export interface DrillRequest {
   readonly fault: FaultName;
   readonly forMs: Millis;
 }
 
-export interface DrilledNode {
+export interface DrillTarget {
   /** Injects faults into this node. Undefined if drills are not allowed. */
-  readonly faults: Faults | undefined;
+  readonly faults: FaultInjector | undefined;
   status(): NodeStatus;
   core(): {
     readonly raft: { status(): { readonly peers: readonly PeerStatus[] } };
@@ -40,24 +40,24 @@ export interface DrilledNode {
   readonly client: KvClient;
 }
 
-export interface BegunDrill extends DrillFacts {
+export interface StartedDrill extends DrillDetails {
   /** The key under which the drill is recorded in the store. */
   readonly key: string;
 }
 
 export class Drills {
-  readonly #node: DrilledNode;
-  readonly #newest: NewestDate;
+  readonly #node: DrillTarget;
+  readonly #newest: NewestRecordDate;
   /**
    * When the injected fault ends, on this node's monotonic clock. Further drills (failover tests) are refused until
    * then. Without this, a node that a drill has isolated could accept another drill, because it may still act as
    * leader.
    */
-  #struckUntil: Millis = 0;
+  #faultEndsAt: Millis = 0;
 
-  constructor(node: DrilledNode) {
+  constructor(node: DrillTarget) {
     this.#node = node;
-    this.#newest = new NewestDate(DRILLS_PREFIX, () => node.core()?.machine);
+    this.#newest = new NewestRecordDate(DRILLS_PREFIX, () => node.core()?.machine);
   }
 
   /** When the last drill began, in milliseconds since 1970; 0 if there was no drill. */
@@ -65,91 +65,139 @@ export class Drills {
     return this.#newest.date;
   }
 
-  /** Rejects with DRILL_REFUSED if a drill is not possible now. */
-  async check(order: DrillOrder): Promise<DrillFacts> {
-    const faults = this.#allowed();
-    await this.#recorded(faults);
-    return this.#facts(order);
+  /** Rejects with DRILL_REJECTED if a drill is not possible now. */
+  async check(request: DrillRequest): Promise<DrillDetails> {
+    const faults = this.#requireAllowed();
+    await this.#readRecords(faults);
+    return this.#facts(request);
   }
 
   /**
    * Checks that a drill is allowed and stores its record. The calling code must then answer the operator's request, and
-   * call `strike` to inject the fault.
+   * call `injectFault` to inject the fault.
    */
-  async begin(order: DrillOrder): Promise<BegunDrill> {
-    const faults = this.#allowed();
-    const { records, revision } = await this.#recorded(faults);
-    const facts = this.#facts(order);
-    const key = datedKey(DRILLS_PREFIX, faults.date());
-    if (!(await this.#written(recordDrill(key, facts, records, revision)))) {
-      throw refused('another drill has just begun');
+  async begin(request: DrillRequest): Promise<StartedDrill> {
+    const faults = this.#requireAllowed();
+    const { records, revision } = await this.#readRecords(faults);
+    const facts = this.#facts(request);
+    const key = datedKey(DRILLS_PREFIX, faults.wallNow());
+    if (!(await this.#commit(recordDrill(key, facts, records, revision)))) {
+      throw drillRejectedError('another drill has just begun');
     }
     // Check again that this node is the leader. The successful write of the drill's record does not prove that, because
     // the write may have been forwarded to a new leader.
-    this.#allowed();
+    this.#requireAllowed();
     return { ...facts, key };
   }
 
-  strike({ fault, forMs }: DrillOrder): void {
+  injectFault({ fault, forMs }: DrillRequest): void {
     const { faults } = this.#node;
     if (faults === undefined) return;
-    this.#struckUntil = faults.now() + forMs;
-    faults.strike(fault, forMs);
+    this.#faultEndsAt = faults.now() + forMs;
+    faults.inject(fault, forMs);
   }
 
-  #allowed(): Faults {
+  #requireAllowed(): FaultInjector {
     const { faults } = this.#node;
     const status = this.#node.status();
     if (faults === undefined) {
-      throw refused(`drills are not allowed on ${status.id}`, {
+      throw drillRejectedError(`drills are not allowed on ${status.id}`, {
         hint: 'start the nodes with --drills if the cluster may be without a leader for some seconds',
       });
     }
-    if (faults.now() < this.#struckUntil) throw refused(`a drill is in progress on ${status.id}`);
+    if (faults.now() < this.#faultEndsAt) throw drillRejectedError(`a drill is in progress on ${status.id}`);
     const followers = this.#node.core()?.raft.status().peers ?? [];
-    const why = drillRefusal(status, followers, faults.now(), faults.silentMsMax);
-    if (why !== null) throw refused(why, { hint: 'quorate status shows the state of the nodes' });
+    const why = checkDrillPreconditions(status, followers, faults.now(), faults.maxSilentMs);
+    if (why !== null) throw drillRejectedError(why, { hint: 'quorate status shows the state of the nodes' });
     return faults;
   }
 
   /** Reads the stored records of all drills. Rejects if the last drill is too recent to allow another. */
-  async #recorded(faults: Faults): Promise<{
+  async #readRecords(faults: FaultInjector): Promise<{
     readonly records: readonly KvRecord[];
     readonly revision: number;
   }> {
-    const answer = await this.#node.client.read({
+    const response = await this.#node.client.read({
       timeoutMs: TIMEOUT_MS,
       level: 'linearizable',
       minRevision: 0,
       query: ALL_DRILLS,
     });
-    if (answer.result.type !== 'scan')
-      throw new QuorateError('INTERNAL', `a scan was answered with ${answer.result.type}`);
-    const { records } = answer.result;
-    const date = faults.date();
+    if (response.result.type !== 'scan')
+      throw new QuorateError('INTERNAL', `a scan was answered with ${response.result.type}`);
+    const { records } = response.result;
+    const date = faults.wallNow();
     // Ignore records with a future date: either they were written with a wrong clock, or this node's clock is wrong.
     const last = records.findLast((record) => dateOf(DRILLS_PREFIX, record) <= date);
     const agoMs = last === undefined ? Infinity : date - dateOf(DRILLS_PREFIX, last);
-    if (agoMs < BETWEEN_DRILLS_MS) {
-      const retryAfterMs = BETWEEN_DRILLS_MS - agoMs;
+    if (agoMs < MIN_DRILL_INTERVAL_MS) {
+      const retryAfterMs = MIN_DRILL_INTERVAL_MS - agoMs;
       const message = `the last drill began ${Math.ceil(agoMs / 1_000)} s ago, and there is a pause between drills`;
-      throw refused(message, { retryAfterMs, hint: `try again in ${Math.ceil(retryAfterMs / 1_000)} s` });
+      throw drillRejectedError(message, {
+        retryAfterMs,
+        hint: `try again in ${Math.ceil(retryAfterMs / 1_000)} s`,
+      });
     }
-    return { records, revision: answer.revision };
+    return { records, revision: response.revision };
   }
 
   /** Executes the transaction through the log. Returns true if its conditions held. */
-  async #written(txn: TxnOperation): Promise<boolean> {
-    const { reply } = await this.#node.client.write({ operation: txn, timeoutMs: TIMEOUT_MS });
-    return reply.type === 'txn' && reply.succeeded;
+  async #commit(txn: TxnOperation): Promise<boolean> {
+    const { response } = await this.#node.client.write({ operation: txn, timeoutMs: TIMEOUT_MS });
+    return response.type === 'txn' && response.succeeded;
   }
 
-  #facts({ fault, forMs }: DrillOrder): DrillFacts {
+  #facts({ fault, forMs }: DrillRequest): DrillDetails {
     const { id, term } = this.#node.status();
     return { fault, node: id, term, forMs };
   }
 }
 
-function refused(why: string, details: ErrorDetails = {}): QuorateError {
-  return new QuorateError('DRILL_REFUSED', `no drill now: ${why}`, { details });
+function drillRejectedError(why: string, details: ErrorDetails = {}): QuorateError {
+  return new QuorateError('DRILL_REJECTED', `no drill now: ${why}`, { details });
+}
+
+// The conditions for making a leader fail on purpose.
+
+/**
+ * A drill (a failover test) is refused if a follower lags by more log entries than this. A healthy follower lags less,
+ * even in a busy cluster.
+ */
+const MAX_ENTRIES_BEHIND = 1_000;
+const MIN_VOTERS = 3;
+
+export type DrillTargetStatus = Pick<
+  NodeStatus,
+  'id' | 'role' | 'leader' | 'commitIndex' | 'shortOfSpace' | 'duplicateIds'
+> & { readonly members: readonly Pick<NodeStatus['members'][number], 'id' | 'role' | 'linked'>[] };
+
+/** Returns the reason why a drill (a failover test) must not run now, or null if it may run. */
+export function checkDrillPreconditions(
+  status: DrillTargetStatus,
+  followers: readonly Pick<PeerStatus, 'id' | 'state' | 'match' | 'contactAt'>[],
+  now: Millis,
+  maxSilentMs: Millis,
+): string | null {
+  const { id, role, leader, members, commitIndex, shortOfSpace, duplicateIds } = status;
+  if (role !== 'leader')
+    return `${id} is not the leader; ${leader === null ? 'there is none' : `${leader} is`}`;
+  const voters = members.filter((each) => each.role === 'voter').length;
+  if (voters < MIN_VOTERS) return `a cluster of ${voters} does not survive the loss of one`;
+  const responsive = new Set(
+    followers.filter(({ contactAt }) => now - contactAt <= maxSilentMs).map((each) => nameOf(each.id)),
+  );
+  const silent = members.filter((each) => each.id !== id && !(each.linked && responsive.has(each.id)));
+  if (silent.length > 0)
+    return `not all nodes are up: ${id} is not connected to ${silent.map(idOf).join(', ')}`;
+  const behind = followers.filter(
+    ({ state, match }) => state !== 'replicate' || match < commitIndex - MAX_ENTRIES_BEHIND,
+  );
+  if (behind.length > 0)
+    return `not all nodes are caught up: ${behind.map((each) => nameOf(each.id)).join(', ')}`;
+  if (shortOfSpace.length > 0) return `short of disk space: ${shortOfSpace.join(', ')}`;
+  return duplicateIds.length > 0 ? `two processes run as ${duplicateIds.join(', ')}` : null;
+}
+
+function idOf({ id }: { readonly id: string }): string {
+  return id;
 }

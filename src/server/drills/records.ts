@@ -9,16 +9,16 @@
 import type { KvRecord, TxnOperation, TxnStep } from '../../kv/contract/operation.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import { DRILLS_PREFIX } from '../../wire/keys/node-records.ts';
-import { allDated } from '../contract/dated-records.ts';
-import type { FaultName } from '../contract/faults.ts';
+import { scanDatedRecords } from '../events/dated-records.ts';
+import type { FaultName } from '../host/faults.ts';
 
 /** The number of drill records that are kept in the store. Older records are deleted. */
-export const DRILLS_KEPT = 100;
+export const MAX_DRILL_RECORDS = 100;
 
-export const ALL_DRILLS = allDated(DRILLS_PREFIX);
+export const ALL_DRILLS = scanDatedRecords(DRILLS_PREFIX);
 
 /** The part of a drill's record that the node writes. The client adds its measurements later. */
-export interface DrillFacts {
+export interface DrillDetails {
   readonly fault: FaultName;
   /** The name of the node into which the fault is injected. */
   readonly node: string;
@@ -32,7 +32,7 @@ export interface DrillFacts {
  */
 export function recordDrill(
   key: string,
-  facts: DrillFacts,
+  facts: DrillDetails,
   kept: readonly Pick<KvRecord, 'key'>[],
   revision: number,
 ): TxnOperation {
@@ -43,7 +43,7 @@ export function recordDrill(
     conditions: [],
     returnPrevious: false,
   };
-  const surplus = kept.slice(0, Math.max(0, kept.length + 1 - DRILLS_KEPT));
+  const surplus = kept.slice(0, Math.max(0, kept.length + 1 - MAX_DRILL_RECORDS));
   const deletes = surplus.map(
     ({ key: start }): TxnStep => ({
       type: 'delete',

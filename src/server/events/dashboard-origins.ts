@@ -16,11 +16,11 @@ export class DashboardOrigins {
   }
 
   /** Allows the dashboard of a member. `client` is the client address that the member reports, as `host:port`. */
-  learn(member: string, client: string): void {
+  addMember(member: string, client: string): void {
     this.#origins.set(member, originsOf(`${this.#scheme}://${client}`));
   }
 
-  admits(origin: string): boolean {
+  isAllowed(origin: string): boolean {
     return [...this.#origins.values()].some((origins) => origins.includes(origin));
   }
 }

@@ -1,12 +1,12 @@
 /** Keeps the recent lines of the node's logger, so that a dashboard that is opened later can show them. */
 import type { Millis } from '../../raft/contract/types.ts';
-import type { Logger } from '../contract/logger.ts';
+import type { Logger } from '../host/logger.ts';
 
 /**
  * The number of log lines that are kept for the dashboard; together they need at most 50 KB. They usually cover an hour
  * or more: a failover logs about ten lines, and a persistent problem logs two warnings a minute.
  */
-const EVENTS_MAX = 256;
+const MAX_EVENTS = 256;
 
 export interface NodeEvent {
   /** The time of the event, in milliseconds since the node was started. */
@@ -28,27 +28,27 @@ export class NodeEvents {
   }
 
   /** Returns a logger that also stores the events. `uptimeMs` is the time since the node was started. */
-  overhear(log: Logger, uptimeMs: () => Millis): Logger {
-    const heard =
+  wrapLogger(log: Logger, uptimeMs: () => Millis): Logger {
+    const recordAt =
       (level: NodeEvent['level']) =>
       (data: object, message: string): void => {
-        this.#keep({ atMs: uptimeMs(), level, message, about: plain(data) });
+        this.#add({ atMs: uptimeMs(), level, message, about: scalarFields(data) });
         log[level](data, message);
       };
     return {
-      error: heard('error'),
-      warn: heard('warn'),
-      info: heard('info'),
+      error: recordAt('error'),
+      warn: recordAt('warn'),
+      info: recordAt('info'),
       debug: (data, message) => log.debug(data, message),
       trace: (data, message) => log.trace?.(data, message),
       isLevelEnabled: (level) => log.isLevelEnabled?.(level) ?? false,
     };
   }
 
-  #keep(event: NodeEvent): void {
+  #add(event: NodeEvent): void {
     const { code } = event.about;
     if (typeof code === 'string') this.#problems.set(code, (this.#problems.get(code) ?? 0) + 1);
-    if (this.#events.length === EVENTS_MAX) this.#events.shift();
+    if (this.#events.length === MAX_EVENTS) this.#events.shift();
     this.#events.push(event);
   }
 
@@ -61,12 +61,12 @@ export class NodeEvents {
 /**
  * Returns the string and number fields of a log line. Error objects are left out, because they may contain anything.
  */
-function plain(data: object): NodeEvent['about'] {
+function scalarFields(data: object): NodeEvent['about'] {
   const about: Record<string, string | number> = {};
-  for (const [name, value] of Object.entries(data)) if (isPlain(value)) about[name] = value;
+  for (const [name, value] of Object.entries(data)) if (isScalar(value)) about[name] = value;
   return about;
 }
 
-function isPlain(value: unknown): value is string | number {
+function isScalar(value: unknown): value is string | number {
   return typeof value === 'string' || typeof value === 'number';
 }

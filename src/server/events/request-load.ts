@@ -1,7 +1,7 @@
 /** Counts the requests of a node and their durations for each second of the last minutes. */
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Histogram } from '../metrics/histogram.ts';
-import type { Meters } from '../metrics/meters.ts';
+import type { NodeMetrics } from '../metrics/node-metrics.ts';
 
 /** The sampling interval. Sampling needs no timer, because the node's event loop runs at least once per heartbeat. */
 const SAMPLE_MS = 1_000;
@@ -9,7 +9,7 @@ const SAMPLE_MS = 1_000;
  * The number of samples that are kept: the five minutes that the dashboard shows, plus a margin. Seconds without
  * requests are not stored.
  */
-const SAMPLES_MAX = 310;
+const MAX_SAMPLES = 310;
 
 export interface LoadSample {
   /** The end of the sampled interval, in milliseconds since the node was started. */
@@ -25,7 +25,7 @@ export interface LoadSample {
 
 export class RequestLoad {
   readonly #samples: LoadSample[] = [];
-  #meters: Meters | null = null;
+  #meters: NodeMetrics | null = null;
   #sampledAt: Millis = 0;
   #reads: readonly number[] = [];
   #writes: readonly number[] = [];
@@ -34,13 +34,13 @@ export class RequestLoad {
    * Takes a sample if a second has passed since the last one. Called after every event-loop turn, so it must return
    * quickly when no sample is due.
    */
-  turn(meters: Meters, uptimeMs: Millis): void {
+  turn(meters: NodeMetrics, uptimeMs: Millis): void {
     const forMs = uptimeMs - this.#sampledAt;
     if (forMs < SAMPLE_MS) return;
     // A restarted consensus core has new meters that count from 0, so reset the previous totals.
     if (this.#meters !== meters) this.#reads = this.#writes = [];
-    const reads = totals(meters.reads);
-    const writes = totals(meters.writes);
+    const reads = cumulativeCounts(meters.reads);
+    const writes = cumulativeCounts(meters.writes);
     const sample = {
       atMs: uptimeMs,
       forMs,
@@ -51,11 +51,11 @@ export class RequestLoad {
     this.#sampledAt = uptimeMs;
     this.#reads = reads;
     this.#writes = writes;
-    if (sample.reads.length + sample.writes.length > 0) this.#keep(sample);
+    if (sample.reads.length + sample.writes.length > 0) this.#add(sample);
   }
 
-  #keep(sample: LoadSample): void {
-    if (this.#samples.length === SAMPLES_MAX) this.#samples.shift();
+  #add(sample: LoadSample): void {
+    if (this.#samples.length === MAX_SAMPLES) this.#samples.shift();
     this.#samples.push(sample);
   }
 
@@ -65,7 +65,7 @@ export class RequestLoad {
   }
 }
 
-function totals({ cumulative, count }: Histogram): readonly number[] {
+function cumulativeCounts({ cumulative, count }: Histogram): readonly number[] {
   return [...cumulative, count];
 }
 
@@ -74,7 +74,7 @@ function totals({ cumulative, count }: Histogram): readonly number[] {
  * the end are omitted.
  */
 function between(before: readonly number[], after: readonly number[]): readonly number[] {
-  const added = after.map((total, place) => total - (before[place] ?? 0));
-  const each = added.map((upTo, place) => upTo - (added[place - 1] ?? 0));
+  const added = after.map((total, index) => total - (before[index] ?? 0));
+  const each = added.map((upTo, index) => upTo - (added[index - 1] ?? 0));
   return each.slice(0, each.findLastIndex((count) => count > 0) + 1);
 }

@@ -2,16 +2,16 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { HttpNode } from './http-node.ts';
 
 /** Targets in audit records are truncated to this many characters, because the client chooses the text. */
-const TARGET_LENGTH_MAX = 100;
+const MAX_TARGET_LENGTH = 100;
 
 /** Performs an administrative action, and adds it to the audit trail with its outcome. */
-export async function audited(
+export async function runAudited(
   node: Pick<HttpNode, 'audit'>,
   operation: string,
-  wanted: string,
+  fullTarget: string,
   act: () => void | Promise<void>,
 ): Promise<void> {
-  const target = wanted.slice(0, TARGET_LENGTH_MAX);
+  const target = fullTarget.slice(0, MAX_TARGET_LENGTH);
   try {
     await act();
     node.audit({ operation, target, outcome: 'applied' });

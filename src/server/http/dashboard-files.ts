@@ -1,8 +1,8 @@
 /** Serves the dashboard (src/dashboard) from files of this package. */
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { CODE_FOLDER } from '../contract/package-files.ts';
-import { sendBytes, sendText } from './answers.ts';
+import { CODE_FOLDER } from '../host/package-files.ts';
+import { sendBytes, sendText } from './responses.ts';
 
 const FOLDER = new URL('dashboard/', CODE_FOLDER);
 
@@ -20,9 +20,9 @@ export const DASHBOARD_PATHS = Object.keys(FILES);
  * The content of each file by its path; null if the file is not built. The files are read when this module loads,
  * because the package may be replaced or removed while the node runs.
  */
-const CONTENTS = new Map(Object.entries(FILES).map(([path, { name }]) => [path, contentOf(name)]));
+const CONTENTS = new Map(Object.entries(FILES).map(([path, { name }]) => [path, readDashboardFile(name)]));
 
-function contentOf(name: string): Buffer | null {
+function readDashboardFile(name: string): Buffer | null {
   try {
     return readFileSync(new URL(name, FOLDER));
   } catch {
@@ -34,7 +34,7 @@ function contentOf(name: string): Buffer | null {
  * The Content-Security-Policy of the dashboard. Scripts and styles must come from this node, and strings cannot be
  * injected as code. The page may connect to any address, because members can be anywhere and can change.
  */
-const POLICY = [
+const CONTENT_SECURITY_POLICY = [
   "default-src 'none'",
   "script-src 'self'",
   "style-src 'self'",
@@ -50,7 +50,7 @@ const POLICY = [
  * Returns true if the request is for a file of the dashboard. For `/` this requires `Accept: text/html`, which browsers
  * send; curl gets the list of paths instead.
  */
-export function asksForDashboard({ headers }: IncomingMessage, path: string): boolean {
+export function isDashboardRequest({ headers }: IncomingMessage, path: string): boolean {
   return path === '/' ? headers.accept?.includes('text/html') === true : FILES[path] !== undefined;
 }
 
@@ -58,7 +58,7 @@ export function serveDashboard(response: ServerResponse, path: string): void {
   const file = FILES[path];
   const bytes = CONTENTS.get(path);
   if (!file || !bytes) return sendText(response, 404, `${path} is not built here: npm run build\n`);
-  response.setHeader('content-security-policy', POLICY);
+  response.setHeader('content-security-policy', CONTENT_SECURITY_POLICY);
   response.setHeader('referrer-policy', 'no-referrer');
   sendBytes(response, 200, bytes, file.type);
 }

@@ -1,42 +1,42 @@
 /** `/v1/kv/…`: one operation for each request. Values are raw bytes, and everything else is JSON. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { KvClient, ReadResponse } from '../../api/local-client.ts';
+import type { KvClient, LocalReadResponse } from '../../api/local-client.ts';
 import type {
   Bytes,
   GetQuery,
   GetResult,
   KeyRange,
   Operation,
-  Reply,
+  OperationResponse,
   ScanQuery,
   ScanResult,
 } from '../../kv/contract/operation.ts';
 import { isQueryResult } from '../../kv/contract/query-kinds.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { prefixRange } from '../../wire/keys/ranges.ts';
-import { sendBody, sendError, sendNotAllowed } from './answers.ts';
-import type { Body } from './bodies.ts';
+import { sendBody, sendError, sendNotAllowed } from './responses.ts';
+import type { ResponseBody } from './bodies.ts';
 import {
-  checkNames,
+  checkParamNames,
   conditionsOf,
   filterOf,
-  flag,
-  integer,
-  invalid,
+  booleanParam,
+  bigintParam,
+  invalidArgumentError,
   leaseOf,
   levelOf,
   timeoutOf,
-  whole,
+  integerParam,
 } from './params.ts';
 import { bytesJson, recordsBody, valueBody } from './records.ts';
-import { type HttpTarget, unescaped } from './target.ts';
-import { readBody } from './request-body.ts';
+import { type HttpTarget, percentDecode } from './target.ts';
+import { readBody } from './bodies.ts';
 import type { HttpNode } from './http-node.ts';
 
 const PATH_PREFIX = '/v1/kv/';
 const JSON_TYPE = 'application/json';
 /** The special revision number with which a query reads the current state instead of a past revision. */
-const PRESENT = 0;
+const CURRENT_REVISION = 0;
 
 /** A request for a key or a scan, apart from how it has arrived. */
 interface KeyRequest {
@@ -49,7 +49,7 @@ interface KeyRequest {
 export interface KeyResponse {
   readonly headers: Readonly<Record<string, string | number>>;
   /** The body of a response with the status 200, or the error that is sent in its place. */
-  readonly content: { readonly type: string; readonly body: Body } | QuorateError;
+  readonly content: { readonly type: string; readonly body: ResponseBody } | QuorateError;
 }
 
 const METHODS = ['GET', 'HEAD', 'PUT', 'POST', 'DELETE'];
@@ -61,10 +61,10 @@ export async function serveKey(
   node: HttpNode,
 ): Promise<void> {
   const { method = '' } = request;
-  if (method !== 'GET' && method !== 'HEAD') refuseHeaders(request);
+  if (method !== 'GET' && method !== 'HEAD') rejectUnsupportedHeaders(request);
   if (!METHODS.includes(method)) return sendNotAllowed(response, METHODS.join(', '));
-  const body = async (): Promise<Bytes> => await readBody(request, node, node.limits.requestBytesMax);
-  send(response, await answerKey({ method, url, body }, node.client(response)), node);
+  const body = async (): Promise<Bytes> => await readBody(request, node, node.limits.maxRequestBytes);
+  send(response, await handleKeyRequest({ method, url, body }, node.client(response)), node);
 }
 
 function send(response: ServerResponse, { headers, content }: KeyResponse, node: HttpNode): void {
@@ -74,24 +74,27 @@ function send(response: ServerResponse, { headers, content }: KeyResponse, node:
 }
 
 /** Passes a request to the node, and translates the response. It needs no socket, so the simulator can run it. */
-export async function answerKey({ method, url, body }: KeyRequest, client: KvClient): Promise<KeyResponse> {
-  const key = unescaped(url.path.slice(PATH_PREFIX.length));
+export async function handleKeyRequest(
+  { method, url, body }: KeyRequest,
+  client: KvClient,
+): Promise<KeyResponse> {
+  const key = percentDecode(url.path.slice(PATH_PREFIX.length));
   switch (method) {
     case 'PUT': {
-      checkNames('put', url);
+      checkParamNames('put', url);
       const lease = leaseOf(url);
       const conditions = conditionsOf(url);
       const value = await body();
       return write(url, client, { type: 'put', key, value, conditions, returnPrevious: false, ...lease });
     }
     case 'POST': {
-      checkNames('increment', url);
-      const by = integer(url, 'increment');
-      if (by === null) throw invalid('POST needs ?increment=N; a value is written with PUT');
+      checkParamNames('increment', url);
+      const by = bigintParam(url, 'increment');
+      if (by === null) throw invalidArgumentError('POST needs ?increment=N; a value is written with PUT');
       return write(url, client, { type: 'increment', key, by });
     }
     case 'DELETE': {
-      checkNames('delete', url);
+      checkParamNames('delete', url);
       const target = { start: key, end: null };
       const conditions = conditionsOf(url);
       return write(url, client, { type: 'delete', target, conditions, returnPrevious: false });
@@ -105,19 +108,21 @@ export async function answerKey({ method, url, body }: KeyRequest, client: KvCli
  * Refuses requests with `If-Match`, `If-None-Match` or `Content-Range`, which are not supported. Ignoring these headers
  * would make a conditional write unconditional, or overwrite a value with a fragment (`curl -C`).
  */
-function refuseHeaders({ headers }: IncomingMessage): void {
+function rejectUnsupportedHeaders({ headers }: IncomingMessage): void {
   if (headers['if-match'] !== undefined || headers['if-none-match'] !== undefined) {
-    throw invalid('put conditions into the query, as ?ifAbsent or ?ifRevision=N, not into a header');
+    throw invalidArgumentError(
+      'put conditions into the query, as ?ifAbsent or ?ifRevision=N, not into a header',
+    );
   }
   if (headers['content-range'] !== undefined)
-    throw invalid('PUT writes the whole value; ranges are not supported');
+    throw invalidArgumentError('PUT writes the whole value; ranges are not supported');
 }
 
 async function get(url: HttpTarget, client: KvClient, key: Bytes): Promise<KeyResponse> {
-  checkNames('get', url);
-  const { answer, result } = await read(url, client, { type: 'get', keys: [key] });
+  checkParamNames('get', url);
+  const { response, result } = await read(url, client, { type: 'get', keys: [key] });
   const record = result.type === 'get' ? (result.records[0] ?? null) : null;
-  const headers = headersOf(answer);
+  const headers = headersOf(response);
   if (record === null) return { headers, content: new QuorateError('NOT_FOUND', 'the key does not exist') };
   headers['quorate-mod-revision'] = record.modRevision;
   headers['quorate-create-revision'] = record.createRevision;
@@ -127,22 +132,22 @@ async function get(url: HttpTarget, client: KvClient, key: Bytes): Promise<KeyRe
 }
 
 async function scan(url: HttpTarget, client: KvClient): Promise<KeyResponse> {
-  checkNames('scan', url);
-  const reverse = flag(url, 'reverse');
-  const countOnly = flag(url, 'countOnly');
-  const { answer, revision, result, resume } = await read(url, client, {
+  checkParamNames('scan', url);
+  const reverse = booleanParam(url, 'reverse');
+  const countOnly = booleanParam(url, 'countOnly');
+  const { response, revision, result, resume } = await read(url, client, {
     type: 'scan',
     range: rangeOf(url, reverse),
-    limit: whole(url, 'limit', 1) ?? 0,
+    limit: integerParam(url, 'limit', 1) ?? 0,
     reverse,
-    keysOnly: flag(url, 'keysOnly'),
+    keysOnly: booleanParam(url, 'keysOnly'),
     countOnly,
   });
   if (result.type !== 'scan') throw new QuorateError('INTERNAL', 'a scan was answered as a get');
   const { records, count, more } = result;
   const last = resume ?? (more ? (records.at(-1)?.key ?? null) : null);
   const head = { revision, count, more, ...(last === null ? {} : { resume: bytesJson(last) }) };
-  return { headers: headersOf(answer), content: { type: JSON_TYPE, body: recordsBody(head, records) } };
+  return { headers: headersOf(response), content: { type: JSON_TYPE, body: recordsBody(head, records) } };
 }
 
 /**
@@ -167,13 +172,13 @@ function isBefore(key: Bytes, end: Bytes | null): boolean {
   return end === null || end.length === 0 || Buffer.compare(key, end) < 0;
 }
 
-function headersOf({ revision, term, level, ageMs }: ReadResponse): Record<string, string | number> {
+function headersOf({ revision, term, level, ageMs }: LocalReadResponse): Record<string, string | number> {
   const headers = { 'quorate-revision': revision, 'quorate-term': term, 'quorate-level': level };
   return ageMs >= 0 ? { ...headers, 'quorate-age-ms': ageMs } : headers;
 }
 
 interface ReadOutcome {
-  readonly answer: ReadResponse;
+  readonly response: LocalReadResponse;
   /** The revision that was read: `atRevision` if the request has that parameter, otherwise the current revision. */
   readonly revision: number;
   readonly result: GetResult | ScanResult;
@@ -185,43 +190,47 @@ interface ReadOutcome {
 
 async function read(url: HttpTarget, client: KvClient, query: GetQuery | ScanQuery): Promise<ReadOutcome> {
   const level = levelOf(url);
-  const revision = whole(url, 'atRevision', 1);
+  const revision = integerParam(url, 'atRevision', 1);
   const filter = filterOf(url);
   const isPlain = revision === null && filter === undefined;
-  const answer = await client.read({
+  const response = await client.read({
     timeoutMs: timeoutOf(url),
     level,
-    minRevision: whole(url, 'minRevision', 0) ?? 0,
-    query: isPlain ? query : { type: 'past', revision: revision ?? PRESENT, read: query, filter },
+    minRevision: integerParam(url, 'minRevision', 0) ?? 0,
+    query: isPlain
+      ? query
+      : { type: 'historical', revision: revision ?? CURRENT_REVISION, read: query, filter },
   });
-  const { result } = answer;
-  const of = revision ?? answer.revision;
-  if (result.type === 'past') return { answer, revision: of, result: result.result, resume: result.resume };
+  const { result } = response;
+  const of = revision ?? response.revision;
+  if (result.type === 'historical')
+    return { response, revision: of, result: result.result, resume: result.resume };
   if (result.type === 'txn' || !isQueryResult(result)) {
     throw new QuorateError('INTERNAL', 'a read was answered as something else');
   }
-  return { answer, revision: of, result, resume: null };
+  return { response, revision: of, result, resume: null };
 }
 
 async function write(url: HttpTarget, client: KvClient, operation: Operation): Promise<KeyResponse> {
-  const { reply } = await client.write({ operation, timeoutMs: timeoutOf(url) });
-  const body = valueBody(Buffer.from(`${JSON.stringify(replyJson(reply))}\n`));
+  const { response } = await client.write({ operation, timeoutMs: timeoutOf(url) });
+  const body = valueBody(Buffer.from(`${JSON.stringify(responseJson(response))}\n`));
   return { headers: {}, content: { type: JSON_TYPE, body } };
 }
 
 /** Serves `/v1/compact`. The path is not under `/v1/kv`, because compaction applies to the whole store. */
 export async function serveCompact(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
-  checkNames('compact', url);
-  const revision = whole(url, 'revision', 1);
-  if (revision === null) throw invalid('POST needs ?revision=N');
+  checkParamNames('compact', url);
+  const revision = integerParam(url, 'revision', 1);
+  if (revision === null) throw invalidArgumentError('POST needs ?revision=N');
   send(response, await write(url, node.client(response), { type: 'compact', revision }), node);
 }
 
-function replyJson(reply: Exclude<Reply, { type: 'failure' }>): Record<string, unknown> {
-  if (reply.type === 'put') return { revision: reply.revision };
-  if (reply.type === 'delete') return { deleted: reply.deleted, revision: reply.revision };
+function responseJson(response: Exclude<OperationResponse, { type: 'failure' }>): Record<string, unknown> {
+  if (response.type === 'put') return { revision: response.revision };
+  if (response.type === 'delete') return { deleted: response.deleted, revision: response.revision };
   // The counter is sent as a string, because many JSON parsers lose precision with 64-bit numbers.
-  if (reply.type === 'increment') return { value: reply.value.toString(), revision: reply.revision };
-  if (reply.type === 'compact') return { floor: reply.floor, revision: reply.revision };
-  throw new QuorateError('INTERNAL', `no path asks for ${reply.type}`);
+  if (response.type === 'increment') return { value: response.value.toString(), revision: response.revision };
+  if (response.type === 'compact')
+    return { compactRevision: response.compactRevision, revision: response.revision };
+  throw new QuorateError('INTERNAL', `no path asks for ${response.type}`);
 }

@@ -3,10 +3,10 @@
  * otherwise make a write unconditional.
  */
 import type { Condition, RevisionFilter } from '../../kv/contract/operation.ts';
-import type { WantedLevel } from '../../wire/messages/client-protocol.ts';
+import type { RequestedReadLevel } from '../../wire/messages/client-protocol.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { wantedLevel } from '../../wire/messages/read-level.ts';
+import { parseReadLevel } from '../../wire/messages/read-level.ts';
 import { REVISION_BOUNDS, type RevisionBound } from '../../wire/operations/revision-bounds.ts';
 import type { HttpTarget } from './target.ts';
 
@@ -29,76 +29,79 @@ const NAMES = {
   events: ['sinceMs'],
 } as const;
 
-const TIMEOUT_MS_MAX = 60_000;
+const MAX_TIMEOUT_MS = 60_000;
 
-export function checkNames(kind: keyof typeof NAMES, { searchParams }: HttpTarget): void {
+export function checkParamNames(kind: keyof typeof NAMES, { searchParams }: HttpTarget): void {
   const known: readonly string[] = NAMES[kind];
   for (const name of searchParams.keys()) {
-    if (!known.includes(name)) throw invalid(`unknown parameter "${name}"; allowed: ${known.join(', ')}`);
-    if (searchParams.getAll(name).length > 1) throw invalid(`the parameter "${name}" is given twice`);
+    if (!known.includes(name))
+      throw invalidArgumentError(`unknown parameter "${name}"; allowed: ${known.join(', ')}`);
+    if (searchParams.getAll(name).length > 1)
+      throw invalidArgumentError(`the parameter "${name}" is given twice`);
   }
 }
 
-export function integer({ searchParams }: HttpTarget, name: string): bigint | null {
+export function bigintParam({ searchParams }: HttpTarget, name: string): bigint | null {
   const text = searchParams.get(name);
   if (text === null) return null;
   if (/^-?\d{1,19}$/.test(text)) return BigInt(text);
-  throw invalid(`${name}=${text} is not an integer`);
+  throw invalidArgumentError(`${name}=${text} is not an integer`);
 }
 
 /** Parses a query parameter as an integer of at least `min`. Returns null if the parameter is missing. */
-export function whole(url: HttpTarget, name: string, min: number): number | null {
-  const number = integer(url, name);
+export function integerParam(url: HttpTarget, name: string, min: number): number | null {
+  const number = bigintParam(url, name);
   if (number === null) return null;
   if (number >= BigInt(min) && number <= BigInt(Number.MAX_SAFE_INTEGER)) return Number(number);
-  throw invalid(`${name}=${number}: must be a whole number of at least ${min}`);
+  throw invalidArgumentError(`${name}=${number}: must be a whole number of at least ${min}`);
 }
 
-export function flag({ searchParams }: HttpTarget, name: string): boolean {
+export function booleanParam({ searchParams }: HttpTarget, name: string): boolean {
   const text = searchParams.get(name) ?? 'false';
   if (text === '' || text === 'true') return true;
   if (text === 'false') return false;
-  throw invalid(`${name}=${text}: must be true or false`);
+  throw invalidArgumentError(`${name}=${text}: must be true or false`);
 }
 
 export function timeoutOf(url: HttpTarget): number {
-  const timeoutMs = whole(url, 'timeoutMs', 1) ?? DEFAULT_TIMEOUT_MS;
-  if (timeoutMs <= TIMEOUT_MS_MAX) return timeoutMs;
-  throw invalid(`timeoutMs=${timeoutMs}: must be from 1 to ${TIMEOUT_MS_MAX}`);
+  const timeoutMs = integerParam(url, 'timeoutMs', 1) ?? DEFAULT_TIMEOUT_MS;
+  if (timeoutMs <= MAX_TIMEOUT_MS) return timeoutMs;
+  throw invalidArgumentError(`timeoutMs=${timeoutMs}: must be from 1 to ${MAX_TIMEOUT_MS}`);
 }
 
-export function levelOf(url: HttpTarget): WantedLevel {
-  return wantedLevel(
+export function levelOf(url: HttpTarget): RequestedReadLevel {
+  return parseReadLevel(
     url.searchParams.get('level') ?? undefined,
-    whole(url, 'maxStalenessMs', 1) ?? undefined,
+    integerParam(url, 'maxStalenessMs', 1) ?? undefined,
   );
 }
 
 export function conditionsOf(url: HttpTarget): Condition[] {
   const conditions: Condition[] = [];
-  if (flag(url, 'ifAbsent')) conditions.push({ type: 'absent' });
-  if (flag(url, 'ifPresent')) conditions.push({ type: 'present' });
-  const modRevision = whole(url, 'ifRevision', 0);
+  if (booleanParam(url, 'ifAbsent')) conditions.push({ type: 'absent' });
+  if (booleanParam(url, 'ifPresent')) conditions.push({ type: 'present' });
+  const modRevision = integerParam(url, 'ifRevision', 0);
   if (modRevision !== null) conditions.push({ type: 'revision', modRevision });
-  const version = whole(url, 'ifVersion', 0);
+  const version = integerParam(url, 'ifVersion', 0);
   if (version !== null) conditions.push({ type: 'version', version });
   return conditions;
 }
 
 /** Returns the lease that a put assigns to its key. */
 export function leaseOf(url: HttpTarget): { readonly lease?: bigint | 'keep' } {
-  const lease = integer(url, 'lease');
-  const keeps = flag(url, 'keepLease');
+  const lease = bigintParam(url, 'lease');
+  const keeps = booleanParam(url, 'keepLease');
   if (lease === null) return keeps ? { lease: 'keep' } : {};
-  if (keeps) throw invalid('lease and keepLease exclude each other');
-  if (lease === 0n || BigInt.asIntN(64, lease) !== lease) throw invalid(`${lease} is not the id of a lease`);
+  if (keeps) throw invalidArgumentError('lease and keepLease exclude each other');
+  if (lease === 0n || BigInt.asIntN(64, lease) !== lease)
+    throw invalidArgumentError(`${lease} is not the id of a lease`);
   return { lease };
 }
 
 /** Returns the revision filter of a scan (`minModRevision` and so on), or undefined if no such parameter is given. */
 export function filterOf(url: HttpTarget): RevisionFilter | undefined {
   if (!REVISION_BOUNDS.some((name) => url.searchParams.has(name))) return undefined;
-  const bound = (name: RevisionBound): number => whole(url, name, 1) ?? 0;
+  const bound = (name: RevisionBound): number => integerParam(url, name, 1) ?? 0;
   return {
     minModRevision: bound('minModRevision'),
     maxModRevision: bound('maxModRevision'),
@@ -107,6 +110,6 @@ export function filterOf(url: HttpTarget): RevisionFilter | undefined {
   };
 }
 
-export function invalid(message: string): QuorateError {
+export function invalidArgumentError(message: string): QuorateError {
   return new QuorateError('INVALID_ARGUMENT', message);
 }

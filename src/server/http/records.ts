@@ -1,7 +1,7 @@
 /** Converts records to JSON in pieces, because escaping can turn a value of 1 MiB into 6 MiB of JSON. */
 import { isUtf8 } from 'node:buffer';
 import type { Bytes, KvRecord } from '../../kv/contract/operation.ts';
-import type { Body } from './bodies.ts';
+import type { ResponseBody } from './bodies.ts';
 
 /**
  * How many bytes of a value are encoded as JSON at a time. The number is small because a control character becomes six
@@ -14,16 +14,19 @@ const VALUE_PART_BYTES = 256 * 1024;
 const RECORD_BYTES = 128;
 
 /** Returns the body of a JSON object with the fields of `head` and an array `records`. */
-export function recordsBody(head: Readonly<Record<string, unknown>>, records: readonly KvRecord[]): Body {
+export function recordsBody(
+  head: Readonly<Record<string, unknown>>,
+  records: readonly KvRecord[],
+): ResponseBody {
   const bytes = records.reduce((sum, { key, value }) => sum + RECORD_BYTES + key.length + value.length, 0);
-  return { bytes, pieces: inPieces(textOf(head, records)) };
+  return { bytes, pieces: joinIntoPieces(recordsJson(head, records)) };
 }
 
-export function valueBody(value: Bytes): Body {
-  return { bytes: value.length, pieces: partsOf(value) };
+export function valueBody(value: Bytes): ResponseBody {
+  return { bytes: value.length, pieces: splitValue(value) };
 }
 
-function* partsOf(value: Bytes): Generator<Uint8Array> {
+function* splitValue(value: Bytes): Generator<Uint8Array> {
   for (let at = 0; at < value.length; at += VALUE_PART_BYTES) yield value.subarray(at, at + VALUE_PART_BYTES);
 }
 
@@ -34,7 +37,7 @@ export function bytesJson(bytes: Bytes): string | { readonly b64: string } {
 }
 
 /** Joins strings into buffers of at least `PART_BYTES`; only the last buffer may be shorter. */
-function* inPieces(parts: Iterable<string>): Generator<Uint8Array> {
+function* joinIntoPieces(parts: Iterable<string>): Generator<Uint8Array> {
   let text = '';
   for (const part of parts) {
     text += part;
@@ -45,20 +48,23 @@ function* inPieces(parts: Iterable<string>): Generator<Uint8Array> {
   yield Buffer.from(text);
 }
 
-function* textOf(head: Readonly<Record<string, unknown>>, records: readonly KvRecord[]): Generator<string> {
+function* recordsJson(
+  head: Readonly<Record<string, unknown>>,
+  records: readonly KvRecord[],
+): Generator<string> {
   yield `${JSON.stringify(head).slice(0, -1)},"records":[`;
   let isFirst = true;
   for (const { key, value, createRevision, modRevision, version, lease } of records) {
     const facts = JSON.stringify({ createRevision, modRevision, version, lease: lease.toString() });
     yield `${isFirst ? '' : ','}{"key":${JSON.stringify(bytesJson(key))},"value":`;
-    yield* valueText(value);
+    yield* valueJson(value);
     yield `,${facts.slice(1)}`;
     isFirst = false;
   }
   yield ']}\n';
 }
 
-function* valueText(value: Bytes): Generator<string> {
+function* valueJson(value: Bytes): Generator<string> {
   if (value.length <= PART_BYTES) return yield JSON.stringify(bytesJson(value));
   const buffer = asBuffer(value);
   const isText = isUtf8(buffer);

@@ -4,20 +4,20 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ETCD_VERSION } from '../../etcd/contract/version.ts';
-import type { Need } from '../authorization/needs.ts';
+import type { AccessRight } from '../authorization/required-rights.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { ORDER_HEADER } from '../../wire/versions.ts';
-import { audited } from './audited.ts';
+import { ADMIN_REQUEST_HEADER } from '../../wire/versions.ts';
+import type { DrillRequest, Drills } from '../drills/drills.ts';
+import { FAULT_MS, FAULTS } from '../host/faults.ts';
+import { runAudited } from './audited.ts';
 import { serveBackup } from './serve-backup.ts';
-import { asksForDashboard, serveDashboard } from './dashboard-files.ts';
-import { serveDrill } from './serve-drill.ts';
-import { serveInit } from './serve-init.ts';
-import { sendError, sendJson, sendMayRead, sendNotAllowed, sendText } from './answers.ts';
+import { isDashboardRequest, serveDashboard } from './dashboard-files.ts';
+import { sendError, sendJson, sendPreflightResponse, sendNotAllowed, sendText } from './responses.ts';
 import { serveCompact, serveKey } from './kv.ts';
-import { checkNames, flag, timeoutOf, whole } from './params.ts';
+import { checkParamNames, booleanParam, timeoutOf, integerParam, invalidArgumentError } from './params.ts';
 import { HttpTarget } from './target.ts';
 import { CONTENT_TYPE } from '../metrics/exposition.ts';
-import { notReady } from '../status/readiness.ts';
+import { notReadyReason } from '../status/readiness.ts';
 import type { HttpNode } from './http-node.ts';
 
 const INDEX = `Quorate node. A browser shows the dashboard here.
@@ -47,7 +47,7 @@ POST   /v1/drill?fault=F&forMs=N   the leader fails for N ms, if drills are allo
 GET    /v1/snapshot                a snapshot of all keys as a file, for quorate snapshot verify and restore
 
 init, changes of members, compact, transfer, drill and snapshot need this header, which web pages cannot add:
-curl -H '${ORDER_HEADER}: 1' -o FILE http://HOST:PORT/v1/snapshot
+curl -H '${ADMIN_REQUEST_HEADER}: 1' -o FILE http://HOST:PORT/v1/snapshot
 `;
 
 export async function serveHttp(
@@ -55,40 +55,40 @@ export async function serveHttp(
   response: ServerResponse,
   node: HttpNode,
 ): Promise<void> {
-  await answer(request, response, node);
-  node.bodies.sent(response, node.caller);
+  await dispatch(request, response, node);
+  node.bodies.trackUnsent(response, node.principal);
 }
 
-async function answer(request: IncomingMessage, response: ServerResponse, node: HttpNode): Promise<void> {
+async function dispatch(request: IncomingMessage, response: ServerResponse, node: HttpNode): Promise<void> {
   try {
     const url = new HttpTarget(request.url ?? '/');
     // Allow the calling web page to read the response (CORS). The listener has already checked the page's origin.
     const { origin } = request.headers;
     if (origin !== undefined) response.setHeader('access-control-allow-origin', origin);
-    if (origin !== undefined && request.method === 'OPTIONS') return sendMayRead(response);
+    if (origin !== undefined && request.method === 'OPTIONS') return sendPreflightResponse(response);
     if (url.path.startsWith('/v1/kv/')) return await serveKey(request, response, url, node);
     if (url.path === '/v1/members' && request.method === 'GET') return await listMembers(response, url, node);
-    const order = ORDERS.get(url.path);
-    if (order !== undefined) {
-      if (refuseOrder(request, response, order.method)) return;
-      node.require(order.need, order.operation);
-      return await serveOrder(order, response, url, node);
+    const route = ADMIN_ROUTES.get(url.path);
+    if (route !== undefined) {
+      if (rejectUnsafeAdminRequest(request, response, route.method)) return;
+      node.require(route.requiredRight, route.operation);
+      return await serveAdminRoute(route, response, url, node);
     }
     if (request.method !== 'GET' && request.method !== 'HEAD') return sendNotAllowed(response, 'GET, HEAD');
-    if (asksForDashboard(request, url.path)) return serveDashboard(response, url.path);
-    if (OBSERVING.has(url.path)) node.require({ right: 'observe' }, url.path);
-    if (url.path === '/readyz') checkNames('ready', url);
+    if (isDashboardRequest(request, url.path)) return serveDashboard(response, url.path);
+    if (OBSERVE_PATHS.has(url.path)) node.require({ right: 'observe' }, url.path);
+    if (url.path === '/readyz') checkParamNames('ready', url);
     return serveHealth(response, url, node);
   } catch (error) {
-    return sendError(response, QuorateError.is(error) ? error : invalid(error));
+    return sendError(response, QuorateError.is(error) ? error : toInvalidArgument(error));
   }
 }
 
-interface Order {
+interface AdminRoute {
   /** The name of the operation in the audit trail. */
   readonly operation: string;
   readonly method: 'GET' | 'POST';
-  readonly need: Need;
+  readonly requiredRight: AccessRight;
   /**
    * Returns the target of the action, such as a node name, for the audit record. Returns null to skip the record,
    * because the request changes nothing or because it is audited elsewhere.
@@ -98,27 +98,30 @@ interface Order {
 }
 
 /** The paths that require the right `observe`, because they reveal more than whether the node is ready. */
-const OBSERVING: ReadonlySet<string> = new Set(['/metrics', '/v1/status', '/v1/events']);
+const OBSERVE_PATHS: ReadonlySet<string> = new Set(['/metrics', '/v1/status', '/v1/events']);
 
-const ALL: Need = { right: 'all' };
+const ALL: AccessRight = { right: 'all' };
 
 /**
- * The administrative routes, which affect the whole cluster or cause much work. They require `ORDER_HEADER` as a
- * protection against cross-site request forgery.
+ * The administrative routes, which affect the whole cluster or cause much work. They require `ADMIN_REQUEST_HEADER` as
+ * a protection against cross-site request forgery.
  */
-const ORDERS: ReadonlyMap<string, Order> = new Map<string, Order>([
-  ['/v1/init', { operation: 'init', method: 'POST', need: ALL, target: () => null, serve: serveInit }],
+const ADMIN_ROUTES: ReadonlyMap<string, AdminRoute> = new Map<string, AdminRoute>([
+  [
+    '/v1/init',
+    { operation: 'init', method: 'POST', requiredRight: ALL, target: () => null, serve: serveInit },
+  ],
   [
     '/v1/compact',
-    { operation: 'compact', method: 'POST', need: ALL, target: () => null, serve: serveCompact },
+    { operation: 'compact', method: 'POST', requiredRight: ALL, target: () => null, serve: serveCompact },
   ],
   [
     '/v1/drill',
     {
       operation: 'drill',
       method: 'POST',
-      need: ALL,
-      target: (url) => (flag(url, 'dryRun') ? null : url.searchParams.get('fault')),
+      requiredRight: ALL,
+      target: (url) => (booleanParam(url, 'dryRun') ? null : url.searchParams.get('fault')),
       serve: (response, url, { drills }) => serveDrill(response, url, drills),
     },
   ],
@@ -127,7 +130,7 @@ const ORDERS: ReadonlyMap<string, Order> = new Map<string, Order>([
     {
       operation: 'transfer',
       method: 'POST',
-      need: ALL,
+      requiredRight: ALL,
       target: ({ searchParams }) => searchParams.get('to') ?? 'any node',
       serve: serveTransfer,
     },
@@ -137,7 +140,7 @@ const ORDERS: ReadonlyMap<string, Order> = new Map<string, Order>([
     {
       operation: 'members',
       method: 'POST',
-      need: ALL,
+      requiredRight: ALL,
       target: ({ searchParams }) =>
         ['add', 'remove']
           .flatMap((change) => searchParams.getAll(change).map((id) => `${change} ${id}`))
@@ -151,62 +154,63 @@ const ORDERS: ReadonlyMap<string, Order> = new Map<string, Order>([
     {
       operation: 'snapshot',
       method: 'GET',
-      need: { right: 'snapshot' },
+      requiredRight: { right: 'snapshot' },
       target: () => 'all keys',
       serve: serveBackup,
     },
   ],
 ]);
 
-async function serveOrder(
-  { operation, target: targetOf, serve }: Order,
+async function serveAdminRoute(
+  { operation, target: targetOf, serve }: AdminRoute,
   response: ServerResponse,
   url: HttpTarget,
   node: HttpNode,
 ): Promise<void> {
   const target = targetOf(url);
   if (target === null) return await serve(response, url, node);
-  await audited(node, operation, target, async () => await serve(response, url, node));
+  await runAudited(node, operation, target, async () => await serve(response, url, node));
 }
 
 /**
- * Refuses an administrative request that has the wrong method or lacks `ORDER_HEADER`. Returns true if it refused.
+ * Refuses an administrative request that has the wrong method or lacks `ADMIN_REQUEST_HEADER`. Returns true if it
+ * refused.
  *
  * The header prevents cross-site request forgery. A web page can make a browser send GET and POST requests to any
  * address. A custom header, however, needs the node's permission in a CORS preflight, and the node never grants it for
  * this header. Checking the browser's own headers is not enough: browsers omit `Origin` for a GET, and omit
  * `Sec-Fetch-Site` for plain HTTP addresses other than localhost.
  */
-function refuseOrder(
+function rejectUnsafeAdminRequest(
   { method, headers }: IncomingMessage,
   response: ServerResponse,
-  wanted: Order['method'],
+  wanted: AdminRoute['method'],
 ): boolean {
   if (method !== wanted) {
     sendNotAllowed(response, wanted);
     return true;
   }
-  if (headers[ORDER_HEADER] !== undefined) return false;
-  const message = `this request needs the header "${ORDER_HEADER}: 1", which web pages cannot add (curl -H '${ORDER_HEADER}: 1')`;
+  if (headers[ADMIN_REQUEST_HEADER] !== undefined) return false;
+  const message = `this request needs the header "${ADMIN_REQUEST_HEADER}: 1", which web pages cannot add (curl -H '${ADMIN_REQUEST_HEADER}: 1')`;
   sendJson(response, 403, new QuorateError('INVALID_ARGUMENT', message));
   return true;
 }
 
 async function serveTransfer(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
-  checkNames('transfer', url);
+  checkParamNames('transfer', url);
   const to = url.searchParams.get('to');
   const ids = node.status().members.map(({ id }) => id);
   if (to !== null && !ids.includes(to))
     throw new QuorateError('INVALID_ARGUMENT', `unknown node "${to}"; the nodes are ${ids.join(', ')}`);
   const outcome = await node.transfer(to);
-  if (!outcome.ok) throw new QuorateError('TRANSFER_REFUSED', outcome.reason);
+  if (!outcome.ok) throw new QuorateError('TRANSFER_REJECTED', outcome.reason);
   const { leader, term, leaderlessMs } = outcome;
   return sendJson(response, 200, { leader, term, leaderlessMs });
 }
 
 async function listMembers(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
   node.require({ right: 'observe' }, url.path);
-  checkNames('memberList', url);
+  checkParamNames('memberList', url);
   await node.catchUp(timeoutOf(url));
   const { members, invited } = node.status();
   sendJson(response, 200, { members, invited });
@@ -214,12 +218,12 @@ async function listMembers(response: ServerResponse, url: HttpTarget, node: Http
 
 /** Adds or removes a member. Responds when the change is committed. */
 async function serveMembers(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
-  checkNames('members', url);
+  checkParamNames('members', url);
   const [add, remove] = [url.searchParams.get('add'), url.searchParams.get('remove')];
   if ((add === null) === (remove === null))
     throw new QuorateError('INVALID_ARGUMENT', 'POST needs ?add=ID or ?remove=ID');
-  const wish = { type: add === null ? 'remove' : 'add', id: add ?? remove ?? '' } as const;
-  const hasChanged = await node.changeMembers(wish, timeoutOf(url));
+  const change = { type: add === null ? 'remove' : 'add', id: add ?? remove ?? '' } as const;
+  const hasChanged = await node.changeMembers(change, timeoutOf(url));
   const { members, invited } = node.status();
   sendJson(response, 200, { hasChanged, members, invited });
 }
@@ -232,15 +236,15 @@ function serveHealth(response: ServerResponse, url: HttpTarget, node: HttpNode):
     case '/livez':
       return sendText(response, 200, 'ok\n');
     case '/startupz':
-      return verdict(response, status.phase === 'starting' ? status.waitingFor : null);
+      return sendProbeResult(response, status.phase === 'starting' ? status.waitingFor : null);
     case '/readyz':
-      return verdict(response, notReady(status, whole(url, 'maxLagMs', 0)));
+      return sendProbeResult(response, notReadyReason(status, integerParam(url, 'maxLagMs', 0)));
     case '/health':
-      return serveEtcdHealth(response, notReady(status, null));
+      return serveEtcdHealth(response, notReadyReason(status, null));
     case '/version':
       return sendJson(response, 200, ETCD_VERSION);
     case '/leader':
-      return verdict(
+      return sendProbeResult(
         response,
         status.role === 'leader' ? null : `the leader is ${status.leader ?? 'unknown'}`,
       );
@@ -249,24 +253,70 @@ function serveHealth(response: ServerResponse, url: HttpTarget, node: HttpNode):
     case '/v1/status':
       return sendJson(response, 200, status);
     case '/v1/events':
-      checkNames('events', url);
-      return sendJson(response, 200, node.recentPast(whole(url, 'sinceMs', 0) ?? 0));
+      checkParamNames('events', url);
+      return sendJson(response, 200, node.eventsSince(integerParam(url, 'sinceMs', 0) ?? 0));
     default:
       return sendText(response, 404, `unknown path ${url.path}; GET / lists all paths\n`);
   }
 }
 
-function verdict(response: ServerResponse, refusal: string | null): void {
-  if (refusal === null) sendText(response, 200, 'ok\n');
-  else sendText(response, 503, `${refusal}\n`);
+function sendProbeResult(response: ServerResponse, rejection: string | null): void {
+  if (rejection === null) sendText(response, 200, 'ok\n');
+  else sendText(response, 503, `${rejection}\n`);
 }
 
-function serveEtcdHealth(response: ServerResponse, refusal: string | null): void {
-  const health = { health: String(refusal === null), reason: refusal ?? '' };
-  sendJson(response, refusal === null ? 200 : 503, health);
+function serveEtcdHealth(response: ServerResponse, rejection: string | null): void {
+  const health = { health: String(rejection === null), reason: rejection ?? '' };
+  sendJson(response, rejection === null ? 200 : 503, health);
 }
 
-function invalid(error: unknown): QuorateError {
+function toInvalidArgument(error: unknown): QuorateError {
   const message = error instanceof URIError || error instanceof TypeError ? error.message : String(error);
   return new QuorateError('INVALID_ARGUMENT', message, { cause: error });
+}
+
+/** `/v1/drill`: makes the leader fail for a while. */
+async function serveDrill(response: ServerResponse, url: HttpTarget, drills: Drills): Promise<void> {
+  checkParamNames('drill', url);
+  const request = parseDrillRequest(url);
+  if (booleanParam(url, 'dryRun')) return sendJson(response, 200, await drills.check(request));
+  const begun = await drills.begin(request);
+  // Inject the fault only after the response was sent, so that the client can measure the outage from that moment. If
+  // the client disconnects before the response is sent, no fault is injected.
+  response.once('finish', () => drills.injectFault(request));
+  sendJson(response, 200, begun);
+}
+
+function parseDrillRequest(url: HttpTarget): DrillRequest {
+  const named = url.searchParams.get('fault');
+  const fault = FAULTS.find((each) => each === named);
+  if (fault === undefined) throw invalidArgumentError(`POST needs ?fault=${FAULTS.join(' or ?fault=')}`);
+  const forMs = integerParam(url, 'forMs', FAULT_MS.min) ?? FAULT_MS.default;
+  if (forMs <= FAULT_MS.max) return { fault, forMs };
+  throw invalidArgumentError(`forMs=${forMs}: must be from ${FAULT_MS.min} to ${FAULT_MS.max}`);
+}
+
+/** `/v1/init`: founds a cluster. */
+async function serveInit(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
+  checkParamNames('init', url);
+  const timeoutMs = integerParam(url, 'timeoutMs', 0) ?? undefined;
+  const minUptimeMs = integerParam(url, 'minUptimeMs', 0) ?? undefined;
+  // End the request with its connection. Otherwise a command that was interrupted could found a cluster later.
+  const hungUp = new AbortController();
+  response.once('close', () => hungUp.abort());
+  const record = { operation: 'init', target: node.status().cluster };
+  try {
+    // With TLS every principal has a certificate or a token. Tokens travel through browsers and proxies.
+    if (node.principal.startsWith('token:'))
+      throw new QuorateError(
+        'PERMISSION_DENIED',
+        'init needs a client certificate of the CA; an access token is not enough',
+      );
+    const result = await node.init({ timeoutMs, minUptimeMs, signal: hungUp.signal });
+    node.audit({ ...record, outcome: result.isNew ? 'applied' : 'not-applied' });
+    sendJson(response, 200, result);
+  } catch (error) {
+    if (QuorateError.is(error)) node.audit({ ...record, outcome: error.outcome, code: error.code });
+    throw error;
+  }
 }

@@ -7,30 +7,30 @@ import type { ServerResponse } from 'node:http';
 import { Readable, Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { QuorateError } from '../../wire/errors.ts';
-import { checkNames, timeoutOf } from './params.ts';
+import { checkParamNames, timeoutOf } from './params.ts';
 import type { HttpTarget } from './target.ts';
-import { backupLength, backupPieces } from '../backups/backup-file.ts';
+import { backupLength, encodeBackup } from '../backups/backup-file.ts';
 import type { HttpNode } from './http-node.ts';
 
 /**
  * While the node writes the snapshot, it sends an interim response (102 Processing, RFC 2518) at this interval, to show
  * the client that the request is still in progress.
  */
-const SIGN_OF_LIFE_MS = 1_000;
+const KEEP_ALIVE_MS = 1_000;
 
 /**
  * The minimum download rate of a backup: 4 MiB in two minutes. Slower clients are disconnected, because only a few
  * snapshots can be open at once. The interval is long because progress is visible only in bursts: the kernel buffers
  * several megabytes at once, and accepts more only when the client has read most of them.
  */
-const MINIMUM_PACE: MinimumPace = { bytes: 4 * 1024 * 1024, everyMs: 120_000 };
+const MIN_DOWNLOAD_RATE: MinRate = { bytes: 4 * 1024 * 1024, everyMs: 120_000 };
 
 export async function serveBackup(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
-  checkNames('snapshot', url);
+  checkParamNames('snapshot', url);
   const timeoutMs = timeoutOf(url);
-  const signs = setInterval(() => response.writeProcessing(), SIGN_OF_LIFE_MS);
+  const keepAlive = setInterval(() => response.writeProcessing(), KEEP_ALIVE_MS);
   const save = saveBackup(node, timeoutMs, async ({ id, bytes, pieces }) => {
-    clearInterval(signs);
+    clearInterval(keepAlive);
     response.writeHead(200, {
       'content-type': 'application/octet-stream',
       'content-length': bytes,
@@ -38,12 +38,12 @@ export async function serveBackup(response: ServerResponse, url: HttpTarget, nod
       'cache-control': 'no-store',
       'x-content-type-options': 'nosniff',
     });
-    await pipeline(Readable.from(pieces), atMinimumPace(), response);
+    await pipeline(Readable.from(pieces), enforceMinDownloadRate(), response);
   });
-  await save.finally(() => clearInterval(signs));
+  await save.finally(() => clearInterval(keepAlive));
 }
 
-export interface Backup {
+export interface BackupStream {
   readonly id: string;
   /** The size of the backup file in bytes. */
   readonly bytes: number;
@@ -55,46 +55,46 @@ export interface Backup {
  * of the backup.
  */
 export async function saveBackup(
-  node: Pick<HttpNode, 'takeSnapshot' | 'backedUp'>,
+  node: Pick<HttpNode, 'takeSnapshot' | 'recordBackupTime'>,
   timeoutMs: number,
-  save: (backup: Backup) => Promise<void>,
+  save: (backup: BackupStream) => Promise<void>,
 ): Promise<void> {
   const snapshot = await node.takeSnapshot(timeoutMs);
   const { manifest } = snapshot;
   try {
-    const pieces = backupPieces(manifest, (chunk) => snapshot.read(chunk));
+    const pieces = encodeBackup(manifest, (chunk) => snapshot.read(chunk));
     await save({ id: manifest.id, bytes: backupLength(manifest), pieces });
   } finally {
     snapshot.release();
   }
-  await node.backedUp();
+  await node.recordBackupTime();
 }
 
-export function atMinimumPace(): Transform {
-  return atLeast(MINIMUM_PACE);
+export function enforceMinDownloadRate(): Transform {
+  return enforceMinRate(MIN_DOWNLOAD_RATE);
 }
 
-export interface MinimumPace {
+export interface MinRate {
   readonly bytes: number;
   readonly everyMs: number;
 }
 
 /** Returns a pass-through stream that fails if its reader consumes fewer than `bytes` bytes per `everyMs`. */
-export function atLeast({ bytes, everyMs }: MinimumPace): Transform {
-  let taken = 0;
-  const look = setInterval(() => {
-    if (taken >= bytes) taken = 0;
-    else paced.destroy(new QuorateError('TIMEOUT', `less than ${bytes} bytes were read in ${everyMs} ms`));
+export function enforceMinRate({ bytes, everyMs }: MinRate): Transform {
+  let readBytes = 0;
+  const timer = setInterval(() => {
+    if (readBytes >= bytes) readBytes = 0;
+    else stream.destroy(new QuorateError('TIMEOUT', `less than ${bytes} bytes were read in ${everyMs} ms`));
   }, everyMs);
-  const paced = new Transform({
+  const stream = new Transform({
     transform: (piece: Uint8Array, _encoding, done) => {
-      taken += piece.length;
+      readBytes += piece.length;
       done(null, piece);
     },
     destroy: (error, done) => {
-      clearInterval(look);
+      clearInterval(timer);
       done(error);
     },
   });
-  return paced;
+  return stream;
 }

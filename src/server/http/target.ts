@@ -25,27 +25,27 @@ export class HttpTarget {
 
   /** Returns a parameter that need not be UTF-8, such as a key, or null if it is missing. */
   bytesOf(name: string): Bytes | null {
-    const wanted = this.#query.split('&').find((each) => nameIn(each) === name);
+    const wanted = this.#query.split('&').find((each) => paramNameOf(each) === name);
     if (wanted === undefined) return null;
     const [, value = ''] = /=(.*)$/su.exec(wanted) ?? [];
-    return unescaped(value.replaceAll('+', ' '));
+    return percentDecode(value.replaceAll('+', ' '));
   }
 }
 
-function nameIn(pair: string): string | undefined {
+function paramNameOf(pair: string): string | undefined {
   const [name] = new URLSearchParams(pair).keys();
   return name;
 }
 
 /** Decodes percent-encoded text into bytes. The result need not be UTF-8: `%ff` is one byte. */
-export function unescaped(text: string): Bytes {
+export function percentDecode(text: string): Bytes {
   if (BROKEN_ESCAPE.test(text)) {
     throw new QuorateError('INVALID_ARGUMENT', 'the URL has a % without two hexadecimal digits after it');
   }
   // latin1 maps each character to one byte. That is safe, because Node.js refuses URLs with non-ASCII characters.
-  return Buffer.from(text.replaceAll(ESCAPE, byteOf), 'latin1');
+  return Buffer.from(text.replaceAll(ESCAPE, decodeEscape), 'latin1');
 }
 
-function byteOf(_escape: string, digits: string): string {
+function decodeEscape(_escape: string, digits: string): string {
   return String.fromCharCode(Number.parseInt(digits, 16));
 }

@@ -5,8 +5,8 @@
 import { randomBytes } from 'node:crypto';
 import { accessSync, constants } from 'node:fs';
 import path from 'node:path';
-import { ALL_IN_MEMORY, type StateMemory } from '../../kv/index.ts';
-import { codeOf } from '../../storage/directory/folder.ts';
+import { ALL_IN_MEMORY, type MemoryOptions } from '../../kv/index.ts';
+import { errorCodeOf } from '../../storage/directory/folder.ts';
 import { ScratchFile } from '../../storage/index.ts';
 import type { StateOptions } from '../snapshots/chunks.ts';
 
@@ -16,11 +16,11 @@ const VALUES_BYTES = 8 * 1024 * 1024;
  * Returns state machine options that put values beyond the memory budget into a temporary file in `folder`. If `folder`
  * is not writable, all values stay in memory.
  */
-export function offline(folder: string): StateOptions {
-  return { sessionLimits: undefined, newMemory: () => memoryWith(folder) };
+export function offlineStateOptions(folder: string): StateOptions {
+  return { sessionLimits: undefined, newMemory: () => memoryWithScratchFile(folder) };
 }
 
-function memoryWith(folder: string): StateMemory {
+function memoryWithScratchFile(folder: string): MemoryOptions {
   try {
     accessSync(folder, constants.W_OK);
   } catch {
@@ -28,7 +28,7 @@ function memoryWith(folder: string): StateMemory {
   }
   const name = `quorate.${randomBytes(4).toString('hex')}.scratch`;
   const cold = new ScratchFile(path.join(folder, name));
-  return { ...ALL_IN_MEMORY, beyond: { budgetBytes: VALUES_BYTES, cold } };
+  return { ...ALL_IN_MEMORY, spill: { budgetBytes: VALUES_BYTES, cold } };
 }
 
 const IN_MEMORY: StateOptions = { sessionLimits: undefined, newMemory: () => ALL_IN_MEMORY };
@@ -38,21 +38,21 @@ const IN_MEMORY: StateOptions = { sessionLimits: undefined, newMemory: () => ALL
  * `work` again with all values in memory, because the temporary file may have been the cause. `work` must write its
  * result to `folder` and close its state machine.
  */
-export async function besideOffline<T>(
+export async function withScratchFile<T>(
   folder: string,
   work: (options: StateOptions) => Promise<T>,
 ): Promise<T> {
   try {
-    return await work(offline(folder));
+    return await work(offlineStateOptions(folder));
   } catch (error) {
-    if (!isOfFullDisk(error)) throw error;
+    if (!isDiskFullError(error)) throw error;
     return await work(IN_MEMORY);
   }
 }
 
-function isOfFullDisk(error: unknown): boolean {
-  const code = codeOf(error);
-  return code === 'ENOSPC' || code === 'EDQUOT' || (error instanceof Error && isOfFullDisk(error.cause));
+function isDiskFullError(error: unknown): boolean {
+  const code = errorCodeOf(error);
+  return code === 'ENOSPC' || code === 'EDQUOT' || (error instanceof Error && isDiskFullError(error.cause));
 }
 
 /** State machine options that discard values beyond the memory budget, for commands that only check or count. */
@@ -60,12 +60,12 @@ export const WITHOUT_VALUES: StateOptions = {
   sessionLimits: undefined,
   newMemory: () => ({
     ...ALL_IN_MEMORY,
-    beyond: {
+    spill: {
       budgetBytes: VALUES_BYTES,
       cold: {
         write: () => 0,
         read: () => {
-          throw new Error('a value is asked for that was not kept');
+          throw new Error('cannot read a value: this command loaded the state without its values');
         },
         free: () => {},
         close: () => {},

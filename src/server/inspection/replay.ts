@@ -3,20 +3,20 @@
  */
 import { tmpdir } from 'node:os';
 import type { StateMachine } from '../../kv/index.ts';
-import type { Position } from '../../raft/contract/types.ts';
-import { walkLog } from '../../storage/at-rest/log-walk.ts';
-import type { PlaceAtRest } from '../../storage/at-rest/place-at-rest.ts';
+import type { LogPosition } from '../../raft/contract/types.ts';
+import { walkLog } from '../../storage/offline/log-walk.ts';
+import type { OfflineDirectory } from '../../storage/offline/offline-directory.ts';
 import { type KeyValueEngine, SNAPSHOT_CHUNK_BYTES } from '../../storage/index.ts';
 import { readState } from '../../storage/log/log-records.ts';
 import { SnapshotFiles } from '../../storage/snapshots/snapshot-files.ts';
 import type { StateRecord } from '../../storage/log/state-record.ts';
 import { decodeEnvelope } from '../../wire/log/envelope.ts';
-import { offline } from './offline-state.ts';
+import { offlineStateOptions } from './offline-state.ts';
 import { restoreState } from '../snapshots/restore.ts';
 
 const LOG_END = Number.MAX_SAFE_INTEGER;
 
-export interface Replayed {
+export interface ReplayResult {
   readonly machine: StateMachine;
   /** The last index of the snapshot; 0 if there was none. */
   readonly snapshotIndex: number;
@@ -28,31 +28,39 @@ export interface Replayed {
 }
 
 /**
- * Loads the newest snapshot and applies the log up to the known commit index, or to its end if `beyond` is true.
- * Rejects with RECOVERING if there is no usable snapshot and the log does not begin at the first entry.
+ * Loads the newest snapshot and applies the log up to the known commit index, or to its end if `includeUncommitted` is
+ * true. Rejects with RECOVERING if there is no usable snapshot and the log does not begin at the first entry.
  */
-export async function replay(place: PlaceAtRest, beyond: boolean): Promise<Replayed> {
+export async function replay(
+  directory: OfflineDirectory,
+  includeUncommitted: boolean,
+): Promise<ReplayResult> {
   const damage: string[] = [];
   const warn = (message: string): void => void damage.push(message);
-  const engine = await place.openRemains();
+  const engine = await directory.openDamagedLog();
   const state = await readStateRecord(engine);
   if (state === null)
     warn('the record of term and vote is missing, so it is unknown how much of the log is committed');
   const snapshots = new SnapshotFiles({
-    place,
-    hadSome: true,
+    directory,
+    hadSnapshots: true,
     clusterId: () => null,
     chunkBytes: SNAPSHOT_CHUNK_BYTES,
     warn,
   });
   await snapshots.load(true);
-  const { machine, last } = await restoreState(snapshots, state?.base.index ?? 0, offline(tmpdir()), warn);
+  const { machine, last } = await restoreState(
+    snapshots,
+    state?.base.index ?? 0,
+    offlineStateOptions(tmpdir()),
+    warn,
+  );
   // If the snapshot conflicts with the log, the node had fetched the snapshot from a peer to replace that log. Ignore
-  // the log then, because the node would delete it at its next start (log-joining.ts).
-  if (await standsInPlaceOf(last, engine))
+  // the log then, because the node would delete it at its next start (snapshot-alignment.ts).
+  if (await conflictsWithLog(last, engine))
     return { machine, snapshotIndex: last.index, committedIndex: last.index, lastIndex: last.index, damage };
   const committedIndex = Math.max(last.index, state?.commitHint ?? 0);
-  const broken = await applyLog(engine, machine, beyond ? LOG_END : committedIndex);
+  const broken = await applyLog(engine, machine, includeUncommitted ? LOG_END : committedIndex);
   if (broken !== null) warn(broken);
   const lastIndex = Math.max(last.index, state?.end.index ?? 0);
   return { machine, snapshotIndex: last.index, committedIndex, lastIndex, damage };
@@ -62,7 +70,7 @@ export async function replay(place: PlaceAtRest, beyond: boolean): Promise<Repla
  * Returns true if the log conflicts with the snapshot: the log's entry at the snapshot's last index has a different
  * term. That entry and all later ones were never committed.
  */
-async function standsInPlaceOf({ index, term }: Position, log: KeyValueEngine): Promise<boolean> {
+async function conflictsWithLog({ index, term }: LogPosition, log: KeyValueEngine): Promise<boolean> {
   for await (const piece of walkLog(log, index, index)) {
     if (piece.kind === 'entry') return piece.entry.term !== term;
   }
@@ -71,7 +79,7 @@ async function standsInPlaceOf({ index, term }: Position, log: KeyValueEngine): 
 
 async function readStateRecord(engine: KeyValueEngine): Promise<StateRecord | null> {
   const found = await readState(engine);
-  return found.kind === 'sound' ? found.state : null;
+  return found.kind === 'valid' ? found.state : null;
 }
 
 /**

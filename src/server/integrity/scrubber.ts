@@ -10,34 +10,34 @@
  * and rejoins the cluster with an empty data directory (core-lifecycle.ts).
  */
 import type { LogIndex, Millis } from '../../raft/contract/types.ts';
-import type { CheckPlace, LogStore, SnapshotManifest, SnapshotStore } from '../../storage/index.ts';
+import type { LogCheckCursor, LogStore, SnapshotManifest, SnapshotStore } from '../../storage/index.ts';
 import type { Cancel } from '../../transport/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { HostClock, ScrubPace } from '../contract/host.ts';
+import type { HostClock, ScrubSchedule } from '../host/node-host.ts';
 
-export const SCRUB_PACE: ScrubPace = {
+export const SCRUB_SCHEDULE: ScrubSchedule = {
   /** How fast the scrubber (a background check for damaged data) reads. Even a slow disk is 25 times as fast. */
   bytesPerSecond: 4 * 1024 * 1024,
-  firstMs: 60_000,
-  everyMs: 3_600_000,
-  againMs: 30_000,
+  initialDelayMs: 60_000,
+  intervalMs: 3_600_000,
+  retryIntervalMs: 30_000,
 };
 
 /** The shortest pause between two reads of the scrubber. */
-const REST_MS = 10;
+const MIN_PAUSE_MS = 10;
 /** The node counts as busy if the scrubber's timer is delayed by more than this. */
 const LATE_MS = 20;
 /**
  * The extra pause before the scrubber's next read when the node is busy. After the pause, the scrubber reads even if
  * the node is still busy. Otherwise the data of an always busy node would never be checked.
  */
-const BUSY_REST_MS = 1_000;
+const BUSY_PAUSE_MS = 1_000;
 
 export interface ScrubberOptions {
   readonly clock: HostClock;
   readonly log: Pick<LogStore, 'check'>;
-  readonly store: Pick<SnapshotStore, 'manifests' | 'isListed' | 'read' | 'forget'>;
-  readonly pace: ScrubPace;
+  readonly store: Pick<SnapshotStore, 'manifests' | 'isManifestIntact' | 'read' | 'markDamaged'>;
+  readonly schedule: ScrubSchedule;
   readonly isBusy: () => boolean;
   /** Called when the log is damaged at the index `damagedAt`, to have a snapshot replace that part of the log. */
   readonly replaceLog: (damagedAt: LogIndex) => void;
@@ -76,7 +76,7 @@ export class Scrubber {
   }
 
   start(): void {
-    this.#beginAfter(this.#options.pace.firstMs);
+    this.#beginAfter(this.#options.schedule.initialDelayMs);
   }
 
   halt(): void {
@@ -92,16 +92,16 @@ export class Scrubber {
     });
   }
 
-  #checkLog(place: CheckPlace | null): void {
+  #checkLog(cursor: LogCheckCursor | null): void {
     const { log, store, failed, replaceLog } = this.#options;
-    log.check(place, (error, { bytes, next, damagedAt }) => {
+    log.check(cursor, (error, { bytes, next, damagedAt }) => {
       if (this.#halted) return;
       if (error !== null) return failed(error);
       if (damagedAt !== null) {
-        this.#isDamaged(`the log at index ${damagedAt}`);
+        this.#reportDamage(`the log at index ${damagedAt}`);
         replaceLog(damagedAt);
       }
-      this.#goOnAfter(bytes, () => {
+      this.#continueAfter(bytes, () => {
         if (next === null) this.#checkSnapshots(store.manifests, 0);
         else this.#checkLog(next);
       });
@@ -110,50 +110,50 @@ export class Scrubber {
 
   /** Checks the snapshots in the list one after another, beginning at `chunk` of the first one. */
   #checkSnapshots([manifest, ...others]: readonly SnapshotManifest[], chunk: number): void {
-    if (manifest === undefined) return this.#end();
-    const isRead = (bytes: Uint8Array | null): void => {
+    if (manifest === undefined) return this.#finishPass();
+    const onRead = (bytes: Uint8Array | null): void => {
       if (this.#halted) return;
       // The snapshot was checked to its end, or was deleted meanwhile.
       if (bytes === null) this.#checkSnapshots(others, 0);
-      else this.#goOnAfter(bytes.length, () => this.#checkSnapshots([manifest, ...others], chunk + 1));
+      else this.#continueAfter(bytes.length, () => this.#checkSnapshots([manifest, ...others], chunk + 1));
     };
-    const isNot = (error: unknown): void => {
+    const onError = (error: unknown): void => {
       if (this.#halted) return;
       if (!QuorateError.is(error) || error.code !== 'CORRUPT') return this.#options.failed(error);
-      this.#isDamaged(`snapshot ${manifest.id}`);
-      this.#options.store.forget(manifest);
+      this.#reportDamage(`snapshot ${manifest.id}`);
+      this.#options.store.markDamaged(manifest);
       this.#checkSnapshots(others, 0);
     };
-    this.#read(manifest, chunk).then(isRead, isNot);
+    this.#read(manifest, chunk).then(onRead, onError);
   }
 
   async #read(manifest: SnapshotManifest, chunk: number): Promise<Uint8Array | null> {
     const { store } = this.#options;
-    if (chunk > 0 || (await store.isListed(manifest))) return await store.read(manifest.id, chunk);
+    if (chunk > 0 || (await store.isManifestIntact(manifest))) return await store.read(manifest.id, chunk);
     throw new QuorateError(
       'CORRUPT',
       `the manifest of snapshot ${manifest.id} differs from what was written`,
     );
   }
 
-  #isDamaged(what: string): void {
+  #reportDamage(what: string): void {
     this.#found.push(what);
     this.#options.warn(`${what} is damaged on disk; a new snapshot will replace it`);
   }
 
-  #end(): void {
-    const { clock, pace } = this.#options;
+  #finishPass(): void {
+    const { clock, schedule } = this.#options;
     this.#last = { endedAt: clock.now(), bytes: this.#bytes, damaged: this.#found };
-    this.#beginAfter(this.#found.length === 0 ? pace.everyMs : pace.againMs);
+    this.#beginAfter(this.#found.length === 0 ? schedule.intervalMs : schedule.retryIntervalMs);
   }
 
-  #goOnAfter(bytes: number, next: () => void): void {
-    const { clock, pace, isBusy } = this.#options;
+  #continueAfter(bytes: number, next: () => void): void {
+    const { clock, schedule, isBusy } = this.#options;
     this.#bytes += bytes;
-    const restMs = Math.max(REST_MS, Math.ceil((bytes * 1_000) / pace.bytesPerSecond));
-    const due = clock.now() + restMs;
-    this.#cancel = clock.schedule(restMs, () => {
-      if (isBusy() || clock.now() - due > LATE_MS) this.#cancel = clock.schedule(BUSY_REST_MS, next);
+    const pauseMs = Math.max(MIN_PAUSE_MS, Math.ceil((bytes * 1_000) / schedule.bytesPerSecond));
+    const due = clock.now() + pauseMs;
+    this.#cancel = clock.schedule(pauseMs, () => {
+      if (isBusy() || clock.now() - due > LATE_MS) this.#cancel = clock.schedule(BUSY_PAUSE_MS, next);
       else next();
     });
   }

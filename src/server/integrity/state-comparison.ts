@@ -8,7 +8,7 @@
  *   812@7        n1 51ab…   n2 90c1…   n3 is down   no majority: the right state is unknown, and an error is logged
  */
 import { STATE_DIGEST_FORMAT } from '../../kv/index.ts';
-import type { LogIndex, MemberId, Position } from '../../raft/contract/types.ts';
+import type { LogIndex, MemberId, LogPosition } from '../../raft/contract/types.ts';
 import { nameOf } from '../../wire/names/member-id.ts';
 import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
 
@@ -16,33 +16,33 @@ import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
  * The number of recent state digests that are kept for each voter. A node computes about one digest a second, so the
  * state of a node that lags by more than this many seconds is not compared.
  */
-const KEPT = 32;
+const MAX_DIGESTS = 32;
 /**
  * This node stops waiting for its peers' state digests of a log entry once it has computed this many newer digests
  * itself. A node computes about one digest a second.
  */
-const WAITED_FOR = 5;
+const MAX_DIGEST_LAG = 5;
 
-type Told = Pick<Extract<PeerMessage, { type: 'stateDigest' }>, 'at' | 'digest'>;
+type DigestReport = Pick<Extract<PeerMessage, { type: 'stateDigest' }>, 'at' | 'digest'>;
 
 export interface ComparisonOptions {
   readonly self: MemberId;
   readonly voters: () => readonly MemberId[];
   readonly send: (peer: MemberId, message: PeerMessage) => void;
-  /** Called when a majority of all voters, listed in `right`, agree on a state that differs from this node's. */
-  readonly isWrong: (at: LogIndex, right: readonly MemberId[]) => void;
+  /** Called when a majority of all voters, listed in `majority`, agree on a state that differs from this node's. */
+  readonly onDiverged: (at: LogIndex, majority: readonly MemberId[]) => void;
   readonly warn: (message: string) => void;
 }
 
 export class StateComparison {
   readonly #options: ComparisonOptions;
   /** The recent state digests of each voter, including this node; oldest first. */
-  readonly #told = new Map<MemberId, Told[]>();
+  readonly #reports = new Map<MemberId, DigestReport[]>();
   readonly #linked = new Set<MemberId>();
   /** Peers whose wrong state has been logged since they last connected, so that it is logged only once. */
   readonly #wrong = new Set<MemberId>();
   #agreedIndex: LogIndex = 0;
-  #undecided: { readonly index: LogIndex; readonly sentence: string } | null = null;
+  #undecided: { readonly index: LogIndex; readonly message: string } | null = null;
 
   constructor(options: ComparisonOptions) {
     this.#options = options;
@@ -57,15 +57,15 @@ export class StateComparison {
    * Describes a mismatch between the nodes' states in which no state has a majority; null if there is no such mismatch.
    */
   get undecided(): string | null {
-    return this.#undecided?.sentence ?? null;
+    return this.#undecided?.message ?? null;
   }
 
   /**
    * True if this node's state may be wrong: the voters' states differed at some entry, and no majority has confirmed
    * this node's state at that entry or since.
    */
-  get isInDoubt(): boolean {
-    const own = this.#told.get(this.#options.self) ?? [];
+  get isUnconfirmed(): boolean {
+    const own = this.#reports.get(this.#options.self) ?? [];
     return own.some(({ at }) => at.index > this.#agreedIndex && this.#statesAt(at.index).length > 1);
   }
 
@@ -76,17 +76,17 @@ export class StateComparison {
   /** Forgets the peer's digests, because it may have a different state when it reconnects. */
   peerDown(peer: MemberId): void {
     this.#linked.delete(peer);
-    this.#told.delete(peer);
+    this.#reports.delete(peer);
     this.#wrong.delete(peer);
   }
 
   /** Forgets this node's own state digests. Called when the node has loaded a new state, as from a snapshot. */
-  begun(): void {
-    this.#told.delete(this.#options.self);
+  resetOwnDigests(): void {
+    this.#reports.delete(this.#options.self);
   }
 
   /** Sends the digest of this node's state at the entry `at` to the peers, and compares it with theirs. */
-  digested(at: Position, digest: string): void {
+  publishDigest(at: LogPosition, digest: string): void {
     const { self, send } = this.#options;
     const { index, term } = at;
     const message = {
@@ -96,47 +96,47 @@ export class StateComparison {
       digest,
     } as const;
     for (const peer of this.#linked) send(peer, message);
-    const told = this.#keep(self, message);
-    const old = told.at(-1 - WAITED_FOR);
-    if (old !== undefined) this.#judge(old.at.index, true);
-    this.#judge(index, false);
+    const reports = this.#store(self, message);
+    const old = reports.at(-1 - MAX_DIGEST_LAG);
+    if (old !== undefined) this.#compare(old.at.index, true);
+    this.#compare(index, false);
   }
 
-  hear(peer: MemberId, message: Extract<PeerMessage, { type: 'stateDigest' }>): void {
+  receive(peer: MemberId, message: Extract<PeerMessage, { type: 'stateDigest' }>): void {
     if (message.format !== STATE_DIGEST_FORMAT || !this.#options.voters().includes(peer)) return;
-    this.#keep(peer, message);
-    this.#judge(message.at.index, false);
+    this.#store(peer, message);
+    this.#compare(message.at.index, false);
   }
 
-  #keep(voter: MemberId, { at, digest }: Told): readonly Told[] {
+  #store(voter: MemberId, { at, digest }: DigestReport): readonly DigestReport[] {
     // Replace an earlier digest for the same index: a restarted node replays its log and sends digests again.
-    const others = (this.#told.get(voter) ?? []).filter((each) => each.at.index !== at.index);
-    const told = [...others, { at, digest }].slice(-KEPT);
-    this.#told.set(voter, told);
-    return told;
+    const others = (this.#reports.get(voter) ?? []).filter((each) => each.at.index !== at.index);
+    const reports = [...others, { at, digest }].slice(-MAX_DIGESTS);
+    this.#reports.set(voter, reports);
+    return reports;
   }
 
   /**
    * Compares the voters' state digests at `index` and reports the result. `isLate` means that the wait for missing
    * digests is over, so a mismatch is reported even if no state has a majority.
    */
-  #judge(index: LogIndex, isLate: boolean): void {
-    const { self, isWrong } = this.#options;
+  #compare(index: LogIndex, isLate: boolean): void {
+    const { self, onDiverged } = this.#options;
     const voters = this.#options.voters();
     const states = this.#statesAt(index);
     const own = states.find((ids) => ids.includes(self));
-    const right = states.find((ids) => 2 * ids.length > voters.length);
+    const majority = states.find((ids) => 2 * ids.length > voters.length);
     if (own === undefined) return;
-    if (right === undefined) {
+    if (majority === undefined) {
       const missing = voters.filter((id) => id !== self && !states.some((ids) => ids.includes(id)));
       const isOver = isLate || !missing.some((id) => this.#linked.has(id));
-      if (states.length > 1 && isOver) this.#cannotDecide(index, states);
-    } else if (right === own) {
+      if (states.length > 1 && isOver) this.#reportUndecided(index, states);
+    } else if (majority === own) {
       this.#agreedIndex = Math.max(this.#agreedIndex, index);
       if (this.#undecided !== null && index > this.#undecided.index) this.#undecided = null;
-      this.#nameOthers(index, states.filter((ids) => ids !== own).flat());
+      this.#warnOfDivergedPeers(index, states.filter((ids) => ids !== own).flat());
     } else {
-      isWrong(index, right);
+      onDiverged(index, majority);
     }
   }
 
@@ -147,16 +147,16 @@ export class StateComparison {
   #statesAt(index: LogIndex): readonly (readonly MemberId[])[] {
     const states = new Map<string, MemberId[]>();
     for (const voter of this.#options.voters()) {
-      const told = this.#told.get(voter)?.find(({ at }) => at.index === index);
-      if (told === undefined) continue;
-      const state = `${told.at.term} ${told.digest}`;
+      const reports = this.#reports.get(voter)?.find(({ at }) => at.index === index);
+      if (reports === undefined) continue;
+      const state = `${reports.at.term} ${reports.digest}`;
       states.set(state, [...(states.get(state) ?? []), voter]);
     }
     return [...states.values()];
   }
 
   /** Logs a warning for each peer whose state differs from the majority's. Those peers repair themselves. */
-  #nameOthers(index: LogIndex, wrong: readonly MemberId[]): void {
+  #warnOfDivergedPeers(index: LogIndex, wrong: readonly MemberId[]): void {
     for (const id of wrong) {
       if (!this.#wrong.has(id))
         this.#options.warn(`the state of ${nameOf(id)} differs from that of the majority at index ${index}`);
@@ -164,10 +164,10 @@ export class StateComparison {
     }
   }
 
-  #cannotDecide(index: LogIndex, states: readonly (readonly MemberId[])[]): void {
+  #reportUndecided(index: LogIndex, states: readonly (readonly MemberId[])[]): void {
     const who = states.map((ids) => ids.map(nameOf).join(' and ')).join(', ');
-    const sentence = `the nodes have different states at index ${index} (${who}), and none has a majority`;
-    if (this.#undecided === null) this.#options.warn(sentence);
-    if (index >= (this.#undecided?.index ?? 0)) this.#undecided = { index, sentence };
+    const message = `the nodes have different states at index ${index} (${who}), and none has a majority`;
+    if (this.#undecided === null) this.#options.warn(message);
+    if (index >= (this.#undecided?.index ?? 0)) this.#undecided = { index, message };
   }
 }

@@ -14,26 +14,26 @@ import type { LogIndex, MemberId, Millis } from '../../raft/contract/types.ts';
 import type { Cancel } from '../../transport/index.ts';
 import { nameOf } from '../../wire/names/member-id.ts';
 import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
-import type { HostClock } from '../contract/host.ts';
-import type { LoopEvent } from '../contract/loop-io.ts';
-import type { RunningCore } from '../contract/core.ts';
+import type { HostClock } from '../host/node-host.ts';
+import type { LoopEvent } from '../loop/loop-io.ts';
+import type { RunningCore } from '../loop/running-core.ts';
 import { StateComparison } from './state-comparison.ts';
 
 /**
  * How long this node waits for a snapshot from one peer before it asks the next. The peer may have to make the snapshot
  * first.
  */
-const NEXT_AFTER_MS = 15_000;
+const NEXT_PEER_AFTER_MS = 15_000;
 
-export interface GuardOptions {
+export interface StateGuardOptions {
   readonly clock: HostClock;
   readonly self: MemberId;
   readonly voters: () => readonly MemberId[];
   /** The interval at which the request for a snapshot is repeated while the state is wrong. */
-  readonly askEveryMs: Millis;
+  readonly retryEveryMs: Millis;
   readonly send: (peer: MemberId, message: PeerMessage) => void;
   /** Called when this node's state is found to be wrong. The node must stop serving requests from it. */
-  readonly isWrong: (reason: string) => void;
+  readonly onDiverged: (reason: string) => void;
   readonly warn: (message: string) => void;
 }
 
@@ -41,13 +41,13 @@ interface Quarantine {
   readonly reason: string;
   readonly core: GuardedCore;
   /** The snapshot that replaces the wrong state must contain at least the entry with this index. */
-  readonly least: LogIndex;
-  readonly right: readonly MemberId[];
+  readonly minIndex: LogIndex;
+  readonly majority: readonly MemberId[];
   readonly since: Millis;
   from: MemberId | null;
 }
 
-type GuardedCore = Pick<RunningCore, 'machine' | 'distrust' | 'refetch'>;
+type GuardedCore = Pick<RunningCore, 'machine' | 'markStateCorrupt' | 'refetchSnapshot'>;
 
 export interface ComparisonStatus {
   /** The last index at which a majority, including this node, had the same state; 0 until there is one. */
@@ -59,18 +59,18 @@ export interface ComparisonStatus {
 }
 
 export class StateGuard {
-  readonly #options: GuardOptions;
+  readonly #options: StateGuardOptions;
   readonly #comparison: StateComparison;
   readonly #linked = new Set<MemberId>();
   #core: GuardedCore | null = null;
   #quarantine: Quarantine | null = null;
   #cancelTick: Cancel = () => {};
 
-  constructor(options: GuardOptions) {
+  constructor(options: StateGuardOptions) {
     this.#options = options;
     this.#comparison = new StateComparison({
       ...options,
-      isWrong: (index, right) => this.#isWrong(index, right),
+      onDiverged: (index, majority) => this.#onDiverged(index, majority),
     });
   }
 
@@ -89,8 +89,8 @@ export class StateGuard {
    * True if the nodes' states differ and no majority has confirmed this node's state. The node then does not send its
    * current state to peers, because a wrong state could spread to a majority.
    */
-  get isInDoubt(): boolean {
-    return this.#comparison.isInDoubt;
+  get isUnconfirmed(): boolean {
+    return this.#comparison.isUnconfirmed;
   }
 
   get status(): ComparisonStatus {
@@ -102,19 +102,19 @@ export class StateGuard {
    * Starts guarding the state of a newly started `NodeCore`. If the state was marked as wrong before a restart,
    * `distrusted` is the reason and the repair resumes. Otherwise `distrusted` is null.
    */
-  opened(core: GuardedCore, distrusted: string | null): void {
-    this.#comparison.begun();
+  onCoreOpened(core: GuardedCore, distrusted: string | null): void {
+    this.#comparison.resetOwnDigests();
     this.#core = core;
     const { self, voters } = this.#options;
     const others = voters().filter((id) => id !== self);
-    if (distrusted !== null) this.#begin(core, distrusted, others);
+    if (distrusted !== null) this.#beginQuarantine(core, distrusted, others);
   }
 
   /**
    * Called when the consensus core has stopped. Forgets that its state machine was wrong, because the next core loads a
    * new state machine.
    */
-  closed(): void {
+  onCoreClosed(): void {
     this.halt();
     this.#quarantine = null;
   }
@@ -125,12 +125,12 @@ export class StateGuard {
     this.#cancelTick();
   }
 
-  digested: StateComparison['digested'] = (at, digest) => {
+  publishDigest: StateComparison['publishDigest'] = (at, digest) => {
     // Skip the comparison with other nodes if this node's state is already known to be wrong.
-    if (!this.isQuarantined) this.#comparison.digested(at, digest);
+    if (!this.isQuarantined) this.#comparison.publishDigest(at, digest);
   };
 
-  hear(event: LoopEvent): void {
+  handleEvent(event: LoopEvent): void {
     if (event.type === 'peerUp') {
       this.#linked.add(event.peer);
       this.#comparison.peerUp(event.peer);
@@ -139,32 +139,32 @@ export class StateGuard {
       this.#comparison.peerDown(event.peer);
     } else if (event.type === 'peerMessages') {
       for (const message of event.messages) {
-        if (message.type === 'stateDigest') this.#comparison.hear(event.peer, message);
+        if (message.type === 'stateDigest') this.#comparison.receive(event.peer, message);
       }
     }
   }
 
-  #isWrong(index: LogIndex, right: readonly MemberId[]): void {
+  #onDiverged(index: LogIndex, majority: readonly MemberId[]): void {
     if (this.#core === null || this.isQuarantined) return;
-    const reason = `its state at index ${index} differs from that of ${right.map(nameOf).join(' and ')}`;
-    this.#begin(this.#core, reason, right);
-    this.#options.isWrong(reason);
+    const reason = `its state at index ${index} differs from that of ${majority.map(nameOf).join(' and ')}`;
+    this.#beginQuarantine(this.#core, reason, majority);
+    this.#options.onDiverged(reason);
   }
 
-  #begin(core: GuardedCore, reason: string, right: readonly MemberId[]): void {
-    const least = core.machine.appliedIndex;
-    this.#quarantine = { reason, core, least, right, since: this.#options.clock.now(), from: null };
-    core.distrust();
+  #beginQuarantine(core: GuardedCore, reason: string, majority: readonly MemberId[]): void {
+    const minIndex = core.machine.appliedIndex;
+    this.#quarantine = { reason, core, minIndex, majority, since: this.#options.clock.now(), from: null };
+    core.markStateCorrupt();
     this.#tick(this.#quarantine);
   }
 
   #tick(quarantine: Quarantine): void {
-    const { clock, askEveryMs } = this.#options;
-    this.#cancelTick = clock.schedule(askEveryMs, () => this.#tick(quarantine));
-    const { core, right, least, since } = quarantine;
-    const there = right.filter((id) => this.#linked.has(id));
-    const turn = Math.floor((clock.now() - since) / NEXT_AFTER_MS);
-    quarantine.from = there[turn % there.length] ?? null;
-    if (quarantine.from !== null) core.refetch(quarantine.from, least);
+    const { clock, retryEveryMs } = this.#options;
+    this.#cancelTick = clock.schedule(retryEveryMs, () => this.#tick(quarantine));
+    const { core, majority, minIndex, since } = quarantine;
+    const connected = majority.filter((id) => this.#linked.has(id));
+    const turn = Math.floor((clock.now() - since) / NEXT_PEER_AFTER_MS);
+    quarantine.from = connected[turn % connected.length] ?? null;
+    if (quarantine.from !== null) core.refetchSnapshot(quarantine.from, minIndex);
   }
 }

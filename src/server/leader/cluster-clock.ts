@@ -1,4 +1,4 @@
-import type { Write } from '../../raft/contract/io.ts';
+import type { LogWrite } from '../../raft/contract/io.ts';
 import type { LogIndex, Millis } from '../../raft/contract/types.ts';
 import { peekClusterTime } from '../../wire/log/envelope.ts';
 
@@ -12,7 +12,7 @@ import { peekClusterTime } from '../../wire/log/envelope.ts';
  *
  * Cluster time must never run faster than real time, or a lease would expire early. So the timestamps of truncated
  * entries are ignored: a deposed leader may have written them after its successor had continued from an earlier
- * timestamp. Time in which the leader could not commit is not counted either (lost-time.ts).
+ * timestamp. Time in which the leader could not commit is not counted either (outage-tracker.ts).
  */
 export class ClusterClock {
   /**
@@ -35,12 +35,12 @@ export class ClusterClock {
    * The highest cluster time in this node's log, including uncommitted entries. The value may be too high if the log
    * loaded at startup has since been truncated.
    */
-  get highest(): Millis {
+  get highestTimestamp(): Millis {
     return this.#tail.at(-1)?.stamp ?? Math.max(this.#stored?.stamp ?? 0, this.#applied);
   }
 
   /** Records the truncation and the appended entries of one write to the log. */
-  wrote({ truncateFrom, append }: Pick<Write, 'truncateFrom' | 'append'>): void {
+  recordWrite({ truncateFrom, append }: Pick<LogWrite, 'truncateFrom' | 'append'>): void {
     if (truncateFrom !== null) this.truncated(truncateFrom);
     for (const entry of append)
       if (entry.kind === 'command') this.appended(entry.index, peekClusterTime(entry.data));
@@ -72,7 +72,7 @@ export class ClusterClock {
   }
 
   leadershipBegan(now: Millis): void {
-    this.#last = this.highest;
+    this.#last = this.highestTimestamp;
     this.#anchor = { stamp: this.#last, at: now };
   }
 
@@ -80,14 +80,15 @@ export class ClusterClock {
     this.#anchor = null;
   }
 
-  /** Holds cluster time back by `ms`, a period in which this leader could not commit (lost-time.ts). */
-  lost(ms: Millis): void {
+  /** Holds cluster time back by `ms`, a period in which this leader could not commit (outage-tracker.ts). */
+  excludeOutage(ms: Millis): void {
     if (this.#anchor !== null) this.#anchor = { stamp: this.#anchor.stamp, at: this.#anchor.at + ms };
   }
 
   /** Returns the cluster time for an entry that this leader appends now. It is never lower than any in the log. */
   stamp(now: Millis): Millis {
-    if (this.#anchor === null) throw new Error('only a leader stamps entries');
+    if (this.#anchor === null)
+      throw new Error('cluster time was requested for a new entry, but this node is not the leader');
     const elapsed = Math.max(0, Math.floor(now - this.#anchor.at));
     this.#last = Math.max(this.#last, this.#anchor.stamp + elapsed);
     return this.#last;

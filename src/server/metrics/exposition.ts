@@ -3,46 +3,46 @@ import { BUCKETS_MS, type Histogram } from './histogram.ts';
 
 export type Labels = Readonly<Record<string, string>>;
 
-export interface Sample {
+export interface MetricSample {
   readonly value: number;
   readonly labels?: Labels;
   /** The suffix of a histogram's samples: `_bucket`, `_sum` or `_count`. */
   readonly part?: string;
 }
 
-export interface Family {
+export interface MetricFamily {
   /** The metric's name. It ends with the base unit, such as `_seconds`, and with `_total` for a counter. */
   readonly name: string;
   readonly type: 'counter' | 'gauge' | 'histogram';
   readonly help: string;
-  readonly samples: readonly Sample[];
+  readonly samples: readonly MetricSample[];
 }
 
 export const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
-export function expose(families: readonly Family[]): string {
-  return families.map(familyText).join('');
+export function formatMetrics(families: readonly MetricFamily[]): string {
+  return families.map(formatFamily).join('');
 }
 
-function familyText({ name, type, help, samples }: Family): string {
+function formatFamily({ name, type, help, samples }: MetricFamily): string {
   if (samples.length === 0) return '';
   const lines = samples.map(
-    ({ part = '', labels = {}, value }) => `${name}${part}${labelText(labels)} ${value}`,
+    ({ part = '', labels = {}, value }) => `${name}${part}${formatLabels(labels)} ${value}`,
   );
   return [`# HELP ${name} ${help}`, `# TYPE ${name} ${type}`, ...lines, ''].join('\n');
 }
 
-function labelText(labels: Labels): string {
-  const pairs = Object.entries(labels).map(([name, value]) => `${name}="${escaped(value)}"`);
+function formatLabels(labels: Labels): string {
+  const pairs = Object.entries(labels).map(([name, value]) => `${name}="${escapeLabelValue(value)}"`);
   return pairs.length === 0 ? '' : `{${pairs.join(',')}}`;
 }
 
-function escaped(value: string): string {
+function escapeLabelValue(value: string): string {
   return value.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\n', '\\n');
 }
 
 /** Converts a histogram of milliseconds into Prometheus samples, which are in seconds. */
-export function histogramSamples(histogram: Histogram, labels: Labels = {}): readonly Sample[] {
+export function histogramSamples(histogram: Histogram, labels: Labels = {}): readonly MetricSample[] {
   const { count, sumMs, cumulative } = histogram;
   const buckets = cumulative.map((value, at) => {
     const le = String((BUCKETS_MS[at] ?? 0) / 1_000);

@@ -1,18 +1,26 @@
 /** The callbacks through which a `NodeCore` acts on the rest of the node, such as sending messages. */
-import type { MembersInForce } from '../../raft/contract/io.ts';
+import type { EffectiveMembership } from '../../raft/contract/io.ts';
 import type { LogIndex, MemberId } from '../../raft/contract/types.ts';
 import type { LogStore, SnapshotStore } from '../../storage/index.ts';
 import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
-import type { LoopPorts } from '../contract/loop-io.ts';
+import type { LoopPorts } from '../loop/loop-io.ts';
 import type { SnapshotInstaller } from '../snapshots/installer.ts';
-import type { Restored } from '../snapshots/restore.ts';
+import type { RestoredState } from '../snapshots/restore.ts';
 
 export interface CoreEffects
   extends Omit<
     LoopPorts,
-    'roomBytes' | 'persist' | 'fetch' | 'lacks' | 'applied' | 'members' | 'explain' | 'audit' | 'requestBug'
+    | 'usableDiskBytes'
+    | 'persist'
+    | 'fetch'
+    | 'needsSnapshot'
+    | 'applied'
+    | 'membersChanged'
+    | 'explain'
+    | 'audit'
+    | 'logRequestBug'
   > {
-  members(change: MembersInForce): void;
+  membersChanged(change: EffectiveMembership): void;
   /**
    * Sends the queued messages. Called at the end of every event-loop turn, and after a message is queued outside a
    * turn.
@@ -22,15 +30,15 @@ export interface CoreEffects
    * Called when all chunks of a peer's snapshot are on disk, and the snapshot is newer than this node's state. The node
    * must then replace its `NodeCore` with one that starts from the snapshot.
    */
-  fetched(manifest: SnapshotManifest): void;
+  snapshotFetched(manifest: SnapshotManifest): void;
   /** Called when `NodeCore.stalledMs` has changed to or from null. */
-  stalled(isStalled: boolean): void;
+  stallChanged(isStalled: boolean): void;
   /** Returns the free disk space at the last check, or null if it is unknown. */
   freeBytes(): number | null;
   /** Called when the leader `by` has proof that this node has lost log entries that it had acknowledged. */
-  hasForgotten(by: MemberId): void;
+  logRegressed(by: MemberId): void;
   /** Returns true if another node's state differs from this node's, and no majority shows which state is right. */
-  isInDoubt(): boolean;
+  isStateDisputed(): boolean;
   /** Returns the last log index at which a comparison of state hashes showed that a majority agrees with this node. */
   agreedIndex(): LogIndex;
   failed(error: unknown): void;
@@ -43,5 +51,5 @@ export interface CoreStores {
   readonly log: LogStore;
   readonly snapshots: SnapshotStore;
   readonly installer: SnapshotInstaller;
-  readonly restored: Restored;
+  readonly restored: RestoredState;
 }

@@ -7,28 +7,28 @@
  *
  * If the node has lost data that it had acknowledged, node.ts replaces the data directory.
  */
-import type { MemberId, Position } from '../../raft/contract/types.ts';
-import { isLoss } from '../../storage/index.ts';
+import type { MemberId, LogPosition } from '../../raft/contract/types.ts';
+import { isDataLoss } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { memberId, nameOf } from '../../wire/names/member-id.ts';
 import type { Genesis, PeerMessage, SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
-import type { NodeDirectory, NodeHost } from '../contract/host.ts';
-import type { Logger } from '../contract/logger.ts';
-import type { LoopEvent } from '../contract/loop-io.ts';
-import { genesisMembership } from '../contract/genesis-members.ts';
+import type { NodeDirectory, NodeHost } from '../host/node-host.ts';
+import type { Logger } from '../host/logger.ts';
+import type { LoopEvent } from '../loop/loop-io.ts';
+import { genesisMembership } from '../cluster/genesis-members.ts';
 import type { CoreEffects } from './core-io.ts';
 import { NodeCore } from './node-core.ts';
-import { turnAwayForwarded } from './peer-messages.ts';
+import { rejectForwardedWrites } from './peer-messages.ts';
 import { type ComparisonStatus, StateGuard } from '../integrity/state-guard.ts';
-import { WriteCounts } from '../cluster/write-counts.ts';
+import { RollbackDetector } from '../cluster/rollback-detector.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { SnapshotInstaller } from '../snapshots/installer.ts';
-import { type Restored, restoreState, stateOptions } from '../snapshots/restore.ts';
+import { type RestoredState, restoreState, stateOptions } from '../snapshots/restore.ts';
 
 export interface CoreLifecycleEffects
   extends Omit<
     CoreEffects,
-    'fetched' | 'stalled' | 'hasForgotten' | 'digested' | 'isInDoubt' | 'agreedIndex'
+    'snapshotFetched' | 'stallChanged' | 'logRegressed' | 'reportDigest' | 'isStateDisputed' | 'agreedIndex'
   > {
   /** The client address of each connected peer. */
   readonly linked: ReadonlyMap<MemberId, string>;
@@ -39,7 +39,7 @@ export interface CoreLifecycleEffects
    * Called when this node may have lost data that it had acknowledged, and the cluster has other nodes to get it from.
    * The data directory must not be used any more.
    */
-  lost(why: QuorateError): void;
+  dataLost(reason: QuorateError): void;
   /**
    * Called when the `NodeCore` stops serving. The node must disconnect all clients, because their open requests will
    * never be answered. A graceful shutdown in progress must stop waiting for the core.
@@ -64,13 +64,13 @@ export class CoreLifecycle {
   readonly #host: NodeHost;
   readonly #log: Logger;
   readonly #effects: CoreLifecycleEffects;
-  readonly #writeCounts: WriteCounts;
+  readonly #writeCounts: RollbackDetector;
   readonly #guard: StateGuard;
   readonly #installer: SnapshotInstaller;
   #core: NodeCore | null = null;
   #opening: Promise<void> = Promise.resolve();
   #closed = false;
-  #warningsTold = 0;
+  #warningsLogged = 0;
 
   constructor({ settings, genesis, directory, host, log, effects }: CoreLifecycleParts) {
     this.#self = memberId(settings.id, directory.identity.incarnation);
@@ -80,13 +80,13 @@ export class CoreLifecycle {
     this.#host = host;
     this.#log = log;
     this.#effects = effects;
-    this.#writeCounts = new WriteCounts({
+    this.#writeCounts = new RollbackDetector({
       clock: host.clock,
-      remembered: directory.remembered,
-      save: (remembered) => directory.saveRemembered(remembered),
+      remembered: directory.peerWriteCounts,
+      save: (remembered) => directory.savePeerWriteCounts(remembered),
       send: (peer, message) => this.#send(peer, message),
-      isOlderCopy: (by, writes) =>
-        this.#hasForgotten(`${nameOf(by)} has seen ${writes} writes to this log, which now has fewer`),
+      onOlderCopy: (by, writes) =>
+        this.#onLogRegression(`${nameOf(by)} has seen ${writes} writes to this log, which now has fewer`),
       failed: (error) => effects.failed(error),
     });
     this.#installer = new SnapshotInstaller({
@@ -99,9 +99,9 @@ export class CoreLifecycle {
       clock: host.clock,
       self: this.#self,
       voters: () => effects.voters(),
-      askEveryMs: settings.electionTimeoutMaxMs,
-      send: (peer, message) => effects.toPeer(peer, message),
-      isWrong: (reason) => this.#isWrong(reason),
+      retryEveryMs: settings.maxElectionTimeoutMs,
+      send: (peer, message) => effects.sendToPeer(peer, message),
+      onDiverged: (reason) => this.#onStateDiverged(reason),
       warn: (message) => log.error({ code: 'CORRUPT' }, message),
     });
   }
@@ -111,11 +111,11 @@ export class CoreLifecycle {
    * known to differ from the majority's, and while its disk is stalled.
    */
   get core(): NodeCore | null {
-    return this.#guard.isQuarantined || this.stalled !== null ? null : this.#core;
+    return this.#guard.isQuarantined || this.stallReason !== null ? null : this.#core;
   }
 
   /** While this node's disk does not finish a write: a sentence that says so. Otherwise null. */
-  get stalled(): string | null {
+  get stallReason(): string | null {
     const stalledMs = this.#core?.stalledMs ?? null;
     if (stalledMs === null) return null;
     return `a write to the disk of ${this.#settings.dataDir} has not finished for ${Math.floor(stalledMs / 1_000)} s`;
@@ -127,7 +127,7 @@ export class CoreLifecycle {
   }
 
   /** While this node's state is known to be wrong: the reason, and what the node waits for. Otherwise null. */
-  get recovering(): string | null {
+  get recoveryReason(): string | null {
     return this.#guard.waitingFor;
   }
 
@@ -136,16 +136,16 @@ export class CoreLifecycle {
   }
 
   post(event: LoopEvent): void {
-    const admitted = this.#writeCounts.admit(event);
-    this.#guard.hear(admitted);
+    const admitted = this.#writeCounts.filterEvent(event);
+    this.#guard.handleEvent(admitted);
     if (this.#core === null && admitted.type === 'peerMessages')
-      turnAwayForwarded(admitted.messages, (message) => this.#send(admitted.peer, message));
+      rejectForwardedWrites(admitted.messages, (message) => this.#send(admitted.peer, message));
     this.#core?.post(admitted);
   }
 
   open(): void {
     this.#writeCounts.start();
-    this.#begin(() => this.#openUnlessLost(null));
+    this.#enqueue(() => this.#openUnlessLost(null));
   }
 
   halt(): void {
@@ -154,7 +154,7 @@ export class CoreLifecycle {
   }
 
   /** Queues `work` behind earlier tasks. Tasks must not overlap, because they may write the identity file. */
-  readonly #begin = (work: () => Promise<void>): void => {
+  readonly #enqueue = (work: () => Promise<void>): void => {
     this.#opening = this.#opening.then(work).catch((error: unknown) => this.#effects.failed(error));
   };
 
@@ -164,7 +164,7 @@ export class CoreLifecycle {
     this.halt();
     await this.#writeCounts.close();
     await this.#opening;
-    await this.#core?.idle();
+    await this.#core?.waitUntilIdle();
     this.#core?.machine.close();
   }
 
@@ -175,54 +175,54 @@ export class CoreLifecycle {
     await this.#core?.storeCommitIndex();
   }
 
-  async #openUnlessLost(fetched: Restored | null): Promise<void> {
+  async #openUnlessLost(fetched: RestoredState | null): Promise<void> {
     try {
       await this.#open(fetched);
     } catch (error) {
       fetched?.machine.close();
-      this.#lost(error);
+      this.#handleDataLoss(error);
     }
   }
 
-  #lost(error: unknown): void {
-    if (!isLoss(error) || !this.#directory.hasOthers) throw error;
-    if (!this.#closed) this.#effects.lost(error);
+  #handleDataLoss(error: unknown): void {
+    if (!isDataLoss(error) || !this.#directory.hasOtherVoters) throw error;
+    if (!this.#closed) this.#effects.dataLost(error);
   }
 
-  #opened(): void {
+  #announceOpened(): void {
     this.#effects.opened();
     for (const [peer, client] of this.#effects.linked) this.post({ type: 'peerUp', peer, client });
   }
 
   /** Sends the clients to other nodes while the disk is stalled, because this node falls behind them. */
-  #stalled(isStalled: boolean): void {
+  #onStallChanged(isStalled: boolean): void {
     if (!isStalled) {
       this.#log.info({}, 'the disk has finished the write: this node serves again');
       return this.#effects.opened();
     }
-    this.#log.error({ code: 'IO_FAILED' }, `${this.stalled}: this node serves nothing until it has`);
+    this.#log.error({ code: 'IO_FAILED' }, `${this.stallReason}: this node serves nothing until it has`);
     this.#effects.interrupted();
   }
 
   #send(peer: MemberId, message: PeerMessage): void {
-    this.#effects.toPeer(peer, message);
+    this.#effects.sendToPeer(peer, message);
     this.#effects.flush();
   }
 
   /** Drops the halted `NodeCore`, and tells the two integrity checks (`#writeCounts`, `#guard`) to stop using it. */
-  #letGo(): void {
+  #releaseCore(): void {
     this.#core = null;
-    this.#writeCounts.closed();
-    this.#guard.closed();
+    this.#writeCounts.onLogClosed();
+    this.#guard.onCoreClosed();
   }
 
   /** Halts the core and reports lost data: a peer has proof that this node's log was once longer than it is now. */
-  #hasForgotten(why: string): void {
+  #onLogRegression(reason: string): void {
     if (this.#core === null || this.#closed) return;
     this.halt();
     const { dataDir } = this.#settings;
     try {
-      this.#lost(new QuorateError('RECOVERING', `${dataDir} is an older copy: ${why}`));
+      this.#handleDataLoss(new QuorateError('RECOVERING', `${dataDir} is an older copy: ${reason}`));
     } catch (error) {
       this.#effects.failed(error);
     }
@@ -232,34 +232,35 @@ export class CoreLifecycle {
    * Disconnects the clients and records on disk that the state machine's data is wrong. The log is intact, so the core
    * keeps running, but it serves no requests until it has fetched the right state.
    */
-  #isWrong(reason: string): void {
+  #onStateDiverged(reason: string): void {
     this.#log.error(
       { code: 'CORRUPT' },
       `${reason}; this node answers no requests until it has fetched the right state`,
     );
     this.#effects.interrupted();
-    this.#begin(() => this.#directory.distrust(reason));
+    this.#enqueue(() => this.#directory.markSnapshotsUntrusted(reason));
   }
 
-  async #open(fetched: Restored | null): Promise<void> {
+  async #open(fetched: RestoredState | null): Promise<void> {
     const log = await this.#directory.openLog(genesisMembership(this.#genesis).membership);
     const { warnings } = this.#directory;
-    for (; this.#warningsTold < warnings.length; this.#warningsTold += 1) {
-      this.#log.warn({}, warnings[this.#warningsTold] ?? '');
+    for (; this.#warningsLogged < warnings.length; this.#warningsLogged += 1) {
+      this.#log.warn({}, warnings[this.#warningsLogged] ?? '');
     }
     if (this.#closed) return fetched?.machine.close();
     const { snapshots } = this.#directory;
     const warn = (message: string): void => this.#log.warn({}, message);
     // `fetched` is a state built from a peer's snapshot. Use it only if that snapshot is completely on disk. Otherwise
     // load this node's previous state, so that the node is behind the leader as it was before the fetch.
-    const isThere = fetched !== null && snapshots.manifests.some(({ last }) => isSame(last, fetched.last));
-    const restored = isThere
+    const isOnDisk =
+      fetched !== null && snapshots.manifests.some(({ last }) => isSamePosition(last, fetched.last));
+    const restored = isOnDisk
       ? fetched
       : await restoreState(snapshots, log.baseIndex, stateOptions(this.#settings, this.#host), warn);
-    if (!isThere) fetched?.machine.close();
+    if (!isOnDisk) fetched?.machine.close();
     // Delete the files of snapshots that the store no longer lists. Those snapshots end before the log begins, so the
     // node cannot start from them.
-    else this.#begin(() => snapshots.keepOnly(new Set(snapshots.manifests.map(({ id }) => id))));
+    else this.#enqueue(() => snapshots.deleteAllExcept(new Set(snapshots.manifests.map(({ id }) => id))));
     if (this.#closed) return restored.machine.close();
     const core = new NodeCore({
       settings: this.#settings,
@@ -267,20 +268,20 @@ export class CoreLifecycle {
       stores: { self: this.#self, log, snapshots, installer: this.#installer, restored },
       effects: {
         ...this.#effects,
-        fetched: (manifest) => this.#beginAnew(manifest),
-        stalled: (isStalled) => this.#stalled(isStalled),
-        digested: this.#guard.digested,
-        isInDoubt: () => this.#guard.isInDoubt,
+        snapshotFetched: (manifest) => this.#restartFromSnapshot(manifest),
+        stallChanged: (isStalled) => this.#onStallChanged(isStalled),
+        reportDigest: this.#guard.publishDigest,
+        isStateDisputed: () => this.#guard.isUnconfirmed,
         agreedIndex: () => this.#guard.status.agreedIndex,
-        hasForgotten: (by) =>
-          this.#hasForgotten(`${nameOf(by)} has entries that this node had acknowledged and has lost`),
+        logRegressed: (by) =>
+          this.#onLogRegression(`${nameOf(by)} has entries that this node had acknowledged and has lost`),
       },
       host: this.#host,
       logger: this.#log,
     });
     this.#core = core;
-    this.#writeCounts.opened(log);
-    this.#guard.opened(core, this.#directory.identity.distrusted);
+    this.#writeCounts.onLogOpened(log);
+    this.#guard.onCoreOpened(core, this.#directory.identity.distrusted);
     this.#log.info(
       {
         clusterId: this.#genesis.clusterId,
@@ -289,15 +290,15 @@ export class CoreLifecycle {
       },
       'joined the cluster',
     );
-    this.#opened();
+    this.#announceOpened();
     core.start();
   }
 
-  #beginAnew(manifest: SnapshotManifest): void {
+  #restartFromSnapshot(manifest: SnapshotManifest): void {
     if (this.#core === null || this.#closed) return;
     this.#log.info({ id: manifest.id }, 'installing a snapshot');
     this.#closeCore(this.#core);
-    this.#begin(() => this.#install(manifest));
+    this.#enqueue(() => this.#install(manifest));
   }
 
   /**
@@ -306,9 +307,9 @@ export class CoreLifecycle {
    */
   #closeCore(old: NodeCore): void {
     old.halt();
-    this.#letGo();
+    this.#releaseCore();
     this.#effects.interrupted();
-    this.#begin(() => old.close());
+    this.#enqueue(() => old.close());
   }
 
   /** Opens a core with the fetched snapshot or, if that cannot be installed, with the node's own data again. */
@@ -317,12 +318,12 @@ export class CoreLifecycle {
     const fetched = await this.#installer.install(manifest);
     if (fetched !== null) {
       this.#log.info({ index: manifest.last.index }, 'a snapshot was installed');
-      if (this.#directory.identity.distrusted !== null) await this.#directory.trust(manifest);
+      if (this.#directory.identity.distrusted !== null) await this.#directory.trustOnlySnapshot(manifest);
     }
     await this.#openUnlessLost(fetched);
   }
 }
 
-function isSame(one: Position, other: Position): boolean {
+function isSamePosition(one: LogPosition, other: LogPosition): boolean {
   return one.index === other.index && one.term === other.term;
 }

@@ -1,42 +1,42 @@
 /** Builds the status of a node (`/v1/status`), and decides whether the node is ready. */
 import { createHash } from 'node:crypto';
-import type { ValueStatus } from '../../kv/rows/value-blocks.ts';
+import type { ValueStorageStats } from '../../kv/rows/value-blocks.ts';
 import type { RaftStatus } from '../../raft/status.ts';
 import type { Millis } from '../../raft/contract/types.ts';
-import type { Identity } from '../../storage/index.ts';
+import type { IdentityRecord } from '../../storage/index.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { nameOf } from '../../wire/names/member-id.ts';
-import { versionOf } from '../../wire/versions.ts';
-import { listOf, type MemberFacts } from '../cluster/cluster-members.ts';
+import { releaseOfLevel } from '../../wire/versions.ts';
+import { configuredMembers, type MemberInfo } from '../cluster/cluster-members.ts';
 import { sharedSettings } from '../cluster/link-options.ts';
 import type { Peers } from '../cluster/peers.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import { stallMsOf } from '../contract/core-tuning.ts';
-import type { NodeHost, RulesSource } from '../contract/host.ts';
-import { PACKAGE_VERSION } from '../contract/package-files.ts';
+import { stallTimeoutMs } from '../config/core-tuning.ts';
+import type { NodeHost, RulesSource } from '../host/node-host.ts';
+import { PACKAGE_VERSION } from '../host/package-files.ts';
 import type { RecentEvents } from '../events/recent-events.ts';
 import { NEVER_SCRUBBED } from '../integrity/scrubber.ts';
-import { Meters } from '../metrics/meters.ts';
-import type { HeapStatus } from '../space/heap-watch.ts';
+import { NodeMetrics } from '../metrics/node-metrics.ts';
+import type { HeapStatus } from '../space/heap-monitor.ts';
 import type { MemberStatus, NodeStatus, TablesStatus } from '../status/node-status.ts';
-import { hasVote, notReady, type Readiness } from '../status/readiness.ts';
+import { hasVote, notReadyReason, type Readiness } from '../status/readiness.ts';
 import type { CoreLifecycle } from './core-lifecycle.ts';
 import type { NodeCore } from './node-core.ts';
 
 /**
- * The objects from which the node's status is built. The field `life` manages the node's Raft core and state machine,
- * and is null until the node has joined its cluster.
+ * The objects from which the node's status is built. The field `lifecycle` manages the node's Raft core and state
+ * machine, and is null until the node has joined its cluster.
  */
 export interface StatusSources {
   readonly settings: NodeSettings;
   readonly phase: NodeStatus['phase'];
   readonly waitingFor: string;
-  readonly identity: Identity | null;
-  readonly life: Pick<CoreLifecycle, 'core' | 'comparison'> | null;
+  readonly identity: IdentityRecord | null;
+  readonly lifecycle: Pick<CoreLifecycle, 'core' | 'comparison'> | null;
   /** null until the data directory is open. */
   readonly peers: Pick<
     Peers,
-    'linked' | 'clientOf' | 'forks' | 'members' | 'founding' | 'settingsDiffer' | 'rejectedPeers'
+    'linked' | 'clientOf' | 'forks' | 'members' | 'founding' | 'settingMismatches' | 'rejectedPeers'
   > | null;
   readonly recentEvents: Pick<RecentEvents, 'links' | 'leaders'>;
   readonly connections: number;
@@ -47,36 +47,36 @@ export interface StatusSources {
   readonly unauthenticated: NodeStatus['unauthenticated'];
   /** When a client last fetched a backup, in milliseconds since 1970; 0 for never. */
   readonly lastBackupAt: number;
-  readonly started: Start;
+  readonly started: StartTime;
 }
 
 /** When the node started, by the monotonic clock (`at`) and by the wall clock (`wallAt`). */
-export interface Start {
+export interface StartTime {
   readonly machine: Pick<NodeHost, 'clock' | 'wallNow' | 'nodejs'>;
   readonly at: Millis;
   readonly wallAt: Millis;
 }
 
-export function startNow(machine: Start['machine']): Start {
+export function captureStartTime(machine: StartTime['machine']): StartTime {
   return { machine, at: machine.clock.now(), wallAt: machine.wallNow?.() ?? 0 };
 }
 
-const NOTHING = new Meters();
+const EMPTY_METERS = new NodeMetrics();
 
-const NO_VALUES: ValueStatus = { memoryBytes: 0, coldBytes: 0, memoryReads: 0, coldReads: 0 };
+const NO_VALUES: ValueStorageStats = { memoryBytes: 0, coldBytes: 0, memoryReads: 0, coldReads: 0 };
 
 export function describeNode(sources: StatusSources): NodeStatus {
   const { settings, identity, started, lastBackupAt } = sources;
-  const core = sources.life?.core ?? null;
-  const { syncs, wakes } = core?.meters ?? NOTHING;
+  const core = sources.lifecycle?.core ?? null;
+  const { syncs, wakes } = core?.meters ?? EMPTY_METERS;
   const now = started.machine.clock.now();
   const wall = wallClock(started, now);
-  const { members, invited } = sources.peers?.members.list(core?.raft ?? null) ?? listOf(settings);
+  const { members, invited } = sources.peers?.members.list(core?.raft ?? null) ?? configuredMembers(settings);
   return {
     id: settings.id,
     version: PACKAGE_VERSION,
     nodejs: started.machine.nodejs ?? null,
-    level: levelOf(sources),
+    level: featureLevelOf(sources),
     phase: sources.phase,
     waitingFor: sources.waitingFor,
     awaitsInit: sources.peers?.founding.awaitsInit ?? false,
@@ -85,27 +85,27 @@ export function describeNode(sources: StatusSources): NodeStatus {
     incarnation: identity?.incarnation ?? '',
     ...consensusStatus(core, now),
     integrity: {
-      ...(sources.life?.comparison ?? { agreedIndex: 0, undecided: null }),
+      ...(sources.lifecycle?.comparison ?? { agreedIndex: 0, undecided: null }),
       ...(core?.scrubber.status ?? NEVER_SCRUBBED),
     },
     freeBytes: sources.freeBytes,
     reserveBytes: settings.diskReserveBytes,
-    shortOfSpace: core?.loop.space.shortOf('disk').map(nameOf) ?? [],
+    shortOfSpace: core?.loop.space.membersShortOf('disk').map(nameOf) ?? [],
     heap: sources.heap,
-    shortOfMemory: core?.loop.space.shortOf('memory').map(nameOf) ?? [],
-    refusesGrowth: (core?.loop.space.refusal ?? null) !== null,
+    shortOfMemory: core?.loop.space.membersShortOf('memory').map(nameOf) ?? [],
+    rejectsGrowth: (core?.loop.space.rejection ?? null) !== null,
     values: { budgetBytes: settings.memoryBudgetBytes, ...(core?.machine.values ?? NO_VALUES) },
     tables: core === null ? null : tablesStatus(core.machine),
     openRequests: core?.loop.openRequests ?? 0,
     connections: sources.connections,
     members: members.map((member) => memberStatus(member, sources, now)),
     invited,
-    recent: { syncs: syncs.status(now), wakes: wakes.status(now) },
+    recent: { syncs: syncs.status(now), timerDelays: wakes.status(now) },
     leaderChanges: sources.recentEvents.leaders.changes(now),
     settings: sharedSettings(settings),
-    settingsDiffer: sources.peers?.settingsDiffer ?? [],
+    settingMismatches: sources.peers?.settingMismatches ?? [],
     rejectedPeers: sources.peers?.rejectedPeers ?? [],
-    contested: sources.recentEvents.links.contested(now),
+    duplicateIds: sources.recentEvents.links.duplicateIds(now),
     forks: sources.peers?.forks.list ?? [],
     insecure: settings.insecure,
     accessRules: rulesStatus(sources.accessRules),
@@ -117,9 +117,9 @@ export function describeNode(sources: StatusSources): NodeStatus {
   };
 }
 
-function levelOf({ identity, peers }: StatusSources): string | null {
+function featureLevelOf({ identity, peers }: StatusSources): string | null {
   const isMember = (identity?.genesis ?? null) !== null;
-  return isMember && peers !== null ? versionOf(peers.members.level) : null;
+  return isMember && peers !== null ? releaseOfLevel(peers.members.level) : null;
 }
 
 function rulesStatus(source: RulesSource | null): NodeStatus['accessRules'] {
@@ -130,24 +130,27 @@ function rulesStatus(source: RulesSource | null): NodeStatus['accessRules'] {
  * Hashes the state digest again before it is shown in the status. The raw digest would leak data: from its values
  * before and after a write, a client could compute the record that was written.
  */
-function shownDigest(digest: string): string {
+function maskDigest(digest: string): string {
   return createHash('sha256').update(digest).digest('hex').slice(0, 32);
 }
 
-function tablesStatus({ tableUses, clusterTimeMs }: NodeCore['machine']): TablesStatus {
-  const { fencedOff, ...uses } = tableUses;
-  if (fencedOff === null) return { ...uses, fencedOff };
-  const { prefix, caller, atMs } = fencedOff;
+function tablesStatus({
+  tableOccupancies: tableOccupancies,
+  clusterTimeMs,
+}: NodeCore['machine']): TablesStatus {
+  const { lastFencedWrite, ...uses } = tableOccupancies;
+  if (lastFencedWrite === null) return { ...uses, lastFencedWrite };
+  const { prefix, principal, atMs } = lastFencedWrite;
   return {
     ...uses,
-    fencedOff: { prefix: Buffer.from(prefix).toString(), caller, msAgo: clusterTimeMs - atMs },
+    lastFencedWrite: { prefix: Buffer.from(prefix).toString(), principal, msAgo: clusterTimeMs - atMs },
   };
 }
 
-function wallClock({ machine, at, wallAt }: Start, now: Millis): NodeStatus['wallClock'] {
+function wallClock({ machine, at, wallAt }: StartTime, now: Millis): NodeStatus['wallClock'] {
   if (machine.wallNow === undefined) return null;
   const nowMs = machine.wallNow();
-  return { nowMs, setByMs: nowMs - wallAt - (now - at) };
+  return { nowMs, adjustedByMs: nowMs - wallAt - (now - at) };
 }
 
 type ConsensusStatus = Pick<
@@ -156,8 +159,8 @@ type ConsensusStatus = Pick<
   | 'term'
   | 'leader'
   | 'ledForMs'
-  | 'leaderHeardMsAgo'
-  | 'patience'
+  | 'leaderContactMsAgo'
+  | 'timeoutMultiplier'
   | 'logBaseIndex'
   | 'lastIndex'
   | 'durableIndex'
@@ -181,8 +184,8 @@ function consensusStatus(core: NodeCore | null, now: Millis): ConsensusStatus {
     role: raft?.role ?? 'follower',
     term: raft?.term ?? 0,
     ledForMs: core?.loop.view.ledForMs(now) ?? -1,
-    leaderHeardMsAgo: raft === undefined || raft.leader === null ? -1 : heardMsAgo(raft, now),
-    patience: core?.raft.patience(now) ?? 1,
+    leaderContactMsAgo: raft === undefined || raft.leader === null ? -1 : msSinceLeaderContact(raft, now),
+    timeoutMultiplier: core?.raft.timeoutMultiplier(now) ?? 1,
     logBaseIndex: raft?.base.index ?? 0,
     lastIndex: raft?.last.index ?? 0,
     durableIndex: raft?.durableIndex ?? 0,
@@ -192,13 +195,16 @@ function consensusStatus(core: NodeCore | null, now: Millis): ConsensusStatus {
     revision: machine?.revision ?? 0,
     clusterTimeMs: machine?.clusterTimeMs ?? 0,
     keyCount: machine?.keyCount ?? 0,
-    digest: machine?.isUnfinished === false ? shownDigest(machine.digest()) : '',
+    digest: machine?.isUnfinished === false ? maskDigest(machine.digest()) : '',
   };
 }
 
-type Progress = Pick<Readiness, 'leader' | 'isBehind' | 'hasVote' | 'commitIndex' | 'appliedIndex'>;
+type ReplicationProgress = Pick<
+  Readiness,
+  'leader' | 'isBehind' | 'hasVote' | 'commitIndex' | 'appliedIndex'
+>;
 
-function progressOf(core: Pick<NodeCore, 'isBehind' | 'raft'> | null): Progress {
+function progressOf(core: Pick<NodeCore, 'isBehind' | 'raft'> | null): ReplicationProgress {
   if (core === null)
     return { leader: null, isBehind: false, hasVote: false, commitIndex: 0, appliedIndex: 0 };
   const { leader, leaderCommitted, committed, applied } = core.raft.status();
@@ -211,16 +217,16 @@ function progressOf(core: Pick<NodeCore, 'isBehind' | 'raft'> | null): Progress 
   };
 }
 
-function heardMsAgo(raft: RaftStatus, now: Millis): Millis {
+function msSinceLeaderContact(raft: RaftStatus, now: Millis): Millis {
   return raft.role === 'leader' ? 0 : Math.max(0, now - raft.leaderHeardAt);
 }
 
 function memberStatus(
-  { id, member, peer, role }: MemberFacts,
-  { settings, peers, life }: StatusSources,
+  { id, member, peer, role }: MemberInfo,
+  { settings, peers, lifecycle }: StatusSources,
   now: Millis,
 ): MemberStatus {
-  const progress = life?.core?.raft.status().peers.find((each) => each.id === member);
+  const progress = lifecycle?.core?.raft.status().peers.find((each) => each.id === member);
   const self = id === settings.id;
   const client = peers?.clientOf(id) ?? null;
   return {
@@ -229,12 +235,12 @@ function memberStatus(
     peer,
     client: self ? formatEndpoint(settings.clientAdvertise) : (client ?? ''),
     linked: self || (member === null ? client !== null : peers?.linked.has(member) === true),
-    isStalled: client !== null && now - (progress?.progressAt ?? now) >= stallMsOf(settings),
+    isStalled: client !== null && now - (progress?.progressAt ?? now) >= stallTimeoutMs(settings),
   };
 }
 
 /** Whether a node with this core is ready. It is called after every turn, so it does not build the whole status. */
-export function serves(core: Pick<NodeCore, 'isBehind' | 'raft'> | null): boolean {
-  const rest = { phase: 'serving', waitingFor: '', leaderHeardMsAgo: 0, digest: '' } as const;
-  return notReady({ ...rest, ...progressOf(core) }, null) === null;
+export function isCoreReady(core: Pick<NodeCore, 'isBehind' | 'raft'> | null): boolean {
+  const rest = { phase: 'serving', waitingFor: '', leaderContactMsAgo: 0, digest: '' } as const;
+  return notReadyReason({ ...rest, ...progressOf(core) }, null) === null;
 }

@@ -4,25 +4,31 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { OpenConnection } from '../../api/connection.ts';
 import { EtcdAdapter, EtcdError, GRPC } from '../../etcd/index.ts';
-import type { Admit, EtcdCluster, EtcdNode, OpenAccount, Sender } from '../../etcd/index.ts';
-import type { ClientCaller } from '../../kv/contract/caller.ts';
+import type {
+  IdentifySender,
+  EtcdCluster,
+  EtcdNode,
+  OpenMemoryAccount,
+  CallSender,
+} from '../../etcd/index.ts';
+import type { ClientPrincipal } from '../../kv/contract/principal.ts';
 import type { ClientMemory } from '../clients/client-memory.ts';
-import type { HostClock, NodeHost } from '../contract/host.ts';
-import type { SenderOfCall } from '../contract/listening.ts';
+import type { HostClock, NodeHost } from '../host/node-host.ts';
+import type { AuthenticateCall } from '../host/listening.ts';
 import type { HttpNode } from '../http/http-node.ts';
 import type { IoLane } from '../scheduling/io-lane.ts';
 import { MeasuredWork } from '../scheduling/measured-work.ts';
 import type { NodeStatus } from '../status/node-status.ts';
-import { notReady } from '../status/readiness.ts';
-import { actionsOf } from './etcd-actions.ts';
+import { notReadyReason } from '../status/readiness.ts';
+import { createClusterActions } from './etcd-actions.ts';
 
-export interface EtcdOwner {
+export interface EtcdPortDeps {
   readonly connect: OpenConnection;
   /** Returns the current Raft term; 0 while the node does not serve. */
   readonly term: () => number;
-  readonly askedBy: (caller: ClientCaller, address: string) => HttpNode;
+  readonly askedBy: (principal: ClientPrincipal, address: string) => HttpNode;
   readonly logIn: NodeHost['logIn'];
-  readonly requestBytesMax: number;
+  readonly maxRequestBytes: number;
   readonly clock: HostClock;
   /** Whether the ports use TLS. */
   readonly isSecure: boolean;
@@ -32,10 +38,10 @@ export interface EtcdOwner {
 }
 
 /** How long `close` waits for open etcd calls to finish before it destroys their connections. */
-const CLOSE_BOUND_MS = 1_000;
+const CLOSE_TIMEOUT_MS = 1_000;
 
 export class EtcdPort implements EtcdNode {
-  readonly #owner: EtcdOwner;
+  readonly #deps: EtcdPortDeps;
   /** null until the first etcd client connects. */
   #adapter: EtcdAdapter | null = null;
   #isClosed = false;
@@ -43,82 +49,91 @@ export class EtcdPort implements EtcdNode {
   /** The cached etcd ids of the cluster and of this member; null until the node has joined its cluster. */
   #identity: ReturnType<EtcdNode['identity']> | null = null;
 
-  constructor(owner: EtcdOwner) {
-    this.#owner = owner;
+  constructor(owner: EtcdPortDeps) {
+    this.#deps = owner;
   }
 
-  serve(socket: Socket, senderOf: SenderOfCall, owner: ClientCaller | null): void {
+  serve(socket: Socket, authenticate: AuthenticateCall, owner: ClientPrincipal | null): void {
     // An 'error' event without a listener would end the process.
     socket.on('error', () => socket.destroy());
     if (this.#isClosed) return void socket.destroy();
-    const admit: Admit = (headers) => {
-      const sender = senderOf(headers);
+    const admit: IdentifySender = (headers) => {
+      const sender = authenticate(headers);
       if ('code' in sender) return new EtcdError(GRPC.UNAUTHENTICATED, sender.message);
-      return this.#sender(sender.caller, sender.address, sender.follow);
+      return this.#createSender(sender.principal, sender.address, sender.follow);
     };
-    this.#opened().serve(socket, admit, owner);
+    this.#ensureAdapter().serve(socket, admit, owner);
   }
 
   /** Answers an HTTP request to etcd's JSON gateway. */
-  answer(request: IncomingMessage, response: ServerResponse, caller: ClientCaller, address: string): void {
+  handleRequest(
+    request: IncomingMessage,
+    response: ServerResponse,
+    principal: ClientPrincipal,
+    address: string,
+  ): void {
     if (this.#isClosed) return void response.destroy();
-    this.#opened().answer(request, response, this.#sender(caller, address));
+    this.#ensureAdapter().serveGateway(request, response, this.#createSender(principal, address));
   }
 
-  #sender(caller: ClientCaller, address: string, follow?: Sender['follow']): Sender {
+  #createSender(
+    principal: ClientPrincipal,
+    address: string,
+    follow?: CallSender['watchCredentials'],
+  ): CallSender {
     return {
-      caller,
+      principal,
       address,
-      follow,
-      connect: (adapter) => this.#owner.connect({ caller, address, protocol: 'etcd' }, adapter),
+      watchCredentials: follow,
+      connect: (adapter) => this.#deps.connect({ principal, address, protocol: 'etcd' }, adapter),
       actions: () => ({
-        ...actionsOf(this.#owner.askedBy(caller, address)),
-        logIn: (name, token) => this.#owner.logIn?.(name, token, address) ?? false,
+        ...createClusterActions(this.#deps.askedBy(principal, address)),
+        logIn: (name, token) => this.#deps.logIn?.(name, token, address) ?? false,
       }),
     };
   }
 
-  #opened(): EtcdAdapter {
+  #ensureAdapter(): EtcdAdapter {
     if (this.#adapter !== null) return this.#adapter;
-    const { clock, io, requestBytesMax } = this.#owner;
+    const { clock, io, maxRequestBytes } = this.#deps;
     const { wait } = new MeasuredWork(io, clock);
     const host = { schedule: clock.schedule, wait, openAccount: this.#openAccount };
-    this.#adapter = new EtcdAdapter(this, host, requestBytesMax);
+    this.#adapter = new EtcdAdapter(this, host, maxRequestBytes);
     return this.#adapter;
   }
 
-  readonly #openAccount: OpenAccount = (caller, disconnect) => {
-    const { memory } = this.#owner;
-    const held = memory.opened(caller, disconnect, 'requests');
-    return { holds: (bytes) => memory.receives(held, bytes), close: () => memory.closed(held) };
+  readonly #openAccount: OpenMemoryAccount = (principal, disconnect) => {
+    const { memory } = this.#deps;
+    const held = memory.open(principal, disconnect, 'requests');
+    return { setHeldBytes: (bytes) => memory.setRequestBytes(held, bytes), close: () => memory.close(held) };
   };
 
   identity(): { readonly clusterId: bigint; readonly memberId: bigint } {
     if (this.#identity !== null) return this.#identity;
-    const { clusterId, id } = this.#owner.status();
-    const identity = { clusterId: numberOf(clusterId ?? ''), memberId: memberNumber(clusterId, id) };
+    const { clusterId, id } = this.#deps.status();
+    const identity = { clusterId: hashToUint64(clusterId ?? ''), memberId: memberNumber(clusterId, id) };
     if (clusterId !== null) this.#identity = identity;
     return identity;
   }
 
   term(): number {
-    this.#term = Math.max(this.#term, this.#owner.term());
+    this.#term = Math.max(this.#term, this.#deps.term());
     return this.#term;
   }
 
-  memberNumber(name: string): bigint {
-    return memberNumber(this.#owner.status().clusterId, name);
+  memberIdOf(name: string): bigint {
+    return memberNumber(this.#deps.status().clusterId, name);
   }
 
   get needsCredentials(): boolean {
-    return this.#owner.logIn !== undefined;
+    return this.#deps.logIn !== undefined;
   }
 
   cluster(): EtcdCluster {
-    const status = this.#owner.status();
+    const status = this.#deps.status();
     const { clusterId, term, members, leader, values } = status;
-    const full = status.refusesGrowth ? new Set([...status.shortOfSpace, ...status.shortOfMemory]) : [];
-    const scheme = this.#owner.isSecure ? 'https' : 'http';
+    const full = status.rejectsGrowth ? new Set([...status.shortOfSpace, ...status.shortOfMemory]) : [];
+    const scheme = this.#deps.isSecure ? 'https' : 'http';
     const urlOf = (address: string): string => (address === '' ? '' : `${scheme}://${address}`);
     return {
       term,
@@ -128,8 +143,8 @@ export class EtcdPort implements EtcdNode {
       appliedIndex: status.appliedIndex,
       valueBytes: values.memoryBytes + values.coldBytes,
       hasVote: status.hasVote,
-      notReady: notReady(status, null),
-      full: Array.from(full, (name) => memberNumber(clusterId, name)),
+      notReady: notReadyReason(status, null),
+      membersOutOfSpace: Array.from(full, (name) => memberNumber(clusterId, name)),
       members: members.map(({ id, role, peer, client }) => ({
         id: memberNumber(clusterId, id),
         name: id,
@@ -143,7 +158,7 @@ export class EtcdPort implements EtcdNode {
 
   /** Tells etcd clients to use other nodes (HTTP/2 GOAWAY). Calls in progress are still answered. */
   sayGoodbye(): void {
-    this.#adapter?.sayGoodbye();
+    this.#adapter?.sendGoaway();
   }
 
   /** Resolves when all connections are closed. */
@@ -151,22 +166,22 @@ export class EtcdPort implements EtcdNode {
     this.#isClosed = true;
     const adapter = this.#adapter;
     if (adapter === null) return;
-    const cancel = this.#owner.clock.schedule(CLOSE_BOUND_MS, () => adapter.cut());
+    const cancel = this.#deps.clock.schedule(CLOSE_TIMEOUT_MS, () => adapter.destroyConnections());
     await adapter.close();
     cancel();
   }
 }
 
 /** Returns true for a request to etcd's JSON gateway. */
-export function isForGateway({ url = '' }: Pick<IncomingMessage, 'url'>): boolean {
+export function isGatewayRequest({ url = '' }: Pick<IncomingMessage, 'url'>): boolean {
   return url.startsWith('/v3/') || url.startsWith('/v3beta/');
 }
 
 function memberNumber(clusterId: string | null, name: string): bigint {
-  return numberOf(`${clusterId} ${name}`);
+  return hashToUint64(`${clusterId} ${name}`);
 }
 
 /** Hashes a name to a 64-bit number, because etcd identifies clusters and members by number. */
-function numberOf(name: string): bigint {
+function hashToUint64(name: string): bigint {
   return createHash('sha256').update(name).digest().readBigUInt64BE();
 }

@@ -6,19 +6,19 @@
  */
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Cancel } from '../../transport/index.ts';
-import type { HostClock } from '../contract/host.ts';
-import type { LoopEvent } from '../contract/loop-io.ts';
-import type { StageClock } from '../metrics/stage-clock.ts';
+import type { HostClock } from '../host/node-host.ts';
+import type { LoopEvent } from '../loop/loop-io.ts';
+import type { StageTimer } from '../metrics/stage-timer.ts';
 import type { NodeLoop } from './node-loop.ts';
 import { PauseDetector } from './pause-detector.ts';
 
 /** The longest delay of the wake-up timer. It needs a limit, because setTimeout accepts only 31 bits. */
-const SLEEP_MS_MAX = 60_000;
+const MAX_SLEEP_MS = 60_000;
 
 export interface DriverEffects {
-  readonly stages: StageClock;
+  readonly stages: StageTimer;
   /** Reports that the wake-up timer fired `lateMs` later than planned. */
-  woken(lateMs: Millis, now: Millis): void;
+  timerFired(lateMs: Millis, now: Millis): void;
   /** Sends the queued messages. Called at the end of every event-loop turn. */
   flush(): void;
   /** Called when the loop has thrown an error. The loop does not run again. */
@@ -35,8 +35,8 @@ export class EventDriver {
    * When the wake-up timer will fire; infinite if it is not set. The timer may fire before `#wakeAt`, the time that the
    * loop requested.
    */
-  #alarmAt: Millis = Number.POSITIVE_INFINITY;
-  #cancelAlarm: Cancel = () => {};
+  #timerAt: Millis = Number.POSITIVE_INFINITY;
+  #cancelTimer: Cancel = () => {};
   #cancelTurn: Cancel | null = null;
   #halted = false;
 
@@ -55,17 +55,17 @@ export class EventDriver {
       return this.#fatal(error);
     }
     this.#effects.stages.enter(before);
-    this.#turnSoon();
+    this.#scheduleTurn();
   };
 
   start(): void {
-    this.#turnSoon();
+    this.#scheduleTurn();
   }
 
   /** The loop does not run again after this call. */
   halt(): void {
     this.#halted = true;
-    this.#cancelAlarm();
+    this.#cancelTimer();
     this.#cancelTurn?.();
   }
 
@@ -82,7 +82,7 @@ export class EventDriver {
     this.#effects.fatal(error);
   }
 
-  #turnSoon(): void {
+  #scheduleTurn(): void {
     if (this.#halted) return;
     this.#cancelTurn ??= this.#clock.endOfTurn(this.#turn);
   }
@@ -97,26 +97,26 @@ export class EventDriver {
       this.#pauses.expectTurnAt(this.#wakeAt);
       this.#effects.flush();
       const now = this.#clock.now();
-      if (this.#wakeAt <= now) this.#turnSoon();
-      else if (this.#wakeAt < this.#alarmAt) this.#setAlarm(now);
+      if (this.#wakeAt <= now) this.#scheduleTurn();
+      else if (this.#wakeAt < this.#timerAt) this.#setTimer(now);
     } catch (error) {
       this.#fatal(error);
     }
     this.#effects.stages.enter(before);
   };
 
-  #setAlarm(now: Millis): void {
+  #setTimer(now: Millis): void {
     if (this.#halted) return;
-    this.#cancelAlarm();
-    this.#alarmAt = Math.min(this.#wakeAt, now + SLEEP_MS_MAX);
-    this.#cancelAlarm = this.#clock.schedule(this.#alarmAt - now, this.#alarm);
+    this.#cancelTimer();
+    this.#timerAt = Math.min(this.#wakeAt, now + MAX_SLEEP_MS);
+    this.#cancelTimer = this.#clock.schedule(this.#timerAt - now, this.#onTimer);
   }
 
-  readonly #alarm = (): void => {
+  readonly #onTimer = (): void => {
     const now = this.#clock.now();
-    this.#effects.woken(Math.max(0, now - this.#alarmAt), now);
-    this.#alarmAt = Number.POSITIVE_INFINITY;
+    this.#effects.timerFired(Math.max(0, now - this.#timerAt), now);
+    this.#timerAt = Number.POSITIVE_INFINITY;
     if (this.#wakeAt <= now) this.#turn();
-    else this.#setAlarm(now);
+    else this.#setTimer(now);
   };
 }

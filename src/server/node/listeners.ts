@@ -3,63 +3,67 @@ import type { IncomingHttpHeaders } from 'node:http2';
 import type { Socket } from 'node:net';
 import { listen, systemClock } from '../../transport/index.ts';
 import type { AnyRequest, Clock, ListenerOptions } from '../../transport/index.ts';
-import { clientFrameBytesMax, peerFrameBytesMax } from '../../wire/defaults.ts';
+import { maxClientFrameBytes, maxPeerFrameBytes } from '../../wire/defaults.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../wire/versions.ts';
-import type { Access } from '../access/access.ts';
-import { Callers } from '../access/callers.ts';
-import { refuseOpenPorts } from '../config/resolve.ts';
+import type { Authenticator } from '../access/access.ts';
+import { PrincipalResolver } from '../access/principals.ts';
+import { rejectOpenPorts } from '../config/resolve.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import type { ListenerHandlers, BoundListeners, SenderOfCall } from '../contract/listening.ts';
+import type { ListenerHandlers, BoundListeners, AuthenticateCall } from '../host/listening.ts';
 
 /**
  * Opens the client port and the peer port. `access` is null without TLS; then every process that reaches the ports has
  * full access.
  */
-export async function bindBoth(
+export async function bindPorts(
   settings: NodeSettings,
   handlers: ListenerHandlers,
-  access: Access | null = null,
+  access: Authenticator | null = null,
   clock: Clock = systemClock,
 ): Promise<BoundListeners> {
   // Check again that no port is exposed without protection. A program that embeds the node may have changed the
   // settings since they were validated.
-  if (access === null) refuseOpenPorts(settings);
-  const callers = new Callers(access, settings.trustedProxies ?? []);
+  if (access === null) rejectOpenPorts(settings);
+  const principals = new PrincipalResolver(access, settings.trustedProxies ?? []);
   const isAnonymous = (request: Pick<AnyRequest, 'socket' | 'headers'>): boolean =>
-    access?.callerOf(request) === null;
+    access?.principalOf(request) === null;
   const client = await listen({
-    ...clientPort(settings, handlers),
-    ...behindTls(access, 'client'),
-    ...(access === null ? {} : { refuse: refusalOfClient(access, callers), isAnonymous }),
+    ...clientPortOptions(settings, handlers),
+    ...tlsOptions(access, 'client'),
+    ...(access === null ? {} : { reject: createClientAuthenticator(access, principals), isAnonymous }),
     onConnection: (socket, request) =>
-      handlers.onClient(socket, callers.of(request), callers.addressOf(request)),
+      handlers.onClient(socket, principals.resolve(request), principals.addressOf(request)),
     onRequest: (request, response) =>
-      handlers.onHttp(request, response, callers.of(request), callers.addressOf(request)),
+      handlers.onHttp(request, response, principals.resolve(request), principals.addressOf(request)),
     onHttp2: (socket, calls) => {
-      const senderOf: SenderOfCall = (headers) => {
-        const request = callOver(socket, headers);
+      const authenticate: AuthenticateCall = (headers) => {
+        const request = grpcCallToRequest(socket, headers);
         return (
-          calls.refusalOf(request) ?? {
-            caller: callers.of(request),
-            address: callers.addressOf(request),
-            follow: (end) => calls.follow(request, end),
+          calls.checkRequest(request) ?? {
+            principal: principals.resolve(request),
+            address: principals.addressOf(request),
+            follow: (end) => calls.track(request, end),
           }
         );
       };
       const connection = { socket, headers: {} };
-      handlers.onHttp2?.(socket, senderOf, isAnonymous(connection) ? null : callers.of(connection));
+      handlers.onHttp2?.(
+        socket,
+        authenticate,
+        isAnonymous(connection) ? null : principals.resolve(connection),
+      );
     },
   });
   try {
     const peer = await listen({
-      ...peerPort(settings),
-      ...behindTls(access, 'peer'),
+      ...peerPortOptions(settings),
+      ...tlsOptions(access, 'peer'),
       onConnection: (socket, request) => handlers.onPeer(socket, access?.peerOf(request)),
     });
     if (access === null) return { client, peer };
-    access.follow(clock, () => {
-      client.renew(access.keys);
-      peer.renew(access.keys);
+    access.watch(clock, () => {
+      client.updateTlsKeys(access.keys);
+      peer.updateTlsKeys(access.keys);
     });
     const close = async (): Promise<void> => {
       access.stop();
@@ -76,7 +80,7 @@ export async function bindBoth(
  * Presents a gRPC call of an etcd client as an HTTP request, with its `token` header as a bearer token. `headers` is
  * modified in place, because copying it would double the cost of this function.
  */
-function callOver(socket: Socket, headers: IncomingHttpHeaders): AnyRequest {
+function grpcCallToRequest(socket: Socket, headers: IncomingHttpHeaders): AnyRequest {
   const { ':authority': host, ':path': url, token } = headers;
   if (token !== undefined) headers.authorization = `Bearer ${String(token)}`;
   return { socket, url, method: 'POST', headers: Object.assign(headers, { host }) };
@@ -86,16 +90,19 @@ function callOver(socket: Socket, headers: IncomingHttpHeaders): AnyRequest {
  * Returns the function that checks a client's credentials. The listener calls it for each new request, and again for
  * open connections after credentials were renewed or revoked.
  */
-function refusalOfClient(access: Access, callers: Callers): NonNullable<ListenerOptions['refuse']> {
+function createClientAuthenticator(
+  access: Authenticator,
+  principals: PrincipalResolver,
+): NonNullable<ListenerOptions['reject']> {
   return (request, wants) => {
-    const refusal = access.refusalOfClient(request, wants);
-    if (refusal !== null || !callers.hasChanged(request)) return refusal;
+    const rejection = access.checkClient(request, wants);
+    if (rejection !== null || !principals.hasChanged(request)) return rejection;
     const message = 'the certificate or token with which this connection began is no longer valid';
     return { status: 401, code: 'UNAUTHENTICATED', message };
   };
 }
 
-function clientPort(
+function clientPortOptions(
   settings: NodeSettings,
   handlers: ListenerHandlers,
 ): Omit<ListenerOptions, 'onConnection'> {
@@ -105,21 +112,21 @@ function clientPort(
     subprotocol: CLIENT_SUBPROTOCOL,
     allowedOrigins,
     allowedHosts: [...allowedHosts(settings), clientAdvertise.host],
-    frameBytesMax: clientFrameBytesMax(limits.requestBytesMax),
-    connectionsMax: limits.connectionsMax,
-    limits: { silentMax: CLIENTS_ARRIVING_MAX },
-    mayRead: (origin) => handlers.mayRead(origin),
+    maxFrameBytes: maxClientFrameBytes(limits.maxRequestBytes),
+    maxConnections: limits.maxConnections,
+    limits: { maxPendingConnections: MAX_CLIENT_HANDSHAKES },
+    mayRead: (origin) => handlers.isOriginAllowed(origin),
   };
 }
 
-function peerPort(settings: NodeSettings): Omit<ListenerOptions, 'onConnection'> {
+function peerPortOptions(settings: NodeSettings): Omit<ListenerOptions, 'onConnection'> {
   return {
     ...settings.peerListen,
     subprotocol: PEER_SUBPROTOCOL,
     allowedOrigins: [],
     allowedHosts: allowedHosts(settings),
-    frameBytesMax: peerFrameBytesMax(settings.limits.requestBytesMax),
-    connectionsMax: PEER_CONNECTIONS_MAX,
+    maxFrameBytes: maxPeerFrameBytes(settings.limits.maxRequestBytes),
+    maxConnections: MAX_PEER_CONNECTIONS,
   };
 }
 
@@ -131,10 +138,10 @@ function allowedHosts(settings: NodeSettings): readonly string[] {
   return [...settings.allowedHosts, ...settings.peers.map(({ address }) => address.host)];
 }
 
-function behindTls(
-  access: Access | null,
+function tlsOptions(
+  access: Authenticator | null,
   port: 'client' | 'peer',
-): Pick<ListenerOptions, 'tls' | 'refuse' | 'limits' | 'isOwnHost'> {
+): Pick<ListenerOptions, 'tls' | 'reject' | 'limits' | 'isOwnHost'> {
   if (access === null) return {};
   const { keys } = access;
   const isOwnHost = (host: string): boolean => access.isOwnHost(host);
@@ -142,13 +149,13 @@ function behindTls(
     return {
       isOwnHost,
       tls: { keys, minVersion: 'TLSv1.3' },
-      refuse: (request) => access.refusalOfPeer(request),
+      reject: (request) => access.checkPeer(request),
     };
   }
   return {
     isOwnHost,
     tls: { keys, minVersion: 'TLSv1.2' },
-    limits: { silentMax: SECURE_CLIENTS_ARRIVING_MAX },
+    limits: { maxPendingConnections: MAX_TLS_CLIENT_HANDSHAKES },
   };
 }
 
@@ -156,16 +163,16 @@ function behindTls(
  * The most client connections that may be in their handshake at once. It is high because after a failover all clients
  * of a node connect together. Each handshake needs a few kilobytes.
  */
-const CLIENTS_ARRIVING_MAX = 1_024;
+const MAX_CLIENT_HANDSHAKES = 1_024;
 
 /**
  * The most TLS client connections that may be in their handshake at once. The limit is lower than without TLS, because
  * each handshake blocks the event loop for a millisecond. Clients beyond the limit are refused and retry.
  */
-const SECURE_CLIENTS_ARRIVING_MAX = 256;
+const MAX_TLS_CLIENT_HANDSHAKES = 256;
 
 /**
  * The most connections on the peer port. Each peer needs only one; the surplus is for old connections that are still
  * closing.
  */
-const PEER_CONNECTIONS_MAX = 64;
+const MAX_PEER_CONNECTIONS = 64;

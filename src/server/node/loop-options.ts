@@ -1,44 +1,47 @@
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
-import { KeyRanges } from '../authorization/key-ranges.ts';
-import { parseKeys } from '../config/keys-text.ts';
-import { coreTuning } from '../contract/core-tuning.ts';
-import type { NodeHost } from '../contract/host.ts';
+import { KeyRangeSet } from '../authorization/key-ranges.ts';
+import { parseKeys } from '../config/key-patterns.ts';
+import { coreTuning } from '../config/core-tuning.ts';
+import type { NodeHost } from '../host/node-host.ts';
 import type { CoreStores } from './core-io.ts';
-import type { NodeLoopOptions } from '../contract/loop-io.ts';
-import type { Meters } from '../metrics/meters.ts';
+import type { NodeLoopOptions } from '../loop/loop-io.ts';
+import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { NodeSettings } from '../config/settings.ts';
 
 /** Builds the options of `NodeLoop` from the settings and from the data on disk. */
-export function loopOptions(
+export function buildLoopOptions(
   settings: NodeSettings,
   genesis: Genesis,
   { self, log, restored }: CoreStores,
   { tap, rules, coreTuning: changes }: NodeHost,
-  meters: Meters,
+  meters: NodeMetrics,
 ): NodeLoopOptions {
-  const { entryBytesMax, openMin, openAtFirst, proposedBytesMax, heldBytesMax } = coreTuning(
-    settings.memoryBytes,
-    changes,
-  );
+  const {
+    maxEntryBytes,
+    minOpenLimit,
+    initialOpenLimit,
+    maxProposedBytes,
+    maxOpenRequestBytes: maxOpenRequestBytes,
+  } = coreTuning(settings.memoryBytes, changes);
   return {
-    facts: {
+    identity: {
       self,
       clusterId: genesis.clusterId,
       client: formatEndpoint(settings.clientAdvertise),
     },
     limits: settings.limits,
-    entryBytesMax,
-    openMin,
-    openAtFirst,
-    proposedBytesMax,
-    heldBytesMax,
+    maxEntryBytes,
+    minOpenLimit,
+    initialOpenLimit,
+    maxProposedBytes,
+    maxOpenRequestBytes,
     history: settings.history,
     clusterTimeMs: Math.max(log.clusterTimeMs, restored.machine.clusterTimeMs),
     restored: restored.last,
     heartbeatMs: settings.heartbeatMs,
-    electionTimeoutMaxMs: settings.electionTimeoutMaxMs,
+    maxElectionTimeoutMs: settings.maxElectionTimeoutMs,
     meters,
     rules: rules?.rules ?? null,
     auditedWrites: auditedWrites(settings),
@@ -46,9 +49,9 @@ export function loopOptions(
   };
 }
 
-function auditedWrites({ auditWrites = [] }: NodeSettings): KeyRanges | null {
+function auditedWrites({ auditWrites = [] }: NodeSettings): KeyRangeSet | null {
   if (auditWrites.length === 0) return null;
-  return new KeyRanges(
+  return new KeyRangeSet(
     auditWrites.map((text) => {
       const keys = parseKeys(text);
       if (keys !== null) return keys;

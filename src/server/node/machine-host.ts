@@ -5,12 +5,12 @@ import path from 'node:path';
 import { ALL_IN_MEMORY, VALUE_BLOCK_BYTES } from '../../kv/rows/cold-blocks.ts';
 import { openDataDirectory, ScratchFile } from '../../storage/index.ts';
 import { dialWebSocket, systemClock } from '../../transport/index.ts';
-import type { Access } from '../access/access.ts';
-import type { HostClock, NodeHost } from '../contract/host.ts';
-import { freeBytesUnder } from '../space/free-bytes.ts';
-import { MachineHeap } from '../space/heap-meter.ts';
-import { openFilesMax } from '../space/open-files.ts';
-import { bindBoth } from './listeners.ts';
+import type { Authenticator } from '../access/access.ts';
+import type { HostClock, NodeHost } from '../host/node-host.ts';
+import { freeDiskBytes } from '../space/free-bytes.ts';
+import { V8HeapMeter } from '../space/heap-meter.ts';
+import { maxOpenFiles } from '../space/open-files.ts';
+import { bindPorts } from './listeners.ts';
 
 /**
  * The real clock and timers. `endOfTurn` uses `setImmediate`, which Node.js runs after it has polled for I/O. So all
@@ -31,18 +31,18 @@ const machineClock: HostClock = {
  */
 const SCRATCH_FILE = 'quorate.scratch';
 
-const STOCK_BYTES = 1_024;
+const RANDOM_POOL_BYTES = 1_024;
 
 /**
  * Returns a source of random bytes that fetches them from the system in blocks. A follower needs a random number at
  * every append, and a system call for each would take 2 % of its processor time.
  */
-function stockOfRandomBytes(): (count: number) => Uint8Array {
-  let stock: Uint8Array = new Uint8Array(0);
+function createRandomBytePool(): (count: number) => Uint8Array {
+  let pool: Uint8Array = new Uint8Array(0);
   return (count) => {
-    if (count > stock.length) stock = randomBytes(Math.max(count, STOCK_BYTES));
-    const drawn = stock.subarray(0, count);
-    stock = stock.subarray(count);
+    if (count > pool.length) pool = randomBytes(Math.max(count, RANDOM_POOL_BYTES));
+    const drawn = pool.subarray(0, count);
+    pool = pool.subarray(count);
     return drawn;
   };
 }
@@ -53,7 +53,7 @@ export const machineHost: NodeHost = {
   wallNow: () => Date.now(),
   nodejs: process.versions.node,
   requests: channel('quorate.node.request'),
-  randomBytes: stockOfRandomBytes(),
+  randomBytes: createRandomBytePool(),
   openDirectory: (settings) =>
     openDataDirectory({
       path: settings.dataDir,
@@ -62,24 +62,24 @@ export const machineHost: NodeHost = {
       randomBytes,
       schedule: systemClock.schedule,
     }),
-  freeBytes: (dataDir, done) => freeBytesUnder(path.resolve(dataDir), done),
-  openFilesMax,
-  openHeap: () => new MachineHeap(),
+  freeBytes: (dataDir, done) => freeDiskBytes(path.resolve(dataDir), done),
+  maxOpenFiles,
+  openHeap: () => new V8HeapMeter(),
   stateMemory: ({ dataDir, memoryBudgetBytes: budgetBytes }) => {
     const keySeed = randomBytes(4).readUInt32LE();
     if (budgetBytes === 0) return { ...ALL_IN_MEMORY, keySeed };
     const cold = new ScratchFile(path.resolve(dataDir, SCRATCH_FILE));
-    return { keySeed, blockBytes: VALUE_BLOCK_BYTES, beyond: { budgetBytes, cold } };
+    return { keySeed, blockBytes: VALUE_BLOCK_BYTES, spill: { budgetBytes, cold } };
   },
-  bind: (settings, handlers) => bindBoth(settings, handlers),
+  bind: (settings, handlers) => bindPorts(settings, handlers),
   dialPeer: dialWebSocket,
 };
 
 /** Returns a `NodeHost` for this machine whose connections use TLS and authenticate every peer and client. */
-export function behindTls(access: Access): NodeHost {
+export function createTlsHost(access: Authenticator): NodeHost {
   return {
     ...machineHost,
-    bind: (settings, handlers) => bindBoth(settings, handlers, access),
+    bind: (settings, handlers) => bindPorts(settings, handlers, access),
     dialPeer: access.dialPeer,
     certificateValidMs: access.validMs,
     unauthenticated: access.unauthenticated,

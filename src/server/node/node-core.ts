@@ -2,35 +2,38 @@
  * The consensus part of a running node, created once it has joined a cluster. It connects log, Raft core, state machine
  * and loop, and turns results of disk operations into events.
  */
-import type { Caller } from '../../kv/contract/caller.ts';
+import type { Principal } from '../../kv/contract/principal.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
-import type { Explain } from '../../raft/contract/explain.ts';
-import type { Write } from '../../raft/contract/io.ts';
+import type { DecisionLogger, LogWrite } from '../../raft/contract/io.ts';
 import { Raft } from '../../raft/raft.ts';
 import type { LogIndex, MemberId, Millis } from '../../raft/contract/types.ts';
 import type { LogStore, SnapshotStore } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Genesis, PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import { BackgroundPace, HELPING, MAKING } from '../contract/background-pace.ts';
-import { coreTuning, stallMsOf } from '../contract/core-tuning.ts';
-import type { RunningCore } from '../contract/core.ts';
-import { Deferred } from '../contract/deferred.ts';
-import { brokenInvariant, logsBugsTo } from '../contract/failures.ts';
-import { type HostClock, type LoopTap, type NodeHost, randomUint32 } from '../contract/host.ts';
-import { explainAt, type Logger } from '../contract/logger.ts';
-import type { LoopEvent, LoopPorts } from '../contract/loop-io.ts';
-import { SCRUB_PACE, Scrubber } from '../integrity/scrubber.ts';
-import { Meters } from '../metrics/meters.ts';
-import type { Applied } from '../snapshots/maker.ts';
-import type { HeldSnapshot } from '../snapshots/on-demand.ts';
+import {
+  BackgroundRateLimiter,
+  CATCH_UP_RATE,
+  SNAPSHOT_WRITE_RATE,
+} from '../snapshots/background-rate-limiter.ts';
+import { coreTuning, stallTimeoutMs } from '../config/core-tuning.ts';
+import type { RunningCore } from '../loop/running-core.ts';
+import { Deferred } from '../host/deferred.ts';
+import { toLoopError, createBugLogger } from './failures.ts';
+import { type HostClock, type LoopObserver, type NodeHost, randomUint32 } from '../host/node-host.ts';
+import { createExplainer, type Logger } from '../host/logger.ts';
+import type { LoopEvent, LoopPorts } from '../loop/loop-io.ts';
+import { SCRUB_SCHEDULE, Scrubber } from '../integrity/scrubber.ts';
+import { NodeMetrics } from '../metrics/node-metrics.ts';
+import type { AppliedLogState } from '../snapshots/maker.ts';
+import type { PinnedSnapshot } from '../snapshots/on-demand.ts';
 import { Snapshots } from '../snapshots/snapshots.ts';
-import { isShort, snapshotRoom } from '../space/reserve.ts';
+import { isDiskLow, maxSnapshotBytes } from '../space/reserve.ts';
 import type { CoreEffects, CoreStores } from './core-io.ts';
 import { EventDriver } from './event-driver.ts';
-import { LogFetches } from './log-fetches.ts';
-import { loopOptions } from './loop-options.ts';
-import { traceAnswer, tracePeerMessage, traceReceived } from './message-trace.ts';
+import { LogFetcher } from './log-fetcher.ts';
+import { buildLoopOptions } from './loop-options.ts';
+import { traceResponse, tracePeerMessage, traceReceived } from './debug-log.ts';
 import { NodeLoop } from './node-loop.ts';
 
 /** With more open client requests than this, the scrubber (the background check for damaged files) slows down. */
@@ -49,21 +52,21 @@ export class NodeCore implements RunningCore {
   readonly raft: Raft;
   readonly machine: StateMachine;
   readonly loop: NodeLoop;
-  readonly meters: Meters;
+  readonly meters: NodeMetrics;
   readonly #driver: EventDriver;
   readonly #clock: HostClock;
   readonly #log: LogStore;
-  readonly #stored: SnapshotStore;
-  readonly #pace: BackgroundPace;
-  readonly #fetches: LogFetches;
+  readonly #snapshotStore: SnapshotStore;
+  readonly #throttle: BackgroundRateLimiter;
+  readonly #fetches: LogFetcher;
   readonly #snapshots: Snapshots;
   readonly scrubber: Scrubber;
   readonly #effects: CoreEffects;
-  readonly #tap: LoopTap | undefined;
+  readonly #tap: LoopObserver | undefined;
   readonly #audit: LoopPorts['audit'];
-  readonly #requestBug: LoopPorts['requestBug'];
-  readonly #explain: Explain | undefined;
-  readonly #trace: Explain | undefined;
+  readonly #logRequestBug: LoopPorts['logRequestBug'];
+  readonly #explain: DecisionLogger | undefined;
+  readonly #trace: DecisionLogger | undefined;
   #writing: Promise<void> = Promise.resolve();
   /** When the unfinished write to the log began; null if there is none. */
   #writeBegunAt: Millis | null = null;
@@ -75,24 +78,24 @@ export class NodeCore implements RunningCore {
   constructor({ settings, genesis, stores, effects, host, logger }: NodeCoreParts) {
     const now = host.clock.now();
     const { log, restored } = stores;
-    this.meters = new Meters(host.preciseNow, host.requests);
+    this.meters = new NodeMetrics(host.preciseNow, host.requests);
     this.#log = log;
-    this.#stallMs = stallMsOf(settings);
+    this.#stallMs = stallTimeoutMs(settings);
     this.#commitHint = log.recovered.commitHint;
     this.#clock = host.clock;
-    this.#stored = stores.snapshots;
+    this.#snapshotStore = stores.snapshots;
     this.#effects = effects;
     this.#tap = host.tap;
     this.#audit = host.audit;
-    this.#requestBug = logsBugsTo(logger);
-    this.#explain = explainAt('debug', logger);
-    this.#trace = explainAt('trace', logger);
+    this.#logRequestBug = createBugLogger(logger);
+    this.#explain = createExplainer('debug', logger);
+    this.#trace = createExplainer('trace', logger);
     this.raft = Raft.restore(
       {
         id: stores.self,
         heartbeatMs: settings.heartbeatMs,
-        electionTimeoutMinMs: settings.electionTimeoutMinMs,
-        electionTimeoutMaxMs: settings.electionTimeoutMaxMs,
+        minElectionTimeoutMs: settings.minElectionTimeoutMs,
+        maxElectionTimeoutMs: settings.maxElectionTimeoutMs,
         ...coreTuning(settings.memoryBytes, host.coreTuning),
         random: () => randomUint32(host),
         termId: randomUint32(host),
@@ -106,15 +109,15 @@ export class NodeCore implements RunningCore {
     this.loop = new NodeLoop({
       raft: this.raft,
       machine: this.machine,
-      ports: this.#ports(settings),
-      options: loopOptions(settings, genesis, stores, host, this.meters),
+      ports: this.#createPorts(settings),
+      options: buildLoopOptions(settings, genesis, stores, host, this.meters),
       now,
     });
-    this.#pace = new BackgroundPace(HELPING, host.clock, () => this.loop.appliedBytes);
-    this.#fetches = new LogFetches({
+    this.#throttle = new BackgroundRateLimiter(CATCH_UP_RATE, host.clock, () => this.loop.appliedBytes);
+    this.#fetches = new LogFetcher({
       log,
       clock: host.clock,
-      pace: this.#pace,
+      throttle: this.#throttle,
       post: this.post,
       failed: (error) => this.#diskFailed(error),
     });
@@ -123,7 +126,7 @@ export class NodeCore implements RunningCore {
       clock: host.clock,
       log,
       store: stores.snapshots,
-      pace: host.scrubPace ?? SCRUB_PACE,
+      schedule: host.scrubPace ?? SCRUB_SCHEDULE,
       isBusy: () => this.loop.openRequests > BUSY_REQUESTS,
       replaceLog: () => this.#snapshots.replaceLog(),
       warn: (message) => logger.error({ code: 'CORRUPT' }, message),
@@ -131,21 +134,21 @@ export class NodeCore implements RunningCore {
     });
     this.#driver = new EventDriver(this.loop, host.clock, {
       stages: this.meters.stages,
-      woken: (...late) => this.meters.wakes.observe(...late),
+      timerFired: (...late) => this.meters.wakes.observe(...late),
       flush: () => {
         this.#flush();
-        this.#turnSnapshots();
-        this.#watchWrite();
+        this.#advanceSnapshots();
+        this.#checkWriteStall();
       },
-      fatal: (error) => this.#effects.failed(brokenInvariant(error)),
+      fatal: (error) => this.#effects.failed(toLoopError(error)),
     });
   }
 
   readonly post = (event: LoopEvent): void => {
     if (this.#trace !== undefined) traceReceived(this.#trace, event);
     if (event.type === 'peerMessages') {
-      if (event.messages.some(({ type }) => type === 'youForgot'))
-        return this.#effects.hasForgotten(event.peer);
+      if (event.messages.some(({ type }) => type === 'logRegression'))
+        return this.#effects.logRegressed(event.peer);
       this.#snapshots.receive(event.peer, event.messages);
     }
     if (event.type === 'peerDown') this.#snapshots.peerDown(event.peer);
@@ -154,18 +157,18 @@ export class NodeCore implements RunningCore {
 
   /** The last entry in the newest snapshot on disk; 0 without one. */
   get snapshotIndex(): LogIndex {
-    return this.#stored.manifests[0]?.last.index ?? 0;
+    return this.#snapshotStore.manifests[0]?.last.index ?? 0;
   }
 
   /** Takes a snapshot that contains everything that is applied now. Rejects with the errors of `Snapshots.take`. */
-  takeSnapshot(caller: Caller): Promise<HeldSnapshot> {
-    const taking = this.#snapshots.take(this.machine.appliedIndex, caller);
-    this.#turnSnapshots();
+  takeSnapshot(principal: Principal): Promise<PinnedSnapshot> {
+    const taking = this.#snapshots.take(this.machine.appliedIndex, principal);
+    this.#advanceSnapshots();
     return taking;
   }
 
   /** Stops making snapshots of the state and sending them to peers. Called when the state is known to be wrong. */
-  distrust(): void {
+  markStateCorrupt(): void {
     this.#snapshots.distrust();
     this.scrubber.halt();
   }
@@ -174,15 +177,15 @@ export class NodeCore implements RunningCore {
    * Asks the peer `from` for a snapshot that includes the log index `least`, and gives up leadership if this node
    * leads. Called repeatedly while this node's state differs from the majority's.
    */
-  refetch(from: MemberId, least: LogIndex): void {
+  refetchSnapshot(from: MemberId, least: LogIndex): void {
     this.#snapshots.refetch(from, least);
-    this.post({ type: 'handOver' });
+    this.post({ type: 'transferToAny' });
   }
 
-  #turnSnapshots(): void {
+  #advanceSnapshots(): void {
     if (this.machine.isUnfinished) return;
     const { appliedBytes: bytes, replayMs } = this.loop;
-    this.#snapshots.turn({ bytes, replayMs }, () => this.#applied());
+    this.#snapshots.turn({ bytes, replayMs }, () => this.#appliedState());
   }
 
   /** True while this node needs a snapshot because the leader has compacted the entries that it lacks. */
@@ -199,7 +202,7 @@ export class NodeCore implements RunningCore {
   }
 
   /** Called after each turn. A follower has one for each heartbeat, so this needs no timer. */
-  #watchWrite(): void {
+  #checkWriteStall(): void {
     let isStalled = this.#writeBegunAt !== null && this.#clock.now() - this.#writeBegunAt >= this.#stallMs;
     if (isStalled && !this.#isStalled) {
       const { leaderCommitted, durableIndex, role } = this.raft.status();
@@ -208,7 +211,7 @@ export class NodeCore implements RunningCore {
     if (isStalled === this.#isStalled) return;
     this.#isStalled = isStalled;
     if (isStalled) this.post({ type: 'allClientsClosed' });
-    this.#effects.stalled(isStalled);
+    this.#effects.stallChanged(isStalled);
   }
 
   start(): void {
@@ -219,7 +222,7 @@ export class NodeCore implements RunningCore {
 
   halt(): void {
     this.#driver.halt();
-    this.loop.halted();
+    this.loop.onHalted();
     this.#fetches.halt();
     this.#snapshots.halt();
     this.scrubber.halt();
@@ -239,28 +242,32 @@ export class NodeCore implements RunningCore {
         store,
         machine: this.machine,
         clock: host.clock,
-        pace: this.#pace,
-        makingPace: new BackgroundPace(MAKING, host.clock, () => this.loop.appliedBytes),
+        sendLimiter: this.#throttle,
+        writeLimiter: new BackgroundRateLimiter(
+          SNAPSHOT_WRITE_RATE,
+          host.clock,
+          () => this.loop.appliedBytes,
+        ),
         stages: this.meters.stages,
         clusterId,
         committedAtStart: this.#log.recovered.commitHint,
         everyLogBytes: snapshotLogBytes,
         installer,
         explain: this.#explain,
-        drawName,
-        roomFor: (freesBytes) => snapshotRoom(freesBytes, this.#effects.freeBytes(), diskReserveBytes),
+        randomSuffix: drawName,
+        spaceFor: (freesBytes) => maxSnapshotBytes(freesBytes, this.#effects.freeBytes(), diskReserveBytes),
         // A disk shortage begins below one threshold of free space and ends above a higher one. Passing `true` compares
         // with the higher one, so that the node keeps deleting old snapshots and log entries until the shortage has
         // ended.
-        isShort: () => isShort(this.#effects.freeBytes() ?? Infinity, diskReserveBytes, true),
+        isShortOfDisk: () => isDiskLow(this.#effects.freeBytes() ?? Infinity, diskReserveBytes, true),
         isShortOfMemory: () => this.loop.space.isShortOfMemory,
         durableTerm: () => this.raft.status().durableTerm,
-        isInDoubt: () => this.#effects.isInDoubt(),
+        isUnconfirmed: () => this.#effects.isStateDisputed(),
         agreedIndex: () => this.#effects.agreedIndex(),
       },
       {
         send: (peer, message) => {
-          this.#toPeer(peer, message);
+          this.#sendToPeer(peer, message);
           this.#effects.flush();
         },
         made: ({ id, bytes }) => logger.info({ id, bytes }, 'made a snapshot'),
@@ -272,57 +279,57 @@ export class NodeCore implements RunningCore {
           );
           this.#log.compact(through, (base) => this.post({ type: 'compacted', base }));
         },
-        fetched: (manifest) => this.#effects.fetched(manifest),
+        fetched: (manifest) => this.#effects.snapshotFetched(manifest),
         warn: (message) => logger.warn({}, message),
         failed: (error) => this.#diskFailed(error),
       },
     );
   }
 
-  #applied(): Applied {
+  #appliedState(): AppliedLogState {
     const last = this.loop.applied;
     const { membership, index: membershipIndex } = this.raft.membershipAt(last.index);
     const terms = this.raft.termsThrough(last.index);
     return { last, term: this.raft.status().term, membership, membershipIndex, terms };
   }
 
-  #ports({ diskReserveBytes }: NodeSettings): LoopPorts {
+  #createPorts({ diskReserveBytes }: NodeSettings): LoopPorts {
     return {
       persist: (write) => this.#persist(write),
-      members: (change) => this.#effects.members(change),
+      membersChanged: (change) => this.#effects.membersChanged(change),
       featureLevel: () => this.#effects.featureLevel(),
       fetch: (fetch) => this.#fetches.begin(fetch),
-      lacks: (leader) => this.#snapshots.lacks(leader),
-      toPeer: (peer, message) => this.#toPeer(peer, message),
-      toClient: (connection, message) => {
-        if (this.#trace !== undefined) traceAnswer(this.#trace, connection, message);
-        this.#effects.toClient(connection, message);
+      needsSnapshot: (leader) => this.#snapshots.requestSnapshot(leader),
+      sendToPeer: (peer, message) => this.#sendToPeer(peer, message),
+      sendToClient: (connection, message) => {
+        if (this.#trace !== undefined) traceResponse(this.#trace, connection, message);
+        this.#effects.sendToClient(connection, message);
       },
-      answerMemory: this.#effects.answerMemory,
+      responseMemory: this.#effects.responseMemory,
       scheduler: this.#effects.scheduler,
       closeClient: (connection) => this.#effects.closeClient(connection),
       stopped: () => this.#effects.stopped(),
-      roomBytes: () => (this.#effects.freeBytes() ?? Infinity) - diskReserveBytes,
-      applied: () => this.#turnSnapshots(),
-      digested: this.#effects.digested,
+      usableDiskBytes: () => (this.#effects.freeBytes() ?? Infinity) - diskReserveBytes,
+      applied: () => this.#advanceSnapshots(),
+      reportDigest: this.#effects.reportDigest,
       explain: this.#explain,
       audit: this.#audit,
-      requestBug: this.#requestBug,
+      logRequestBug: this.#logRequestBug,
     };
   }
 
-  #toPeer(peer: MemberId, message: PeerMessage): void {
+  #sendToPeer(peer: MemberId, message: PeerMessage): void {
     if (this.#trace !== undefined) tracePeerMessage(this.#trace, 'sent', peer, message);
-    this.#effects.toPeer(peer, message);
+    this.#effects.sendToPeer(peer, message);
   }
 
   /**
    * Call this after `halt`. Resolves when no disk operation is in progress, so that the log and the directory can be
    * closed.
    */
-  async idle(): Promise<void> {
+  async waitUntilIdle(): Promise<void> {
     await this.#writing;
-    await this.#stored.idle();
+    await this.#snapshotStore.idle();
   }
 
   /**
@@ -344,7 +351,7 @@ export class NodeCore implements RunningCore {
 
   /** Closes the log, so that another core can open it. */
   async close(): Promise<void> {
-    await this.idle();
+    await this.waitUntilIdle();
     this.machine.close();
     await this.#log.close();
   }
@@ -355,7 +362,7 @@ export class NodeCore implements RunningCore {
     this.meters.stages.enter(before);
   }
 
-  #persist(write: Write): void {
+  #persist(write: LogWrite): void {
     const written = new Deferred<void>();
     this.#writing = written.promise;
     this.#commitHint = write.commitHint;
@@ -369,7 +376,7 @@ export class NodeCore implements RunningCore {
       this.#writeBegunAt = null;
       if (error !== null) return this.#diskFailed(error);
       const now = this.#clock.now();
-      this.meters.logWritten(now - begunAt, now);
+      this.meters.recordLogWrite(now - begunAt, now);
       this.post({ type: 'persisted', through: write.seq });
     });
     this.meters.stages.enter(before);

@@ -9,34 +9,39 @@
  * `LoopPorts`, and the result arrives as an event.
  */
 import type { Entry } from '../../raft/contract/entry.ts';
-import type { Leadership, MembersInForce, Output, Settled } from '../../raft/contract/io.ts';
+import type {
+  LeadershipStatus,
+  EffectiveMembership,
+  RaftOutput,
+  RaftResult,
+} from '../../raft/contract/io.ts';
 import type { Raft } from '../../raft/raft.ts';
-import type { Millis, Position } from '../../raft/contract/types.ts';
+import type { Millis, LogPosition } from '../../raft/contract/types.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import { Applier } from '../writes/applier.ts';
-import { AskedTransfer } from '../leader/asked-transfer.ts';
+import { TransferRequests } from '../leader/transfer-requests.ts';
 import { ClientConnections } from '../clients/connections.ts';
 import { ClusterClock } from '../leader/cluster-clock.ts';
-import { DeadlineKeeper } from '../leader/deadline-keeper.ts';
-import { HistoryKeeper } from '../leader/history-keeper.ts';
-import type { LoopTap } from '../contract/host.ts';
-import { LeaderView } from '../contract/leader-view.ts';
-import { Leaderless } from '../clients/leaderless.ts';
-import { LostTime } from '../leader/lost-time.ts';
-import type { LoopEvent, LoopPorts, NodeLoopOptions } from '../contract/loop-io.ts';
+import { Expirer } from '../leader/expirer.ts';
+import { AutoCompactor } from '../leader/auto-compactor.ts';
+import type { LoopObserver } from '../host/node-host.ts';
+import { LeaderView } from '../loop/leader-view.ts';
+import { NoLeaderTimeout } from '../clients/no-leader-timeout.ts';
+import { OutageTracker } from '../leader/outage-tracker.ts';
+import type { LoopEvent, LoopPorts, NodeLoopOptions } from '../loop/loop-io.ts';
 import { MemberDirectory } from '../clients/member-directory.ts';
-import { describeMembers } from './describe-members.ts';
-import { type PeerAudience, receivePeerMessages } from './peer-messages.ts';
-import { readAnswers } from '../clients/read-answers.ts';
+import { describeMembers } from './debug-log.ts';
+import { type PeerMessageHandlers, receivePeerMessages } from './peer-messages.ts';
+import { createReadResponses } from '../clients/read-responses.ts';
 import { ReadPath } from '../reads/read-path.ts';
-import { Promotions } from '../leader/promotions.ts';
-import type { Meters } from '../metrics/meters.ts';
-import { SpaceKeeper } from '../space/space-keeper.ts';
-import { Stopping } from './stopping.ts';
+import { LearnerPromoter } from '../leader/learner-promoter.ts';
+import type { NodeMetrics } from '../metrics/node-metrics.ts';
+import { ShortageTracker } from '../space/shortage-tracker.ts';
+import { GracefulShutdown } from './graceful-shutdown.ts';
 import { WritePath } from '../writes/write-path.ts';
 
 /** The most times that one call of `turn` drains the Raft core. The limit keeps `turn` from delaying other work. */
-const ROUNDS_MAX = 8;
+const MAX_ROUNDS = 8;
 
 interface NodeLoopParts {
   readonly raft: Raft;
@@ -47,26 +52,26 @@ interface NodeLoopParts {
 }
 
 export class NodeLoop {
-  readonly space: SpaceKeeper;
+  readonly space: ShortageTracker;
   readonly #raft: Raft;
   readonly #machine: StateMachine;
   readonly #ports: LoopPorts;
-  readonly #meters: Meters;
+  readonly #meters: NodeMetrics;
   readonly #view: LeaderView;
   readonly #clock: ClusterClock;
   readonly #writes: WritePath;
   readonly #reads: ReadPath;
   readonly #clients: ClientConnections;
-  readonly #stopping: Stopping;
-  readonly #transfer: AskedTransfer;
-  readonly #keeper: HistoryKeeper;
-  readonly #deadlines: DeadlineKeeper;
-  readonly #promotions: Promotions;
-  readonly #leaderless: Leaderless;
-  readonly #lostTime: LostTime;
-  readonly #tap: LoopTap | undefined;
+  readonly #shutdown: GracefulShutdown;
+  readonly #transfers: TransferRequests;
+  readonly #compactor: AutoCompactor;
+  readonly #expirer: Expirer;
+  readonly #promoter: LearnerPromoter;
+  readonly #leaderless: NoLeaderTimeout;
+  readonly #outages: OutageTracker;
+  readonly #tap: LoopObserver | undefined;
   readonly #applier: Applier;
-  readonly #audience: PeerAudience;
+  readonly #peerHandlers: PeerMessageHandlers;
   /** The sum of the pauses of this process since the last turn. */
   #pausedMs: Millis = 0;
 
@@ -78,45 +83,46 @@ export class NodeLoop {
     ports.scheduler.dropLoopTasks();
     this.#meters = options.meters;
     this.#tap = options.tap;
-    this.#view = new LeaderView(options.facts.self, now);
-    this.#leaderless = new Leaderless(this.#view, 2 * options.electionTimeoutMaxMs);
+    this.#view = new LeaderView(options.identity.self, now);
+    this.#leaderless = new NoLeaderTimeout(this.#view, 2 * options.maxElectionTimeoutMs);
     this.#clock = new ClusterClock(options.clusterTimeMs, raft.status().last.index);
-    this.#lostTime = new LostTime({
+    this.#outages = new OutageTracker({
       raft,
       clock: this.#clock,
-      electionTimeoutMaxMs: options.electionTimeoutMaxMs,
+      maxElectionTimeoutMs: options.maxElectionTimeoutMs,
       now,
     });
-    const answers = {
-      written: (...args: Parameters<ClientConnections['written']>) => this.#clients.written(...args),
-      failed: (...args: Parameters<ClientConnections['failed']>) => this.#clients.failed(...args),
+    const responses = {
+      respond: (...args: Parameters<ClientConnections['respondToWrite']>) =>
+        this.#clients.respondToWrite(...args),
+      failed: (...args: Parameters<ClientConnections['fail']>) => this.#clients.fail(...args),
     };
-    this.space = new SpaceKeeper({ raft, machine, view: this.#view, limits: options.limits, ports });
+    this.space = new ShortageTracker({ raft, machine, view: this.#view, limits: options.limits, ports });
     this.#writes = new WritePath({
       raft,
       view: this.#view,
       clock: this.#clock,
       ports,
-      answers,
+      responses,
       options: {
         machine,
-        lacksSpace: (operation) => this.space.refusalOf(operation),
-        entryBytesMax: options.entryBytesMax,
-        proposedBytesMax: options.proposedBytesMax,
+        noSpaceReason: (operation) => this.space.rejectionOf(operation),
+        maxEntryBytes: options.maxEntryBytes,
+        maxProposedBytes: options.maxProposedBytes,
         retryMs: options.heartbeatMs,
-        weights: options.limits.callerWeights,
+        weights: options.limits.principalWeights,
       },
     });
-    this.#applier = new Applier({ machine, writes: this.#writes.placed, ports, options });
+    this.#applier = new Applier({ machine, writes: this.#writes.appended, ports, options });
     this.#reads = new ReadPath({
       raft,
       view: this.#view,
       ports,
       machine,
-      answers: readAnswers(() => this.#clients, machine, options),
+      responses: createReadResponses(() => this.#clients, machine, options),
       options,
     });
-    this.#audience = {
+    this.#peerHandlers = {
       raft,
       ports,
       limits: options.limits,
@@ -132,33 +138,33 @@ export class NodeLoop {
       reads: this.#reads,
       options: {
         ...options,
-        members: new MemberDirectory(this.#view, options.facts, raft),
+        members: new MemberDirectory(this.#view, options.identity, raft),
       },
     });
-    this.#promotions = new Promotions(raft, this.#view, ports.explain);
-    this.#stopping = new Stopping({ raft, view: this.#view, clients: this.#clients, ports });
-    this.#transfer = new AskedTransfer({
+    this.#promoter = new LearnerPromoter(raft, this.#view, ports.explain);
+    this.#shutdown = new GracefulShutdown({ raft, view: this.#view, clients: this.#clients, ports });
+    this.#transfers = new TransferRequests({
       raft,
       view: this.#view,
       space: this.space,
-      silentMsMax: options.electionTimeoutMaxMs,
+      maxSilentMs: options.maxElectionTimeoutMs,
     });
-    this.#keeper = new HistoryKeeper({
+    this.#compactor = new AutoCompactor({
       machine,
       view: this.#view,
-      terms: {
+      policy: {
         ...options.history,
-        isFull: () => this.space.refusal !== null,
-        roomBytes: () => ports.roomBytes(),
+        isFull: () => this.space.rejection !== null,
+        usableDiskBytes: () => ports.usableDiskBytes(),
       },
-      propose: (operation) => this.#writes.proposeOwn(operation),
+      propose: (operation) => this.#writes.proposeInternal(operation),
       now,
     });
-    this.#deadlines = new DeadlineKeeper({
+    this.#expirer = new Expirer({
       machine,
       view: this.#view,
       clock: this.#clock,
-      propose: (...own) => this.#writes.proposeOwn(...own),
+      propose: (...own) => this.#writes.proposeInternal(...own),
     });
   }
 
@@ -168,7 +174,7 @@ export class NodeLoop {
   }
 
   /** The position of the entry that the state machine is applying, or has applied last. */
-  get applied(): Position {
+  get applied(): LogPosition {
     return this.#applier.applied;
   }
 
@@ -190,8 +196,8 @@ export class NodeLoop {
    * The number of proposals and reads that wait for the Raft core, for the leader, or for entries to be applied; 0 when
    * the node is idle.
    */
-  get unanswered(): number {
-    return this.#writes.unanswered + this.#reads.unanswered;
+  get pendingCount(): number {
+    return this.#writes.pendingCount + this.#reads.pendingCount;
   }
 
   /** Accepts one event. Messages that result from it are not sent before the next call of `turn`. */
@@ -199,23 +205,23 @@ export class NodeLoop {
     switch (event.type) {
       case 'paused':
         this.#pausedMs += event.forMs;
-        this.#lostTime.paused(event.forMs, now);
+        this.#outages.paused(event.forMs, now);
         return this.#raft.step(event, now);
       case 'clientOpened':
-        return this.#clients.opened(event, now);
+        return this.#clients.onOpened(event, now);
       case 'clientMessages':
-        return this.#clients.receive(event.connection, event.messages, this.#leaderless.refusal(now), now);
+        return this.#clients.receive(event.connection, event.messages, this.#leaderless.rejection(now), now);
       case 'clientClosed':
-        return this.#clients.closed(event.connection);
+        return this.#clients.onClosed(event.connection);
       case 'allClientsClosed':
-        return this.#clients.allClosed();
+        return this.#clients.onAllClosed();
       case 'clientSlow':
-        return this.#clients.isSlow(event.connection, event.isSlow, now);
-      case 'answersTaken':
+        return this.#clients.setSlow(event.connection, event.isSlow, now);
+      case 'responseMemoryFreed':
         return this.#ports.scheduler.memoryFreed();
       case 'peerUp':
         this.#view.linkUp(event.peer);
-        if (this.#clients.members.learn(event.peer, event.client)) this.#clients.publishTopology();
+        if (this.#clients.members.setAddress(event.peer, event.client)) this.#clients.publishTopology();
         this.#raft.step({ type: 'link', peer: event.peer, up: true }, now);
         return this.#writes.routeWaiting();
       case 'peerDown':
@@ -225,29 +231,29 @@ export class NodeLoop {
         if (event.closed) this.#raft.step({ type: 'link', peer: event.peer, up: false }, now);
         return;
       case 'peerMessages':
-        return receivePeerMessages(event.peer, event.messages, this.#audience, now);
+        return receivePeerMessages(event.peer, event.messages, this.#peerHandlers, now);
       case 'persisted':
       case 'fetched':
       case 'compacted':
       case 'reconfigure':
         return this.#raft.step(event, now);
       case 'space':
-        return this.space.looked(event.of, event.isShort);
+        return this.space.reportOwn(event.of, event.isShort);
       case 'rules':
         return this.#clients.setRules(event.rules, now);
       case 'stop':
-        return this.#stopping.begin(now);
+        return this.#shutdown.begin(now);
       case 'transfer':
-        return this.#transfer.begin(event, now);
-      case 'handOver':
-        return this.#transfer.handOver(now);
+        return this.#transfers.begin(event, now);
+      case 'transferToAny':
+        return this.#transfers.transferToAny(now);
     }
   }
 
   /** Called when the loop has stopped permanently. Writes the audit records of writes that are still unanswered. */
-  halted(): void {
+  onHalted(): void {
     this.#ports.scheduler.dropLoopTasks();
-    this.#clients.halted();
+    this.#clients.onHalted();
   }
 
   /**
@@ -258,34 +264,38 @@ export class NodeLoop {
     const pausedMs = this.#pausedMs;
     this.#pausedMs = 0;
     this.#raft.step({ type: 'wake' }, now);
-    this.#lostTime.turn(now);
+    this.#outages.turn(now);
     this.#ports.scheduler.beginTurn(now);
     if (this.#applier.isBehind) this.#apply([], now, () => this.#betweenEntries(now));
     this.#reads.turn(now, pausedMs);
     this.#clients.expire(now);
-    if (!this.#machine.isUnfinished) this.#keeper.turn(now, this.#clients.watches.told, this.#applier.bytes);
-    this.#deadlines.turn(now, pausedMs);
-    this.#promotions.turn(now);
-    this.#stopping.turn(now);
+    if (!this.#machine.isUnfinished)
+      this.#compactor.turn(now, this.#clients.watches.firstUnsent, this.#applier.bytes);
+    this.#expirer.turn(now, pausedMs);
+    this.#promoter.turn(now);
+    this.#shutdown.turn(now);
     this.space.turn(now);
     let coreWakeAt = now;
-    for (let round = 0; round < ROUNDS_MAX; round += 1) {
+    for (let round = 0; round < MAX_ROUNDS; round += 1) {
       this.#writes.flush(now);
       this.#reads.flush(now);
       const output = this.#raft.drain(now);
       this.#dispatch(output, now);
       coreWakeAt = output.wakeAt;
       if (this.#applier.isBehind) break;
-      if (output.apply.length === 0 && output.settled.length === 0 && output.leadership === null) break;
+      if (output.apply.length === 0 && output.results.length === 0 && output.leadership === null) break;
       // The Raft core has just delivered entries, results or a leadership change. Handling them may have created more
       // work, so run again at once.
       coreWakeAt = now;
     }
-    if (this.#isRelyingOnLeader && !this.#leaderless.turnAway(now, this.#writes, this.#reads, this.#clients))
+    if (
+      this.#isRelyingOnLeader &&
+      !this.#leaderless.rejectWaiting(now, this.#writes, this.#reads, this.#clients)
+    )
       coreWakeAt = now;
-    if (!this.#machine.isUnfinished) this.#serveState(now);
-    this.#reads.turnLong(now, this.#applier);
-    this.#stopping.check(now);
+    if (!this.#machine.isUnfinished) this.#serveReadsAndWatches(now);
+    this.#reads.runLongReads(now, this.#applier);
+    this.#shutdown.finishIfDrained(now);
     this.#tap?.turned();
     return Math.max(now, this.#nextTurn(coreWakeAt, now));
   }
@@ -301,66 +311,67 @@ export class NodeLoop {
       this.#writes.wakeAt,
       this.#reads.wakeAt,
       this.#clients.wakeAt,
-      this.#isRelyingOnLeader ? this.#leaderless.refusesAt(now) : Number.POSITIVE_INFINITY,
-      this.#stopping.wakeAt,
-      this.#keeper.wakeAt,
-      this.#deadlines.wakeAt,
-      this.#promotions.wakeAt,
+      this.#isRelyingOnLeader ? this.#leaderless.rejectsAt(now) : Number.POSITIVE_INFINITY,
+      this.#shutdown.wakeAt,
+      this.#compactor.wakeAt,
+      this.#expirer.wakeAt,
+      this.#promoter.wakeAt,
       this.#applier.isBehind || this.#ports.scheduler.hasWork ? now : Number.POSITIVE_INFINITY,
     );
   }
 
-  #dispatch(output: Output, now: Millis): void {
+  #dispatch(output: RaftOutput, now: Millis): void {
     this.#tap?.drained(output);
     if (output.members !== null) this.#membersChanged(output.members, now);
     // The leader sends its entries before its own sync, so that the network and the disk work at the same time.
-    for (const message of output.messages) this.#ports.toPeer(message.to, { type: 'raft', message });
+    for (const message of output.messages) this.#ports.sendToPeer(message.to, { type: 'raft', message });
     if (output.persist !== null) {
-      this.#clock.wrote(output.persist);
+      this.#clock.recordWrite(output.persist);
       this.#ports.persist(output.persist);
     }
     for (const fetch of output.fetches) this.#ports.fetch(fetch);
-    if (output.snapshotFrom !== null) this.#ports.lacks(output.snapshotFrom);
-    for (const peer of output.forgetful) this.#ports.toPeer(peer, { type: 'youForgot' });
+    if (output.snapshotFrom !== null) this.#ports.needsSnapshot(output.snapshotFrom);
+    for (const peer of output.regressedPeers) this.#ports.sendToPeer(peer, { type: 'logRegression' });
     if (output.leadership !== null) this.#leadershipChanged(output.leadership, now);
-    for (const settled of output.settled) this.#settled(settled, now);
+    for (const settled of output.results) this.#onSettled(settled, now);
     if (output.apply.length > 0) this.#apply(output.apply, now);
   }
 
-  #membersChanged(members: MembersInForce, now: Millis): void {
+  #membersChanged(members: EffectiveMembership, now: Millis): void {
     this.#ports.explain?.({ about: 'members' }, describeMembers(members));
-    this.#ports.members(members);
-    this.#promotions.membersChanged(members.membership, now);
-    if (this.#clients.members.become(members)) this.#clients.publishTopology();
+    this.#ports.membersChanged(members);
+    this.#promoter.membersChanged(members.membership, now);
+    if (this.#clients.members.applyMembership(members)) this.#clients.publishTopology();
   }
 
-  #leadershipChanged(leadership: Leadership, now: Millis): void {
+  #leadershipChanged(leadership: LeadershipStatus, now: Millis): void {
     const led = this.#view.isLeader;
     const { term, leader } = this.#view;
-    if (leadership.leader !== null && leadership.leader !== this.#view.leader) this.#meters.leaderChanged();
+    if (leadership.leader !== null && leadership.leader !== this.#view.leader)
+      this.#meters.recordLeaderChange();
     this.#view.update(leadership, now);
-    this.#transfer.leadershipChanged(now);
+    this.#transfers.leadershipChanged(now);
     if (led && (!this.#view.isLeader || leadership.term !== term)) this.#clock.leadershipEnded();
     if (this.#view.isLeader && (!led || leadership.term !== term)) this.#clock.leadershipBegan(now);
-    this.#reads.reask();
+    this.#reads.requeuePendingReads();
     this.#writes.routeWaiting();
     // Notify clients of the leadership change. Skip the message if there was no leader before and there is still none:
     // sending it to thousands of clients would delay the election.
     if (leader !== null || this.#view.leader !== null) this.#clients.publishTopology();
   }
 
-  #settled(settled: Settled, now: Millis): void {
+  #onSettled(settled: RaftResult, now: Millis): void {
     switch (settled.type) {
       case 'proposed':
-      case 'refused':
-        return this.#writes.proposalSettled(settled, now);
+      case 'rejected':
+        return this.#writes.onProposalSettled(settled, now);
       case 'readable':
       case 'unreadable':
-        return this.#reads.barrierSettled(settled, now);
+        return this.#reads.onReadIndexSettled(settled, now);
       case 'transferred':
         this.#writes.routeWaiting();
-        this.#transfer.transferred(settled, now);
-        return this.#stopping.transferred(settled, now);
+        this.#transfers.onTransferEnded(settled, now);
+        return this.#shutdown.onTransferEnded(settled, now);
     }
   }
 
@@ -369,20 +380,20 @@ export class NodeLoop {
    * and compacted history would otherwise stay in memory until the backlog is gone.
    */
   #betweenEntries(now: Millis): void {
-    this.#serveState(now);
-    this.#keeper.turn(now, this.#clients.watches.told, this.#applier.bytes);
+    this.#serveReadsAndWatches(now);
+    this.#compactor.turn(now, this.#clients.watches.firstUnsent, this.#applier.bytes);
   }
 
   /** Serves watches and waiting reads. */
-  #serveState(now: Millis): void {
+  #serveReadsAndWatches(now: Millis): void {
     this.#clients.watches.beforeServing();
-    this.#ports.scheduler.serveState();
+    this.#ports.scheduler.runStateTasks();
     this.#clients.watches.afterServing(now);
   }
 
   #apply(entries: readonly Entry[], now: Millis, resumed?: () => void): void {
     const before = this.#meters.stages.enter('apply');
-    if (this.#reads.holdsState) this.#applier.wait(entries);
+    if (this.#reads.blocksApply) this.#applier.enqueue(entries);
     else this.#applier.apply(entries, resumed);
     this.#meters.stages.enter(before);
     this.#clock.applied(this.#machine.appliedIndex, this.#machine.clusterTimeMs);

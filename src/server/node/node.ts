@@ -14,90 +14,90 @@ import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import type { AccessRules } from '../authorization/access-rules.ts';
 import { ReconnectDelays } from '../clients/reconnect-delays.ts';
 import { serveWebSocket } from '../clients/websocket-adapter.ts';
-import { AskedChanges } from '../cluster/asked-changes.ts';
-import type { MemberWish } from '../cluster/changes.ts';
+import { MemberChangeRequests } from '../cluster/member-change-requests.ts';
+import type { MemberChange } from '../cluster/changes.ts';
 import { type InitOptions, InitRequests, type InitResult } from '../cluster/init-requests.ts';
-import { openOwnDirectory } from '../cluster/own-directory.ts';
+import { openNodeDirectory } from '../cluster/node-directory.ts';
 import { Peers } from '../cluster/peers.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import { Deferred } from '../contract/deferred.ts';
-import { asQuorateError, interruption } from '../contract/failures.ts';
-import type { NodeDirectory, NodeHost } from '../contract/host.ts';
-import { type BoundListeners, closePorts, hasLimits } from '../contract/listening.ts';
-import type { Logger } from '../contract/logger.ts';
-import type { LoopEvent } from '../contract/loop-io.ts';
+import { Deferred } from '../host/deferred.ts';
+import { asQuorateError, interruptionError } from './failures.ts';
+import type { NodeDirectory, NodeHost } from '../host/node-host.ts';
+import { type BoundListeners, closePorts, hasLimits } from '../host/listening.ts';
+import type { Logger } from '../host/logger.ts';
+import type { LoopEvent } from '../loop/loop-io.ts';
 import { RecentEvents } from '../events/recent-events.ts';
 import { HttpBodies } from '../http/bodies.ts';
-import { HttpRequests } from '../http/requests.ts';
+import { HttpBackend } from '../http/backend.ts';
 import { serveHttp } from '../http/routes.ts';
-import { FailoverRecords } from '../leader/failover-records.ts';
-import { DescriptorWatch } from '../space/descriptor-watch.ts';
-import { DiskWatch } from '../space/disk-watch.ts';
-import { HeapWatch } from '../space/heap-watch.ts';
+import { FailoverRecorder } from '../leader/failover-recorder.ts';
+import { DescriptorMonitor } from '../space/descriptor-monitor.ts';
+import { DiskMonitor } from '../space/disk-monitor.ts';
+import { HeapMonitor } from '../space/heap-monitor.ts';
 import type { NodeCondition, NodeStatus } from '../status/node-status.ts';
-import { type ClientParts, clientParts } from './client-parts.ts';
+import { type ClientServices, createClientServices } from './client-services.ts';
 import { CoreLifecycle } from './core-lifecycle.ts';
-import { describeNode, serves, type Start, startNow } from './describe-node.ts';
-import { EtcdPort, isForGateway } from './etcd-port.ts';
+import { describeNode, isCoreReady, type StartTime, captureStartTime } from './describe-node.ts';
+import { EtcdPort, isGatewayRequest } from './etcd-port.ts';
 
 export class RunningNode {
   readonly id: string;
   readonly #settings: NodeSettings;
   readonly #log: Logger;
   readonly #host: NodeHost;
-  readonly #started: Start;
+  readonly #started: StartTime;
   readonly #ready = new Deferred<void>();
   readonly #failed = new Deferred<QuorateError>();
   readonly #stopped = new Deferred<void>();
-  readonly #clients: ClientParts;
+  readonly #clients: ClientServices;
   readonly #reconnects = new ReconnectDelays();
-  readonly #http: HttpRequests;
+  readonly #http: HttpBackend;
   readonly #etcd: EtcdPort;
   readonly #inits: InitRequests;
-  readonly #changes: AskedChanges;
-  readonly #failovers: FailoverRecords;
-  readonly #disk: DiskWatch;
-  readonly #heap: HeapWatch | null;
+  readonly #changes: MemberChangeRequests;
+  readonly #failovers: FailoverRecorder;
+  readonly #disk: DiskMonitor;
+  readonly #heap: HeapMonitor | null;
   readonly #recentEvents: RecentEvents;
   #phase: NodeStatus['phase'] = 'starting';
   #isReady = false;
   #hasFailed = false;
   #listeners: BoundListeners | null = null;
-  #descriptors: DescriptorWatch | null = null;
+  #descriptors: DescriptorMonitor | null = null;
   #starting: Promise<void> = Promise.resolve();
   #directory: NodeDirectory | null = null;
   #peers: Peers | null = null;
-  #life: CoreLifecycle | null = null;
+  #lifecycle: CoreLifecycle | null = null;
   #closing: Promise<void> | null = null;
 
   constructor(settings: NodeSettings, log: Logger, host: NodeHost) {
     this.id = settings.id;
     this.#host = host;
-    this.#started = startNow(host);
+    this.#started = captureStartTime(host);
     this.#settings = settings;
     this.#recentEvents = new RecentEvents(log, host.clock, settings);
     this.#log = this.#recentEvents.log;
     const { limits } = settings;
-    this.#clients = clientParts(limits, host, (event) => this.core?.post(event));
+    this.#clients = createClientServices(limits, host, (event) => this.core?.post(event));
     const { memory, scheduler } = this.#clients;
-    this.#changes = new AskedChanges({
+    this.#changes = new MemberChangeRequests({
       clock: host.clock,
       raft: () => (this.#closing === null ? (this.core?.raft ?? null) : null),
       begin: (wish) => this.changeMembers(wish),
     });
-    this.#http = new HttpRequests(
+    this.#http = new HttpBackend(
       {
         core: () => this.core,
         connect: this.#connect,
         status: () => this.status(),
         condition: () => this.#condition,
-        past: this.#recentEvents,
+        events: this.#recentEvents,
         faults: host.faults,
         rules: host.rules,
         audit: host.audit,
-        descriptors: () => this.#descriptors?.figures ?? null,
+        descriptors: () => this.#descriptors?.stats ?? null,
         init: (options) => this.init(options),
-        changeMembers: (wish, timeoutMs) => this.#changes.make(wish, timeoutMs),
+        changeMembers: (wish, timeoutMs) => this.#changes.request(wish, timeoutMs),
       },
       settings.limits,
       new HttpBodies(memory, scheduler.io),
@@ -109,36 +109,36 @@ export class RunningNode {
     this.#etcd = new EtcdPort({
       connect: this.#connect,
       term: () => this.core?.loop.view.term ?? 0,
-      askedBy: (...from) => this.#http.askedBy(...from),
+      askedBy: (...from) => this.#http.forPrincipal(...from),
       logIn: host.logIn,
       clock: host.clock,
       io: scheduler.io,
       memory,
       isSecure: (settings.tls ?? null) !== null,
-      requestBytesMax: limits.requestBytesMax,
+      maxRequestBytes: limits.maxRequestBytes,
       status: () => this.status(),
     });
-    this.#failovers = new FailoverRecords({
+    this.#failovers = new FailoverRecorder({
       clock: host.clock,
       wallNow: host.wallNow,
       log: this.#log,
       machine: () => this.core?.machine,
-      refusesGrowth: () => this.status().refusesGrowth,
+      rejectsGrowth: () => this.status().rejectsGrowth,
       client: this.#http.ownClient,
     });
-    this.#disk = new DiskWatch({
+    this.#disk = new DiskMonitor({
       settings,
       machine: host,
       log: this.#log,
       node: {
-        post: (event) => this.#life?.post(event),
-        keeper: () => this.core?.loop.space ?? null,
+        post: (event) => this.#lifecycle?.post(event),
+        shortages: () => this.core?.loop.space ?? null,
         fail: (error) => this.#fail(error),
       },
     });
-    const post = (event: LoopEvent): void => this.#life?.post(event);
+    const post = (event: LoopEvent): void => this.#lifecycle?.post(event);
     const heap = host.openHeap?.() ?? null;
-    this.#heap = heap === null ? null : new HeapWatch({ heap, clock: host.clock, log: this.#log, post });
+    this.#heap = heap === null ? null : new HeapMonitor({ heap, clock: host.clock, log: this.#log, post });
     // Avoid an unhandled rejection if nothing awaits `ready`. The same error is reported through `failed`.
     this.#ready.promise.catch(() => {});
   }
@@ -158,20 +158,20 @@ export class RunningNode {
 
   /** The running `NodeCore` (Raft, state machine and event loop); null while this node cannot serve requests. */
   get core(): CoreLifecycle['core'] {
-    return this.#life?.core ?? null;
+    return this.#lifecycle?.core ?? null;
   }
 
-  get #bound(): BoundListeners {
-    if (this.#listeners === null) throw new Error('the node does not listen yet');
+  get #boundListeners(): BoundListeners {
+    if (this.#listeners === null) throw new Error('the ports of this node are not open yet');
     return this.#listeners;
   }
 
   get clientAddress(): Endpoint {
-    return this.#bound.client.address;
+    return this.#boundListeners.client.address;
   }
 
   get peerAddress(): Endpoint {
-    return this.#bound.peer.address;
+    return this.#boundListeners.peer.address;
   }
 
   /**
@@ -179,29 +179,30 @@ export class RunningNode {
    */
   async open(): Promise<void> {
     this.#listeners = await this.#host.bind(this.#settings, {
-      onClient: (socket, caller, address) =>
+      onClient: (socket, principal, address) =>
         serveWebSocket(
           socket,
-          { caller, address, protocol: 'websocket' },
+          { principal, address, protocol: 'websocket' },
           this.#connect,
           this.#clients.intake,
         ),
       onPeer: (socket, id) => (this.#peers === null ? socket.terminate() : this.#peers.accept(socket, id)),
       onHttp: (request, response, ...from) => {
-        if (isForGateway(request)) this.#etcd.answer(request, response, ...from);
-        else void serveHttp(request, response, this.#http.askedBy(...from));
+        if (isGatewayRequest(request)) this.#etcd.handleRequest(request, response, ...from);
+        else void serveHttp(request, response, this.#http.forPrincipal(...from));
       },
       onHttp2: (...connection) => this.#etcd.serve(...connection),
       connect: this.#connect,
-      httpClient: (caller, address, response) => this.#http.askedBy(caller, address).client(response),
-      mayRead: (origin) => this.#recentEvents.pages.admits(origin),
+      httpClient: (principal, address, response) =>
+        this.#http.forPrincipal(principal, address).client(response),
+      isOriginAllowed: (origin) => this.#recentEvents.dashboardOrigins.isAllowed(origin),
     });
     this.#watchDescriptors(this.#listeners.client);
     try {
-      const hasRoom = await this.#disk.begin(() => void this.#start().catch((error) => this.#fail(error)));
-      if (hasRoom) await this.#start();
+      const hasSpace = await this.#disk.begin(() => void this.#start().catch((error) => this.#fail(error)));
+      if (hasSpace) await this.#start();
       this.#heap?.start();
-      this.#followRules();
+      this.#watchAccessRules();
     } catch (error) {
       this.#descriptors?.stop();
       this.#disk.stop();
@@ -217,7 +218,7 @@ export class RunningNode {
    * and never at every start: a node that has lost its data would found a second cluster. Resolves when this node has
    * stored the cluster id; if it had one before, nothing changes.
    *
-   * Rejects with INIT_REFUSED if one of the nodes has heard of an existing cluster, and with NOT_FOUNDED if one is
+   * Rejects with INIT_REJECTED if one of the nodes has heard of an existing cluster, and with NOT_FOUNDED if one is
    * missing. After any other error, repeating the call finishes what has begun.
    */
   async init(options: InitOptions = {}): Promise<InitResult> {
@@ -227,39 +228,39 @@ export class RunningNode {
   /** Opens a connection for the adapter of any protocol. Throws if the node has lost its data or is still starting. */
   readonly #connect: OpenConnection = (client, adapter) => {
     if (this.core !== null) return this.#clients.port.open(client, adapter);
-    throw this.#reconnects.rejection(this.#recovering, this.#waitingFor(), this.#host.clock.now());
+    throw this.#reconnects.rejection(this.#recoveryReason, this.#waitingFor(), this.#host.clock.now());
   };
 
   #disconnectAll(reason: QuorateError): void {
     this.#clients.intake.close();
     this.#clients.port.closeAll(reason);
     this.#http.interrupt(reason);
-    this.#changes.look();
+    this.#changes.poll();
   }
 
   #watchDescriptors(port: BoundListeners['client']): void {
-    const { openFilesMax, clock } = this.#host;
-    if (openFilesMax === undefined || !hasLimits(port)) return;
-    const { connectionsMax } = this.#settings.limits;
-    this.#descriptors = new DescriptorWatch({ port, connectionsMax, openFilesMax, clock, log: this.#log });
+    const { maxOpenFiles, clock } = this.#host;
+    if (maxOpenFiles === undefined || !hasLimits(port)) return;
+    const { maxConnections } = this.#settings.limits;
+    this.#descriptors = new DescriptorMonitor({ port, maxConnections, maxOpenFiles, clock, log: this.#log });
     this.#descriptors.start();
   }
 
-  #followRules(): void {
+  #watchAccessRules(): void {
     const { rules: source, audit, clock } = this.#host;
     if (source === undefined) return;
-    const inForce = ({ digest }: AccessRules): void =>
+    const auditRules = ({ digest }: AccessRules): void =>
       audit?.record({
         audit: 'admin',
-        caller: 'node',
+        principal: 'node',
         operation: 'accessRules',
         target: `digest ${digest}`,
         outcome: 'applied',
       });
-    inForce(source.rules);
-    source.follow(clock, (rules) => {
-      inForce(rules);
-      this.#life?.post({ type: 'rules', rules });
+    auditRules(source.rules);
+    source.watch(clock, (rules) => {
+      auditRules(rules);
+      this.#lifecycle?.post({ type: 'rules', rules });
     });
   }
 
@@ -269,7 +270,7 @@ export class RunningNode {
   }
 
   async #openAndJoin(): Promise<void> {
-    const directory = await openOwnDirectory(this.#host, this.#settings);
+    const directory = await openNodeDirectory(this.#host, this.#settings);
     this.#directory = directory;
     this.#joinCluster(directory);
   }
@@ -288,14 +289,14 @@ export class RunningNode {
       host: this.#host,
       recentEvents: this.#recentEvents,
       effects: {
-        post: (event) => this.#life?.post(event),
-        founded: (genesis) => this.#founded(directory, genesis, peers),
+        post: (event) => this.#lifecycle?.post(event),
+        founded: (genesis) => this.#onFounded(directory, genesis, peers),
         core: () => this.core,
-        raft: () => this.#life?.raft ?? null,
-        admitted: (...place) => this.#beginAgain(peers, () => directory.takePlace(...place)),
-        replaced: (why) => this.#beginAgain(peers, () => directory.renew(why)),
-        forked: (forked) => this.#beginAgain(peers, () => directory.saveForked(forked)),
-        patience: () => this.#life?.core?.raft.patience(this.#host.clock.now()) ?? 1,
+        raft: () => this.#lifecycle?.raft ?? null,
+        admitted: (...admission) => this.#rejoinCluster(peers, () => directory.saveJoined(...admission)),
+        replaced: (reason) => this.#rejoinCluster(peers, () => directory.replaceWithEmpty(reason)),
+        forked: (forked) => this.#rejoinCluster(peers, () => directory.saveForked(forked)),
+        timeoutMultiplier: () => this.#lifecycle?.core?.raft.timeoutMultiplier(this.#host.clock.now()) ?? 1,
         failed: (error) => this.#fail(error),
       },
     });
@@ -307,18 +308,18 @@ export class RunningNode {
    * Closes the peer connections and the `NodeCore`, runs `work`, and joins the cluster again. `work` changes the data
    * directory: it starts a new one after data loss, or records a fork, or that the cluster has admitted this node.
    */
-  #beginAgain(former: Peers, work: () => Promise<void>): void {
-    const [directory, life] = [this.#directory, this.#life];
+  #rejoinCluster(former: Peers, work: () => Promise<void>): void {
+    const [directory, lifecycle] = [this.#directory, this.#lifecycle];
     if (this.#peers !== former || directory === null || this.#closing !== null) return;
     this.#peers = null;
-    this.#life = null;
-    life?.halt();
-    this.#interrupted();
+    this.#lifecycle = null;
+    lifecycle?.halt();
+    this.#onCoreInterrupted();
     const before = this.#starting;
     this.#starting = (async () => {
       await before;
       await former.close();
-      await life?.close();
+      await lifecycle?.close();
       await work();
       this.#joinCluster(directory);
     })();
@@ -329,34 +330,34 @@ export class RunningNode {
    * Disconnects all clients, because the `NodeCore` that held their open requests has stopped serving. If `stop` is
    * waiting for that core, it stops waiting and closes the node.
    */
-  #interrupted(): void {
+  #onCoreInterrupted(): void {
     if (this.#phase === 'stopping') this.#stopped.resolve();
     else this.#phase = 'starting';
-    this.#disconnectAll(interruption('behind'));
+    this.#disconnectAll(interruptionError('behind'));
   }
 
-  #founded(directory: NodeDirectory, genesis: Genesis, peers: Peers): void {
+  #onFounded(directory: NodeDirectory, genesis: Genesis, peers: Peers): void {
     if (this.#closing !== null || directory.identity.forked !== null) return;
-    this.#life = new CoreLifecycle({
+    this.#lifecycle = new CoreLifecycle({
       settings: this.#settings,
       genesis,
       directory,
       host: this.#host,
       log: this.#log,
       effects: {
-        members: (change) => peers.changed(change),
+        membersChanged: (change) => peers.onMembershipChanged(change),
         featureLevel: () => peers.members.level,
         voters: () => peers.members.voters,
-        toPeer: (peer, message) => peers.send(peer, message),
-        toClient: (connection, message) => this.#clients.port.send(connection, message),
-        answerMemory: this.#clients.memory,
+        sendToPeer: (peer, message) => peers.send(peer, message),
+        sendToClient: (connection, message) => this.#clients.port.send(connection, message),
+        responseMemory: this.#clients.memory,
         scheduler: this.#clients.scheduler,
         closeClient: (connection) => this.#clients.port.close(connection),
         flush: () => this.#endOfTurn(),
         stopped: () => this.#stopped.resolve(),
         freeBytes: () => this.#disk.freeBytes,
-        interrupted: () => this.#interrupted(),
-        lost: ({ message }) => this.#beginAgain(peers, () => directory.renew(message)),
+        interrupted: () => this.#onCoreInterrupted(),
+        dataLost: ({ message }) => this.#rejoinCluster(peers, () => directory.replaceWithEmpty(message)),
         linked: peers.linked,
         opened: () => {
           if (this.#phase === 'starting' && this.core !== null) this.#phase = 'serving';
@@ -364,55 +365,59 @@ export class RunningNode {
         failed: (error) => this.#fail(error),
       },
     });
-    this.#life.open();
+    this.#lifecycle.open();
   }
 
   #endOfTurn(): void {
     this.#peers?.flush();
-    this.#clients.scheduler.io.flushed();
+    this.#clients.scheduler.io.onFlushed();
     this.#clients.port.flush();
-    this.#changes.look();
+    this.#changes.poll();
     const { core } = this;
     const loss = core === null ? null : this.#recentEvents.turn(core);
     if (core?.loop.view.isLeader === true && loss !== null)
-      this.#failovers.elected(loss, core.raft.status().leaderHeardAt);
-    if (!this.#isReady && serves(this.core)) {
+      this.#failovers.onElected(loss, core.raft.status().leaderHeardAt);
+    if (!this.#isReady && isCoreReady(this.core)) {
       this.#isReady = true;
-      this.#recentEvents.ready(this.core);
+      this.#recentEvents.logReady(this.core);
       this.#ready.resolve();
     }
   }
 
   #waitingFor(): string {
     if (this.core !== null) return '';
-    const special = this.#forked ?? this.#life?.recovering ?? this.#life?.stalled ?? this.#disk.waitingFor;
+    const special =
+      this.#forkMessage ??
+      this.#lifecycle?.recoveryReason ??
+      this.#lifecycle?.stallReason ??
+      this.#disk.waitingFor;
     return special ?? this.#peers?.waitingFor ?? 'opening the data directory';
   }
 
   /** If this node has stopped because the history has forked: the alarm's message. Otherwise null. */
-  get #forked(): string | null {
+  get #forkMessage(): string | null {
     return this.#peers?.forks.list.find(({ stopped }) => stopped === this.id)?.message ?? null;
   }
 
   /** While the node recovers from lost or wrong data: the reason, and what the node waits for. Otherwise null. */
-  get #recovering(): string | null {
+  get #recoveryReason(): string | null {
     const hasLost = (this.#directory?.identity.replaces ?? null) !== null;
-    return this.#forked ?? this.#life?.recovering ?? (hasLost ? this.#waitingFor() : null);
+    return this.#forkMessage ?? this.#lifecycle?.recoveryReason ?? (hasLost ? this.#waitingFor() : null);
   }
 
   /**
    * Begins a membership change. Returns false if the membership is already as requested, or if this node is not
-   * serving. Throws if `membershipFor` (cluster/changes.ts) rejects the change.
+   * serving. Throws if `planMemberChange` (cluster/changes.ts) rejects the change.
    */
-  changeMembers(wish: MemberWish): boolean {
+  changeMembers(wish: MemberChange): boolean {
     return this.core !== null && this.#peers?.members.change(wish, this.core) === true;
   }
 
   get #condition(): NodeCondition {
     const waitingFor = this.#waitingFor();
-    if (this.#forked !== null) return { phase: 'forked', waitingFor };
-    if ((this.#life?.stalled ?? null) !== null) return { phase: 'stalled', waitingFor };
-    return { phase: this.#recovering === null ? this.#phase : 'recovering', waitingFor };
+    if (this.#forkMessage !== null) return { phase: 'forked', waitingFor };
+    if ((this.#lifecycle?.stallReason ?? null) !== null) return { phase: 'stalled', waitingFor };
+    return { phase: this.#recoveryReason === null ? this.#phase : 'recovering', waitingFor };
   }
 
   status(): NodeStatus {
@@ -420,7 +425,7 @@ export class RunningNode {
       ...this.#condition,
       settings: this.#settings,
       identity: this.#directory?.identity ?? null,
-      life: this.#life,
+      lifecycle: this.#lifecycle,
       peers: this.#peers,
       recentEvents: this.#recentEvents,
       connections: this.#clients.port.count,
@@ -459,15 +464,15 @@ export class RunningNode {
     this.#disk.stop();
     this.#heap?.stop();
     this.#host.rules?.stop();
-    this.#life?.halt();
-    this.#disconnectAll(interruption('stopping'));
+    this.#lifecycle?.halt();
+    this.#disconnectAll(interruptionError('stopping'));
     await this.#etcd.close();
     await this.#peers?.close();
     if (this.#listeners !== null) await closePorts(this.#listeners);
     // Wait for a start in progress to finish. Ignore its error, which is reported through `startNode` or `failed`.
     await this.#starting.catch(() => {});
-    if (this.#phase === 'stopping' && !this.#hasFailed) await this.#life?.storeCommitIndex();
-    await this.#life?.close();
+    if (this.#phase === 'stopping' && !this.#hasFailed) await this.#lifecycle?.storeCommitIndex();
+    await this.#lifecycle?.close();
     await this.#host.audit?.stop();
     await this.#directory?.close();
   }
@@ -476,10 +481,10 @@ export class RunningNode {
     const error = asQuorateError(cause);
     this.#hasFailed = true;
     this.#log.error({ code: error.code, err: error.cause }, error.message);
-    this.#life?.halt();
+    this.#lifecycle?.halt();
     this.#ready.reject(error);
     // Close the node first, so that nothing is served after a failure. Report `error` even if closing fails too.
-    const told = (): void => this.#failed.resolve(error);
-    this.#close().then(told, told);
+    const reportFailure = (): void => this.#failed.resolve(error);
+    this.#close().then(reportFailure, reportFailure);
   }
 }

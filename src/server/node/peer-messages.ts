@@ -2,31 +2,31 @@ import type { Raft } from '../../raft/raft.ts';
 import type { MemberId, Millis } from '../../raft/contract/types.ts';
 import type { EncodedRequest } from '../../wire/log/envelope.ts';
 import type { ForwardResult, PeerMessage } from '../../wire/messages/peer-protocol.ts';
-import type { LoopPorts } from '../contract/loop-io.ts';
+import type { LoopPorts } from '../loop/loop-io.ts';
 import { checkRequest } from '../authorization/request-checks.ts';
 import type { ReadPath } from '../reads/read-path.ts';
 import type { NodeLimits } from '../config/settings.ts';
-import type { SpaceKeeper } from '../space/space-keeper.ts';
-import { notLeading } from '../writes/write-batches.ts';
+import type { ShortageTracker } from '../space/shortage-tracker.ts';
+import { notLeaderResult } from '../writes/write-batches.ts';
 import type { WritePath } from '../writes/write-path.ts';
 
 /** The parts of the loop that handle messages of other nodes. */
-export interface PeerAudience {
+export interface PeerMessageHandlers {
   readonly raft: Raft;
-  readonly ports: Pick<LoopPorts, 'toPeer' | 'featureLevel'>;
+  readonly ports: Pick<LoopPorts, 'sendToPeer' | 'featureLevel'>;
   readonly limits: NodeLimits;
   readonly writes: WritePath;
   readonly reads: ReadPath;
-  readonly space: SpaceKeeper;
+  readonly space: ShortageTracker;
 }
 
 export function receivePeerMessages(
   peer: MemberId,
   messages: readonly PeerMessage[],
-  audience: PeerAudience,
+  handlers: PeerMessageHandlers,
   now: Millis,
 ): void {
-  const { raft, limits, writes, reads, space } = audience;
+  const { raft, limits, writes, reads, space } = handlers;
   for (const message of messages) {
     switch (message.type) {
       case 'raft':
@@ -34,49 +34,49 @@ export function receivePeerMessages(
         if (message.message.from === peer) raft.step({ type: 'message', message: message.message }, now);
         break;
       case 'forward':
-        // Count this as a sign of life from the peer: its replies to our appends may be queued behind megabytes of
+        // Count this as a sign of life from the peer: its responses to our appends may be queued behind megabytes of
         // forwarded writes.
         raft.step({ type: 'arriving', peer }, now);
         writes.acceptForwarded(
           peer,
           message.batch,
-          checkForwarded(message.requests, limits, audience.ports.featureLevel()),
+          checkForwarded(message.requests, limits, handlers.ports.featureLevel()),
         );
         break;
       case 'forwarded':
-        writes.forwardAnswered(peer, message.batch, message.results, now);
+        writes.onForwardResponse(peer, message.batch, message.results, now);
         break;
       case 'readIndex':
-        reads.askedByPeer(peer, message.batch, now);
+        reads.onReadIndexRequest(peer, message.batch, now);
         break;
-      case 'readIndexReply':
-        reads.questionAnswered(peer, message.batch, message.index, now);
+      case 'readIndexResponse':
+        reads.onReadIndexResponse(peer, message.batch, message.index, now);
         break;
       case 'space':
-        space.heard(peer, message.of, message.isShort);
+        space.onPeerReport(peer, message.of, message.isShort);
         break;
       case 'arriving':
         raft.step({ type: 'arriving', peer }, now);
         break;
       case 'hello':
-      case 'refuse':
+      case 'reject':
       case 'initPoll':
-      case 'initAnswer':
+      case 'initResponse':
       case 'initAgreed':
       case 'genesis':
       case 'ping':
       case 'piece':
-      case 'snapshotWanted':
-      case 'placeWanted':
+      case 'snapshotRequest':
+      case 'joinRequest':
       case 'durableWrites':
       case 'admitted':
       case 'rememberedWrites':
       case 'stateDigest':
-      case 'youForgot':
+      case 'logRegression':
       case 'outline':
       case 'forked':
       case 'snapshot':
-      case 'partWanted':
+      case 'partRequest':
       case 'part':
         // The event loop ignores these messages. Other components handle them: peer connections, cluster founding,
         // membership, snapshots and state comparison.
@@ -87,16 +87,16 @@ export function receivePeerMessages(
 
 /**
  * Refuses forwarded writes that arrive while this node's Raft core is not running. The sender limits how many bytes of
- * forwarded writes may be unanswered, so writes that never get an answer would eventually block it.
+ * forwarded writes may be unanswered, so writes that never get a response would eventually block it.
  */
-export function turnAwayForwarded(
+export function rejectForwardedWrites(
   messages: readonly PeerMessage[],
-  answer: (message: PeerMessage) => void,
+  send: (message: PeerMessage) => void,
 ): void {
   for (const message of messages) {
     if (message.type !== 'forward') continue;
-    const results = message.requests.map(() => notLeading());
-    answer({ type: 'forwarded', batch: message.batch, results });
+    const results = message.requests.map(() => notLeaderResult());
+    send({ type: 'forwarded', batch: message.batch, results });
   }
 }
 
@@ -107,8 +107,8 @@ function checkForwarded(
   level: number,
 ): (EncodedRequest | ForwardResult)[] {
   return requests.map((request) => {
-    const refusal = checkRequest(request, limits, level);
-    if (refusal === null) return request;
-    return { accepted: false, code: refusal.code, message: refusal.message, outcome: 'not-applied' };
+    const rejection = checkRequest(request, limits, level);
+    if (rejection === null) return request;
+    return { accepted: false, code: rejection.code, message: rejection.message, outcome: 'not-applied' };
   });
 }

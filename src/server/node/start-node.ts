@@ -1,13 +1,13 @@
-import { Access } from '../access/access.ts';
+import { Authenticator } from '../access/access.ts';
 import { RulesFile } from '../access/rules-file.ts';
 import { openAuditTrail } from '../audit/trail.ts';
-import type { Audit } from '../contract/audit.ts';
+import type { AuditSink } from '../host/audit.ts';
 import { withFaults } from '../drills/faults.ts';
-import { type NodeHost } from '../contract/host.ts';
-import type { Logger } from '../contract/logger.ts';
+import { type NodeHost } from '../host/node-host.ts';
+import type { Logger } from '../host/logger.ts';
 import { RunningNode } from './node.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import { behindTls, machineHost } from './machine-host.ts';
+import { createTlsHost, machineHost } from './machine-host.ts';
 
 export interface StartOptions {
   readonly log: Logger;
@@ -29,8 +29,8 @@ export interface StartOptions {
 export async function startNode(settings: NodeSettings, options: StartOptions): Promise<RunningNode> {
   const { log } = options;
   const audit = await openAuditTrail(settings, options.host ?? machineHost, log);
-  const machine = options.host ?? (await machineFor(settings, log, audit));
-  const host = await withRules({ ...machine, audit }, settings, log);
+  const machine = options.host ?? (await openMachineHost(settings, log, audit));
+  const host = await withAccessRules({ ...machine, audit }, settings, log);
   const node = new RunningNode(
     settings,
     log,
@@ -40,7 +40,7 @@ export async function startNode(settings: NodeSettings, options: StartOptions): 
   return node;
 }
 
-async function withRules(
+async function withAccessRules(
   host: NodeHost,
   { accessRules = null }: NodeSettings,
   log: Logger,
@@ -48,11 +48,11 @@ async function withRules(
   return accessRules === null ? host : { ...host, rules: await RulesFile.open(accessRules, log) };
 }
 
-async function machineFor(
+async function openMachineHost(
   { id, tls = null, accessTokens = null, trustedProxies }: NodeSettings,
   log: Logger,
-  audit: Audit,
+  audit: AuditSink,
 ): Promise<NodeHost> {
   if (tls === null) return machineHost;
-  return behindTls(await Access.open({ id, tls, accessTokens, trustedProxies }, log, audit));
+  return createTlsHost(await Authenticator.open({ id, tls, accessTokens, trustedProxies }, log, audit));
 }

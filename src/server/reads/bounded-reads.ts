@@ -6,27 +6,27 @@
  *   └─────────────────── age ───────────────────────────────────────────────┘
  *
  * Index i covers every write that was acknowledged before the node asked the leader. So the age counts from the
- * request, not from the leader's answer, which may have been delayed. This file calls that answer a proof.
+ * request, not from the leader's response, which may have been delayed. This file calls that answer a proof.
  *
  * Every linearizable read on this node also provides a proof. The node asks for an extra proof only if a bounded read
  * arrives and the last request is older than half of that read's maximum age, or if a waiting read needs a newer proof.
  */
 import type { LogIndex, Millis } from '../../raft/contract/types.ts';
-import type { ReadRequest } from '../contract/requests.ts';
+import type { ReadRequest } from '../requests/request-table.ts';
 
-export interface BoundedPorts {
-  answer(request: ReadRequest, ageMs: Millis): void;
-  tooStale(request: ReadRequest, ageMs: Millis | null): void;
+export interface BoundedReadPorts {
+  respond(request: ReadRequest, ageMs: Millis): void;
+  rejectTooStale(request: ReadRequest, ageMs: Millis | null): void;
   /** Returns the time after which the leader counts as unreachable, so that waiting reads are refused. */
-  hopeUntil(): Millis;
+  leaderTimeoutAt(): Millis;
 }
 
-interface Proof {
-  readonly askedAt: Millis;
+interface FreshnessProof {
+  readonly requestedAt: Millis;
   readonly index: LogIndex;
 }
 
-interface Waiting {
+interface WaitingRead {
   readonly request: ReadRequest;
   readonly boundMs: Millis;
   /**
@@ -37,86 +37,87 @@ interface Waiting {
 }
 
 export class BoundedReads {
-  readonly #ports: BoundedPorts;
+  readonly #ports: BoundedReadPorts;
   #provenAt: Millis | null = null;
   /** Read indexes from the leader that are not applied yet. At most two are kept: the oldest and the newest. */
-  #ahead: readonly Proof[] = [];
-  #waiting: Waiting[] = [];
+  #unappliedProofs: readonly FreshnessProof[] = [];
+  #waiting: WaitingRead[] = [];
   /** True if the last call of `turn` postponed refusing stale reads. This prevents two postponements in a row. */
   #hasPostponed = false;
-  /** When the last read index request was sent; -Infinity if no answer to that request can be expected. */
-  #askedAt = Number.NEGATIVE_INFINITY;
-  #wantsProof = false;
+  /** When the last read index request was sent; -Infinity if no response to that request can be expected. */
+  #requestedAt = Number.NEGATIVE_INFINITY;
+  #needsReadIndex = false;
 
-  constructor(ports: BoundedPorts) {
+  constructor(ports: BoundedReadPorts) {
     this.#ports = ports;
   }
 
   /** Whether bounded reads need a new read index from the leader to prove that the state is recent. */
-  get wantsProof(): boolean {
-    return this.#wantsProof;
+  get needsReadIndex(): boolean {
+    return this.#needsReadIndex;
   }
 
   get wakeAt(): Millis {
     if (this.#waiting.length === 0) return Number.POSITIVE_INFINITY;
-    return this.#waiting.reduce((at, { until }) => Math.min(at, until), this.#ports.hopeUntil());
+    return this.#waiting.reduce((at, { until }) => Math.min(at, until), this.#ports.leaderTimeoutAt());
   }
 
   admit(request: ReadRequest, boundMs: Millis, now: Millis): void {
-    if (now - this.#askedAt > boundMs / 2) this.#wantsProof = true;
+    if (now - this.#requestedAt > boundMs / 2) this.#needsReadIndex = true;
     const ageMs = this.#ageMs(now);
-    if (ageMs !== null && ageMs <= boundMs) return this.#ports.answer(request, ageMs);
+    if (ageMs !== null && ageMs <= boundMs) return this.#ports.respond(request, ageMs);
     this.#waiting.push({ request, boundMs, until: Math.min(now + boundMs, request.deadline) });
   }
 
   /**
    * Records that a read index was requested from the leader. Call this for every such request, for any kind of read.
    */
-  asked(now: Millis): void {
-    this.#askedAt = now;
-    this.#wantsProof = false;
+  onReadIndexRequested(now: Millis): void {
+    this.#requestedAt = now;
+    this.#needsReadIndex = false;
   }
 
-  answered(askedAt: Millis, index: LogIndex, applied: LogIndex, now: Millis): void {
-    this.#ahead = [...this.#ahead.slice(0, 1), { askedAt, index }];
+  onReadIndexReceived(requestedAt: Millis, index: LogIndex, applied: LogIndex, now: Millis): void {
+    this.#unappliedProofs = [...this.#unappliedProofs.slice(0, 1), { requestedAt, index }];
     this.applied(applied, now);
   }
 
   /** Records that a read index request was refused or lost. If reads are waiting, a new request is then due. */
-  unanswered(): void {
-    this.#askedAt = Number.NEGATIVE_INFINITY;
-    this.#wantsProof = this.#waiting.length > 0;
+  onReadIndexFailed(): void {
+    this.#requestedAt = Number.NEGATIVE_INFINITY;
+    this.#needsReadIndex = this.#waiting.length > 0;
   }
 
   applied(applied: LogIndex, now: Millis): void {
-    const reached = this.#ahead.filter(({ index }) => index <= applied);
+    const reached = this.#unappliedProofs.filter(({ index }) => index <= applied);
     if (reached.length === 0) return;
-    this.#ahead = this.#ahead.filter(({ index }) => index > applied);
-    for (const { askedAt } of reached) this.#provenAt = Math.max(this.#provenAt ?? askedAt, askedAt);
-    this.#look(now);
-    if (this.#waiting.length > 0) this.#wantsProof = true;
+    this.#unappliedProofs = this.#unappliedProofs.filter(({ index }) => index > applied);
+    for (const { requestedAt } of reached)
+      this.#provenAt = Math.max(this.#provenAt ?? requestedAt, requestedAt);
+    this.#serveWaiting(now);
+    if (this.#waiting.length > 0) this.#needsReadIndex = true;
   }
 
   /**
-   * Refuses the reads that cannot be answered in time. If the process was paused since the last call, the refusal is
-   * postponed to the next call, because the leader's answer may be waiting unread in the socket.
+   * Refuses the reads that cannot be answered in time. If the process was paused since the last call, the rejection is
+   * postponed to the next call, because the leader's response may be waiting unread in the socket.
    */
   turn(now: Millis, pausedMs: Millis): void {
     const isDue = now >= this.wakeAt;
     this.#hasPostponed = isDue && pausedMs > 0 && !this.#hasPostponed;
-    if (isDue && !this.#hasPostponed) this.#look(now);
+    if (isDue && !this.#hasPostponed) this.#serveWaiting(now);
   }
 
-  #look(now: Millis): void {
+  #serveWaiting(now: Millis): void {
     const ageMs = this.#ageMs(now);
-    const isHopeless = now >= this.#ports.hopeUntil();
+    const isLeaderUnreachable = now >= this.#ports.leaderTimeoutAt();
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const each of waiting) {
       const { request, boundMs, until } = each;
       if (request.settled) continue;
-      if (ageMs !== null && ageMs <= boundMs) this.#ports.answer(request, ageMs);
-      else if (isHopeless || now >= until) this.#ports.tooStale(request, ageMs);
+      if (ageMs !== null && ageMs <= boundMs) this.#ports.respond(request, ageMs);
+      else if (isLeaderUnreachable || now >= until) this.#ports.rejectTooStale(request, ageMs);
       else this.#waiting.push(each);
     }
   }

@@ -11,7 +11,7 @@
 import type { AnyQueryResult } from '../../kv/contract/operation.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import { ReadQueues } from './read-queues.ts';
-import type { ReadRequest } from '../contract/requests.ts';
+import type { ReadRequest } from '../requests/request-table.ts';
 import type { Micros } from '../scheduling/lane.ts';
 import { type Scheduler, STEP_US } from '../scheduling/scheduler.ts';
 
@@ -19,22 +19,22 @@ import { type Scheduler, STEP_US } from '../scheduling/scheduler.ts';
  * No entries are applied while a long read runs. If more than this many bytes of committed entries pile up, the read is
  * aborted, and restarts after they have been applied.
  */
-const ENTRIES_BYTES_MAX = 16 * 1024 * 1024;
+const MAX_ENTRIES_BYTES = 16 * 1024 * 1024;
 /**
  * The longest time that a long read may keep entries from being applied. Comparing a million keys takes about two
  * seconds, and writes time out after five by default.
  */
-const HELD_MS_MAX: Millis = 4_000;
+const MAX_APPLY_BLOCK_MS: Millis = 4_000;
 /** A read that finishes within this time is answered at once. Most read-only transactions are that short. */
-const SHORT_US: Micros = 128;
+const MAX_SHORT_READ_US: Micros = 128;
 /**
  * The cost of trying to answer a read at once and then having to queue it. The cost is high because the attempt may
  * have loaded a whole page of keys.
  */
-const VAIN_US: Micros = 512;
+const FAILED_ATTEMPT_US: Micros = 512;
 
 /** The entries that wait to be applied. */
-export interface EntriesWaiting {
+export interface ApplyBacklog {
   /** True if committed entries wait to be applied, even if they have no payload and `waitingBytes` is 0. */
   readonly isBehind: boolean;
   readonly waitingBytes: number;
@@ -44,7 +44,7 @@ export interface LongRead {
   readonly request: ReadRequest;
   readonly work: Iterator<unknown, AnyQueryResult>;
   /** Sends the result to the client, and returns the cost of sending it. */
-  readonly answer: (result: AnyQueryResult) => Micros;
+  readonly respond: (result: AnyQueryResult) => Micros;
 }
 
 export class LongReads {
@@ -54,68 +54,68 @@ export class LongReads {
   #now: Millis = 0;
   #begunAt: Millis = 0;
   /** Since when the current read has kept committed entries from being applied; null if no entries wait for it. */
-  #holdsUpSince: Millis | null = null;
+  #blocksApplySince: Millis | null = null;
   /** Until this time, applying committed entries has priority over beginning the next long read. */
-  #restsUntil: Millis = 0;
-  #isOpen = false;
+  #yieldsUntil: Millis = 0;
+  #isResubmitting = false;
 
   /**
-   * To start a queued read, this object calls `ask`. That callback checks the read again, and passes it to `take` if it
-   * may still run.
+   * To start a queued read, this object calls `resubmit`. That callback checks the read again, and passes it to
+   * `submit` if it may still run.
    */
-  constructor(lanes: Pick<Scheduler, 'reads' | 'longReads'>, ask: (request: ReadRequest) => void) {
+  constructor(lanes: Pick<Scheduler, 'reads' | 'longReads'>, resubmit: (request: ReadRequest) => void) {
     this.#lanes = lanes;
     this.#waiting = new ReadQueues(lanes.longReads, (request) => {
       this.#begunAt = this.#now;
-      this.#isOpen = true;
-      ask(request);
-      this.#isOpen = false;
+      this.#isResubmitting = true;
+      resubmit(request);
+      this.#isResubmitting = false;
       this.#continue();
     });
   }
 
   /** True while a long read is in progress. No entry may be applied then, so that the read sees a single state. */
-  get holdsState(): boolean {
+  get blocksApply(): boolean {
     return this.#current !== null;
   }
 
   /**
-   * True while `turn` resubmits a read that it has removed from the queue. The read comes back through `take`, which
+   * True while `turn` resubmits a read that it has removed from the queue. The read comes back through `submit`, which
    * must then start it instead of queueing it again.
    */
-  get isOpen(): boolean {
-    return this.#isOpen;
+  get isResubmitting(): boolean {
+    return this.#isResubmitting;
   }
 
   /**
    * Answers a short read at once, even while a long read is in progress. Queues any other read. When `turn` later
    * resubmits a queued read through this method, that read becomes the current long read.
    */
-  take(read: LongRead): void {
-    if (this.#isOpen) {
+  submit(read: LongRead): void {
+    if (this.#isResubmitting) {
       this.#current = read;
       return;
     }
     const { reads, longReads } = this.#lanes;
-    const spent = advance(read, Math.min(SHORT_US, longReads.maxUs));
-    reads.charge(read.request.caller, spent?.workUs ?? VAIN_US);
+    const spent = advance(read, Math.min(MAX_SHORT_READ_US, longReads.maxUs));
+    reads.charge(read.request.principal, spent?.workUs ?? FAILED_ATTEMPT_US);
     if (spent === null) this.#waiting.push(read.request);
   }
 
   /** Runs long reads until the budget of their lane is used up. */
-  turn(now: Millis, entries: EntriesWaiting): void {
+  turn(now: Millis, entries: ApplyBacklog): void {
     if (this.#current === null && !this.#lanes.longReads.hasWork) return;
     this.#now = now;
-    if (this.#current === null || !entries.isBehind) this.#holdsUpSince = null;
-    else this.#holdsUpSince ??= now;
-    const isTooLong = this.#holdsUpSince !== null && now - this.#holdsUpSince > HELD_MS_MAX;
-    if (this.#current !== null && (isTooLong || entries.waitingBytes > ENTRIES_BYTES_MAX)) {
+    if (this.#current === null || !entries.isBehind) this.#blocksApplySince = null;
+    else this.#blocksApplySince ??= now;
+    const isTooLong = this.#blocksApplySince !== null && now - this.#blocksApplySince > MAX_APPLY_BLOCK_MS;
+    if (this.#current !== null && (isTooLong || entries.waitingBytes > MAX_ENTRIES_BYTES)) {
       this.#waiting.push(this.#current.request);
       this.#end();
     }
     this.#continue();
-    const isResting = now < this.#restsUntil && entries.isBehind;
-    if (this.#current === null && !isResting) this.#lanes.longReads.serve();
+    const isYielding = now < this.#yieldsUntil && entries.isBehind;
+    if (this.#current === null && !isYielding) this.#lanes.longReads.runTasks();
   }
 
   /** Continues the current read. A read that does not finish uses up the lane's budget, so that no other one begins. */
@@ -123,17 +123,17 @@ export class LongReads {
     const read = this.#current;
     if (read === null) return;
     const { longReads } = this.#lanes;
-    const { caller } = read.request;
-    const spent = advance(read, longReads.leftUs(caller));
-    if (spent !== null) longReads.charge(caller, spent.workUs + spent.answerUs);
-    else if (!read.request.settled) return longReads.charge(caller, longReads.maxUs);
+    const { principal } = read.request;
+    const spent = advance(read, longReads.remainingUs(principal));
+    if (spent !== null) longReads.charge(principal, spent.workUs + spent.responseUs);
+    else if (!read.request.settled) return longReads.charge(principal, longReads.maxUs);
     this.#end();
   }
 
   #end(): void {
     this.#current = null;
-    this.#holdsUpSince = null;
-    this.#restsUntil = this.#now + (this.#now - this.#begunAt);
+    this.#blocksApplySince = null;
+    this.#yieldsUntil = this.#now + (this.#now - this.#begunAt);
   }
 }
 
@@ -142,12 +142,12 @@ export class LongReads {
  * unfinished or its client no longer waits.
  */
 function advance(
-  { request, work, answer }: LongRead,
+  { request, work, respond }: LongRead,
   maxUs: Micros,
-): { readonly workUs: Micros; readonly answerUs: Micros } | null {
+): { readonly workUs: Micros; readonly responseUs: Micros } | null {
   for (let spentUs = 0; spentUs < maxUs && !request.settled; spentUs += STEP_US) {
     const { done, value } = work.next();
-    if (done === true) return { workUs: spentUs + STEP_US, answerUs: answer(value) };
+    if (done === true) return { workUs: spentUs + STEP_US, responseUs: respond(value) };
   }
   return null;
 }

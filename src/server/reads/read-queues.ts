@@ -1,18 +1,18 @@
 /** Queues waiting reads. The queue of each connection is one task in a lane of the scheduler. */
-import type { ConnectionId } from '../contract/loop-io.ts';
-import type { ReadRequest, Sender } from '../contract/requests.ts';
-import { WaitingList } from '../contract/waiting-list.ts';
-import type { Lane, Task } from '../scheduling/lane.ts';
+import type { ConnectionId } from '../loop/loop-io.ts';
+import type { ReadRequest, RequestSender } from '../requests/request-table.ts';
+import { RequestQueue } from '../requests/request-queue.ts';
+import type { Lane, LaneTask } from '../scheduling/lane.ts';
 
-interface Queue extends Task {
-  readonly requests: WaitingList<ReadRequest>;
+interface ConnectionReads extends LaneTask {
+  readonly requests: RequestQueue<ReadRequest>;
   isPaused: boolean;
 }
 
 export class ReadQueues {
   readonly #lane: Lane;
   readonly #serve: (request: ReadRequest) => void;
-  readonly #queues = new Map<ConnectionId, Queue>();
+  readonly #queues = new Map<ConnectionId, ConnectionReads>();
 
   /** `serve` is called for each read when the lane has time for it. */
   constructor(lane: Lane, serve: (request: ReadRequest) => void) {
@@ -32,7 +32,7 @@ export class ReadQueues {
   }
 
   /** Keeps the reads of a connection waiting until `resume` is called. */
-  pause(sender: Sender): void {
+  pause(sender: RequestSender): void {
     const queue = this.#queueOf(sender);
     queue.isPaused = true;
     this.#lane.delete(queue);
@@ -43,19 +43,19 @@ export class ReadQueues {
     if (queue === undefined) return;
     queue.isPaused = false;
     if (queue.requests.length > 0) this.#lane.add(queue);
-    else this.forget(connection);
+    else this.removeConnection(connection);
   }
 
-  forget(connection: ConnectionId): void {
+  removeConnection(connection: ConnectionId): void {
     const queue = this.#queues.get(connection);
     if (queue !== undefined) this.#lane.delete(queue);
     this.#queues.delete(connection);
   }
 
-  #queueOf({ connection, caller }: Sender): Queue {
-    const known = this.#queues.get(connection);
-    if (known !== undefined) return known;
-    const requests = new WaitingList<ReadRequest>();
+  #queueOf({ connection, principal }: RequestSender): ConnectionReads {
+    const existing = this.#queues.get(connection);
+    if (existing !== undefined) return existing;
+    const requests = new RequestQueue<ReadRequest>();
     const run = (): 'done' | 'more' => {
       const request = requests.takeFirst();
       if (request !== undefined) this.#serve(request);
@@ -63,7 +63,7 @@ export class ReadQueues {
       if (!queue.isPaused) this.#queues.delete(connection);
       return 'done';
     };
-    const queue: Queue = { principal: caller, requests, isPaused: false, run };
+    const queue: ConnectionReads = { principal, requests, isPaused: false, run };
     this.#queues.set(connection, queue);
     return queue;
   }

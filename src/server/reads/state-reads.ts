@@ -1,97 +1,98 @@
 /**
- * Answers reads from the current state machine, once the scheduler and memory allow it (answer-room.ts). A short read
- * is answered at once, and a long read is computed in steps (long-reads.ts).
+ * Answers reads from the current state machine, once the scheduler and memory allow it (response-throttle.ts). A short
+ * read is answered at once, and a long read is computed in steps (long-reads.ts).
  */
 import type { AnyQueryResult } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
-import type { Steps } from '../../kv/entry/unfinished-entry.ts';
+import type { Resumable } from '../../kv/entry/unfinished-entry.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { ReadLevel } from '../../wire/messages/client-protocol.ts';
-import { AnswerRoom } from './answer-room.ts';
-import { type EntriesWaiting, LongReads } from './long-reads.ts';
-import type { LoopPorts } from '../contract/loop-io.ts';
-import type { ReadRequest } from '../contract/requests.ts';
-import { WaitingList } from '../contract/waiting-list.ts';
+import { ResponseThrottle } from './response-throttle.ts';
+import { type ApplyBacklog, LongReads } from './long-reads.ts';
+import type { LoopPorts } from '../loop/loop-io.ts';
+import type { ReadRequest } from '../requests/request-table.ts';
+import { RequestQueue } from '../requests/request-queue.ts';
 import type { Micros } from '../scheduling/lane.ts';
 
 export type ReadMachine = Pick<StateMachine, 'revision' | 'appliedIndex' | 'isUnfinished'>;
 
-/** Computes and sends the answers to reads. `ageMs` is the maximum age of the state; -1 if it is unknown. */
-export interface ReadAnswers {
+/** Computes and sends the responses to reads. `ageMs` is the maximum age of the state; -1 if it is unknown. */
+export interface ReadResponses {
   /**
    * Returns the result of the read. For a long read, returns an iterator that computes the result in steps; the result
    * reflects the state at the first step.
    */
-  ask(request: ReadRequest, level: ReadLevel, ageMs: Millis): Steps<AnyQueryResult>;
+  execute(request: ReadRequest, level: ReadLevel, ageMs: Millis): Resumable<AnyQueryResult>;
   /** Sends the result to the client, and returns the cost of sending it. */
-  answer(request: ReadRequest, level: ReadLevel, ageMs: Millis, result: AnyQueryResult): Micros;
-  tooStale(request: ReadRequest, ageMs: Millis | null): void;
+  respond(request: ReadRequest, level: ReadLevel, ageMs: Millis, result: AnyQueryResult): Micros;
+  rejectTooStale(request: ReadRequest, ageMs: Millis | null): void;
 }
 
 interface StateReadsParts {
   readonly machine: ReadMachine;
-  readonly answers: ReadAnswers;
-  readonly ports: Pick<LoopPorts, 'answerMemory' | 'scheduler'>;
-  readonly askAgain: (request: ReadRequest, now: Millis) => void;
+  readonly responses: ReadResponses;
+  readonly ports: Pick<LoopPorts, 'responseMemory' | 'scheduler'>;
+  readonly resubmitRead: (request: ReadRequest, now: Millis) => void;
 }
 
 export class StateReads {
-  readonly room: AnswerRoom;
+  readonly throttle: ResponseThrottle;
   readonly #long: LongReads;
   readonly #machine: ReadMachine;
-  readonly #answers: ReadAnswers;
+  readonly #responses: ReadResponses;
   /**
    * Resubmits a read that had to wait. The state has aged meanwhile, so a read's staleness limit must be checked again.
    */
-  readonly #askAgain: (request: ReadRequest, now: Millis) => void;
+  readonly #resubmitRead: (request: ReadRequest, now: Millis) => void;
   /** Reads of a revision that is not applied yet. */
-  readonly #behind = new WaitingList<ReadRequest>();
+  readonly #behind = new RequestQueue<ReadRequest>();
 
-  constructor({ machine, answers, ports: { answerMemory, scheduler }, askAgain }: StateReadsParts) {
+  constructor({ machine, responses, ports: { responseMemory, scheduler }, resubmitRead }: StateReadsParts) {
     this.#machine = machine;
-    this.#answers = answers;
-    const resubmit = (request: ReadRequest): void => askAgain(request, scheduler.now);
-    this.room = new AnswerRoom(scheduler.reads, answerMemory, resubmit);
+    this.#responses = responses;
+    const resubmit = (request: ReadRequest): void => resubmitRead(request, scheduler.now);
+    this.throttle = new ResponseThrottle(scheduler.reads, responseMemory, resubmit);
     this.#long = new LongReads(scheduler, resubmit);
-    this.#askAgain = askAgain;
+    this.#resubmitRead = resubmitRead;
   }
 
   /** True while a long read is in progress. No entry may be applied then, so that the read sees a single state. */
-  get holdsState(): boolean {
-    return this.#long.holdsState;
+  get blocksApply(): boolean {
+    return this.#long.blocksApply;
   }
 
-  answer(request: ReadRequest, level: ReadLevel, ageMs: Millis): void {
+  respond(request: ReadRequest, level: ReadLevel, ageMs: Millis): void {
     if (request.settled) return;
     if (this.#machine.revision < request.minRevision) return this.#behind.push(request);
-    if (this.#machine.isUnfinished || !this.#hasRoom(request)) return this.room.wait(request);
-    const work = this.#answers.ask(request, level, ageMs);
-    const answer = (result: AnyQueryResult): Micros => this.#answers.answer(request, level, ageMs, result);
-    if ('next' in work) this.#long.take({ request, work, answer });
-    else answer(work);
+    if (this.#machine.isUnfinished || !this.#mayRespond(request)) return this.throttle.enqueue(request);
+    const work = this.#responses.execute(request, level, ageMs);
+    const respond = (result: AnyQueryResult): Micros =>
+      this.#responses.respond(request, level, ageMs, result);
+    if ('next' in work) this.#long.submit({ request, work, respond });
+    else respond(work);
   }
 
   /**
    * Whether the read may be answered now. A long read (one computed over several event-loop turns) that leaves its
    * queue is exempt from the budget of the lane `reads`: it runs in the lane `longReads`.
    */
-  #hasRoom(request: ReadRequest): boolean {
-    return this.#long.isOpen ? !this.room.waitsFor(request) : this.room.has(request);
+  #mayRespond(request: ReadRequest): boolean {
+    return this.#long.isResubmitting ? !this.throttle.isBlocked(request) : this.throttle.mayRespond(request);
   }
 
   /** Continues long reads. Called at the end of each event-loop turn, after all other work. */
-  turnLong(now: Millis, entries: EntriesWaiting): void {
+  runLongReads(now: Millis, entries: ApplyBacklog): void {
     if (this.#machine.isUnfinished) return;
     this.#long.turn(now, entries);
   }
 
   /** Resubmits the reads whose `minRevision` has been reached. Called after entries were applied. */
-  applied(now: Millis): void {
+  onApplied(now: Millis): void {
     if (this.#behind.length === 0) return;
     const { revision } = this.#machine;
     for (const request of this.#behind.takeAll()) {
       if (request.minRevision > revision) this.#behind.push(request);
-      else this.#askAgain(request, now);
+      else this.#resubmitRead(request, now);
     }
   }
 }

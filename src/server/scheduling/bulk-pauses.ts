@@ -1,62 +1,62 @@
 /**
- * Pauses callers (client identities) that send more than the node can handle, so that other callers get an idle node
+ * Pauses principals that send more than the node can handle, so that other principals get an idle node
  * for a part of the time. With round-robin service alone, a client that sends one request after another would still be
- * slow: each write needs several event-loop turns on several nodes, and the busy caller's work lengthens every turn.
+ * slow: each write needs several event-loop turns on several nodes, and the busy principal's work lengthens every turn.
  * Linux's BFQ disk scheduler idles for the same reason.
  *
- * A *bulk caller* is a caller that had a backlog for half of the last 50 ms. The length of its pause grows with the
- * number of frames that the other callers send. So there is no pause if no other caller uses the node.
+ * A *bulk principal* is a principal that had a backlog for half of the last 50 ms. The length of its pause grows with
+ * the number of frames that the other principals send. So there is no pause if no other principal uses the node.
  *
- *   frames of other callers   bulk callers are served   and paused for
- *   none                      always
- *   20 per second             50 ms                     2 ms
- *   250 per second or more    50 ms                     50 ms, or less if the bulk callers have the greater weight
+ *   frames of other principals   bulk principals are served   and paused for
+ *   none                         always
+ *   20 per second                50 ms                        2 ms
+ *   250 per second or more       50 ms                        50 ms; less if the bulk principals have more weight
  */
-import { type Caller, type CallerWeights, weightOf } from '../../kv/contract/caller.ts';
+import { type Principal, type PrincipalWeights, weightOf } from '../../kv/contract/principal.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Cancel, Clock } from '../../transport/index.ts';
 
 /**
- * How long bulk callers (callers with a lasting backlog) are served between two pauses. No pause is longer than this.
+ * How long bulk principals are served between two pauses. No pause is longer than this.
  */
 const WINDOW_MS = 50;
-/** A caller that has had a backlog for this long within one `WINDOW_MS` is a bulk caller, and may be paused. */
-const BACKLOG_MS_MIN = WINDOW_MS / 2;
+/** A principal that has had a backlog for this long within one `WINDOW_MS` is a bulk principal, and may be paused. */
+const MIN_BACKLOG_MS = WINDOW_MS / 2;
 /**
- * Each frame from another caller lengthens the next pause of the bulk callers (callers with a lasting backlog) by this
+ * Each frame from another principal lengthens the next pause of the bulk principals by this
  * much. This is about the time that an idle cluster needs for a write.
  */
 const PAUSE_MS_PER_FRAME = 2;
 
-interface Usage {
+interface WindowUsage {
   frames: number;
   backlogMs: Millis;
 }
 
-interface Pause {
-  readonly callers: ReadonlySet<Caller>;
+interface BulkPause {
+  readonly principals: ReadonlySet<Principal>;
   readonly waiting: Set<() => void>;
   readonly cancel: Cancel;
 }
 
 export class BulkPauses {
   readonly #clock: Clock;
-  readonly #weights: CallerWeights | undefined;
+  readonly #weights: PrincipalWeights | undefined;
   /**
-   * The frame count and backlog time of each caller in the current measurement period. A period lasts `WINDOW_MS`, plus
-   * the length of any pause that precedes it. Measuring starts only when some caller has a backlog.
+   * The frame count and backlog time of each principal in the current measurement period. A period lasts `WINDOW_MS`,
+   * plus the length of any pause that precedes it. Measuring starts only when some principal has a backlog.
    */
-  readonly #usage = new Map<Caller, Usage>();
+  readonly #usage = new Map<Principal, WindowUsage>();
   #windowEndsAt: Millis | null = null;
-  #pause: Pause | null = null;
+  #pause: BulkPause | null = null;
 
-  constructor(clock: Clock, weights: CallerWeights | undefined) {
+  constructor(clock: Clock, weights: PrincipalWeights | undefined) {
     this.#clock = clock;
     this.#weights = weights;
   }
 
-  isPaused(caller: Caller): boolean {
-    return this.#pause?.callers.has(caller) ?? false;
+  isPaused(principal: Principal): boolean {
+    return this.#pause?.principals.has(principal) ?? false;
   }
 
   /**
@@ -67,16 +67,16 @@ export class BulkPauses {
     this.#pause?.waiting.add(task);
   }
 
-  noteFrame(caller: Caller): void {
+  recordFrame(principal: Principal): void {
     if (this.#windowEndsAt === null) return;
-    this.#usageOf(caller).frames += 1;
+    this.#usageOf(principal).frames += 1;
     this.#closeWindowIfDue(this.#windowEndsAt);
   }
 
-  /** Records that the caller was served in an event-loop turn that took `turnMs`, and still has work waiting. */
-  noteBacklog(caller: Caller, turnMs: Millis): void {
+  /** Records that the principal was served in an event-loop turn that took `turnMs`, and still has work waiting. */
+  recordBacklog(principal: Principal, turnMs: Millis): void {
     this.#windowEndsAt ??= this.#clock.now() + WINDOW_MS;
-    this.#usageOf(caller).backlogMs += turnMs;
+    this.#usageOf(principal).backlogMs += turnMs;
     this.#closeWindowIfDue(this.#windowEndsAt);
   }
 
@@ -94,32 +94,32 @@ export class BulkPauses {
     for (const task of waiting) task();
   };
 
-  #usageOf(caller: Caller): Usage {
-    const usage = this.#usage.get(caller) ?? { frames: 0, backlogMs: 0 };
-    this.#usage.set(caller, usage);
+  #usageOf(principal: Principal): WindowUsage {
+    const usage = this.#usage.get(principal) ?? { frames: 0, backlogMs: 0 };
+    this.#usage.set(principal, usage);
     return usage;
   }
 
   #closeWindowIfDue(endsAt: Millis): void {
     const now = this.#clock.now();
     if (now < endsAt || this.#pause !== null) return;
-    const callers = new Set<Caller>();
+    const principals = new Set<Principal>();
     let [bulkWeight, otherWeight, otherFrames] = [0, 0, 0];
-    for (const [caller, { frames, backlogMs }] of this.#usage) {
-      if (backlogMs >= BACKLOG_MS_MIN) {
-        callers.add(caller);
-        bulkWeight += weightOf(this.#weights, caller);
+    for (const [principal, { frames, backlogMs }] of this.#usage) {
+      if (backlogMs >= MIN_BACKLOG_MS) {
+        principals.add(principal);
+        bulkWeight += weightOf(this.#weights, principal);
       } else {
-        otherWeight += weightOf(this.#weights, caller);
+        otherWeight += weightOf(this.#weights, principal);
         otherFrames += frames;
       }
     }
     this.#usage.clear();
     this.#windowEndsAt = null;
-    if (callers.size === 0 || otherFrames === 0) return;
+    if (principals.size === 0 || otherFrames === 0) return;
     const shareMs = WINDOW_MS * Math.min(1, otherWeight / bulkWeight);
     const pauseMs = Math.ceil(Math.min(shareMs, otherFrames * PAUSE_MS_PER_FRAME));
     this.#windowEndsAt = now + pauseMs + WINDOW_MS;
-    this.#pause = { callers, waiting: new Set(), cancel: this.#clock.schedule(pauseMs, this.#resume) };
+    this.#pause = { principals, waiting: new Set(), cancel: this.#clock.schedule(pauseMs, this.#resume) };
   }
 }

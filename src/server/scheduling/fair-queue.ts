@@ -1,11 +1,12 @@
 /**
- * Queues writes until the log, or the connection to the leader, has room for them. That room is counted in bytes, and
- * not in time. Nearly always, all writes can proceed at once. Under overload, callers are served by `RoundRobin`: each
- * round-robin turn grants a caller 64 KiB, and the caller's connections share its turns. So a caller with many requests
- * or connections delays only itself. The size of a write is known, so a queue saves up for it and never gets into debt.
+ * Queues writes until the log, or the connection to the leader, has capacity for them. Capacity is counted in bytes,
+ * and not in time. Nearly always, all writes can proceed at once. Under overload, principals are served by
+ * `RoundRobin`: each round-robin turn grants a principal 64 KiB, and the principal's connections share its turns. So a
+ * principal with many requests or connections delays only itself. The size of a write is known, so a queue saves up for
+ * it and never gets into debt.
  *
- *   caller a   a1 a2 a3, of 1 MiB each                     a1 is taken in the 16th turn of its caller, a2 in the 32nd
- *   caller b   b1 on one connection, b2 on another one     b1 is taken in the next turn of its caller, b2 a turn later
+ *   principal a   a1 a2 a3, of 1 MiB each          a1 is taken in the 16th turn of its principal, a2 in the 32nd
+ *   principal b   b1 and b2, on two connections    b1 is taken in the next turn of its principal, b2 a turn later
  *
  * `take` is called in every iteration of the event loop. Its cost depends on the number of new and taken items, not on
  * the number of waiting items.
@@ -13,8 +14,8 @@
 import { RoundRobin } from './round-robin.ts';
 
 export interface FairQueueOptions<T> {
-  readonly callerOf: (item: T) => unknown;
-  /** Returns how many consecutive round-robin turns the item's caller gets. */
+  readonly principalOf: (item: T) => unknown;
+  /** Returns how many consecutive round-robin turns the item's principal gets. */
   readonly weightOf: (item: T) => number;
   /** Returns the item's owner, such as its connection. Items of one owner stay in order. */
   readonly ownerOf: (item: T) => unknown;
@@ -23,25 +24,25 @@ export interface FairQueueOptions<T> {
    * Whether the item has priority: it ignores the byte limit of `take`, and waits only for earlier items of its owner.
    * The result must not change while the item is queued.
    */
-  readonly goesAhead: (item: T) => boolean;
+  readonly hasPriority: (item: T) => boolean;
   /**
    * Whether the item is obsolete, such as a request that has timed out. The queue drops obsolete items only now and
    * then. Until it does, an obsolete item may delay priority items queued behind it by the same owner (connection).
    */
-  readonly isOver: (item: T) => boolean;
+  readonly isObsolete: (item: T) => boolean;
   /** Whether `item` must be dequeued together with the preceding item `before`, even if that exceeds the byte limit. */
-  readonly goesWith: (item: T, before: T) => boolean;
+  readonly staysWith: (item: T, before: T) => boolean;
 }
 
 interface OwnerQueue<T> {
-  readonly caller: unknown;
+  readonly principal: unknown;
   readonly owner: unknown;
   items: T[];
   /** The deficit counter: the bytes that this queue was granted in earlier round-robin turns and has not used. */
   creditBytes: number;
 }
 
-const TURN_BYTES = 64 * 1024;
+const QUANTUM_BYTES = 64 * 1024;
 /**
  * The queue scans for obsolete items, such as timed-out requests, after enough new items have arrived. Each call of
  * `take` counts as this many new items, so that scans also happen when nothing arrives.
@@ -51,10 +52,10 @@ const SCAN_CREDIT_PER_TAKE = 64;
 export class FairQueue<T> {
   readonly #options: FairQueueOptions<T>;
   /** New items that are not in a queue yet. */
-  #fresh: T[] = [];
-  /** The queues by caller and owner (connection). None of them is empty. */
+  #incoming: T[] = [];
+  /** The queues by principal and owner (connection). None of them is empty. */
   readonly #queues = new Map<unknown, Map<unknown, OwnerQueue<T>>>();
-  readonly #turns = new RoundRobin<unknown, OwnerQueue<T>>(TURN_BYTES);
+  readonly #turns = new RoundRobin<unknown, OwnerQueue<T>>(QUANTUM_BYTES);
   /**
    * The queues whose first item has changed since the last `take`, in round-robin order. `take` looks for priority
    * items only in these queues, because it has already checked the others.
@@ -77,7 +78,7 @@ export class FairQueue<T> {
   }
 
   push(item: T): void {
-    this.#fresh.push(item);
+    this.#incoming.push(item);
     this.#length += 1;
   }
 
@@ -86,16 +87,16 @@ export class FairQueue<T> {
   }
 
   /**
-   * Removes and returns the priority items at the head of each queue, and other items up to `roomBytes` in total. The
-   * last item may exceed that limit. If `roomBytes` is 0 or less, only priority items are returned.
+   * Removes and returns the priority items at the head of each queue, and other items up to `budgetBytes` in total. The
+   * last item may exceed that limit. If `budgetBytes` is 0 or less, only priority items are returned.
    */
-  take(roomBytes: number): readonly T[] {
+  take(budgetBytes: number): readonly T[] {
     if (this.#length === 0) return [];
-    if (this.#turns.size === 0 && this.#fits(roomBytes)) return this.takeAll();
-    this.#enqueueFresh();
+    if (this.#turns.size === 0 && this.#fits(budgetBytes)) return this.takeAll();
+    this.#enqueueIncoming();
     if (2 * this.#addedSinceScan >= this.#length) this.#dropObsolete();
-    const taken = this.#takeAhead();
-    let leftBytes = roomBytes;
+    const taken = this.#takePriorityItems();
+    let leftBytes = budgetBytes;
     while (leftBytes > 0 && this.#turns.size > 0) {
       for (const item of this.#nextTurn(leftBytes)) {
         taken.push(item);
@@ -106,81 +107,81 @@ export class FairQueue<T> {
   }
 
   takeAll(): readonly T[] {
-    const { isOver } = this.#options;
-    let all = this.#fresh;
+    const { isObsolete } = this.#options;
+    let all = this.#incoming;
     if (this.#turns.size > 0) {
       all = this.#turns
         .flows()
         .flatMap(({ items }) => items)
-        .concat(this.#fresh);
+        .concat(this.#incoming);
       this.#queues.clear();
       this.#turns.clear();
     }
     this.#changed = new Set();
-    this.#fresh = [];
+    this.#incoming = [];
     this.#length = 0;
-    return all.some(isOver) ? all.filter((item) => !isOver(item)) : all;
+    return all.some(isObsolete) ? all.filter((item) => !isObsolete(item)) : all;
   }
 
-  #takeAhead(): T[] {
-    const { goesAhead, isOver } = this.#options;
+  #takePriorityItems(): T[] {
+    const { hasPriority, isObsolete } = this.#options;
     const ahead: T[] = [];
     for (const queue of this.#changed) {
       const { items } = queue;
-      const others = items.findIndex((item) => !goesAhead(item) && !isOver(item));
+      const others = items.findIndex((item) => !hasPriority(item) && !isObsolete(item));
       if (others === 0) continue;
       const gone = items.splice(0, others === -1 ? items.length : others);
       this.#length -= gone.length;
       if (items.length === 0) this.#remove(queue);
-      for (const item of gone) if (!isOver(item)) ahead.push(item);
+      for (const item of gone) if (!isObsolete(item)) ahead.push(item);
     }
     this.#changed = new Set();
     return ahead;
   }
 
-  #fits(roomBytes: number): boolean {
-    const { bytesOf, goesAhead } = this.#options;
+  #fits(budgetBytes: number): boolean {
+    const { bytesOf, hasPriority } = this.#options;
     let bytes = 0;
-    for (const item of this.#fresh) if (!goesAhead(item)) bytes += bytesOf(item);
-    return bytes <= roomBytes;
+    for (const item of this.#incoming) if (!hasPriority(item)) bytes += bytesOf(item);
+    return bytes <= budgetBytes;
   }
 
-  #enqueueFresh(): void {
-    const { callerOf, ownerOf, weightOf } = this.#options;
-    for (const item of this.#fresh) {
-      const [caller, owner] = [callerOf(item), ownerOf(item)];
-      const queues = this.#queues.get(caller) ?? new Map<unknown, OwnerQueue<T>>();
+  #enqueueIncoming(): void {
+    const { principalOf, ownerOf, weightOf } = this.#options;
+    for (const item of this.#incoming) {
+      const [principal, owner] = [principalOf(item), ownerOf(item)];
+      const queues = this.#queues.get(principal) ?? new Map<unknown, OwnerQueue<T>>();
       const queue = queues.get(owner);
       if (queue === undefined) {
-        const first = { caller, owner, items: [item], creditBytes: 0 };
-        this.#queues.set(caller, queues.set(owner, first));
-        this.#turns.add(caller, weightOf(item), first);
+        const first = { principal, owner, items: [item], creditBytes: 0 };
+        this.#queues.set(principal, queues.set(owner, first));
+        this.#turns.add(principal, weightOf(item), first);
         this.#changed.add(first);
       } else {
         queue.items.push(item);
       }
     }
-    this.#addedSinceScan += this.#fresh.length + SCAN_CREDIT_PER_TAKE;
-    this.#fresh = [];
+    this.#addedSinceScan += this.#incoming.length + SCAN_CREDIT_PER_TAKE;
+    this.#incoming = [];
   }
 
   /** Removes an empty queue. */
   #remove(queue: OwnerQueue<T>): void {
-    const queues = this.#queues.get(queue.caller);
+    const queues = this.#queues.get(queue.principal);
     queues?.delete(queue.owner);
-    if (queues?.size === 0) this.#queues.delete(queue.caller);
-    this.#turns.delete(queue.caller, queue);
+    if (queues?.size === 0) this.#queues.delete(queue.principal);
+    this.#turns.delete(queue.principal, queue);
   }
 
-  /** Drops all obsolete items (`isOver`), and the queues that become empty. */
+  /** Drops all obsolete items (`isObsolete`), and the queues that become empty. */
   #dropObsolete(): void {
-    const { isOver } = this.#options;
+    const { isObsolete } = this.#options;
     const changed = this.#changed;
     this.#changed = new Set();
     for (const queue of this.#turns.flows()) {
       const { items } = queue;
-      const isShorter = items.some(isOver);
-      if (isShorter) queue.items = items.filter((item) => !isOver(item));
+      const isShorter = items.some(isObsolete);
+      if (isShorter) queue.items = items.filter((item) => !isObsolete(item));
       this.#length -= items.length - queue.items.length;
       if (queue.items.length === 0) this.#remove(queue);
       else if (isShorter || changed.has(queue)) this.#changed.add(queue);
@@ -189,24 +190,24 @@ export class FairQueue<T> {
   }
 
   /**
-   * Runs one round-robin turn: takes items from the next queue of the next caller. That queue then moves to the back of
-   * its caller's queues. The caller moves to the back too if it has used up its consecutive turns.
+   * Runs one round-robin turn: takes items from the next queue of the next principal. That queue then moves to the back
+   * of its principal's queues. The principal moves to the back too if it has used up its consecutive turns.
    */
-  #nextTurn(roomBytes: number): readonly T[] {
-    const { isOver, bytesOf, goesWith } = this.#options;
+  #nextTurn(budgetBytes: number): readonly T[] {
+    const { isObsolete, bytesOf, staysWith } = this.#options;
     const queue = this.#turns.next();
     if (queue === undefined) return [];
-    this.#turns.charge(queue.caller, TURN_BYTES);
+    this.#turns.charge(queue.principal, QUANTUM_BYTES);
     const taken: T[] = [];
-    let leftBytes = roomBytes;
+    let leftBytes = budgetBytes;
     let count = 0;
-    queue.creditBytes += TURN_BYTES;
+    queue.creditBytes += QUANTUM_BYTES;
     for (const item of queue.items) {
-      if (!isOver(item)) {
+      if (!isObsolete(item)) {
         const bytes = bytesOf(item);
         const before = taken.at(-1);
         const isLate = leftBytes <= 0 || bytes > queue.creditBytes;
-        if (isLate && (before === undefined || !goesWith(item, before))) break;
+        if (isLate && (before === undefined || !staysWith(item, before))) break;
         queue.creditBytes -= bytes;
         leftBytes -= bytes;
         taken.push(item);
@@ -219,9 +220,9 @@ export class FairQueue<T> {
     const [next] = queue.items;
     if (next !== undefined) {
       // Cap the queue's unused byte allowance at the size of its next item. Otherwise a queue that is held up by
-      // `roomBytes` would gain allowance in every round, and later spend it in a burst.
+      // `budgetBytes` would gain allowance in every round, and later spend it in a burst.
       queue.creditBytes = Math.min(queue.creditBytes, bytesOf(next));
-      this.#turns.rotate(queue.caller, queue);
+      this.#turns.rotate(queue.principal, queue);
       this.#changed.add(queue);
     } else {
       this.#remove(queue);

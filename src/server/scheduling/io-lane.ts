@@ -4,18 +4,18 @@
  * own turns. It also slows down principals that send too much: its budget shrinks while several principals are active,
  * and a principal with a lasting backlog is paused (bulk-pauses.ts).
  */
-import type { Caller, CallerWeights } from '../../kv/contract/caller.ts';
+import type { Principal, PrincipalWeights } from '../../kv/contract/principal.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Cancel, Clock } from '../../transport/index.ts';
 import { BulkPauses } from './bulk-pauses.ts';
-import { Lane, type LaneBudget, type Task } from './lane.ts';
+import { Lane, type LaneBudget, type LaneTask } from './lane.ts';
 
 /** A principal counts as active for this many turns after its last request, or its last task. */
 const ACTIVE_TURNS = 100;
 
 export interface IoLaneOptions {
   readonly clock: Clock & { endOfTurn(task: () => void): Cancel };
-  readonly weights: CallerWeights | undefined;
+  readonly weights: PrincipalWeights | undefined;
   /** The budget while at most one principal is active, and while several are. */
   readonly alone: LaneBudget;
   readonly shared: LaneBudget;
@@ -26,10 +26,10 @@ export class IoLane extends Lane {
   readonly #options: IoLaneOptions;
   #turn = 0;
   /** The active principals, each with the turn in which it was last active; the least recent first. */
-  readonly #active = new Map<Caller, number>();
+  readonly #active = new Map<Principal, number>();
   #cancelTurn: Cancel | null = null;
   /** When the last turn with waiting tasks began, and the principals that it served. */
-  #last: { readonly at: Millis; principals: readonly Caller[] } | null = null;
+  #last: { readonly at: Millis; principals: readonly Principal[] } | null = null;
 
   constructor(options: IoLaneOptions) {
     const pauses = new BulkPauses(options.clock, options.weights);
@@ -43,12 +43,12 @@ export class IoLane extends Lane {
   }
 
   /** Records that a frame or a call of the principal has arrived. */
-  arrived(principal: Caller): void {
-    this.pauses.noteFrame(principal);
+  recordArrival(principal: Principal): void {
+    this.pauses.recordFrame(principal);
     this.#noteActive(principal);
   }
 
-  override add(task: Task, kind?: 'urgent'): void {
+  override add(task: LaneTask, kind?: 'urgent'): void {
     super.add(task, kind);
     this.#scheduleTurn();
   }
@@ -59,24 +59,24 @@ export class IoLane extends Lane {
   }
 
   /** Renews the budget. Called when the node has sent its responses. */
-  flushed(): void {
+  onFlushed(): void {
     if (this.#cancelTurn === null) this.#last = null;
-    this.#renew();
+    this.#startBudgetPeriod();
   }
 
-  #noteActive(principal: Caller): void {
+  #noteActive(principal: Principal): void {
     if (principal === 'node' || this.#active.get(principal) === this.#turn) return;
     this.#active.delete(principal);
     this.#active.set(principal, this.#turn);
   }
 
-  #renew(): void {
+  #startBudgetPeriod(): void {
     this.#turn += 1;
     for (const [principal, turn] of this.#active) {
       if (this.#turn - turn <= ACTIVE_TURNS) break;
       if (!this.pauses.isPaused(principal)) this.#active.delete(principal);
     }
-    this.renew(this.#active.size > 1 ? this.#options.shared : this.#options.alone);
+    this.resetBudget(this.#active.size > 1 ? this.#options.shared : this.#options.alone);
   }
 
   readonly #scheduleTurn = (): void => {
@@ -91,17 +91,17 @@ export class IoLane extends Lane {
     for (const principal of principals) {
       this.#noteActive(principal);
       // Work that is charged to `node` belongs to several clients, and a pause would delay all of them.
-      if (principal !== 'node' && this.hasTasksOf(principal)) this.pauses.noteBacklog(principal, now - at);
+      if (principal !== 'node' && this.hasTasksOf(principal)) this.pauses.recordBacklog(principal, now - at);
     }
     this.#last = { at: now, principals: [] };
-    this.#renew();
+    this.#startBudgetPeriod();
     this.#continueTurn();
   };
 
   #continueTurn(): void {
-    this.serve();
+    this.runTasks();
     if (this.isInterrupted) return;
-    if (this.#last !== null) this.#last.principals = [...this.served];
+    if (this.#last !== null) this.#last.principals = [...this.chargedPrincipals];
     if (this.hasWork) this.#scheduleTurn();
     else if (!this.isEmpty) this.pauses.afterPause(this.#scheduleTurn);
   }

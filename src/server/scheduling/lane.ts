@@ -1,11 +1,11 @@
 /**
  * One kind of work, with its part of the budget of an event-loop turn. Work that fits into the budget runs at once.
- * Other work waits as a task, and `serve` runs the tasks round-robin by principal:
+ * Other work waits as a task, and `runTasks` runs the tasks round-robin by principal:
  *
  *   if (lane.mayRun(principal)) lane.charge(principal, work());
  *   else lane.add(task);
  */
-import { type Caller, type CallerWeights, weightOf } from '../../kv/contract/caller.ts';
+import { type Principal, type PrincipalWeights, weightOf } from '../../kv/contract/principal.ts';
 import { RoundRobin } from './round-robin.ts';
 
 /** Processor time in microseconds. It is estimated from the work, so that a simulated run is repeatable. */
@@ -18,9 +18,9 @@ export interface LaneBudget {
   readonly maxPrincipalUs?: Micros;
 }
 
-export interface Task {
+export interface LaneTask {
   /** `node` for work that belongs to no single client. */
-  readonly principal: Caller;
+  readonly principal: Principal;
   /**
    * Works for about `sliceUs`, or for one piece that cannot be divided, and calls `Lane.charge` for it. Returns `more`
    * to run again as soon as the budget allows, and `nextTurn` if it cannot continue in this turn.
@@ -30,9 +30,9 @@ export interface Task {
 
 export interface LaneOptions {
   readonly budget: LaneBudget;
-  readonly weights?: CallerWeights | undefined;
+  readonly weights?: PrincipalWeights | undefined;
   /** Returns true if the tasks of a principal must not run now. The owner calls `wake` when that may have changed. */
-  readonly isBlocked?: (principal: Caller) => boolean;
+  readonly isBlocked?: (principal: Principal) => boolean;
 }
 
 /** A principal's part of a turn is served in this many slices, so that waiting principals alternate within a turn. */
@@ -43,17 +43,17 @@ const RUN_US: Micros = 2;
 export class Lane {
   readonly #options: LaneOptions;
   readonly #sliceUs: Micros;
-  readonly #tasks: RoundRobin<Caller, Task>;
-  /** The tasks that have returned `nextTurn` during the current call of `serve`. */
-  readonly #deferred = new Set<Task>();
+  readonly #tasks: RoundRobin<Principal, LaneTask>;
+  /** The tasks that have returned `nextTurn` during the current call of `runTasks`. */
+  readonly #deferred = new Set<LaneTask>();
   /** What each task has used of its current slice. It keeps its place and its urgency until the slice is spent. */
-  readonly #usedUs = new WeakMap<Task, Micros>();
+  readonly #usedUs = new WeakMap<LaneTask, Micros>();
   #budget: LaneBudget;
   #spentUs: Micros = 0;
-  #spentBy = new Map<Caller, Micros>();
-  #running: Caller | null = null;
+  #spentBy = new Map<Principal, Micros>();
+  #running: Principal | null = null;
   #isInterrupted = false;
-  /** True if `serve` has found all waiting principals blocked. */
+  /** True if `runTasks` has found all waiting principals blocked. */
   #isIdle = false;
 
   constructor(options: LaneOptions) {
@@ -77,22 +77,22 @@ export class Lane {
     return this.#tasks.size > 0 && !this.#isIdle;
   }
 
-  /** True from `interrupt` until the next call of `serve`. */
+  /** True from `interrupt` until the next call of `runTasks`. */
   get isInterrupted(): boolean {
     return this.#isInterrupted;
   }
 
-  /** The principals that have been charged since `renew`. */
-  get served(): Iterable<Caller> {
+  /** The principals that have been charged since `resetBudget`. */
+  get chargedPrincipals(): Iterable<Principal> {
     return this.#spentBy.keys();
   }
 
-  hasTasksOf(principal: Caller): boolean {
+  hasTasksOf(principal: Principal): boolean {
     return this.#tasks.hasFlows(principal);
   }
 
   /** Returns the time that the principal may still use in this turn. */
-  leftUs(principal: Caller): Micros {
+  remainingUs(principal: Principal): Micros {
     const { maxUs, maxPrincipalUs = maxUs } = this.#budget;
     const ownUs =
       maxPrincipalUs * weightOf(this.#options.weights, principal) - (this.#spentBy.get(principal) ?? 0);
@@ -100,24 +100,27 @@ export class Lane {
   }
 
   /** Whether work may run at once. It may not overtake waiting tasks of its principal, unless one of them asks. */
-  mayRun(principal: Caller): boolean {
+  mayRun(principal: Principal): boolean {
     if (this.#tasks.size > 0 && this.#running !== principal && this.#tasks.hasFlows(principal)) return false;
-    return this.leftUs(principal) > 0 && this.#options.isBlocked?.(principal) !== true;
+    return this.remainingUs(principal) > 0 && this.#options.isBlocked?.(principal) !== true;
   }
 
-  charge(principal: Caller, costUs: Micros): void {
+  charge(principal: Principal, costUs: Micros): void {
     this.#spentUs += costUs;
     this.#spentBy.set(principal, (this.#spentBy.get(principal) ?? 0) + costUs);
     if (this.#tasks.size > 0) this.#tasks.charge(principal, costUs);
   }
 
-  /** Queues a task, unless it is queued already. An `urgent` task runs for one slice ahead of its principal's other tasks. */
-  add(task: Task, kind?: 'urgent'): void {
+  /**
+   * Queues a task, unless it is queued already. An `urgent` task runs for one slice ahead of its principal's other
+   * tasks.
+   */
+  add(task: LaneTask, kind?: 'urgent'): void {
     this.#tasks.add(task.principal, weightOf(this.#options.weights, task.principal), task, kind);
     this.#isIdle = false;
   }
 
-  delete(task: Task): void {
+  delete(task: LaneTask): void {
     this.#tasks.delete(task.principal, task);
     this.#deferred.delete(task);
   }
@@ -131,13 +134,16 @@ export class Lane {
     this.#isIdle = false;
   }
 
-  /** Makes `serve` return after the running task, whose work follows later. The task must get `serve` called again. */
+  /**
+   * Makes `runTasks` return after the running task, whose work follows later. The task must get `runTasks` called
+   * again.
+   */
   interrupt(): void {
     this.#isInterrupted = true;
   }
 
   /** Begins a new turn. */
-  renew(budget = this.#budget): void {
+  resetBudget(budget = this.#budget): void {
     this.#budget = budget;
     this.#spentUs = 0;
     // Replace the map instead of clearing it: clearing a long-lived map is slower in V8.
@@ -145,17 +151,17 @@ export class Lane {
   }
 
   /** Runs tasks until the budget is used up, or none of them can continue. */
-  serve(): void {
+  runTasks(): void {
     this.#isInterrupted = false;
     if (!this.hasWork) return;
     let isIdle = true;
     for (let task = this.#tasks.next(); task !== undefined; task = this.#tasks.next()) {
-      const leftUs = this.leftUs(task.principal);
+      const remainingUs = this.remainingUs(task.principal);
       const isBlocked = this.#options.isBlocked?.(task.principal) === true;
       isIdle &&= isBlocked && this.#spentUs < this.maxUs;
       if (this.#spentUs >= this.maxUs) break;
-      if (isBlocked || leftUs === 0) this.#tasks.suspend(task.principal);
-      else this.#run(task, Math.min(leftUs, this.#sliceUs));
+      if (isBlocked || remainingUs === 0) this.#tasks.suspend(task.principal);
+      else this.#run(task, Math.min(remainingUs, this.#sliceUs));
       if (this.#isInterrupted) break;
     }
     this.#tasks.resumeAll();
@@ -165,7 +171,7 @@ export class Lane {
     this.#deferred.clear();
   }
 
-  #run(task: Task, sliceUs: Micros): void {
+  #run(task: LaneTask, sliceUs: Micros): void {
     const beforeUs = this.#spentUs;
     this.#running = task.principal;
     const result = task.run(sliceUs);

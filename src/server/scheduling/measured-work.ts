@@ -2,7 +2,7 @@
  * Runs work in the lane `io` whose cost cannot be estimated, such as Node.js parsing HTTP/2 frames. The work awaits
  * `wait` before each piece. A piece is measured until the next one begins, or until all promise callbacks have run.
  */
-import type { Caller } from '../../kv/contract/caller.ts';
+import type { Principal } from '../../kv/contract/principal.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Clock } from '../../transport/index.ts';
 import type { IoLane } from './io-lane.ts';
@@ -14,7 +14,7 @@ const MIN_PIECE_US: Micros = 25;
 export class MeasuredWork {
   readonly #lane: IoLane;
   readonly #clock: Pick<Clock, 'now'>;
-  #piece: { readonly principal: Caller; readonly since: Millis } | null = null;
+  #piece: { readonly principal: Principal; readonly since: Millis } | null = null;
   #isEndScheduled = false;
 
   constructor(lane: IoLane, clock: Pick<Clock, 'now'>) {
@@ -23,7 +23,7 @@ export class MeasuredWork {
   }
 
   /** Resolves when the principal may run its next piece of work. */
-  readonly wait = async (principal: Caller): Promise<void> => {
+  readonly wait = async (principal: Principal): Promise<void> => {
     this.#endPiece();
     if (this.#lane.mayRun(principal)) return this.#beginPiece(principal);
     await new Promise<void>((resolve) => {
@@ -37,7 +37,7 @@ export class MeasuredWork {
     });
   };
 
-  #beginPiece(principal: Caller): void {
+  #beginPiece(principal: Principal): void {
     this.#lane.charge(principal, MIN_PIECE_US);
     this.#piece = { principal, since: this.#clock.now() };
     if (this.#isEndScheduled) return;

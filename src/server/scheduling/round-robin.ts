@@ -13,7 +13,7 @@
  *
  * Every operation takes constant time, amortized over the cost that is charged.
  */
-interface Group<Principal, Flow> {
+interface PrincipalFlows<Principal, Flow> {
   readonly principal: Principal;
   /** The quantum times the principal's weight. */
   readonly share: number;
@@ -27,10 +27,10 @@ interface Group<Principal, Flow> {
 
 export class RoundRobin<Principal, Flow> {
   readonly #quantum: number;
-  readonly #groups = new Map<Principal, Group<Principal, Flow>>();
+  readonly #groups = new Map<Principal, PrincipalFlows<Principal, Flow>>();
   /** The groups that are not suspended, the next one first. A group without flows stays until its debt is repaid. */
-  #rotation = new Ring<Group<Principal, Flow>>();
-  #suspended: Group<Principal, Flow>[] = [];
+  #rotation = new Ring<PrincipalFlows<Principal, Flow>>();
+  #suspended: PrincipalFlows<Principal, Flow>[] = [];
   #size = 0;
 
   constructor(quantum: number) {
@@ -83,7 +83,9 @@ export class RoundRobin<Principal, Flow> {
     this.#size = 0;
   }
 
-  /** Returns the flow to serve next, without removing it. The user must then call `charge`, and `rotate` or `delete`. */
+  /**
+   * Returns the flow to serve next, without removing it. The user must then call `charge`, and `rotate` or `delete`.
+   */
   next(): Flow | undefined {
     for (let group = this.#rotation.first; group !== undefined; group = this.#rotation.first) {
       if (group.credit <= 0) this.#endRound(group);
@@ -120,36 +122,36 @@ export class RoundRobin<Principal, Flow> {
     return [...this.#rotation].flatMap(({ urgent, others }) => [...urgent, ...others]);
   }
 
-  #ringOf({ urgent, others, urgentLead }: Group<Principal, Flow>): Ring<Flow> {
+  #ringOf({ urgent, others, urgentLead }: PrincipalFlows<Principal, Flow>): Ring<Flow> {
     return others.size === 0 || (urgent.size > 0 && urgentLead < this.#quantum) ? urgent : others;
   }
 
-  #endRound(group: Group<Principal, Flow>): void {
+  #endRound(group: PrincipalFlows<Principal, Flow>): void {
     group.credit += group.share;
     this.#rotation.push(group);
   }
 
-  #drop(group: Group<Principal, Flow>): void {
+  #drop(group: PrincipalFlows<Principal, Flow>): void {
     this.#groups.delete(group.principal);
     this.#rotation.delete(group);
   }
 }
 
-function isEmpty({ urgent, others }: Group<unknown, unknown>): boolean {
+function isEmpty({ urgent, others }: PrincipalFlows<unknown, unknown>): boolean {
   return urgent.size + others.size === 0;
 }
 
-interface Link<T> {
+interface RingNode<T> {
   readonly item: T;
-  before: Link<T> | null;
-  after: Link<T> | null;
+  before: RingNode<T> | null;
+  after: RingNode<T> | null;
 }
 
 /** An ordered set as a linked list. A `Set` is slow here: to find its first item, V8 walks past all deleted ones. */
 class Ring<T> {
-  readonly #links = new Map<T, Link<T>>();
-  #first: Link<T> | null = null;
-  #last: Link<T> | null = null;
+  readonly #links = new Map<T, RingNode<T>>();
+  #first: RingNode<T> | null = null;
+  #last: RingNode<T> | null = null;
 
   get size(): number {
     return this.#links.size;
@@ -182,7 +184,7 @@ class Ring<T> {
     return this.#links.delete(item);
   }
 
-  #unlink({ before, after }: Link<T>): void {
+  #unlink({ before, after }: RingNode<T>): void {
     if (before === null) this.#first = after;
     else before.after = after;
     if (after === null) this.#last = before;

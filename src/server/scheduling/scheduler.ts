@@ -5,7 +5,7 @@
  *
  *   Node.js event loop ─► io ─► events ─► NodeLoop.turn: background, Raft, apply, notify, reads, catchUp, longReads
  */
-import type { Caller, CallerWeights } from '../../kv/contract/caller.ts';
+import type { Principal, PrincipalWeights } from '../../kv/contract/principal.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import { IoLane, type IoLaneOptions } from './io-lane.ts';
 import { Lane, type LaneBudget, type Micros } from './lane.ts';
@@ -46,9 +46,9 @@ export const STEP_US: Micros = 2;
 
 export interface SchedulerOptions {
   readonly clock: IoLaneOptions['clock'];
-  readonly weights?: CallerWeights | undefined;
+  readonly weights?: PrincipalWeights | undefined;
   /** Returns false while the responses that a principal has not read use too much memory. See `memoryFreed`. */
-  readonly hasMemoryFor: (principal: Caller) => boolean;
+  readonly hasMemoryFor: (principal: Principal) => boolean;
   /** Overrides parts of `TURN`. The simulator uses tiny budgets, so that small histories reach every pause. */
   readonly budgets?: Partial<Record<LaneName, LaneBudget>> | undefined;
 }
@@ -72,7 +72,7 @@ export class Scheduler {
     this.background = new Lane({ budget: turn.background });
     this.apply = new Lane({ budget: turn.apply });
     this.notify = new Lane({ budget: turn.notify });
-    const isBlocked = (principal: Caller): boolean => !hasMemoryFor(principal);
+    const isBlocked = (principal: Principal): boolean => !hasMemoryFor(principal);
     this.reads = new Lane({ budget: turn.reads, weights, isBlocked });
     this.catchUp = new Lane({ budget: turn.catchUp, weights, isBlocked });
     this.longReads = new Lane({ budget: turn.longReads, weights });
@@ -92,23 +92,23 @@ export class Scheduler {
   /** Begins a turn of `NodeLoop`, and runs the tasks that do not read the state machine. */
   beginTurn(now: Millis): void {
     this.#now = now;
-    this.background.renew();
-    this.apply.renew();
-    this.notify.renew();
-    this.catchUp.renew();
-    this.longReads.renew();
+    this.background.resetBudget();
+    this.apply.resetBudget();
+    this.notify.resetBudget();
+    this.catchUp.resetBudget();
+    this.longReads.resetBudget();
     this.#hasRenewedReads = false;
-    this.background.serve();
+    this.background.runTasks();
   }
 
   /** Runs the tasks that read the state machine. Call it only while no entry is partly applied. */
-  serveState(): void {
+  runStateTasks(): void {
     // Renew `reads` here and not in `beginTurn`, so that waiting reads use the budget before new ones do.
-    if (!this.#hasRenewedReads) this.reads.renew();
+    if (!this.#hasRenewedReads) this.reads.resetBudget();
     this.#hasRenewedReads = true;
-    this.notify.serve();
-    this.reads.serve();
-    this.catchUp.serve();
+    this.notify.runTasks();
+    this.reads.runTasks();
+    this.catchUp.runTasks();
   }
 
   /** Called when clients have read responses, so that tasks that wait for memory are tried again. */

@@ -1,17 +1,17 @@
 /** Decides when to repeat a failed operation. The pause doubles with each failure in a row. */
 import type { Millis } from '../../raft/contract/types.ts';
-import type { HostClock } from '../contract/host.ts';
+import type { HostClock } from '../host/node-host.ts';
 
-const PAUSE_MS_MIN = 5_000;
+const MIN_PAUSE_MS = 5_000;
 /**
  * The longest pause between retries. A permanent failure needs an operator, and until then retries should not keep the
  * disk and the network busy.
  */
-const PAUSE_MS_MAX = 5 * 60_000;
+const MAX_PAUSE_MS = 5 * 60_000;
 
-export class Backoff {
+export class SnapshotBackoff {
   readonly #clock: Pick<HostClock, 'now'>;
-  #pauseMs: Millis = PAUSE_MS_MIN;
+  #pauseMs: Millis = MIN_PAUSE_MS;
   #until: Millis = 0;
 
   constructor(clock: Pick<HostClock, 'now'>) {
@@ -28,12 +28,12 @@ export class Backoff {
   failed(): string {
     const pauseMs = this.#pauseMs;
     this.#until = this.#clock.now() + pauseMs;
-    this.#pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX);
+    this.#pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS);
     return `next attempt in ${pauseMs / 1_000} s`;
   }
 
   succeeded(): void {
-    this.#pauseMs = PAUSE_MS_MIN;
+    this.#pauseMs = MIN_PAUSE_MS;
     this.#until = 0;
   }
 }

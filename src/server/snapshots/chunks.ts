@@ -1,5 +1,5 @@
 /** Converts a state into the chunks of a snapshot, and back. A row may be divided between two chunks. */
-import type { StateMemory } from '../../kv/rows/cold-blocks.ts';
+import type { MemoryOptions } from '../../kv/rows/cold-blocks.ts';
 import { type StateMachine, StateRestorer, type StateRow } from '../../kv/index.ts';
 import type { SessionLimits } from '../../kv/sessions/session-table.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -11,7 +11,7 @@ import { StateRowWriter } from '../../wire/snapshots/state-writer.ts';
  * Encodes the rows of a state into chunks of `chunkBytes` bytes; the last may be shorter. A chunk is valid only until
  * the iterator is advanced. Yields null after each page of rows, so that the caller can pause for other work.
  */
-export function* chunksOf(
+export function* encodeChunks(
   pages: Iterable<readonly StateRow[]>,
   chunkBytes: number,
 ): IterableIterator<Uint8Array | null> {
@@ -27,7 +27,7 @@ export function* chunksOf(
 }
 
 /** Creates a state from the chunks of one snapshot, in order. */
-export class StateFromChunks {
+export class SnapshotDecoder {
   readonly #manifest: SnapshotManifest;
   readonly #reader = new StateRowReader();
   readonly #restorer: StateRestorer;
@@ -39,7 +39,7 @@ export class StateFromChunks {
 
   /** Adds the rows of the next chunk to the state. Throws CORRUPT if they are invalid. */
   add(chunk: Uint8Array): void {
-    this.#believing(() => {
+    this.#treatErrorsAsCorruption(() => {
       for (const row of this.#reader.push(chunk)) this.#restorer.add(row);
     });
   }
@@ -47,10 +47,12 @@ export class StateFromChunks {
   /** Returns the restored state machine. Throws CORRUPT unless its index and digest match the snapshot's manifest. */
   finish(): StateMachine {
     const { last, digest } = this.#manifest;
-    const machine = this.#believing(() => (this.#reader.isDone ? this.#restorer.finish() : null));
+    const machine = this.#treatErrorsAsCorruption(() =>
+      this.#reader.isDone ? this.#restorer.finish() : null,
+    );
     if (machine?.appliedIndex === last.index && machine.digest() === digest) return machine;
     this.abandon();
-    throw this.#refusal();
+    throw this.#corruptError();
   }
 
   /** Releases the partly restored state. Call this if it is not needed any more. */
@@ -62,16 +64,16 @@ export class StateFromChunks {
    * Runs `work`, and turns unexpected errors into CORRUPT. During a restore, a broken invariant of the state machine
    * means damaged data, not a bug.
    */
-  #believing<T>(work: () => T): T {
+  #treatErrorsAsCorruption<T>(work: () => T): T {
     try {
       return work();
     } catch (error) {
       this.abandon();
-      throw QuorateError.is(error) ? error : this.#refusal(error);
+      throw QuorateError.is(error) ? error : this.#corruptError(error);
     }
   }
 
-  #refusal(cause?: unknown): QuorateError {
+  #corruptError(cause?: unknown): QuorateError {
     const message = `snapshot ${this.#manifest.id} is damaged: its content does not match its digest`;
     return new QuorateError('CORRUPT', message, { cause });
   }
@@ -84,5 +86,5 @@ export interface StateOptions {
    * Returns the value storage for a new state machine. Each state machine gets its own temporary file for values that
    * do not fit into memory.
    */
-  newMemory(this: void): StateMemory;
+  newMemory(this: void): MemoryOptions;
 }

@@ -10,10 +10,10 @@
 import type { SnapshotStore } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
-import type { HostClock } from '../contract/host.ts';
-import { Backoff } from './backoff.ts';
+import type { HostClock } from '../host/node-host.ts';
+import { SnapshotBackoff } from './backoff.ts';
 import type { StateOptions } from './chunks.ts';
-import { type Restored, readState } from './restore.ts';
+import { type RestoredState, decodeSnapshot } from './restore.ts';
 
 export interface InstallerOptions {
   readonly store: SnapshotStore;
@@ -24,12 +24,12 @@ export interface InstallerOptions {
 
 export class SnapshotInstaller {
   readonly #options: InstallerOptions;
-  readonly #backoff: Backoff;
-  #bad: string | null = null;
+  readonly #backoff: SnapshotBackoff;
+  #lastDamagedId: string | null = null;
 
   constructor(options: InstallerOptions) {
     this.#options = options;
-    this.#backoff = new Backoff(options.clock);
+    this.#backoff = new SnapshotBackoff(options.clock);
   }
 
   /** False during the pause after a failed fetch. */
@@ -41,20 +41,20 @@ export class SnapshotInstaller {
    * The partly fetched snapshots that are worth resuming. The last one that turned out to be damaged is left out,
    * because the sender would then offer it again instead of a newer one.
    */
-  get begun(): readonly string[] {
-    return this.#options.store.unfinished.filter((id) => id !== this.#bad);
+  get resumableIds(): readonly string[] {
+    return this.#options.store.unfinished.filter((id) => id !== this.#lastDamagedId);
   }
 
   /**
    * Builds the state from a snapshot whose chunks are all on disk, and then writes its manifest. Returns null if the
    * snapshot is damaged or the disk is full.
    */
-  async install(manifest: SnapshotManifest): Promise<Restored | null> {
+  async install(manifest: SnapshotManifest): Promise<RestoredState | null> {
     const { store, state } = this.#options;
-    let restored: Restored | null = null;
+    let restored: RestoredState | null = null;
     try {
       const incoming = await store.receive(manifest);
-      restored = await readState(manifest, state, () => incoming.recall());
+      restored = await decodeSnapshot(manifest, state, () => incoming.readStoredChunk());
       await incoming.finish();
     } catch (error) {
       restored?.machine.close();
@@ -70,7 +70,7 @@ export class SnapshotInstaller {
     if (!QuorateError.is(error) || (error.code !== 'CORRUPT' && error.code !== 'NO_SPACE')) throw error;
     const { store, warn } = this.#options;
     warn(`snapshot ${id} could not be installed: ${error.message}; ${this.#backoff.failed()}`);
-    if (error.code === 'CORRUPT') this.#bad = id;
+    if (error.code === 'CORRUPT') this.#lastDamagedId = id;
     else await store.discard(id);
   }
 }

@@ -9,32 +9,32 @@
  */
 import type { StateCapture, StateMachine } from '../../kv/index.ts';
 import type { Revision } from '../../kv/contract/operation.ts';
-import type { Explain } from '../../raft/contract/explain.ts';
+import type { DecisionLogger } from '../../raft/contract/io.ts';
 import type { Membership } from '../../raft/contract/membership.ts';
-import type { LogIndex, Millis, Position, Term, TermRun } from '../../raft/contract/types.ts';
-import type { SnapshotFacts, SnapshotStore, SnapshotWriter } from '../../storage/index.ts';
+import type { LogIndex, Millis, LogPosition, Term, TermRun } from '../../raft/contract/types.ts';
+import type { SnapshotMetadata, SnapshotStore, SnapshotWriter } from '../../storage/index.ts';
 import type { Cancel } from '../../transport/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
-import type { BackgroundPace } from '../contract/background-pace.ts';
-import type { HostClock } from '../contract/host.ts';
-import type { StageClock } from '../metrics/stage-clock.ts';
-import { Backoff } from './backoff.ts';
-import { chunksOf } from './chunks.ts';
+import type { BackgroundRateLimiter } from './background-rate-limiter.ts';
+import type { HostClock } from '../host/node-host.ts';
+import type { StageTimer } from '../metrics/stage-timer.ts';
+import { SnapshotBackoff } from './backoff.ts';
+import { encodeChunks } from './chunks.ts';
 
 /** The shortest pause between two chunks of 256 KiB, so that other work can run. */
-const REST_MS = 4;
+const MIN_PAUSE_MS = 4;
 /**
  * The log must grow by this many times the size of the last snapshot before its size triggers the next one. So those
  * snapshots write at most half as many bytes as the log. Likewise, the log's replay time triggers a snapshot only when
  * it is this many times the time to load the last snapshot.
  */
-const LOG_FOR_STATE = 2;
+const LOG_TO_STATE_RATIO = 2;
 /**
  * A snapshot is due when a restart would take this long to replay the log. The goal is that a restarted node serves
- * within three seconds. For a large state the limit is higher (`LOG_FOR_STATE`).
+ * within three seconds. For a large state the limit is higher (`LOG_TO_STATE_RATIO`).
  */
-const REPLAY_MS_MAX = 1_500;
+const MAX_REPLAY_MS = 1_500;
 /** The time that a restart needs to load one byte of a snapshot: 7 µs for a row of 280 bytes (docs/limits.md). */
 const RESTORE_MS_PER_BYTE = 0.000_025;
 /**
@@ -47,107 +47,108 @@ const WORTHWHILE_SHARE = 1 / 4;
  * The pause after a dry run, as a multiple of the dry run's duration. A dry run measures a snapshot's size without
  * writing it. The pause is long because dry runs often find that a new snapshot would free no space.
  */
-const MEASURE_REST = 10;
+const DRY_RUN_PAUSE_FACTOR = 10;
 /**
  * A snapshot in progress keeps the keys that were deleted and compacted after it began. A node that catches up from the
  * log can add their successors before the snapshot is done, and has no room for both. So a node that is short of memory
- * begins such a snapshot again once it has applied this much log, but only a few times in a row, so that one is finished.
+ * begins such a snapshot again once it has applied this much log, but only a few times in a row, so that one is
+ * finished.
  */
 const RESTART_AFTER_BYTES = 1024 * 1024;
-const RESTARTS_MAX = 3;
-const NOTHING: LogSoFar = { bytes: 0, replayMs: 0 };
-/** A value below every revision. `#floorKnown` has this value until the size of a snapshot is first known. */
+const MAX_RESTARTS = 3;
+const EMPTY_LOG: AppliedLogTotals = { bytes: 0, replayMs: 0 };
+/** A value below every revision. `#compactRevisionKnown` has this value until the size of a snapshot is first known. */
 const NEVER = -1;
 
 export interface MakerOptions {
   readonly store: SnapshotStore;
   readonly machine: StateMachine;
   readonly clock: HostClock;
-  readonly stages: StageClock;
+  readonly stages: StageTimer;
   /** Limits the write rate of snapshots that are not urgent. */
-  readonly makingPace: BackgroundPace;
+  readonly writeLimiter: BackgroundRateLimiter;
   readonly clusterId: string;
   /** The commit index stored in the log at startup. No snapshot is made until the node has applied the log that far. */
   readonly committedAtStart: LogIndex;
   /** The bytes of log to apply between two snapshots. The interval is longer if snapshots are large. */
   readonly everyLogBytes: number;
   /** Returns eight random hex digits. */
-  readonly drawName: () => string;
+  readonly randomSuffix: () => string;
   /** Returns how many bytes of disk a new snapshot may use, given that the node can delete `freesBytes` afterwards. */
-  readonly roomFor: (freesBytes: number) => number;
+  readonly spaceFor: (freesBytes: number) => number;
   /** Returns true while free disk space is low. */
-  readonly isShort: () => boolean;
+  readonly isShortOfDisk: () => boolean;
   /** Returns true while keys nearly fill this node's heap. */
   readonly isShortOfMemory: () => boolean;
   /** Returns the term that is stored on this node's disk. */
   readonly durableTerm: () => Term;
-  readonly noRoom: () => void;
+  readonly onNoSpace: () => void;
   /**
    * Returns true if a peer, a client or a log repair waits for a snapshot. A snapshot is then made even if the log is
    * short.
    */
-  readonly isWaitedFor: (appliedIndex: LogIndex) => boolean;
+  readonly isAwaited: (appliedIndex: LogIndex) => boolean;
   /** Returns true if a client waits for a backup. The backoff after a failed snapshot is then skipped. */
   readonly isBackupAwaited: () => boolean;
   readonly made: (manifest: SnapshotManifest) => void;
   readonly warn: (message: string) => void;
   /** Called after a disk error other than a full disk. The node must stop. */
   readonly failed: (error: unknown) => void;
-  readonly explain?: Explain | undefined;
+  readonly explain?: DecisionLogger | undefined;
 }
 
 /** Totals for the log entries that were applied since this core started. */
-export interface LogSoFar {
+export interface AppliedLogTotals {
   readonly bytes: number;
   /** The estimated time that a restart would need to replay these entries. */
   readonly replayMs: Millis;
 }
 
 /** What the maker needs to know about the log when it captures the state. */
-export interface Applied {
+export interface AppliedLogState {
   /** The last applied entry. */
-  readonly last: Position;
+  readonly last: LogPosition;
   readonly term: Term;
   readonly membership: Membership;
   readonly membershipIndex: LogIndex;
   readonly terms: readonly TermRun[];
 }
 
-interface Making {
+interface SnapshotInProgress {
   readonly id: string;
   readonly capture: StateCapture;
-  readonly facts: SnapshotFacts;
+  readonly facts: SnapshotMetadata;
   readonly chunks: Iterator<Uint8Array | null>;
   /** Writes the snapshot to disk; null in a dry run, which only measures the snapshot's size. */
   readonly writer: SnapshotWriter | null;
   readonly begunAt: Millis;
-  readonly log: LogSoFar;
+  readonly log: AppliedLogTotals;
   /**
    * The most bytes that the snapshot may use, fixed when it begins. The current free space alone is not a safe limit,
    * because it is measured only once a second.
    */
-  readonly roomBytes: number;
+  readonly maxBytes: number;
   /** The number of rows in the state. */
   readonly rows: number;
   bytes: number;
   /** True once all rows are written, and only the manifest is missing. */
-  isWhole: boolean;
+  hasAllRows: boolean;
 }
 
 export class SnapshotMaker {
   readonly #options: MakerOptions;
-  readonly #backoff: Backoff;
-  #making: Making | null = null;
+  readonly #backoff: SnapshotBackoff;
+  #current: SnapshotInProgress | null = null;
   /** The current totals of the applied log. `#logBefore` holds the totals at the last complete snapshot. */
-  #log: LogSoFar = NOTHING;
-  #logBefore: LogSoFar = NOTHING;
+  #log: AppliedLogTotals = EMPTY_LOG;
+  #logBefore: AppliedLogTotals = EMPTY_LOG;
   /** The expected size of the next snapshot: the size of the last one that was written, or measured in a dry run. */
   #expectedBytes: number;
   /**
    * The oldest revision in history when the next snapshot's size was last estimated (`#expectedBytes`). If history has
    * been compacted further since then, the estimate may be too high.
    */
-  #floorKnown: Revision;
+  #compactRevisionKnown: Revision;
   /** The number of rows in the state when the last snapshot was made or measured. */
   #rowsKnown = 0;
   #measureAt: Millis = 0;
@@ -158,36 +159,36 @@ export class SnapshotMaker {
 
   constructor(options: MakerOptions) {
     this.#options = options;
-    this.#backoff = new Backoff(options.clock);
+    this.#backoff = new SnapshotBackoff(options.clock);
     const [newest] = options.store.manifests;
     this.#expectedBytes = newest?.bytes ?? 0;
-    this.#floorKnown = newest?.floor ?? NEVER;
+    this.#compactRevisionKnown = newest?.compactRevision ?? NEVER;
   }
 
   /**
    * Begins a snapshot, or a dry run that measures one, if due. Called between event-loop turns, when no entry is half
    * applied.
    */
-  turn(log: LogSoFar, applied: () => Applied): void {
+  turn(log: AppliedLogTotals, applied: () => AppliedLogState): void {
     this.#log = log;
-    const { store, isWaitedFor, machine, durableTerm, committedAtStart } = this.#options;
+    const { store, isAwaited, machine, durableTerm, committedAtStart } = this.#options;
     if (machine.appliedIndex < committedAtStart) return;
-    if (this.#making !== null && this.#holdsTooMuch(this.#making)) return this.#abandon(this.#making);
-    const makesRoom = this.#makesRoom();
-    const isWanted = store.hasLost || isWaitedFor(machine.appliedIndex) || makesRoom === 'yes';
+    if (this.#current !== null && this.#pinsTooMuchMemory(this.#current)) return this.#abandon(this.#current);
+    const freesSpace = this.#wouldFreeSpace();
+    const isWanted = store.hasLostSnapshot || isAwaited(machine.appliedIndex) || freesSpace === 'yes';
     const isDue = isWanted || this.#isLogLong;
-    if (!isDue && makesRoom === 'no') return;
+    if (!isDue && freesSpace === 'no') return;
     // After a failed snapshot, wait for the backoff before writing another. A dry run, which only measures the
     // snapshot's size, may start during the backoff. If the snapshot now fits on the disk, the dry run ends the
     // backoff. So the node frees disk space soon after keys are deleted and history is compacted.
-    const mayWrite = this.#mayFail;
-    const mayBegin = mayWrite || makesRoom === 'perhaps';
-    if (this.#making !== null || this.#halted || !mayBegin) return;
+    const mayWrite = this.#mayAttempt;
+    const mayBegin = mayWrite || freesSpace === 'perhaps';
+    if (this.#current !== null || this.#halted || !mayBegin) return;
     const now = applied();
     // Wait until the current term is durable. Otherwise a restart could find a snapshot with a later term than the
     // stored one (`Raft.restore`).
     if (durableTerm() < now.term) return;
-    const isWritten = mayWrite && isDue && this.#expectedBytes <= this.#roomBytes;
+    const isWritten = mayWrite && isDue && this.#expectedBytes <= this.#availableBytes;
     this.#options.explain?.(
       { about: 'snapshots' },
       `the ${isWritten ? 'snapshot' : 'measurement of a snapshot'} at entry ${now.last.index} begins: ${this.#reason}`,
@@ -195,15 +196,15 @@ export class SnapshotMaker {
     this.#begin(now, isWritten);
   }
 
-  #holdsTooMuch({ log, facts, isWhole }: Making): boolean {
+  #pinsTooMuchMemory({ log, facts, hasAllRows }: SnapshotInProgress): boolean {
     const { machine, isShortOfMemory } = this.#options;
-    if (isWhole || this.#restarts === RESTARTS_MAX || this.#log.bytes - log.bytes < RESTART_AFTER_BYTES)
+    if (hasAllRows || this.#restarts === MAX_RESTARTS || this.#log.bytes - log.bytes < RESTART_AFTER_BYTES)
       return false;
-    return isShortOfMemory() && machine.history.floor > facts.floor;
+    return isShortOfMemory() && machine.history.compactRevision > facts.compactRevision;
   }
 
   /** Ends a snapshot without a pause. It is still due, so the next turn begins another one. */
-  #abandon({ id }: Making): void {
+  #abandon({ id }: SnapshotInProgress): void {
     const { store, failed, explain } = this.#options;
     explain?.(
       { about: 'snapshots' },
@@ -215,10 +216,10 @@ export class SnapshotMaker {
   }
 
   get #reason(): string {
-    const { store, machine, isWaitedFor, isShort } = this.#options;
-    if (store.hasLost) return 'an earlier one is damaged';
-    if (isWaitedFor(machine.appliedIndex)) return 'a node or a client waits for it';
-    if (isShort() && !this.#isLogLong) return 'it may free space on the disk';
+    const { store, machine, isAwaited, isShortOfDisk } = this.#options;
+    if (store.hasLostSnapshot) return 'an earlier one is damaged';
+    if (isAwaited(machine.appliedIndex)) return 'a node or a client waits for it';
+    if (isShortOfDisk() && !this.#isLogLong) return 'it may free space on the disk';
     const { bytes, replayMs } = this.#log;
     const [moreBytes, moreMs] = [bytes - this.#logBefore.bytes, replayMs - this.#logBefore.replayMs];
     return `${moreBytes} bytes were applied since the last one; replaying them takes ${Math.round(moreMs)} ms`;
@@ -233,25 +234,25 @@ export class SnapshotMaker {
     const bytes = this.#log.bytes - this.#logBefore.bytes;
     const replayMs = this.#log.replayMs - this.#logBefore.replayMs;
     return (
-      bytes >= Math.max(this.#options.everyLogBytes, LOG_FOR_STATE * stateBytes) ||
-      replayMs >= Math.max(REPLAY_MS_MAX, LOG_FOR_STATE * RESTORE_MS_PER_BYTE * stateBytes)
+      bytes >= Math.max(this.#options.everyLogBytes, LOG_TO_STATE_RATIO * stateBytes) ||
+      replayMs >= Math.max(MAX_REPLAY_MS, LOG_TO_STATE_RATIO * RESTORE_MS_PER_BYTE * stateBytes)
     );
   }
 
   /**
    * Whether a snapshot may be attempted: the backoff after the last failure is over, or a client waits for a backup.
    */
-  get #mayFail(): boolean {
+  get #mayAttempt(): boolean {
     return this.#backoff.isOver || this.#options.isBackupAwaited();
   }
 
   /** The bytes that a new snapshot would let this node delete: the last snapshot and the log after it. */
-  get heldBytes(): number {
+  get reclaimableBytes(): number {
     return (this.#options.store.manifests[0]?.bytes ?? 0) + this.#log.bytes - this.#logBefore.bytes;
   }
 
-  get #roomBytes(): number {
-    return this.#options.roomFor(this.heldBytes);
+  get #availableBytes(): number {
+    return this.#options.spaceFor(this.reclaimableBytes);
   }
 
   /**
@@ -259,16 +260,16 @@ export class SnapshotMaker {
    * until a new snapshot replaces both. A regular snapshot would not come, because the log barely grows on a full disk.
    * Returns 'perhaps' if history has been compacted: the state may have shrunk, so its size must be measured first.
    */
-  #makesRoom(): 'no' | 'perhaps' | 'yes' {
-    const { machine, isShort, clock } = this.#options;
-    const { heldBytes } = this;
-    if (heldBytes < WORTHWHILE_BYTES || !isShort()) return 'no';
+  #wouldFreeSpace(): 'no' | 'perhaps' | 'yes' {
+    const { machine, isShortOfDisk, clock } = this.#options;
+    const { reclaimableBytes } = this;
+    if (reclaimableBytes < WORTHWHILE_BYTES || !isShortOfDisk()) return 'no';
     // Skip the pause between two size measurements if the state has lost at least half of its rows.
     const isTimeToMeasure = clock.now() >= this.#measureAt || this.#rows <= this.#rowsKnown / 2;
-    if (this.#floorKnown < machine.history.floor && isTimeToMeasure) return 'perhaps';
-    const savedBytes = heldBytes - this.#expectedBytes;
+    if (this.#compactRevisionKnown < machine.history.compactRevision && isTimeToMeasure) return 'perhaps';
+    const savedBytes = reclaimableBytes - this.#expectedBytes;
     const isWorthIt = savedBytes > Math.max(WORTHWHILE_BYTES, WORTHWHILE_SHARE * this.#expectedBytes);
-    return this.#floorKnown >= 0 && isWorthIt ? 'yes' : 'no';
+    return this.#compactRevisionKnown >= 0 && isWorthIt ? 'yes' : 'no';
   }
 
   /** The size of the state in rows: its keys plus the changes in its history. */
@@ -284,52 +285,54 @@ export class SnapshotMaker {
 
   #end(): void {
     this.#cancel();
-    this.#making?.capture.release();
-    this.#making = null;
+    this.#current?.capture.release();
+    this.#current = null;
   }
 
-  #begin(applied: Applied, isWritten: boolean): void {
-    const { store, machine, clock, makingPace, clusterId, drawName } = this.#options;
+  #begin(applied: AppliedLogState, isWritten: boolean): void {
+    const { store, machine, clock, writeLimiter, clusterId, randomSuffix } = this.#options;
     const capture = machine.capture();
-    const { clusterTimeMs, revision, floor, digest } = capture;
-    const id = `${applied.last.index}-${drawName()}`;
-    this.#making = {
+    const { clusterTimeMs, revision, compactRevision, digest } = capture;
+    const id = `${applied.last.index}-${randomSuffix()}`;
+    this.#current = {
       id,
       capture,
-      facts: { clusterId, ...applied, clusterTimeMs, revision, floor, digest },
-      chunks: chunksOf(capture.pages(), store.chunkBytes),
+      facts: { clusterId, ...applied, clusterTimeMs, revision, compactRevision, digest },
+      chunks: encodeChunks(capture.pages(), store.chunkBytes),
       writer: isWritten ? store.begin(id) : null,
       begunAt: clock.now(),
       log: this.#log,
-      roomBytes: this.#roomBytes,
+      maxBytes: this.#availableBytes,
       rows: this.#rows,
       bytes: 0,
-      isWhole: false,
+      hasAllRows: false,
     };
-    makingPace.begin(this.#expectedBytes);
-    this.#step(this.#making);
+    writeLimiter.begin(this.#expectedBytes);
+    this.#step(this.#current);
   }
 
-  #step(making: Making): void {
-    const { clock, makingPace } = this.#options;
-    const next = this.#nextChunk(making);
+  #step(current: SnapshotInProgress): void {
+    const { clock, writeLimiter } = this.#options;
+    const next = this.#nextChunk(current);
     if (next === null) return;
-    if (next.done === true) return this.#finish(making);
-    if (next.value === null) return this.#goOnAfter(making, clock.endOfTurn);
-    making.bytes += next.value.length;
-    makingPace.sent(next.value.length);
-    const rest = (task: () => void): Cancel => clock.schedule(this.#restMs(making), task);
-    if (making.writer === null) {
+    if (next.done === true) return this.#finish(current);
+    if (next.value === null) return this.#continueAfter(current, clock.endOfTurn);
+    current.bytes += next.value.length;
+    writeLimiter.consume(next.value.length);
+    const rest = (task: () => void): Cancel => clock.schedule(this.#pauseMs(current), task);
+    if (current.writer === null) {
       // This dry run only measures the snapshot's size. Stop early once the size exceeds the available space.
-      return making.bytes > making.roomBytes ? this.#measured(making) : this.#goOnAfter(making, rest);
+      return current.bytes > current.maxBytes
+        ? this.#onMeasured(current)
+        : this.#continueAfter(current, rest);
     }
     // Check both limits: the snapshot may outgrow the space allowed at its start, and other programs may fill the disk.
-    const isTooLarge = making.bytes > making.roomBytes || next.value.length > this.#roomBytes;
-    if (isTooLarge) return this.#giveUp(making);
-    making.writer.write(next.value, (error) => {
-      if (this.#making !== making) return;
-      if (error === null) this.#goOnAfter(making, rest);
-      else this.#broken(making, error);
+    const isTooLarge = current.bytes > current.maxBytes || next.value.length > this.#availableBytes;
+    if (isTooLarge) return this.#giveUp(current);
+    current.writer.write(next.value, (error) => {
+      if (this.#current !== current) return;
+      if (error === null) this.#continueAfter(current, rest);
+      else this.#onFailed(current, error);
     });
   }
 
@@ -338,20 +341,20 @@ export class SnapshotMaker {
    * a client waits for the snapshot; an earlier snapshot is damaged, so a restart might fail; disk space is running
    * low.
    */
-  #restMs({ bytes }: Making): Millis {
-    const { store, machine, makingPace, isWaitedFor, isShort } = this.#options;
+  #pauseMs({ bytes }: SnapshotInProgress): Millis {
+    const { store, machine, writeLimiter, isAwaited, isShortOfDisk } = this.#options;
     const leftBytes = Math.max(0, this.#expectedBytes - bytes);
-    const isWanted = store.hasLost || isWaitedFor(machine.appliedIndex);
-    const isUrgent = isWanted || isShort() || LOG_FOR_STATE * leftBytes > this.#roomBytes;
-    return isUrgent ? REST_MS : Math.max(REST_MS, makingPace.waitMs());
+    const isWanted = store.hasLostSnapshot || isAwaited(machine.appliedIndex);
+    const isUrgent = isWanted || isShortOfDisk() || LOG_TO_STATE_RATIO * leftBytes > this.#availableBytes;
+    return isUrgent ? MIN_PAUSE_MS : Math.max(MIN_PAUSE_MS, writeLimiter.waitMs());
   }
 
   /** Encodes the next part of the state. If a value cannot be read from disk, fails the node and returns null. */
-  #nextChunk(making: Making): IteratorResult<Uint8Array | null> | null {
+  #nextChunk(current: SnapshotInProgress): IteratorResult<Uint8Array | null> | null {
     const { stages, failed } = this.#options;
     const before = stages.enter('snapshot');
     try {
-      return making.chunks.next();
+      return current.chunks.next();
     } catch (error) {
       if (!QuorateError.is(error)) throw error;
       failed(error);
@@ -361,22 +364,22 @@ export class SnapshotMaker {
     }
   }
 
-  #goOnAfter(making: Making, pause: (task: () => void) => Cancel): void {
-    this.#cancel = pause(() => this.#step(making));
+  #continueAfter(current: SnapshotInProgress, pause: (task: () => void) => Cancel): void {
+    this.#cancel = pause(() => this.#step(current));
   }
 
-  #finish(making: Making): void {
-    const { capture, writer, facts } = making;
+  #finish(current: SnapshotInProgress): void {
+    const { capture, writer, facts } = current;
     capture.release();
-    making.isWhole = true;
-    if (writer === null) return this.#measured(making);
+    current.hasAllRows = true;
+    if (writer === null) return this.#onMeasured(current);
     writer.finish(facts).then(
-      (manifest) => this.#finished(making, manifest),
-      (error: unknown) => this.#broken(making, error),
+      (manifest) => this.#onFinished(current, manifest),
+      (error: unknown) => this.#onFailed(current, error),
     );
   }
 
-  #finished({ log, rows }: Making, manifest: SnapshotManifest): void {
+  #onFinished({ log, rows }: SnapshotInProgress, manifest: SnapshotManifest): void {
     if (this.#halted) return;
     this.#end();
     this.#rowsKnown = rows;
@@ -384,39 +387,39 @@ export class SnapshotMaker {
     this.#restarts = 0;
     this.#backoff.succeeded();
     this.#expectedBytes = manifest.bytes;
-    this.#floorKnown = manifest.floor;
+    this.#compactRevisionKnown = manifest.compactRevision;
     this.#options.made(manifest);
   }
 
   /** Records the snapshot size that a dry run has measured. If it fits on the disk, the backoff is reset. */
-  #measured({ bytes, facts, rows, begunAt }: Making): void {
+  #onMeasured({ bytes, facts, rows, begunAt }: SnapshotInProgress): void {
     this.#end();
     this.#rowsKnown = rows;
     this.#expectedBytes = bytes;
-    this.#floorKnown = facts.floor;
+    this.#compactRevisionKnown = facts.compactRevision;
     const now = this.#options.clock.now();
-    this.#measureAt = now + MEASURE_REST * (now - begunAt);
-    if (bytes <= this.#roomBytes) this.#backoff.succeeded();
-    else if (this.#mayFail) this.#sayNoRoom(bytes);
+    this.#measureAt = now + DRY_RUN_PAUSE_FACTOR * (now - begunAt);
+    if (bytes <= this.#availableBytes) this.#backoff.succeeded();
+    else if (this.#mayAttempt) this.#reportNoSpace(bytes);
   }
 
-  #broken(making: Making, error: unknown): void {
-    if (this.#making !== making) return;
-    if (QuorateError.is(error) && error.code === 'NO_SPACE') this.#giveUp(making);
+  #onFailed(current: SnapshotInProgress, error: unknown): void {
+    if (this.#current !== current) return;
+    if (QuorateError.is(error) && error.code === 'NO_SPACE') this.#giveUp(current);
     else this.#options.failed(error);
   }
 
-  #giveUp({ id, bytes }: Making): void {
+  #giveUp({ id, bytes }: SnapshotInProgress): void {
     const { store, failed } = this.#options;
     this.#end();
     store.discard(id).catch(failed);
     this.#expectedBytes = Math.max(this.#expectedBytes, bytes);
-    this.#sayNoRoom(bytes);
+    this.#reportNoSpace(bytes);
   }
 
-  #sayNoRoom(bytes: number): void {
+  #reportNoSpace(bytes: number): void {
     const when = this.#backoff.failed();
-    this.#options.noRoom();
-    this.#options.warn(`no room on the disk for a snapshot of ${bytes} bytes; ${when}`);
+    this.#options.onNoSpace();
+    this.#options.warn(`not enough disk space for a snapshot of ${bytes} bytes; ${when}`);
   }
 }

@@ -4,19 +4,19 @@
  */
 import { createStateMachine } from '../../kv/index.ts';
 import type { StateMachine } from '../../kv/index.ts';
-import type { LogIndex, Position } from '../../raft/contract/types.ts';
+import type { LogIndex, LogPosition } from '../../raft/contract/types.ts';
 import type { SnapshotStore } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
-import type { NodeHost } from '../contract/host.ts';
+import type { NodeHost } from '../host/node-host.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import { StateFromChunks } from './chunks.ts';
+import { SnapshotDecoder } from './chunks.ts';
 import type { StateOptions } from './chunks.ts';
 
-export interface Restored {
+export interface RestoredState {
   readonly machine: StateMachine;
   /** The last log entry that `machine` contains. */
-  readonly last: Position;
+  readonly last: LogPosition;
 }
 
 /** Returns the options for every state machine of a node. */
@@ -24,7 +24,7 @@ export function stateOptions(settings: NodeSettings, host: NodeHost): StateOptio
   return { sessionLimits: host.sessionLimits, newMemory: () => host.stateMemory(settings) };
 }
 
-const NOWHERE: Position = { index: 0, term: 0 };
+const LOG_START: LogPosition = { index: 0, term: 0 };
 
 /**
  * Loads the newest undamaged snapshot. A node normally keeps two snapshots and the log since the older one. So if the
@@ -35,19 +35,19 @@ export async function restoreState(
   logBase: LogIndex,
   options: StateOptions,
   warn: (message: string) => void,
-): Promise<Restored> {
+): Promise<RestoredState> {
   for (const manifest of store.manifests) {
     if (manifest.last.index < logBase) break;
     try {
-      return await readState(manifest, options, (place) => store.read(manifest.id, place));
+      return await decodeSnapshot(manifest, options, (index) => store.read(manifest.id, index));
     } catch (error) {
       if (!QuorateError.is(error) || error.code !== 'CORRUPT') throw error;
       warn(`${error.message}; an older one is used`);
-      store.forget(manifest);
+      store.markDamaged(manifest);
     }
   }
   if (logBase === 0) {
-    return { machine: createStateMachine(options.sessionLimits, options.newMemory()), last: NOWHERE };
+    return { machine: createStateMachine(options.sessionLimits, options.newMemory()), last: LOG_START };
   }
   throw new QuorateError(
     'RECOVERING',
@@ -61,15 +61,15 @@ export async function restoreState(
 }
 
 /** Builds the state of a snapshot from the chunks that `read` returns, in order. Rejects with CORRUPT. */
-export async function readState(
+export async function decodeSnapshot(
   manifest: SnapshotManifest,
   options: StateOptions,
-  read: (place: number) => Promise<Uint8Array | null>,
-): Promise<Restored> {
-  const state = new StateFromChunks(manifest, options);
+  read: (index: number) => Promise<Uint8Array | null>,
+): Promise<RestoredState> {
+  const state = new SnapshotDecoder(manifest, options);
   try {
-    for (const place of manifest.chunks.keys()) {
-      const chunk = await read(place);
+    for (const index of manifest.chunks.keys()) {
+      const chunk = await read(index);
       if (chunk === null) throw new QuorateError('CORRUPT', `the snapshot ${manifest.id} has lost its data`);
       state.add(chunk);
     }

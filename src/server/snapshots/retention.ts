@@ -12,14 +12,14 @@
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { SnapshotManifest, SnapshotStore } from '../../storage/index.ts';
 
-const KEPT = 2;
+const RETAINED_SNAPSHOTS = 2;
 
 export interface RetentionOptions {
   readonly store: SnapshotStore;
   /** Returns the ids of the snapshots that are being sent to peers. The log after them must be kept too. */
-  readonly sent: () => Iterable<string>;
+  readonly idsBeingSent: () => Iterable<string>;
   /** Returns the ids of the snapshots that clients are downloading. The log after them need not be kept. */
-  readonly saved: () => Iterable<string>;
+  readonly idsBeingSaved: () => Iterable<string>;
   /** Returns the last log index at which a comparison of state hashes showed that a majority agrees with this node. */
   readonly agreedIndex: () => LogIndex;
   /** Deletes the log up to this index. */
@@ -28,14 +28,14 @@ export interface RetentionOptions {
   readonly failed: (error: unknown) => void;
 }
 
-export class Retention {
+export class SnapshotRetention {
   readonly #options: RetentionOptions;
   #keepingNewest = false;
   /**
    * When disk space is low or the log is damaged, the node verifies its newest snapshot and deletes the older ones.
    * This is the id of the snapshot that it last kept in that way; null if there is none.
    */
-  #onlyOne: string | null = null;
+  #soleKeptId: string | null = null;
   #halted = false;
 
   constructor(options: RetentionOptions) {
@@ -47,24 +47,25 @@ export class Retention {
   }
 
   /** Deletes the snapshots and the log that are no longer needed. Called after a new snapshot was made. */
-  renewed(): void {
+  prune(): void {
     const { store, agreedIndex } = this.#options;
-    const kept = store.manifests.slice(0, KEPT);
+    const kept = store.manifests.slice(0, RETAINED_SNAPSHOTS);
     const agreed = store.manifests.find(({ last }) => last.index <= agreedIndex());
-    if (!this.#halted) this.#keep(agreed === undefined ? kept : [...kept, agreed], kept.length === KEPT);
+    if (!this.#halted)
+      this.#keep(agreed === undefined ? kept : [...kept, agreed], kept.length === RETAINED_SNAPSHOTS);
   }
 
   /**
    * Verifies the newest snapshot, and then deletes older snapshots and the log before it. Called repeatedly while disk
    * space is low.
    */
-  makeRoom(): void {
-    const { store, sent, saved } = this.#options;
+  freeSpace(): void {
+    const { store, idsBeingSent, idsBeingSaved } = this.#options;
     const [newest, ...older] = store.manifests;
-    if (newest?.id !== this.#onlyOne) return this.#keepNewest('the disk is short of space');
+    if (newest?.id !== this.#soleKeptId) return this.#keepNewest('the disk is short of space');
     if (newest === undefined || older.length === 0 || this.#halted) return;
     // Delete older snapshots that were kept for a peer or a client, once those have finished reading them.
-    const inUse = new Set([...sent(), ...saved()]);
+    const inUse = new Set([...idsBeingSent(), ...idsBeingSaved()]);
     if (older.some(({ id }) => !inUse.has(id))) this.#keep([newest], true);
   }
 
@@ -72,10 +73,10 @@ export class Retention {
    * Frees disk space after a new snapshot did not fit. Deletes the files of damaged snapshots even if no intact
    * snapshot is left, because the new snapshot needs their space.
    */
-  foundNoRoom(): void {
+  onNoSpace(): void {
     if (this.#halted) return;
     this.#keep(this.#options.store.manifests, false);
-    this.makeRoom();
+    this.freeSpace();
   }
 
   /** Removes a damaged part of the log: verifies the newest snapshot, and then deletes everything before it. */
@@ -92,23 +93,23 @@ export class Retention {
 
   async #keepOnlyIfWhole(newest: SnapshotManifest, why: string): Promise<void> {
     const { store, warn } = this.#options;
-    const isWhole = await store.isWhole(newest);
+    const isWhole = await store.isIntact(newest);
     this.#keepingNewest = false;
     if (this.#halted || store.manifests[0] !== newest) return;
     if (!isWhole) {
       warn(`snapshot ${newest.id} is damaged`);
-      return store.forget(newest);
+      return store.markDamaged(newest);
     }
-    this.#onlyOne = newest.id;
+    this.#soleKeptId = newest.id;
     warn(`${why}: only the newest snapshot is kept, ${newest.id}`);
     this.#keep([newest], true);
   }
 
   #keep(kept: readonly SnapshotManifest[], compacts: boolean): void {
-    const { store, sent, saved, compact, failed } = this.#options;
-    const withLog = new Set([...kept.map(({ id }) => id), ...sent()]);
+    const { store, idsBeingSent, idsBeingSaved, compact, failed } = this.#options;
+    const withLog = new Set([...kept.map(({ id }) => id), ...idsBeingSent()]);
     const oldest = store.manifests.findLast(({ id }) => withLog.has(id));
-    store.keepOnly(new Set([...withLog, ...saved()])).catch(failed);
+    store.deleteAllExcept(new Set([...withLog, ...idsBeingSaved()])).catch(failed);
     if (compacts && oldest !== undefined) compact(oldest.last.index);
   }
 }

@@ -1,45 +1,45 @@
 /** Manages the snapshots of a running node: makes them, sends them to peers, and fetches one if the node is behind. */
-import type { Caller } from '../../kv/contract/caller.ts';
+import type { Principal } from '../../kv/contract/principal.ts';
 import type { StateMachine } from '../../kv/index.ts';
-import type { Explain } from '../../raft/contract/explain.ts';
+import type { DecisionLogger } from '../../raft/contract/io.ts';
 import type { LogIndex, MemberId, Term } from '../../raft/contract/types.ts';
 import type { SnapshotStore } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { PeerMessage, SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
-import type { BackgroundPace } from '../contract/background-pace.ts';
-import type { HostClock } from '../contract/host.ts';
-import type { StageClock } from '../metrics/stage-clock.ts';
+import type { BackgroundRateLimiter } from './background-rate-limiter.ts';
+import type { HostClock } from '../host/node-host.ts';
+import type { StageTimer } from '../metrics/stage-timer.ts';
 import { type FetcherOptions, SnapshotFetcher } from './fetcher.ts';
-import { type Applied, type LogSoFar, SnapshotMaker } from './maker.ts';
-import { type HeldSnapshot, SnapshotsOnDemand } from './on-demand.ts';
-import { Retention } from './retention.ts';
+import { type AppliedLogState, type AppliedLogTotals, SnapshotMaker } from './maker.ts';
+import { type PinnedSnapshot, SnapshotsOnDemand } from './on-demand.ts';
+import { SnapshotRetention } from './retention.ts';
 import { SnapshotSource } from './source.ts';
 
 export interface SnapshotsOptions {
   readonly store: SnapshotStore;
   readonly machine: StateMachine;
   readonly clock: HostClock;
-  readonly pace: BackgroundPace;
-  readonly makingPace: BackgroundPace;
-  readonly stages: StageClock;
+  readonly sendLimiter: BackgroundRateLimiter;
+  readonly writeLimiter: BackgroundRateLimiter;
+  readonly stages: StageTimer;
   readonly clusterId: string;
   readonly committedAtStart: LogIndex;
   readonly everyLogBytes: number;
   readonly installer: FetcherOptions['installer'];
-  readonly drawName: () => string;
+  readonly randomSuffix: () => string;
   /** Returns how many bytes of disk a new snapshot may use, given that the node can delete `freesBytes` afterwards. */
-  readonly roomFor: (freesBytes: number) => number;
+  readonly spaceFor: (freesBytes: number) => number;
   /** Returns true while disk space is low. The node then deletes the snapshots and the log that it can do without. */
-  readonly isShort: () => boolean;
+  readonly isShortOfDisk: () => boolean;
   /** Returns true while keys nearly fill this node's heap. */
   readonly isShortOfMemory: () => boolean;
   /** Returns the term that is stored on this node's disk. */
   readonly durableTerm: () => Term;
   /** Returns true if another node's state differs from this node's, and no majority shows which state is right. */
-  readonly isInDoubt: () => boolean;
+  readonly isUnconfirmed: () => boolean;
   /** Returns the last log index at which a comparison of state hashes showed that a majority agrees with this node. */
   readonly agreedIndex: () => LogIndex;
-  readonly explain?: Explain | undefined;
+  readonly explain?: DecisionLogger | undefined;
 }
 
 export interface SnapshotsEffects {
@@ -47,7 +47,7 @@ export interface SnapshotsEffects {
   send(peer: MemberId, message: PeerMessage): void;
   made(manifest: SnapshotManifest): void;
   compact(through: LogIndex): void;
-  fetching(manifest: SnapshotManifest, there: number): void;
+  fetching(manifest: SnapshotManifest, existingBytes: number): void;
   /** Called when all chunks of a peer's snapshot are on disk. The core must be closed, and the snapshot installed. */
   fetched(manifest: SnapshotManifest): void;
   warn(message: string): void;
@@ -61,7 +61,7 @@ export class Snapshots {
   readonly #source: SnapshotSource;
   readonly #newFetcher: (machine: FetcherOptions['machine']) => SnapshotFetcher;
   #fetcher: SnapshotFetcher;
-  readonly #retention: Retention;
+  readonly #retention: SnapshotRetention;
   readonly #onDemand: SnapshotsOnDemand;
   #halted = false;
   #isDistrusted = false;
@@ -74,46 +74,46 @@ export class Snapshots {
     // While the nodes' states differ and this node's may be the wrong one, send only snapshots that a majority has
     // confirmed. Otherwise a wrong state could spread to a majority.
     const isTrusted = ({ last }: SnapshotManifest): boolean =>
-      !options.isInDoubt() || last.index <= options.agreedIndex();
+      !options.isUnconfirmed() || last.index <= options.agreedIndex();
     this.#source = new SnapshotSource({ ...options, ...effects, isTrusted });
     this.#onDemand = new SnapshotsOnDemand(options.store);
-    this.#retention = new Retention({
+    this.#retention = new SnapshotRetention({
       ...options,
       ...effects,
-      sent: () => this.#source.inUse(),
-      saved: () => this.#onDemand.inUse(),
+      idsBeingSent: () => this.#source.inUse(),
+      idsBeingSaved: () => this.#onDemand.inUse(),
     });
-    const noRoom = (): void => this.#retention.foundNoRoom();
+    const onNoSpace = (): void => this.#retention.onNoSpace();
     // A fetched snapshot replaces this node's log and last snapshot, so their size counts as space that it frees.
-    const roomBytes = (): number => options.roomFor(this.#maker.heldBytes);
+    const availableBytes = (): number => options.spaceFor(this.#maker.reclaimableBytes);
     this.#newFetcher = (machine) =>
-      new SnapshotFetcher({ ...options, ...effects, roomBytes, noRoom, machine });
+      new SnapshotFetcher({ ...options, ...effects, availableBytes, onNoSpace, machine });
     this.#fetcher = this.#newFetcher(options.machine);
     const made = (manifest: SnapshotManifest): void => {
       this.#onDemand.made(manifest);
-      this.#source.made();
-      this.#retention.renewed();
+      this.#source.onSnapshotMade();
+      this.#retention.prune();
       if (this.#replacesLog) this.#retention.replaceLog();
       this.#replacesLog = false;
       effects.made(manifest);
     };
-    const isWaitedFor = (appliedIndex: LogIndex): boolean =>
-      this.#replacesLog || this.#onDemand.isWaitedFor || this.#source.isWaitedFor(appliedIndex);
+    const isAwaited = (appliedIndex: LogIndex): boolean =>
+      this.#replacesLog || this.#onDemand.isAwaited || this.#source.isAwaited(appliedIndex);
     this.#maker = new SnapshotMaker({
       ...options,
       ...effects,
-      noRoom: () => {
-        noRoom();
-        this.#onDemand.refuse(new QuorateError('NO_SPACE', 'no room on the disk for a snapshot'));
+      onNoSpace: () => {
+        onNoSpace();
+        this.#onDemand.reject(new QuorateError('NO_SPACE', 'not enough disk space for a snapshot'));
       },
-      isWaitedFor,
-      isBackupAwaited: () => this.#onDemand.isWaitedFor,
+      isAwaited,
+      isBackupAwaited: () => this.#onDemand.isAwaited,
       made,
     });
   }
 
-  turn(log: LogSoFar, applied: () => Applied): void {
-    if (this.#options.isShort()) this.#retention.makeRoom();
+  turn(log: AppliedLogTotals, applied: () => AppliedLogState): void {
+    if (this.#options.isShortOfDisk()) this.#retention.freeSpace();
     this.#fetcher.turn();
     this.#maker.turn(log, applied);
   }
@@ -123,28 +123,28 @@ export class Snapshots {
    * with CORRUPT while this node's state differs from a peer's and no majority has confirmed it. Also rejects with
    * OVERLOADED, NO_SPACE or SHUTTING_DOWN.
    */
-  async take(through: LogIndex, caller: Caller): Promise<HeldSnapshot> {
-    if (this.#options.isInDoubt()) {
+  async take(through: LogIndex, principal: Principal): Promise<PinnedSnapshot> {
+    if (this.#options.isUnconfirmed()) {
       const message =
         'the state of this node differs from that of another one, and there is no majority for either';
       throw new QuorateError('CORRUPT', message);
     }
-    return await this.#onDemand.take(through, caller);
+    return await this.#onDemand.take(through, principal);
   }
 
   get isBehind(): boolean {
     return this.#fetcher.isBehind;
   }
 
-  lacks(leader: MemberId): void {
-    if (!this.#isDistrusted) this.#fetcher.lacks(leader);
+  requestSnapshot(leader: MemberId): void {
+    if (!this.#isDistrusted) this.#fetcher.requestSnapshot(leader);
   }
 
   /** Replaces a damaged log with a snapshot of the current state. If no such snapshot exists yet, one is made first. */
   replaceLog(): void {
     const { store, machine } = this.#options;
-    const isThere = (store.manifests[0]?.last.index ?? 0) >= machine.appliedIndex;
-    if (isThere) this.#retention.replaceLog();
+    const exists = (store.manifests[0]?.last.index ?? 0) >= machine.appliedIndex;
+    if (exists) this.#retention.replaceLog();
     else this.#replacesLog = true;
   }
 
@@ -159,11 +159,11 @@ export class Snapshots {
   }
 
   /**
-   * Asks the peer `from` for a snapshot that includes log index `least`, to replace this node's wrong state. Call
+   * Asks the peer `from` for a snapshot that includes log index `minIndex`, to replace this node's wrong state. Call
    * `distrust` first.
    */
-  refetch(from: MemberId, least: LogIndex): void {
-    this.#fetcher.lacks(from, least);
+  refetch(from: MemberId, minIndex: LogIndex): void {
+    this.#fetcher.requestSnapshot(from, minIndex);
   }
 
   peerDown(peer: MemberId): void {
@@ -174,12 +174,13 @@ export class Snapshots {
   receive(peer: MemberId, messages: readonly PeerMessage[]): void {
     if (this.#halted) return;
     for (const message of messages) {
-      if (this.#isDistrusted && message.type === 'snapshotWanted')
+      if (this.#isDistrusted && message.type === 'snapshotRequest')
         this.#send(peer, { type: 'snapshot', manifest: null });
-      else if (message.type === 'snapshotWanted') this.#source.wanted(peer, message.begun, message.least);
-      else if (message.type === 'partWanted') this.#source.partWanted(peer, message.id, message.part);
-      else if (message.type === 'snapshot') this.#fetcher.offered(peer, message.manifest);
-      else if (message.type === 'part') this.#fetcher.part(peer, message.id, message.part, message.bytes);
+      else if (message.type === 'snapshotRequest')
+        this.#source.onSnapshotRequest(peer, message.partialIds, message.minIndex);
+      else if (message.type === 'partRequest') this.#source.onPartRequest(peer, message.id, message.part);
+      else if (message.type === 'snapshot') this.#fetcher.onManifest(peer, message.manifest);
+      else if (message.type === 'part') this.#fetcher.onPart(peer, message.id, message.part, message.bytes);
     }
   }
 

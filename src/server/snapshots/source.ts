@@ -3,18 +3,17 @@
  * controls the speed. The sender also limits the rate, so that clients are not delayed. Parts are sent in the order of
  * their requests.
  */
-import type { Explain } from '../../raft/contract/explain.ts';
+import type { DecisionLogger } from '../../raft/contract/io.ts';
 import type { LogIndex, MemberId, Millis } from '../../raft/contract/types.ts';
-import { isOfSameEntry, type SnapshotStore } from '../../storage/index.ts';
+import { haveSameLastIndex, type SnapshotStore } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { PeerMessage, SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
-import type { BackgroundPace } from '../contract/background-pace.ts';
-import type { HostClock } from '../contract/host.ts';
-import { chunkOf, partOf, partsOf } from './parts.ts';
-import { PARTS_MAX } from './transfer-window.ts';
+import type { BackgroundRateLimiter } from './background-rate-limiter.ts';
+import type { HostClock } from '../host/node-host.ts';
+import { chunkIndexOf, slicePart, countParts, MAX_PARTS } from './parts.ts';
 
 /** The most requests for parts that are queued for one receiver. Further requests are ignored. */
-const WAITING_MAX = 2 * PARTS_MAX;
+const MAX_WAITING = 2 * MAX_PARTS;
 /**
  * How long this node keeps a snapshot after a peer last requested a part of it. The time is long enough for the peer to
  * restart and resume the download.
@@ -29,30 +28,30 @@ const INSTALLED_MS = 10_000;
 export interface SourceOptions {
   readonly store: SnapshotStore;
   readonly clock: HostClock;
-  readonly pace: BackgroundPace;
+  readonly sendLimiter: BackgroundRateLimiter;
   /** Whether the state in the snapshot is known to be right. */
   readonly isTrusted: (manifest: SnapshotManifest) => boolean;
   readonly send: (peer: MemberId, message: PeerMessage) => void;
   readonly warn: (message: string) => void;
   readonly failed: (error: unknown) => void;
-  readonly explain?: Explain | undefined;
+  readonly explain?: DecisionLogger | undefined;
 }
 
-interface Asker {
+interface OutgoingTransfer {
   readonly peer: MemberId;
   readonly manifest: SnapshotManifest;
-  askedAt: Millis;
+  requestedAt: Millis;
   /** The numbers of the parts that the peer has requested and that are not sent yet. */
   readonly waiting: number[];
-  isServed: boolean;
+  isSending: boolean;
   hasAll: boolean;
   /** The last chunk that was read. */
-  chunk: { readonly place: number; readonly bytes: Uint8Array } | null;
+  chunk: { readonly chunkIndex: number; readonly bytes: Uint8Array } | null;
 }
 
 export class SnapshotSource {
   readonly #options: SourceOptions;
-  readonly #askers = new Map<string, Asker>();
+  readonly #transfers = new Map<string, OutgoingTransfer>();
   /** The peers that wait for a new snapshot, each with the index that the snapshot must contain. */
   readonly #waiting = new Map<MemberId, LogIndex>();
   #halted = false;
@@ -64,8 +63,8 @@ export class SnapshotSource {
   /** Returns the snapshots that are being sent. */
   *inUse(): IterableIterator<string> {
     const now = this.#options.clock.now();
-    for (const { manifest, askedAt, hasAll } of this.#askers.values()) {
-      if (now - askedAt <= (hasAll ? INSTALLED_MS : IN_USE_MS)) yield manifest.id;
+    for (const { manifest, requestedAt, hasAll } of this.#transfers.values()) {
+      if (now - requestedAt <= (hasAll ? INSTALLED_MS : IN_USE_MS)) yield manifest.id;
     }
   }
 
@@ -74,33 +73,36 @@ export class SnapshotSource {
   }
 
   /** Whether a peer waits for a new snapshot, and this node has applied enough of the log to make it. */
-  isWaitedFor(appliedIndex: LogIndex): boolean {
-    return [...this.#waiting.values()].some((least) => least <= appliedIndex);
+  isAwaited(appliedIndex: LogIndex): boolean {
+    return [...this.#waiting.values()].some((minIndex) => minIndex <= appliedIndex);
   }
 
   /** Offers a newly completed snapshot to the peers that wait for one. */
-  made(): void {
+  onSnapshotMade(): void {
     const waiting = [...this.#waiting];
     this.#waiting.clear();
-    for (const [peer, least] of waiting) this.wanted(peer, [], least);
+    for (const [peer, least] of waiting) this.onSnapshotRequest(peer, [], least);
   }
 
   /**
    * Answers a peer's request for a snapshot that includes log index `least`. `begun` lists the snapshots that the peer
    * has partly received; one of those is preferred. If no snapshot is recent enough, answers once the next one is made.
    */
-  wanted(peer: MemberId, begun: readonly string[], least: LogIndex): void {
+  onSnapshotRequest(peer: MemberId, begun: readonly string[], minIndex: LogIndex): void {
     const { store, clock, send, isTrusted, explain } = this.#options;
     const trusted = store.manifests.filter(isTrusted);
-    const manifests = trusted.filter(({ last }) => last.index >= least);
-    const isBegun = ({ id }: SnapshotManifest): boolean => begun.some((each) => isOfSameEntry(each, id));
+    const manifests = trusted.filter(({ last }) => last.index >= minIndex);
+    const isBegun = ({ id }: SnapshotManifest): boolean => begun.some((each) => haveSameLastIndex(each, id));
     const manifest = manifests.find(isBegun) ?? manifests[0] ?? null;
     // If a new snapshot is needed, let the peer wait for it only if all existing snapshots are trusted. An untrusted
     // snapshot means that this node's state may be wrong, and a new snapshot would contain the same error.
     const mayCome = trusted.length === store.manifests.length;
     if (manifest === null && mayCome) {
-      explain?.({ about: 'snapshots', peer }, `the peer waits for a snapshot that contains entry ${least}`);
-      return void this.#waiting.set(peer, least);
+      explain?.(
+        { about: 'snapshots', peer },
+        `the peer waits for a snapshot that contains entry ${minIndex}`,
+      );
+      return void this.#waiting.set(peer, minIndex);
     }
     explain?.(
       { about: 'snapshots', peer },
@@ -109,64 +111,65 @@ export class SnapshotSource {
         : `the peer gets snapshot ${manifest.id}, ${manifest.bytes} bytes`,
     );
     if (manifest !== null) {
-      const asker = { peer, manifest, waiting: [], isServed: false, hasAll: false, chunk: null };
-      this.#askers.set(peer, { ...asker, askedAt: clock.now() });
+      const transfer = { peer, manifest, waiting: [], isSending: false, hasAll: false, chunk: null };
+      this.#transfers.set(peer, { ...transfer, requestedAt: clock.now() });
     }
     send(peer, { type: 'snapshot', manifest });
   }
 
-  partWanted(peer: MemberId, id: string, part: number): void {
-    const asker = this.#askers.get(peer);
+  onPartRequest(peer: MemberId, id: string, part: number): void {
+    const transfer = this.#transfers.get(peer);
     // Refuse the part if this node has no record of the transfer, as after a restart, or if the snapshot may contain a
     // wrong state. The receiver then starts again.
-    if (asker?.manifest.id !== id || !this.#options.isTrusted(asker.manifest))
+    if (transfer?.manifest.id !== id || !this.#options.isTrusted(transfer.manifest))
       return this.#options.send(peer, { type: 'part', id, part, bytes: null });
-    if (asker.waiting.length === WAITING_MAX) return;
-    asker.askedAt = this.#options.clock.now();
-    asker.waiting.push(part);
-    if (!asker.isServed) this.#serve(asker);
+    if (transfer.waiting.length === MAX_WAITING) return;
+    transfer.requestedAt = this.#options.clock.now();
+    transfer.waiting.push(part);
+    if (!transfer.isSending) this.#serve(transfer);
   }
 
-  #serve(asker: Asker): void {
-    const part = asker.waiting.shift();
-    asker.isServed = part !== undefined && !this.#halted;
+  #serve(transfer: OutgoingTransfer): void {
+    const part = transfer.waiting.shift();
+    transfer.isSending = part !== undefined && !this.#halted;
     if (part === undefined || this.#halted) return;
-    const place = chunkOf(part);
-    if (asker.chunk?.place === place) return this.#sendInTime(asker, part, asker.chunk.bytes);
-    this.#read(asker, place).then(
-      (bytes) => this.#sendInTime(asker, part, bytes),
+    const chunkIndex = chunkIndexOf(part);
+    if (transfer.chunk?.chunkIndex === chunkIndex)
+      return this.#sendThrottled(transfer, part, transfer.chunk.bytes);
+    this.#read(transfer, chunkIndex).then(
+      (bytes) => this.#sendThrottled(transfer, part, bytes),
       (error: unknown) => this.#options.failed(error),
     );
   }
 
   /** Returns null if the chunk is missing or damaged. The receiver then looks for another snapshot. */
-  async #read(asker: Asker, place: number): Promise<Uint8Array | null> {
+  async #read(transfer: OutgoingTransfer, chunkIndex: number): Promise<Uint8Array | null> {
     const { store, warn } = this.#options;
-    const { manifest } = asker;
+    const { manifest } = transfer;
     try {
-      const bytes = await store.read(manifest.id, place);
-      asker.chunk = bytes === null ? null : { place, bytes };
+      const bytes = await store.read(manifest.id, chunkIndex);
+      transfer.chunk = bytes === null ? null : { chunkIndex, bytes };
       return bytes;
     } catch (error) {
       if (!QuorateError.is(error) || error.code !== 'CORRUPT') throw error;
       warn(`${error.message}; it is no longer used`);
-      store.forget(manifest);
+      store.markDamaged(manifest);
       return null;
     }
   }
 
-  #sendInTime(asker: Asker, part: number, chunk: Uint8Array | null): void {
-    const { store, clock, pace, send } = this.#options;
-    const bytes = chunk === null ? null : partOf(chunk, part, store.chunkBytes);
-    const waitMs = pace.waitMs();
-    pace.sent(bytes?.length ?? 0);
-    const leave = (): void => {
-      if (this.#halted || this.#askers.get(asker.peer) !== asker) return;
-      send(asker.peer, { type: 'part', id: asker.manifest.id, part, bytes });
-      asker.hasAll = part === partsOf(asker.manifest, store.chunkBytes) - 1;
-      this.#serve(asker);
+  #sendThrottled(transfer: OutgoingTransfer, part: number, chunk: Uint8Array | null): void {
+    const { store, clock, sendLimiter, send } = this.#options;
+    const bytes = chunk === null ? null : slicePart(chunk, part, store.chunkBytes);
+    const waitMs = sendLimiter.waitMs();
+    sendLimiter.consume(bytes?.length ?? 0);
+    const sendPart = (): void => {
+      if (this.#halted || this.#transfers.get(transfer.peer) !== transfer) return;
+      send(transfer.peer, { type: 'part', id: transfer.manifest.id, part, bytes });
+      transfer.hasAll = part === countParts(transfer.manifest, store.chunkBytes) - 1;
+      this.#serve(transfer);
     };
-    if (waitMs < 1) leave();
-    else clock.schedule(waitMs, leave);
+    if (waitMs < 1) sendPart();
+    else clock.schedule(waitMs, sendPart);
   }
 }

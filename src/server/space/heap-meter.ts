@@ -5,7 +5,7 @@
 import { totalmem } from 'node:os';
 import { PerformanceObserver, constants } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
-import type { HeapMeter, Survived } from '../contract/host.ts';
+import type { HeapMeter, FullGcStats } from '../host/node-host.ts';
 
 /**
  * The share of the machine's or container's memory that the heap may use. V8's own heap limit is not sufficient,
@@ -20,26 +20,26 @@ const YOUNG_BYTES = 48 * 1_024 * 1_024;
  * The most bytes that one minor garbage collection moves to V8's old generation. The heap limit leaves this much free.
  * With less room, V8 stops the process for each whole full collection, which took over 100 ms with a 64 MiB heap.
  */
-const PROMOTED_BYTES_MAX = YOUNG_BYTES / 3;
+const MAX_PROMOTED_BYTES = YOUNG_BYTES / 3;
 /** V8 flags that set when incremental marking starts, in percent of the space left until the next full collection. */
 const TRIGGERS = ['--incremental-marking-soft-trigger', '--incremental-marking-hard-trigger'];
-const AT_ONCE = 1;
-const AS_USUAL = 0;
+const IMMEDIATE_TRIGGER = 1;
+const DEFAULT_TRIGGER = 0;
 
-export class MachineHeap implements HeapMeter {
+export class V8HeapMeter implements HeapMeter {
   readonly limitBytes: number;
   readonly #observer = new PerformanceObserver((list) => {
-    const kinds = list.getEntries().map(kindOf);
-    if (kinds.includes(constants.NODE_PERFORMANCE_GC_MAJOR)) this.#collected();
+    const kinds = list.getEntries().map(gcKindOf);
+    if (kinds.includes(constants.NODE_PERFORMANCE_GC_MAJOR)) this.#onMajorGc();
   });
-  #survived: Survived = { bytes: 0, collections: 0 };
-  #isAsked = false;
+  #survived: FullGcStats = { bytes: 0, collections: 0 };
+  #isGcRequested = false;
 
   constructor() {
     const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity);
     const flags = `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`;
     const oldBytes = oldGenerationBytes(getHeapStatistics().heap_size_limit, flags);
-    this.limitBytes = Math.min(oldBytes - PROMOTED_BYTES_MAX, memoryBytes * HEAP_SHARE);
+    this.limitBytes = Math.min(oldBytes - MAX_PROMOTED_BYTES, memoryBytes * HEAP_SHARE);
     this.#observer.observe({ entryTypes: ['gc'] });
   }
 
@@ -47,25 +47,25 @@ export class MachineHeap implements HeapMeter {
     return getHeapStatistics().used_heap_size;
   }
 
-  survived(): Survived {
+  lastFullGc(): FullGcStats {
     return this.#survived;
   }
 
   collect(): void {
-    if (this.#isAsked) return;
-    this.#isAsked = true;
-    setTriggers(AT_ONCE);
+    if (this.#isGcRequested) return;
+    this.#isGcRequested = true;
+    setMarkingTriggers(IMMEDIATE_TRIGGER);
   }
 
   stop(): void {
     this.#observer.disconnect();
-    if (this.#isAsked) setTriggers(AS_USUAL);
+    if (this.#isGcRequested) setMarkingTriggers(DEFAULT_TRIGGER);
   }
 
-  #collected(): void {
+  #onMajorGc(): void {
     this.#survived = { bytes: this.usedBytes(), collections: this.#survived.collections + 1 };
-    if (this.#isAsked) setTriggers(AS_USUAL);
-    this.#isAsked = false;
+    if (this.#isGcRequested) setMarkingTriggers(DEFAULT_TRIGGER);
+    this.#isGcRequested = false;
   }
 }
 
@@ -80,12 +80,12 @@ export function oldGenerationBytes(heapLimitBytes: number, flags: string): numbe
   return Math.min(heapLimitBytes - YOUNG_BYTES, givenBytes > 0 ? givenBytes : Infinity);
 }
 
-function setTriggers(percent: number): void {
+function setMarkingTriggers(percent: number): void {
   for (const trigger of TRIGGERS) setFlagsFromString(`${trigger}=${percent}`);
 }
 
 /** Returns the kind of garbage collection in a performance entry. The entry's TypeScript type lacks that field. */
-function kindOf(entry: object): unknown {
+function gcKindOf(entry: object): unknown {
   const detail = 'detail' in entry ? entry.detail : null;
   return typeof detail === 'object' && detail !== null && 'kind' in detail ? detail.kind : null;
 }

@@ -5,7 +5,7 @@ import { isOutOfDescriptors } from '../../storage/index.ts';
  * Returns how many files and sockets this process may have open; null if the system does not say. Returns `exhausted`
  * if no descriptor is left to find that out.
  */
-export function openFilesMax(): number | 'exhausted' | null {
+export function maxOpenFiles(): number | 'exhausted' | null {
   if (process.platform !== 'linux') return reportedLimit();
   try {
     const limit = /^Max open files +(\d+)/mu.exec(readFileSync('/proc/self/limits', 'latin1'))?.[1];

@@ -9,22 +9,22 @@
  *
  * The thresholds for entering and leaving a state differ (hysteresis), so that the state does not flip every second.
  */
-const AMPLE_AGAIN = 5 / 4;
-const STARTS_WITH = 1 / 4;
-const LEAVES_BELOW = 1 / 8;
-const SNAPSHOTS_LEAVE = 1 / 2;
+const SHORTAGE_END_SHARE = 5 / 4;
+const START_SHARE = 1 / 4;
+const STOP_SHARE = 1 / 8;
+const SNAPSHOT_HEADROOM_SHARE = 1 / 2;
 
 /** Whether free disk space is low: below the reserve, or below 5/4 of the reserve if it was low before. */
-export function isShort(leftBytes: number, reserveBytes: number, wasShort: boolean): boolean {
-  return leftBytes < reserveBytes * (wasShort ? AMPLE_AGAIN : 1);
+export function isDiskLow(leftBytes: number, reserveBytes: number, wasShort: boolean): boolean {
+  return leftBytes < reserveBytes * (wasShort ? SHORTAGE_END_SHARE : 1);
 }
 
 /**
  * Returns the free disk space that a node needs to start. The node needs space to rewrite part of its log when it opens
  * it, and to store the entries that it missed while it was down.
  */
-export function startBytes(reserveBytes: number): number {
-  return reserveBytes * STARTS_WITH;
+export function minFreeBytesToStart(reserveBytes: number): number {
+  return reserveBytes * START_SHARE;
 }
 
 /**
@@ -35,10 +35,10 @@ export function startBytes(reserveBytes: number): number {
  * limit: all free space except 1/8 of the reserve, or half of the free space, whichever is more. Without this
  * exception, a full disk would stay full after all keys were deleted.
  */
-export function snapshotRoom(freesBytes: number, leftBytes: number | null, reserveBytes: number): number {
+export function maxSnapshotBytes(freesBytes: number, leftBytes: number | null, reserveBytes: number): number {
   if (leftBytes === null) return Number.POSITIVE_INFINITY;
-  const mayTake = Math.max(leftBytes - reserveBytes * LEAVES_BELOW, leftBytes / 2);
-  return Math.max(0, leftBytes - reserveBytes * SNAPSHOTS_LEAVE, Math.min(freesBytes, mayTake));
+  const mayTake = Math.max(leftBytes - reserveBytes * STOP_SHARE, leftBytes / 2);
+  return Math.max(0, leftBytes - reserveBytes * SNAPSHOT_HEADROOM_SHARE, Math.min(freesBytes, mayTake));
 }
 
 /**
@@ -46,5 +46,5 @@ export function snapshotRoom(freesBytes: number, leftBytes: number | null, reser
  * and to the node's next start.
  */
 export function isNearlyFull(leftBytes: number, reserveBytes: number): boolean {
-  return leftBytes < reserveBytes * LEAVES_BELOW;
+  return leftBytes < reserveBytes * STOP_SHARE;
 }

@@ -1,14 +1,14 @@
-import type { TableUse } from '../../kv/tables/caller-shares.ts';
-import type { ValueStatus } from '../../kv/rows/value-blocks.ts';
+import type { TableOccupancy } from '../../kv/tables/principal-quotas.ts';
+import type { ValueStorageStats } from '../../kv/rows/value-blocks.ts';
 import type { Role } from '../../raft/contract/io.ts';
 import type { RejectedPeer } from '../../transport/index.ts';
 import { type ScrubStatus } from '../integrity/scrubber.ts';
 import type { ComparisonStatus } from '../integrity/state-guard.ts';
-import type { LeaderChange } from '../events/leader-reports.ts';
-import { type MemberFacts } from '../cluster/cluster-members.ts';
+import type { LeaderChange } from '../events/leader-change-log.ts';
+import { type MemberInfo } from '../cluster/cluster-members.ts';
 import type { Fork } from '../cluster/forks.ts';
-import type { RecentStatus } from '../metrics/recent-times.ts';
-import type { HeapStatus } from '../space/heap-watch.ts';
+import type { DurationSummary } from '../metrics/recent-durations.ts';
+import type { HeapStatus } from '../space/heap-monitor.ts';
 
 export type NodeCondition = Pick<NodeStatus, 'phase' | 'waitingFor'>;
 
@@ -26,7 +26,8 @@ export interface NodeStatus {
   /**
    * `starting`: the node has not joined its cluster yet, or is restarting from a received snapshot. `recovering`: the
    * node is replacing lost data or a corrupted state. `forked`: the node has another history than its cluster, and
-   * waits for an operator. `stalled`: the node's disk does not finish a write. `stopping`: the node is shutting down gracefully.
+   * waits for an operator. `stalled`: the node's disk does not finish a write. `stopping`: the node is shutting down
+   * gracefully.
    */
   readonly phase: 'starting' | 'recovering' | 'forked' | 'stalled' | 'serving' | 'stopping';
   /** Unless the node serves: what the node waits for, and why. */
@@ -42,12 +43,12 @@ export interface NodeStatus {
   /** How long the leader has led, as far as this node knows; -1 if there is none. */
   readonly ledForMs: number;
   /** The time since this node last heard from the leader; 0 on the leader, -1 if there is no leader. */
-  readonly leaderHeardMsAgo: number;
+  readonly leaderContactMsAgo: number;
   /**
    * The factor, from 1 to 3, by which election timeouts are extended because of packet loss or busy machines
-   * (src/raft/state/silences.ts).
+   * (src/raft/state/heartbeat-gaps.ts).
    */
-  readonly patience: number;
+  readonly timeoutMultiplier: number;
   /** The log begins after this index. Earlier entries are in snapshots. */
   readonly logBaseIndex: number;
   readonly lastIndex: number;
@@ -88,7 +89,7 @@ export interface NodeStatus {
   /** The members that are known to be short of memory for more keys, including this node. */
   readonly shortOfMemory: readonly string[];
   /** True if writes that increase the amount of data are refused (NO_SPACE), because no majority has space for them. */
-  readonly refusesGrowth: boolean;
+  readonly rejectsGrowth: boolean;
   /**
    * The bytes of stored values (including history) in memory and on disk, and the number of reads from each location.
    */
@@ -106,20 +107,22 @@ export interface NodeStatus {
   /** Statistics of recent timings, each over the last 32 samples that are at most a minute old. */
   readonly recent: {
     /** The duration of log writes, from passing a batch to the log store until it is durable. */
-    readonly syncs: RecentStatus;
+    readonly syncs: DurationSummary;
     /** How late the event loop ran its timers. */
-    readonly wakes: RecentStatus;
+    readonly timerDelays: DurationSummary;
   };
   /** The last five changes of leader, newest first. */
   readonly leaderChanges: readonly LeaderChange[];
   /** The settings that should be the same on all nodes, by name. */
   readonly settings: Readonly<Record<string, string>>;
   /** The settings that differ between this node and another one, by name. */
-  readonly settingsDiffer: readonly string[];
-  /** The members whose handshake was rejected in the last seconds, for example because they belong to another cluster. */
+  readonly settingMismatches: readonly string[];
+  /**
+   * The members whose handshake was rejected in the last seconds, for example because they belong to another cluster.
+   */
   readonly rejectedPeers: readonly RejectedPeer[];
   /** The node ids that two processes use at once. This happens when a process runs on a copy of a data directory. */
-  readonly contested: readonly string[];
+  readonly duplicateIds: readonly string[];
   /** The nodes that are known to have another history than this one. Anything in this list needs an operator. */
   readonly forks: readonly Fork[];
   readonly insecure: boolean;
@@ -140,12 +143,12 @@ export interface NodeStatus {
   readonly backupMsAgo: number | null;
   /**
    * The time of day on the node's machine (`nowMs`), and how far that clock has been adjusted since the node started
-   * (`setByMs`); null if the time of day is unknown.
+   * (`adjustedByMs`); null if the time of day is unknown.
    */
-  readonly wallClock: { readonly nowMs: number; readonly setByMs: number } | null;
+  readonly wallClock: { readonly nowMs: number; readonly adjustedByMs: number } | null;
 }
 
-export interface ValuesStatus extends ValueStatus {
+export interface ValuesStatus extends ValueStorageStats {
   /**
    * The memory budget for stored values; 0 means that all values stay in memory. Values beyond the budget are moved to
    * disk, so `memoryBytes` exceeds the budget only while the disk is too full for them.
@@ -154,14 +157,18 @@ export interface ValuesStatus extends ValueStatus {
 }
 
 export interface TablesStatus {
-  readonly sessions: TableUse;
-  readonly leases: TableUse;
-  readonly fences: TableUse;
+  readonly sessions: TableOccupancy;
+  readonly leases: TableOccupancy;
+  readonly fences: TableOccupancy;
   /**
    * The last write that was refused because its fencing token was missing or stale. `prefix` is the fenced key prefix,
-   * and `caller` is the client that set the fence.
+   * and `principal` is the client that set the fence.
    */
-  readonly fencedOff: { readonly prefix: string; readonly caller: string; readonly msAgo: number } | null;
+  readonly lastFencedWrite: {
+    readonly prefix: string;
+    readonly principal: string;
+    readonly msAgo: number;
+  } | null;
 }
 
 export interface MemberStatus {
@@ -170,7 +177,7 @@ export interface MemberStatus {
    * The member's role. A `learner` receives the log, and the final membership with its vote is not committed yet. A
    * `leaving` member is being removed, and the final membership without it is not committed yet.
    */
-  readonly role: MemberFacts['role'];
+  readonly role: MemberInfo['role'];
   readonly peer: string;
   readonly client: string;
   readonly linked: boolean;

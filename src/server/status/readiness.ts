@@ -1,6 +1,7 @@
 /**
  * Decides whether a node is ready. The `ready` line, `node.ready`, `/readyz` and the health checks of the etcd API all
- * use `notReady`. Ready means that the node serves current data, and that an operator may take down the next node.
+ * use `notReadyReason`. Ready means that the node serves current data, and that an operator may take down the next
+ * node.
  */
 import type { Raft } from '../../raft/raft.ts';
 import type { NodeStatus } from './node-status.ts';
@@ -10,7 +11,7 @@ export type Readiness = Pick<
   | 'phase'
   | 'waitingFor'
   | 'leader'
-  | 'leaderHeardMsAgo'
+  | 'leaderContactMsAgo'
   | 'isBehind'
   | 'hasVote'
   | 'appliedIndex'
@@ -19,13 +20,13 @@ export type Readiness = Pick<
 >;
 
 /** Returns why the node is not ready, or null if it is. */
-export function notReady(status: Readiness, maxLagMs: number | null): string | null {
+export function notReadyReason(status: Readiness, maxLagMs: number | null): string | null {
   if (status.phase !== 'serving') return status.waitingFor;
   if (status.leader === null) return 'no leader';
   if (status.isBehind) return 'fetching a snapshot, or the commit index is not known yet';
   if (!status.hasVote) return 'not a voter: the node is still joining, or is being removed';
-  if (maxLagMs !== null && status.leaderHeardMsAgo > maxLagMs)
-    return `the leader was last heard ${status.leaderHeardMsAgo} ms ago`;
+  if (maxLagMs !== null && status.leaderContactMsAgo > maxLagMs)
+    return `the leader was last heard ${status.leaderContactMsAgo} ms ago`;
   const lag = status.commitIndex - status.appliedIndex;
   if (lag <= 0) return null;
   // The state digest is empty while the state machine is applying an operation on many keys. The resulting lag gets its

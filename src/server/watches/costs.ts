@@ -1,22 +1,22 @@
-/** The cost of the work for watches, and the size of its pieces. The scheduler limits the work in each turn. */
+/** The cost of the work for watches, and the size of its chunks. The scheduler limits the work in each turn. */
 import type { Micros } from '../scheduling/lane.ts';
 
 /**
  * A watch that is catching up examines at most this many changes before the next watch is served. Reading and encoding
  * this many takes 2 or 3 ms. The limit also applies within a revision, which may have a million changes.
  */
-export const LOOKS_PER_PIECE = 1_024;
+export const MAX_SCANNED_PER_CHUNK = 1_024;
 /** A watch that is catching up is sent at most this many bytes before the next watch is served. */
-export const BYTES_PER_PIECE = 512 * 1_024;
+export const MAX_CHUNK_BYTES = 512 * 1_024;
 /**
  * A revision with at least this many changes to watched keys is too large to send at once. The affected watches switch
- * to catching up, and read the revision from history in pieces.
+ * to catching up, and read the revision from history in chunks.
  */
-export const FOLLOWED_MAX = 1_024;
-/** The fixed cost of serving a watch that is catching up. Its looks, changes and bytes cost extra. */
-export const PIECE_US: Micros = 3.2;
+export const MAX_SYNCED_CHANGES = 1_024;
+/** The fixed cost of serving a watch that is catching up. Its range checks, changes and bytes cost extra. */
+export const CHUNK_US: Micros = 3.2;
 /** The cost of checking whether a change is in a watched range. */
-export const LOOK_US: Micros = 0.05;
+export const RANGE_CHECK_US: Micros = 0.05;
 /** The cost of reading one change from history. */
 export const CHANGE_US: Micros = 2.4;
 /** Sending this many bytes of new changes takes a microsecond. They are encoded only once for all watches. */
@@ -26,19 +26,19 @@ export const BYTES_PER_US = 1_280;
  * needed because a hundred thousand watches may cover the same key. It can be high because each watch takes only about
  * 0.3 µs: all watches of a connection share one message.
  */
-export const FOLLOWERS_PER_PIECE = 1_024;
+export const MAX_WATCHES_PER_STEP = 1_024;
 /** The cost of each up-to-date watch that is notified, and of each change sent. */
-export const FOLLOWER_US: Micros = 0.4;
+export const NOTIFY_US: Micros = 0.4;
 /** The fixed cost of sending one message of watch events. Its bytes cost extra. */
 export const MESSAGE_US: Micros = 1.6;
 /** The cost of removing a watch, and of rechecking its access rights. */
-export const UPKEEP_US: Micros = 4;
+export const MAINTENANCE_US: Micros = 4;
 /**
  * If sending live changes to watches lags by more than this many revisions, the affected watches switch to reading from
  * history. History cannot be freed past an unsent live change. So without this limit, history would grow for as
  * long as writes arrive faster than they are sent to watches.
  */
-export const REVISIONS_UNTOLD_MAX = 4_096;
+export const MAX_UNSENT_REVISIONS = 4_096;
 /**
  * The most bytes of new changes sent to watches in one event-loop turn: in total (`all`) and per connection (`each`). A
  * watch that exceeds a limit reads the remaining changes from history later. Backpressure alone would act too late: one

@@ -10,7 +10,7 @@
  */
 import { IdMap } from '../../kv/tables/id-map.ts';
 import type { Millis } from '../../raft/contract/types.ts';
-import type { Watch } from './watch.ts';
+import type { ServerWatch } from './watch.ts';
 
 /** The due times of progress messages are rounded up to a multiple of this. */
 const STEP_MS = 100;
@@ -18,11 +18,11 @@ const STEP_MS = 100;
  * The most watches that one event-loop turn checks for a due progress message. After a pause of the process a hundred
  * thousand may be due together, and checking them all would block the loop for 0.3 s.
  */
-const LOOKS_PER_TURN = 1_000;
+const MAX_CHECKS_PER_TURN = 1_000;
 
 export class ProgressTimers {
-  readonly #due = new IdMap<Millis, Set<Watch>>();
-  readonly #dueAt = new Map<Watch, Millis>();
+  readonly #due = new IdMap<Millis, Set<ServerWatch>>();
+  readonly #dueAt = new Map<ServerWatch, Millis>();
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
 
   get wakeAt(): Millis {
@@ -30,51 +30,51 @@ export class ProgressTimers {
   }
 
   /** Schedules the watch's next progress message for `progressMs` after its last message, unless one is scheduled. */
-  begin(watch: Watch): void {
+  schedule(watch: ServerWatch): void {
     if (watch.progressMs === 0 || this.#dueAt.has(watch)) return;
-    const at = Math.ceil((watch.toldAt + watch.progressMs) / STEP_MS) * STEP_MS;
-    const together = this.#due.get(at);
-    if (together === undefined) this.#due.set(at, new Set([watch]));
-    else together.add(watch);
+    const at = Math.ceil((watch.lastSentAt + watch.progressMs) / STEP_MS) * STEP_MS;
+    const bucket = this.#due.get(at);
+    if (bucket === undefined) this.#due.set(at, new Set([watch]));
+    else bucket.add(watch);
     this.#dueAt.set(watch, at);
     this.#wakeAt = Math.min(this.#wakeAt, at);
   }
 
-  end(watch: Watch): void {
+  cancel(watch: ServerWatch): void {
     const at = this.#dueAt.get(watch);
     if (at === undefined) return;
     this.#dueAt.delete(watch);
-    const together = this.#due.get(at);
-    together?.delete(watch);
-    if (together?.size === 0) this.#due.delete(at);
+    const bucket = this.#due.get(at);
+    bucket?.delete(watch);
+    if (bucket?.size === 0) this.#due.delete(at);
   }
 
   /**
    * Removes and returns the watches that are due for a progress message, a limited number in each call. Watches that
    * have got a message meanwhile are rescheduled.
    */
-  over(now: Millis): readonly Watch[] {
+  takeDue(now: Millis): readonly ServerWatch[] {
     if (now < this.#wakeAt) return [];
-    const looked: Watch[] = [];
+    const candidates: ServerWatch[] = [];
     this.#wakeAt = Number.POSITIVE_INFINITY;
     for (const [at, together] of this.#due) {
-      if (at <= now) move(together, looked);
+      if (at <= now) moveUpToLimit(together, candidates);
       if (together.size === 0) this.#due.delete(at);
       else this.#wakeAt = Math.min(this.#wakeAt, at);
     }
-    for (const watch of looked) this.#dueAt.delete(watch);
-    return looked.filter((watch) => {
-      const isOver = now - watch.toldAt >= watch.progressMs;
-      if (!isOver) this.begin(watch);
-      return isOver;
+    for (const watch of candidates) this.#dueAt.delete(watch);
+    return candidates.filter((watch) => {
+      const isDue = now - watch.lastSentAt >= watch.progressMs;
+      if (!isDue) this.schedule(watch);
+      return isDue;
     });
   }
 }
 
-/** Moves watches from `from` to `to`, until `to` has `LOOKS_PER_TURN` of them. */
-function move(from: Set<Watch>, to: Watch[]): void {
+/** Moves watches from `from` to `to`, until `to` has `MAX_CHECKS_PER_TURN` of them. */
+function moveUpToLimit(from: Set<ServerWatch>, to: ServerWatch[]): void {
   for (const watch of from) {
-    if (to.length >= LOOKS_PER_TURN) return;
+    if (to.length >= MAX_CHECKS_PER_TURN) return;
     from.delete(watch);
     to.push(watch);
   }

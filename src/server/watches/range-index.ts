@@ -10,37 +10,37 @@
  *    │   └─ [b, f)   f              not visited
  *    └─ [d, z)       z              match
  */
-import { after, type TextRange } from '../../kv/tables/key-text.ts';
+import { keyAfter, type TextRange } from '../../kv/tables/key-text.ts';
 
-interface Node<T> {
+interface IntervalNode<T> {
   readonly range: TextRange;
   readonly items: Set<T>;
-  left: Node<T> | null;
-  right: Node<T> | null;
+  left: IntervalNode<T> | null;
+  right: IntervalNode<T> | null;
   height: number;
   /** The greatest end of all ranges in this subtree; null if one of them is unbounded. */
-  lastEnd: string | null;
+  maxEnd: string | null;
 }
 
-type Tree<T> = Node<T> | null;
+type IntervalTree<T> = IntervalNode<T> | null;
 
 export class RangeIndex<T> {
   readonly #keys = new Map<string, Set<T>>();
-  #ranges: Tree<T> = null;
+  #ranges: IntervalTree<T> = null;
 
   add(range: TextRange, item: T): void {
-    if (isOneKey(range)) {
+    if (isSingleKey(range)) {
       const items = this.#keys.get(range.start) ?? new Set();
       this.#keys.set(range.start, items.add(item));
       return;
     }
-    this.#ranges = withItem(this.#ranges, range, item);
+    this.#ranges = insertItem(this.#ranges, range, item);
   }
 
   /** Removes an item. `range` must be the range with which it was added. */
   remove(range: TextRange, item: T): void {
-    if (!isOneKey(range)) {
-      this.#ranges = withoutItem(this.#ranges, range, item);
+    if (!isSingleKey(range)) {
+      this.#ranges = removeItem(this.#ranges, range, item);
       return;
     }
     const items = this.#keys.get(range.start);
@@ -49,12 +49,12 @@ export class RangeIndex<T> {
   }
 
   has(text: string): boolean {
-    return this.#keys.has(text) || holds(this.#ranges, text);
+    return this.#keys.has(text) || containsKey(this.#ranges, text);
   }
 
   /** Returns the items whose range is only this key. */
-  at(text: string): ReadonlySet<T> {
-    return this.#keys.get(text) ?? NOTHING;
+  exactMatches(text: string): ReadonlySet<T> {
+    return this.#keys.get(text) ?? NO_ITEMS;
   }
 
   /**
@@ -68,121 +68,123 @@ export class RangeIndex<T> {
   }
 }
 
-const NOTHING: ReadonlySet<never> = new Set();
+const NO_ITEMS: ReadonlySet<never> = new Set();
 
-function holds<T>(tree: Tree<T>, text: string): boolean {
-  if (tree === null || (tree.lastEnd !== null && tree.lastEnd <= text)) return false;
+function containsKey<T>(tree: IntervalTree<T>, text: string): boolean {
+  if (tree === null || (tree.maxEnd !== null && tree.maxEnd <= text)) return false;
   const { start, end } = tree.range;
   if (start <= text && (end === null || text < end)) return true;
-  return holds(tree.left, text) || (start <= text && holds(tree.right, text));
+  return containsKey(tree.left, text) || (start <= text && containsKey(tree.right, text));
 }
 
-export function isOneKey({ start, end }: TextRange): boolean {
-  return end === after(start);
+export function isSingleKey({ start, end }: TextRange): boolean {
+  return end === keyAfter(start);
 }
 
-interface Search {
+interface RangeSearch {
   readonly text: string;
   /** The search continues after this range; null to search from the beginning. */
   readonly last: TextRange | null;
   readonly max: number;
 }
 
-function collect<T>(tree: Tree<T>, search: Search, found: T[]): void {
+function collect<T>(tree: IntervalTree<T>, search: RangeSearch, found: T[]): void {
   const { text, last, max } = search;
-  if (tree === null || (tree.lastEnd !== null && tree.lastEnd <= text)) return;
-  const { range, lastEnd } = tree;
+  if (tree === null || (tree.maxEnd !== null && tree.maxEnd <= text)) return;
+  const { range, maxEnd } = tree;
   const isBehind = last === null || compare(range, last) > 0;
   if (isBehind) collect(tree.left, search, found);
   if (range.start > text || found.length >= max) return;
-  // `text < lastEnd` was checked above, so a range that ends at `lastEnd` needs no further comparison.
-  if (isBehind && (range.end === null || range.end === lastEnd || text < range.end))
-    found.push(...tree.items);
+  // `text < maxEnd` was checked above, so a range that ends at `maxEnd` needs no further comparison.
+  if (isBehind && (range.end === null || range.end === maxEnd || text < range.end)) found.push(...tree.items);
   collect(tree.right, search, found);
 }
 
-function withItem<T>(tree: Tree<T>, range: TextRange, item: T): Node<T> {
+function insertItem<T>(tree: IntervalTree<T>, range: TextRange, item: T): IntervalNode<T> {
   if (tree === null) {
-    return { range, items: new Set([item]), left: null, right: null, height: 1, lastEnd: range.end };
+    return { range, items: new Set([item]), left: null, right: null, height: 1, maxEnd: range.end };
   }
   const order = compare(range, tree.range);
   if (order === 0) tree.items.add(item);
-  else if (order < 0) tree.left = withItem(tree.left, range, item);
-  else tree.right = withItem(tree.right, range, item);
-  return order === 0 ? tree : balanced(tree);
+  else if (order < 0) tree.left = insertItem(tree.left, range, item);
+  else tree.right = insertItem(tree.right, range, item);
+  return order === 0 ? tree : rebalance(tree);
 }
 
-function withoutItem<T>(tree: Tree<T>, range: TextRange, item: T): Tree<T> {
+function removeItem<T>(tree: IntervalTree<T>, range: TextRange, item: T): IntervalTree<T> {
   if (tree === null) return null;
   const order = compare(range, tree.range);
-  if (order < 0) tree.left = withoutItem(tree.left, range, item);
-  else if (order > 0) tree.right = withoutItem(tree.right, range, item);
+  if (order < 0) tree.left = removeItem(tree.left, range, item);
+  else if (order > 0) tree.right = removeItem(tree.right, range, item);
   else {
     tree.items.delete(item);
-    if (tree.items.size === 0) return joined(tree.left, tree.right);
+    if (tree.items.size === 0) return joinTrees(tree.left, tree.right);
   }
-  return balanced(tree);
+  return rebalance(tree);
 }
 
 /** Joins two trees into one. All ranges in `left` must sort before all ranges in `right`. */
-function joined<T>(left: Tree<T>, right: Tree<T>): Tree<T> {
+function joinTrees<T>(left: IntervalTree<T>, right: IntervalTree<T>): IntervalTree<T> {
   if (right === null) return left;
-  const { first, rest } = withoutFirst(right);
+  const { first, rest } = removeFirst(right);
   first.left = left;
   first.right = rest;
-  return balanced(first);
+  return rebalance(first);
 }
 
-function withoutFirst<T>(tree: Node<T>): { readonly first: Node<T>; readonly rest: Tree<T> } {
+function removeFirst<T>(tree: IntervalNode<T>): {
+  readonly first: IntervalNode<T>;
+  readonly rest: IntervalTree<T>;
+} {
   if (tree.left === null) return { first: tree, rest: tree.right };
-  const { first, rest } = withoutFirst(tree.left);
+  const { first, rest } = removeFirst(tree.left);
   tree.left = rest;
-  return { first, rest: balanced(tree) };
+  return { first, rest: rebalance(tree) };
 }
 
 /** Restores the AVL balance at this node. Its subtrees must be balanced, and differ in height by at most 2. */
-function balanced<T>(tree: Node<T>): Node<T> {
+function rebalance<T>(tree: IntervalNode<T>): IntervalNode<T> {
   const { left, right } = tree;
-  const lean = heightOf(left) - heightOf(right);
-  if (lean > 1 && left !== null) {
-    if (heightOf(left.left) < heightOf(left.right)) tree.left = raisedRight(left);
-    return raisedLeft(tree);
+  const balance = heightOf(left) - heightOf(right);
+  if (balance > 1 && left !== null) {
+    if (heightOf(left.left) < heightOf(left.right)) tree.left = rotateLeft(left);
+    return rotateRight(tree);
   }
-  if (lean < -1 && right !== null) {
-    if (heightOf(right.right) < heightOf(right.left)) tree.right = raisedLeft(right);
-    return raisedRight(tree);
+  if (balance < -1 && right !== null) {
+    if (heightOf(right.right) < heightOf(right.left)) tree.right = rotateRight(right);
+    return rotateLeft(tree);
   }
-  return measured(tree);
+  return updateNode(tree);
 }
 
 /** Rotates the left child into the place of its parent. */
-function raisedLeft<T>(tree: Node<T>): Node<T> {
+function rotateRight<T>(tree: IntervalNode<T>): IntervalNode<T> {
   const { left } = tree;
   if (left === null) return tree;
   tree.left = left.right;
-  left.right = measured(tree);
-  return measured(left);
+  left.right = updateNode(tree);
+  return updateNode(left);
 }
 
-function raisedRight<T>(tree: Node<T>): Node<T> {
+function rotateLeft<T>(tree: IntervalNode<T>): IntervalNode<T> {
   const { right } = tree;
   if (right === null) return tree;
   tree.right = right.left;
-  right.left = measured(tree);
-  return measured(right);
+  right.left = updateNode(tree);
+  return updateNode(right);
 }
 
-function measured<T>(tree: Node<T>): Node<T> {
+function updateNode<T>(tree: IntervalNode<T>): IntervalNode<T> {
   const { left, right } = tree;
   tree.height = 1 + Math.max(heightOf(left), heightOf(right));
-  tree.lastEnd = tree.range.end;
+  tree.maxEnd = tree.range.end;
   for (const child of [left, right]) {
-    if (child !== null && isBefore(tree.lastEnd, child.lastEnd)) tree.lastEnd = child.lastEnd;
+    if (child !== null && isBefore(tree.maxEnd, child.maxEnd)) tree.maxEnd = child.maxEnd;
   }
   return tree;
 }
 
-function heightOf<T>(tree: Tree<T>): number {
+function heightOf<T>(tree: IntervalTree<T>): number {
   return tree === null ? 0 : tree.height;
 }
 

@@ -8,56 +8,60 @@
  *
  *   ──── sent ────│──── examined, not sent ────│──── rest of the same revision ────│ later revisions │ end
  */
-import type { ChangeLog, ChangePlace } from '../../kv/records/changes.ts';
+import type { ChangeLog, ChangePosition } from '../../kv/records/changes.ts';
 import type { Micros } from '../scheduling/lane.ts';
-import { byRevision, type Reading } from './batches.ts';
-import { CHANGE_US, FOLLOWED_MAX, LOOK_US, LOOKS_PER_PIECE } from './costs.ts';
+import { groupByRevision, type RevisionChanges } from './event-batches.ts';
+import { CHANGE_US, MAX_SYNCED_CHANGES, RANGE_CHECK_US, MAX_SCANNED_PER_CHUNK } from './costs.ts';
 
 export class UnsentChanges {
   readonly #changes: ChangeLog;
-  #begin: ChangePlace;
-  #next: ChangePlace;
-  #found: ChangePlace[] = [];
+  #firstUnsent: ChangePosition;
+  #next: ChangePosition;
+  #found: ChangePosition[] = [];
 
   constructor(changes: ChangeLog) {
     this.#changes = changes;
-    this.#begin = changes.end;
+    this.#firstUnsent = changes.end;
     this.#next = changes.end;
   }
 
   /** Up-to-date watches have been sent all changes before this position in history. */
-  get begin(): ChangePlace {
-    return this.#begin;
+  get firstUnsent(): ChangePosition {
+    return this.#firstUnsent;
   }
 
   /** True if there are changes that the up-to-date watches have not been sent. */
-  get isThere(): boolean {
-    return this.#begin < this.#changes.end;
+  get hasAny(): boolean {
+    return this.#firstUnsent < this.#changes.end;
   }
 
   /**
-   * Yields the unsent changes to watched keys, grouped by revision. The changes count as sent (`begin` advances) only
-   * when the caller resumes the generator after them, which may be several event-loop turns later. Within a large
+   * Yields the unsent changes to watched keys, grouped by revision. The changes count as sent (`firstUnsent` advances)
+   * only when the caller resumes the generator after them, which may be several event-loop turns later. Within a large
    * revision, also yields the cost of each examined piece, so that the caller can pause.
    */
-  *take(isFollowed: (text: string) => boolean): Generator<Reading | Micros> {
+  *take(isWatched: (text: string) => boolean): Generator<RevisionChanges | Micros> {
     while (this.#next < this.#changes.end) {
-      const { places, next, isCut } = this.#changes.find(this.#next, LOOKS_PER_PIECE, isFollowed);
+      const { positions, next, isMidRevision } = this.#changes.find(
+        this.#next,
+        MAX_SCANNED_PER_CHUNK,
+        isWatched,
+      );
       this.#next = next;
-      this.#found.push(...places);
-      if (isCut) yield LOOK_US * LOOKS_PER_PIECE + CHANGE_US * places.length;
-      if (isCut && this.#found.length < FOLLOWED_MAX) continue;
+      this.#found.push(...positions);
+      if (isMidRevision) yield RANGE_CHECK_US * MAX_SCANNED_PER_CHUNK + CHANGE_US * positions.length;
+      if (isMidRevision && this.#found.length < MAX_SYNCED_CHANGES) continue;
       const changes = this.#changes.read(this.#found, next);
       this.#found = [];
-      yield* byRevision(changes, isCut);
-      this.#begin = next;
+      yield* groupByRevision(changes, isMidRevision);
+      this.#firstUnsent = next;
     }
   }
 
   /** Marks all changes as sent. Called when there are no watches. */
-  skip(): void {
-    this.#begin = this.#changes.end;
-    this.#next = this.#begin;
+  skipAll(): void {
+    this.#firstUnsent = this.#changes.end;
+    this.#next = this.#firstUnsent;
     this.#found = [];
   }
 }

@@ -3,69 +3,75 @@
  * keys of a watched range may be long.
  */
 import type { KeyRange } from '../../kv/contract/operation.ts';
-import type { ConnectionId } from '../contract/loop-io.ts';
-import type { Sender } from '../contract/requests.ts';
-import { watchBytesMax } from '../config/memory.ts';
+import type { ConnectionId } from '../loop/loop-io.ts';
+import type { RequestSender } from '../requests/request-table.ts';
+import { maxWatchBytes } from '../config/memory.ts';
 import type { NodeLimits } from '../config/settings.ts';
-import type { Refusal } from '../authorization/request-checks.ts';
-import { type Account, Budget } from '../scheduling/budget.ts';
+import type { RequestRejection } from '../authorization/request-checks.ts';
+import { type BudgetAccount, MemoryBudget } from '../scheduling/memory-budget.ts';
 
 /** The estimated memory of one watch, without the keys of its range. */
 const WATCH_BYTES = 1_400;
 /**
  * How many copies of a watch's range are in memory: one in the range index, and one in the map key that groups equal
- * watches (`topicName`).
+ * watches (`groupKey`).
  */
-const COPIES = 2;
+const RANGE_COPIES = 2;
 /**
  * The average size allowed for the start key plus the end key of a watch. Only the total per connection is checked: it
- * may be this many bytes times `watchesPerConnectionMax`.
+ * may be this many bytes times `maxWatchesPerConnection`.
  */
 const RANGE_BYTES_ON_AVERAGE = 1024;
 /** One principal may hold three times the watch memory that is free, so three quarters if it is alone. */
-const TIMES_FREE = 3;
+const FREE_MEMORY_MULTIPLE = 3;
 
-interface Connection {
-  readonly account: Account;
+interface ConnectionUsage {
+  readonly account: BudgetAccount;
   rangeBytes: number;
   watches: number;
 }
 
 export class WatchMemory {
   readonly #limits: NodeLimits;
-  readonly #connections = new Map<ConnectionId, Connection>();
-  readonly #budget: Budget;
+  readonly #connections = new Map<ConnectionId, ConnectionUsage>();
+  readonly #budget: MemoryBudget;
 
   constructor(limits: NodeLimits) {
     this.#limits = limits;
-    this.#budget = new Budget(TIMES_FREE, limits.callerWeights);
+    this.#budget = new MemoryBudget(FREE_MEMORY_MULTIPLE, limits.principalWeights);
   }
 
   /** Returns the error if another watch on `range` would exceed a memory limit, or null if it fits. */
-  refusalOf({ connection, caller }: Sender, range: KeyRange): Refusal | null {
+  rejectionOf({ connection, principal }: RequestSender, range: KeyRange): RequestRejection | null {
     const rangeBytes = rangeBytesOf(range);
-    const ownMax = this.#limits.watchesPerConnectionMax * RANGE_BYTES_ON_AVERAGE;
-    if ((this.#connections.get(connection)?.rangeBytes ?? 0) + rangeBytes > ownMax) {
-      return full(`the keys in the watched ranges of this connection have ${ownMax} bytes, its limit`);
+    const maxOwn = this.#limits.maxWatchesPerConnection * RANGE_BYTES_ON_AVERAGE;
+    if ((this.#connections.get(connection)?.rangeBytes ?? 0) + rangeBytes > maxOwn) {
+      return overloadedRejection(
+        `the keys in the watched ranges of this connection have ${maxOwn} bytes, its limit`,
+      );
     }
-    const allMax = watchBytesMax(this.#limits);
-    const exceeded = this.#budget.exceeded(caller, heldBytes(rangeBytes), allMax);
+    const maxAll = maxWatchBytes(this.#limits);
+    const exceeded = this.#budget.exceededLimit(principal, watchMemoryBytes(rangeBytes), maxAll);
     if (exceeded === null) return null;
     if (exceeded === 'share')
-      return full(`the watches of ${caller} fill the memory that this node has for one caller`);
-    return full(`the watches of all clients use ${allMax} bytes of memory, the limit of this node`);
+      return overloadedRejection(
+        `the watches of ${principal} fill the memory that this node has for one principal`,
+      );
+    return overloadedRejection(
+      `the watches of all clients use ${maxAll} bytes of memory, the limit of this node`,
+    );
   }
 
-  add({ connection, caller }: Sender, range: KeyRange): void {
+  add({ connection, principal }: RequestSender, range: KeyRange): void {
     const own = this.#connections.get(connection) ?? {
-      account: this.#budget.open(caller),
+      account: this.#budget.open(principal),
       rangeBytes: 0,
       watches: 0,
     };
     this.#connections.set(connection, own);
     own.rangeBytes += rangeBytesOf(range);
     own.watches += 1;
-    this.#budget.reserve(own.account, heldBytes(rangeBytesOf(range)));
+    this.#budget.reserve(own.account, watchMemoryBytes(rangeBytesOf(range)));
   }
 
   /** Releases the memory counted for a watch. `rangeBytes` is the size of its range when it was added. */
@@ -74,14 +80,14 @@ export class WatchMemory {
     if (own === undefined) return;
     own.rangeBytes -= rangeBytes;
     own.watches -= 1;
-    this.#budget.reserve(own.account, -heldBytes(rangeBytes));
+    this.#budget.reserve(own.account, -watchMemoryBytes(rangeBytes));
     if (own.watches > 0) return;
     this.#connections.delete(connection);
     this.#budget.close(own.account);
   }
 }
 
-function full(message: string): Refusal {
+function overloadedRejection(message: string): RequestRejection {
   return { code: 'OVERLOADED', message: `${message}; try another node, or raise clientMemoryBytes` };
 }
 
@@ -89,6 +95,6 @@ export function rangeBytesOf({ start, end }: KeyRange): number {
   return start.length + (end?.length ?? 0);
 }
 
-function heldBytes(rangeBytes: number): number {
-  return WATCH_BYTES + COPIES * rangeBytes;
+function watchMemoryBytes(rangeBytes: number): number {
+  return WATCH_BYTES + RANGE_COPIES * rangeBytes;
 }

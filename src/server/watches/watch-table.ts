@@ -1,18 +1,18 @@
 import { IdMap } from '../../kv/tables/id-map.ts';
 import type { RequestId } from '../../wire/messages/client-protocol.ts';
-import type { ConnectionId } from '../contract/loop-io.ts';
-import type { Watch } from './watch.ts';
+import type { ConnectionId } from '../loop/loop-io.ts';
+import type { ServerWatch } from './watch.ts';
 
 /** All watches, indexed by connection and then by the request id that the client chose for the watch. */
 export class WatchTable {
-  readonly #watches = new Map<ConnectionId, IdMap<RequestId, Watch>>();
+  readonly #watches = new Map<ConnectionId, IdMap<RequestId, ServerWatch>>();
   #count = 0;
 
   get count(): number {
     return this.#count;
   }
 
-  find(connection: ConnectionId, id: RequestId): Watch | undefined {
+  find(connection: ConnectionId, id: RequestId): ServerWatch | undefined {
     return this.#watches.get(connection)?.get(id);
   }
 
@@ -20,14 +20,14 @@ export class WatchTable {
     return this.#watches.get(connection)?.size ?? 0;
   }
 
-  add(watch: Watch): void {
-    const others = this.#watches.get(watch.connection) ?? new IdMap<RequestId, Watch>();
+  add(watch: ServerWatch): void {
+    const others = this.#watches.get(watch.connection) ?? new IdMap<RequestId, ServerWatch>();
     this.#watches.set(watch.connection, others.set(watch.id, watch));
     this.#count += 1;
   }
 
   /** Removes a watch, which must be in the table. */
-  remove({ connection, id }: Watch): void {
+  remove({ connection, id }: ServerWatch): void {
     const others = this.#watches.get(connection);
     others?.delete(id);
     if (others?.size === 0) this.#watches.delete(connection);
@@ -35,17 +35,19 @@ export class WatchTable {
   }
 
   /** Yields the watches of a connection. Skips watches that are removed during the iteration. */
-  *of(connection: ConnectionId): Generator<Watch> {
+  *ofConnection(connection: ConnectionId): Generator<ServerWatch> {
     yield* this.#watches.get(connection)?.values() ?? [];
   }
 
-  *all(): Generator<Watch> {
+  *all(): Generator<ServerWatch> {
     for (const watches of this.#watches.values()) yield* watches.values();
   }
 }
 
-export function byConnection(watches: Iterable<Watch>): ReadonlyMap<ConnectionId, readonly Watch[]> {
-  const groups = new Map<ConnectionId, Watch[]>();
+export function groupByConnection(
+  watches: Iterable<ServerWatch>,
+): ReadonlyMap<ConnectionId, readonly ServerWatch[]> {
+  const groups = new Map<ConnectionId, ServerWatch[]>();
   for (const watch of watches) {
     const group = groups.get(watch.connection);
     if (group === undefined) groups.set(watch.connection, [watch]);

@@ -1,7 +1,7 @@
 /**
  * Serves the watches of this node's clients from the node's own state machine, in commit order.
  *
- *   behind       reads history in pieces, as a task in the scheduler's lane `catchUp`;
+ *   behind       reads history in chunks, as a task in the scheduler's lane `catchUp`;
  *                becomes up to date when it reaches the end of history
  *   up to date   gets each change once it is applied; falls behind if flow control or a byte limit blocks it
  *
@@ -9,36 +9,36 @@
  * beyond what was sent. Only a watch's position is stored, so a stalled watch buffers nothing and delays no other
  * watch. A watch fails when its position is compacted out of history.
  */
-import type { Change, ChangePlace } from '../../kv/records/changes.ts';
+import type { Change, ChangePosition } from '../../kv/records/changes.ts';
 import { type TextRange, textRange } from '../../kv/tables/key-text.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { RequestId } from '../../wire/messages/client-protocol.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
-import { clientFailure } from '../contract/client-failure.ts';
-import type { LeaderView } from '../contract/leader-view.ts';
-import type { ConnectionId, LoopPorts } from '../contract/loop-io.ts';
-import type { Sender } from '../contract/requests.ts';
+import { toFailedMessage } from '../requests/client-failure.ts';
+import type { LeaderView } from '../loop/leader-view.ts';
+import type { ConnectionId, LoopPorts } from '../loop/loop-io.ts';
+import type { RequestSender } from '../requests/request-table.ts';
 import type { NodeLimits } from '../config/settings.ts';
-import type { Refusal } from '../authorization/request-checks.ts';
-import type { Micros, Task } from '../scheduling/lane.ts';
+import type { RequestRejection } from '../authorization/request-checks.ts';
+import type { Micros, LaneTask } from '../scheduling/lane.ts';
 import { RESPONSE_BYTES_PER_US } from '../scheduling/scheduler.ts';
-import { type BatchPart, type Reading, messageOf, SharedParts } from './batches.ts';
+import { type EventBatch, type RevisionChanges, toWatchMessage, EventBatchCache } from './event-batches.ts';
 import * as costs from './costs.ts';
-import { isOneKey } from './range-index.ts';
-import { compacted, refusalOf, type WatchMessage } from './refusals.ts';
-import { readFrom, Topics } from './topics.ts';
+import { isSingleKey } from './range-index.ts';
+import { compactedRejection, checkNewWatch, type WatchMessage } from './rejections.ts';
+import { readHistoryChunk, WatchGroups } from './watch-groups.ts';
 import { ProgressTimers } from './progress-timers.ts';
 import { UnsentChanges } from './unsent-changes.ts';
-import type { Watch } from './watch.ts';
+import type { ServerWatch } from './watch.ts';
 import { rangeBytesOf, WatchMemory } from './watch-memory.ts';
-import { byConnection, WatchTable } from './watch-table.ts';
+import { groupByConnection, WatchTable } from './watch-table.ts';
 
-/** Returns why the caller of a connection may not watch these keys, or null if it may. */
-type DenialOf = (connection: ConnectionId, keys: TextRange) => Refusal | null;
+/** Returns why the principal of a connection may not watch these keys, or null if it may. */
+type AuthorizeWatch = (connection: ConnectionId, keys: TextRange) => RequestRejection | null;
 
 /** Up-to-date watches that get the same changes. One message to each connection serves all of them. */
-interface Audience {
+interface Recipients {
   readonly changes: readonly Change[];
   readonly previous: boolean;
   /**
@@ -46,70 +46,70 @@ interface Audience {
    * revision was read. The watches then read that revision from history instead of receiving `changes`.
    */
   readonly isWhole: boolean;
-  readonly watches: Watch[];
+  readonly watches: ServerWatch[];
 }
 
-function isFor(
-  { changes, previous, isWhole, watches }: Audience,
+function canShareRecipients(
+  { changes, previous, isWhole, watches }: Recipients,
   ...others: readonly [readonly Change[], boolean, boolean]
 ): boolean {
   const isSame = changes === others[0] && previous === others[1] && isWhole === others[2];
-  return isSame && watches.length < costs.FOLLOWERS_PER_PIECE;
+  return isSame && watches.length < costs.MAX_WATCHES_PER_STEP;
 }
 
 interface WatchesParts {
   readonly view: LeaderView;
   readonly machine: StateMachine;
-  readonly ports: Pick<LoopPorts, 'toClient' | 'answerMemory' | 'scheduler'>;
+  readonly ports: Pick<LoopPorts, 'sendToClient' | 'responseMemory' | 'scheduler'>;
   readonly limits: NodeLimits;
   /** @default () => null */
-  readonly denialOf?: DenialOf;
+  readonly authorizeWatch?: AuthorizeWatch;
 }
 
 export class Watches {
   readonly #view: LeaderView;
   readonly #machine: StateMachine;
-  readonly #ports: Pick<LoopPorts, 'toClient' | 'answerMemory' | 'scheduler'>;
+  readonly #ports: Pick<LoopPorts, 'sendToClient' | 'responseMemory' | 'scheduler'>;
   readonly #limits: NodeLimits;
-  readonly #denialOf: DenialOf;
-  readonly #topics = new Topics();
+  readonly #authorizeWatch: AuthorizeWatch;
+  readonly #groups = new WatchGroups();
   readonly #table = new WatchTable();
   readonly #memory: WatchMemory;
   /** The tasks of the watches that are catching up from history and that flow control does not block. */
-  readonly #behind = new Map<Watch, Task>();
+  readonly #catchUpTasks = new Map<ServerWatch, LaneTask>();
   /** The events that this turn has encoded for watches that are catching up. */
-  #history: SharedParts | null = null;
+  #history: EventBatchCache | null = null;
   readonly #slow = new Set<ConnectionId>();
   /**
    * Closed connections whose watches are not all removed yet. They are also marked as having backpressure (`#slow`), so
    * that no events are sent to them.
    */
   readonly #closed = new Set<ConnectionId>();
-  readonly #untold: UnsentChanges;
+  readonly #unsent: UnsentChanges;
   /** The paused job that sends new changes to up-to-date watches; null if there is none. */
-  #telling: Generator<Micros, void> | null = null;
-  readonly #silences = new ProgressTimers();
+  #notifyJob: Generator<Micros, void> | null = null;
+  readonly #progressTimers = new ProgressTimers();
   /** Up-to-date watches whose clients have requested a progress message. */
-  readonly #asked = new Set<Watch>();
+  readonly #progressRequests = new Set<ServerWatch>();
   /** The bytes that this turn has sent, in total and to each connection. See `BYTES_PER_TURN`. */
   #sentBytes = 0;
   #sentBytesTo = new Map<ConnectionId, number>();
   /** The watches whose access rights are still to be rechecked after a change of the rules; null if there are none. */
-  #unchecked: Iterator<Watch> | null = null;
-  readonly #notifier: Task = { principal: 'node', run: (sliceUs) => this.#tellFollowers(sliceUs) };
-  readonly #upkeep: Task = {
+  #unchecked: Iterator<ServerWatch> | null = null;
+  readonly #notifier: LaneTask = { principal: 'node', run: (sliceUs) => this.#notifySynced(sliceUs) };
+  readonly #maintenance: LaneTask = {
     principal: 'node',
-    run: () => (this.#checkSome() && this.#removeClosed() ? 'done' : 'more'),
+    run: () => (this.#recheckRights() && this.#removeClosed() ? 'done' : 'more'),
   };
 
-  constructor({ view, machine, ports, limits, denialOf = () => null }: WatchesParts) {
-    this.#denialOf = denialOf;
+  constructor({ view, machine, ports, limits, authorizeWatch = () => null }: WatchesParts) {
+    this.#authorizeWatch = authorizeWatch;
     this.#view = view;
     this.#machine = machine;
     this.#ports = ports;
     this.#limits = limits;
     this.#memory = new WatchMemory(limits);
-    this.#untold = new UnsentChanges(machine.changes);
+    this.#unsent = new UnsentChanges(machine.changes);
   }
 
   get count(): number {
@@ -123,43 +123,53 @@ export class Watches {
   /**
    * The position of the first change that up-to-date watches have not been sent. History must be kept from there on.
    */
-  get told(): ChangePlace {
-    return this.#untold.begin;
+  get firstUnsent(): ChangePosition {
+    return this.#unsent.firstUnsent;
   }
 
   /** When the next progress message is due. */
   get wakeAt(): Millis {
-    return this.#silences.wakeAt;
+    return this.#progressTimers.wakeAt;
   }
 
   /**
-   * Opens a watch, or sends the client a refusal. `leaderless` is the error message if the cluster is known to have no
-   * leader. Called between event-loop turns.
+   * Opens a watch, or sends the client a rejection. `leaderless` is the error message if the cluster is known to have
+   * no leader. Called between event-loop turns.
    */
   open(
-    sender: Sender & { readonly isLocal?: boolean },
+    sender: RequestSender & { readonly isLocal?: boolean },
     message: WatchMessage,
     leaderless: string | null,
     now: Millis,
   ): void {
-    const { connection, caller, isLocal = false } = sender;
+    const { connection, principal, isLocal = false } = sender;
     const { id, from, progressMs, creditBytes: credit } = message;
     const { changes, revision } = this.#machine;
     const others = this.#table.countOf(connection);
-    const refusal =
-      this.#denialOf(connection, textRange(message.range)) ??
-      refusalOf(message, others, leaderless, changes, this.#limits) ??
-      this.#memory.refusalOf(sender, message.range);
-    if (refusal !== null) return this.#fail(connection, id, refusal);
-    const topic = this.#topics.enter(message.range, message.filter, message.previous);
-    const at = from > revision ? null : changes.placeOf(from);
+    const rejection =
+      this.#authorizeWatch(connection, textRange(message.range)) ??
+      checkNewWatch(message, others, leaderless, changes, this.#limits) ??
+      this.#memory.rejectionOf(sender, message.range);
+    if (rejection !== null) return this.#fail(connection, id, rejection);
+    const group = this.#groups.join(message.range, message.filter, message.previous);
+    const at = from > revision ? null : changes.positionOf(from);
     const rangeBytes = rangeBytesOf(message.range);
-    const state = { isLocal, at, held: null, isAsked: false, toldAt: now };
-    const watch: Watch = { connection, caller, id, topic, rangeBytes, from, progressMs, credit, ...state };
+    const state = { isLocal, at, heldBack: null, isProgressRequested: false, lastSentAt: now };
+    const watch: ServerWatch = {
+      connection,
+      principal,
+      id,
+      group,
+      rangeBytes,
+      from,
+      progressMs,
+      credit,
+      ...state,
+    };
     this.#table.add(watch);
     this.#memory.add(sender, message.range);
-    this.#ports.toClient(connection, { type: 'progress', id, revision: from - 1 });
-    this.#place(watch);
+    this.#ports.sendToClient(connection, { type: 'progress', id, revision: from - 1 });
+    this.#schedule(watch);
   }
 
   credit(connection: ConnectionId, id: RequestId, bytes: number): void {
@@ -167,38 +177,38 @@ export class Watches {
     // The watch may have been removed while the client's message was in transit.
     if (watch === undefined) return;
     watch.credit += bytes;
-    this.#place(watch);
+    this.#schedule(watch);
   }
 
-  askProgress(connection: ConnectionId, id: RequestId): void {
+  requestProgress(connection: ConnectionId, id: RequestId): void {
     const watch = this.#table.find(connection, id);
     if (watch === undefined) return;
-    watch.isAsked = true;
-    this.#place(watch);
+    watch.isProgressRequested = true;
+    this.#schedule(watch);
   }
 
   /** Subscribes an up-to-date watch to new changes. Queues a watch that is behind, unless flow control blocks it. */
-  #place(watch: Watch): void {
+  #schedule(watch: ServerWatch): void {
     if (watch.at === null) {
-      this.#topics.follow(watch);
-      this.#silences.begin(watch);
-      if (watch.isAsked && this.#mayHear(watch)) this.#asked.add(watch);
-    } else if (this.#mayHear(watch) && !this.#behind.has(watch)) {
-      const task: Task = { principal: watch.caller, run: () => this.#catchUp(watch) };
-      this.#behind.set(watch, task);
+      this.#groups.markSynced(watch);
+      this.#progressTimers.schedule(watch);
+      if (watch.isProgressRequested && this.#canReceive(watch)) this.#progressRequests.add(watch);
+    } else if (this.#canReceive(watch) && !this.#catchUpTasks.has(watch)) {
+      const task: LaneTask = { principal: watch.principal, run: () => this.#catchUp(watch) };
+      this.#catchUpTasks.set(watch, task);
       this.#ports.scheduler.catchUp.add(task);
     }
   }
 
-  #mayHear({ credit, connection }: Watch): boolean {
+  #canReceive({ credit, connection }: ServerWatch): boolean {
     return credit > 0 && !this.#slow.has(connection);
   }
 
   /** Records whether a connection has backpressure. While it does, nothing is sent to its watches. */
-  isSlow(connection: ConnectionId, isSlow: boolean): void {
+  setSlow(connection: ConnectionId, isSlow: boolean): void {
     if (isSlow) this.#slow.add(connection);
     else this.#slow.delete(connection);
-    for (const watch of this.#table.of(connection)) this.#place(watch);
+    for (const watch of this.#table.ofConnection(connection)) this.#schedule(watch);
   }
 
   /** Removes a watch. Returns false if there is no such watch. */
@@ -211,22 +221,22 @@ export class Watches {
   closeConnection(connection: ConnectionId): void {
     this.#slow.add(connection);
     this.#closed.add(connection);
-    if (!this.#removeClosed()) this.#ports.scheduler.background.add(this.#upkeep);
+    if (!this.#removeClosed()) this.#ports.scheduler.background.add(this.#maintenance);
   }
 
   /** Charges the lane `background` for removing or checking one watch. Returns false if its budget is used up. */
-  #takeUpkeep(): boolean {
+  #chargeMaintenance(): boolean {
     const { background } = this.#ports.scheduler;
-    if (background.leftUs('node') === 0) return false;
-    background.charge('node', costs.UPKEEP_US);
+    if (background.remainingUs('node') === 0) return false;
+    background.charge('node', costs.MAINTENANCE_US);
     return true;
   }
 
   /** Removes watches of closed connections. Returns false if some remain for a later turn. */
   #removeClosed(): boolean {
     for (const connection of this.#closed) {
-      for (const watch of this.#table.of(connection)) {
-        if (!this.#takeUpkeep()) return false;
+      for (const watch of this.#table.ofConnection(connection)) {
+        if (!this.#chargeMaintenance()) return false;
         this.#remove(watch);
       }
       this.#closed.delete(connection);
@@ -235,67 +245,70 @@ export class Watches {
     return true;
   }
 
-  #remove(watch: Watch): void {
+  #remove(watch: ServerWatch): void {
     this.#table.remove(watch);
     this.#memory.remove(watch.connection, watch.rangeBytes);
-    this.#topics.leave(watch);
-    const task = this.#behind.get(watch);
+    this.#groups.leave(watch);
+    const task = this.#catchUpTasks.get(watch);
     if (task !== undefined) this.#ports.scheduler.catchUp.delete(task);
-    this.#behind.delete(watch);
-    this.#silences.end(watch);
-    this.#asked.delete(watch);
+    this.#catchUpTasks.delete(watch);
+    this.#progressTimers.cancel(watch);
+    this.#progressRequests.delete(watch);
   }
 
   /** Fails watches, because the node cannot serve them. Returns false if some remain for a later turn. */
-  failSome(code: ErrorCode, message: string): boolean {
+  failBatch(code: ErrorCode, message: string): boolean {
     for (const watch of this.#table.all()) {
-      if (!this.#takeUpkeep()) return false;
+      if (!this.#chargeMaintenance()) return false;
       this.#end(watch, { code, message });
     }
     return true;
   }
 
   /** Schedules a new check of every watch's access rights. Called when the access rules have changed. */
-  recheck(): void {
+  recheckRights(): void {
     this.#unchecked = this.#table.all();
-    this.#ports.scheduler.background.add(this.#upkeep);
+    this.#ports.scheduler.background.add(this.#maintenance);
   }
 
   /** Rechecks the access rights of watches. Returns false if some remain for a later turn. */
-  #checkSome(): boolean {
+  #recheckRights(): boolean {
     while (this.#unchecked !== null) {
-      if (!this.#takeUpkeep()) return false;
+      if (!this.#chargeMaintenance()) return false;
       const { done, value: watch } = this.#unchecked.next();
       if (done === true) break;
-      const denial = this.#denialOf(watch.connection, watch.topic.range);
+      const denial = this.#authorizeWatch(watch.connection, watch.group.range);
       if (denial !== null) this.#end(watch, denial);
     }
     this.#unchecked = null;
     return true;
   }
 
-  #end(watch: Watch, refusal: Refusal): void {
+  #end(watch: ServerWatch, rejection: RequestRejection): void {
     this.#remove(watch);
-    this.#fail(watch.connection, watch.id, refusal);
+    this.#fail(watch.connection, watch.id, rejection);
   }
 
-  #fail(connection: ConnectionId, id: RequestId, { code, message, details }: Refusal): void {
-    this.#ports.toClient(connection, clientFailure(this.#view, id, code, message, 'not-applied', details));
+  #fail(connection: ConnectionId, id: RequestId, { code, message, details }: RequestRejection): void {
+    this.#ports.sendToClient(
+      connection,
+      toFailedMessage(this.#view, id, code, message, 'not-applied', details),
+    );
   }
 
-  /** Queues the sending of new changes. Called before `Scheduler.serveState`. */
+  /** Queues the sending of new changes. Called before `Scheduler.runStateTasks`. */
   beforeServing(): void {
     if (this.count === 0) {
-      this.#telling = null;
-      this.#untold.skip();
-    } else if (this.#untold.isThere) {
+      this.#notifyJob = null;
+      this.#unsent.skipAll();
+    } else if (this.#unsent.hasAny) {
       this.#ports.scheduler.notify.add(this.#notifier);
     }
   }
 
-  /** Sends progress messages, and resets the limits on bytes. Called after `Scheduler.serveState`. */
+  /** Sends progress messages, and resets the limits on bytes. Called after `Scheduler.runStateTasks`. */
   afterServing(now: Millis): void {
-    this.#tellProgress(now);
+    this.#sendDueProgress(now);
     this.#history = null;
     if (this.#sentBytes === 0) return;
     this.#sentBytes = 0;
@@ -303,120 +316,128 @@ export class Watches {
   }
 
   /** Sends new changes to up-to-date watches for about `sliceUs`. Resumes where the last call stopped. */
-  #tellFollowers(sliceUs: Micros): 'done' | 'more' {
-    this.#telling ??= this.#tellNew();
+  #notifySynced(sliceUs: Micros): 'done' | 'more' {
+    this.#notifyJob ??= this.#sendNewChanges();
     let spentUs = 0;
-    while (this.#telling !== null && spentUs < sliceUs) {
-      const { done, value } = this.#telling.next();
-      if (done === true) this.#telling = null;
+    while (this.#notifyJob !== null && spentUs < sliceUs) {
+      const { done, value } = this.#notifyJob.next();
+      if (done === true) this.#notifyJob = null;
       else spentUs += value;
     }
     this.#ports.scheduler.notify.charge('node', spentUs);
-    return this.#telling === null ? 'done' : 'more';
+    return this.#notifyJob === null ? 'done' : 'more';
   }
 
   /**
    * Sends new changes to up-to-date watches. Yields the cost after each group of watches, so that the caller can
    * pause. Watches may be added or removed during a pause.
    */
-  *#tellNew(): Generator<Micros, void> {
-    const isFollowed = (text: string): boolean => this.#topics.isFollowed(text);
-    for (const found of this.#untold.take(isFollowed)) {
+  *#sendNewChanges(): Generator<Micros, void> {
+    const isWatched = (text: string): boolean => this.#groups.isWatched(text);
+    for (const found of this.#unsent.take(isWatched)) {
       if (typeof found === 'number') yield found;
-      else yield* this.#tellRevision(found);
+      else yield* this.#sendRevision(found);
     }
   }
 
-  *#tellRevision({ changes, goesOn }: Reading): Generator<Micros, void> {
-    const shared = new SharedParts();
-    let audience: Audience | null = null;
-    for (const [topic, told] of this.#topics.followed(changes)) {
+  *#sendRevision({ changes, hasMore }: RevisionChanges): Generator<Micros, void> {
+    const cache = new EventBatchCache();
+    let recipients: Recipients | null = null;
+    for (const [group, matching] of this.#groups.matchChanges(changes)) {
       // A revision changes each key at most once, so even a partly read revision is complete for a single-key watch.
-      const isWhole = !goesOn || isOneKey(topic.range);
-      for (const watch of topic.followers) {
-        if (audience === null || !isFor(audience, told, topic.previous, isWhole)) {
-          if (audience !== null) yield this.#tellAudience(audience, shared);
-          audience = { changes: told, previous: topic.previous, isWhole, watches: [] };
+      const isWhole = !hasMore || isSingleKey(group.range);
+      for (const watch of group.synced) {
+        if (recipients === null || !canShareRecipients(recipients, matching, group.previous, isWhole)) {
+          if (recipients !== null) yield this.#sendToRecipients(recipients, cache);
+          recipients = { changes: matching, previous: group.previous, isWhole, watches: [] };
         }
-        audience.watches.push(watch);
+        recipients.watches.push(watch);
       }
     }
-    if (audience !== null) yield this.#tellAudience(audience, shared);
+    if (recipients !== null) yield this.#sendToRecipients(recipients, cache);
   }
 
   /**
    * Sends the changes to a group of up-to-date watches; those that cannot receive them now catch up from history later.
    * Returns the cost.
    */
-  #tellAudience({ changes, previous, isWhole, watches }: Audience, shared: SharedParts): Micros {
+  #sendToRecipients({ changes, previous, isWhole, watches }: Recipients, cache: EventBatchCache): Micros {
     const missed = this.#machine.revision - (changes[0]?.revision ?? 0);
-    const isLate = !isWhole || missed > costs.REVISIONS_UNTOLD_MAX;
-    let costUs = costs.FOLLOWER_US * (changes.length + watches.length);
+    const isLate = !isWhole || missed > costs.MAX_UNSENT_REVISIONS;
+    let costUs = costs.NOTIFY_US * (changes.length + watches.length);
     if (isLate) {
-      const place = changes[0]?.place ?? 0;
+      const position = changes[0]?.position ?? 0;
       for (const watch of watches) {
-        if (watch.at === null && watch.from <= (changes[0]?.revision ?? 0)) this.#leaveBehind(watch, place);
+        if (watch.at === null && watch.from <= (changes[0]?.revision ?? 0))
+          this.#markUnsynced(watch, position);
       }
       return costUs;
     }
-    const groups = byConnection(watches);
-    for (const part of shared.of({ changes, goesOn: !isWhole }, previous, this.#limits.pageBytesMax)) {
+    const groups = groupByConnection(watches);
+    for (const batch of cache.batchesOf(
+      { changes, hasMore: !isWhole },
+      previous,
+      this.#limits.maxPageBytes,
+    )) {
       let count = 0;
       for (const [connection, all] of groups) {
-        const isReached = this.#sentBytes < costs.BYTES_PER_TURN.all && this.#takesBytes(connection);
-        const told: Watch[] = [];
+        const isReached = this.#sentBytes < costs.BYTES_PER_TURN.all && this.#hasTurnBudget(connection);
+        const receivers: ServerWatch[] = [];
         for (const watch of all) {
           // Skip a watch that starts at a later revision, or that has fallen behind, perhaps earlier in this loop.
-          if (watch.at !== null || watch.from > part.revision) continue;
-          if (isReached && this.#mayHear(watch) && this.#hasRoomFor(watch)) told.push(watch);
-          else this.#leaveBehind(watch, part.place);
+          if (watch.at !== null || watch.from > batch.revision) continue;
+          if (isReached && this.#canReceive(watch) && this.#hasMemoryFor(watch)) receivers.push(watch);
+          else this.#markUnsynced(watch, batch.position);
         }
-        count += told.length;
-        if (told.length > 0)
-          costUs += costs.MESSAGE_US + this.#send(connection, told, part) / costs.BYTES_PER_US;
+        count += receivers.length;
+        if (receivers.length > 0)
+          costUs += costs.MESSAGE_US + this.#send(connection, receivers, batch) / costs.BYTES_PER_US;
       }
       if (count === 0) break;
     }
     return costUs;
   }
 
-  #takesBytes(connection: ConnectionId): boolean {
+  #hasTurnBudget(connection: ConnectionId): boolean {
     return (this.#sentBytesTo.get(connection) ?? 0) < costs.BYTES_PER_TURN.each;
   }
 
-  #hasRoomFor({ caller }: Watch): boolean {
-    return this.#ports.answerMemory.hasRoomFor(caller);
+  #hasMemoryFor({ principal }: ServerWatch): boolean {
+    return this.#ports.responseMemory.hasBudgetFor(principal);
   }
 
-  #leaveBehind(watch: Watch, at: ChangePlace): void {
+  #markUnsynced(watch: ServerWatch, at: ChangePosition): void {
     watch.at = at;
-    this.#topics.unfollow(watch);
-    this.#place(watch);
+    this.#groups.markUnsynced(watch);
+    this.#schedule(watch);
   }
 
   /** Sends one message for several watches of a connection. Returns the size of its events in bytes. */
-  #send(connection: ConnectionId, watches: readonly Watch[], part: BatchPart): number {
-    const message = messageOf(part, watches);
+  #send(connection: ConnectionId, watches: readonly ServerWatch[], batch: EventBatch): number {
+    const message = toWatchMessage(batch, watches);
     const bytes = message.type === 'events' ? message.events.length : message.bytes;
     for (const watch of watches) {
       watch.credit -= bytes;
-      watch.toldAt = this.#ports.scheduler.now;
+      watch.lastSentAt = this.#ports.scheduler.now;
     }
-    this.#ports.answerMemory.willSend(bytes);
+    this.#ports.responseMemory.reserve(bytes);
     const countedBytes = costs.BYTES_PER_MESSAGE + bytes;
     this.#sentBytes += countedBytes;
     this.#sentBytesTo.set(connection, (this.#sentBytesTo.get(connection) ?? 0) + countedBytes);
-    this.#ports.toClient(connection, message);
+    this.#ports.sendToClient(connection, message);
     return bytes;
   }
 
   /** Runs the task of a watch that is behind. */
-  #catchUp(watch: Watch): 'done' | 'more' | 'nextTurn' {
-    if (!this.#takesBytes(watch.connection) || this.#waitsForOthers(watch)) return 'nextTurn';
-    this.#history ??= new SharedParts();
-    this.#ports.scheduler.catchUp.charge(watch.caller, costs.PIECE_US + this.#serve(watch, this.#history));
-    if (watch.at !== null && this.#mayHear(watch)) return 'more';
-    this.#behind.delete(watch);
+  #catchUp(watch: ServerWatch): 'done' | 'more' | 'nextTurn' {
+    if (!this.#hasTurnBudget(watch.connection) || this.#mustWaitForUnsent(watch)) return 'nextTurn';
+    this.#history ??= new EventBatchCache();
+    this.#ports.scheduler.catchUp.charge(
+      watch.principal,
+      costs.CHUNK_US + this.#sendHistory(watch, this.#history),
+    );
+    if (watch.at !== null && this.#canReceive(watch)) return 'more';
+    this.#catchUpTasks.delete(watch);
     return 'done';
   }
 
@@ -425,25 +446,25 @@ export class Watches {
    * node is still sending earlier live changes to other watches. It has read those changes already, and would get them
    * twice.
    */
-  #waitsForOthers({ at, held }: Watch): boolean {
-    return this.#untold.isThere && held === null && at === this.#machine.changes.end;
+  #mustWaitForUnsent({ at, heldBack }: ServerWatch): boolean {
+    return this.#unsent.hasAny && heldBack === null && at === this.#machine.changes.end;
   }
 
-  /** Sends the next piece of history to a watch that is behind. Returns the cost. */
-  #serve(watch: Watch, shared: SharedParts): Micros {
+  /** Sends the next chunk of history to a watch that is behind. Returns the cost. */
+  #sendHistory(watch: ServerWatch, cache: EventBatchCache): Micros {
     const { changes } = this.#machine;
-    const { topic, at, held } = watch;
+    const { group, at, heldBack } = watch;
     if (at === null) return 0;
-    if ((held ?? at) < changes.front) {
-      this.#end(watch, compacted(changes));
+    if ((heldBack ?? at) < changes.front) {
+      this.#end(watch, compactedRejection(changes));
       return 0;
     }
-    const read = readFrom(at, held, topic, changes);
-    const { bytes, next } = this.#sendPiece(watch, read.readings, shared);
+    const read = readHistoryChunk(at, heldBack, group, changes);
+    const { bytes, next } = this.#sendChunk(watch, read.revisions, cache);
     watch.at = next ?? read.next;
-    watch.held = next === null ? read.held : null;
-    if (watch.at === changes.end && !this.#untold.isThere) watch.at = null;
-    this.#place(watch);
+    watch.heldBack = next === null ? read.heldBack : null;
+    if (watch.at === changes.end && !this.#unsent.hasAny) watch.at = null;
+    this.#schedule(watch);
     return read.costUs + bytes / RESPONSE_BYTES_PER_US;
   }
 
@@ -451,17 +472,17 @@ export class Watches {
    * Sends changes to the watch until a limit is reached. Returns the bytes sent, and as `next` the position of the
    * first unsent change, or null if all were sent.
    */
-  #sendPiece(
-    watch: Watch,
-    readings: Iterable<Reading>,
-    shared: SharedParts,
+  #sendChunk(
+    watch: ServerWatch,
+    revisions: Iterable<RevisionChanges>,
+    cache: EventBatchCache,
   ): { readonly bytes: number; readonly next: number | null } {
-    const mayHear = (): boolean => this.#mayHear(watch) && this.#takesBytes(watch.connection);
+    const canReceive = (): boolean => this.#canReceive(watch) && this.#hasTurnBudget(watch.connection);
     let bytes = 0;
-    for (const reading of readings) {
-      for (const part of shared.of(reading, watch.topic.previous, this.#limits.pageBytesMax)) {
-        if (!mayHear() || bytes >= costs.BYTES_PER_PIECE) return { bytes, next: part.place };
-        bytes += this.#send(watch.connection, [watch], part);
+    for (const revisionChanges of revisions) {
+      for (const batch of cache.batchesOf(revisionChanges, watch.group.previous, this.#limits.maxPageBytes)) {
+        if (!canReceive() || bytes >= costs.MAX_CHUNK_BYTES) return { bytes, next: batch.position };
+        bytes += this.#send(watch.connection, [watch], batch);
       }
     }
     return { bytes, next: null };
@@ -471,26 +492,26 @@ export class Watches {
    * Sends progress messages to watches whose clients have requested one, and to watches that have been idle for their
    * `progressMs`. A watch that is behind gets none until it has caught up.
    */
-  #tellProgress(now: Millis): void {
-    if (this.#untold.isThere) return;
-    for (const watch of this.#asked) {
+  #sendDueProgress(now: Millis): void {
+    if (this.#unsent.hasAny) return;
+    for (const watch of this.#progressRequests) {
       // Dequeue the request for a progress message even if the watch is behind or blocked by flow control, and so gets
-      // no message now. `#place` queues the request again once the message can be sent.
-      this.#asked.delete(watch);
-      if (watch.at === null && this.#mayHear(watch)) this.#tellProgressOf(watch, now);
+      // no message now. `#schedule` queues the request again once the message can be sent.
+      this.#progressRequests.delete(watch);
+      if (watch.at === null && this.#canReceive(watch)) this.#sendProgress(watch, now);
     }
-    for (const watch of this.#silences.over(now)) {
-      if (watch.at !== null || !this.#mayHear(watch)) continue;
-      this.#tellProgressOf(watch, now);
-      this.#silences.begin(watch);
+    for (const watch of this.#progressTimers.takeDue(now)) {
+      if (watch.at !== null || !this.#canReceive(watch)) continue;
+      this.#sendProgress(watch, now);
+      this.#progressTimers.schedule(watch);
     }
   }
 
-  #tellProgressOf(watch: Watch, now: Millis): void {
+  #sendProgress(watch: ServerWatch, now: Millis): void {
     const { connection, id, from } = watch;
-    watch.toldAt = now;
-    watch.isAsked = false;
+    watch.lastSentAt = now;
+    watch.isProgressRequested = false;
     const revision = Math.max(this.#machine.revision, from - 1);
-    this.#ports.toClient(connection, { type: 'progress', id, revision });
+    this.#ports.sendToClient(connection, { type: 'progress', id, revision });
   }
 }

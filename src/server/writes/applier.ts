@@ -1,20 +1,20 @@
 import type { Entry } from '../../raft/contract/entry.ts';
-import type { Operation, Reply, TxnStep } from '../../kv/contract/operation.ts';
+import type { Operation, OperationResponse, TxnStep } from '../../kv/contract/operation.ts';
 import { accessesOf } from '../../ops/access.ts';
 import { isWrite, OPS } from '../../ops/index.ts';
-import type { Millis, Position } from '../../raft/contract/types.ts';
+import type { Millis, LogPosition } from '../../raft/contract/types.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import { decodeEnvelope } from '../../wire/log/envelope.ts';
-import type { LoopTap } from '../contract/host.ts';
-import type { LoopPorts } from '../contract/loop-io.ts';
+import type { LoopObserver } from '../host/node-host.ts';
+import type { LoopPorts } from '../loop/loop-io.ts';
 import type { Micros } from '../scheduling/lane.ts';
 import { STEP_US } from '../scheduling/scheduler.ts';
-import type { PlacedWrites } from './placed-writes.ts';
+import type { AppendedWrites } from './appended-writes.ts';
 
 export interface ApplierOptions {
   /** The last entry that the snapshot contains; {0, 0} without a snapshot. */
-  readonly restored: Position;
-  readonly tap?: LoopTap;
+  readonly restored: LogPosition;
+  readonly tap?: LoopObserver;
 }
 
 /**
@@ -35,53 +35,53 @@ const KEY_BYTES_PER_STEP = 64;
  * the backlog of a slow follower. The follower acknowledges once per turn, so it receives at most one replication
  * window of entries per turn. With a backlog of eight windows, it also applies one window per turn.
  */
-const SHARE_MIN = 1 / 8;
+const MIN_BACKLOG_FRACTION = 1 / 8;
 /**
  * The interval at which nodes compare hashes of their states, measured by the timestamps in log entries. Each node
  * hashes its state after the first entry of each interval (integrity/state-comparison.ts).
  */
-const COMPARED_EVERY_MS = 1_000;
+const DIGEST_INTERVAL_MS = 1_000;
 
 /** An entry that the state machine has begun to apply. */
-interface Begun {
+interface EntryInProgress {
   readonly requestCount: number;
-  /** The replies that are known but not delivered yet. */
-  readonly replies: Reply[];
-  /** The number of replies that were delivered. */
-  answered: number;
+  /** The responses that are known but not delivered yet. */
+  readonly responses: OperationResponse[];
+  /** The number of responses that were delivered. */
+  deliveredCount: number;
 }
 
 interface ApplierParts {
   readonly machine: StateMachine;
-  readonly writes: PlacedWrites;
-  readonly ports: Pick<LoopPorts, 'applied' | 'digested' | 'scheduler'>;
+  readonly writes: AppendedWrites;
+  readonly ports: Pick<LoopPorts, 'applied' | 'reportDigest' | 'scheduler'>;
   readonly options: ApplierOptions;
 }
 
 /**
- * Applies committed entries to the state machine, and delivers the replies to the clients of this node. The work in one
- * event-loop turn is limited, so that heartbeats and votes are handled in between. A long entry, such as the deletion
- * of a million keys, is spread over several turns while the entries after it wait.
+ * Applies committed entries to the state machine, and delivers the responses to the clients of this node. The work in
+ * one event-loop turn is limited, so that heartbeats and votes are handled in between. A long entry, such as the
+ * deletion of a million keys, is spread over several turns while the entries after it wait.
  */
 export class Applier {
   readonly #machine: StateMachine;
-  readonly #writes: PlacedWrites;
-  readonly #ports: Pick<LoopPorts, 'applied' | 'digested' | 'scheduler'>;
+  readonly #writes: AppendedWrites;
+  readonly #ports: Pick<LoopPorts, 'applied' | 'reportDigest' | 'scheduler'>;
   readonly #options: ApplierOptions;
   #waiting: readonly Entry[] = [];
-  #applied: Position;
-  /** The entry that is being applied; null once all of its replies are delivered. */
-  #begun: Begun | null = null;
+  #applied: LogPosition;
+  /** The entry that is being applied; null once all of its responses are delivered. */
+  #inProgress: EntryInProgress | null = null;
   /** True from when an entry begins to be applied until `ports.applied` has reported it as complete. */
-  #isFresh = false;
+  #isEntryOpen = false;
   #bytes = 0;
   #replayMs = 0;
-  #second: number;
+  #lastDigestSecond: number;
   /**
    * The cluster time of the current entry, in whole seconds. It is read from the entry and not from the state machine,
    * because a corrupted state machine may have a wrong clock.
    */
-  #stamped = 0;
+  #entrySecond = 0;
 
   constructor({ machine, writes, ports, options }: ApplierParts) {
     this.#machine = machine;
@@ -89,17 +89,17 @@ export class Applier {
     this.#applied = options.restored;
     this.#ports = ports;
     this.#options = options;
-    this.#second = secondOf(machine.clusterTimeMs);
+    this.#lastDigestSecond = secondOf(machine.clusterTimeMs);
   }
 
   /** The position of the entry that the state machine is applying, or has applied last. */
-  get applied(): Position {
+  get applied(): LogPosition {
     return this.#applied;
   }
 
   /** Whether entries are waiting or partly applied, so that the event loop must run again at once. */
   get isBehind(): boolean {
-    return this.#isFresh || this.#waiting.length > 0;
+    return this.#isEntryOpen || this.#waiting.length > 0;
   }
 
   /** The total size in bytes of the entries that this applier has applied. */
@@ -118,7 +118,7 @@ export class Applier {
   }
 
   /** Queues committed entries without applying them. Used while a long read needs the state to stay unchanged. */
-  wait(entries: readonly Entry[]): void {
+  enqueue(entries: readonly Entry[]): void {
     if (entries.length > 0) this.#waiting = [...this.#waiting, ...entries];
   }
 
@@ -128,76 +128,78 @@ export class Applier {
    */
   apply(entries: readonly Entry[], resumed?: () => void): void {
     // Not `machine.isUnfinished`: a snapshot in progress may have done the rest of the entry between two turns.
-    const isResuming = this.#isFresh;
+    const isResuming = this.#isEntryOpen;
     const waiting = this.#waiting.length === 0 ? entries : [...this.#waiting, ...entries];
-    let digest: { readonly at: Position; readonly digest: string } | null = null;
+    let digest: { readonly at: LogPosition; readonly digest: string } | null = null;
     const lane = this.#ports.scheduler.apply;
-    const maxUs = lane.leftUs('node');
+    const maxUs = lane.remainingUs('node');
     let spentUs = 0;
     let taken = 0;
     for (; ; taken += 1) {
       spentUs += STEP_US * this.#machine.advance(Math.max(0, maxUs - spentUs) / STEP_US);
-      this.#answer();
+      this.#deliverResponses();
       if (this.#machine.isUnfinished) break;
-      if (this.#isFresh && this.#isWhole()) digest = { at: this.#applied, digest: this.#machine.digest() };
+      if (this.#isEntryOpen && this.#completeEntry())
+        digest = { at: this.#applied, digest: this.#machine.digest() };
       if (taken === 0 && isResuming) resumed?.();
       const entry = waiting[taken];
-      if (entry === undefined || (spentUs >= maxUs && taken >= waiting.length * SHARE_MIN)) break;
-      spentUs += this.#take(entry);
+      if (entry === undefined || (spentUs >= maxUs && taken >= waiting.length * MIN_BACKLOG_FRACTION)) break;
+      spentUs += this.#beginEntry(entry);
     }
     lane.charge('node', spentUs);
     this.#waiting = waiting.slice(taken);
     // Report only the newest state hash for comparison with other nodes. One hash is taken per second of log
     // timestamps, so a node that is catching up may take many in one call.
-    if (digest !== null) this.#ports.digested(digest.at, digest.digest);
+    if (digest !== null) this.#ports.reportDigest(digest.at, digest.digest);
   }
 
   /** Begins to apply the entry. Returns the estimated cost of its writes. */
-  #take(entry: Entry): Micros {
-    const { clusterTimeMs, requests } = entry.kind === 'command' ? decodeEnvelope(entry.data) : NOTHING;
-    this.#writes.begin(entry);
-    const replies = this.#machine.begin(entry.index, clusterTimeMs, requests, entry.term, (ordinal) =>
+  #beginEntry(entry: Entry): Micros {
+    const { clusterTimeMs, requests } =
+      entry.kind === 'command' ? decodeEnvelope(entry.data) : EMPTY_ENVELOPE;
+    this.#writes.beginEntry(entry);
+    const responses = this.#machine.begin(entry.index, clusterTimeMs, requests, entry.term, (ordinal) =>
       this.#writes.isAwaited(ordinal),
     );
-    this.#begun = { requestCount: requests.length, replies, answered: 0 };
+    this.#inProgress = { requestCount: requests.length, responses, deliveredCount: 0 };
     if (entry.kind === 'command') this.#bytes += entry.data.length;
     this.#options.tap?.applied(entry);
     // Copy the position, because a reference to the entry would keep its data in memory.
     this.#applied = { index: entry.index, term: entry.term };
-    this.#isFresh = true;
-    this.#stamped = secondOf(clusterTimeMs);
+    this.#isEntryOpen = true;
+    this.#entrySecond = secondOf(clusterTimeMs);
     let writes = 0;
     let keySteps = 0;
     for (const { operation } of requests) {
-      writes += writesIn(operation);
+      writes += countWrites(operation);
       keySteps += keyStepsOf(operation);
     }
     this.#replayMs += REPLAY_MS_PER_ENTRY + REPLAY_MS_PER_WRITE * writes;
     return WRITE_US * writes + STEP_US * keySteps;
   }
 
-  /** Delivers each reply as soon as it is known, even if the entry still has work left. */
-  #answer(): void {
-    const begun = this.#begun;
-    if (begun === null) return;
-    for (const reply of begun.replies.splice(0)) {
-      this.#writes.answer(begun.answered, reply);
-      begun.answered += 1;
+  /** Delivers each response as soon as it is known, even if the entry still has work left. */
+  #deliverResponses(): void {
+    const entry = this.#inProgress;
+    if (entry === null) return;
+    for (const response of entry.responses.splice(0)) {
+      this.#writes.respond(entry.deliveredCount, response);
+      entry.deliveredCount += 1;
     }
-    if (begun.answered < begun.requestCount) return;
-    this.#begun = null;
-    this.#writes.applied();
+    if (entry.deliveredCount < entry.requestCount) return;
+    this.#inProgress = null;
+    this.#writes.endEntry();
   }
 
   /**
    * Reports that the current entry is fully applied. Returns true if it is the first entry in a new second of cluster
    * time; the nodes compare their state digests at these entries.
    */
-  #isWhole(): boolean {
-    this.#isFresh = false;
+  #completeEntry(): boolean {
+    this.#isEntryOpen = false;
     this.#ports.applied();
-    const isFirst = this.#stamped > this.#second;
-    this.#second = Math.max(this.#second, this.#stamped);
+    const isFirst = this.#entrySecond > this.#lastDigestSecond;
+    this.#lastDigestSecond = Math.max(this.#lastDigestSecond, this.#entrySecond);
     return isFirst;
   }
 }
@@ -206,7 +208,7 @@ export class Applier {
  * Returns the cost of applying the operation, as a number of simple writes. A renewal costs one write for each lease or
  * session in it. A lease expiry costs only one, because `StateMachine.advance` counts its work separately.
  */
-function writesIn(operation: Operation): number {
+function countWrites(operation: Operation): number {
   if (operation.type === 'txn') return operation.do.length;
   return 'ids' in operation && !OPS[operation.type].endsLeases ? operation.ids.length : 1;
 }
@@ -225,7 +227,7 @@ function keyStepsOf(operation: Operation | TxnStep): number {
 }
 
 function secondOf(clusterTimeMs: number): number {
-  return Math.floor(clusterTimeMs / COMPARED_EVERY_MS);
+  return Math.floor(clusterTimeMs / DIGEST_INTERVAL_MS);
 }
 
-const NOTHING = { clusterTimeMs: 0, requests: [] } as const;
+const EMPTY_ENVELOPE = { clusterTimeMs: 0, requests: [] } as const;

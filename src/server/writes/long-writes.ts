@@ -8,11 +8,11 @@ import type { Bytes, Operation, TxnStep } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import { accessesOf, rangeOf } from '../../ops/access.ts';
 import { isWrite } from '../../ops/index.ts';
-import type { LogIndex, Position, Term } from '../../raft/contract/types.ts';
+import type { LogIndex, LogPosition, Term } from '../../raft/contract/types.ts';
 import { decodeAcknowledged } from '../../wire/operations/acknowledged-operation.ts';
 import { ANY_SIZE, requestBytes } from '../../wire/log/envelope.ts';
-import { FLAG_RANGE, hasFlag, specOf, typeOf } from '../../wire/operations/header.ts';
-import type { LeaderView } from '../contract/leader-view.ts';
+import { FLAG_RANGE, hasFlag, peekOperationSpec, peekOperationType } from '../../wire/operations/header.ts';
+import type { LeaderView } from '../loop/leader-view.ts';
 import type { Proposal } from './proposal.ts';
 
 /**
@@ -24,22 +24,22 @@ const BYTES_PER_KEY = 1_024;
  * The most affected keys that count towards a write's cost in the leader's queue (`FairQueue`). A higher limit is
  * unnecessary: at this cost, other clients are already served many times before the write.
  */
-const COUNTED_KEYS_MAX = 4_096;
+const MAX_COUNTED_KEYS = 4_096;
 /** A write that affects at most this many keys does not count as long: it takes a fraction of a millisecond. */
-const FEW_KEYS = 64;
+const MAX_SHORT_WRITE_KEYS = 64;
 
 export function costBytes({ encoded, keys }: Pick<Proposal, 'encoded' | 'keys'>): number {
   return requestBytes(encoded) + BYTES_PER_KEY * keys;
 }
 
-export function takesLong({ keys }: Pick<Proposal, 'keys'>): boolean {
-  return keys > FEW_KEYS;
+export function isLongWrite({ keys }: Pick<Proposal, 'keys'>): boolean {
+  return keys > MAX_SHORT_WRITE_KEYS;
 }
 
 /** Whether the operation may affect an unbounded number of keys. Call it once per write: it decodes transactions. */
 export function mayTakeLong(operation: Bytes): boolean {
-  if (typeOf(operation) !== 'txn')
-    return hasFlag(operation, FLAG_RANGE) || specOf(operation)?.endsLeases === true;
+  if (peekOperationType(operation) !== 'txn')
+    return hasFlag(operation, FLAG_RANGE) || peekOperationSpec(operation)?.endsLeases === true;
   const decoded = decodeAcknowledged(operation, ANY_SIZE);
   return decoded.ok && hasRange(decoded.value.operation);
 }
@@ -55,31 +55,36 @@ function hasRange(step: Operation | TxnStep): boolean {
 }
 
 export class LongWrites {
-  readonly #machine: Pick<StateMachine, 'appliedIndex' | 'isUnfinished' | 'keysOf'>;
+  readonly #machine: Pick<StateMachine, 'appliedIndex' | 'isUnfinished' | 'estimateKeyCount'>;
   readonly #view: LeaderView;
   /** The log position of the last long write (a write that affects many keys) that this leader has appended. */
-  #last: Position = { term: 0, index: 0 };
+  #last: LogPosition = { term: 0, index: 0 };
 
-  constructor(machine: Pick<StateMachine, 'appliedIndex' | 'isUnfinished' | 'keysOf'>, view: LeaderView) {
+  constructor(
+    machine: Pick<StateMachine, 'appliedIndex' | 'isUnfinished' | 'estimateKeyCount'>,
+    view: LeaderView,
+  ) {
     this.#machine = machine;
     this.#view = view;
   }
 
   /** Estimates how many keys the operation would affect now. */
-  keysOf(operation: Bytes): number {
+  estimateKeys(operation: Bytes): number {
     const decoded = decodeAcknowledged(operation, ANY_SIZE);
-    return decoded.ok ? Math.min(this.#machine.keysOf(decoded.value.operation), COUNTED_KEYS_MAX) : 0;
+    return decoded.ok
+      ? Math.min(this.#machine.estimateKeyCount(decoded.value.operation), MAX_COUNTED_KEYS)
+      : 0;
   }
 
-  placed(proposals: readonly Proposal[], term: Term, index: LogIndex): void {
-    if (proposals.some(takesLong)) this.#last = { term, index };
+  recordAppended(proposals: readonly Proposal[], term: Term, index: LogIndex): void {
+    if (proposals.some(isLongWrite)) this.#last = { term, index };
   }
 
   /**
    * Whether a write that affects many keys is being applied, or is in the log and not applied yet. An unapplied write
    * from an earlier term is ignored, because its entry may have been overwritten.
    */
-  get isUnderWay(): boolean {
+  get isInProgress(): boolean {
     const { term, index } = this.#last;
     const isInLog = term === this.#view.term && index > this.#machine.appliedIndex;
     return isInLog || this.#machine.isUnfinished;

@@ -2,8 +2,8 @@
  * Rules for ordering writes and for grouping them into log entries and into batches forwarded to the leader. Also
  * defines the options of `WritePath`.
  */
-import type { Caller, CallerWeights } from '../../kv/contract/caller.ts';
-import type { Operation, Reply } from '../../kv/contract/operation.ts';
+import type { Principal, PrincipalWeights } from '../../kv/contract/principal.ts';
+import type { Operation, OperationResponse } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { MemberId, Millis, Term } from '../../raft/contract/types.ts';
 import type { EncodedRequest } from '../../wire/log/envelope.ts';
@@ -11,23 +11,23 @@ import { encodeEnvelope } from '../../wire/log/envelope.ts';
 import type { ErrorCode, Outcome } from '../../wire/errors.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { ForwardResult } from '../../wire/messages/peer-protocol.ts';
-import { isDeferrable, isExpiry, isRenewal } from '../../wire/operations/write-priority.ts';
-import { groupByBytes } from '../contract/group-by-bytes.ts';
-import type { ConnectionId } from '../contract/loop-io.ts';
-import type { WriteRequest } from '../contract/requests.ts';
-import { costBytes, mayTakeLong, takesLong } from './long-writes.ts';
+import { isSheddable, isExpiry, isRenewal } from '../../wire/operations/write-priority.ts';
+import { groupByBytes } from '../requests/group-by-bytes.ts';
+import type { ConnectionId } from '../loop/loop-io.ts';
+import type { WriteRequest } from '../requests/request-table.ts';
+import { costBytes, mayTakeLong, isLongWrite } from './long-writes.ts';
 import type { InboundBatch, Proposal } from './proposal.ts';
 
-export function goesAhead(proposal: Proposal): boolean {
-  return !canWait(proposal) && !takesLong(proposal);
+export function hasPriority(proposal: Proposal): boolean {
+  return !canWait(proposal) && !isLongWrite(proposal);
 }
 
 /**
- * Returns the caller (client identity) under which the request is queued for fair scheduling. Renewals of leases and
- * sessions, and operations that a node creates itself, get null. So they never wait behind a caller's other writes.
+ * Returns the principal under which the request is queued for fair scheduling. Renewals of leases and
+ * sessions, and operations that a node creates itself, get null. So they never wait behind a principal's other writes.
  */
-export function callerOf({ caller, operation }: EncodedRequest): Caller | null {
-  return caller === 'node' || isRenewal(operation) ? null : caller;
+export function principalOf({ principal, operation }: EncodedRequest): Principal | null {
+  return principal === 'node' || isRenewal(operation) ? null : principal;
 }
 
 /**
@@ -50,7 +50,7 @@ export function ownerOf({ origin }: Proposal): ConnectionId | MemberId | null {
  * log positions of a whole batch in one message. If the batch were split, the follower could apply some of its writes
  * before it learns their positions.
  */
-export function areAnsweredTogether({ origin: one }: Proposal, { origin: other }: Proposal): boolean {
+export function areInSameBatch({ origin: one }: Proposal, { origin: other }: Proposal): boolean {
   return one.type === 'peer' && other.type === 'peer' && one.batch === other.batch;
 }
 
@@ -68,16 +68,16 @@ export function openBatch(
   requests: readonly (EncodedRequest | ForwardResult)[],
 ): InboundBatch {
   const results = requests.map(() => undefined);
-  const isPatient = requests.some((request) => 'operation' in request && isDeferrable(request.operation));
-  return { peer, link, batch, results, missing: requests.length, canWait: isPatient };
+  const hasDeferrable = requests.some((request) => 'operation' in request && isSheddable(request.operation));
+  return { peer, link, batch, results, missing: requests.length, canWait: hasDeferrable };
 }
 
 function canWait({ origin, encoded }: Proposal): boolean {
-  return origin.type === 'peer' ? origin.batch.canWait : isDeferrable(encoded.operation);
+  return origin.type === 'peer' ? origin.batch.canWait : isSheddable(encoded.operation);
 }
 
 /** Stores the result of one request of a forwarded batch. Returns all results once none is missing, or else null. */
-export function resultsWith(
+export function recordResult(
   inbound: InboundBatch,
   slot: number,
   result: ForwardResult,
@@ -90,55 +90,55 @@ export function resultsWith(
 export interface WritePathOptions {
   readonly machine: StateMachine;
   /** The most bytes of requests in one entry. A larger request has its own entry. */
-  readonly entryBytesMax: number;
+  readonly maxEntryBytes: number;
   /** The most uncommitted bytes in the leader's log. Further writes wait in the fair queue. */
-  readonly proposedBytesMax: number;
-  readonly weights: CallerWeights | undefined;
+  readonly maxProposedBytes: number;
+  readonly weights: PrincipalWeights | undefined;
   /** How long a refused write waits before it is proposed again. */
   readonly retryMs: Millis;
   /** Returns why the operation is refused for lack of disk space or memory, or null if it may enter the log. */
-  readonly lacksSpace: (operation: Uint8Array) => string | null;
+  readonly noSpaceReason: (operation: Uint8Array) => string | null;
 }
 
 /** The callbacks through which the write path answers clients. */
-export interface WriteAnswers {
-  written(request: WriteRequest, term: Term, reply: Reply): void;
+export interface WriteResponses {
+  respond(request: WriteRequest, term: Term, response: OperationResponse): void;
   failed(request: WriteRequest, code: ErrorCode, message: string, outcome: Outcome): void;
 }
 
-export function notLeading(): ForwardResult {
+export function notLeaderResult(): ForwardResult {
   return { accepted: false, code: 'NO_QUORUM', message: 'this node does not lead', outcome: 'not-applied' };
 }
 
 /**
- * Divides proposals into log entries with at least one request each. `bytesMax` limits an entry's size plus a charge
+ * Divides proposals into log entries with at least one request each. `maxBytes` limits an entry's size plus a charge
  * for the keys that it affects. A request that may take long to apply is always the last in its entry.
  */
-export function asEntries(
+export function groupIntoEntries(
   proposals: readonly Proposal[],
-  bytesMax: number,
+  maxBytes: number,
 ): readonly (readonly Proposal[])[] {
-  return groupByBytes(endsLast(proposals), costBytes, bytesMax, (proposal) => proposal.mayTakeLong);
+  return groupByBytes(moveExpiriesLast(proposals), costBytes, maxBytes, (proposal) => proposal.mayTakeLong);
 }
 
 /**
  * Moves lease and session expiries behind the other proposals. An expiry may take long to apply, and delays all writes
  * after it. With this order, a write that has already waited for one expiry is applied before the next.
  */
-function endsLast(proposals: readonly Proposal[]): readonly Proposal[] {
-  if (!proposals.some(isEnd)) return proposals;
-  return [...proposals.filter((each) => !isEnd(each)), ...proposals.filter(isEnd)];
+function moveExpiriesLast(proposals: readonly Proposal[]): readonly Proposal[] {
+  if (!proposals.some(isExpiryProposal)) return proposals;
+  return [...proposals.filter((each) => !isExpiryProposal(each)), ...proposals.filter(isExpiryProposal)];
 }
 
-function isEnd({ origin, encoded }: Proposal): boolean {
+function isExpiryProposal({ origin, encoded }: Proposal): boolean {
   return origin.type === 'own' && isExpiry(encoded.operation);
 }
 
 /** Encodes the data of one entry. */
-export function entryOf(
+export function encodeProposals(
   proposals: readonly Proposal[],
   clusterTimeMs: number,
-  weights?: CallerWeights,
+  weights?: PrincipalWeights,
 ): Uint8Array {
   return encodeEnvelope(
     clusterTimeMs,
@@ -148,11 +148,11 @@ export function entryOf(
 }
 
 /** Wraps an operation that the leader creates itself as a request without a session. */
-export function ownRequest(operation: Operation): EncodedRequest {
+export function toInternalRequest(operation: Operation): EncodedRequest {
   return {
     session: 0n,
     sequence: 0,
-    caller: 'node',
+    principal: 'node',
     isConfined: false,
     operation: encodeOperation(operation),
   };
@@ -160,32 +160,34 @@ export function ownRequest(operation: Operation): EncodedRequest {
 
 /**
  * Groups writes into batches for forwarding to the leader. Renewals, writes that may affect many keys, and each
- * caller's other writes get separate batches, because the leader may append them at different times. The leader reports
- * log positions only once a whole batch is appended. So with a mixed batch, this node could apply a write before it
- * knows that one of its own clients waits for the reply.
+ * principal's other writes get separate batches, because the leader may append them at different times. The leader
+ * reports log positions only once a whole batch is appended. So with a mixed batch, this node could apply a write
+ * before it knows that one of its own clients waits for the response.
  */
-export function asForwardBatches(
+export function groupIntoForwardBatches(
   requests: readonly WriteRequest[],
-  bytesMax: number,
+  maxBytes: number,
 ): readonly (readonly WriteRequest[])[] {
   const renewals = requests.filter(({ operation }) => isRenewal(operation));
   const others = requests.filter(({ operation }) => !isRenewal(operation));
   const bytesOf = (request: WriteRequest): number =>
-    mayTakeLong(request.operation) ? bytesMax : forwardedBytes(request);
-  return [...byCaller(others), renewals].flatMap((each) => groupByBytes(each, bytesOf, bytesMax));
+    mayTakeLong(request.operation) ? maxBytes : forwardedBytes(request);
+  return [...groupByPrincipal(others), renewals].flatMap((each) => groupByBytes(each, bytesOf, maxBytes));
 }
 
-function byCaller(requests: readonly WriteRequest[]): Iterable<readonly WriteRequest[]> {
-  const groups = new Map<Caller, WriteRequest[]>();
+function groupByPrincipal(requests: readonly WriteRequest[]): Iterable<readonly WriteRequest[]> {
+  const groups = new Map<Principal, WriteRequest[]>();
   for (const request of requests) {
-    const group = groups.get(request.caller);
-    if (group === undefined) groups.set(request.caller, [request]);
+    const group = groups.get(request.principal);
+    if (group === undefined) groups.set(request.principal, [request]);
     else group.push(request);
   }
   return groups.values();
 }
 
-/** Returns an upper bound for the size of a forwarded write: its operation, its caller, and 40 bytes for the rest. */
-export function forwardedBytes({ caller, operation }: WriteRequest): number {
-  return caller.length + operation.length + 40;
+/**
+ * Returns an upper bound for the size of a forwarded write: its operation, its principal, and 40 bytes for the rest.
+ */
+export function forwardedBytes({ principal, operation }: WriteRequest): number {
+  return principal.length + operation.length + 40;
 }

@@ -3,8 +3,8 @@
  * drops responses and kills the leader every five seconds. Afterwards the counter must equal the number of increments,
  * and the outcome of every increment must be known.
  *
- *   requested   1   2   3        the answer to 2 is lost, and 2 is sent again to another node
- *   the log     1   2   2   3    the answers are 1, 2, 2, 3
+ *   requested   1   2   3        the response to 2 is lost, and 2 is sent again to another node
+ *   the log     1   2   2   3    the responses are 1, 2, 2, 3
  */
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { decodeEnvelope } from '../../wire/log/envelope.ts';
@@ -13,19 +13,19 @@ import type { Entry } from '../../raft/contract/entry.ts';
 import { Kernel } from '../kernel/kernel.ts';
 import { RandomSource } from '../kernel/random.ts';
 import { TraceHash } from '../kernel/trace-hash.ts';
-import { Laws } from '../laws/all-laws.ts';
-import { LawBroken } from '../laws/model/law.ts';
-import type { Observation } from '../laws/model/law.ts';
+import { Invariants } from '../invariants/all-invariants.ts';
+import { InvariantViolation } from '../invariants/model/invariant.ts';
+import type { Observation } from '../invariants/model/invariant.ts';
 import { Network } from '../network/network.ts';
-import { Weather } from '../network/weather.ts';
+import { NetworkConditions } from '../network/network-conditions.ts';
 import { SimulatedNode } from '../node/simulated-node.ts';
-import type { World } from '../node/simulated-node.ts';
-import { Archive } from '../swarm/checks/archive.ts';
+import type { SimulationContext } from '../node/simulated-node.ts';
+import { CommittedArchive } from '../swarm/checks/archive.ts';
 import { drawPlan } from '../swarm/plan/draw-plan.ts';
 import { hostsOf, settingsOf } from '../swarm/plan/settings.ts';
 import { ClientMachine, simulatedDriver } from '../workload/recording/simulated-client.ts';
-import { CountingCaller } from './counting-caller.ts';
-import type { Counts } from './counting-caller.ts';
+import { CountingClient } from './counting-client.ts';
+import type { IncrementCounts } from './counting-client.ts';
 
 export interface SessionAuditOptions {
   readonly seed: number;
@@ -44,7 +44,7 @@ export interface SessionAudit {
   /** The final value of the counter. */
   readonly counted: bigint;
   /** The number of frames from nodes to clients that the simulator dropped. */
-  readonly lostAnswers: number;
+  readonly lostResponses: number;
   /** The number of times that the simulator killed the leader. */
   readonly kills: number;
   /** The number of duplicate increments that retries added to the log. The state machine must ignore them. */
@@ -54,32 +54,32 @@ export interface SessionAudit {
 }
 
 const MACHINES = 4;
-const CALLERS = 8;
+const CLIENTS_PER_MACHINE = 8;
 const DOWN_MS = 1_000;
 const SESSION_TTL_MS = 60_000;
 /** The virtual time allowed for each increment before the audit fails: about twenty times what an increment needs. */
-const MS_EACH_MAX = 400;
-const LAW = 'each increment takes effect once';
+const MAX_MS_PER_INCREMENT = 400;
+const INVARIANT = 'each increment takes effect once';
 
 /**
- * Simulates a cluster and checks that every increment takes effect exactly once. Rejects with `LawBroken` if an
- * invariant is violated, or with any error that a node or the SDK throws.
+ * Simulates a cluster and checks that every increment takes effect exactly once. Rejects with `InvariantViolation` if
+ * an invariant is violated, or with any error that a node or the SDK throws.
  */
 export async function auditSessions(options: SessionAuditOptions): Promise<SessionAudit> {
-  return await new Audit(options).run();
+  return await new SessionAuditRun(options).run();
 }
 
-class Audit implements World {
+class SessionAuditRun implements SimulationContext {
   readonly kernel = new Kernel();
   readonly random: RandomSource;
   readonly network: Network;
   readonly #nodes: readonly SimulatedNode[];
   readonly #options: Required<SessionAuditOptions>;
-  readonly #laws: Laws;
+  readonly #invariants: Invariants;
   readonly #trace = new TraceHash();
-  readonly #archive = new Archive();
-  readonly #callers: readonly CountingCaller[];
-  readonly #counts: Counts = { values: [], resolved: 0, again: 0, lost: [] };
+  readonly #archive = new CommittedArchive();
+  readonly #clients: readonly CountingClient[];
+  readonly #counts: IncrementCounts = { values: [], resolved: 0, again: 0, lost: [] };
   #kills = 0;
   #finished = false;
   /** The number of increment requests in the applied log entries, including duplicates. */
@@ -96,68 +96,68 @@ class Audit implements World {
     this.random = new RandomSource(seed);
     this.network = new Network({
       kernel: this.kernel,
-      weather: new Weather(this.random),
+      conditions: new NetworkConditions(this.random),
       trace: this.#trace,
     });
-    this.network.weather.climate = plan.climate;
-    this.network.weather.answersLostPercent = this.#options.lostPercent;
+    this.network.conditions.linkQuality = plan.linkQuality;
+    this.network.conditions.responsesLostPercent = this.#options.lostPercent;
     const settings = settingsOf(plan);
     this.#nodes = settings.map((each) => new SimulatedNode(each, plan, this));
-    this.#laws = new Laws(
+    this.#invariants = new Invariants(
       this.#nodes.map(({ member }) => member),
       plan.timing,
     );
     const endpoints = settings.map(({ clientListen }) => formatEndpoint(clientListen));
-    this.#callers = hostsOf(plan).clients.flatMap((host) => this.#callersAt(host, endpoints));
+    this.#clients = hostsOf(plan).clients.flatMap((host) => this.#createClients(host, endpoints));
   }
 
   async run(): Promise<SessionAudit> {
     const { increments } = this.#options;
     for (const node of this.#nodes) node.start();
     this.#nodes[0]?.init({ minUptimeMs: 0 });
-    this.#killNowAndThen();
+    this.#scheduleLeaderKill();
     let left = increments;
     const next = (): boolean => {
       left -= 1;
       return left >= 0;
     };
-    const whole = Promise.all(this.#callers.map((caller) => caller.countWhile(next)));
+    const whole = Promise.all(this.#clients.map((client) => client.countWhile(next)));
     whole.then(() => this.#finish()).catch((error: unknown) => this.kernel.fail(error));
-    const endMs = increments * MS_EACH_MAX + 60_000;
+    const endMs = increments * MAX_MS_PER_INCREMENT + 60_000;
     while (!this.#finished && this.kernel.now() < endMs) await this.kernel.run(this.kernel.now() + 1_000);
-    if (!this.#finished) this.#broken(`after ${endMs} ms callers still wait`);
-    return this.#judge();
+    if (!this.#finished) this.#fail(`clients are still waiting after ${endMs} ms`);
+    return this.#checkResult();
   }
 
   observe(seen: Observation): void {
-    const observation = this.#archive.completed(seen);
+    const observation = this.#archive.fillCompacted(seen);
     try {
-      this.#laws.observe(observation, this.kernel.now());
+      this.#invariants.observe(observation, this.kernel.now());
     } catch (error) {
       this.kernel.fail(error);
     }
     if (observation.type !== 'applied') return;
-    this.#archive.keep(observation.entry, this.kernel.now());
+    this.#archive.add(observation.entry, this.kernel.now());
     this.#count(observation.entry);
   }
 
   note(): void {}
 
   ended(node: SimulatedNode, error: Error | null): void {
-    if (error !== null) this.kernel.fail(new Error(`${node.id} ended by itself`, { cause: error }));
+    if (error !== null) this.kernel.fail(new Error(`${node.id} exited unexpectedly`, { cause: error }));
   }
 
-  #callersAt(host: string, endpoints: readonly string[]): CountingCaller[] {
+  #createClients(host: string, endpoints: readonly string[]): CountingClient[] {
     const machine = new ClientMachine(host, this.kernel);
     const reach = { seeds: endpoints, discover: true, sessions: true, sessionTtlMs: SESSION_TTL_MS };
     const driver = simulatedDriver(machine, this, this.random.stream(`client ${host} engine`), reach);
-    return Array.from({ length: CALLERS }, (_, turn) => {
+    return Array.from({ length: CLIENTS_PER_MACHINE }, (_, turn) => {
       const draws = this.random.stream(`client ${host} caller ${turn}`);
-      return new CountingCaller({ driver, draws, kernel: this.kernel, counts: this.#counts });
+      return new CountingClient({ driver, draws, kernel: this.kernel, counts: this.#counts });
     });
   }
 
-  #killNowAndThen(): void {
+  #scheduleLeaderKill(): void {
     this.kernel.schedule(this.#options.killEveryMs, () => {
       const leader = this.#nodes.find(({ isLeader }) => isLeader);
       if (leader !== undefined) {
@@ -165,7 +165,7 @@ class Audit implements World {
         leader.crash('kill');
         this.kernel.schedule(DOWN_MS, () => leader.start());
       }
-      this.#killNowAndThen();
+      this.#scheduleLeaderKill();
     });
   }
 
@@ -185,36 +185,36 @@ class Audit implements World {
     this.#finished = true;
   }
 
-  #judge(): SessionAudit {
+  #checkResult(): SessionAudit {
     const { values, lost, resolved } = this.#counts;
     const { increments } = this.#options;
-    if (lost.length > 0) this.#broken(`the results of ${lost.length} writes stay unknown: ${lost[0]}`);
-    // Each increment returns the new value of the counter, so the sorted answers must be 1, 2, 3, … without a gap.
+    if (lost.length > 0) this.#fail(`the results of ${lost.length} writes stay unknown: ${lost[0]}`);
+    // Each increment returns the new value of the counter, so the sorted responses must be 1, 2, 3, … without a gap.
     const missing = values
       .toSorted((a, b) => (a < b ? -1 : 1))
       .findIndex((value, at) => value !== BigInt(at) + 1n);
     if (missing >= 0)
-      this.#broken(`${increments} increments were requested, but no answer contains ${missing + 1}`);
+      this.#fail(`${increments} increments were requested, but no response contains ${missing + 1}`);
     const revisions = this.#nodes.map(({ running }) => running?.core?.machine.revision ?? 0);
     const counted = BigInt(Math.max(...revisions)) - 1n;
     if (counted !== BigInt(increments))
-      this.#broken(`${increments} increments were requested, but ${counted} took effect`);
+      this.#fail(`${increments} increments were requested, but ${counted} took effect`);
     const audit = {
       hash: this.#trace.hex(),
       simulatedMs: this.kernel.now(),
       counted,
-      lostAnswers: this.network.counts.answersLost,
+      lostResponses: this.network.counts.responsesLost,
       kills: this.#kills,
       copies: this.#inLog - increments,
       resolved,
     };
-    const { lostAnswers, kills, copies } = audit;
-    if (Math.min(lostAnswers, kills, copies, resolved) === 0)
-      throw new Error('a fault affected no call, so this run proves nothing');
+    const { lostResponses, kills, copies } = audit;
+    if (Math.min(lostResponses, kills, copies, resolved) === 0)
+      throw new Error('one of the faults never occurred, so this run proves nothing');
     return audit;
   }
 
-  #broken(sentence: string): never {
-    throw new LawBroken(LAW, null, this.kernel.now(), sentence);
+  #fail(detail: string): never {
+    throw new InvariantViolation(INVARIANT, null, this.kernel.now(), detail);
   }
 }

@@ -7,38 +7,38 @@
  *   in progress                     kept or lost at random    kept or lost at random; a file may be torn
  *   acknowledged, but never stored  lost                      lost
  */
-import { type Device, type Fate, SECTOR_BYTES } from './device.ts';
-import type { Change } from './image.ts';
-import { unfinishedName } from '../../storage/directory/folder.ts';
+import { type DiskDevice, type WriteOutcome, SECTOR_BYTES } from './device.ts';
+import type { DiskChange } from './image.ts';
+import { temporaryName } from '../../storage/directory/folder.ts';
 
 export type ProcessEnd = 'exit' | 'power cut';
 
 /** A disk write that has begun and is not yet acknowledged to the process. */
-export interface Flying {
-  readonly change: Change;
-  readonly fate: Fate;
-  readonly isCut: boolean;
+export interface InFlightWrite {
+  readonly change: DiskChange;
+  readonly outcome: WriteOutcome;
+  readonly isTruncation: boolean;
 }
 
-export function crash(device: Device, flying: readonly Flying[], how: ProcessEnd): void {
+export function crash(device: DiskDevice, inFlight: readonly InFlightWrite[], how: ProcessEnd): void {
   const { journal, counts } = device;
-  const cached = how === 'power cut' ? journal.entries.filter((each) => each.footing === 'unsynced') : [];
-  const survives = drawSurvivors(device, cached.length + flying.length);
+  const cached = how === 'power cut' ? journal.entries.filter((each) => each.syncState === 'unsynced') : [];
+  const survives = drawSurvivors(device, cached.length + inFlight.length);
   const gone = new Set(cached.filter((_, i) => survives[i] === false));
   for (let i = 0; i < gone.size; i += 1) counts.count('unsynced write lost');
-  journal.keep((entry) => entry.footing !== 'doomed' && !gone.has(entry));
-  for (const [i, { change, fate }] of flying.entries()) {
-    const canSurvive = fate !== 'lost' && fate !== 'no space' && fate !== 'refused';
-    const left = leave(device, change, canSurvive && survives[cached.length + i] === true, how);
+  journal.retain((entry) => entry.syncState !== 'never stored' && !gone.has(entry));
+  for (const [i, { change, outcome }] of inFlight.entries()) {
+    const canSurvive = outcome !== 'lost' && outcome !== 'no space' && outcome !== 'rejected';
+    const left = survivingChange(device, change, canSurvive && survives[cached.length + i] === true, how);
     counts.count(left === null ? 'write in flight lost' : 'write in flight kept');
     if (left !== null) journal.apply(left, 'unsynced');
   }
   if (how === 'power cut') journal.sync();
 }
 
-function drawSurvivors({ dice, faults }: Device, count: number): readonly boolean[] {
-  const first = dice.crash.below(count + 1);
-  const each = Array.from({ length: count }, () => dice.crash.chance(50));
+function drawSurvivors({ streams: streams, faults }: DiskDevice, count: number): readonly boolean[] {
+  const first = streams.crash.below(count + 1);
+  const each = Array.from({ length: count }, () => streams.crash.chance(50));
   return faults.unsynced === 'prefix' ? each.map((_, i) => i < first) : each;
 }
 
@@ -46,32 +46,37 @@ function drawSurvivors({ dice, faults }: Device, count: number): readonly boolea
  * Returns the part of a write in progress that is on the disk after a crash: the whole write, a torn version of it, or
  * null if nothing was stored.
  */
-function leave(device: Device, change: Change, survives: boolean, how: ProcessEnd): Change | null {
-  const isTorn = how === 'power cut' && device.dice.crash.chance(device.faults.tornPercent);
-  if (change.kind === 'overwrite' && survives && isTorn) return torn(device, change, change.content);
+function survivingChange(
+  device: DiskDevice,
+  change: DiskChange,
+  survives: boolean,
+  how: ProcessEnd,
+): DiskChange | null {
+  const isTorn = how === 'power cut' && device.streams.crash.chance(device.faults.tornPercent);
+  if (change.kind === 'overwrite' && survives && isTorn) return tearWrite(device, change, change.content);
   if (change.kind === 'replace' && !survives && isTorn && change.content !== null) {
     // A file is replaced by writing a temporary file, syncing it and renaming it. A power cut before the rename leaves
     // the temporary file behind, complete or torn.
-    return torn(device, { ...change, name: unfinishedName(change.name) }, change.content);
+    return tearWrite(device, { ...change, name: temporaryName(change.name) }, change.content);
   }
   return survives ? change : null;
 }
 
 /** Returns a torn version of the write, as after a power failure: each sector has old, new or random bytes. */
-function torn(
-  { dice, image, counts }: Device,
-  change: Extract<Change, { kind: 'overwrite' | 'replace' }>,
+function tearWrite(
+  { streams: streams, image, counts }: DiskDevice,
+  change: Extract<DiskChange, { kind: 'overwrite' | 'replace' }>,
   content: Uint8Array,
-): Change {
+): DiskChange {
   counts.count('torn write');
   const offset = change.kind === 'overwrite' ? change.offset : 0;
   const old = image.files.get(change.name)?.subarray(offset) ?? new Uint8Array(0);
   const mixed = content.slice();
   for (let at = 0; at < mixed.length; at += SECTOR_BYTES) {
     const end = Math.min(at + SECTOR_BYTES, mixed.length);
-    const lot = dice.crash.below(10);
+    const lot = streams.crash.below(10);
     if (lot < 4) mixed.fill(0, at, end).set(old.subarray(at, end), at);
-    if (lot === 4) mixed.set(dice.crash.bytes(end - at), at);
+    if (lot === 4) mixed.set(streams.crash.bytes(end - at), at);
   }
   return { ...change, content: mixed };
 }

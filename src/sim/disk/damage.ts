@@ -3,13 +3,13 @@
  * LevelDB's write-ahead log removes whole batches from the middle or the end. A flipped bit in a table file makes a
  * read return a wrong value.
  */
-import { snapshotOf } from '../../storage/snapshots/manifest.ts';
-import { stateOf } from '../../storage/log/log-records.ts';
-import { readSlots, WATERMARK_FILE } from '../../storage/log/watermark-slots.ts';
-import type { Device } from './device.ts';
-import type { Change } from './image.ts';
+import { snapshotIdOfFile } from '../../storage/snapshots/manifest.ts';
+import { decodeStateRecord } from '../../storage/log/log-records.ts';
+import { decodeWatermarkFile, WATERMARK_FILE } from '../../storage/log/watermark-slots.ts';
+import type { DiskDevice } from './device.ts';
+import type { DiskChange } from './image.ts';
 import { keyText, OrderedRecords } from './ordered-records.ts';
-import { unvouched } from './undetectable-loss.ts';
+import { maxUndetectableBatches } from './undetectable-loss.ts';
 
 export type Damage =
   | { readonly kind: 'bit flip'; readonly of: 'record' | 'newest block' | 'file' | 'snapshot' }
@@ -35,18 +35,18 @@ export type Damage =
   | { readonly kind: 'wiped' };
 
 /** Damages the device's stored data and counts the fault. Returns false if there was nothing to damage. */
-export function inflict(device: Device, damage: Damage): boolean {
-  const happened = attempt(device, damage);
+export function injectDamage(device: DiskDevice, damage: Damage): boolean {
+  const happened = applyDamage(device, damage);
   if (happened) device.counts.count(damage.kind);
   return happened;
 }
 
-function attempt(device: Device, damage: Damage): boolean {
+function applyDamage(device: DiskDevice, damage: Damage): boolean {
   switch (damage.kind) {
     case 'bit flip':
       if (damage.of === 'file')
         return flipInFile(device, (name) => name !== WATERMARK_FILE || !lacksCountedBatches(device));
-      if (damage.of === 'snapshot') return flipInFile(device, (name) => snapshotOf(name) !== null);
+      if (damage.of === 'snapshot') return flipInFile(device, (name) => snapshotIdOfFile(name) !== null);
       return flipInRecord(device, damage.of);
     case 'lost record':
       return loseRecord(device);
@@ -67,22 +67,22 @@ function attempt(device: Device, damage: Damage): boolean {
   }
 }
 
-function flipInRecord({ image, dice }: Device, of: 'record' | 'newest block'): boolean {
-  if (image.records.size < RECORDS_LEAST) return false;
+function flipInRecord({ image, streams: streams }: DiskDevice, of: 'record' | 'newest block'): boolean {
+  if (image.records.size < MIN_RECORDS) return false;
   // The database's last record holds the term and vote. The record before it is the newest block of log entries.
   const newest = image.records.size - 2;
-  const position = of === 'newest block' ? newest : drawPosition(dice, image.records.size);
+  const position = of === 'newest block' ? newest : drawPosition(streams, image.records.size);
   const record = image.records.at(position);
   if (record === undefined) return false;
-  image.flipRecordBit(position, dice.damage.below((record.key.length + record.value.length) * 8));
+  image.flipRecordBit(position, streams.damage.below((record.key.length + record.value.length) * 8));
   return true;
 }
 
-function flipInFile({ image, dice }: Device, isMeant: (name: string) => boolean): boolean {
+function flipInFile({ image, streams: streams }: DiskDevice, isMeant: (name: string) => boolean): boolean {
   const files = [...image.files].filter(([name, content]) => content.length > 0 && isMeant(name));
   if (files.length === 0) return false;
-  const [name, content] = dice.damage.pick(files);
-  image.flipFileBit(name, dice.damage.below(content.length * 8));
+  const [name, content] = streams.damage.pick(files);
+  image.flipFileBit(name, streams.damage.below(content.length * 8));
   return true;
 }
 
@@ -90,40 +90,40 @@ function flipInFile({ image, dice }: Device, isMeant: (name: string) => boolean)
  * The minimum number of records that a database must have for the simulator to damage it. If a database loses its only
  * record right after writing it, the node cannot tell the result from a new, empty database.
  */
-const RECORDS_LEAST = 2;
+const MIN_RECORDS = 2;
 
 /**
  * Draws the position of the record to damage. Half of the draws choose among the last three records, which were written
  * most recently, because real damage is most likely there.
  */
-function drawPosition({ damage }: Device['dice'], count: number): number {
+function drawPosition({ damage }: DiskDevice['streams'], count: number): number {
   return damage.chance(50) ? count - 1 - damage.below(Math.min(3, count)) : damage.below(count);
 }
 
-function loseRecord({ image, dice }: Device): boolean {
-  if (image.records.size < RECORDS_LEAST) return false;
-  const record = image.records.at(drawPosition(dice, image.records.size));
+function loseRecord({ image, streams: streams }: DiskDevice): boolean {
+  if (image.records.size < MIN_RECORDS) return false;
+  const record = image.records.at(drawPosition(streams, image.records.size));
   if (record !== undefined) image.records.delete(keyText(record.key));
   return record !== undefined;
 }
 
 /** Returns the recent write batches of the present log, without those of a log that the node has replaced. */
-function batchesIn({ entries }: Device['journal']): Device['journal']['entries'] {
+function recentBatches({ entries }: DiskDevice['journal']): DiskDevice['journal']['entries'] {
   const replacedAt = entries.findLastIndex(({ change }) => change.kind === 'log');
   return entries.slice(replacedAt + 1).filter(({ change }) => change.kind === 'batch');
 }
 
-function loseBatch({ journal, dice }: Device): boolean {
-  const batches = batchesIn(journal).slice(0, -1);
+function loseBatch({ journal, streams: streams }: DiskDevice): boolean {
+  const batches = recentBatches(journal).slice(0, -1);
   if (batches.length === 0) return false;
-  const lost = dice.damage.pick(batches);
-  return journal.keep((entry) => entry !== lost) > 0;
+  const lost = streams.damage.pick(batches);
+  return journal.retain((entry) => entry !== lost) > 0;
 }
 
-function loseTail({ journal }: Device, count: number): boolean {
-  const batches = batchesIn(journal);
+function loseTail({ journal }: DiskDevice, count: number): boolean {
+  const batches = recentBatches(journal);
   const lost = new Set(batches.slice(-count));
-  return journal.keep((entry) => !lost.has(entry)) > 0;
+  return journal.retain((entry) => !lost.has(entry)) > 0;
 }
 
 /**
@@ -131,31 +131,31 @@ function loseTail({ journal }: Device, count: number): boolean {
  * of durable batches) does not count yet; the node cannot detect their loss. It then removes `behind` more batches,
  * whose loss the node can detect. Does nothing if earlier damage has destroyed the log's own count of batches.
  */
-function loseBatches(device: Device, behind: number): boolean {
+function loseBatches(device: DiskDevice, behind: number): boolean {
   if (writesInLog(device.image) === null) return false;
-  const count = unrecorded(device) + behind;
-  const batches = batchesIn(device.journal);
+  const count = countBatchesAboveWatermark(device) + behind;
+  const batches = recentBatches(device.journal);
   return batches.length >= count && loseTail(device, count);
 }
 
-function loseEnd({ journal }: Device, beyond: number): boolean {
-  const batches = batchesIn(journal);
-  const count = unvouched(batches.map(({ change }) => change)) + beyond;
+function loseEnd({ journal }: DiskDevice, beyond: number): boolean {
+  const batches = recentBatches(journal);
+  const count = maxUndetectableBatches(batches.map(({ change }) => change)) + beyond;
   const first = batches.at(-count);
   if (batches.length <= count || first === undefined) return false;
   const late = new Set(journal.entries.slice(journal.entries.indexOf(first)));
-  return journal.keep((entry) => !late.has(entry) || !goesWithTheEnd(entry.change)) > 0;
+  return journal.retain((entry) => !late.has(entry) || !isLostWithLogTail(entry.change)) > 0;
 }
 
-function goesWithTheEnd(change: Change): boolean {
-  return change.kind === 'batch' || ('name' in change && snapshotOf(change.name) !== null);
+function isLostWithLogTail(change: DiskChange): boolean {
+  return change.kind === 'batch' || ('name' in change && snapshotIdOfFile(change.name) !== null);
 }
 
 /**
  * Returns the number of write batches that are in the log's database but are not yet counted in the watermark file (the
  * node's count of durable batches).
  */
-function unrecorded({ image }: Device): number {
+function countBatchesAboveWatermark({ image }: DiskDevice): number {
   const writes = writesInLog(image);
   return writes === null ? 0 : writes - writesInWatermark(image);
 }
@@ -165,60 +165,60 @@ function unrecorded({ image }: Device): number {
  * the loss. Damage to that slot would hide it, because a node must take an unreadable slot for a torn write
  * (docs/guarantees.md, "What is not guaranteed").
  */
-function lacksCountedBatches({ image }: Device): boolean {
+function lacksCountedBatches({ image }: DiskDevice): boolean {
   return (writesInLog(image) ?? 0) < writesInWatermark(image);
 }
 
-function writesInLog({ records }: Device['image']): number | null {
+function writesInLog({ records }: DiskDevice['image']): number | null {
   const last = records.at(records.size - 1);
-  const state = last === undefined ? null : stateOf(last);
-  return state?.kind === 'sound' ? state.state.writes : null;
+  const state = last === undefined ? null : decodeStateRecord(last);
+  return state?.kind === 'valid' ? state.state.writes : null;
 }
 
-function writesInWatermark({ files }: Device['image']): number {
+function writesInWatermark({ files }: DiskDevice['image']): number {
   const file = files.get(WATERMARK_FILE);
-  return file === undefined ? 0 : (readSlots(file).newest?.writes ?? 0);
+  return file === undefined ? 0 : (decodeWatermarkFile(file).newest?.writes ?? 0);
 }
 
 /**
  * Whether the last write batch stores only a term or vote, without log entries, and is already counted in the watermark
  * file (the node's count of durable batches).
  */
-export function endsInPromise(device: Device): boolean {
-  const last = batchesIn(device.journal).at(-1)?.change;
-  return last?.kind === 'batch' && last.puts.length === 1 && unrecorded(device) === 0;
+export function endsInHardState(device: DiskDevice): boolean {
+  const last = recentBatches(device.journal).at(-1)?.change;
+  return last?.kind === 'batch' && last.puts.length === 1 && countBatchesAboveWatermark(device) === 0;
 }
 
 /**
  * Whether the last write batch contains log entries and is not yet counted in the watermark file (the node's count of
  * durable batches).
  */
-export function endsInUnrecordedEntries(device: Device): boolean {
-  const last = batchesIn(device.journal).at(-1)?.change;
-  return last?.kind === 'batch' && last.puts.length > 1 && unrecorded(device) > 0;
+export function endsInUnrecordedEntries(device: DiskDevice): boolean {
+  const last = recentBatches(device.journal).at(-1)?.change;
+  return last?.kind === 'batch' && last.puts.length > 1 && countBatchesAboveWatermark(device) > 0;
 }
 
-function loseFile({ image, journal, dice }: Device): boolean {
+function loseFile({ image, journal, streams: streams }: DiskDevice): boolean {
   const names = [...image.files.keys()];
   if (names.length === 0) return false;
-  image.files.delete(dice.damage.pick(names));
-  journal.forget();
+  image.files.delete(streams.damage.pick(names));
+  journal.clear();
   return true;
 }
 
-function loseLog({ image, journal }: Device): boolean {
+function loseLog({ image, journal }: DiskDevice): boolean {
   if (!image.hasLog) return false;
   image.hasLog = false;
   image.records = new OrderedRecords();
-  journal.forget();
+  journal.clear();
   return true;
 }
 
-function wipe({ image, journal }: Device): boolean {
-  if (!image.made) return false;
+function wipe({ image, journal }: DiskDevice): boolean {
+  if (!image.exists) return false;
   image.files.clear();
   image.hasLog = false;
   image.records = new OrderedRecords();
-  journal.forget();
+  journal.clear();
   return true;
 }

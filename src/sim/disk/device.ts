@@ -1,13 +1,20 @@
 /** The simulated storage device of one node: its stored data and its faults. It outlives the node's processes. */
 import type { RandomSource } from '../kernel/random.ts';
-import { DiskDice, type DiskFaults, drawMs, FaultCounts, SOUND_DISK, systemError } from './faults.ts';
-import { type Change, DiskImage } from './image.ts';
-import { Journal } from './journal.ts';
+import {
+  DiskRandomStreams,
+  type DiskFaults,
+  drawMs,
+  DiskFaultCounts,
+  HEALTHY_DISK,
+  systemError,
+} from './faults.ts';
+import { type DiskChange, DiskImage } from './image.ts';
+import { UndoJournal } from './journal.ts';
 import { keyText } from './ordered-records.ts';
-import { unfinishedName } from '../../storage/directory/folder.ts';
+import { temporaryName } from '../../storage/directory/folder.ts';
 
 /** What will happen to a disk write. It is drawn at random when the write begins. */
-export type Fate =
+export type WriteOutcome =
   | 'stored'
   | 'unsynced'
   | 'lost'
@@ -15,20 +22,20 @@ export type Fate =
   | 'write error'
   | 'no space'
   /** The database refuses the write, because one of its earlier writes has failed. */
-  | 'refused';
+  | 'rejected';
 
-export class Device {
+export class DiskDevice {
   readonly image = new DiskImage();
-  readonly journal = new Journal(this.image);
-  readonly counts = new FaultCounts();
-  readonly dice: DiskDice;
+  readonly journal = new UndoJournal(this.image);
+  readonly counts = new DiskFaultCounts();
+  readonly streams: DiskRandomStreams;
   /** The process that holds the lock on the log's database; null if no process has the database open. */
   lockedBy: object | null = null;
-  #faults: DiskFaults = SOUND_DISK;
-  #held: (() => void)[] = [];
+  #faults: DiskFaults = HEALTHY_DISK;
+  #stuckSyncs: (() => void)[] = [];
 
   constructor(name: string, random: RandomSource) {
-    this.dice = new DiskDice(random, name);
+    this.streams = new DiskRandomStreams(random, name);
   }
 
   get faults(): DiskFaults {
@@ -38,31 +45,31 @@ export class Device {
   setFaults(faults: Partial<DiskFaults>): void {
     this.#faults = { ...this.#faults, ...faults };
     if (this.#faults.stuck) return;
-    for (const goOn of this.#held.splice(0)) goOn();
+    for (const goOn of this.#stuckSyncs.splice(0)) goOn();
   }
 
   readMs(): number {
-    return drawMs(this.dice.latency, this.#faults.readMs);
+    return drawMs(this.streams.latency, this.#faults.readMs);
   }
 
   syncMs(): number {
-    const usualMs = drawMs(this.dice.latency, this.#faults.syncMs);
-    const isSlow = this.dice.slow.chance(this.#faults.slowSyncPercent);
-    const slowMs = drawMs(this.dice.slow, this.#faults.slowSyncMs);
+    const usualMs = drawMs(this.streams.latency, this.#faults.syncMs);
+    const isSlow = this.streams.slow.chance(this.#faults.slowSyncPercent);
+    const slowMs = drawMs(this.streams.slow, this.#faults.slowSyncMs);
     if (isSlow) this.counts.count('slow sync');
     return isSlow ? slowMs : usualMs;
   }
 
   /** Returns whether a sync must wait because the disk is stuck. If so, `goOn` is called when the disk recovers. */
-  holds(goOn: () => void): boolean {
+  deferIfStuck(goOn: () => void): boolean {
     if (!this.#faults.stuck) return false;
     this.counts.count('stuck sync');
-    this.#held.push(goOn);
+    this.#stuckSyncs.push(goOn);
     return true;
   }
 
   drawReadError(): Error | null {
-    if (!this.dice.readError.chance(this.#faults.readErrorPercent)) return null;
+    if (!this.streams.readError.chance(this.#faults.readErrorPercent)) return null;
     this.counts.count('read error');
     return systemError('EIO', 'read');
   }
@@ -71,10 +78,10 @@ export class Device {
    * Draws what will happen to a write. Each fault is drawn for every write, even if another fault takes precedence, so
    * that disabling one fault does not shift the random numbers of the others.
    */
-  drawFate(change: Change): Fate {
-    const isFailing = this.dice.writeError.chance(this.#faults.writeErrorPercent);
-    const isLost = this.dice.lost.chance(this.#faults.lostWritePercent);
-    const isMisdirected = this.dice.misdirected.chance(this.#faults.misdirectedWritePercent);
+  drawWriteOutcome(change: DiskChange): WriteOutcome {
+    const isFailing = this.streams.writeError.chance(this.#faults.writeErrorPercent);
+    const isLost = this.streams.lost.chance(this.#faults.lostWritePercent);
+    const isMisdirected = this.streams.misdirected.chance(this.#faults.misdirectedWritePercent);
     if (this.#faults.full && this.#takesSpace(change)) return 'no space';
     if (isFailing) return 'write error';
     if (change.kind !== 'folder' && isLost) return 'lost';
@@ -85,16 +92,18 @@ export class Device {
   /**
    * Whether the change needs free disk space. Removals need none, and neither do overwrites that keep the file size.
    */
-  #takesSpace(change: Change): boolean {
+  #takesSpace(change: DiskChange): boolean {
     if (change.kind === 'replace') return change.content !== null;
     if (change.kind !== 'overwrite') return change.kind !== 'log';
     const file = this.image.files.get(change.name);
     return file !== undefined && change.offset + change.content.length > file.length;
   }
 
-  /** Applies a write to the disk with the outcome `fate`. Returns the error to report to the process; null for none. */
-  perform(change: Change, fate: Fate): Error | null {
-    switch (fate) {
+  /**
+   * Applies a write to the disk with the outcome `outcome`. Returns the error to report to the process; null for none.
+   */
+  perform(change: DiskChange, outcome: WriteOutcome): Error | null {
+    switch (outcome) {
       case 'stored':
         this.#store(change);
         return null;
@@ -104,33 +113,33 @@ export class Device {
         return null;
       case 'lost':
         this.counts.count('lost write');
-        this.#put(change, 'doomed');
+        this.#put(change, 'never stored');
         return null;
       case 'misdirected':
         this.#store(this.#misdirect(change));
         return null;
       case 'write error':
         this.counts.count('write error');
-        this.journal.apply(unfinished(change), 'unsynced');
+        this.journal.apply(toTempFileChange(change), 'unsynced');
         return systemError('EIO', 'fdatasync');
       case 'no space':
         this.counts.count('no space');
-        if (change.kind === 'replace') this.journal.apply(unfinished(change), 'unsynced');
+        if (change.kind === 'replace') this.journal.apply(toTempFileChange(change), 'unsynced');
         return systemError('ENOSPC', 'write');
-      case 'refused':
+      case 'rejected':
         return systemError('EIO', 'fdatasync');
     }
   }
 
-  #store(change: Change): void {
+  #store(change: DiskChange): void {
     this.#put(change, 'synced');
     this.journal.sync();
   }
 
-  #put(change: Change, footing: 'synced' | 'unsynced' | 'doomed'): void {
+  #put(change: DiskChange, footing: 'synced' | 'unsynced' | 'never stored'): void {
     this.journal.apply(change, footing);
     if (change.kind !== 'replace') return;
-    const beside = unfinishedName(change.name);
+    const beside = temporaryName(change.name);
     if (this.image.files.has(beside)) {
       this.journal.apply({ kind: 'replace', name: beside, content: null }, footing);
     }
@@ -140,10 +149,10 @@ export class Device {
    * Simulates a misdirected write. Returns the change with a wrong target: one of its records overwrites another
    * record, or its file content goes to another offset. The intended target keeps its old content.
    */
-  #misdirect(change: Change): Change {
+  #misdirect(change: DiskChange): DiskChange {
     if (change.kind === 'batch' && change.puts.length > 0 && this.image.records.size > 0) {
-      const at = this.dice.target.below(change.puts.length);
-      const victim = this.image.records.at(this.dice.target.below(this.image.records.size));
+      const at = this.streams.target.below(change.puts.length);
+      const victim = this.image.records.at(this.streams.target.below(this.image.records.size));
       const lands = change.puts.map((put, i) =>
         i === at && victim !== undefined ? { key: victim.key, value: put.value } : put,
       );
@@ -154,7 +163,7 @@ export class Device {
     }
     if (change.kind === 'overwrite') {
       const sectors = Math.floor((this.image.files.get(change.name)?.length ?? 0) / SECTOR_BYTES);
-      const offset = this.dice.target.below(Math.max(1, sectors)) * SECTOR_BYTES;
+      const offset = this.streams.target.below(Math.max(1, sectors)) * SECTOR_BYTES;
       if (offset !== change.offset) {
         this.counts.count('misdirected write');
         return { ...change, offset };
@@ -171,6 +180,6 @@ export const SECTOR_BYTES = 512;
  * Returns the change that reaches the disk when a write fails. If the write replaces a file, the new content is left in
  * the temporary file, which is never renamed.
  */
-function unfinished(change: Change): Change {
-  return change.kind === 'replace' ? { ...change, name: unfinishedName(change.name) } : change;
+function toTempFileChange(change: DiskChange): DiskChange {
+  return change.kind === 'replace' ? { ...change, name: temporaryName(change.name) } : change;
 }

@@ -5,16 +5,16 @@
  */
 import type { RandomSource, RandomStream } from '../kernel/random.ts';
 
-export interface Span {
+export interface LatencyRange {
   readonly minMs: number;
   readonly maxMs: number;
 }
 
 export interface DiskFaults {
-  readonly readMs: Span;
-  readonly syncMs: Span;
+  readonly readMs: LatencyRange;
+  readonly syncMs: LatencyRange;
   readonly slowSyncPercent: number;
-  readonly slowSyncMs: Span;
+  readonly slowSyncMs: LatencyRange;
   /** While this is true, no sync completes. */
   readonly stuck: boolean;
   /** The percentage of reads that fail with EIO. */
@@ -45,7 +45,7 @@ export interface DiskFaults {
 }
 
 /** The settings of a healthy SSD: short latencies and no faults. */
-export const SOUND_DISK: DiskFaults = {
+export const HEALTHY_DISK: DiskFaults = {
   readMs: { minMs: 0.05, maxMs: 0.3 },
   syncMs: { minMs: 0.3, maxMs: 3 },
   slowSyncPercent: 0,
@@ -61,8 +61,8 @@ export const SOUND_DISK: DiskFaults = {
   tornPercent: 30,
 };
 
-/** The kinds of disk faults. `FaultCounts` counts how often each kind occurs. */
-export const FAULT_KINDS = [
+/** The kinds of disk faults. `DiskFaultCounts` counts how often each kind occurs. */
+export const DISK_FAULT_KINDS = [
   'slow sync',
   'stuck sync',
   'read error',
@@ -87,23 +87,23 @@ export const FAULT_KINDS = [
   'restored',
   'restored log',
 ] as const;
-export type FaultKind = (typeof FAULT_KINDS)[number];
+export type DiskFaultKind = (typeof DISK_FAULT_KINDS)[number];
 
 /** How often each fault has occurred. */
-export class FaultCounts {
-  readonly #counts = new Map<FaultKind, number>();
+export class DiskFaultCounts {
+  readonly #counts = new Map<DiskFaultKind, number>();
 
-  count(kind: FaultKind): void {
+  count(kind: DiskFaultKind): void {
     this.#counts.set(kind, this.of(kind) + 1);
   }
 
-  of(kind: FaultKind): number {
+  of(kind: DiskFaultKind): number {
     return this.#counts.get(kind) ?? 0;
   }
 
-  /** Returns the count of every kind of fault, including zeros, in the order of `FAULT_KINDS`. */
+  /** Returns the count of every kind of fault, including zeros, in the order of `DISK_FAULT_KINDS`. */
   toJSON(): Readonly<Record<string, number>> {
-    return Object.fromEntries(FAULT_KINDS.map((kind) => [kind, this.of(kind)]));
+    return Object.fromEntries(DISK_FAULT_KINDS.map((kind) => [kind, this.of(kind)]));
   }
 }
 
@@ -111,7 +111,7 @@ export class FaultCounts {
  * The random number streams of one disk. Each fault has its own stream, so that disabling one fault does not change
  * when the other faults occur.
  */
-export class DiskDice {
+export class DiskRandomStreams {
   readonly latency: RandomStream;
   readonly slow: RandomStream;
   readonly readError: RandomStream;
@@ -137,7 +137,7 @@ export class DiskDice {
 }
 
 /** Draws a duration within the span, in milliseconds, with a resolution of one microsecond. */
-export function drawMs(random: RandomStream, { minMs, maxMs }: Span): number {
+export function drawMs(random: RandomStream, { minMs, maxMs }: LatencyRange): number {
   return random.between(Math.round(minMs * 1_000), Math.round(maxMs * 1_000)) / 1_000;
 }
 

@@ -1,11 +1,11 @@
 /**
  * A disk image holds the stored data of one data directory: the records of the log's database, and the other files.
- * Applying a `Change` to an image returns the inverse change, so that any subset of recent changes can be undone.
+ * Applying a `DiskChange` to an image returns the inverse change, so that any subset of recent changes can be undone.
  */
 import type { EngineRecord } from '../../storage/contract/interfaces.ts';
 import { keyText, OrderedRecords } from './ordered-records.ts';
 
-export type Change =
+export type DiskChange =
   | {
       readonly kind: 'batch';
       readonly deletes: readonly Uint8Array[];
@@ -21,46 +21,46 @@ export type Change =
   | { readonly kind: 'replace'; readonly name: string; readonly content: Uint8Array | null }
   /** Replaces the log's whole database; `records` of null deletes the database. */
   | { readonly kind: 'log'; readonly records: OrderedRecords | null }
-  | { readonly kind: 'folder'; readonly folder: 'directory' | 'log'; readonly there: boolean };
+  | { readonly kind: 'folder'; readonly folder: 'directory' | 'log'; readonly exists: boolean };
 
 /** A change that does nothing. `DiskImage.apply` returns it as the inverse of a change that had no effect. */
-const NOTHING: Change = { kind: 'batch', deletes: [], puts: [] };
+const NO_CHANGE: DiskChange = { kind: 'batch', deletes: [], puts: [] };
 
 export class DiskImage {
   /** True if the data directory exists. */
-  made = false;
+  exists = false;
   /** True if the log's database exists. */
   hasLog = false;
   records = new OrderedRecords();
   readonly files = new Map<string, Uint8Array>();
   /** The file buffers that were allocated with spare capacity, so that a growing file is not copied on every append. */
-  readonly #roomy = new WeakSet<ArrayBufferLike>();
+  readonly #growableBuffers = new WeakSet<ArrayBufferLike>();
 
   /** Returns an independent copy of the image. The copy shares only immutable records with the original. */
   copy(): DiskImage {
     const copy = new DiskImage();
-    copy.become(this);
+    copy.copyFrom(this);
     return copy;
   }
 
-  become(other: DiskImage): void {
-    this.made = other.made;
+  copyFrom(other: DiskImage): void {
+    this.exists = other.exists;
     this.files.clear();
     for (const [name, content] of other.files) this.files.set(name, content.slice());
-    this.becomeLogOf(other);
+    this.copyLogFrom(other);
   }
 
   /** Replaces this image's log database with a copy of the other image's. The other files stay as they are. */
-  becomeLogOf(other: DiskImage): void {
+  copyLogFrom(other: DiskImage): void {
     this.hasLog = other.hasLog;
     this.records = other.records.copy();
   }
 
   /** Applies the change and returns its inverse. A write into a folder that does not exist has no effect. */
-  apply(change: Change): Change {
+  apply(change: DiskChange): DiskChange {
     switch (change.kind) {
       case 'folder':
-        return this.#setFolder(change.folder, change.there);
+        return this.#setFolder(change.folder, change.exists);
       case 'log': {
         const records = this.hasLog ? this.records : null;
         this.hasLog = change.records !== null;
@@ -68,11 +68,11 @@ export class DiskImage {
         return { kind: 'log', records };
       }
       case 'batch':
-        return this.hasLog ? this.#applyBatch(change.deletes, change.puts) : NOTHING;
+        return this.hasLog ? this.#applyBatch(change.deletes, change.puts) : NO_CHANGE;
       case 'overwrite':
         return this.#overwrite(change.name, change.offset, change.content);
       case 'replace': {
-        if (!this.made) return NOTHING;
+        if (!this.exists) return NO_CHANGE;
         const content = this.files.get(change.name) ?? null;
         if (change.content === null) this.files.delete(change.name);
         else this.files.set(change.name, change.content.slice());
@@ -98,14 +98,14 @@ export class DiskImage {
     flip(file, bit);
   }
 
-  #setFolder(folder: 'directory' | 'log', there: boolean): Change {
-    const was = folder === 'log' ? this.hasLog : this.made;
-    if (folder === 'log') this.hasLog = there;
-    else this.made = there;
-    return { kind: 'folder', folder, there: was };
+  #setFolder(folder: 'directory' | 'log', exists: boolean): DiskChange {
+    const was = folder === 'log' ? this.hasLog : this.exists;
+    if (folder === 'log') this.hasLog = exists;
+    else this.exists = exists;
+    return { kind: 'folder', folder, exists: was };
   }
 
-  #applyBatch(deletes: readonly Uint8Array[], puts: readonly EngineRecord[]): Change {
+  #applyBatch(deletes: readonly Uint8Array[], puts: readonly EngineRecord[]): DiskChange {
     const before = new Map<string, { readonly key: Uint8Array; readonly old: EngineRecord | undefined }>();
     const keep = (key: Uint8Array): string => {
       const text = keyText(key);
@@ -122,12 +122,12 @@ export class DiskImage {
     };
   }
 
-  #overwrite(name: string, offset: number, content: Uint8Array): Change {
+  #overwrite(name: string, offset: number, content: Uint8Array): DiskChange {
     const file = this.files.get(name);
-    if (file === undefined) return NOTHING;
+    if (file === undefined) return NO_CHANGE;
     const end = offset + content.length;
     if (end > file.length) {
-      this.files.set(name, this.#grown(file, offset, content));
+      this.files.set(name, this.#extendFile(file, offset, content));
       return { kind: 'replace', name, content: file };
     }
     const old = file.slice(offset, end);
@@ -136,16 +136,17 @@ export class DiskImage {
   }
 
   /** Returns a longer version of `file`, with `content` written at `offset`. The original `file` is not modified. */
-  #grown(file: Uint8Array, offset: number, content: Uint8Array): Uint8Array {
+  #extendFile(file: Uint8Array, offset: number, content: Uint8Array): Uint8Array {
     const end = offset + content.length;
-    const hasRoom = this.#roomy.has(file.buffer) && end <= file.buffer.byteLength && offset >= file.length;
-    const room = hasRoom ? new Uint8Array(file.buffer) : new Uint8Array(2 * end);
-    if (!hasRoom) {
-      room.set(file);
-      this.#roomy.add(room.buffer);
+    const hasCapacity =
+      this.#growableBuffers.has(file.buffer) && end <= file.buffer.byteLength && offset >= file.length;
+    const buffer = hasCapacity ? new Uint8Array(file.buffer) : new Uint8Array(2 * end);
+    if (!hasCapacity) {
+      buffer.set(file);
+      this.#growableBuffers.add(buffer.buffer);
     }
-    room.set(content, offset);
-    return room.subarray(0, end);
+    buffer.set(content, offset);
+    return buffer.subarray(0, end);
   }
 }
 

@@ -2,13 +2,13 @@ export type { ProcessEnd } from './crash.ts';
 export type { Damage } from './damage.ts';
 export {
   type DiskFaults,
-  FAULT_KINDS,
-  type FaultCounts,
-  type FaultKind,
-  SOUND_DISK,
-  type Span,
+  DISK_FAULT_KINDS,
+  type DiskFaultCounts,
+  type DiskFaultKind,
+  HEALTHY_DISK,
+  type LatencyRange,
 } from './faults.ts';
 export type { DiskImage } from './image.ts';
 export { MemoryBlocks } from './memory-blocks.ts';
 export type { DurableStep, ProcessDisk } from './process-disk.ts';
-export { identityIn, SimulatedDisk } from './simulated-disk.ts';
+export { readIdentity, SimulatedDisk } from './simulated-disk.ts';

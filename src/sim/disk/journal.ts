@@ -2,41 +2,41 @@
  * The journal is an undo log of the recent changes to a simulated disk. The simulator undoes unsynced changes to
  * simulate a power failure. It undoes synced changes to simulate a faulty disk that loses acknowledged data.
  */
-import type { Change, DiskImage } from './image.ts';
+import type { DiskChange, DiskImage } from './image.ts';
 
-export type Footing =
+export type SyncState =
   /** The change is durable. */
   | 'synced'
   /** The change is in the page cache: the next process finds it, but a power failure may remove it. */
   | 'unsynced'
   /** The change was acknowledged, but is lost when the process that wrote it ends. */
-  | 'doomed';
+  | 'never stored';
 
-interface Entry {
-  readonly change: Change;
-  inverse: Change;
-  footing: Footing;
+interface JournalEntry {
+  readonly change: DiskChange;
+  inverse: DiskChange;
+  syncState: SyncState;
 }
 
 /** How many recent changes are kept for undoing. Older changes become permanent, as if they were synced. */
-const CHANGES_MAX = 64;
+const MAX_CHANGES = 64;
 
-export class Journal {
+export class UndoJournal {
   readonly #image: DiskImage;
-  #entries: Entry[] = [];
+  #entries: JournalEntry[] = [];
 
   constructor(image: DiskImage) {
     this.#image = image;
   }
 
   /** The changes that can be reversed, the oldest first. */
-  get entries(): readonly Readonly<Entry>[] {
+  get entries(): readonly Readonly<JournalEntry>[] {
     return this.#entries;
   }
 
-  apply(change: Change, footing: Footing): void {
-    this.#entries.push({ change, inverse: this.#image.apply(change), footing });
-    while (this.#entries.length > CHANGES_MAX && this.#entries[0]?.footing !== 'doomed')
+  apply(change: DiskChange, syncState: SyncState): void {
+    this.#entries.push({ change, inverse: this.#image.apply(change), syncState });
+    while (this.#entries.length > MAX_CHANGES && this.#entries[0]?.syncState !== 'never stored')
       this.#entries.shift();
   }
 
@@ -45,14 +45,14 @@ export class Journal {
    * earlier changes durable.
    */
   sync(): void {
-    for (const entry of this.#entries) if (entry.footing === 'unsynced') entry.footing = 'synced';
+    for (const entry of this.#entries) if (entry.syncState === 'unsynced') entry.syncState = 'synced';
   }
 
   /**
    * Undoes every change for which `isKept` returns false, even if later changes are kept. Returns the number of undone
    * changes.
    */
-  keep(isKept: (entry: Readonly<Entry>) => boolean): number {
+  retain(isKept: (entry: Readonly<JournalEntry>) => boolean): number {
     const entries = this.#entries;
     const kept = entries.filter(isKept);
     if (kept.length === entries.length) return 0;
@@ -63,7 +63,7 @@ export class Journal {
   }
 
   /** Clears the undo log. Call this after the image was changed directly, which makes the stored inverses invalid. */
-  forget(): void {
+  clear(): void {
     this.#entries = [];
   }
 }

@@ -7,7 +7,7 @@ import type { EngineRecord } from '../../storage/contract/interfaces.ts';
 /** A key as a string with one character for each byte. The strings have the same order as the bytes. */
 export type KeyText = string;
 
-interface Row {
+interface RecordRow {
   readonly text: KeyText;
   readonly record: EngineRecord;
 }
@@ -17,9 +17,9 @@ export function keyText(key: Uint8Array): KeyText {
 }
 
 export class OrderedRecords {
-  readonly #rows: Row[];
+  readonly #rows: RecordRow[];
 
-  constructor(rows: readonly Row[] = []) {
+  constructor(rows: readonly RecordRow[] = []) {
     this.#rows = [...rows];
   }
 

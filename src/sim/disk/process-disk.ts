@@ -6,60 +6,60 @@ import type {
   Disk,
   FileEngine,
   KeyValueEngine,
-  LogFolder,
+  LogFolderStatus,
   OpenEngineOptions,
-  Place,
+  DirectoryHandle,
 } from '../../storage/index.ts';
 import { LOG_FOLDER, LOST_FOLDER } from '../../storage/directory/folder.ts';
 import { IDENTITY_FILE } from '../../storage/directory/identity.ts';
-import { corrupt, locked } from '../../storage/contract/refusals.ts';
-import { snapshotOf } from '../../storage/snapshots/manifest.ts';
+import { corruptError, lockedError } from '../../storage/contract/errors.ts';
+import { snapshotIdOfFile } from '../../storage/snapshots/manifest.ts';
 import type { Kernel } from '../kernel/kernel.ts';
-import { crash, type Flying, type ProcessEnd } from './crash.ts';
-import type { Device, Fate } from './device.ts';
+import { crash, type InFlightWrite, type ProcessEnd } from './crash.ts';
+import type { DiskDevice, WriteOutcome } from './device.ts';
 import { systemError } from './faults.ts';
-import type { Change, DiskImage } from './image.ts';
+import type { DiskChange, DiskImage } from './image.ts';
 import { keyText } from './ordered-records.ts';
 import { SimulatedEngine } from './simulated-engine.ts';
 
-type Done = (error: Error | null) => void;
+type WriteCallback = (error: Error | null) => void;
 
 /** One stage of a durable disk operation. A crash has different effects at each stage. */
 export interface DurableStep {
-  readonly operation: Change['kind'];
+  readonly operation: DiskChange['kind'];
   /** True for a batch that deletes the newest block of log entries, that is, a truncation of the log. */
-  readonly isCut: boolean;
+  readonly isTruncation: boolean;
   /** True if the operation writes or removes a file of a snapshot. */
-  readonly isOfSnapshot: boolean;
+  readonly isSnapshotFile: boolean;
   readonly moment:
     | 'begins'
     /** The write is in progress: whether it survives a crash is drawn at random. */
-    | 'flies'
+    | 'in flight'
     /** The write has reached the disk, but is not yet acknowledged to the process. */
-    | 'lands';
+    | 'completes';
 }
 
 export class ProcessDisk implements Disk {
   /** Called at each stage of a durable operation. The handler may crash the process there by calling `detach`. */
   onStep: (step: DurableStep) => void = () => {};
-  readonly #device: Device;
+  readonly #device: DiskDevice;
   readonly #kernel: Kernel;
   /** The writes in progress, in the order in which they began. */
-  readonly #flying = new Set<Flying>();
-  #isGone = false;
+  readonly #inFlight = new Set<InFlightWrite>();
+  #isDetached = false;
 
-  constructor(device: Device, kernel: Kernel) {
+  constructor(device: DiskDevice, kernel: Kernel) {
     this.#device = device;
     this.#kernel = kernel;
   }
 
   /** Whether no write is in progress. */
   get isIdle(): boolean {
-    return this.#flying.size === 0;
+    return this.#inFlight.size === 0;
   }
 
-  at(path: string): Place {
-    return new SimulatedPlace(this, this.#device, path);
+  at(path: string): DirectoryHandle {
+    return new SimulatedDirectory(this, this.#device, path);
   }
 
   /**
@@ -67,45 +67,49 @@ export class ProcessDisk implements Disk {
    * writes survive. The process's pending operations never complete. Further calls have no effect.
    */
   detach(how: ProcessEnd): void {
-    if (this.#isGone) return;
-    this.#isGone = true;
+    if (this.#isDetached) return;
+    this.#isDetached = true;
     if (this.#device.lockedBy === this) this.#device.lockedBy = null;
-    const flying = [...this.#flying];
-    this.#flying.clear();
-    crash(this.#device, flying, how);
+    const inFlight = [...this.#inFlight];
+    this.#inFlight.clear();
+    crash(this.#device, inFlight, how);
   }
 
   /**
-   * Writes and syncs a change. `fate` is the outcome that was drawn for this write. Calls `done` after the sync
+   * Writes and syncs a change. `outcome` is the outcome that was drawn for this write. Calls `done` after the sync
    * latency, with an error if that outcome is a failure.
    */
-  change(change: Change, fate: Fate, done: Done): void {
-    const flying: Flying = { change, fate, isCut: takesNewest(this.#device.image, change) };
-    if (!this.#lives(flying, 'begins')) return;
-    this.#flying.add(flying);
-    if (!this.#lives(flying, 'flies')) return;
-    this.#kernel.schedule(this.#device.syncMs(), () => this.#land(flying, done));
+  change(change: DiskChange, outcome: WriteOutcome, done: WriteCallback): void {
+    const inFlight: InFlightWrite = {
+      change,
+      outcome,
+      isTruncation: deletesNewestBlock(this.#device.image, change),
+    };
+    if (!this.#reportStep(inFlight, 'begins')) return;
+    this.#inFlight.add(inFlight);
+    if (!this.#reportStep(inFlight, 'in flight')) return;
+    this.#kernel.schedule(this.#device.syncMs(), () => this.#completeWrite(inFlight, done));
   }
 
   /** Writes and syncs a change, subject to the disk's random faults. Rejects if the write fails. */
-  changed(change: Change): Promise<void> {
+  writeAsync(change: DiskChange): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.change(change, this.#device.drawFate(change), (error) => {
+      this.change(change, this.#device.drawWriteOutcome(change), (error) => {
         if (error === null) resolve();
         else reject(error);
       });
     });
   }
 
-  /** Calls `look` after `delayMs` and resolves with its result. Never settles if the process has ended by then. */
-  after<T>(delayMs: number, look: () => T): Promise<T> {
+  /** Calls `compute` after `delayMs` and resolves with its result. Never settles if the process has ended by then. */
+  after<T>(delayMs: number, compute: () => T): Promise<T> {
     return new Promise((resolve, reject) => {
-      if (this.#isGone) return;
+      if (this.#isDetached) return;
       this.#kernel.schedule(delayMs, () => {
-        if (this.#isGone) return;
-        this.#kernel.promised();
+        if (this.#isDetached) return;
+        this.#kernel.expectMicrotasks();
         try {
-          resolve(look());
+          resolve(compute());
         } catch (error) {
           reject(error);
         }
@@ -113,17 +117,17 @@ export class ProcessDisk implements Disk {
     });
   }
 
-  #land(flying: Flying, done: Done): void {
-    if (this.#isGone) return;
+  #completeWrite(inFlight: InFlightWrite, done: WriteCallback): void {
+    if (this.#isDetached) return;
     const again = (): void => {
-      this.#kernel.schedule(0, () => this.#land(flying, done));
+      this.#kernel.schedule(0, () => this.#completeWrite(inFlight, done));
     };
-    if (this.#device.holds(again)) return;
-    this.#flying.delete(flying);
-    const error = this.#device.perform(flying.change, flying.fate);
-    if (!this.#lives(flying, 'lands')) return;
+    if (this.#device.deferIfStuck(again)) return;
+    this.#inFlight.delete(inFlight);
+    const error = this.#device.perform(inFlight.change, inFlight.outcome);
+    if (!this.#reportStep(inFlight, 'completes')) return;
     // `done` may settle a promise, so tell the simulation kernel to run promise callbacks before its next event.
-    this.#kernel.promised();
+    this.#kernel.expectMicrotasks();
     done(error);
   }
 
@@ -131,28 +135,28 @@ export class ProcessDisk implements Disk {
    * Reports a stage of a write to the `onStep` handler, which may crash the process. Returns whether the process is
    * still alive afterwards.
    */
-  #lives({ change, isCut }: Flying, moment: DurableStep['moment']): boolean {
-    const isOfSnapshot = 'name' in change && snapshotOf(change.name) !== null;
-    if (!this.#isGone) this.onStep({ operation: change.kind, isCut, isOfSnapshot, moment });
-    return !this.#isGone;
+  #reportStep({ change, isTruncation }: InFlightWrite, moment: DurableStep['moment']): boolean {
+    const isSnapshotFile = 'name' in change && snapshotIdOfFile(change.name) !== null;
+    if (!this.#isDetached) this.onStep({ operation: change.kind, isTruncation, isSnapshotFile, moment });
+    return !this.#isDetached;
   }
 }
 
 /** Whether the change deletes the newest block of log entries. A log truncation does; a compaction does not. */
-function takesNewest({ records }: DiskImage, change: Change): boolean {
+function deletesNewestBlock({ records }: DiskImage, change: DiskChange): boolean {
   if (change.kind !== 'batch' || change.deletes.length === 0) return false;
   // The database's last record holds the term and vote. The record before it is the newest block of log entries.
   const newest = records.at(records.size - 2);
   return newest !== undefined && change.deletes.some((key) => keyText(key) === keyText(newest.key));
 }
 
-class SimulatedPlace implements Place {
+class SimulatedDirectory implements DirectoryHandle {
   readonly path: string;
   readonly files: FileEngine;
   readonly #process: ProcessDisk;
-  readonly #device: Device;
+  readonly #device: DiskDevice;
 
-  constructor(process: ProcessDisk, device: Device, path: string) {
+  constructor(process: ProcessDisk, device: DiskDevice, path: string) {
     this.path = path;
     this.files = new SimulatedFiles(process, device);
     this.#process = process;
@@ -162,23 +166,23 @@ class SimulatedPlace implements Place {
   list(): Promise<readonly string[] | null> {
     const { image } = this.#device;
     return this.#process.after(this.#device.readMs(), () =>
-      image.made ? [...(image.hasLog ? [LOG_FOLDER] : []), ...image.files.keys()] : null,
+      image.exists ? [...(image.hasLog ? [LOG_FOLDER] : []), ...image.files.keys()] : null,
     );
   }
 
-  inspectLog(): Promise<LogFolder> {
+  inspectLog(): Promise<LogFolderStatus> {
     const { image } = this.#device;
     return this.#process.after(this.#device.readMs(), () => ({
       kind: image.records.size > 0 ? 'records' : 'empty',
     }));
   }
 
-  async make(): Promise<void> {
-    const isThere = await this.#process.after(this.#device.readMs(), () => this.#device.image.made);
-    if (!isThere) await this.#process.changed({ kind: 'folder', folder: 'directory', there: true });
+  async create(): Promise<void> {
+    const isThere = await this.#process.after(this.#device.readMs(), () => this.#device.image.exists);
+    if (!isThere) await this.#process.writeAsync({ kind: 'folder', folder: 'directory', exists: true });
   }
 
-  closeToOthers(): Promise<readonly string[]> {
+  restrictPermissions(): Promise<readonly string[]> {
     return this.#process.after(this.#device.readMs(), () => []);
   }
 
@@ -186,14 +190,14 @@ class SimulatedPlace implements Place {
   async openLog({ createIfMissing }: OpenEngineOptions): Promise<KeyValueEngine> {
     const device = this.#device;
     await this.#process.after(device.readMs(), () => {
-      if (device.lockedBy !== null) throw locked(this.path);
+      if (device.lockedBy !== null) throw lockedError(this.path);
       if (!createIfMissing && !device.image.hasLog) {
-        throw corrupt(`the log of ${this.path} is missing or has lost its file CURRENT`);
+        throw corruptError(`the log of ${this.path} is missing or has lost its file CURRENT`);
       }
       device.lockedBy = this.#process;
     });
     try {
-      await this.#process.changed({ kind: 'folder', folder: 'log', there: true });
+      await this.#process.writeAsync({ kind: 'folder', folder: 'log', exists: true });
     } catch (error) {
       device.lockedBy = null;
       throw error;
@@ -205,10 +209,10 @@ class SimulatedPlace implements Place {
    * Simulates moving a damaged directory's data into its `lost` subfolder. The simulation keeps only the identity file
    * in that subfolder, and deletes all other data.
    */
-  async setAside(): Promise<void> {
+  async quarantineData(): Promise<void> {
     const device = this.#device;
     const names = await this.#process.after(device.readMs(), () => {
-      if (device.lockedBy !== null) throw locked(this.path);
+      if (device.lockedBy !== null) throw lockedError(this.path);
       return [...device.image.files.keys()].filter((name) => !name.startsWith(LOST_FOLDER));
     });
     const identity = device.image.files.get(IDENTITY_FILE);
@@ -218,10 +222,10 @@ class SimulatedPlace implements Place {
     }
     await this.files.remove(IDENTITY_FILE);
     for (const name of names) if (name !== IDENTITY_FILE) await this.files.remove(name);
-    await this.#process.changed({ kind: 'log', records: null });
+    await this.#process.writeAsync({ kind: 'log', records: null });
   }
 
-  async removeAside(): Promise<void> {
+  async removeQuarantinedData(): Promise<void> {
     await this.files.remove(`${LOST_FOLDER}/${IDENTITY_FILE}`);
     await this.files.remove(LOST_FOLDER);
   }
@@ -233,9 +237,9 @@ class SimulatedPlace implements Place {
 
 class SimulatedFiles implements FileEngine {
   readonly #process: ProcessDisk;
-  readonly #device: Device;
+  readonly #device: DiskDevice;
 
-  constructor(process: ProcessDisk, device: Device) {
+  constructor(process: ProcessDisk, device: DiskDevice) {
     this.#process = process;
     this.#device = device;
   }
@@ -253,18 +257,18 @@ class SimulatedFiles implements FileEngine {
   }
 
   replace(name: string, content: Uint8Array): Promise<void> {
-    return this.#process.changed({ kind: 'replace', name, content: new Uint8Array(content) });
+    return this.#process.writeAsync({ kind: 'replace', name, content: new Uint8Array(content) });
   }
 
   remove(name: string): Promise<void> {
-    return this.#process.changed({ kind: 'replace', name, content: null });
+    return this.#process.writeAsync({ kind: 'replace', name, content: null });
   }
 
   /** Writes into an existing file. `content` is not copied, so the caller must leave it unchanged until `done`. */
-  overwrite(name: string, offset: number, content: Uint8Array, done: Done): void {
-    const change: Change = { kind: 'overwrite', name, offset, content };
+  overwrite(name: string, offset: number, content: Uint8Array, done: WriteCallback): void {
+    const change: DiskChange = { kind: 'overwrite', name, offset, content };
     const isThere = this.#device.image.files.has(name);
-    this.#process.change(change, this.#device.drawFate(change), (error) => {
+    this.#process.change(change, this.#device.drawWriteOutcome(change), (error) => {
       done(isThere ? error : systemError('ENOENT', 'open'));
     });
   }

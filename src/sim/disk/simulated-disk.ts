@@ -9,21 +9,21 @@
  */
 import type { Kernel } from '../kernel/kernel.ts';
 import type { RandomSource } from '../kernel/random.ts';
-import { decodeIdentity, type Identity, IDENTITY_FILE } from '../../storage/directory/identity.ts';
-import { type Damage, endsInPromise, endsInUnrecordedEntries, inflict } from './damage.ts';
-import { Device } from './device.ts';
-import type { DiskFaults, FaultCounts } from './faults.ts';
+import { decodeIdentity, type IdentityRecord, IDENTITY_FILE } from '../../storage/directory/identity.ts';
+import { type Damage, endsInHardState, endsInUnrecordedEntries, injectDamage } from './damage.ts';
+import { DiskDevice } from './device.ts';
+import type { DiskFaults, DiskFaultCounts } from './faults.ts';
 import type { DiskImage } from './image.ts';
 import { ProcessDisk } from './process-disk.ts';
 
-const REFUSALS = ['read error', 'write error', 'no space'] as const;
+const IO_ERROR_KINDS = ['read error', 'write error', 'no space'] as const;
 
 export class SimulatedDisk {
-  readonly #device: Device;
+  readonly #device: DiskDevice;
 
   /** `name` selects the random streams of this disk, so each disk of a run needs a different name. */
   constructor(name: string, random: RandomSource) {
-    this.#device = new Device(name, random);
+    this.#device = new DiskDevice(name, random);
   }
 
   /** Returns the disk for a new process. Two processes may use it at the same time, but only one can open the log. */
@@ -44,26 +44,26 @@ export class SimulatedDisk {
   }
 
   /** The faults that have occurred so far. */
-  get injected(): FaultCounts {
+  get injected(): DiskFaultCounts {
     return this.#device.counts;
   }
 
   /** True if a read or write on this disk has ever failed. A process on such a disk may exit with IO_FAILED. */
-  get hasRefused(): boolean {
-    return REFUSALS.some((kind) => this.injected.of(kind) > 0);
+  get hasFailedIo(): boolean {
+    return IO_ERROR_KINDS.some((kind) => this.injected.of(kind) > 0);
   }
 
   /** Damages stored bytes. Returns false if there was nothing to damage. */
   damage(damage: Damage): boolean {
-    return inflict(this.#device, damage);
+    return injectDamage(this.#device, damage);
   }
 
   /**
    * True if the log's last write batch stores only a term or vote, without entries, and is already counted in the
    * watermark file (the node's count of durable batches).
    */
-  get endsInPromise(): boolean {
-    return endsInPromise(this.#device);
+  get endsInHardState(): boolean {
+    return endsInHardState(this.#device);
   }
 
   /**
@@ -83,8 +83,8 @@ export class SimulatedDisk {
   }
 
   /** The content of the identity file; null if that file is missing or damaged. */
-  get identity(): Identity | null {
-    return identityIn(this.#device.image);
+  get identity(): IdentityRecord | null {
+    return readIdentity(this.#device.image);
   }
 
   /** Returns the content of a file in the directory, which the caller must not change. */
@@ -101,15 +101,15 @@ export class SimulatedDisk {
   restore(image: DiskImage, part: 'all' | 'log' = 'all'): void {
     const { image: own, journal, counts, lockedBy } = this.#device;
     if (lockedBy !== null) throw new Error('a process has the directory open');
-    if (part === 'all') own.become(image);
-    else own.becomeLogOf(image);
-    journal.forget();
+    if (part === 'all') own.copyFrom(image);
+    else own.copyLogFrom(image);
+    journal.clear();
     counts.count(part === 'all' ? 'restored' : 'restored log');
   }
 }
 
 /** Returns the content of the image's identity file; null if that file is missing or damaged. */
-export function identityIn({ files }: DiskImage): Identity | null {
+export function readIdentity({ files }: DiskImage): IdentityRecord | null {
   const file = files.get(IDENTITY_FILE);
   try {
     return file === undefined ? null : decodeIdentity(file, '');

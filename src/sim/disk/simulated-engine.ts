@@ -1,25 +1,25 @@
 /** The log's database as a process sees it, with LevelDB's behaviour on a failing disk. */
-import { firstBytes } from '../../storage/index.ts';
+import { takeUpToBytes } from '../../storage/index.ts';
 import type { EngineBatch, EngineRecord, KeyValueEngine } from '../../storage/index.ts';
-import { ioFailed } from '../../storage/contract/refusals.ts';
-import type { Device, Fate } from './device.ts';
-import type { Change } from './image.ts';
+import { ioError } from '../../storage/contract/errors.ts';
+import type { DiskDevice, WriteOutcome } from './device.ts';
+import type { DiskChange } from './image.ts';
 
-type Done = (error: Error | null) => void;
+type BatchCallback = (error: Error | null) => void;
 
 /** The most records that one call of `page` returns, as with the real LevelDB. */
 const PAGE_RECORDS = 1_000;
 
 /** The process that has opened the database. */
 export interface EngineProcess {
-  change(change: Change, fate: Fate, done: Done): void;
+  change(change: DiskChange, outcome: WriteOutcome, done: BatchCallback): void;
   /** Calls `result` after `ms` and resolves with its value. Never settles if the process has ended by then. */
   after<T>(ms: number, result: () => T): Promise<T>;
 }
 
 export class SimulatedEngine implements KeyValueEngine {
   readonly #process: EngineProcess;
-  readonly #device: Device;
+  readonly #device: DiskDevice;
   #isWriting = false;
   #isClosed = false;
   /**
@@ -29,24 +29,24 @@ export class SimulatedEngine implements KeyValueEngine {
    */
   #failed: 'write error' | 'no space' | null = null;
 
-  constructor(process: EngineProcess, device: Device) {
+  constructor(process: EngineProcess, device: DiskDevice) {
     this.#process = process;
     this.#device = device;
   }
 
-  write(batch: EngineBatch, done: Done): void {
-    if (this.#isWriting) throw new Error('one batch is in flight at a time');
+  write(batch: EngineBatch, done: BatchCallback): void {
+    if (this.#isWriting) throw new Error('a batch was written while another batch was in flight');
     if (this.#isClosed) throw new Error('the database is closed');
     this.#isWriting = true;
-    const change: Change = {
+    const change: DiskChange = {
       kind: 'batch',
       deletes: batch.deletes.map((key) => key.slice()),
       puts: batch.puts.map(({ key, value }) => ({ key: key.slice(), value: value.slice() })),
     };
-    const fate = this.#fateOf(change);
-    this.#process.change(change, fate, (error) => {
+    const outcome = this.#drawOutcome(change);
+    this.#process.change(change, outcome, (error) => {
       this.#isWriting = false;
-      if (error !== null) this.#failed ??= fate === 'no space' ? 'no space' : 'write error';
+      if (error !== null) this.#failed ??= outcome === 'no space' ? 'no space' : 'write error';
       done(error);
     });
   }
@@ -56,13 +56,13 @@ export class SimulatedEngine implements KeyValueEngine {
     const records = this.#device.image.records.range(gte, lte, limit, reverse);
     return this.#process.after(this.#device.readMs(), () => {
       const failure = this.#device.drawReadError();
-      if (failure !== null) throw ioFailed('the database cannot be read', failure);
+      if (failure !== null) throw ioError('the database cannot be read', failure);
       return records;
     });
   }
 
-  async page(gte: Uint8Array, lte: Uint8Array, bytesMax: number): Promise<readonly EngineRecord[]> {
-    return firstBytes(await this.range(gte, lte, PAGE_RECORDS, false), bytesMax);
+  async page(gte: Uint8Array, lte: Uint8Array, maxBytes: number): Promise<readonly EngineRecord[]> {
+    return takeUpToBytes(await this.range(gte, lte, PAGE_RECORDS, false), maxBytes);
   }
 
   async keys(gte: Uint8Array, lte: Uint8Array, limit: number): Promise<readonly Uint8Array[]> {
@@ -80,9 +80,9 @@ export class SimulatedEngine implements KeyValueEngine {
     });
   }
 
-  #fateOf(change: Change): Fate {
-    const drawn = this.#device.drawFate(change);
-    if (this.#failed === 'write error') return 'refused';
+  #drawOutcome(change: DiskChange): WriteOutcome {
+    const drawn = this.#device.drawWriteOutcome(change);
+    if (this.#failed === 'write error') return 'rejected';
     return this.#failed === 'no space' && drawn !== 'no space' ? 'lost' : drawn;
   }
 }

@@ -2,10 +2,10 @@
  * The limits of an exhaustive state-space exploration of the Raft core. Each count limits how often one kind of event
  * may occur in a single sequence of events.
  */
-export interface Bounds {
+export interface ExplorationBounds {
   readonly nodes: 2 | 3;
   /** The highest Raft term to explore. States with a higher term are skipped. */
-  readonly termMax: number;
+  readonly maxTerm: number;
   /** The maximum number of entries that clients propose. The no-op entry of a new leader does not count. */
   readonly proposals: number;
   /** The maximum number of election timeouts, summed over all nodes. */
@@ -26,9 +26,9 @@ export interface Bounds {
   readonly catchUps: number;
 }
 
-export type Budget = 'proposals' | 'campaigns' | 'heartbeats' | 'crashes' | 'repeats' | 'catchUps';
+export type EventBudget = 'proposals' | 'campaigns' | 'heartbeats' | 'crashes' | 'repeats' | 'catchUps';
 
-export const BUDGETS: readonly Budget[] = [
+export const EVENT_BUDGETS: readonly EventBudget[] = [
   'proposals',
   'campaigns',
   'heartbeats',

@@ -1,8 +1,8 @@
 import { describeMessage } from '../../raft/index.ts';
 import type { MemberId } from '../../raft/index.ts';
-import type { Automaton } from './automaton.ts';
-import { BUDGETS, type Budget } from './bounds.ts';
-import type { Event, GlobalState, Happening, NodeState } from './states.ts';
+import type { TransitionTable } from './transition-table.ts';
+import { EVENT_BUDGETS, type EventBudget } from './bounds.ts';
+import type { ClusterEvent, GlobalState, NodeEvent, NodeState } from './states.ts';
 
 /**
  * A node's transition table is keyed by a number for each event. A message delivery uses the message's id, which is
@@ -13,62 +13,68 @@ const CAMPAIGN = -2;
 const HEARTBEAT = -3;
 const PROPOSE = -10;
 const CRASH = -20;
-const REFUSED = -1_000;
+const REJECTED = -1_000;
 
 /** Returns all events that can happen next. Message loss needs no event: a lost message is simply never delivered. */
-export function eventsOf(state: GlobalState, automaton: Automaton): Event[] {
-  const events: Event[] = [];
-  state.nodes.forEach((_, at) => addOwn(events, state, at));
-  for (const number of state.flying) {
-    const message = automaton.message(number);
+export function enabledEvents(state: GlobalState, table: TransitionTable): ClusterEvent[] {
+  const events: ClusterEvent[] = [];
+  state.nodes.forEach((_, at) => addLocalEvents(events, state, at));
+  for (const number of state.inFlight) {
+    const message = table.message(number);
     const at = state.nodes.findIndex(({ id }) => id === message.to);
     const what = { type: 'message', message } as const;
     events.push({ at, what, key: number, costs: null, takes: number });
-    if (leftOf(state, 'repeats') > 0) events.push({ at, what, key: number, costs: 'repeats', takes: null });
+    if (remainingBudget(state, 'repeats') > 0)
+      events.push({ at, what, key: number, costs: 'repeats', takes: null });
   }
   return events;
 }
 
-function addOwn(events: Event[], state: GlobalState, at: number): void {
+function addLocalEvents(events: ClusterEvent[], state: GlobalState, at: number): void {
   const node = state.nodes[at];
   if (node === undefined) return;
-  const add = (key: number, what: Happening, costs: Budget | null): void => {
-    if (costs === null || leftOf(state, costs) > 0) events.push({ at, key, what, costs, takes: null });
+  const add = (key: number, what: NodeEvent, costs: EventBudget | null): void => {
+    if (costs === null || remainingBudget(state, costs) > 0)
+      events.push({ at, key, what, costs, takes: null });
   };
   if (node.openWrites > 0) add(PERSIST, { type: 'persist' }, null);
   for (let kept = 0; kept <= node.openWrites; kept += 1)
     add(CRASH - kept, { type: 'crash', kept }, 'crashes');
   if (node.leads) {
-    const value = leftOf(state, 'proposals');
+    const value = remainingBudget(state, 'proposals');
     add(PROPOSE - value, { type: 'propose', value }, 'proposals');
     add(HEARTBEAT, { type: 'heartbeat' }, 'heartbeats');
     return;
   }
   add(CAMPAIGN, { type: 'campaign' }, 'campaigns');
-  state.nodes.forEach((refuser, place) => {
-    if (!refusesForLog(refuser, node)) return;
-    const { id: by, last: ahead } = refuser;
-    add(REFUSED - (ahead.index * 100 + ahead.term) * 10 - place, { type: 'refused', by, ahead }, 'catchUps');
+  state.nodes.forEach((rejecter, position) => {
+    if (!rejectsForLog(rejecter, node)) return;
+    const { id: by, last: ahead } = rejecter;
+    add(
+      REJECTED - (ahead.index * 100 + ahead.term) * 10 - position,
+      { type: 'rejected', by, ahead },
+      'catchUps',
+    );
   });
 }
 
-function leftOf(state: GlobalState, budget: Budget): number {
-  return state.left[BUDGETS.indexOf(budget)] ?? 0;
+function remainingBudget(state: GlobalState, budget: EventBudget): number {
+  return state.left[EVENT_BUDGETS.indexOf(budget)] ?? 0;
 }
 
-function refusesForLog(refuser: NodeState, node: NodeState): boolean {
-  if (refuser.leads || refuser.id === node.id || refuser.term !== node.term) return false;
-  const [theirs, ours] = [refuser.last, node.last];
+function rejectsForLog(rejecter: NodeState, node: NodeState): boolean {
+  if (rejecter.leads || rejecter.id === node.id || rejecter.term !== node.term) return false;
+  const [theirs, ours] = [rejecter.last, node.last];
   return theirs.term === ours.term ? theirs.index > ours.index : theirs.term > ours.term;
 }
 
-export function tellEvent(id: MemberId, { what, takes }: Event): string {
+export function describeEvent(id: MemberId, { what, takes }: ClusterEvent): string {
   switch (what.type) {
     case 'message':
       return `${describeMessage(what.message)}${takes === null ? ' (a copy stays in the network)' : ''}`;
     case 'crash':
       return `${id} crashes with ${what.kept} of its open writes on disk, and starts again`;
-    case 'refused':
+    case 'rejected':
       return `${id} fails two pre-votes and learns from ${what.by} that its log is behind`;
     case 'propose':
       return `${id} receives a proposal for entry ${what.value}`;

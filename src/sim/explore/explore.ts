@@ -1,23 +1,23 @@
 import { asMemberId } from '../../wire/names/member-id.ts';
-import { Automaton } from './automaton.ts';
+import { TransitionTable } from './transition-table.ts';
 import type { NodeState } from './states.ts';
-import { BUDGETS, type Bounds } from './bounds.ts';
-import { eventsOf, tellEvent } from './events.ts';
-import type { Event } from './states.ts';
+import { EVENT_BUDGETS, type ExplorationBounds } from './bounds.ts';
+import { enabledEvents, describeEvent } from './events.ts';
+import type { ClusterEvent } from './states.ts';
 import type { GlobalState } from './states.ts';
-import { checkLogMatching, commit, elect, NOTHING } from './laws.ts';
-import type { Memory } from './states.ts';
+import { checkLogMatching, checkCommit, checkElection, EMPTY_HISTORY } from './invariants.ts';
+import type { HistoryVariables } from './states.ts';
 import { Symmetry } from './symmetry.ts';
 
-export interface Stop {
+export interface StopConditions {
   /** The maximum number of states to explore. */
   readonly states: number;
   /** Called regularly; returning true ends the exploration early, for example after a time limit. */
-  readonly isEnough?: () => boolean;
-  readonly onProgress?: (report: Report) => void;
+  readonly shouldStop?: () => boolean;
+  readonly onProgress?: (report: ExplorationReport) => void;
 }
 
-export interface Report {
+export interface ExplorationReport {
   /** The number of cluster states visited. States that differ only in node names count once. */
   readonly states: number;
   /** The number of events that lead to the deepest visited state. */
@@ -36,53 +36,54 @@ export interface Report {
    * test commits.
    */
   readonly committing: number;
-  readonly finding: Finding | null;
+  readonly finding: Counterexample | null;
 }
 
-/** A violated invariant (`law`), and a shortest sequence of events that leads to the violation (`story`). */
-export interface Finding {
-  readonly law: string;
+/** A violated invariant (`invariant`), and a shortest sequence of events that leads to the violation (`trace`). */
+export interface Counterexample {
+  readonly invariant: string;
   readonly depth: number;
-  readonly story: readonly string[];
+  readonly trace: readonly string[];
 }
 
 const IDS = ['nodeA', 'nodeB', 'nodeC'];
-const LOOK_UP_EVERY = 4_096;
+const STOP_CHECK_INTERVAL = 4_096;
 
 /**
  * Explores all states of a small Raft cluster within `bounds`. The search is breadth-first, so a violation is reported
  * with a shortest sequence of events. The same limits always give the same report.
  */
-export function explore(bounds: Bounds, stop: Stop): Report {
+export function explore(bounds: ExplorationBounds, stop: StopConditions): ExplorationReport {
   return new Exploration(bounds).run(stop);
 }
 
 class Exploration {
-  readonly #bounds: Bounds;
-  readonly #automaton: Automaton;
+  readonly #bounds: ExplorationBounds;
+  readonly #table: TransitionTable;
   readonly #symmetry: Symmetry;
   readonly #seen = new Set<number>();
   readonly #matched = new Set<number>();
   #depth = 0;
   #transitions = 0;
   #committing = 0;
-  #finding: Finding | null = null;
+  #finding: Counterexample | null = null;
 
-  constructor(bounds: Bounds) {
+  constructor(bounds: ExplorationBounds) {
     this.#bounds = bounds;
     const ids = IDS.slice(0, bounds.nodes).map(asMemberId);
-    this.#automaton = new Automaton(ids);
-    this.#symmetry = new Symmetry(this.#automaton, ids);
+    this.#table = new TransitionTable(ids);
+    this.#symmetry = new Symmetry(this.#table, ids);
   }
 
-  run(stop: Stop): Report {
-    let layer = [this.#first()];
+  run(stop: StopConditions): ExplorationReport {
+    let layer = [this.#initialState()];
     while (layer.length > 0 && this.#finding === null) {
       const next: GlobalState[] = [];
       for (const state of layer) {
         this.#expand(state, next);
         if (this.#finding !== null || this.#seen.size >= stop.states) return this.#report(false);
-        if (this.#transitions % LOOK_UP_EVERY === 0 && stop.isEnough?.() === true) return this.#report(false);
+        if (this.#transitions % STOP_CHECK_INTERVAL === 0 && stop.shouldStop?.() === true)
+          return this.#report(false);
       }
       layer = next;
       stop.onProgress?.(this.#report(false));
@@ -90,17 +91,17 @@ class Exploration {
     return this.#report(this.#finding === null);
   }
 
-  #first(): GlobalState {
-    const nodes = IDS.slice(0, this.#bounds.nodes).map((id) => this.#automaton.initial(asMemberId(id)));
-    const left = BUDGETS.map((budget) => this.#bounds[budget]);
-    const state = { nodes, flying: [], left, memory: NOTHING, depth: 0, before: null, event: null };
+  #initialState(): GlobalState {
+    const nodes = IDS.slice(0, this.#bounds.nodes).map((id) => this.#table.initial(asMemberId(id)));
+    const left = EVENT_BUDGETS.map((budget) => this.#bounds[budget]);
+    const state = { nodes, inFlight: [], left, memory: EMPTY_HISTORY, depth: 0, before: null, event: null };
     this.#seen.add(this.#symmetry.keyOf(state));
     return state;
   }
 
   #expand(state: GlobalState, next: GlobalState[]): void {
-    for (const event of eventsOf(state, this.#automaton)) {
-      const after = this.#take(state, event);
+    for (const event of enabledEvents(state, this.#table)) {
+      const after = this.#applyEvent(state, event);
       if (this.#finding !== null) return;
       if (after === null) continue;
       this.#transitions += 1;
@@ -117,19 +118,19 @@ class Exploration {
    * Returns the cluster state after the event. Returns null if the event changes nothing, exceeds the term limit, or
    * violates an invariant. A violation is stored in `#finding`.
    */
-  #take(state: GlobalState, event: Event): GlobalState | null {
+  #applyEvent(state: GlobalState, event: ClusterEvent): GlobalState | null {
     const node = state.nodes[event.at];
     if (node === undefined) return null;
     try {
-      const { to, sent, elected } = this.#automaton.change(node, event.key, event.what);
-      if (to.term > this.#bounds.termMax) return null;
+      const { to, sent, elected } = this.#table.transition(node, event.key, event.what);
+      if (to.term > this.#bounds.maxTerm) return null;
       if (to === node && event.takes === null) return null;
       const nodes = state.nodes.with(event.at, to);
-      const memory = this.#judge(state.memory, nodes, to, elected);
+      const memory = this.#checkInvariants(state.memory, nodes, to, elected);
       return {
         nodes,
-        flying: flyingAfter(state.flying, event.takes, sent),
-        left: event.costs === null ? state.left : spend(state.left, BUDGETS.indexOf(event.costs)),
+        inFlight: inFlightAfter(state.inFlight, event.takes, sent),
+        left: event.costs === null ? state.left : spendBudget(state.left, EVENT_BUDGETS.indexOf(event.costs)),
         memory,
         depth: state.depth + 1,
         before: state,
@@ -137,20 +138,20 @@ class Exploration {
       };
     } catch (error) {
       this.#finding = {
-        law: String(error),
+        invariant: String(error),
         depth: state.depth + 1,
-        story: [...storyOf(state), tellEvent(node.id, event)],
+        trace: [...traceOf(state), describeEvent(node.id, event)],
       };
       return null;
     }
   }
 
-  #judge(
-    before: Memory,
+  #checkInvariants(
+    before: HistoryVariables,
     nodes: readonly NodeState[],
     changed: NodeState,
     elected: readonly number[],
-  ): Memory {
+  ): HistoryVariables {
     for (const other of nodes) {
       if (other === changed) continue;
       const pair = other.number * 2 ** 26 + changed.number;
@@ -159,43 +160,43 @@ class Exploration {
       checkLogMatching(other.onDisk, changed.log);
       this.#matched.add(pair);
     }
-    return elect(commit(before, changed, nodes), changed, elected);
+    return checkElection(checkCommit(before, changed, nodes), changed, elected);
   }
 
-  #report(complete: boolean): Report {
+  #report(complete: boolean): ExplorationReport {
     return {
       states: this.#seen.size,
       depth: this.#depth,
       complete,
       transitions: this.#transitions,
-      nodeStates: this.#automaton.nodeStates,
-      messages: this.#automaton.messages,
-      replays: this.#automaton.replays,
+      nodeStates: this.#table.nodeStates,
+      messages: this.#table.messages,
+      replays: this.#table.replays,
       committing: this.#committing,
       finding: this.#finding,
     };
   }
 }
 
-function flyingAfter(
-  flying: readonly number[],
+function inFlightAfter(
+  inFlight: readonly number[],
   takes: number | null,
   sent: readonly number[],
 ): readonly number[] {
-  const left = takes === null ? flying : flying.filter((number) => number !== takes);
+  const left = takes === null ? inFlight : inFlight.filter((number) => number !== takes);
   const fresh = sent.filter((number) => !left.includes(number));
   return fresh.length === 0 ? left : [...left, ...fresh].toSorted((a, b) => a - b);
 }
 
-function spend(left: readonly number[], place: number): readonly number[] {
-  return left.with(place, (left[place] ?? 0) - 1);
+function spendBudget(left: readonly number[], position: number): readonly number[] {
+  return left.with(position, (left[position] ?? 0) - 1);
 }
 
-function storyOf(state: GlobalState): readonly string[] {
-  const story: string[] = [];
+function traceOf(state: GlobalState): readonly string[] {
+  const trace: string[] = [];
   for (let at: GlobalState | null = state; at !== null; at = at.before) {
     const id = at.event === null ? undefined : at.nodes[at.event.at]?.id;
-    if (at.event !== null && id !== undefined) story.push(tellEvent(id, at.event));
+    if (at.event !== null && id !== undefined) trace.push(describeEvent(id, at.event));
   }
-  return story.toReversed();
+  return trace.toReversed();
 }

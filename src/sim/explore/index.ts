@@ -1,2 +1,2 @@
-export type { Bounds } from './bounds.ts';
-export { explore, type Finding, type Report, type Stop } from './explore.ts';
+export type { ExplorationBounds } from './bounds.ts';
+export { explore, type Counterexample, type ExplorationReport, type StopConditions } from './explore.ts';

@@ -1,9 +1,9 @@
 /** The types of the state-space exploration: node states, cluster states, and the events that change them. */
-import type { Entry, HardState, MemberId, Message, Position } from '../../raft/index.ts';
-import type { Budget } from './bounds.ts';
+import type { Entry, HardState, MemberId, Message, LogPosition } from '../../raft/index.ts';
+import type { EventBudget } from './bounds.ts';
 
 /** An event that can happen to one node. */
-export type Happening =
+export type NodeEvent =
   /**
    * The node's election timeout fires and its pre-vote succeeds. The pre-vote messages are not simulated, because they
    * change no persistent state.
@@ -18,19 +18,23 @@ export type Happening =
   /** The node crashes and restarts. The first `kept` of its unfinished writes have reached the disk. */
   | { readonly type: 'crash'; readonly kept: number }
   /**
-   * The node learns that its log is behind. Its first pre-vote gets no answer. The peer `by` rejects its second
+   * The node learns that its log is behind. Its first pre-vote gets no response. The peer `by` rejects its second
    * pre-vote and reports that the peer's own log ends at the position `ahead`.
    */
-  | { readonly type: 'refused'; readonly by: MemberId; readonly ahead: Position };
+  | { readonly type: 'rejected'; readonly by: MemberId; readonly ahead: LogPosition };
 
 /** The durable state of a node, which survives a crash. */
-export interface DiskImage {
+export interface ExploredDisk {
   readonly hardState: HardState;
   readonly entries: readonly Entry[];
   readonly commitHint: number;
 }
 
-export const EMPTY_DISK: DiskImage = { hardState: { term: 0, votedFor: null }, entries: [], commitHint: 0 };
+export const EMPTY_DISK: ExploredDisk = {
+  hardState: { term: 0, votedFor: null },
+  entries: [],
+  commitHint: 0,
+};
 
 /** The state of one node, computed by running the real Raft core. States with equal `fingerprint` count as one. */
 export interface NodeState {
@@ -50,13 +54,13 @@ export interface NodeState {
    * The disk contents at the node's last start. Starting a node from this disk and replaying the events in `history`
    * reproduces this node state.
    */
-  readonly origin: DiskImage;
-  readonly history: readonly Happening[];
-  readonly next: Map<number, Change>;
+  readonly origin: ExploredDisk;
+  readonly history: readonly NodeEvent[];
+  readonly next: Map<number, NodeTransition>;
 }
 
 /** The effect of one event on one node. */
-export interface Change {
+export interface NodeTransition {
   readonly to: NodeState;
   /** The ids of the messages that the node sent. `Automaton.message` returns the message for an id. */
   readonly sent: readonly number[];
@@ -65,18 +69,18 @@ export interface Change {
 }
 
 /** A possible next event in the cluster. `at` is the index of the affected node in `GlobalState.nodes`. */
-export interface Event {
+export interface ClusterEvent {
   readonly at: number;
-  readonly what: Happening;
+  readonly what: NodeEvent;
   /** The key of this event in the node state's transition table, `NodeState.next`. */
   readonly key: number;
-  readonly costs: Budget | null;
+  readonly costs: EventBudget | null;
   /** The id of the message that this event removes from the network; null if the event removes no message. */
   readonly takes: number | null;
 }
 
 /** The facts about earlier states that the invariant checks need: past leaders and committed entries. */
-export interface Memory {
+export interface HistoryVariables {
   /** Terms that have had a leader. */
   readonly led: readonly number[];
   /** The committed entries from index 1 on. Each entry is a short string of its term and value (see `nameOf`). */
@@ -92,12 +96,12 @@ export interface GlobalState {
    * The ids of the messages in transit, in ascending order. Identical messages are listed once. The exploration covers
    * duplicate deliveries separately, up to `Bounds.repeats` times.
    */
-  readonly flying: readonly number[];
+  readonly inFlight: readonly number[];
   /** How many more events of each limited kind (proposals, crashes, …) may happen, in the order of `BUDGETS`. */
   readonly left: readonly number[];
-  readonly memory: Memory;
+  readonly memory: HistoryVariables;
   readonly depth: number;
   readonly before: GlobalState | null;
   /** The event that led from the state `before` to this state; null for the initial state. */
-  readonly event: Event | null;
+  readonly event: ClusterEvent | null;
 }

@@ -1,5 +1,5 @@
 import type { MemberId } from '../../raft/index.ts';
-import type { Automaton } from './automaton.ts';
+import type { TransitionTable } from './transition-table.ts';
 import type { GlobalState } from './states.ts';
 
 /**
@@ -8,17 +8,17 @@ import type { GlobalState } from './states.ts';
  * collision among ten million states is about 1 in 200.
  */
 export class Symmetry {
-  readonly #automaton: Automaton;
-  readonly #renamings: readonly Renaming[];
-  readonly #rests = new Map<string, Hash>();
+  readonly #table: TransitionTable;
+  readonly #renamings: readonly NodePermutation[];
+  readonly #rests = new Map<string, StateHash>();
 
-  constructor(automaton: Automaton, ids: readonly MemberId[]) {
-    this.#automaton = automaton;
-    this.#renamings = permutations(ids).map((to) => new Renaming(ids, to));
+  constructor(table: TransitionTable, ids: readonly MemberId[]) {
+    this.#table = table;
+    this.#renamings = permutations(ids).map((to) => new NodePermutation(ids, to));
   }
 
   keyOf(state: GlobalState): number {
-    const rest = this.#restOf(state);
+    const rest = this.#hashNamelessParts(state);
     let key = Infinity;
     for (const renaming of this.#renamings) key = Math.min(key, this.#keyOf(state, renaming, rest));
     return key;
@@ -28,16 +28,15 @@ export class Symmetry {
    * Returns the hash of the state under one permutation of the node names. The hashes of nodes and messages are summed,
    * so that their order does not affect the result.
    */
-  #keyOf({ nodes, flying }: GlobalState, renaming: Renaming, rest: Hash): number {
+  #keyOf({ nodes, inFlight: inFlight }: GlobalState, renaming: NodePermutation, rest: StateHash): number {
     let { high, low } = rest;
     for (const node of nodes) {
-      const hash = renaming.node(node.number) ?? renaming.learnNode(node.number, node.fingerprint);
+      const hash = renaming.node(node.number) ?? renaming.hashNode(node.number, node.fingerprint);
       high = (high + hash.high) | 0;
       low = (low + hash.low) | 0;
     }
-    for (const number of flying) {
-      const hash =
-        renaming.message(number) ?? renaming.learnMessage(number, this.#automaton.messageText(number));
+    for (const number of inFlight) {
+      const hash = renaming.message(number) ?? renaming.hashMessage(number, this.#table.messageText(number));
       high = (high + hash.high) | 0;
       low = (low + hash.low) | 0;
     }
@@ -48,7 +47,7 @@ export class Symmetry {
    * Hashes the parts of a cluster state that contain no node names. These are `left` (how many more events of each kind
    * may happen) and `memory` (the terms that had a leader, and the committed entries).
    */
-  #restOf({ left, memory }: GlobalState): Hash {
+  #hashNamelessParts({ left, memory }: GlobalState): StateHash {
     const text = `${left.join()} ${memory.led.join()} ${memory.committed.join()} ${memory.committedIn.join()}`;
     const known = this.#rests.get(text);
     if (known !== undefined) return known;
@@ -59,31 +58,31 @@ export class Symmetry {
 }
 
 /** One permutation of the node names, with a cache of the hashes of node states and messages under that permutation. */
-class Renaming {
+class NodePermutation {
   readonly #rename: (text: string) => string;
-  readonly #nodes: Hash[] = [];
-  readonly #messages: Hash[] = [];
+  readonly #nodes: StateHash[] = [];
+  readonly #messages: StateHash[] = [];
 
   constructor(from: readonly MemberId[], to: readonly MemberId[]) {
     const names = new Map(from.map((id, at) => [String(id), String(to[at])]));
     this.#rename = (text) => text.replaceAll(/\bnode[A-Z]\b/gu, (name) => names.get(name) ?? name);
   }
 
-  node(number: number): Hash | undefined {
+  node(number: number): StateHash | undefined {
     return this.#nodes[number];
   }
 
-  message(number: number): Hash | undefined {
+  message(number: number): StateHash | undefined {
     return this.#messages[number];
   }
 
-  learnNode(number: number, text: string): Hash {
-    const hash = hashOf(inOrder(this.#rename(text)));
+  hashNode(number: number, text: string): StateHash {
+    const hash = hashOf(canonicalJson(this.#rename(text)));
     this.#nodes[number] = hash;
     return hash;
   }
 
-  learnMessage(number: number, text: string): Hash {
+  hashMessage(number: number, text: string): StateHash {
     const hash = hashOf(this.#rename(text));
     this.#messages[number] = hash;
     return hash;
@@ -94,13 +93,13 @@ class Renaming {
  * Takes a node's state as JSON text and sorts each list in it that has one item per node. Renaming the nodes may have
  * left such lists unsorted, and equal states must have equal text.
  */
-function inOrder(text: string): string {
-  return JSON.stringify(ordered(JSON.parse(text)));
+function canonicalJson(text: string): string {
+  return JSON.stringify(sortNodeLists(JSON.parse(text)));
 }
 
-function ordered(value: unknown): unknown {
+function sortNodeLists(value: unknown): unknown {
   if (!Array.isArray(value)) return value;
-  const items = value.map(ordered);
+  const items = value.map(sortNodeLists);
   if (!items.every((item) => Array.isArray(item) && isNodeName(firstOf(item)))) return items;
   return items.toSorted((left, right) => (JSON.stringify(left) < JSON.stringify(right) ? -1 : 1));
 }
@@ -120,13 +119,13 @@ function permutations<T>(items: readonly T[]): readonly (readonly T[])[] {
   );
 }
 
-interface Hash {
+interface StateHash {
   readonly high: number;
   readonly low: number;
 }
 
 /** The cyrb53 string hash (public domain, by bryc). Returns the hash as two 32-bit halves. */
-function hashOf(text: string): Hash {
+function hashOf(text: string): StateHash {
   let high = 0xdeadbeef;
   let low = 0x41c6ce57;
   for (let at = 0; at < text.length; at += 1) {

@@ -1,6 +1,6 @@
 /** A scheduled event. Events are ordered by `atMs`; events with the same time run in the order of scheduling. */
 
-export interface Scheduled {
+export interface ScheduledEvent {
   readonly atMs: number;
   readonly order: number;
   /** The callback to run; null once the event has been cancelled. */
@@ -9,18 +9,18 @@ export interface Scheduled {
 
 /** A binary min-heap of scheduled events. A cancelled event stays in the heap until it is due and is then skipped. */
 export class EventHeap {
-  readonly #slots: Scheduled[] = [];
+  readonly #slots: ScheduledEvent[] = [];
   #order = 0;
 
-  push(atMs: number, task: () => void): Scheduled {
+  push(atMs: number, task: () => void): ScheduledEvent {
     this.#order += 1;
-    const event: Scheduled = { atMs, order: this.#order, task };
-    this.#rise(event);
+    const event: ScheduledEvent = { atMs, order: this.#order, task };
+    this.#siftUp(event);
     return event;
   }
 
   /** Removes and returns the next event that was not cancelled, if it is due by `untilMs`. */
-  popUntil(untilMs: number): Scheduled | null {
+  popUntil(untilMs: number): ScheduledEvent | null {
     for (let first = this.#slots[0]; first !== undefined && first.atMs <= untilMs; first = this.#slots[0]) {
       this.#removeFirst();
       if (first.task !== null) return first;
@@ -28,7 +28,7 @@ export class EventHeap {
     return null;
   }
 
-  #rise(event: Scheduled): void {
+  #siftUp(event: ScheduledEvent): void {
     const slots = this.#slots;
     let at = slots.length;
     slots.push(event);
@@ -61,13 +61,13 @@ export class EventHeap {
     slots[at] = last;
   }
 
-  #slot(at: number): Scheduled {
+  #slot(at: number): ScheduledEvent {
     const event = this.#slots[at];
     if (event === undefined) throw new Error(`the heap has no slot ${at}`);
     return event;
   }
 }
 
-function precedes(left: Scheduled, right: Scheduled): boolean {
+function precedes(left: ScheduledEvent, right: ScheduledEvent): boolean {
   return left.atMs < right.atMs || (left.atMs === right.atMs && left.order < right.order);
 }

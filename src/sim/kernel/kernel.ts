@@ -2,8 +2,8 @@
  * The simulator's event loop, which runs on virtual time. Events run one at a time, each to completion, and the clock
  * jumps to the time of the next event. Nothing waits for the real clock, so runs are reproducible.
  *
- * Simulated code may use promises, as the storage and the SDK do. Code that settles a promise must call `promised()`.
- * The kernel then runs all pending promise callbacks before the next event.
+ * Simulated code may use promises, as the storage and the SDK do. Code that settles a promise must call
+ * `expectMicrotasks()`. The kernel then runs all pending promise callbacks before the next event.
  */
 import { EventHeap } from './event-heap.ts';
 
@@ -11,7 +11,7 @@ import { EventHeap } from './event-heap.ts';
  * The maximum number of events at one virtual time. Beyond it the run fails, because a task is probably rescheduling
  * itself with no delay in an endless loop.
  */
-const EVENTS_AT_ONCE_MAX = 200_000;
+const MAX_EVENTS_AT_ONCE = 200_000;
 
 /** Cancels a scheduled task. Has no effect once the task has run. */
 export type Cancel = () => void;
@@ -19,7 +19,7 @@ export type Cancel = () => void;
 export class Kernel {
   readonly #heap = new EventHeap();
   #nowMs = 0;
-  #promised = false;
+  #hasMicrotasks = false;
   #events = 0;
   #eventsAtOnce = 0;
   #failure: { readonly error: unknown } | null = null;
@@ -34,7 +34,7 @@ export class Kernel {
   }
 
   schedule(delayMs: number, task: () => void): Cancel {
-    if (!(delayMs >= 0)) throw new RangeError(`an event cannot be ${delayMs} ms from now`);
+    if (!(delayMs >= 0)) throw new RangeError(`the delay of an event must be at least 0 ms, not ${delayMs}`);
     const event = this.#heap.push(this.#nowMs + delayMs, task);
     return () => {
       event.task = null;
@@ -42,8 +42,8 @@ export class Kernel {
   }
 
   /** Call this whenever a promise is settled. The kernel then runs the promise's callbacks before the next event. */
-  readonly promised = (): void => {
-    this.#promised = true;
+  readonly expectMicrotasks = (): void => {
+    this.#hasMicrotasks = true;
   };
 
   /**
@@ -57,17 +57,17 @@ export class Kernel {
   /** Runs all events up to and including the virtual time `untilMs`. Rejects if an event throws or calls `fail`. */
   async run(untilMs: number): Promise<void> {
     for (;;) {
-      if (this.#promised) {
-        this.#promised = false;
+      if (this.#hasMicrotasks) {
+        this.#hasMicrotasks = false;
         // Wait for all pending promise callbacks: setImmediate fires only after the microtask queue is empty.
         await new Promise<void>((resolve) => setImmediate(resolve));
       }
       if (this.#failure !== null) throw this.#failure.error;
       const event = this.#heap.popUntil(untilMs);
-      if (event === null && !this.#promised) break;
+      if (event === null && !this.#hasMicrotasks) break;
       if (event === null) continue;
       this.#eventsAtOnce = event.atMs === this.#nowMs ? this.#eventsAtOnce + 1 : 0;
-      if (this.#eventsAtOnce > EVENTS_AT_ONCE_MAX)
+      if (this.#eventsAtOnce > MAX_EVENTS_AT_ONCE)
         throw new Error('too many events at the same time: a busy loop');
       this.#nowMs = event.atMs;
       this.#events += 1;

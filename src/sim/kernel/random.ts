@@ -49,7 +49,7 @@ class CountedStream implements RandomStream {
   /** Returns a whole number in [0, bound). The modulo bias is negligible: less than bound / 2^32. */
   below(bound: number): number {
     if (!Number.isInteger(bound) || bound < 1 || bound > 2 ** 32)
-      throw new RangeError(`no draw below ${bound}`);
+      throw new RangeError(`the bound must be a whole number from 1 to 2^32, not ${bound}`);
     return this.uint32() % bound;
   }
 
@@ -64,7 +64,7 @@ class CountedStream implements RandomStream {
   pick<T>(items: readonly T[]): T {
     const index = this.below(items.length);
     const picked = items[index];
-    if (picked === undefined && !(index in items)) throw new RangeError('nothing to pick from');
+    if (picked === undefined && !(index in items)) throw new RangeError('cannot pick from an empty list');
     // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the index is in the list, whatever stands there
     return picked as T;
   }

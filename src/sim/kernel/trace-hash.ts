@@ -7,19 +7,19 @@ export class TraceHash {
   #b = 0x9e3779b9;
 
   text(text: string): void {
-    for (let at = 0; at < text.length; at += 1) this.#take(text.charCodeAt(at));
-    this.#take(0xffff);
+    for (let at = 0; at < text.length; at += 1) this.#mix(text.charCodeAt(at));
+    this.#mix(0xffff);
   }
 
   /** Adds a number to the hash. The number may have a fractional part. */
   number(value: number): void {
-    this.#take(value >>> 0);
-    this.#take(Math.floor(value / 2 ** 32) >>> 0);
-    this.#take(((value - Math.floor(value)) * 2 ** 32) >>> 0);
+    this.#mix(value >>> 0);
+    this.#mix(Math.floor(value / 2 ** 32) >>> 0);
+    this.#mix(((value - Math.floor(value)) * 2 ** 32) >>> 0);
   }
 
   bytes(bytes: Uint8Array): void {
-    // The body of `#take` is inlined below for speed, because every byte of simulated traffic passes through this loop.
+    // The body of `#mix` is inlined below for speed, because every byte of simulated traffic passes through this loop.
     let a = this.#a;
     let b = this.#b;
     for (const byte of bytes) {
@@ -28,7 +28,7 @@ export class TraceHash {
     }
     this.#a = a;
     this.#b = b;
-    this.#take(bytes.length);
+    this.#mix(bytes.length);
   }
 
   /** Returns the hash as 16 lower-case hex digits. */
@@ -37,7 +37,7 @@ export class TraceHash {
   }
 
   /** Mixes a word into two 32-bit FNV-1a style hashes. The first hash is also mixed into the second. */
-  #take(word: number): void {
+  #mix(word: number): void {
     this.#a = Math.imul(this.#a ^ word, PRIME_A);
     this.#b = Math.imul(this.#b ^ word ^ (this.#a >>> 15), PRIME_B);
   }

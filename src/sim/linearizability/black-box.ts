@@ -6,9 +6,9 @@
  * This checker skips operations that were certainly not applied. It also skips `local` and bounded-staleness reads,
  * reads of earlier revisions, and compactions. The replay checker (replay/) covers those.
  */
-import type { Reply } from '../../kv/contract/operation.ts';
-import { partsOf } from '../model/txn.ts';
-import { checkAssumptions } from './history/assumptions.ts';
+import type { OperationResponse } from '../../kv/contract/operation.ts';
+import { flattenTxn } from '../model/txn.ts';
+import { validateHistory } from './history/validate.ts';
 import { isLinearizable } from '../../wire/messages/read-level.ts';
 import { describeOperation, timeText } from './history/describe.ts';
 import { UNSTATED } from './history/history.ts';
@@ -18,9 +18,9 @@ import { storeCall, storeModel } from './models/store.ts';
 import { partition } from './partition.ts';
 import type { Partition } from './partition.ts';
 import { search } from './search.ts';
-import type { Budget, DeadEnd } from './search.ts';
+import type { SearchBudget, DeadEnd } from './search.ts';
 
-export type Verdict =
+export type BlackBoxVerdict =
   | { readonly type: 'legal' }
   /** The search gave up, usually at its step limit. The caller must treat this as a failure: nothing was proved. */
   | { readonly type: 'unknown'; readonly keys: readonly string[]; readonly operationCount: number }
@@ -51,7 +51,7 @@ export interface Refutation {
 
 export interface BlackBoxOptions {
   /** The most steps that the search may take before it gives up. One step tries one call or backtracks once. */
-  readonly stepsMax?: number;
+  readonly maxSteps?: number;
   /**
    * Returns the expected position of an operation in the linearization order, for example its revision. The search
    * tries operations with lower positions first. The hint affects only the speed, not whether a history counts as
@@ -68,17 +68,17 @@ export interface BlackBoxOptions {
    * The responses that the committed log shows for writes with an unknown outcome, by call id.
    * @default such a write may have had any response
    */
-  readonly replayed?: ReadonlyMap<number, Reply>;
+  readonly replayed?: ReadonlyMap<number, OperationResponse>;
 }
 
 /** The default step limit of the linearizability search. This many steps take about ten seconds of CPU time. */
-export const STEPS_MAX = 20_000_000;
+export const MAX_STEPS = 20_000_000;
 
-export function checkBlackBox(history: History, options: BlackBoxOptions = {}): Verdict {
-  checkAssumptions(history);
-  const budget: Budget = { steps: options.stepsMax ?? STEPS_MAX };
-  let verdict: Verdict = { type: 'legal' };
-  const judged = history.filter(isJudged);
+export function checkBlackBox(history: History, options: BlackBoxOptions = {}): BlackBoxVerdict {
+  validateHistory(history);
+  const budget: SearchBudget = { steps: options.maxSteps ?? MAX_STEPS };
+  let verdict: BlackBoxVerdict = { type: 'legal' };
+  const judged = history.filter(isChecked);
   const lost = judged.filter((call) => hasUnknownKey(call, options));
   if (lost.length > 0) return { type: 'unknown', keys: [], operationCount: lost.length };
   for (const part of partition([...judged, ...(options.leaseEnds ?? leaseEnds(judged))])) {
@@ -89,21 +89,25 @@ export function checkBlackBox(history: History, options: BlackBoxOptions = {}): 
   return verdict;
 }
 
-function isJudged(operation: ClientOperation): boolean {
+function isChecked(operation: ClientOperation): boolean {
   if (operation.outcome.type === 'failed') return false;
   if (operation.type === 'write') return operation.operation.type !== 'compact';
-  if (operation.query.type === 'past') return false;
+  if (operation.query.type === 'historical') return false;
   return operation.outcome.type === 'ok' && isLinearizable(operation.outcome.output.level);
 }
 
-/** Whether the call takes a ticket, whose key ends with the call's revision, and that revision is not known. */
+/** Whether the call is a sequential put, whose key ends with the call's revision, and that revision is not known. */
 function hasUnknownKey(call: ClientOperation, { replayed }: BlackBoxOptions): boolean {
   if (call.type === 'read' || replayed?.has(call.callId) === true) return false;
   if (call.outcome.type === 'ok' && call.outcome.output.revision !== UNSTATED) return false;
-  return partsOf(call.operation).some((part) => part.type === 'put' && part.ticket !== undefined);
+  return flattenTxn(call.operation).some((part) => part.type === 'put' && part.sequential !== undefined);
 }
 
-function checkPartition(part: Partition, budget: Budget, { hint, replayed }: BlackBoxOptions): Verdict {
+function checkPartition(
+  part: Partition,
+  budget: SearchBudget,
+  { hint, replayed }: BlackBoxOptions,
+): BlackBoxVerdict {
   const { keys, leases, operations } = part;
   const model = storeModel({ keys, leases, granted: new Set(operations.map(grantedBy)) });
   const calls = operations.map((operation) => storeCall(operation, replayed?.get(operation.callId)));
@@ -114,11 +118,11 @@ function checkPartition(part: Partition, budget: Budget, { hint, replayed }: Bla
   if (result.type === 'unknown') return { type: 'unknown', keys, operationCount: operations.length };
   return {
     type: 'illegal',
-    refutation: refutation(part, result.deadEnd, model.describe(result.deadEnd.state)),
+    refutation: buildRefutation(part, result.deadEnd, model.describe(result.deadEnd.state)),
   };
 }
 
-function refutation<State>(
+function buildRefutation<State>(
   { keys, operations }: Partition,
   deadEnd: DeadEnd<State>,
   state: string,
@@ -132,10 +136,10 @@ function refutation<State>(
     lastPlaced: deadEnd.lastPlaced.map((call) => operationAt(operations, call)),
     placedCount: deadEnd.placedCount,
   };
-  return { ...facts, report: report(facts, state) };
+  return { ...facts, report: formatReport(facts, state) };
 }
 
-function report(facts: Omit<Refutation, 'report'>, state: string): string {
+function formatReport(facts: Omit<Refutation, 'report'>, state: string): string {
   const { keys, untilMs, blocked, open, lastPlaced, placedCount } = facts;
   const earlier = placedCount - lastPlaced.length;
   return [
@@ -144,13 +148,13 @@ function report(facts: Omit<Refutation, 'report'>, state: string): string {
     ...(earlier > 0 ? [`    … ${earlier} earlier`] : []),
     ...lastPlaced.map((operation) => `    ${describeOperation(operation)}`),
     `  Then: ${state}.`,
-    '  This answer fits nowhere in the order:',
+    '  This response fits nowhere in the order:',
     `    ${describeOperation(blocked)}`,
-    ...openText(open.filter((operation) => operation !== blocked)),
+    ...formatOpenCalls(open.filter((operation) => operation !== blocked)),
   ].join('\n');
 }
 
-function openText(others: History): string[] {
+function formatOpenCalls(others: History): string[] {
   if (others.length === 0) return [];
   return ['  Also open at that time:', ...others.map((operation) => `    ${describeOperation(operation)}`)];
 }

@@ -1,10 +1,10 @@
-export { MalformedHistory } from './history/assumptions.ts';
+export { MalformedHistory } from './history/validate.ts';
 export { checkBlackBox } from './black-box.ts';
-export type { BlackBoxOptions, Refutation, Verdict } from './black-box.ts';
+export type { BlackBoxOptions, Refutation, BlackBoxVerdict } from './black-box.ts';
 export { describeOperation } from './history/describe.ts';
 export { UNSTATED } from './history/history.ts';
 export type {
-  Answer,
+  ReadResponse,
   ClientOperation,
   CommittedEntry,
   CommittedLog,
@@ -19,10 +19,10 @@ export { counterModel } from './models/counter.ts';
 export { registerModel } from './models/register.ts';
 export { NotModelled } from './history/not-modelled.ts';
 export { search } from './search.ts';
-export type { Budget, SearchOptions, SearchResult } from './search.ts';
-export { judge } from './judge.ts';
-export type { Judgement } from './judge.ts';
-export type { Violation, ReplayLaw } from './replay/violation.ts';
+export type { SearchBudget, SearchOptions, SearchResult } from './search.ts';
+export { checkLinearizability } from './check-linearizability.ts';
+export type { LinearizabilityResult } from './check-linearizability.ts';
+export type { ReplayViolation, ReplayInvariant } from './replay/violation.ts';
 export { checkReplay } from './replay/check-replay.ts';
 export type { ReplayVerdict } from './replay/check-replay.ts';
 export { readLines, writeLine } from './history/json-lines.ts';

@@ -11,11 +11,11 @@
  */
 import type { Operation } from '../../kv/contract/operation.ts';
 import { NO_LEASE } from '../model/state.ts';
-import { partsOf } from '../model/txn.ts';
+import { flattenTxn } from '../model/txn.ts';
 import type { ClientOperation, History, WriteOperation } from './history/history.ts';
 
 /** What the history shows about one lease id. */
-interface Life {
+interface LeaseUsage {
   /** When the lease id first appears in the history. The lease cannot expire earlier. */
   sinceMs: number;
   /** How often a lease with this id was granted. It can expire once for each grant. */
@@ -23,7 +23,7 @@ interface Life {
 }
 
 export function leaseEnds(history: History): WriteOperation[] {
-  const lives = [...livesIn(history)];
+  const lives = [...collectLeaseUsage(history)];
   const ends = lives.flatMap(([lease, { sinceMs, grants }]) =>
     Array.from({ length: Math.max(1, grants) }, () => ({ lease, sinceMs })),
   );
@@ -46,9 +46,9 @@ export function leaseEnd(lease: bigint, sinceMs: number, number: number): WriteO
   };
 }
 
-export function livesIn(history: History): ReadonlyMap<bigint, Life> {
-  const lives = new Map<bigint, Life>();
-  const heardOf = (lease: bigint, sinceMs: number): Life => {
+export function collectLeaseUsage(history: History): ReadonlyMap<bigint, LeaseUsage> {
+  const lives = new Map<bigint, LeaseUsage>();
+  const recordUse = (lease: bigint, sinceMs: number): LeaseUsage => {
     const life = lives.get(lease) ?? { sinceMs, grants: 0 };
     life.sinceMs = Math.min(life.sinceMs, sinceMs);
     lives.set(lease, life);
@@ -56,9 +56,9 @@ export function livesIn(history: History): ReadonlyMap<bigint, Life> {
   };
   for (const call of history) {
     if (call.type !== 'write') continue;
-    for (const lease of attachedLeases(call.operation)) heardOf(lease, call.callMs);
+    for (const lease of attachedLeases(call.operation)) recordUse(lease, call.callMs);
     const granted = grantedBy(call);
-    if (granted !== null) heardOf(granted, call.callMs).grants += 1;
+    if (granted !== null) recordUse(granted, call.callMs).grants += 1;
   }
   return lives;
 }
@@ -74,7 +74,7 @@ export function grantedBy(call: ClientOperation): bigint | null {
 /** Returns the leases to which the operation attaches keys, in both branches of a transaction too. */
 export function attachedLeases(operation: Operation): readonly bigint[] {
   const leases: bigint[] = [];
-  for (const part of partsOf(operation)) {
+  for (const part of flattenTxn(operation)) {
     if ('lease' in part && typeof part.lease === 'bigint' && part.lease !== NO_LEASE) leases.push(part.lease);
   }
   return leases;

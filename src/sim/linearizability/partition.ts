@@ -5,10 +5,10 @@
  * the same lease are also in one group, because the lease's expiry deletes them together.
  */
 import type { Bytes, Operation, Query } from '../../kv/contract/operation.ts';
-import { rangeOf, touchesOf } from '../../ops/access.ts';
+import { rangeOf, touchedKeysOf } from '../../ops/access.ts';
 import { SESSION_ROWS } from '../model/sessions.ts';
 import { bytesText, NO_LEASE, prefixSpan, spanOf } from '../model/state.ts';
-import type { Span } from '../model/state.ts';
+import type { KeySpan } from '../model/state.ts';
 import type { ClientOperation, History } from './history/history.ts';
 import { notModelled } from './history/not-modelled.ts';
 import { attachedLeases, grantedBy } from './lease-ends.ts';
@@ -21,10 +21,10 @@ export interface Partition {
 }
 
 export function partition(history: History): Partition[] {
-  const groups = new Groups(history.length);
+  const groups = new UnionFind(history.length);
   const keys = new Map<string, number>();
   const leases = new Map<bigint, number>();
-  const ranges: Used[] = [];
+  const ranges: KeyUse[] = [];
   for (const [call, operation] of history.entries()) {
     for (const lease of leasesOf(operation)) groups.share(leases, lease, call);
     for (const { start, end } of spansOf(operation.type === 'read' ? operation.query : operation.operation)) {
@@ -50,12 +50,12 @@ export function partition(history: History): Partition[] {
 }
 
 /** Keys that the operation with the index `call` uses. */
-interface Used extends Span {
+interface KeyUse extends KeySpan {
   readonly call: number;
 }
 
-function joinOverlapping(groups: Groups, used: readonly Used[]): void {
-  let furthest: Used | null = null;
+function joinOverlapping(groups: UnionFind, used: readonly KeyUse[]): void {
+  let furthest: KeyUse | null = null;
   for (const next of used.toSorted((a, b) => Number(a.start > b.start) - Number(a.start < b.start))) {
     if (furthest !== null && (furthest.end === null || next.start < furthest.end))
       groups.join(furthest.call, next.call);
@@ -65,16 +65,16 @@ function joinOverlapping(groups: Groups, used: readonly Used[]): void {
 }
 
 /** Returns the keys on which the result of a request may depend. */
-function spansOf(request: Operation | Query): readonly Span[] {
-  if (request.type === 'fenceSet') return [under(request.prefix), under(request.line)];
-  if (request.type === 'fenceRemove') return [under(request.prefix)];
+function spansOf(request: Operation | Query): readonly KeySpan[] {
+  if (request.type === 'fenceSet') return [spanOfPrefix(request.prefix), spanOfPrefix(request.waitQueue)];
+  if (request.type === 'fenceRemove') return [spanOfPrefix(request.prefix)];
   if (request.type === 'leaseExpire' || request.type in SESSION_ROWS) return notModelled(request.type);
-  return touchesOf(request).map((touch) =>
-    touch.isPrefix === true ? under(touch.key) : spanOf(rangeOf(touch)),
+  return touchedKeysOf(request).map((touch) =>
+    touch.isPrefix === true ? spanOfPrefix(touch.key) : spanOf(rangeOf(touch)),
   );
 }
 
-function under(prefix: Bytes): Span {
+function spanOfPrefix(prefix: Bytes): KeySpan {
   return prefixSpan(bytesText(prefix));
 }
 
@@ -88,7 +88,7 @@ function leasesOf(call: ClientOperation): readonly bigint[] {
 }
 
 /** Groups of operations, each given by its index in the history. A union-find with path halving. */
-class Groups {
+class UnionFind {
   readonly #parent: Int32Array;
 
   constructor(count: number) {

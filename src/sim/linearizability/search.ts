@@ -8,12 +8,12 @@
  * committed log, a legal history needs almost no backtracking, even with many concurrent calls.
  */
 import { ExactVisited, HashedVisited } from './visited.ts';
-import type { Visited } from './visited.ts';
+import type { VisitedCache } from './visited.ts';
 import type { Model, TimedCall } from './models/model.ts';
 import { Timeline } from './timeline.ts';
 
 /** The number of search steps left, which several searches may share. At 0 a search gives up with `unknown`. */
-export interface Budget {
+export interface SearchBudget {
   steps: number;
 }
 
@@ -46,16 +46,16 @@ export interface SearchOptions {
   /** Returns a call's expected position in the linearization order. Calls with smaller positions are tried first. */
   readonly hint?: (call: number) => number;
   /** For tests: creates the hashed cache of visited states, for example with a weak hash that causes collisions. */
-  readonly hashed?: (callCount: number) => Visited;
+  readonly hashed?: (callCount: number) => VisitedCache;
 }
 
 const NONE = -1;
-const LAST_PLACED_MAX = 12;
+const MAX_LAST_PLACED = 12;
 
 export function search<Input, Output, State>(
   model: Model<Input, Output, State>,
   calls: readonly TimedCall<Input, Output>[],
-  budget: Budget,
+  budget: SearchBudget,
   options: SearchOptions = {},
 ): SearchResult<State> {
   const hint = options.hint ?? ((call: number): number => calls[call]?.returnMs ?? Infinity);
@@ -86,21 +86,21 @@ class Search<Input, Output, State> {
   readonly #model: Model<Input, Output, State>;
   readonly #calls: readonly TimedCall<Input, Output>[];
   readonly #ranks: Int32Array;
-  readonly #visited: Visited;
+  readonly #visited: VisitedCache;
   readonly #timeline: Timeline;
   readonly #stateNumbers = new Map<string | number, number>();
   /** The calls that are linearized so far, in order, each with the model's state before it, for backtracking. */
   readonly #placed: { readonly call: number; readonly before: State }[] = [];
   #state: State;
-  #toBeHeard: number;
+  #remainingCompleted: number;
   #deadEnd: DeadEnd<State> | null = null;
-  #deadEndPlace = NONE;
+  #deadEndPosition = NONE;
 
   constructor(
     model: Model<Input, Output, State>,
     calls: readonly TimedCall<Input, Output>[],
     ranks: Int32Array,
-    visited: Visited,
+    visited: VisitedCache,
   ) {
     this.#model = model;
     this.#calls = calls;
@@ -108,26 +108,26 @@ class Search<Input, Output, State> {
     this.#visited = visited;
     this.#timeline = new Timeline(calls);
     this.#state = model.initial;
-    this.#toBeHeard = calls.reduce((count, call) => count + (call.heard === null ? 0 : 1), 0);
+    this.#remainingCompleted = calls.reduce((count, call) => count + (call.response === null ? 0 : 1), 0);
   }
 
   /**
    * Searches for a valid order that contains every answered call. Unanswered calls may be left out, because they may
    * never have taken effect.
    */
-  run(budget: Budget): SearchResult<State> {
+  run(budget: SearchBudget): SearchResult<State> {
     let triedRank = NONE;
-    while (this.#toBeHeard > 0) {
+    while (this.#remainingCompleted > 0) {
       if (budget.steps <= 0) return { type: 'unknown' };
       budget.steps -= 1;
       const call = this.#nextCandidate(triedRank);
       if (call === NONE) {
         this.#noteDeadEnd();
-        const undone = this.#takeBack();
-        if (undone === NONE) return this.#refuted();
+        const undone = this.#rollBack();
+        if (undone === NONE) return this.#illegalResult();
         triedRank = this.#rank(undone);
       } else {
-        triedRank = this.#tryToPlace(call) ? NONE : this.#rank(call);
+        triedRank = this.#tryLinearize(call) ? NONE : this.#rank(call);
       }
     }
     return { type: 'legal' };
@@ -154,7 +154,7 @@ class Search<Input, Output, State> {
     return best;
   }
 
-  #tryToPlace(call: number): boolean {
+  #tryLinearize(call: number): boolean {
     const after = this.#after(call);
     if (after === null) return false;
     this.#visited.toggle(call);
@@ -164,26 +164,26 @@ class Search<Input, Output, State> {
     }
     this.#placed.push({ call, before: this.#state });
     this.#state = after;
-    this.#timeline.lift(call);
-    if (this.#calls[call]?.heard !== null) this.#toBeHeard -= 1;
+    this.#timeline.remove(call);
+    if (this.#calls[call]?.response !== null) this.#remainingCompleted -= 1;
     return true;
   }
 
   #after(index: number): State | null {
     const call = this.#calls[index];
     if (call === undefined) throw new RangeError(`no call ${index}`);
-    return call.heard === null
-      ? this.#model.unheard(this.#state, call.input)
-      : this.#model.answered(this.#state, call.input, call.heard.output);
+    return call.response === null
+      ? this.#model.stepUnknown(this.#state, call.input)
+      : this.#model.step(this.#state, call.input, call.response.output);
   }
 
-  #takeBack(): number {
+  #rollBack(): number {
     const last = this.#placed.pop();
     if (last === undefined) return NONE;
     this.#state = last.before;
     this.#visited.toggle(last.call);
-    this.#timeline.putBack(last.call);
-    if (this.#calls[last.call]?.heard !== null) this.#toBeHeard += 1;
+    this.#timeline.reinsert(last.call);
+    if (this.#calls[last.call]?.response !== null) this.#remainingCompleted += 1;
     return last.call;
   }
 
@@ -195,20 +195,20 @@ class Search<Input, Output, State> {
       open.push(event);
       event = this.#timeline.next(event);
     }
-    const place = this.#timeline.place(event);
-    if (place <= this.#deadEndPlace) return;
-    this.#deadEndPlace = place;
+    const position = this.#timeline.positionOf(event);
+    if (position <= this.#deadEndPosition) return;
+    this.#deadEndPosition = position;
     this.#deadEnd = {
       blocked: event - count,
       placedCount: this.#placed.length,
-      lastPlaced: this.#placed.slice(-LAST_PLACED_MAX).map(({ call }) => call),
+      lastPlaced: this.#placed.slice(-MAX_LAST_PLACED).map(({ call }) => call),
       state: this.#state,
       open,
     };
   }
 
-  #refuted(): SearchResult<State> {
-    if (this.#deadEnd === null) throw new Error('a search ends in a dead end or at the end');
+  #illegalResult(): SearchResult<State> {
+    if (this.#deadEnd === null) throw new Error('the search failed without recording a dead end');
     return { type: 'illegal', deadEnd: this.#deadEnd };
   }
 

@@ -4,7 +4,7 @@
  * returns, so that such operations count as concurrent. With `count` operations, the events are numbered as follows:
  *
  *   c           the call of operation c
- *   count + c   the return of operation c; not in the list if c got no answer
+ *   count + c   the return of operation c; not in the list if c got no response
  *   2 * count   the head of the list
  */
 import type { TimedCall } from './models/model.ts';
@@ -13,18 +13,18 @@ export class Timeline {
   readonly count: number;
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
-  readonly #place: Int32Array;
+  readonly #positions: Int32Array;
   readonly #hasReturn: Uint8Array;
 
   constructor(calls: readonly TimedCall<unknown, unknown>[]) {
     this.count = calls.length;
     this.#next = new Int32Array(2 * this.count + 1);
     this.#previous = new Int32Array(2 * this.count + 1);
-    this.#place = new Int32Array(2 * this.count + 1);
-    this.#hasReturn = Uint8Array.from(calls, (call) => (call.heard === null ? 0 : 1));
+    this.#positions = new Int32Array(2 * this.count + 1);
+    this.#hasReturn = Uint8Array.from(calls, (call) => (call.response === null ? 0 : 1));
     let last = this.head;
-    for (const [place, event] of this.#inOrder(calls).entries()) {
-      this.#place[event] = place;
+    for (const [position, event] of this.#inOrder(calls).entries()) {
+      this.#positions[event] = position;
       this.#link(last, event);
       last = event;
     }
@@ -44,20 +44,20 @@ export class Timeline {
   }
 
   /** Returns the event's position in the complete timeline, regardless of which events are removed now. */
-  place(event: number): number {
-    return this.#place[event] ?? 0;
+  positionOf(event: number): number {
+    return this.#positions[event] ?? 0;
   }
 
-  lift(call: number): void {
+  remove(call: number): void {
     this.#unlink(call);
     if (this.#hasReturn[call] === 1) this.#unlink(this.count + call);
   }
 
   /**
-   * Reinserts the events that `lift(call)` removed. Calls must be reinserted in reverse order of removal, because this
-   * method relies on their old links.
+   * Reinserts the events that `remove(call)` removed. Calls must be reinserted in reverse order of removal, because
+   * this method relies on their old links.
    */
-  putBack(call: number): void {
+  reinsert(call: number): void {
     if (this.#hasReturn[call] === 1) this.#relink(this.count + call);
     this.#relink(call);
   }

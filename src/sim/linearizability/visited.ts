@@ -7,7 +7,7 @@
  */
 import type { TimedCall } from './models/model.ts';
 
-export interface Visited {
+export interface VisitedCache {
   /** Adds the call to the current set of linearized calls, or removes it if it is in the set. */
   toggle(call: number): void;
   /** Marks the pair (current set of linearized calls, model state id) as visited. Returns false if it already was. */
@@ -22,7 +22,7 @@ const FIRST_SLOTS = 1 << 10;
  * A visited-state cache that identifies a set of calls by a 96-bit Zobrist hash. Adding or removing a call costs only
  * three XORs.
  */
-export class HashedVisited implements Visited {
+export class HashedVisited implements VisitedCache {
   readonly #random: Int32Array;
   readonly #hash = new Int32Array(HASHES);
   /**
@@ -94,34 +94,34 @@ export class HashedVisited implements Visited {
  * short string. Let f be the earliest answered call that is not linearized yet. All answered calls before f are
  * linearized, so the string omits them. Few calls after f are linearized, because they must overlap f. The string is:
  *
- *   f | linearized calls after f | linearized calls without an answer | state
+ *   f | linearized calls after f | linearized calls without a response | state
  */
-export class ExactVisited implements Visited {
+export class ExactVisited implements VisitedCache {
   readonly #calls: readonly TimedCall<unknown, unknown>[];
   /** The indexes of the answered calls, sorted by call time. */
   readonly #order: Int32Array;
   readonly #rank: Int32Array;
   readonly #placed: Uint8Array;
-  readonly #unheard = new Set<number>();
-  readonly #met = new Set<string>();
+  readonly #withoutResponse = new Set<number>();
+  readonly #keys = new Set<string>();
   #first = 0;
 
   constructor(calls: readonly TimedCall<unknown, unknown>[]) {
     this.#calls = calls;
-    const heard = calls.flatMap((call, index) =>
-      call.heard === null ? [] : [{ index, callMs: call.callMs }],
+    const completed = calls.flatMap((call, index) =>
+      call.response === null ? [] : [{ index, callMs: call.callMs }],
     );
-    heard.sort((a, b) => a.callMs - b.callMs);
-    this.#order = Int32Array.from(heard, ({ index }) => index);
+    completed.sort((a, b) => a.callMs - b.callMs);
+    this.#order = Int32Array.from(completed, ({ index }) => index);
     this.#rank = new Int32Array(calls.length).fill(-1);
-    for (const [rank, { index }] of heard.entries()) this.#rank[index] = rank;
-    this.#placed = new Uint8Array(heard.length);
+    for (const [rank, { index }] of completed.entries()) this.#rank[index] = rank;
+    this.#placed = new Uint8Array(completed.length);
   }
 
   toggle(call: number): void {
     const rank = at(this.#rank, call);
     if (rank < 0) {
-      if (!this.#unheard.delete(call)) this.#unheard.add(call);
+      if (!this.#withoutResponse.delete(call)) this.#withoutResponse.add(call);
       return;
     }
     this.#placed[rank] = at(this.#placed, rank) ^ 1;
@@ -130,10 +130,10 @@ export class ExactVisited implements Visited {
   }
 
   add(state: number): boolean {
-    const unheard = [...this.#unheard].toSorted((a, b) => a - b).join(' ');
-    const key = `${this.#first}|${this.#beyond()}|${unheard}|${state}`;
-    if (this.#met.has(key)) return false;
-    this.#met.add(key);
+    const withoutResponse = [...this.#withoutResponse].toSorted((a, b) => a - b).join(' ');
+    const key = `${this.#first}|${this.#linearizedAfterFirst()}|${withoutResponse}|${state}`;
+    if (this.#keys.has(key)) return false;
+    this.#keys.add(key);
     return true;
   }
 
@@ -141,7 +141,7 @@ export class ExactVisited implements Visited {
    * Lists the linearized calls that come after `#first`, the earliest call that is not linearized yet. The loop stops
    * at the return time of `#first`, because a call that began later cannot be linearized before it.
    */
-  #beyond(): string {
+  #linearizedAfterFirst(): string {
     const endMs = this.#calls[this.#order[this.#first] ?? -1]?.returnMs ?? -Infinity;
     const placed: number[] = [];
     for (let rank = this.#first + 1; rank < this.#order.length; rank += 1) {

@@ -1,17 +1,17 @@
 /** Leases in the reference model. A lease outlives its deadline until a `leaseExpire` operation names it. */
 import type { KvRecord, LeaseOperation } from '../../kv/contract/operation.ts';
 import { newId } from './row.ts';
-import type { Rows } from './row.ts';
+import type { ModelRows } from './row.ts';
 import { NO_LEASE, withoutRecords } from './state.ts';
-import type { State } from './state.ts';
+import type { ModelState } from './state.ts';
 
-export const LEASE_ROWS: Rows<LeaseOperation['type']> = {
+export const LEASE_ROWS: ModelRows<LeaseOperation['type']> = {
   leaseGrant: {
     step(state, { id: chosen, ttlMs }, context) {
       const id = chosen === NO_LEASE ? newId(context) : chosen;
       if (state.leases.has(id)) return { code: 'LEASE_EXISTS', lease: id };
-      const reply = { type: 'leaseGrant', revision: state.revision, lease: id, ttlMs } as const;
-      return { state: withLease(state, id, ttlMs), reply };
+      const response = { type: 'leaseGrant', revision: state.revision, lease: id, ttlMs } as const;
+      return { state: withLease(state, id, ttlMs), response };
     },
     workload: [],
   },
@@ -23,7 +23,7 @@ export const LEASE_ROWS: Rows<LeaseOperation['type']> = {
         if (lease !== undefined) state = withLease(state, id, lease.ttlMs);
         return lease?.ttlMs ?? 0;
       });
-      return { state, reply: { type: 'leaseRenew', revision: state.revision, ttlsMs } };
+      return { state, response: { type: 'leaseRenew', revision: state.revision, ttlsMs } };
     },
     workload: [],
   },
@@ -32,7 +32,7 @@ export const LEASE_ROWS: Rows<LeaseOperation['type']> = {
       if (!before.leases.has(id)) return { code: 'LEASE_NOT_FOUND', lease: id };
       const state = withoutLease(before, id);
       const deleted = before.records.size - state.records.size;
-      return { state, reply: { type: 'leaseRevoke', revision: state.revision, deleted } };
+      return { state, response: { type: 'leaseRevoke', revision: state.revision, deleted } };
     },
     workload: [],
   },
@@ -46,22 +46,22 @@ export const LEASE_ROWS: Rows<LeaseOperation['type']> = {
         expired.push(id);
       }
       const deleted = before.records.size - state.records.size;
-      return { state, reply: { type: 'leaseExpire', revision: state.revision, expired, deleted } };
+      return { state, response: { type: 'leaseExpire', revision: state.revision, expired, deleted } };
     },
     workload: [],
   },
 };
 
 /** Creates the lease, or restarts its time to live. */
-export function withLease(state: State, id: bigint, ttlMs: number): State {
+export function withLease(state: ModelState, id: bigint, ttlMs: number): ModelState {
   return { ...state, leases: state.leases.with(id, { id, ttlMs, deadlineMs: state.clusterTimeMs + ttlMs }) };
 }
 
 /** Removes the lease, and deletes its keys in one revision. */
-export function withoutLease(state: State, id: bigint): State {
+export function withoutLease(state: ModelState, id: bigint): ModelState {
   return { ...withoutRecords(state, recordsOfLease(state, id)), leases: state.leases.without(id) };
 }
 
-export function recordsOfLease(state: State, id: bigint): readonly KvRecord[] {
+export function recordsOfLease(state: ModelState, id: bigint): readonly KvRecord[] {
   return state.records.values().filter(({ lease }) => lease === id);
 }

@@ -18,18 +18,18 @@ import { isWrite } from '../../ops/index.ts';
 import type { OperationOf, OpName, WriteName } from '../../ops/index.ts';
 import { checkFence, FENCE_ROWS, withSequentialKey } from './fences.ts';
 import { LEASE_ROWS } from './leases.ts';
-import { meets } from './reads.ts';
-import type { Context, WriteGenerator, Outcome, Result, Rows, Source } from './row.ts';
+import { meetsConditions } from './reads.ts';
+import type { StepContext, WriteGenerator, StepOutcome, RowResult, ModelRows, WriteSource } from './row.ts';
 import { SESSION_ROWS } from './sessions.ts';
 import { bytesText, find, list, NO_LEASE, textBytes, withoutRecords, withRecord } from './state.ts';
-import type { State } from './state.ts';
+import type { ModelState } from './state.ts';
 import { runTxn } from './txn.ts';
 
-const MODEL: Rows<OpName> = {
+const MODEL: ModelRows<OpName> = {
   put: {
     step(before, { key, value: given, conditions, returnPrevious, lease: wanted = NO_LEASE }, context) {
       const current = find(before.records, key);
-      if (!meets(current, conditions, context)) return { code: 'CONFLICT', current };
+      if (!meetsConditions(current, conditions, context)) return { code: 'CONFLICT', current };
       const lease = wanted === 'keep' ? (current?.lease ?? NO_LEASE) : wanted;
       if (lease !== NO_LEASE && !before.leases.has(lease)) return { code: 'LEASE_NOT_FOUND', lease };
       const value = given === 'keep' ? current?.value : given;
@@ -37,7 +37,7 @@ const MODEL: Rows<OpName> = {
       const state = withRecord(before, key, value, lease);
       return {
         state,
-        reply: { type: 'put', revision: state.revision, previous: returnPrevious ? current : null },
+        response: { type: 'put', revision: state.revision, previous: returnPrevious ? current : null },
       };
     },
     workload: [
@@ -67,10 +67,13 @@ const MODEL: Rows<OpName> = {
       if (target.end !== null && conditions.length > 0) return { code: 'CONFLICT', current: null };
       const found = list(before.records, target);
       const current = found[0] ?? null;
-      if (!meets(current, conditions, context)) return { code: 'CONFLICT', current };
+      if (!meetsConditions(current, conditions, context)) return { code: 'CONFLICT', current };
       const state = withoutRecords(before, found);
       const previous = returnPrevious ? found : [];
-      return { state, reply: { type: 'delete', revision: state.revision, deleted: found.length, previous } };
+      return {
+        state,
+        response: { type: 'delete', revision: state.revision, deleted: found.length, previous },
+      };
     },
     workload: [
       {
@@ -78,16 +81,16 @@ const MODEL: Rows<OpName> = {
         weight: 4,
         draw(source) {
           const key = source.key('register');
-          return drawDelete(source, one(key), source.random.chance(50) ? [] : [source.condition(key)]);
+          return drawDelete(source, singleKey(key), source.random.chance(50) ? [] : [source.condition(key)]);
         },
       },
-      { on: 'set', weight: 3, draw: (source) => drawDelete(source, one(source.key('member')), []) },
+      { on: 'set', weight: 3, draw: (source) => drawDelete(source, singleKey(source.key('member')), []) },
       { on: 'set', weight: 1, draw: (source) => drawDelete(source, source.set, []) },
       {
         on: 'txn',
         weight: 20,
         draw(source) {
-          const target = source.random.chance(15) ? source.range() : one(source.key('any'));
+          const target = source.random.chance(15) ? source.range() : singleKey(source.key('any'));
           return { type: 'delete', target, conditions: [], returnPrevious: source.random.chance(50) };
         },
       },
@@ -97,7 +100,7 @@ const MODEL: Rows<OpName> = {
   increment: {
     step(before, { key, by }) {
       const current = find(before.records, key);
-      const number = current === null ? 0n : counterOf(bytesText(current.value));
+      const number = current === null ? 0n : parseCounter(bytesText(current.value));
       if (number === null) return { code: 'NOT_A_COUNTER' };
       const value = number + by;
       if (!isInt64(value)) return { code: 'COUNTER_OVERFLOW', value: number };
@@ -105,7 +108,7 @@ const MODEL: Rows<OpName> = {
       const state = isChange
         ? withRecord(before, key, textBytes(String(value)), current?.lease ?? NO_LEASE)
         : before;
-      return { state, reply: { type: 'increment', revision: state.revision, value } };
+      return { state, response: { type: 'increment', revision: state.revision, value } };
     },
     workload: [
       {
@@ -132,11 +135,14 @@ const MODEL: Rows<OpName> = {
   txn: { step: (state, txn, context) => runTxn(state, txn, context, stepWrite), workload: [] },
 
   compact: {
-    step(state, { revision: floor }) {
+    step(state, { revision: requested }) {
       const { revision, compactRevision } = state;
-      if (floor > revision + 1) return { code: 'FUTURE_REVISION', revision };
-      if (floor <= compactRevision) return { code: 'COMPACTED', floor: compactRevision };
-      return { state: { ...state, compactRevision: floor }, reply: { type: 'compact', revision, floor } };
+      if (requested > revision + 1) return { code: 'FUTURE_REVISION', revision };
+      if (requested <= compactRevision) return { code: 'COMPACTED', compactRevision };
+      return {
+        state: { ...state, compactRevision: requested },
+        response: { type: 'compact', revision, compactRevision: requested },
+      };
     },
     workload: [],
   },
@@ -147,50 +153,50 @@ const MODEL: Rows<OpName> = {
 };
 
 /** Applies one operation, and returns the new state and the response. */
-export function step(state: State, operation: Operation, context: Context): Outcome {
+export function step(state: ModelState, operation: Operation, context: StepContext): StepOutcome {
   const result = isWrite(operation)
     ? stepWrite(state, withSequentialKey(state, operation), context)
     : stepRow(state, operation.type, operation, context);
-  return 'code' in result ? failed(state, result) : result;
+  return 'code' in result ? failureOutcome(state, result) : result;
 }
 
-export function failed(state: State, failure: Failure): Outcome {
-  return { state, reply: { type: 'failure', revision: state.revision, failure } };
+export function failureOutcome(state: ModelState, failure: Failure): StepOutcome {
+  return { state, response: { type: 'failure', revision: state.revision, failure } };
 }
 
-function stepWrite(state: State, write: WriteOperation, context: Context): Result<WriteName> {
+function stepWrite(state: ModelState, write: WriteOperation, context: StepContext): RowResult<WriteName> {
   return checkFence(state, write, context) ?? stepRow(state, write.type, write, context);
 }
 
 function stepRow<N extends OpName>(
-  state: State,
+  state: ModelState,
   name: N,
   operation: OperationOf<N>,
-  context: Context,
-): Result<N> {
+  context: StepContext,
+): RowResult<N> {
   return MODEL[name].step(state, operation, context);
 }
 
 /** Returns the generators of all rows for one use, in the order of the table. */
-export function generatorsOn(on: WriteGenerator['on']): readonly WriteGenerator[] {
+export function generatorsFor(on: WriteGenerator['on']): readonly WriteGenerator[] {
   const all = Object.values(MODEL).flatMap(({ workload }): readonly WriteGenerator[] => workload);
   return all.filter((generator) => generator.on === on);
 }
 
-function drawPut(source: Source, key: Bytes, conditions: readonly Condition[]): WriteOperation {
+function drawPut(source: WriteSource, key: Bytes, conditions: readonly Condition[]): WriteOperation {
   return { type: 'put', key, value: source.value(), conditions, returnPrevious: source.random.chance(30) };
 }
 
-function drawDelete(source: Source, target: KeyRange, conditions: readonly Condition[]): WriteOperation {
+function drawDelete(source: WriteSource, target: KeyRange, conditions: readonly Condition[]): WriteOperation {
   return { type: 'delete', target, conditions, returnPrevious: source.random.chance(30) };
 }
 
-function one(key: Bytes): KeyRange {
+function singleKey(key: Bytes): KeyRange {
   return { start: key, end: null };
 }
 
 /** Parses a counter: a signed 64-bit integer as decimal text, without leading zeros or a plus sign. */
-function counterOf(text: string): bigint | null {
+function parseCounter(text: string): bigint | null {
   if (!/^(?:0|-?[1-9][0-9]{0,18})$/u.test(text)) return null;
   return isInt64(BigInt(text)) ? BigInt(text) : null;
 }

@@ -5,16 +5,16 @@ import type {
   GetQuery,
   GetResult,
   KvRecord,
-  PastQuery,
-  PastResult,
+  HistoricalQuery,
+  HistoricalResult,
   ScanQuery,
   ScanResult,
   StepFailure,
 } from '../../kv/contract/operation.ts';
 import { UNKNOWN } from './row.ts';
-import type { Context, RevisionField } from './row.ts';
+import type { StepContext, RevisionField } from './row.ts';
 import { bytesText, find, list, recordsAt } from './state.ts';
-import type { Records, State } from './state.ts';
+import type { RecordMap, ModelState } from './state.ts';
 
 export interface PageSize {
   readonly maxRecords: number;
@@ -26,7 +26,11 @@ export interface PageSize {
 const TXN_PAGE: PageSize = { maxRecords: 1_000, maxBytes: 1 << 20 };
 const NO_BYTES = new Uint8Array(0);
 
-export function read(records: Records, query: GetQuery | ScanQuery, size = TXN_PAGE): GetResult | ScanResult {
+export function read(
+  records: RecordMap,
+  query: GetQuery | ScanQuery,
+  size = TXN_PAGE,
+): GetResult | ScanResult {
   if (query.type === 'get') return { type: 'get', records: query.keys.map((key) => find(records, key)) };
   return pageOf(list(records, query.range), query, size);
 }
@@ -47,19 +51,23 @@ export function pageOf(found: readonly KvRecord[], query: ScanQuery, size: PageS
 }
 
 /** Reads an earlier revision as a step of a transaction. The current revision is always readable. */
-export function readPast(state: State, query: PastQuery): PastResult | StepFailure {
+export function readHistorical(state: ModelState, query: HistoricalQuery): HistoricalResult | StepFailure {
   const revision = query.revision === 0 ? state.revision : query.revision;
   if (revision > state.revision) return { code: 'FUTURE_REVISION', revision: state.revision };
   if (revision < Math.min(state.compactRevision, state.revision)) {
-    return { code: 'COMPACTED', floor: state.compactRevision };
+    return { code: 'COMPACTED', compactRevision: state.compactRevision };
   }
   const result = read(recordsAt(state, revision), query.read);
   const resume = result.type === 'scan' && result.more ? (result.records.at(-1)?.key ?? null) : null;
-  return { type: 'past', result, resume };
+  return { type: 'historical', result, resume };
 }
 
 /** Whether all conditions of a write hold for the record, which is null if the key does not exist. */
-export function meets(record: KvRecord | null, conditions: readonly Condition[], context: Context): boolean {
+export function meetsConditions(
+  record: KvRecord | null,
+  conditions: readonly Condition[],
+  context: StepContext,
+): boolean {
   return conditions.every((condition) => {
     if (record === null) return condition.type === 'absent';
     if (condition.type === 'version') return record.version === condition.version;
@@ -69,7 +77,11 @@ export function meets(record: KvRecord | null, conditions: readonly Condition[],
 }
 
 /** Evaluates a transaction's comparison. A missing key has the numbers 0, and no value that could be compared. */
-export function holds(state: State, { target, operator, operand }: Compare, context: Context): boolean {
+export function evaluateCompare(
+  state: ModelState,
+  { target, operator, operand }: Compare,
+  context: StepContext,
+): boolean {
   const records = list(state.records, target);
   if (operand.type === 'value') {
     const value = bytesText(operand.value);
@@ -90,7 +102,7 @@ export function compareRevision(
   field: RevisionField,
   operator: Compare['operator'],
   number: number,
-  { oracle }: Context,
+  { oracle }: StepContext,
 ): boolean {
   if (record[field] !== UNKNOWN || oracle === undefined) return compare(record[field], operator, number);
   // Even an unknown revision is greater than 0.

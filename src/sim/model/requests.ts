@@ -1,54 +1,57 @@
 /** Applies a request of the log to the reference model. A request with a session takes effect at most once. */
 import type { Failure } from '../../kv/contract/operation.ts';
-import type { Request } from '../../kv/contract/request.ts';
-import { failed, step } from './operations.ts';
-import type { Context, Outcome } from './row.ts';
+import type { CommittedRequest } from '../../kv/contract/request.ts';
+import { failureOutcome, step } from './operations.ts';
+import type { StepContext, StepOutcome } from './row.ts';
 import { ownedSession, SESSION_ROWS, storedResponse, withResponse, withSession } from './sessions.ts';
-import type { Session, State } from './state.ts';
+import type { ModelSession, ModelState } from './state.ts';
 
-export interface RequestOutcome extends Outcome {
+export interface RequestOutcome extends StepOutcome {
   /** False for a duplicate, for a request that its session rejected, and for an operation on sessions. */
   readonly isExecuted: boolean;
 }
 
 export function stepRequest(
-  before: State,
-  request: Request,
-  { index, term, ordinal, limits }: Omit<Context, 'principal' | 'oracle'>,
+  before: ModelState,
+  request: CommittedRequest,
+  { index, term, ordinal, limits }: Omit<StepContext, 'principal' | 'oracle'>,
 ): RequestOutcome {
-  const { operation, sequence, caller: principal } = request;
-  const context: Context = { index, term, ordinal, principal, limits };
+  const { operation, sequence, principal } = request;
+  const context: StepContext = { index, term, ordinal, principal, limits };
   const isOnSessions = operation.type in SESSION_ROWS;
   if (isOnSessions || request.session === 0n) {
-    const { state, reply } = step(before, operation, context);
-    return { state, reply, isExecuted: !isOnSessions };
+    const { state, response } = step(before, operation, context);
+    return { state, response, isExecuted: !isOnSessions };
   }
   const owned = ownedSession(before, request.session, principal);
-  if ('code' in owned) return rejected(before, owned);
-  const session = acknowledged(owned, Math.min(request.acknowledgedThrough, sequence - 1));
+  if ('code' in owned) return rejectRequest(before, owned);
+  const session = dropAcknowledged(owned, Math.min(request.acknowledgedThrough, sequence - 1));
   const { acknowledgedThrough } = session;
   const state = session === owned ? before : withSession(before, session);
   if (sequence <= acknowledgedThrough)
-    return rejected(state, { code: 'SEQUENCE_ACKNOWLEDGED', acknowledgedThrough });
+    return rejectRequest(state, { code: 'SEQUENCE_ACKNOWLEDGED', acknowledgedThrough });
   const stored = storedResponse(session, sequence);
-  if (stored === null) return rejected(state, { code: 'RESOLVED_NEVER' });
-  if (stored !== undefined) return { state, reply: stored, isExecuted: false };
+  if (stored === null) return rejectRequest(state, { code: 'RESOLVED_NEVER' });
+  if (stored !== undefined) return { state, response: stored, isExecuted: false };
   // There is always room for the oldest request; otherwise its client could never continue.
   const isOldest = sequence === acknowledgedThrough + 1;
-  if (!isOldest && !context.limits.hasRoom({ session, sequence, purpose: 'write' }, state, context)) {
-    return rejected(state, { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough });
+  if (
+    !isOldest &&
+    !context.limits.canStoreResponse({ session, sequence, purpose: 'write' }, state, context)
+  ) {
+    return rejectRequest(state, { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough });
   }
-  const { state: after, reply } = step(state, operation, context);
-  return { state: withResponse(after, session, sequence, reply), reply, isExecuted: true };
+  const { state: after, response } = step(state, operation, context);
+  return { state: withResponse(after, session, sequence, response), response, isExecuted: true };
 }
 
 /** Drops the responses that the client has received. */
-function acknowledged(session: Session, through: number): Session {
+function dropAcknowledged(session: ModelSession, through: number): ModelSession {
   if (through <= session.acknowledgedThrough) return session;
   const responses = session.responses.filter(({ sequence }) => sequence > through);
   return { ...session, acknowledgedThrough: through, responses };
 }
 
-function rejected(state: State, failure: Failure): RequestOutcome {
-  return { state, reply: failed(state, failure).reply, isExecuted: false };
+function rejectRequest(state: ModelState, failure: Failure): RequestOutcome {
+  return { state, response: failureOutcome(state, failure).response, isExecuted: false };
 }

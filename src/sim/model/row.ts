@@ -1,5 +1,5 @@
 /** The form of a row in the table of operations (operations.ts), and the inputs of its functions. */
-import type { Caller } from '../../kv/contract/caller.ts';
+import type { Principal } from '../../kv/contract/principal.ts';
 import type {
   Bytes,
   Compare,
@@ -7,31 +7,31 @@ import type {
   Failure,
   KeyRange,
   KvRecord,
-  PastQuery,
-  PastResult,
-  Reply,
+  HistoricalQuery,
+  HistoricalResult,
+  OperationResponse,
   StepFailure,
   WriteOperation,
 } from '../../kv/contract/operation.ts';
-import type { OperationOf, OpName, ReplyOf, WriteName } from '../../ops/index.ts';
+import type { OperationOf, OpName, ResponseOf, WriteName } from '../../ops/index.ts';
 import type { RandomStream } from '../kernel/random.ts';
-import type { Session, State } from './state.ts';
+import type { ModelSession, ModelState } from './state.ts';
 
-type Failures = { [N in OpName]: N extends WriteName ? StepFailure : Failure };
+type FailureByOperation = { [N in OpName]: N extends WriteName ? StepFailure : Failure };
 
-export interface Outcome<R = Reply> {
-  readonly state: State;
-  readonly reply: R;
+export interface StepOutcome<R = OperationResponse> {
+  readonly state: ModelState;
+  readonly response: R;
 }
 
 /** The new state and the response, or a failure. A failure has no state, because it changes nothing. */
-export type Result<N extends OpName> = Outcome<ReplyOf<N>> | Failures[N];
+export type RowResult<N extends OpName> = StepOutcome<ResponseOf<N>> | FailureByOperation[N];
 
-export type Rows<Names extends OpName> = { readonly [N in Names]: Row<N> };
+export type ModelRows<Names extends OpName> = { readonly [N in Names]: ModelRow<N> };
 
-interface Row<N extends OpName> {
+interface ModelRow<N extends OpName> {
   /** Applies the operation. If it is a write, the caller has already checked its fencing token. */
-  readonly step: (state: State, operation: OperationOf<N>, context: Context) => Result<N>;
+  readonly step: (state: ModelState, operation: OperationOf<N>, context: StepContext) => RowResult<N>;
   /** How the clients with a mixed workload draw this operation. Empty if other code in `sim/workload` sends it. */
   readonly workload: N extends WriteName ? readonly WriteGenerator[] : readonly [];
 }
@@ -45,11 +45,11 @@ export interface WriteGenerator {
   readonly on: 'registers' | 'counters' | 'set' | 'txn';
   /** The relative frequency. The weights of a request add up to about 100, and so do those of a transaction's step. */
   readonly weight: number;
-  readonly draw: (source: Source) => WriteOperation;
+  readonly draw: (source: WriteSource) => WriteOperation;
 }
 
 /** The random parts from which a generator builds a write. Clients share a few keys, so that they conflict. */
-export interface Source {
+export interface WriteSource {
   readonly random: RandomStream;
   /** Draws a key that holds text, a key that holds a number, a member of the set, or any of these. */
   key(kind: 'register' | 'counter' | 'member' | 'text' | 'any'): Bytes;
@@ -63,39 +63,39 @@ export interface Source {
 }
 
 /** What the result of an operation depends on, besides the state. */
-export interface Context {
+export interface StepContext {
   /** The log entry that contains the request, and the request's position in that entry. */
   readonly index: number;
   readonly term: number;
   readonly ordinal: number;
-  readonly principal: Caller;
-  readonly limits: SessionLimits;
+  readonly principal: Principal;
+  readonly limits: ModelSessionLimits;
   /** Present only in the linearizability search, whose states are incomplete. */
   readonly oracle?: Oracle | undefined;
 }
 
-export interface SessionLimits {
+export interface ModelSessionLimits {
   readonly maxSessions: number;
   /**
    * Whether the session may store one more response. That depends on the encoded size of responses, which the model
    * does not know. `purpose` tells the response to a write from the cancellation by a `resolve`.
    */
-  hasRoom(request: RoomRequest, state: State, context: Context): boolean;
+  canStoreResponse(request: ResponseToStore, state: ModelState, context: StepContext): boolean;
 }
 
-export interface RoomRequest {
-  readonly session: Session;
+export interface ResponseToStore {
+  readonly session: ModelSession;
   readonly sequence: number;
   readonly purpose: 'write' | 'resolve';
 }
 
-export const DEFAULT_CONTEXT: Context = {
+export const DEFAULT_CONTEXT: StepContext = {
   index: 0,
   term: 0,
   ordinal: 0,
   principal: 'node',
   oracle: undefined,
-  limits: { maxSessions: 10_000, hasRoom: () => true },
+  limits: { maxSessions: 10_000, canStoreResponse: () => true },
 };
 
 /** Stands for a revision or a time to live that the linearizability search does not know. */
@@ -108,10 +108,10 @@ export interface Oracle {
   /** Decides a comparison of a record's revision that is `UNKNOWN`. */
   compare(record: KvRecord, field: RevisionField, operator: Compare['operator'], number: number): boolean;
   /** Answers a transaction's read of an earlier revision. */
-  past(query: PastQuery): PastResult | StepFailure;
+  historical(query: HistoricalQuery): HistoricalResult | StepFailure;
 }
 
 /** Returns the id that the cluster gives to a lease or session, which is derived from the request's log position. */
-export function newId({ index, ordinal }: Context): bigint {
+export function newId({ index, ordinal }: StepContext): bigint {
   return (BigInt(index) << 20n) + BigInt(ordinal);
 }

@@ -1,11 +1,11 @@
 /** Sessions in the reference model. requests.ts uses them to deduplicate requests. */
-import type { Caller } from '../../kv/contract/caller.ts';
-import type { Reply, SessionFailure, SessionOperation } from '../../kv/contract/operation.ts';
+import type { Principal } from '../../kv/contract/principal.ts';
+import type { OperationResponse, SessionFailure, SessionOperation } from '../../kv/contract/operation.ts';
 import { newId } from './row.ts';
-import type { Rows } from './row.ts';
-import type { Session, State } from './state.ts';
+import type { ModelRows } from './row.ts';
+import type { ModelSession, ModelState } from './state.ts';
 
-export const SESSION_ROWS: Rows<SessionOperation['type']> = {
+export const SESSION_ROWS: ModelRows<SessionOperation['type']> = {
   sessionOpen: {
     // A principal may open a session while it owns fewer sessions than are free.
     step(state, { ttlMs, secret = 0n }, context) {
@@ -13,14 +13,14 @@ export const SESSION_ROWS: Rows<SessionOperation['type']> = {
       const own = state.sessions.values().filter((session) => session.principal === principal).length;
       const free = limits.maxSessions - state.sessions.size;
       if (own >= free) {
-        return { code: 'TOO_MANY_SESSIONS', caller: principal, own, free, limit: limits.maxSessions };
+        return { code: 'TOO_MANY_SESSIONS', principal, own, free, limit: limits.maxSessions };
       }
       const number = newId(context);
       const id = number ^ secret;
       const deadlineMs = state.clusterTimeMs + ttlMs;
       const session = { id, number, principal, ttlMs, deadlineMs, acknowledgedThrough: 0, responses: [] };
-      const reply = { type: 'sessionOpen', revision: state.revision, session: id } as const;
-      return { state: withSession(state, session), reply };
+      const response = { type: 'sessionOpen', revision: state.revision, session: id } as const;
+      return { state: withSession(state, session), response };
     },
     workload: [],
   },
@@ -33,7 +33,7 @@ export const SESSION_ROWS: Rows<SessionOperation['type']> = {
         state = withSession(state, { ...session, deadlineMs: state.clusterTimeMs + session.ttlMs });
         return session.ttlMs;
       });
-      return { state, reply: { type: 'sessionRenew', revision: state.revision, ttlsMs } };
+      return { state, response: { type: 'sessionRenew', revision: state.revision, ttlsMs } };
     },
     workload: [],
   },
@@ -44,12 +44,12 @@ export const SESSION_ROWS: Rows<SessionOperation['type']> = {
       const numbered = sessions.values().find(({ number }) => number === id);
       const session = numbered?.principal === principal ? numbered : ownedSession(state, id, principal);
       if (!('code' in session)) {
-        const reply = { type: 'sessionClose', revision, closed: true } as const;
-        return { state: { ...state, sessions: sessions.without(session.id) }, reply };
+        const response = { type: 'sessionClose', revision, closed: true } as const;
+        return { state: { ...state, sessions: sessions.without(session.id) }, response };
       }
       const other = numbered ?? sessions.get(id);
       if (other !== undefined) return { code: 'SESSION_NOT_OWNED', owner: other.principal };
-      return { state, reply: { type: 'sessionClose', revision, closed: false } };
+      return { state, response: { type: 'sessionClose', revision, closed: false } };
     },
     workload: [],
   },
@@ -64,7 +64,7 @@ export const SESSION_ROWS: Rows<SessionOperation['type']> = {
       }
       return {
         state: { ...state, sessions },
-        reply: { type: 'sessionExpire', revision: state.revision, expired },
+        response: { type: 'sessionExpire', revision: state.revision, expired },
       };
     },
     workload: [],
@@ -78,16 +78,16 @@ export const SESSION_ROWS: Rows<SessionOperation['type']> = {
       const stored = storedResponse(session, sequence);
       if (
         stored === undefined &&
-        !context.limits.hasRoom({ session, sequence, purpose: 'resolve' }, state, context)
+        !context.limits.canStoreResponse({ session, sequence, purpose: 'resolve' }, state, context)
       ) {
         return { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough };
       }
       const resolution = stored
-        ? ({ type: 'applied', reply: stored } as const)
+        ? ({ type: 'applied', response: stored } as const)
         : ({ type: 'never' } as const);
       return {
         state: stored === undefined ? withResponse(state, session, sequence, null) : state,
-        reply: { type: 'resolve', revision: state.revision, resolution },
+        response: { type: 'resolve', revision: state.revision, resolution },
       };
     },
     workload: [],
@@ -98,7 +98,11 @@ export const SESSION_ROWS: Rows<SessionOperation['type']> = {
  * Returns the session if it exists and the principal may use it. Unauthenticated clients, which are identified only by
  * address, may use each other's sessions. Nodes may use every session.
  */
-export function ownedSession(state: State, id: bigint, principal: Caller): Session | SessionFailure {
+export function ownedSession(
+  state: ModelState,
+  id: bigint,
+  principal: Principal,
+): ModelSession | SessionFailure {
   const session = state.sessions.get(id);
   if (session === undefined) return { code: 'SESSION_EXPIRED' };
   const owner = session.principal;
@@ -106,19 +110,27 @@ export function ownedSession(state: State, id: bigint, principal: Caller): Sessi
   return isOwn ? session : { code: 'SESSION_NOT_OWNED', owner };
 }
 
-function isAddress(principal: Caller): boolean {
+function isAddress(principal: Principal): boolean {
   return principal.startsWith('address:');
 }
 
 /** Returns the response to the request; null if `resolve` has cancelled it, undefined if the request is new. */
-export function storedResponse(session: Session, sequence: number): Reply | null | undefined {
-  return session.responses.find((each) => each.sequence === sequence)?.reply;
+export function storedResponse(
+  session: ModelSession,
+  sequence: number,
+): OperationResponse | null | undefined {
+  return session.responses.find((each) => each.sequence === sequence)?.response;
 }
 
-export function withResponse(state: State, session: Session, sequence: number, reply: Reply | null): State {
-  return withSession(state, { ...session, responses: [...session.responses, { sequence, reply }] });
+export function withResponse(
+  state: ModelState,
+  session: ModelSession,
+  sequence: number,
+  response: OperationResponse | null,
+): ModelState {
+  return withSession(state, { ...session, responses: [...session.responses, { sequence, response }] });
 }
 
-export function withSession(state: State, session: Session): State {
+export function withSession(state: ModelState, session: ModelSession): ModelState {
   return { ...state, sessions: state.sessions.with(session.id, session) };
 }

@@ -5,21 +5,21 @@
  */
 type Key = string | bigint;
 
-interface Node<K, V> {
+interface TreapNode<K, V> {
   readonly key: K;
   readonly value: V;
   readonly priority: number;
-  readonly left: Tree<K, V>;
-  readonly right: Tree<K, V>;
+  readonly left: Treap<K, V>;
+  readonly right: Treap<K, V>;
 }
 
-type Tree<K, V> = Node<K, V> | null;
+type Treap<K, V> = TreapNode<K, V> | null;
 
 export class SortedMap<K extends Key, V> {
-  readonly #root: Tree<K, V>;
+  readonly #root: Treap<K, V>;
   readonly size: number;
 
-  constructor(root: Tree<K, V> = null, size = 0) {
+  constructor(root: Treap<K, V> = null, size = 0) {
     this.#root = root;
     this.size = size;
   }
@@ -35,17 +35,17 @@ export class SortedMap<K extends Key, V> {
   }
 
   with(key: K, value: V): SortedMap<K, V> {
-    return new SortedMap(inserted(this.#root, key, value), this.size + (this.has(key) ? 0 : 1));
+    return new SortedMap(insertNode(this.#root, key, value), this.size + (this.has(key) ? 0 : 1));
   }
 
   without(key: K): SortedMap<K, V> {
-    return this.has(key) ? new SortedMap(removed(this.#root, key), this.size - 1) : this;
+    return this.has(key) ? new SortedMap(removeNode(this.#root, key), this.size - 1) : this;
   }
 
   /** Returns the values of the keys in [start, end), in the order of the keys. A bound of null means no bound. */
   values(start: K | null = null, end: K | null = null): V[] {
     const found: V[] = [];
-    const visit = (node: Tree<K, V>): void => {
+    const visit = (node: Treap<K, V>): void => {
       if (node === null) return;
       const isFromStart = start === null || node.key >= start;
       const isBeforeEnd = end === null || node.key < end;
@@ -58,35 +58,39 @@ export class SortedMap<K extends Key, V> {
   }
 }
 
-function inserted<K extends Key, V>(node: Tree<K, V>, key: K, value: V): Node<K, V> {
+function insertNode<K extends Key, V>(node: Treap<K, V>, key: K, value: V): TreapNode<K, V> {
   if (node === null) return { key, value, priority: hashOf(key), left: null, right: null };
   if (key === node.key) return { key, value, priority: node.priority, left: node.left, right: node.right };
   if (key < node.key) {
-    const left = inserted(node.left, key, value);
-    if (left.priority <= node.priority) return linked(left, node, node.right);
-    return linked(left.left, left, linked(left.right, node, node.right));
+    const left = insertNode(node.left, key, value);
+    if (left.priority <= node.priority) return withChildren(left, node, node.right);
+    return withChildren(left.left, left, withChildren(left.right, node, node.right));
   }
-  const right = inserted(node.right, key, value);
-  if (right.priority <= node.priority) return linked(node.left, node, right);
-  return linked(linked(node.left, node, right.left), right, right.right);
+  const right = insertNode(node.right, key, value);
+  if (right.priority <= node.priority) return withChildren(node.left, node, right);
+  return withChildren(withChildren(node.left, node, right.left), right, right.right);
 }
 
-function removed<K extends Key, V>(node: Tree<K, V>, key: K): Tree<K, V> {
+function removeNode<K extends Key, V>(node: Treap<K, V>, key: K): Treap<K, V> {
   if (node === null) return null;
-  if (key === node.key) return merged(node.left, node.right);
-  if (key < node.key) return linked(removed(node.left, key), node, node.right);
-  return linked(node.left, node, removed(node.right, key));
+  if (key === node.key) return mergeTrees(node.left, node.right);
+  if (key < node.key) return withChildren(removeNode(node.left, key), node, node.right);
+  return withChildren(node.left, node, removeNode(node.right, key));
 }
 
 /** Joins two trees. All keys of `left` must be less than all keys of `right`. */
-function merged<K, V>(left: Tree<K, V>, right: Tree<K, V>): Tree<K, V> {
+function mergeTrees<K, V>(left: Treap<K, V>, right: Treap<K, V>): Treap<K, V> {
   if (left === null || right === null) return left ?? right;
-  if (left.priority > right.priority) return linked(left.left, left, merged(left.right, right));
-  return linked(merged(left, right.left), right, right.right);
+  if (left.priority > right.priority) return withChildren(left.left, left, mergeTrees(left.right, right));
+  return withChildren(mergeTrees(left, right.left), right, right.right);
 }
 
 /** Returns a copy of the node with other children. */
-function linked<K, V>(left: Tree<K, V>, { key, value, priority }: Node<K, V>, right: Tree<K, V>): Node<K, V> {
+function withChildren<K, V>(
+  left: Treap<K, V>,
+  { key, value, priority }: TreapNode<K, V>,
+  right: Treap<K, V>,
+): TreapNode<K, V> {
   return { key, value, priority, left, right };
 }
 

@@ -1,55 +1,55 @@
 /** The state of the reference model, and the functions that read and change its records. A state is immutable. */
-import type { Caller } from '../../kv/contract/caller.ts';
-import type { Bytes, KeyRange, KvRecord, Reply, Revision } from '../../kv/contract/operation.ts';
+import type { Principal } from '../../kv/contract/principal.ts';
+import type { Bytes, KeyRange, KvRecord, OperationResponse, Revision } from '../../kv/contract/operation.ts';
 import { SortedMap } from './sorted-map.ts';
 
 /** The lease id that means "no lease". In a lease grant, it asks the cluster to choose the id. */
 export const NO_LEASE = 0n;
 
-export interface State {
+export interface ModelState {
   readonly revision: Revision;
   /** The revision that all changes of the running transaction share; null outside a transaction. */
   readonly txnRevision: Revision | null;
   /** The oldest revision that can be read; 0 before the first compaction. */
   readonly compactRevision: Revision;
   readonly clusterTimeMs: number;
-  readonly records: Records;
+  readonly records: RecordMap;
   /** The newest change. The list is never compacted. */
-  readonly lastChange: Change | null;
-  readonly leases: SortedMap<bigint, Lease>;
+  readonly lastChange: KeyChange | null;
+  readonly leases: SortedMap<bigint, ModelLease>;
   /** Maps each fenced key prefix to the lock whose fencing token its writes must carry. */
   readonly fences: ReadonlyMap<string, string>;
-  readonly sessions: SortedMap<bigint, Session>;
+  readonly sessions: SortedMap<bigint, ModelSession>;
 }
 
 /** The records by the `bytesText` of their keys. */
-export type Records = SortedMap<string, KvRecord>;
+export type RecordMap = SortedMap<string, KvRecord>;
 
 /** The put or deletion of one key, in a list from the newest change to the oldest. */
-export interface Change {
+export interface KeyChange {
   readonly revision: Revision;
   readonly key: string;
   readonly before: KvRecord | null;
   readonly after: KvRecord | null;
-  readonly earlier: Change | null;
+  readonly earlier: KeyChange | null;
 }
 
-export interface Lease {
+export interface ModelLease {
   readonly id: bigint;
   readonly ttlMs: number;
   readonly deadlineMs: number;
 }
 
-export interface Session extends Lease {
+export interface ModelSession extends ModelLease {
   /** The public number. `id` is this number XOR the client's secret. */
   readonly number: bigint;
-  readonly principal: Caller;
+  readonly principal: Principal;
   readonly acknowledgedThrough: number;
   /** The responses that the client has not acknowledged. null stands for a request that `resolve` has cancelled. */
-  readonly responses: readonly { readonly sequence: number; readonly reply: Reply | null }[];
+  readonly responses: readonly { readonly sequence: number; readonly response: OperationResponse | null }[];
 }
 
-export const EMPTY: State = {
+export const EMPTY_STATE: ModelState = {
   revision: 1,
   txnRevision: null,
   compactRevision: 0,
@@ -62,7 +62,7 @@ export const EMPTY: State = {
 };
 
 /** Returns the state at the start of a log entry with this timestamp. Cluster time never decreases. */
-export function atTime(state: State, clusterTimeMs: number): State {
+export function advanceTime(state: ModelState, clusterTimeMs: number): ModelState {
   return clusterTimeMs > state.clusterTimeMs ? { ...state, clusterTimeMs } : state;
 }
 
@@ -84,40 +84,40 @@ export function textBytes(text: string): Bytes {
 }
 
 /** The keys in [start, end), as `bytesText`. An `end` of null means no upper bound. */
-export interface Span {
+export interface KeySpan {
   readonly start: string;
   readonly end: string | null;
 }
 
-export function spanOf({ start, end }: KeyRange): Span {
+export function spanOf({ start, end }: KeyRange): KeySpan {
   const first = bytesText(start);
   if (end === null) return { start: first, end: `${first}\0` };
   return { start: first, end: end.length === 0 ? null : bytesText(end) };
 }
 
-export function prefixSpan(prefix: string): Span {
+export function prefixSpan(prefix: string): KeySpan {
   const kept = prefix.replace(/\u00ff+$/u, '');
   const last = kept.length - 1;
   const end = last < 0 ? null : kept.slice(0, last) + String.fromCharCode(kept.charCodeAt(last) + 1);
   return { start: prefix, end };
 }
 
-export function contains({ start, end }: Span, key: string): boolean {
+export function contains({ start, end }: KeySpan, key: string): boolean {
   return key >= start && (end === null || key < end);
 }
 
-export function find(records: Records, key: Bytes): KvRecord | null {
+export function find(records: RecordMap, key: Bytes): KvRecord | null {
   return records.get(bytesText(key)) ?? null;
 }
 
 /** Returns the records of the range, in the order of their keys. */
-export function list(records: Records, range: KeyRange): KvRecord[] {
+export function list(records: RecordMap, range: KeyRange): KvRecord[] {
   const { start, end } = spanOf(range);
   return records.values(start, end);
 }
 
 /** Returns the records as they were at an earlier revision, by undoing the later changes. */
-export function recordsAt(state: State, revision: Revision): Records {
+export function recordsAt(state: ModelState, revision: Revision): RecordMap {
   let { records } = state;
   for (
     let change = state.lastChange;
@@ -130,12 +130,12 @@ export function recordsAt(state: State, revision: Revision): Records {
 }
 
 /** Returns the revision that the next change gets. */
-export function nextRevision(state: State): Revision {
+export function nextRevision(state: ModelState): Revision {
   return state.txnRevision ?? state.revision + 1;
 }
 
 /** Creates or replaces a record, at the next revision. */
-export function withRecord(state: State, key: Bytes, value: Bytes, lease: bigint): State {
+export function withRecord(state: ModelState, key: Bytes, value: Bytes, lease: bigint): ModelState {
   const revision = nextRevision(state);
   const text = bytesText(key);
   const before = state.records.get(text) ?? null;
@@ -153,7 +153,7 @@ export function withRecord(state: State, key: Bytes, value: Bytes, lease: bigint
 }
 
 /** Deletes the records together, at the next revision. Creates no revision if the list is empty. */
-export function withoutRecords(state: State, deleted: readonly KvRecord[]): State {
+export function withoutRecords(state: ModelState, deleted: readonly KvRecord[]): ModelState {
   if (deleted.length === 0) return state;
   const revision = nextRevision(state);
   let { records, lastChange } = state;

@@ -8,42 +8,51 @@ import type {
   StepFailure,
   StepResult,
   TxnOperation,
-  TxnReply,
+  TxnResponse,
   TxnStep,
   WriteOperation,
 } from '../../kv/contract/operation.ts';
 import { targetOf, withSequentialKey } from './fences.ts';
-import { holds, read, readPast } from './reads.ts';
-import type { Context, Outcome } from './row.ts';
+import { evaluateCompare, read, readHistorical } from './reads.ts';
+import type { StepContext, StepOutcome } from './row.ts';
 import { contains, spanOf } from './state.ts';
-import type { State } from './state.ts';
+import type { ModelState } from './state.ts';
 
-type Write = (state: State, write: WriteOperation, context: Context) => Outcome<StepResult> | StepFailure;
+type ApplyWrite = (
+  state: ModelState,
+  write: WriteOperation,
+  context: StepContext,
+) => StepOutcome<StepResult> | StepFailure;
 type TxnFailure = Extract<Failure, { readonly code: 'TXN_FAILED' }>;
 
-interface Run {
+interface TxnRun {
   /** The state before the first step. */
-  readonly start: State;
-  readonly context: Context;
-  readonly write: Write;
+  readonly start: ModelState;
+  readonly context: StepContext;
+  readonly write: ApplyWrite;
   /** The keys that steps other than deletes have written so far, even without a change. */
   readonly written: Set<string>;
 }
 
 /** Runs the transaction. `write` applies one of its writes. */
 export function runTxn(
-  start: State,
+  start: ModelState,
   txn: TxnOperation,
-  context: Context,
-  write: Write,
-): Outcome<TxnReply> | TxnFailure {
+  context: StepContext,
+  write: ApplyWrite,
+): StepOutcome<TxnResponse> | TxnFailure {
   const run = { start, context, write, written: new Set<string>() };
   const done = runBranch(run, { ...start, txnRevision: start.revision + 1 }, txn, '');
-  return 'code' in done ? done : { state: { ...done.state, txnRevision: null }, reply: done.reply };
+  return 'code' in done ? done : { state: { ...done.state, txnRevision: null }, response: done.response };
 }
 
-function runBranch(run: Run, before: State, txn: TxnOperation, path: string): Outcome<TxnReply> | TxnFailure {
-  const succeeded = txn.when.every((compare) => holds(run.start, compare, run.context));
+function runBranch(
+  run: TxnRun,
+  before: ModelState,
+  txn: TxnOperation,
+  path: string,
+): StepOutcome<TxnResponse> | TxnFailure {
+  const succeeded = txn.when.every((compare) => evaluateCompare(run.start, compare, run.context));
   const branch = succeeded ? 'do' : 'otherwise';
   const results: StepResult[] = [];
   let state = before;
@@ -51,21 +60,21 @@ function runBranch(run: Run, before: State, txn: TxnOperation, path: string): Ou
     const at = `${path}${branch}[${number}]`;
     const done = step.type === 'txn' ? runBranch(run, state, step, `${at}.`) : runStep(run, state, step);
     if ('code' in done) return done.code === 'TXN_FAILED' ? done : { code: 'TXN_FAILED', at, cause: done };
-    results.push(done.reply);
+    results.push(done.response);
     ({ state } = done);
   }
-  return { state, reply: { type: 'txn', revision: state.revision, succeeded, results } };
+  return { state, response: { type: 'txn', revision: state.revision, succeeded, results } };
 }
 
 function runStep(
-  run: Run,
-  state: State,
+  run: TxnRun,
+  state: ModelState,
   step: Exclude<TxnStep, TxnOperation>,
-): Outcome<StepResult> | StepFailure {
-  if (step.type === 'get' || step.type === 'scan') return { state, reply: read(state.records, step) };
-  if (step.type === 'past') {
-    const reply = run.context.oracle?.past(step) ?? readPast(state, step);
-    return 'code' in reply ? reply : { state, reply };
+): StepOutcome<StepResult> | StepFailure {
+  if (step.type === 'get' || step.type === 'scan') return { state, response: read(state.records, step) };
+  if (step.type === 'historical') {
+    const response = run.context.oracle?.historical(step) ?? readHistorical(state, step);
+    return 'code' in response ? response : { state, response };
   }
   const write = withSequentialKey(state, step);
   const span = spanOf(targetOf(write));
@@ -81,7 +90,7 @@ function runStep(
 }
 
 /** Returns the operation and, if it is a transaction, the steps of both branches at every depth. */
-export function partsOf(operation: Operation | TxnStep): readonly (Operation | TxnStep)[] {
+export function flattenTxn(operation: Operation | TxnStep): readonly (Operation | TxnStep)[] {
   if (operation.type !== 'txn') return [operation];
-  return [operation, ...[...operation.do, ...operation.otherwise].flatMap(partsOf)];
+  return [operation, ...[...operation.do, ...operation.otherwise].flatMap(flattenTxn)];
 }

@@ -1,9 +1,9 @@
-import type { ClientCaller } from '../../kv/contract/caller.ts';
-import type { Host } from './weather.ts';
+import type { ClientPrincipal } from '../../kv/contract/principal.ts';
+import type { HostName } from './network-conditions.ts';
 
 /** A node or client process on a simulated host. Sockets and timers deliver their events to it through `run`. */
 export interface HostProcess {
-  readonly host: Host;
+  readonly host: HostName;
   readonly isAlive: boolean;
   /**
    * True for a client that reads a watch stream. The simulator never drops single responses to such a client, because a
@@ -14,7 +14,7 @@ export interface HostProcess {
    * Returns the identity (certificate name, token name or address) that nodes see for a connection from this process.
    * @default the address of the process's host
    */
-  readonly caller?: () => ClientCaller;
+  readonly principal?: () => ClientPrincipal;
   /** Runs the task at once. A paused process queues its tasks and runs them in order later; a dead one drops them. */
   run(task: () => void): void;
 }

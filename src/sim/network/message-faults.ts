@@ -6,29 +6,29 @@
 import { decodePeerFrame, encodePeerMessages } from '../../wire/messages/peer-codec.ts';
 import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import type { RandomStream } from '../kernel/random.ts';
-import type { MessageFaults } from './weather.ts';
+import type { MessageFaults } from './network-conditions.ts';
 
 /** A generous size limit for decoding: the frames come from Quorate's own encoder and can be trusted. */
-const FRAME_LIMITS = { frameBytesMax: 64 * 1024 * 1024 };
+const FRAME_LIMITS = { maxFrameBytes: 64 * 1024 * 1024 };
 
-export interface Treated {
+export interface FrameDeliveries {
   /** The part of the frame that is delivered normally, in order; null if nothing is left of the frame. */
-  readonly inTurn: Uint8Array | null;
+  readonly inOrder: Uint8Array | null;
   /** Raft messages that are delivered out of order on the same connection, each after its own delay. */
   readonly later: readonly { readonly delayMs: number; readonly bytes: Uint8Array }[];
   readonly replays: readonly { readonly delayMs: number; readonly bytes: Uint8Array }[];
 }
 
-const UNTOUCHED = (bytes: Uint8Array): Treated => ({ inTurn: bytes, later: [], replays: [] });
+const UNTOUCHED = (bytes: Uint8Array): FrameDeliveries => ({ inOrder: bytes, later: [], replays: [] });
 
-export class MessageTreatment {
+export class MessageFaultInjector {
   readonly counts = { dropped: 0, doubled: 0, delayed: 0, replayed: 0 };
 
-  treat(frame: Uint8Array, faults: MessageFaults, draws: RandomStream): Treated {
+  inject(frame: Uint8Array, faults: MessageFaults, draws: RandomStream): FrameDeliveries {
     const total = faults.dropped + faults.doubled + faults.delayed + faults.replayed;
     if (total === 0 || !draws.chance(Math.min(100, total))) return UNTOUCHED(frame);
     const decoded = decodePeerFrame(frame, FRAME_LIMITS);
-    if (!decoded.ok || decoded.value.some(({ type }) => type === 'hello' || type === 'refuse'))
+    if (!decoded.ok || decoded.value.some(({ type }) => type === 'hello' || type === 'reject'))
       return UNTOUCHED(frame);
     const raft = decoded.value.filter(({ type }) => type === 'raft');
     if (raft.length === 0) return UNTOUCHED(frame);
@@ -42,19 +42,19 @@ export class MessageTreatment {
     raft: readonly PeerMessage[],
     others: readonly PeerMessage[],
     draws: RandomStream,
-  ): Treated {
+  ): FrameDeliveries {
     this.counts[kind] += raft.length;
     const alone = others.length === 0 ? null : encodePeerMessages(others);
     const again = { delayMs: draws.between(1, 100), bytes: encodePeerMessages(raft) };
     switch (kind) {
       case 'dropped':
-        return { inTurn: alone, later: [], replays: [] };
+        return { inOrder: alone, later: [], replays: [] };
       case 'doubled':
-        return { inTurn: frame, later: [again], replays: [] };
+        return { inOrder: frame, later: [again], replays: [] };
       case 'delayed':
-        return { inTurn: alone, later: [again], replays: [] };
+        return { inOrder: alone, later: [again], replays: [] };
       case 'replayed':
-        return { inTurn: frame, later: [], replays: [{ ...again, delayMs: draws.between(200, 10_000) }] };
+        return { inOrder: frame, later: [], replays: [{ ...again, delayMs: draws.between(200, 10_000) }] };
     }
   }
 }

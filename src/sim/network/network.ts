@@ -11,16 +11,15 @@ import type { Endpoint } from '../../wire/names/endpoints.ts';
 import type { Kernel } from '../kernel/kernel.ts';
 import type { RandomStream } from '../kernel/random.ts';
 import type { TraceHash } from '../kernel/trace-hash.ts';
-import { isGreeted, isWelcomed, type Lane } from './lane.ts';
-import { LateCopies } from './late-copies.ts';
-import { MessageTreatment } from './message-faults.ts';
+import { WriteDuplicator } from './duplicate-writes.ts';
+import { MessageFaultInjector } from './message-faults.ts';
 import type { HostProcess } from './host-process.ts';
 import { SimulatedSocket } from './simulated-socket.ts';
 import type { Delivery, SocketNetwork } from './simulated-socket.ts';
-import type { CopyRate, Weather } from './weather.ts';
+import type { DuplicateRate, NetworkConditions } from './network-conditions.ts';
 
-export interface Port {
-  readonly resident: HostProcess;
+export interface ListeningPort {
+  readonly owner: HostProcess;
   /** Whether clients or other nodes connect to this port. message-faults.ts affects only 'peer' connections. */
   readonly kind: 'client' | 'peer';
   accept(socket: SimulatedSocket): void;
@@ -28,44 +27,44 @@ export interface Port {
 
 interface NetworkParts {
   readonly kernel: Kernel;
-  readonly weather: Weather;
+  readonly conditions: NetworkConditions;
   readonly trace: TraceHash;
   /** Multiplies the size of frames from nodes to clients, so that a few frames fill the send buffer. @default 1 */
   readonly socketScale?: number;
 }
 
 export class Network implements SocketNetwork {
-  readonly weather: Weather;
-  readonly treatment = new MessageTreatment();
+  readonly conditions: NetworkConditions;
+  readonly messageFaults = new MessageFaultInjector();
   readonly #kernel: Kernel;
   readonly #trace: TraceHash;
-  readonly #ports = new Map<string, Port>();
-  readonly #lanes = new Map<SimulatedSocket, Lane>();
-  readonly #copies = new LateCopies();
+  readonly #ports = new Map<string, ListeningPort>();
+  readonly #pipes = new Map<SimulatedSocket, Pipe>();
+  readonly #copies = new WriteDuplicator();
   #framesDelivered = 0;
   #framesHeld = 0;
-  #answersLost = 0;
+  #responsesLost = 0;
   readonly #socketScale: number;
 
   /** `socketScale` multiplies the size of frames from nodes to clients, so that a few frames fill the send buffer. */
-  constructor({ kernel, weather, trace, socketScale = 1 }: NetworkParts) {
+  constructor({ kernel, conditions, trace, socketScale = 1 }: NetworkParts) {
     this.#socketScale = socketScale;
-    this.weather = weather;
+    this.conditions = conditions;
     this.#kernel = kernel;
     this.#trace = trace;
-    weather.onChange(() => this.#releaseHeld());
+    conditions.onChange(() => this.#releaseHeld());
   }
 
-  get counts(): Readonly<Record<'framesDelivered' | 'framesHeld' | 'answersLost', number>> {
+  get counts(): Readonly<Record<'framesDelivered' | 'framesHeld' | 'responsesLost', number>> {
     return {
       framesDelivered: this.#framesDelivered,
       framesHeld: this.#framesHeld,
-      answersLost: this.#answersLost,
+      responsesLost: this.#responsesLost,
     };
   }
 
   /** Accepts connections at the address until the listening process dies or the returned function is called. */
-  listen(address: Endpoint, port: Port): () => void {
+  listen(address: Endpoint, port: ListeningPort): () => void {
     const name = formatEndpoint(address);
     this.#ports.set(name, port);
     return () => {
@@ -75,146 +74,171 @@ export class Network implements SocketNetwork {
 
   dial(from: HostProcess, address: Endpoint): SimulatedSocket {
     const socket = new SimulatedSocket(from, this);
-    this.#knock(socket, address);
+    this.#sendSyn(socket, address);
     return socket;
   }
 
   /** Sends a connection request. While the link is blocked, the request is retried every second, like a TCP SYN. */
-  #knock(socket: SimulatedSocket, address: Endpoint): void {
+  #sendSyn(socket: SimulatedSocket, address: Endpoint): void {
     const { host } = address;
-    const { weather } = this;
+    const { conditions } = this;
     const nowMs = this.#kernel.now();
-    const thereMs = weather.delayMs(socket.owner.host, host, nowMs);
+    const thereMs = conditions.delayMs(socket.owner.host, host, nowMs);
     this.#kernel.schedule(thereMs, () => {
       if (socket.isClosed || !socket.owner.isAlive) return;
-      if (weather.isBlocked(socket.owner.host, host) || weather.isBlocked(host, socket.owner.host)) {
-        this.#kernel.schedule(1_000, () => this.#knock(socket, address));
+      if (conditions.isBlocked(socket.owner.host, host) || conditions.isBlocked(host, socket.owner.host)) {
+        this.#kernel.schedule(1_000, () => this.#sendSyn(socket, address));
         return;
       }
-      this.#answer(socket, address);
+      this.#acceptOrRefuse(socket, address);
     });
   }
 
-  #answer(socket: SimulatedSocket, address: Endpoint): void {
-    const backMs = this.weather.delayMs(address.host, socket.owner.host, this.#kernel.now());
+  #acceptOrRefuse(socket: SimulatedSocket, address: Endpoint): void {
+    const backMs = this.conditions.delayMs(address.host, socket.owner.host, this.#kernel.now());
     const port = this.#ports.get(formatEndpoint(address));
-    if (port === undefined || !port.resident.isAlive) {
-      this.later(socket, backMs, () => socket.refuse(`no process listens at ${formatEndpoint(address)}`));
+    if (port === undefined || !port.owner.isAlive) {
+      this.runLater(socket, backMs, () =>
+        socket.refuseConnection(`no process listens at ${formatEndpoint(address)}`),
+      );
       return;
     }
     const scale = port.kind === 'client' ? this.#socketScale : 1;
-    const accepted = new SimulatedSocket(port.resident, this, scale);
+    const accepted = new SimulatedSocket(port.owner, this, scale);
     accepted.connect(socket);
     socket.connect(accepted);
-    this.#lane(socket, accepted, port.kind, false);
-    const back = this.#lane(accepted, socket, port.kind, true);
+    this.#createPipe(socket, accepted, port.kind, false);
+    const back = this.#createPipe(accepted, socket, port.kind, true);
     back.lastArrivalMs = this.#kernel.now() + backMs;
-    this.later(socket, backMs, () => socket.announceOpen());
-    port.resident.run(() => port.accept(accepted));
+    this.runLater(socket, backMs, () => socket.emitOpen());
+    port.owner.run(() => port.accept(accepted));
   }
 
-  #lane(from: SimulatedSocket, to: SimulatedSocket, kind: Port['kind'], isBack: boolean): Lane {
-    const lane: Lane = { from, to, kind, isBack, lastArrivalMs: 0, underWay: [], held: 0, framesArrived: 0 };
-    this.#lanes.set(from, lane);
-    return lane;
+  #createPipe(
+    from: SimulatedSocket,
+    to: SimulatedSocket,
+    kind: ListeningPort['kind'],
+    isBack: boolean,
+  ): Pipe {
+    const pipe: Pipe = {
+      from,
+      to,
+      kind,
+      isFromServer: isBack,
+      lastArrivalMs: 0,
+      inFlight: [],
+      held: 0,
+      framesArrived: 0,
+    };
+    this.#pipes.set(from, pipe);
+    return pipe;
   }
 
-  later(socket: SimulatedSocket, delayMs: number, task: () => void): void {
+  runLater(socket: SimulatedSocket, delayMs: number, task: () => void): void {
     this.#kernel.schedule(delayMs, () => socket.owner.run(task));
   }
 
-  forget(socket: SimulatedSocket): void {
-    const lane = this.#lanes.get(socket);
+  removeSocket(socket: SimulatedSocket): void {
+    const pipe = this.#pipes.get(socket);
     // Keep this direction of the connection while it has messages in transit: they must arrive despite the close.
-    if (lane?.underWay.length === 0) this.#lanes.delete(socket);
+    if (pipe?.inFlight.length === 0) this.#pipes.delete(socket);
   }
 
   transmit(from: SimulatedSocket, delivery: Delivery): void {
-    const lane = this.#lanes.get(from);
-    if (lane === undefined) return;
-    if (delivery.type === 'end') return this.#send(lane, delivery);
-    const draws = this.weather.streamOf(from.owner.host, lane.to.owner.host);
-    if (lane.kind === 'client') {
-      const { answersLostPercent: percent, lateCopies } = this.weather;
-      if (lateCopies !== null) this.#copyLater(lane, delivery.bytes, lateCopies, draws);
-      const mayGetLost = lane.isBack && lane.to.owner.followsStream !== true && isWelcomed(lane);
+    const pipe = this.#pipes.get(from);
+    if (pipe === undefined) return;
+    if (delivery.type === 'end') return this.#send(pipe, delivery);
+    const draws = this.conditions.streamOf(from.owner.host, pipe.to.owner.host);
+    if (pipe.kind === 'client') {
+      const { responsesLostPercent: percent, lateCopies } = this.conditions;
+      if (lateCopies !== null) this.#scheduleDuplicates(pipe, delivery.bytes, lateCopies, draws);
+      const mayGetLost = pipe.isFromServer && pipe.to.owner.followsStream !== true && hasFirstFrame(pipe);
       const isLost = percent > 0 && mayGetLost && draws.chance(percent);
       if (isLost) {
-        this.#answersLost += 1;
-        return from.arrived(delivery.bytes.length);
+        this.#responsesLost += 1;
+        return from.releaseBytes(delivery.bytes.length);
       }
-      return this.#send(lane, delivery);
+      return this.#send(pipe, delivery);
     }
-    const { inTurn, later, replays } = this.treatment.treat(
+    const { inOrder, later, replays } = this.messageFaults.inject(
       delivery.bytes,
-      this.weather.climate.messages,
+      this.conditions.linkQuality.messages,
       draws,
     );
-    if (inTurn === null) from.arrived(delivery.bytes.length);
-    else this.#send(lane, delivery, inTurn);
-    for (const { delayMs, bytes } of later) this.#kernel.schedule(delayMs, () => this.#inject(lane, bytes));
-    for (const { delayMs, bytes } of replays) this.#kernel.schedule(delayMs, () => this.#replay(lane, bytes));
+    if (inOrder === null) from.releaseBytes(delivery.bytes.length);
+    else this.#send(pipe, delivery, inOrder);
+    for (const { delayMs, bytes } of later) this.#kernel.schedule(delayMs, () => this.#inject(pipe, bytes));
+    for (const { delayMs, bytes } of replays) this.#kernel.schedule(delayMs, () => this.#replay(pipe, bytes));
   }
 
-  #copyLater(lane: Lane, frame: Uint8Array, { percent, lateMs }: CopyRate, draws: RandomStream): void {
-    if (!lane.isBack) return this.#copies.asked(lane.from, frame);
-    const { host } = lane.to.owner;
-    for (const copy of this.#copies.answered(lane.to, frame)) {
+  #scheduleDuplicates(
+    pipe: Pipe,
+    frame: Uint8Array,
+    { percent, lateMs }: DuplicateRate,
+    draws: RandomStream,
+  ): void {
+    if (!pipe.isFromServer) return this.#copies.onRequest(pipe.from, frame);
+    const { host } = pipe.to.owner;
+    for (const copy of this.#copies.onResponse(pipe.to, frame)) {
       if (!draws.chance(percent)) continue;
-      this.#kernel.schedule(draws.below(lateMs), () => this.#bringCopy(host, copy, draws));
+      this.#kernel.schedule(draws.below(lateMs), () => this.#deliverDuplicate(host, copy, draws));
     }
   }
 
   /**
    * Delivers a duplicate of a client's write on one of the current connections of the client's host, chosen randomly.
    */
-  #bringCopy(host: string, copy: Uint8Array, draws: RandomStream): void {
-    const lanes = [...this.#lanes.values()].filter(
-      (lane) => lane.kind === 'client' && !lane.isBack && lane.from.owner.host === host && isGreeted(lane),
+  #deliverDuplicate(host: string, copy: Uint8Array, draws: RandomStream): void {
+    const pipes = [...this.#pipes.values()].filter(
+      (pipe) =>
+        pipe.kind === 'client' &&
+        !pipe.isFromServer &&
+        pipe.from.owner.host === host &&
+        isHandshakeDone(pipe),
     );
-    if (lanes.length > 0) this.#inject(draws.pick(lanes), copy);
+    if (pipes.length > 0) this.#inject(draws.pick(pipes), copy);
   }
 
   /**
    * Schedules the arrival of a frame, or of the end of the connection. `bytes` is the frame as altered by a fault; if
    * given, the receiver gets it instead of the original. The sender's send buffer always counts the original's length.
    */
-  #send(lane: Lane, delivery: Delivery, bytes?: Uint8Array): void {
+  #send(pipe: Pipe, delivery: Delivery, bytes?: Uint8Array): void {
     const nowMs = this.#kernel.now();
-    const [from, to] = [lane.from.owner.host, lane.to.owner.host];
+    const [from, to] = [pipe.from.owner.host, pipe.to.owner.host];
     const sentBytes = delivery.type === 'frame' ? delivery.bytes.length : 0;
-    lane.lastArrivalMs =
-      Math.max(lane.lastArrivalMs, nowMs + this.weather.delayMs(from, to, nowMs)) +
-      this.weather.transferMs(from, to, sentBytes);
-    lane.underWay.push({ delivery, bytes });
-    this.#kernel.schedule(lane.lastArrivalMs - nowMs, () => {
-      if (lane.held === 0 && !this.#isBlocked(lane)) return this.#bringNext(lane);
+    pipe.lastArrivalMs =
+      Math.max(pipe.lastArrivalMs, nowMs + this.conditions.delayMs(from, to, nowMs)) +
+      this.conditions.transferMs(from, to, sentBytes);
+    pipe.inFlight.push({ delivery, bytes });
+    this.#kernel.schedule(pipe.lastArrivalMs - nowMs, () => {
+      if (pipe.held === 0 && !this.#isBlocked(pipe)) return this.#deliverNext(pipe);
       this.#framesHeld += 1;
-      lane.held += 1;
+      pipe.held += 1;
     });
   }
 
-  #bringNext(lane: Lane): void {
-    const next = lane.underWay.shift();
-    if (next !== undefined) this.#arrive(lane, next.delivery, next.bytes);
+  #deliverNext(pipe: Pipe): void {
+    const next = pipe.inFlight.shift();
+    if (next !== undefined) this.#arrive(pipe, next.delivery, next.bytes);
   }
 
-  #arrive(lane: Lane, delivery: Delivery, bytes?: Uint8Array): void {
-    if (delivery.type === 'frame') lane.from.arrived(delivery.bytes.length);
-    else this.#lanes.delete(lane.from);
-    if (!lane.to.owner.isAlive) {
+  #arrive(pipe: Pipe, delivery: Delivery, bytes?: Uint8Array): void {
+    if (delivery.type === 'frame') pipe.from.releaseBytes(delivery.bytes.length);
+    else this.#pipes.delete(pipe.from);
+    if (!pipe.to.owner.isAlive) {
       // The receiving process is dead. If the sender is alive and the receiver's host is up again, reset the
       // connection, as that host's operating system would.
-      if (delivery.type === 'frame' && lane.from.owner.isAlive) this.#reset(lane);
+      if (delivery.type === 'frame' && pipe.from.owner.isAlive) this.#reset(pipe);
       return;
     }
-    if (lane.to.isClosed) return;
+    if (pipe.to.isClosed) return;
     const arrived =
       delivery.type === 'frame' && bytes !== undefined ? { type: 'frame' as const, bytes } : delivery;
     if (arrived.type === 'frame') this.#count(arrived.bytes);
-    lane.to.owner.run(() => {
-      lane.framesArrived += 1;
-      lane.to.receive(arrived);
+    pipe.to.owner.run(() => {
+      pipe.framesArrived += 1;
+      pipe.to.receive(arrived);
     });
   }
 
@@ -225,76 +249,115 @@ export class Network implements SocketNetwork {
   }
 
   /** Delivers an extra frame at once, ahead of the messages in transit on this connection. */
-  #inject(lane: Lane, bytes: Uint8Array): void {
-    if (!isGreeted(lane) || !lane.to.isOpen || !lane.to.owner.isAlive || this.#isBlocked(lane)) return;
+  #inject(pipe: Pipe, bytes: Uint8Array): void {
+    if (!isHandshakeDone(pipe) || !pipe.to.isOpen || !pipe.to.owner.isAlive || this.#isBlocked(pipe)) return;
     this.#count(bytes);
-    lane.to.owner.run(() => lane.to.receive({ type: 'frame', bytes }));
+    pipe.to.owner.run(() => pipe.to.receive({ type: 'frame', bytes }));
   }
 
   /**
    * Delivers old Raft messages again, on the current connection between the two nodes. That connection may be newer
    * than `old`, on which the messages were first sent.
    */
-  #replay(old: Lane, bytes: Uint8Array): void {
+  #replay(old: Pipe, bytes: Uint8Array): void {
     const [from, to] = [old.from.owner.host, old.to.owner.host];
-    for (const lane of this.#lanes.values()) {
-      const fits = lane.kind === 'peer' && lane.from.owner.host === from && lane.to.owner.host === to;
-      if (fits && isGreeted(lane) && lane.to.isOpen) return this.#inject(lane, bytes);
+    for (const pipe of this.#pipes.values()) {
+      const fits = pipe.kind === 'peer' && pipe.from.owner.host === from && pipe.to.owner.host === to;
+      if (fits && isHandshakeDone(pipe) && pipe.to.isOpen) return this.#inject(pipe, bytes);
     }
   }
 
   #releaseHeld(): void {
     const nowMs = this.#kernel.now();
-    for (const lane of this.#lanes.values()) {
-      if (lane.held === 0 || this.#isBlocked(lane)) continue;
-      const delayMs = this.weather.delayMs(lane.from.owner.host, lane.to.owner.host, nowMs);
-      this.#kernel.schedule(delayMs, () => this.#bringHeld(lane));
+    for (const pipe of this.#pipes.values()) {
+      if (pipe.held === 0 || this.#isBlocked(pipe)) continue;
+      const delayMs = this.conditions.delayMs(pipe.from.owner.host, pipe.to.owner.host, nowMs);
+      this.#kernel.schedule(delayMs, () => this.#deliverHeld(pipe));
     }
   }
 
-  #bringHeld(lane: Lane): void {
-    while (lane.held > 0 && !this.#isBlocked(lane)) {
-      lane.held -= 1;
-      this.#bringNext(lane);
+  #deliverHeld(pipe: Pipe): void {
+    while (pipe.held > 0 && !this.#isBlocked(pipe)) {
+      pipe.held -= 1;
+      this.#deliverNext(pipe);
     }
   }
 
-  #isBlocked({ from, to }: Lane): boolean {
-    return this.weather.isBlocked(from.owner.host, to.owner.host);
+  #isBlocked({ from, to }: Pipe): boolean {
+    return this.conditions.isBlocked(from.owner.host, to.owner.host);
   }
 
   /** Closes all connections of a killed process, as the operating system does, so that the other sides notice. */
-  processKilled(resident: HostProcess): void {
-    for (const lane of this.#lanesOf(resident)) this.#send(lane, { type: 'end' });
+  processKilled(owner: HostProcess): void {
+    for (const pipe of this.#pipesOf(owner)) this.#send(pipe, { type: 'end' });
   }
 
   /** Resets one connection of a running host. Both sides notice, and messages in transit are lost. */
   reset(host: string): void {
-    const lanes = [...this.#lanes.values()].filter(({ from, to }) => from.owner.host === host && to.isOpen);
-    if (lanes.length === 0) return;
-    const { from, to } = this.weather.streamOf(host, host).pick(lanes);
+    const pipes = [...this.#pipes.values()].filter(({ from, to }) => from.owner.host === host && to.isOpen);
+    if (pipes.length === 0) return;
+    const { from, to } = this.conditions.streamOf(host, host).pick(pipes);
     for (const socket of [from, to]) {
-      this.#lanes.delete(socket);
+      this.#pipes.delete(socket);
       socket.owner.run(() => socket.reset());
     }
   }
 
   /** Drops the connections of a failed machine without closing them. The other sides notice nothing (half-open). */
-  machineLost(resident: HostProcess): void {
-    for (const lane of this.#lanesOf(resident)) this.#lanes.delete(lane.from);
+  machineLost(owner: HostProcess): void {
+    for (const pipe of this.#pipesOf(owner)) this.#pipes.delete(pipe.from);
   }
 
-  #lanesOf(resident: HostProcess): readonly Lane[] {
-    return [...this.#lanes.values()].filter((lane) => lane.from.owner === resident);
+  #pipesOf(owner: HostProcess): readonly Pipe[] {
+    return [...this.#pipes.values()].filter((pipe) => pipe.from.owner === owner);
   }
 
-  #reset(lane: Lane): void {
-    const { from: to, to: from, isBack } = lane;
-    const turned = { from, to, isBack: !isBack, underWay: [], held: 0, lastArrivalMs: this.#kernel.now() };
-    const back: Lane = { ...lane, ...turned };
+  #reset(pipe: Pipe): void {
+    const { from: to, to: from, isFromServer } = pipe;
+    const turned = {
+      from,
+      to,
+      isBack: !isFromServer,
+      underWay: [],
+      held: 0,
+      lastArrivalMs: this.#kernel.now(),
+    };
+    const back: Pipe = { ...pipe, ...turned };
     const isHostUp = [...this.#ports.values()].some(
-      ({ resident }) => resident.host === lane.to.owner.host && resident.isAlive,
+      ({ owner }) => owner.host === pipe.to.owner.host && owner.isAlive,
     );
     if (isHostUp) this.#send(back, { type: 'end' });
   }
+}
+
+/** One direction of a connection. */
+interface Pipe {
+  readonly from: SimulatedSocket;
+  readonly to: SimulatedSocket;
+  readonly kind: 'client' | 'peer';
+  /** True for the direction from the side that accepted the connection to the side that dialled. */
+  readonly isFromServer: boolean;
+  /** The time at which the most recently sent message will arrive. Later messages never arrive before this time. */
+  lastArrivalMs: number;
+  /** The messages in transit, in the order of sending, which is also the order of arrival. */
+  readonly inFlight: { readonly delivery: Delivery; readonly bytes: Uint8Array | undefined }[];
+  /** How many messages in `inFlight` are overdue because the link between the two hosts is blocked. */
+  held: number;
+  /**
+   * The number of frames delivered so far. The network injects duplicated or replayed messages only after two frames
+   * have arrived, so that it does not disturb the handshake.
+   */
+  framesArrived: number;
+}
+
+/**
+ * Whether the first frame in this direction has arrived. That frame belongs to the handshake, so the simulator drops
+ * responses to a client only after it has arrived.
+ */
+function hasFirstFrame({ framesArrived }: Pipe): boolean {
+  return framesArrived >= 1;
+}
+
+function isHandshakeDone({ framesArrived }: Pipe): boolean {
+  return framesArrived >= 2;
 }

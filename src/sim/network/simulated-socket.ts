@@ -14,11 +14,11 @@ export interface SocketNetwork {
   /** Sends a frame, or the end of the connection, from this socket to the other side. */
   transmit(from: SimulatedSocket, delivery: Delivery): void;
   /** Runs a task later in the process that owns the socket. */
-  later(socket: SimulatedSocket, delayMs: number, task: () => void): void;
-  forget(socket: SimulatedSocket): void;
+  runLater(socket: SimulatedSocket, delayMs: number, task: () => void): void;
+  removeSocket(socket: SimulatedSocket): void;
 }
 
-type Listener = (...args: never[]) => void;
+type SocketListener = (...args: never[]) => void;
 
 /** How many bytes the operating system's socket buffer holds before `bufferedAmount` begins to increase. */
 const KERNEL_BUFFER_BYTES = 256 * 1024;
@@ -28,19 +28,19 @@ const CLOSE_TIMEOUT_MS = 5_000;
 export class SimulatedSocket implements DialledSocket {
   readonly owner: HostProcess;
   readonly #network: SocketNetwork;
-  readonly #listeners = new Map<string, Listener[]>();
+  readonly #listeners = new Map<string, SocketListener[]>();
   #state: 'connecting' | 'open' | 'closing' | 'closed' = 'connecting';
   #other: SimulatedSocket | null = null;
   #paused = false;
   /** Deliveries that arrived while the socket was paused. `resume` processes them. */
   readonly #unread: Delivery[] = [];
-  #bytesUnderWay = 0;
+  #bytesInFlight = 0;
   readonly #scale: number;
   /**
    * The `sent` callbacks that wait for the send buffer to drain. Each callback is called once another `leftBytes` bytes
    * have left the buffer.
    */
-  readonly #untold: { leftBytes: number; readonly sent: () => void }[] = [];
+  readonly #sendCallbacks: { leftBytes: number; readonly sent: () => void }[] = [];
 
   /** `scale` multiplies the size of messages in transit, so that a few of them fill the buffers. */
   constructor(owner: HostProcess, network: SocketNetwork, scale = 1) {
@@ -62,7 +62,7 @@ export class SimulatedSocket implements DialledSocket {
   }
 
   get bufferedAmount(): number {
-    return Math.max(0, this.#scale * this.#bytesUnderWay - KERNEL_BUFFER_BYTES);
+    return Math.max(0, this.#scale * this.#bytesInFlight - KERNEL_BUFFER_BYTES);
   }
 
   on(event: 'message', listener: (data: unknown, isBinary: boolean) => void): void;
@@ -73,7 +73,7 @@ export class SimulatedSocket implements DialledSocket {
     event: 'unexpected-response',
     listener: (request: unknown, response: { readonly statusCode?: number | undefined }) => void,
   ): void;
-  on(event: string, listener: Listener): void {
+  on(event: string, listener: SocketListener): void {
     const listeners = this.#listeners.get(event);
     if (listeners === undefined) this.#listeners.set(event, [listener]);
     else listeners.push(listener);
@@ -81,16 +81,16 @@ export class SimulatedSocket implements DialledSocket {
 
   send(frame: Uint8Array, sent?: () => void): void {
     if (this.#state !== 'open') {
-      if (sent !== undefined) this.#network.later(this, 0, sent);
+      if (sent !== undefined) this.#network.runLater(this, 0, sent);
       return;
     }
-    this.#bytesUnderWay += frame.length;
+    this.#bytesInFlight += frame.length;
     // The frame is copied, because the sender may reuse its memory after the `sent` callback.
     this.#network.transmit(this, { type: 'frame', bytes: new Uint8Array(frame) });
     if (sent === undefined) return;
     const leftBytes = this.bufferedAmount / this.#scale;
-    if (leftBytes === 0) this.#network.later(this, 0, sent);
-    else this.#untold.push({ leftBytes, sent });
+    if (leftBytes === 0) this.#network.runLater(this, 0, sent);
+    else this.#sendCallbacks.push({ leftBytes, sent });
   }
 
   close(): void {
@@ -98,14 +98,14 @@ export class SimulatedSocket implements DialledSocket {
     if (this.#state === 'connecting') return this.terminate();
     this.#state = 'closing';
     this.#network.transmit(this, { type: 'end' });
-    this.#network.later(this, CLOSE_TIMEOUT_MS, () => this.#end());
+    this.#network.runLater(this, CLOSE_TIMEOUT_MS, () => this.#end());
   }
 
   terminate(): void {
     if (this.#state === 'closed') return;
     if (this.#state === 'open') this.#network.transmit(this, { type: 'end' });
     this.#state = 'closing';
-    this.#network.later(this, 0, () => this.#end());
+    this.#network.runLater(this, 0, () => this.#end());
   }
 
   pause(): void {
@@ -124,12 +124,12 @@ export class SimulatedSocket implements DialledSocket {
   }
 
   /** Called by the network on the dialling side when the connection is established. Emits `open`. */
-  announceOpen(): void {
+  emitOpen(): void {
     if (this.#state === 'open') this.#emit('open');
   }
 
   /** Called by the network if no process listens at the dialled address. Emits ECONNREFUSED and closes the socket. */
-  refuse(reason: string): void {
+  refuseConnection(reason: string): void {
     if (this.#state !== 'connecting') return;
     this.#emit('error', Object.assign(new Error(reason), { code: 'ECONNREFUSED' }));
     this.#end();
@@ -143,15 +143,16 @@ export class SimulatedSocket implements DialledSocket {
   }
 
   /** Frees `bytes` bytes in the send buffer. The network calls this when it has delivered or dropped a frame. */
-  arrived(bytes: number): void {
-    this.#bytesUnderWay -= bytes;
-    for (const each of this.#untold) each.leftBytes -= bytes;
-    while (this.#untold[0] !== undefined && this.#untold[0].leftBytes <= 0) this.#tellNext();
+  releaseBytes(bytes: number): void {
+    this.#bytesInFlight -= bytes;
+    for (const each of this.#sendCallbacks) each.leftBytes -= bytes;
+    while (this.#sendCallbacks[0] !== undefined && this.#sendCallbacks[0].leftBytes <= 0)
+      this.#runNextSendCallback();
   }
 
-  #tellNext(): void {
-    const next = this.#untold.shift();
-    if (next !== undefined) this.#network.later(this, 0, next.sent);
+  #runNextSendCallback(): void {
+    const next = this.#sendCallbacks.shift();
+    if (next !== undefined) this.#network.runLater(this, 0, next.sent);
   }
 
   /** Called by the network when a frame, or the end of the connection, arrives at this socket. */
@@ -176,8 +177,8 @@ export class SimulatedSocket implements DialledSocket {
   #end(): void {
     if (this.#state === 'closed') return;
     this.#state = 'closed';
-    while (this.#untold.length > 0) this.#tellNext();
-    this.#network.forget(this);
+    while (this.#sendCallbacks.length > 0) this.#runNextSendCallback();
+    this.#network.removeSocket(this);
     this.#emit('close');
   }
 

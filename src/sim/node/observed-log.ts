@@ -4,14 +4,14 @@
  * still returns truncated entries, for example from a cache; ordinary reads would hit such a bug only rarely.
  */
 import type { Entry } from '../../raft/contract/entry.ts';
-import type { Write } from '../../raft/contract/io.ts';
+import type { LogWrite } from '../../raft/contract/io.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import type { LogStore } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Kernel } from '../kernel/kernel.ts';
-import { LawBroken, type Observation } from '../laws/model/law.ts';
-import { READS_AS_WRITTEN } from '../laws/disks/reads-as-written.ts';
-import type { Incarnation } from './incarnation.ts';
+import { InvariantViolation, type Observation } from '../invariants/model/invariant.ts';
+import { READS_AS_WRITTEN } from '../invariants/disks/log-reads-match-writes.ts';
+import type { SimulatedProcess } from './simulated-process.ts';
 
 const PAGE_BYTES = 4 * 1024 * 1024;
 
@@ -19,30 +19,30 @@ const PAGE_BYTES = 4 * 1024 * 1024;
 export function observedLog(
   log: LogStore,
   node: MemberId,
-  self: Incarnation,
+  self: SimulatedProcess,
   observe: (observation: Observation) => void,
   kernel: Kernel,
 ): LogStore {
   /** A counter that increases when a truncation begins and again when it ends: it is odd during a truncation. */
-  let cuts = 0;
-  const read: LogStore['read'] = (from, to, bytesMax, done) => {
-    const before = cuts;
-    kernel.promised();
-    log.read(from, to, bytesMax, (error, entries) => {
+  let truncations = 0;
+  const read: LogStore['read'] = (from, to, maxBytes, done) => {
+    const before = truncations;
+    kernel.expectMicrotasks();
+    log.read(from, to, maxBytes, (error, entries) => {
       // A read that overlaps a truncation may or may not see the removed entries, so do not report it to the checkers.
-      const isSettled = before % 2 === 0 && cuts === before;
+      const isSettled = before % 2 === 0 && truncations === before;
       if (error === null && isSettled) observe({ type: 'read', node, from, entries });
       done(error, entries);
     });
   };
-  const readBack = ({ truncateFrom, append }: Write): void => {
+  const readBack = ({ truncateFrom, append }: LogWrite): void => {
     const last = append.at(-1)?.index ?? 0;
     // Read twice: all entries from the truncation point on, and then only the last entry. The log store starts these
     // two reads at different database keys, and either lookup could return truncated entries.
     for (const from of new Set([truncateFrom ?? last, last])) {
       read(from, last, PAGE_BYTES, (error) => {
-        if (error === null || !self.isAlive || isOfTheDisk(error)) return;
-        kernel.fail(new LawBroken(READS_AS_WRITTEN, node, kernel.now(), error.message));
+        if (error === null || !self.isAlive || isIoError(error)) return;
+        kernel.fail(new InvariantViolation(READS_AS_WRITTEN, node, kernel.now(), error.message));
       });
     }
   };
@@ -57,20 +57,20 @@ export function observedLog(
     },
     compact: (through, gone) => log.compact(through, (base) => self.run(() => gone(base))),
     write: (write, done) => {
-      const isCut = write.truncateFrom !== null;
-      if (isCut) cuts += 1;
+      const isTruncation = write.truncateFrom !== null;
+      if (isTruncation) truncations += 1;
       log.write(write, (error) => {
-        if (isCut) cuts += 1;
+        if (isTruncation) truncations += 1;
         if (error === null) observe({ type: 'durable', node, through: write.seq });
-        if (error === null && self.isAlive && isCut && write.append.length > 0) readBack(write);
-        if (error !== null) self.promising = true;
+        if (error === null && self.isAlive && isTruncation && write.append.length > 0) readBack(write);
+        if (error !== null) self.usesPromises = true;
         self.run(() => done(error));
       });
     },
-    read: (from, to, bytesMax, done) =>
-      read(from, to, bytesMax, (error, entries) => self.run(() => done(error, entries))),
+    read: (from, to, maxBytes, done) =>
+      read(from, to, maxBytes, (error, entries) => self.run(() => done(error, entries))),
     check: (place, done) => {
-      kernel.promised();
+      kernel.expectMicrotasks();
       log.check(place, (error, checked) => self.run(() => done(error, checked)));
     },
     close: () => log.close(),
@@ -89,12 +89,12 @@ export async function readAll(log: LogStore): Promise<readonly Entry[]> {
         else reject(error);
       });
     });
-    if (page.length === 0) throw new Error(`the log has nothing at ${from}`);
+    if (page.length === 0) throw new Error(`the log has no entry at index ${from}`);
     for (const entry of page) entries.push(entry);
   }
   return entries;
 }
 
-function isOfTheDisk(error: Error): boolean {
+function isIoError(error: Error): boolean {
   return QuorateError.is(error) && error.code === 'IO_FAILED';
 }

@@ -1,39 +1,39 @@
 /** Implements `NodeHost`, a node's interface to its clock, random numbers, disk and network, for the simulator. */
-import type { Output } from '../../raft/contract/io.ts';
-import type { ClientCaller } from '../../kv/contract/caller.ts';
+import type { RaftOutput } from '../../raft/contract/io.ts';
+import type { ClientPrincipal } from '../../kv/contract/principal.ts';
 import type { SessionLimits } from '../../kv/sessions/session-table.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import { memberId } from '../../wire/names/member-id.ts';
-import type { CoreTuning } from '../../server/contract/core-tuning.ts';
-import type { LoopTap, NodeDirectory, NodeHost, ScrubPace } from '../../server/contract/host.ts';
+import type { CoreTuning } from '../../server/config/core-tuning.ts';
+import type { LoopObserver, NodeDirectory, NodeHost, ScrubSchedule } from '../../server/host/node-host.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
 import { openDataDirectory } from '../../storage/index.ts';
-import { callerAt } from '../../wire/names/callers.ts';
+import { addressPrincipal } from '../../wire/names/principals.ts';
 import type { VersionRange } from '../../wire/versions.ts';
 import { MemoryBlocks, type ProcessDisk } from '../disk/index.ts';
 import type { Kernel } from '../kernel/kernel.ts';
 import type { RandomStream } from '../kernel/random.ts';
-import type { Observation } from '../laws/model/law.ts';
+import type { Observation } from '../invariants/model/invariant.ts';
 import type { Network } from '../network/network.ts';
 import type { SimulatedSocket } from '../network/simulated-socket.ts';
-import type { Incarnation } from './incarnation.ts';
+import type { SimulatedProcess } from './simulated-process.ts';
 import { observedLog, readAll } from './observed-log.ts';
-import type { BoundListeners, NodeHandlers } from '../../server/contract/listening.ts';
+import type { BoundListeners, NodeHandlers } from '../../server/host/listening.ts';
 
 /** Limits and settings that replace the production defaults in a simulated node. */
-export interface Tuning {
+export interface NodeTuning {
   readonly coreTuning: Partial<CoreTuning>;
   readonly sessionLimits: SessionLimits;
   /** The size of a snapshot chunk. @default 2,048, so that even the snapshot of a small state has several chunks */
   readonly snapshotChunkBytes?: number;
-  readonly scrubPace?: ScrubPace;
+  readonly scrubPace?: ScrubSchedule;
   /** How long one iteration of the node's event loop takes, in virtual milliseconds. @default 0 */
   readonly turnMs?: number;
   /** The free disk space at the start. @default unknown */
   readonly freeBytes?: number | null;
 }
 
-export interface Surroundings extends Omit<Tuning, 'freeBytes'> {
+export interface HostEnvironment extends Omit<NodeTuning, 'freeBytes'> {
   readonly kernel: Kernel;
   readonly network: Network;
   readonly random: RandomStream;
@@ -46,31 +46,31 @@ export interface Surroundings extends Omit<Tuning, 'freeBytes'> {
   observe(this: void, observation: Observation): void;
   /** Returns the incarnation (the unique id of a data directory, 32 hex digits) for the node's next new directory. */
   incarnation(this: void): string;
-  opened(this: void, member: MemberId): void;
+  onOpened(this: void, member: MemberId): void;
   /** Called when the node has opened its ports. */
-  listens(this: void, handlers: NodeHandlers): void;
-  readonly tap: LoopTap;
+  onListening(this: void, handlers: NodeHandlers): void;
+  readonly tap: LoopObserver;
 }
 
-export function simulatedHost(self: Incarnation, around: Surroundings): NodeHost {
-  const { kernel, network, random } = around;
+export function simulatedHost(self: SimulatedProcess, env: HostEnvironment): NodeHost {
+  const { kernel, network, random } = env;
   return {
     clock: self.clock,
     randomBytes: (count) => random.bytes(count),
     dialPeer: (address) => network.dial(self, address),
-    tap: around.tap,
-    coreTuning: around.coreTuning,
-    sessionLimits: around.sessionLimits,
-    levels: around.levels,
-    ...(around.scrubPace === undefined ? {} : { scrubPace: around.scrubPace }),
-    freeBytes: (_dataDir, done) => done(around.freeBytes()),
+    tap: env.tap,
+    coreTuning: env.coreTuning,
+    sessionLimits: env.sessionLimits,
+    levels: env.levels,
+    ...(env.scrubPace === undefined ? {} : { scrubPace: env.scrubPace }),
+    freeBytes: (_dataDir, done) => done(env.freeBytes()),
     stateMemory: ({ memoryBudgetBytes: budgetBytes }) => ({
       keySeed: 0,
       blockBytes: VALUE_BLOCK_BYTES,
-      beyond: { budgetBytes, cold: new MemoryBlocks() },
+      spill: { budgetBytes, cold: new MemoryBlocks() },
     }),
     bind: (settings, handlers) => {
-      around.listens(handlers);
+      env.onListening(handlers);
       return Promise.resolve(bindPorts(self, network, settings, handlers));
     },
     openDirectory: async (settings) => {
@@ -78,22 +78,22 @@ export function simulatedHost(self: Incarnation, around: Surroundings): NodeHost
         path: settings.dataDir,
         nodeId: settings.id,
         hasPeers: settings.peers.length > 1,
-        randomBytes: () => Buffer.from(around.incarnation(), 'hex'),
+        randomBytes: () => Buffer.from(env.incarnation(), 'hex'),
         schedule: self.clock.schedule,
-        disk: around.disk,
-        levels: around.levels,
-        snapshotChunkBytes: around.snapshotChunkBytes ?? SNAPSHOT_CHUNK_BYTES,
+        disk: env.disk,
+        levels: env.levels,
+        snapshotChunkBytes: env.snapshotChunkBytes ?? SNAPSHOT_CHUNK_BYTES,
       });
-      const opened = membershipOf(directory);
-      around.opened(opened.node);
-      around.observe({ type: 'opened', ...opened });
-      return observedDirectory(directory, self, around, kernel);
+      const onOpened = identityOf(directory);
+      env.onOpened(onOpened.node);
+      env.observe({ type: 'opened', ...onOpened });
+      return observedDirectory(directory, self, env, kernel);
     },
   };
 }
 
 function bindPorts(
-  self: Incarnation,
+  self: SimulatedProcess,
   network: Network,
   settings: NodeSettings,
   handlers: NodeHandlers,
@@ -103,7 +103,7 @@ function bindPorts(
     kind: 'client' | 'peer',
     accept: (socket: SimulatedSocket) => void,
   ): BoundListeners['client'] => {
-    const unbind = network.listen(address, { resident: self, kind, accept });
+    const unbind = network.listen(address, { owner: self, kind, accept });
     return {
       address,
       close: () => {
@@ -114,14 +114,14 @@ function bindPorts(
   };
   return {
     client: bind(settings.clientListen, 'client', (socket) =>
-      handlers.onClient(socket, callerOf(socket.other), socket.other?.owner.host ?? ''),
+      handlers.onClient(socket, principalOf(socket.other), socket.other?.owner.host ?? ''),
     ),
     peer: bind(settings.peerListen, 'peer', (socket) => handlers.onPeer(socket)),
   };
 }
 
-function callerOf(client: SimulatedSocket | null): ClientCaller {
-  return client?.owner.caller?.() ?? callerAt(client?.owner.host ?? '');
+function principalOf(client: SimulatedSocket | null): ClientPrincipal {
+  return client?.owner.principal?.() ?? addressPrincipal(client?.owner.host ?? '');
 }
 
 /**
@@ -130,16 +130,16 @@ function callerOf(client: SimulatedSocket | null): ClientCaller {
  */
 function observedDirectory(
   directory: NodeDirectory,
-  self: Incarnation,
-  { observe, opened }: Surroundings,
+  self: SimulatedProcess,
+  { observe, onOpened }: HostEnvironment,
   kernel: Kernel,
 ): NodeDirectory {
   return {
     get identity() {
       return directory.identity;
     },
-    get remembered() {
-      return directory.remembered;
+    get peerWriteCounts() {
+      return directory.peerWriteCounts;
     },
     get warnings() {
       return directory.warnings;
@@ -149,30 +149,30 @@ function observedDirectory(
     },
     saveGenesis: (genesis) => directory.saveGenesis(genesis),
     saveMembership: (membership) => {
-      kernel.promised();
+      kernel.expectMicrotasks();
       return directory.saveMembership(membership);
     },
-    takePlace: (...place) => directory.takePlace(...place),
-    get hasOthers() {
-      return directory.hasOthers;
+    saveJoined: (...position) => directory.saveJoined(...position),
+    get hasOtherVoters() {
+      return directory.hasOtherVoters;
     },
-    renew: async (reason) => {
-      observe({ type: 'ended', node: membershipOf(directory).node });
-      await directory.renew(reason);
-      const renewed = membershipOf(directory);
-      opened(renewed.node);
+    replaceWithEmpty: async (reason) => {
+      observe({ type: 'ended', node: identityOf(directory).node });
+      await directory.replaceWithEmpty(reason);
+      const renewed = identityOf(directory);
+      onOpened(renewed.node);
       observe({ type: 'opened', ...renewed });
     },
     saveForked: (forked) => {
-      observe({ type: 'ended', node: membershipOf(directory).node });
+      observe({ type: 'ended', node: identityOf(directory).node });
       return directory.saveForked(forked);
     },
-    distrust: (reason) => directory.distrust(reason),
-    trust: (snapshot) => directory.trust(snapshot),
-    saveRemembered: (remembered) => directory.saveRemembered(remembered),
+    markSnapshotsUntrusted: (reason) => directory.markSnapshotsUntrusted(reason),
+    trustOnlySnapshot: (snapshot) => directory.trustOnlySnapshot(snapshot),
+    savePeerWriteCounts: (remembered) => directory.savePeerWriteCounts(remembered),
     close: () => directory.close(),
     openLog: async (membership) => {
-      const { node, cluster, ...rest } = membershipOf(directory);
+      const { node, cluster, ...rest } = identityOf(directory);
       if (cluster !== null) observe({ type: 'founded', node, ...rest, cluster });
       const log = await directory.openLog(membership);
       const entries = await readAll(log);
@@ -182,13 +182,13 @@ function observedDirectory(
   };
 }
 
-interface Membership {
+interface DirectoryIdentity {
   readonly node: MemberId;
   readonly directory: string;
   readonly cluster: string | null;
 }
 
-function membershipOf({ identity }: NodeDirectory): Membership {
+function identityOf({ identity }: NodeDirectory): DirectoryIdentity {
   return {
     node: memberId(identity.nodeId, identity.incarnation),
     directory: `${identity.nodeId} ${identity.incarnation}`,
@@ -197,11 +197,11 @@ function membershipOf({ identity }: NodeDirectory): Membership {
 }
 
 /**
- * Returns the incarnation (the id of a data directory) for a node's `place`-th directory. Simulated incarnations are
+ * Returns the incarnation (the id of a data directory) for a node's `position`-th directory. Simulated incarnations are
  * sequential, so traces can show the second directory of node n3 as `n3#2`.
  */
-export function incarnationAt(place: number): string {
-  return place.toString(16).padStart(32, '0');
+export function incarnationAt(position: number): string {
+  return position.toString(16).padStart(32, '0');
 }
 
 /**
@@ -210,16 +210,16 @@ export function incarnationAt(place: number): string {
  */
 export function observingTap(
   member: () => MemberId,
-  observe: Surroundings['observe'],
-  look: {
+  observe: HostEnvironment['observe'],
+  source: {
     /** null while the node serves nothing, for example because its disk is stalled. */
     digest(): string | null;
     status(): Extract<Observation, { type: 'turned' }>['status'] | null;
   },
-): LoopTap {
+): LoopObserver {
   return {
-    restored: (last) => observe({ type: 'restored', node: member(), last, digest: look.digest() ?? '' }),
-    drained: ({ messages, persist }: Output) => {
+    restored: (last) => observe({ type: 'restored', node: member(), last, digest: source.digest() ?? '' }),
+    drained: ({ messages, persist }: RaftOutput) => {
       const node = member();
       for (const message of messages) observe({ type: 'sent', node, message });
       if (persist !== null) observe({ type: 'persist', node, write: persist });
@@ -229,14 +229,14 @@ export function observingTap(
         type: 'applied',
         node: member(),
         entry,
-        digest: entry.index % DIGEST_EVERY === 0 ? look.digest() : null,
+        digest: entry.index % DIGEST_EVERY === 0 ? source.digest() : null,
       }),
     read: (level, ageMs) => {
-      const applied = level === 'bounded' ? look.status()?.applied : undefined;
+      const applied = level === 'bounded' ? source.status()?.applied : undefined;
       if (applied !== undefined) observe({ type: 'answered', node: member(), applied, ageMs });
     },
     turned: () => {
-      const status = look.status();
+      const status = source.status();
       if (status !== null) observe({ type: 'turned', node: member(), status });
     },
   };

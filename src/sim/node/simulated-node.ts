@@ -2,28 +2,28 @@
  * One node of a simulated cluster: its settings, its disk, and the process that currently runs on it, if any. Each
  * process runs the production class `RunningNode` on simulated hardware.
  */
-import type { MemberWish } from '../../server/cluster/changes.ts';
+import type { MemberChange } from '../../server/cluster/changes.ts';
 import type { InitOptions } from '../../server/cluster/init-requests.ts';
-import { serves } from '../../server/node/describe-node.ts';
+import { isCoreReady } from '../../server/node/describe-node.ts';
 import { RunningNode } from '../../server/node/node.ts';
-import type { Logger } from '../../server/contract/logger.ts';
+import type { Logger } from '../../server/host/logger.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { memberId } from '../../wire/names/member-id.ts';
-import { LEVELS, type VersionRange } from '../../wire/versions.ts';
+import { FEATURE_LEVELS, type VersionRange } from '../../wire/versions.ts';
 import { SimulatedDisk } from '../disk/index.ts';
 import type { DurableStep, ProcessDisk } from '../disk/index.ts';
 import type { Kernel } from '../kernel/kernel.ts';
 import type { RandomSource } from '../kernel/random.ts';
-import type { Observation } from '../laws/model/law.ts';
+import type { Observation } from '../invariants/model/invariant.ts';
 import type { Network } from '../network/network.ts';
-import { Incarnation } from './incarnation.ts';
+import { SimulatedProcess } from './simulated-process.ts';
 import { incarnationAt, observingTap, simulatedHost } from './simulated-host.ts';
-import type { Tuning } from './simulated-host.ts';
-import type { NodeHandlers } from '../../server/contract/listening.ts';
+import type { NodeTuning } from './simulated-host.ts';
+import type { NodeHandlers } from '../../server/host/listening.ts';
 
-export interface World {
+export interface SimulationContext {
   readonly kernel: Kernel;
   readonly network: Network;
   readonly random: RandomSource;
@@ -38,18 +38,18 @@ export interface World {
  * - `kill`: only the process dies. The page cache survives, and the operating system closes the connections.
  * - `power cut`: the whole machine fails. Unsynced writes may be lost, and the connections are left half-open.
  */
-export type Death = 'kill' | 'power cut';
+export type CrashKind = 'kill' | 'power cut';
 
-interface Process {
-  readonly self: Incarnation;
+interface NodeProcess {
+  readonly self: SimulatedProcess;
   readonly disk: ProcessDisk;
   readonly running: RunningNode;
   /** The highest feature level (version of the wire and storage formats) that this process supports. */
-  readonly levelMax: number;
+  readonly maxLevel: number;
 }
 
-interface Listening {
-  readonly self: Incarnation;
+interface ListeningProcess {
+  readonly self: SimulatedProcess;
   readonly handlers: NodeHandlers;
 }
 
@@ -68,15 +68,15 @@ export class SimulatedNode {
    */
   freeBytes: number | null;
   /** The feature levels (wire and storage format versions) that the node supports from its next start on. */
-  levels: VersionRange = LEVELS;
+  levels: VersionRange = FEATURE_LEVELS;
   /** Callbacks that run at each stage of a durable disk operation on this node. A callback may crash the process. */
-  readonly watchers = new Set<(step: DurableStep) => void>();
+  readonly diskStepListeners = new Set<(step: DurableStep) => void>();
   /** Callbacks that run when a process of this node first reports that it is ready. */
   readonly onReady = new Set<() => void>();
-  readonly #tuning: Tuning;
-  readonly #world: World;
-  #process: Process | null = null;
-  #listening: Listening | null = null;
+  readonly #tuning: NodeTuning;
+  readonly #world: SimulationContext;
+  #process: NodeProcess | null = null;
+  #listening: ListeningProcess | null = null;
   #starts = 0;
   /**
    * When each software version last ran on this node. A version is identified by the highest feature level (version of
@@ -85,9 +85,9 @@ export class SimulatedNode {
   readonly #ranUntilMs = new Map<number, number>();
   #directories = 0;
   #stopping = false;
-  #hasRunShort = false;
+  #hasRunLow = false;
 
-  constructor(settings: NodeSettings, tuning: Tuning, world: World) {
+  constructor(settings: NodeSettings, tuning: NodeTuning, world: SimulationContext) {
     this.id = settings.id;
     this.member = memberId(settings.id, incarnationAt(1));
     this.disk = new SimulatedDisk(settings.id, world.random);
@@ -111,12 +111,12 @@ export class SimulatedNode {
    * `level`; -Infinity if it never has.
    */
   supportedUntilMs(level: number): number {
-    if (this.#process !== null && this.#process.levelMax >= level) return this.#world.kernel.now();
+    if (this.#process !== null && this.#process.maxLevel >= level) return this.#world.kernel.now();
     return Math.max(...[...this.#ranUntilMs].map(([max, untilMs]) => (max >= level ? untilMs : -Infinity)));
   }
 
-  get isAsleep(): boolean {
-    return this.#process?.self.isAsleep ?? false;
+  get isPaused(): boolean {
+    return this.#process?.self.isPaused ?? false;
   }
 
   get running(): RunningNode | null {
@@ -124,7 +124,7 @@ export class SimulatedNode {
   }
 
   /** The process that has the node's ports open; null if there is none. */
-  get listening(): Listening | null {
+  get listening(): ListeningProcess | null {
     return this.#listening?.self.isAlive === true ? this.#listening : null;
   }
 
@@ -153,9 +153,9 @@ export class SimulatedNode {
    * Simulates low disk space: sets the reported free space to `share` times the setting `diskReserveBytes`. A `share`
    * of null restores the initial free space. Has no effect if the disk does not report its free space.
    */
-  leaveFree(share: number | null): void {
+  setFreeSpace(share: number | null): void {
     if (this.freeBytes === null) return;
-    this.#hasRunShort ||= share !== null;
+    this.#hasRunLow ||= share !== null;
     this.freeBytes =
       share === null ? (this.#tuning.freeBytes ?? null) : share * this.settings.diskReserveBytes;
   }
@@ -163,8 +163,8 @@ export class SimulatedNode {
   /**
    * True if a disk operation has ever failed or disk space has been low. Only then may a process exit with IO_FAILED.
    */
-  get hasHadDiskTrouble(): boolean {
-    return this.disk.hasRefused || this.#hasRunShort;
+  get hasHadDiskFault(): boolean {
+    return this.disk.hasFailedIo || this.#hasRunLow;
   }
 
   /** Wipes the data directory, as an operator does when the node cannot use it. */
@@ -184,7 +184,7 @@ export class SimulatedNode {
     this.#starts += 1;
     this.#stopping = false;
     const { kernel, network, random } = this.#world;
-    const self = new Incarnation({
+    const self = new SimulatedProcess({
       host: this.id,
       kernel,
       crashed: kernel.fail,
@@ -192,7 +192,7 @@ export class SimulatedNode {
     });
     const disk = this.disk.attach(kernel);
     disk.onStep = (step) => {
-      for (const watch of this.watchers) watch(step);
+      for (const watch of this.diskStepListeners) watch(step);
     };
     // The simulator cannot interrupt running code, so a killed process still finishes its current event-loop turn.
     // Ignore what the process reports after the kill, because a real process would already be dead.
@@ -200,9 +200,9 @@ export class SimulatedNode {
     const observe = (observation: Observation): void => {
       if (!self.isAlive) return;
       this.#world.observe(observation);
-      if (isReady || observation.type !== 'turned' || !serves(this.running?.core ?? null)) return;
+      if (isReady || observation.type !== 'turned' || !isCoreReady(this.running?.core ?? null)) return;
       isReady = true;
-      for (const tell of this.onReady) tell();
+      for (const listener of this.onReady) listener();
     };
     const host = simulatedHost(self, {
       ...this.#tuning,
@@ -214,37 +214,37 @@ export class SimulatedNode {
       random: random.stream(`node ${this.id} start ${this.#starts}`),
       observe,
       incarnation: () => this.nextIncarnation(),
-      opened: (member) => {
+      onOpened: (member) => {
         this.member = member;
         this.hasOpened = true;
       },
-      listens: (handlers) => {
+      onListening: (handlers) => {
         this.#listening = { self, handlers };
       },
       tap: observingTap(() => this.member, observe, {
         digest: () => this.running?.core?.machine.digest() ?? null,
         status: () => {
-          if (!this.#stopping) self.promising = false;
+          if (!this.#stopping) self.usesPromises = false;
           return this.running?.core?.raft.status() ?? null;
         },
       }),
     });
     const running = new RunningNode(this.settings, this.#logger(), host);
-    const process: Process = { self, disk, running, levelMax: this.levels.max };
+    const process: NodeProcess = { self, disk, running, maxLevel: this.levels.max };
     this.#process = process;
     this.#world.note(() => `${this.id} starts (start number ${this.#starts})`);
-    kernel.promised();
+    kernel.expectMicrotasks();
     running.open().catch((error: unknown) => this.#exit(process, asQuorateError(error)));
     void running.failed.then((error) => this.#exit(process, error));
   }
 
-  crash(death: Death): void {
+  crash(crashKind: CrashKind): void {
     const process = this.#process;
     if (process === null) return;
-    this.#world.note(() => `${this.id} ends: ${death}`);
-    if (death === 'kill') this.#world.network.processKilled(process.self);
+    this.#world.note(() => `${this.id} ends: ${crashKind}`);
+    if (crashKind === 'kill') this.#world.network.processKilled(process.self);
     else this.#world.network.machineLost(process.self);
-    this.#end(process, death === 'kill' ? 'exit' : 'power cut');
+    this.#end(process, crashKind === 'kill' ? 'exit' : 'power cut');
   }
 
   /** Begins an orderly shutdown of the process, as SIGTERM does. */
@@ -252,9 +252,9 @@ export class SimulatedNode {
     const process = this.#process;
     if (process === null) return;
     this.#world.note(() => `${this.id} receives the signal to stop`);
-    this.#world.kernel.promised();
+    this.#world.kernel.expectMicrotasks();
     this.#stopping = true;
-    process.self.promising = true;
+    process.self.usesPromises = true;
     process.self.run(() => {
       process.running.stop().then(
         () => this.#exit(process, null),
@@ -264,46 +264,48 @@ export class SimulatedNode {
     });
   }
 
-  /** Asks this node to found a cluster, as `quorate init` does. `done` gets the cluster id, or null after a refusal. */
+  /**
+   * Asks this node to found a cluster, as `quorate init` does. `done` gets the cluster id, or null after a rejection.
+   */
   init(options: InitOptions, done: (cluster: string | null) => void = () => {}): void {
     const process = this.#process;
-    this.#world.kernel.promised();
+    this.#world.kernel.expectMicrotasks();
     process?.self.run(() => {
       this.#world.note(() => `${this.id} is asked to found a cluster`);
-      const answer = (cluster: string | null, words: string): void => {
+      const respond = (cluster: string | null, words: string): void => {
         if (!process.self.isAlive) return;
         this.#world.note(() => `${this.id} answers init: ${words}`);
         done(cluster);
       };
       process.running.init(options).then(
-        ({ clusterId }) => answer(clusterId, `cluster ${clusterId}`),
+        ({ clusterId }) => respond(clusterId, `cluster ${clusterId}`),
         (error: unknown) =>
-          QuorateError.is(error) ? answer(null, error.message) : this.#world.kernel.fail(error),
+          QuorateError.is(error) ? respond(null, error.message) : this.#world.kernel.fail(error),
       );
     });
   }
 
-  /** Asks this node to add or remove a member, as the HTTP API does. A refusal (a QuorateError) is ignored. */
-  changeMembers(wish: MemberWish): void {
+  /** Asks this node to add or remove a member, as the HTTP API does. A rejection (a QuorateError) is ignored. */
+  changeMembers(change: MemberChange): void {
     const process = this.#process;
     process?.self.run(() => {
       try {
-        const hasBegun = process.running.changeMembers(wish);
-        if (hasBegun) this.#world.note(() => `${this.id} begins to ${wish.type} ${wish.id}`);
+        const hasBegun = process.running.changeMembers(change);
+        if (hasBegun) this.#world.note(() => `${this.id} begins to ${change.type} ${change.id}`);
       } catch (error) {
         if (!QuorateError.is(error)) throw error;
       }
     });
   }
 
-  sleep(forMs: number): void {
+  pause(forMs: number): void {
     if (this.#process === null) return;
     this.#world.note(() => `${this.id} sleeps for ${forMs} ms`);
-    this.#process.self.sleep(forMs);
+    this.#process.self.pause(forMs);
   }
 
-  awaken(): void {
-    this.#process?.self.awaken();
+  resume(): void {
+    this.#process?.self.resume();
   }
 
   setClockRate(rate: number): void {
@@ -315,7 +317,7 @@ export class SimulatedNode {
     this.#process?.self.jumpClock(aheadMs);
   }
 
-  #exit(process: Process, error: QuorateError | null): void {
+  #exit(process: NodeProcess, error: QuorateError | null): void {
     if (!process.self.isAlive) return;
     this.#world.note(
       () => `${this.id} exits: ${error === null ? 'stopped' : `${error.code} ${error.message}`}`,
@@ -328,8 +330,8 @@ export class SimulatedNode {
     this.#world.ended(this, error);
   }
 
-  #end({ self, disk, levelMax }: Process, how: 'exit' | 'power cut'): void {
-    this.#ranUntilMs.set(levelMax, this.#world.kernel.now());
+  #end({ self, disk, maxLevel }: NodeProcess, how: 'exit' | 'power cut'): void {
+    this.#ranUntilMs.set(maxLevel, this.#world.kernel.now());
     self.kill();
     disk.detach(how);
     this.#process = null;

@@ -1,5 +1,5 @@
 /** The statistics of a simulation run that violated no invariant. */
-import type { LeaseTimes } from '../laws/service/lease-times.ts';
+import type { LeaseExpiryStats } from '../invariants/service/lease-expiry.ts';
 import type { History } from '../linearizability/index.ts';
 
 export interface RunResult {
@@ -12,21 +12,21 @@ export interface RunResult {
   readonly unknown: number;
   readonly failed: number;
   /** The number of calls that ended with OVERLOADED. */
-  readonly refused: number;
+  readonly rejected: number;
   readonly committed: number;
   /** The number of revisions that watchers received. */
   readonly watched: number;
   readonly terms: number;
-  readonly leases: LeaseTimes;
-  readonly locks: LockFigures;
+  readonly leases: LeaseExpiryStats;
+  readonly locks: LockStats;
   /** How often each kind of fault had an effect. */
   readonly faults: Readonly<Record<string, number>>;
   /** How often each situation came up. */
-  readonly situations: Readonly<Partial<Record<Situation, number>>>;
+  readonly situations: Readonly<Partial<Record<LifecycleEvent, number>>>;
 }
 
 /** The situations at the edges of a cluster's life that a run can reach. */
-export const SITUATIONS = [
+export const LIFECYCLE_EVENTS = [
   'clusters founded by one node',
   'clusters that grew',
   'clusters that lost their majority',
@@ -39,17 +39,17 @@ export const SITUATIONS = [
   'nodes stopped by a fork',
 ] as const;
 
-export type Situation = (typeof SITUATIONS)[number];
+export type LifecycleEvent = (typeof LIFECYCLE_EVENTS)[number];
 
-export interface LockFigures {
+export interface LockStats {
   /** The number of different fencing tokens that were granted to clients. */
   readonly grants: number;
   /** The number of writes of lock holders that were refused because their token was stale. */
-  readonly refusals: number;
+  readonly rejections: number;
 }
 
 /** Counts the operations of clients by outcome. */
-export function countsOf(history: History): Pick<RunResult, 'operations' | 'unknown' | 'failed'> {
+export function countOutcomes(history: History): Pick<RunResult, 'operations' | 'unknown' | 'failed'> {
   const count = (type: string): number => history.filter(({ outcome }) => outcome.type === type).length;
   return { operations: history.length, unknown: count('unknown'), failed: count('failed') };
 }

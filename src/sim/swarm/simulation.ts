@@ -2,47 +2,51 @@
  * Runs one simulation. An operator founds the cluster, and clients send requests. Phases with faults alternate with
  * fault-free phases, in which the cluster must recover. An invariant violation ends the run with an error.
  *
- * checks/all-histories.ts applies throughout. checks/one-history.ts applies until the faults make a second history
- * possible; from then on checks/fork-audit.ts takes its place.
+ * checks/fork-tolerant-checks.ts applies throughout. checks/single-history-checks.ts applies until the faults make a
+ * second history possible; from then on checks/fork-audit.ts takes its place.
  */
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 import { Kernel } from '../kernel/kernel.ts';
 import { RandomSource } from '../kernel/random.ts';
 import { TraceHash } from '../kernel/trace-hash.ts';
-import { LawBroken } from '../laws/model/law.ts';
-import type { Observation } from '../laws/model/law.ts';
-import type { LeaseTimes } from '../laws/service/lease-times.ts';
-import { livenessOptions } from '../laws/service/liveness.ts';
-import { LockBook } from '../laws/service/locks.ts';
+import { InvariantViolation } from '../invariants/model/invariant.ts';
+import type { Observation } from '../invariants/model/invariant.ts';
+import type { LeaseExpiryStats } from '../invariants/service/lease-expiry.ts';
+import { livenessOptions } from '../invariants/service/liveness.ts';
+import { LockChecker } from '../invariants/service/locks.ts';
 import type { ClientOperation } from '../linearizability/index.ts';
-import { Narrator } from '../narrate/narrator.ts';
+import { TracePrinter } from '../narrate/trace-printer.ts';
 import { Network } from '../network/network.ts';
-import { Weather } from '../network/weather.ts';
+import { NetworkConditions } from '../network/network-conditions.ts';
 import { SimulatedNode } from '../node/simulated-node.ts';
-import { openIn, type AllClients } from '../workload/all-clients.ts';
-import { BY_DEADLINE, RESOLVE_MS } from '../workload/recording/recorded-caller.ts';
-import type { Recording } from '../workload/recording/recorded-caller.ts';
-import { AllHistories } from './checks/all-histories.ts';
+import { countInFlight, type AllClients } from '../workload/all-clients.ts';
+import { BY_DEADLINE, RESOLVE_MS } from '../workload/recording/call-recorder.ts';
+import type { HistorySink } from '../workload/recording/call-recorder.ts';
+import { ForkTolerantChecks } from './checks/fork-tolerant-checks.ts';
 import { ForkAudit } from './checks/fork-audit.ts';
-import { allLeasesEnded } from './checks/lease-audit.ts';
-import { locksAreFree } from './checks/lock-audit.ts';
-import { changesAreOver, changesLastMs, presentIn, readyHasVote } from './checks/member-changes.ts';
-import { OneHistory } from './checks/one-history.ts';
-import { ServiceAudit } from './checks/service-audit.ts';
-import { watchRejections } from './checks/stray-rejections.ts';
+import { checkAllLeasesEnded, checkLocksReleased } from './checks/final-checks.ts';
+import {
+  checkMemberChangesDone,
+  maxMemberChangeMs,
+  currentMembers,
+  checkReadyNodeIsVoter,
+} from './checks/member-changes.ts';
+import { SingleHistoryChecks } from './checks/single-history-checks.ts';
+import { AvailabilityAudit } from './checks/availability-audit.ts';
+import { failOnUnhandledRejection } from './checks/unhandled-rejections.ts';
 import { DamagedNodes } from './faults/damaged-nodes.ts';
-import { OlderCopies } from './faults/directory-copies.ts';
+import { RolledBackNodes } from './faults/directory-copies.ts';
 import { InitOperator } from './faults/init-operator.ts';
 import { MixedVersions } from './faults/mixed-versions.ts';
-import { Nemesis } from './faults/nemesis.ts';
-import { Restores } from './faults/restores.ts';
-import { ANSWER_MS_MAX, crewOf } from './plan-clients.ts';
-import { aheadMs } from './plan/clock-grace.ts';
-import type { Plan } from './plan/plan.ts';
+import { FaultInjector } from './faults/fault-injector.ts';
+import { BackupRestorer } from './faults/restores.ts';
+import { MAX_RESPONSE_MS, createPlanClients } from './plan-clients.ts';
+import { aheadMs } from './plan/clock-drift.ts';
+import type { RunPlan } from './plan/plan.ts';
 import { hostsOf, settingsOf } from './plan/settings.ts';
-import { countsOf } from './run-result.ts';
-import type { RunResult, Situation } from './run-result.ts';
+import { countOutcomes } from './run-result.ts';
+import type { RunResult, LifecycleEvent } from './run-result.ts';
 
 export interface RunOptions {
   /** Called with every line of a human-readable trace. Setting it slows the run down. */
@@ -50,12 +54,12 @@ export interface RunOptions {
 }
 
 /**
- * Runs one simulation. Rejects with `LawBroken` if an invariant is violated, or with any error that a node or the SDK
- * throws.
+ * Runs one simulation. Rejects with `InvariantViolation` if an invariant is violated, or with any error that a node or
+ * the SDK throws.
  */
-export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<RunResult> {
+export async function runPlan(plan: RunPlan, options: RunOptions = {}): Promise<RunResult> {
   const simulation = new Simulation(plan, options);
-  return await watchRejections(simulation.kernel, () => simulation.run());
+  return await failOnUnhandledRejection(simulation.kernel, () => simulation.run());
 }
 
 /** The delay after which the simulator, like a supervisor, restarts a process that has exited. */
@@ -67,208 +71,209 @@ class Simulation {
   readonly random: RandomSource;
   readonly network: Network;
   readonly nodes: readonly SimulatedNode[];
-  readonly #plan: Plan;
-  readonly #narrator: Narrator | null;
+  readonly #plan: RunPlan;
+  readonly #printer: TracePrinter | null;
   readonly #trace = new TraceHash();
-  readonly #one: OneHistory;
-  readonly #all: AllHistories;
+  readonly #singleHistory: SingleHistoryChecks;
+  readonly #forkTolerant: ForkTolerantChecks;
   readonly #forks: ForkAudit;
-  readonly #nemesis: Nemesis;
-  readonly #locks = new LockBook(() => this.kernel.now());
-  readonly #crew: AllClients;
-  readonly #service: ServiceAudit;
+  readonly #injector: FaultInjector;
+  readonly #locks = new LockChecker(() => this.kernel.now());
+  readonly #clients: AllClients;
+  readonly #availability: AvailabilityAudit;
   readonly #inits: InitOperator;
   readonly #damaged: DamagedNodes;
-  readonly #older: OlderCopies;
-  readonly #restores: Restores;
+  readonly #rolledBack: RolledBackNodes;
+  readonly #restores: BackupRestorer;
   readonly #versions: MixedVersions;
-  readonly #situations: Partial<Record<Situation, number>> = {};
+  readonly #situations: Partial<Record<LifecycleEvent, number>> = {};
   #callIds = 0;
-  readonly #recording: Recording = {
+  readonly #recording: HistorySink = {
     kernel: this.kernel,
-    sent: (operation) => this.#one.sent(operation),
+    sent: (operation) => this.#singleHistory.sent(operation),
     record: (operation) => this.#record(operation),
     nextCallId: () => {
       this.#callIds += 1;
       return this.#callIds;
     },
     note: (line) => this.note(line),
-    refused: () => {
-      this.#refused += 1;
+    rejected: () => {
+      this.#rejected += 1;
     },
-    broken: (error) => {
-      if (!this.#one.excuses(error)) this.kernel.fail(error);
+    fail: (error) => {
+      if (!this.#singleHistory.isExpectedError(error)) this.kernel.fail(error);
     },
   };
-  #refused = 0;
-  #calm = false;
+  #rejected = 0;
+  #isHealed = false;
   /** The number of fault phases so far. A delayed check uses it to detect that a new fault phase has begun. */
-  #troubles = 0;
+  #faultPhases = 0;
   #settledAtMs = 0;
 
-  constructor(plan: Plan, options: RunOptions) {
+  constructor(plan: RunPlan, options: RunOptions) {
     this.#plan = plan;
-    this.#narrator = options.note === undefined ? null : new Narrator(options.note);
+    this.#printer = options.note === undefined ? null : new TracePrinter(options.note);
     this.random = new RandomSource(plan.seed);
     this.network = new Network({
       kernel: this.kernel,
-      weather: new Weather(this.random),
+      conditions: new NetworkConditions(this.random),
       trace: this.#trace,
       socketScale: plan.socketScale,
     });
     const settings = settingsOf(plan);
     this.nodes = settings.map((each) => new SimulatedNode(each, plan, this));
-    for (const node of this.nodes) node.onReady.add(() => this.#ready(node));
+    for (const node of this.nodes) node.onReady.add(() => this.#onReady(node));
     const founders = this.nodes.slice(0, plan.size);
-    this.#one = new OneHistory(
+    this.#singleHistory = new SingleHistoryChecks(
       plan,
       founders.map(({ member }) => member),
     );
-    this.#all = new AllHistories(this.nodes, {
+    this.#forkTolerant = new ForkTolerantChecks(this.nodes, {
       isInitRunning: () => this.#inits.isRunning,
       isLost: (member) => this.#damaged.isLost(member),
     });
     this.#inits = new InitOperator(this.kernel, founders, (cluster) =>
-      this.#checked(() => this.#all.beginnings.initAnswers(cluster, this.kernel.now())),
+      this.#runCheck(() => this.#forkTolerant.creation.onInitResponse(cluster, this.kernel.now())),
     );
-    this.#damaged = new DamagedNodes(this.nodes, this.#one.archive);
-    this.#older = new OlderCopies(this.nodes);
+    this.#damaged = new DamagedNodes(this.nodes, this.#singleHistory.archive);
+    this.#rolledBack = new RolledBackNodes(this.nodes);
     this.#versions = new MixedVersions(this.nodes, () => this.#members);
     this.#forks = new ForkAudit(
       this.nodes,
-      (name) => this.#all.pasts.pastOf(name),
-      2 * changesLastMs(plan, true),
+      (name) => this.#forkTolerant.committedEntries.lastCommittedOf(name),
+      2 * maxMemberChangeMs(plan, true),
     );
-    this.#restores = this.#newRestores();
-    this.#nemesis = this.#newNemesis();
+    this.#restores = this.#createRestorer();
+    this.#injector = this.#createInjector();
     const endpoints = settings.map(({ clientListen }) => formatEndpoint(clientListen));
-    this.#crew = crewOf(plan, this, endpoints, this.#locks, this.#recording);
+    this.#clients = createPlanClients(plan, this, endpoints, this.#locks, this.#recording);
     // The simulator checks that healthy nodes answer probe requests in time. With membership changes (`plan.spares >
     // 0`) there is no fixed majority to check. All nodes then count as unhealthy, and are probed only at the end of the
     // run. `init` needs every founder, so no node has to serve before all of them have joined.
-    const isAiling = (node: SimulatedNode): boolean =>
+    const isImpaired = (node: SimulatedNode): boolean =>
       plan.spares > 0 ||
-      this.#one.standing !== 'intact majority' ||
-      !this.#all.beginnings.haveJoined(founders.length) ||
+      this.#singleHistory.tolerance !== 'intact majority' ||
+      !this.#forkTolerant.creation.haveJoined(founders.length) ||
       this.#damaged.isRecovering(node) ||
-      this.#nemesis.isAiling(node);
-    this.#service = new ServiceAudit(
+      this.#injector.isImpaired(node);
+    this.#availability = new AvailabilityAudit(
       {
         kernel: this.kernel,
         network: this.network,
         random: this.random,
         nodes: this.nodes,
         endpoints,
-        isAiling,
+        isImpaired,
       },
-      { ...this.#recording, record: (operation) => this.#one.record(operation) },
-      livenessOptions(plan.timing.electionTimeoutMaxMs),
+      { ...this.#recording, record: (operation) => this.#singleHistory.record(operation) },
+      livenessOptions(plan.timing.maxElectionTimeoutMs),
     );
   }
 
-  #newRestores(): Restores {
-    return new Restores({
+  #createRestorer(): BackupRestorer {
+    return new BackupRestorer({
       kernel: this.kernel,
       network: this.network,
       random: this.random,
       nodes: this.nodes,
       sessionLimits: this.#plan.sessionLimits,
       snapshotChunkBytes: this.#plan.snapshotChunkBytes,
-      recording: { ...this.#recording, broken: this.kernel.fail },
+      recording: { ...this.#recording, fail: this.kernel.fail },
       aheadMs: (fromMs, toMs) => aheadMs(this.#plan, fromMs, toMs),
-      log: () => this.#one.archive.committed.map(({ entry }) => entry),
+      log: () => this.#singleHistory.archive.committed.map(({ entry }) => entry),
       restored: (restored, hosts) => {
         this.#count('backups restored');
-        this.#goBeyond('a backup is restored');
-        this.#all.restored(restored, hosts);
+        this.#endSingleHistoryChecks('a backup is restored');
+        this.#forkTolerant.restored(restored, hosts);
       },
     });
   }
 
-  #newNemesis(): Nemesis {
-    return new Nemesis({
+  #createInjector(): FaultInjector {
+    return new FaultInjector({
       kernel: this.kernel,
       network: this.network,
       nodes: this.nodes,
       hosts: hostsOf(this.#plan),
-      climate: this.#plan.climate,
+      linkQuality: this.#plan.linkQuality,
       damaged: this.#damaged,
       inits: this.#inits,
       restores: this.#restores,
       members: () => this.#members,
       note: (line) => this.note(line),
-      lose: (node) => this.#lose(node),
-      putBack: (node, member, copy) => {
+      onDataLost: (node) => this.#onDataLost(node),
+      onRollback: (node, member, copy) => {
         this.#count('older copies put back');
-        this.#older.putBack(node, member, copy);
-        this.#all.pasts.mayFork();
+        this.#rolledBack.recordRollback(node, member, copy);
+        this.#forkTolerant.committedEntries.allowFork();
       },
-      revive: (node) => node.start(),
+      restart: (node) => node.start(),
       flood: (everyMs) => {
-        for (const crowd of this.#crew.crowds) crowd.flood(everyMs);
+        for (const crowd of this.#clients.floodMachines) crowd.flood(everyMs);
       },
-      changed: () => this.#service.look(),
+      onFaultsChanged: () => this.#availability.refresh(),
     });
   }
 
   async run(): Promise<RunResult> {
     const { rounds, faults, seed } = this.#plan;
-    this.network.weather.climate = this.#plan.climate;
+    this.network.conditions.linkQuality = this.#plan.linkQuality;
     for (const node of this.nodes) node.start();
     this.#inits.begin(seed);
-    for (const worker of this.#workers()) worker.work();
+    for (const worker of this.#workers()) worker.start();
     for (const fault of faults) {
       this.kernel.schedule(fault.atMs, () => {
-        if (!this.#calm) this.#nemesis.begin(fault);
+        if (!this.#isHealed) this.#injector.begin(fault);
       });
     }
-    this.#checkNowAndThen();
+    this.#checkPeriodically();
     for (const round of rounds) {
-      this.#disturb();
-      await this.kernel.run(round.calmFromMs);
+      this.#beginFaultPhase();
+      await this.kernel.run(round.healAtMs);
       this.#heal();
       await this.kernel.run(round.untilMs);
     }
     await this.#stopClients();
     const hasRecovered = await this.#checkRecovery();
     if (!hasRecovered) await this.#forks.repair(this.kernel, (node) => this.#replace(node));
-    const state = { nodes: this.#members, watchers: this.#crew.watchers, hasRecovered };
-    return this.#result(this.#one.end(state, this.kernel.now()));
+    const state = { nodes: this.#members, watchers: this.#clients.watchers, hasRecovered };
+    return this.#result(this.#singleHistory.end(state, this.kernel.now()));
   }
 
   get #members(): readonly SimulatedNode[] {
-    return presentIn(this.#one.archive.membership, this.nodes, this.#plan);
+    return currentMembers(this.#singleHistory.archive.membership, this.nodes, this.#plan);
   }
 
-  #workers(): readonly { work(): void; rest(): void }[] {
-    return [...Object.values(this.#crew).flat(), ...this.#restores.clients];
+  #workers(): readonly { start(): void; stop(): void }[] {
+    return [...Object.values(this.#clients).flat(), ...this.#restores.clients];
   }
 
   note(line: () => string): void {
-    this.#narrator?.happens(line(), this.kernel.now());
+    this.#printer?.printEvent(line(), this.kernel.now());
   }
 
   observe(seen: Observation): void {
     const nowMs = this.kernel.now();
-    const isOlder = this.#older.isFromOne(seen);
-    const why = isOlder && this.#one.standing !== 'over' ? this.#older.whyBelieved(seen) : null;
-    if (why !== null) this.#goBeyond(why);
-    this.#checked(() => this.#all.observe(seen, nowMs));
-    if (this.#all.beginnings.founded > 1)
-      this.#goBeyond('all directories were lost during init, and it was repeated');
-    const isJudged = !isOlder && this.#one.standing !== 'over';
-    const observation = isJudged ? this.#one.archive.completed(seen) : seen;
-    this.#narrator?.observe(observation, nowMs);
-    if (this.#one.standing === 'over') this.#versions.follow(observation);
+    const isOlder = this.#rolledBack.isFromRolledBackNode(seen);
+    const why =
+      isOlder && this.#singleHistory.tolerance !== 'over' ? this.#rolledBack.findForkRisk(seen) : null;
+    if (why !== null) this.#endSingleHistoryChecks(why);
+    this.#runCheck(() => this.#forkTolerant.observe(seen, nowMs));
+    if (this.#forkTolerant.creation.founded > 1)
+      this.#endSingleHistoryChecks('all directories were lost during init, and it was repeated');
+    const isJudged = !isOlder && this.#singleHistory.tolerance !== 'over';
+    const observation = isJudged ? this.#singleHistory.archive.fillCompacted(seen) : seen;
+    this.#printer?.observe(observation, nowMs);
+    if (this.#singleHistory.tolerance === 'over') this.#versions.trackLevel(observation);
     if (!isJudged) return;
-    this.#checked(() => {
+    this.#runCheck(() => {
       this.#versions.observe(observation, nowMs);
-      this.#one.observe(observation, nowMs);
+      this.#singleHistory.observe(observation, nowMs);
     });
   }
 
   /** Runs a check from inside a node, whose code could swallow an error. */
-  #checked(check: () => void): void {
+  #runCheck(check: () => void): void {
     try {
       check();
     } catch (error) {
@@ -276,45 +281,45 @@ class Simulation {
     }
   }
 
-  #ready(node: SimulatedNode): void {
-    if (this.#one.standing === 'over' || this.#older.has(node)) return;
-    this.#checked(() => readyHasVote(node, this.#one.archive, this.kernel.now()));
+  #onReady(node: SimulatedNode): void {
+    if (this.#singleHistory.tolerance === 'over' || this.#rolledBack.has(node)) return;
+    this.#runCheck(() => checkReadyNodeIsVoter(node, this.#singleHistory.archive, this.kernel.now()));
   }
 
-  #lose(node: SimulatedNode): void {
+  #onDataLost(node: SimulatedNode): void {
     this.#count('directories emptied or damaged');
     this.#damaged.add(node);
-    this.#all.pasts.lostItsData(node.id);
+    this.#forkTolerant.committedEntries.onDataLost(node.id);
   }
 
   /** Ends the checks that assume one history. */
-  #goBeyond(why: string): void {
-    if (this.#one.standing === 'over') return;
+  #endSingleHistoryChecks(why: string): void {
+    if (this.#singleHistory.tolerance === 'over') return;
     this.note(() => `two histories are possible from now on: ${why}`);
     this.#count('runs beyond what Raft tolerates');
-    const state = { nodes: [], watchers: this.#crew.watchers, hasRecovered: false };
-    this.#checked(() => this.#one.end(state, this.kernel.now()));
+    const state = { nodes: [], watchers: this.#clients.watchers, hasRecovered: false };
+    this.#runCheck(() => this.#singleHistory.end(state, this.kernel.now()));
   }
 
-  #count(situation: Situation, times = 1): void {
+  #count(situation: LifecycleEvent, times = 1): void {
     if (times > 0) this.#situations[situation] = (this.#situations[situation] ?? 0) + times;
   }
 
   /** Handles the exit of a process: restarts it if a fault explains the exit, and otherwise fails the run. */
   ended(node: SimulatedNode, error: QuorateError | null): void {
     if (error === null) {
-      if (this.#calm) this.#startSoon(node);
+      if (this.#isHealed) this.#startSoon(node);
       return;
     }
-    if (this.#versions.excuses(node, error.code)) return this.#startSoon(node);
-    if (error.code === 'IO_FAILED' && node.hasHadDiskTrouble) return this.#startSoon(node);
-    if (this.#damaged.excuses(node, error.code)) {
+    if (this.#versions.upgradeIfTooOld(node, error.code)) return this.#startSoon(node);
+    if (error.code === 'IO_FAILED' && node.hasHadDiskFault) return this.#startSoon(node);
+    if (this.#damaged.isExpectedExit(node, error.code)) {
       node.emptyDirectory();
       return this.#startSoon(node);
     }
-    const sentence = `${node.id} ended with ${error.code}: ${error.message}`;
+    const detail = `${node.id} ended with ${error.code}: ${error.message}`;
     this.kernel.fail(
-      new LawBroken('a node without faults keeps running', node.member, this.kernel.now(), sentence),
+      new InvariantViolation('a node without faults keeps running', node.member, this.kernel.now(), detail),
     );
   }
 
@@ -324,75 +329,76 @@ class Simulation {
 
   #heal(): void {
     this.note(() => 'all faults have ended');
-    this.#calm = true;
-    this.#versions.upgradeRefused();
-    const settlesMs = this.#nemesis.calm() + changesLastMs(this.#plan, this.#damaged.areSome);
-    const trouble = this.#troubles;
+    this.#isHealed = true;
+    this.#versions.upgradeOutdatedNodes();
+    const settlesMs = this.#injector.healAll() + maxMemberChangeMs(this.#plan, this.#damaged.hasAny);
+    const phase = this.#faultPhases;
     this.#settledAtMs = this.kernel.now() + settlesMs;
-    const { leaderWithinMs } = livenessOptions(this.#plan.timing.electionTimeoutMaxMs);
-    this.#one.calmFrom(this.#settledAtMs + leaderWithinMs);
+    const { leaderWithinMs } = livenessOptions(this.#plan.timing.maxElectionTimeoutMs);
+    this.#singleHistory.markFaultFreeFrom(this.#settledAtMs + leaderWithinMs);
     this.kernel.schedule(settlesMs, () => {
-      if (this.#troubles !== trouble || !this.#mustServe()) return;
-      changesAreOver(this.#one.archive.membership, this.kernel.now());
-      this.#one.liveness.healed(
+      if (this.#faultPhases !== phase || !this.#mustServe()) return;
+      checkMemberChangesDone(this.#singleHistory.archive.membership, this.kernel.now());
+      this.#singleHistory.liveness.onHealed(
         this.#members.map(({ member }) => member),
         this.kernel.now(),
       );
     });
   }
 
-  #disturb(): void {
-    this.#calm = false;
-    this.#troubles += 1;
-    this.#one.disturbed(this.kernel.now());
-    this.#forks.disturbed();
+  #beginFaultPhase(): void {
+    this.#isHealed = false;
+    this.#faultPhases += 1;
+    this.#singleHistory.onFaultsBegin(this.kernel.now());
+    this.#forks.resetDeadlines();
   }
 
   /** Returns whether the cluster has one history and an intact majority, and notes when it has lost that majority. */
   #mustServe(): boolean {
-    if (this.#one.standing !== 'intact majority') return false;
-    if (this.#all.beginnings.founded === 0 || this.#damaged.leaveMajority) return true;
+    if (this.#singleHistory.tolerance !== 'intact majority') return false;
+    if (this.#forkTolerant.creation.founded === 0 || this.#damaged.hasIntactMajority) return true;
     this.note(() => 'a majority of the voters has lost its data: the cluster need not serve any more');
     this.#count('clusters that lost their majority');
-    this.#one.lostMajority(this.kernel.now());
+    this.#singleHistory.lostMajority(this.kernel.now());
     return false;
   }
 
-  #checkNowAndThen(): void {
+  #checkPeriodically(): void {
     this.kernel.schedule(CHECK_EVERY_MS, () => {
       const nowMs = this.kernel.now();
       if (this.#mustServe()) {
-        this.#one.liveness.check(nowMs);
-        this.#service.check();
-      } else if (this.#calm) {
+        this.#singleHistory.liveness.check(nowMs);
+        this.#availability.check();
+      } else if (this.#isHealed) {
         this.#forks.check(nowMs);
       }
-      this.#checkNowAndThen();
+      this.#checkPeriodically();
     });
   }
 
   /** Stops the clients, and waits until all their requests have ended. */
   async #stopClients(): Promise<void> {
     await this.kernel.run(Math.max(this.kernel.now(), this.#settledAtMs));
-    for (const worker of this.#workers()) worker.rest();
-    this.#one.liveness.loadStopped(this.kernel.now());
-    await this.kernel.run(this.kernel.now() + ANSWER_MS_MAX + RESOLVE_MS + 1_000);
-    const open = openIn(this.#crew);
-    if (open > 0) throw new LawBroken(BY_DEADLINE, null, this.kernel.now(), `${open} are still open`);
+    for (const worker of this.#workers()) worker.stop();
+    this.#singleHistory.liveness.loadStopped(this.kernel.now());
+    await this.kernel.run(this.kernel.now() + MAX_RESPONSE_MS + RESOLVE_MS + 1_000);
+    const open = countInFlight(this.#clients);
+    if (open > 0)
+      throw new InvariantViolation(BY_DEADLINE, null, this.kernel.now(), `${open} calls are still open`);
   }
 
   /** Checks the final state of a cluster that must have recovered by itself. Returns false for any other cluster. */
   async #checkRecovery(): Promise<boolean> {
     if (!this.#mustServe()) return false;
-    this.#service.healed(this.#members);
-    await this.kernel.run(this.kernel.now() + 4 * this.#plan.timing.electionTimeoutMaxMs);
+    this.#availability.beginFinalCheck(this.#members);
+    await this.kernel.run(this.kernel.now() + 4 * this.#plan.timing.maxElectionTimeoutMs);
     if (!this.#mustServe()) return false;
-    this.#older.areDetected(this.#members, this.kernel.now());
-    this.#damaged.areBack(this.#members, this.kernel.now());
-    this.#service.allServe();
-    this.#one.liveness.check(this.kernel.now());
-    allLeasesEnded(this.#members, this.kernel.now());
-    locksAreFree(this.#members, this.#locks);
+    this.#rolledBack.checkAllDetected(this.#members, this.kernel.now());
+    this.#damaged.checkRecovered(this.#members, this.kernel.now());
+    this.#availability.checkAllServed();
+    this.#singleHistory.liveness.check(this.kernel.now());
+    checkAllLeasesEnded(this.#members, this.kernel.now());
+    checkLocksReleased(this.#members, this.#locks);
     return true;
   }
 
@@ -400,39 +406,40 @@ class Simulation {
   #replace(node: SimulatedNode): void {
     this.#count('nodes stopped by a fork');
     node.crash('kill');
-    this.#lose(node);
+    this.#onDataLost(node);
     node.emptyDirectory();
     node.start();
   }
 
   #record(operation: ClientOperation): void {
-    this.#one.record(operation);
-    this.#checked(() => this.#all.views.answered(operation, this.kernel.now()));
-    if (operation.type === 'write' && operation.outcome.type === 'ok') this.#one.liveness.acknowledged();
+    this.#singleHistory.record(operation);
+    this.#runCheck(() => this.#forkTolerant.views.onResponse(operation, this.kernel.now()));
+    if (operation.type === 'write' && operation.outcome.type === 'ok')
+      this.#singleHistory.liveness.onWriteAcknowledged();
   }
 
-  #result(leases: LeaseTimes): RunResult {
+  #result(leases: LeaseExpiryStats): RunResult {
     const { size } = this.#plan;
     this.#count('clusters founded by one node', Number(size === 1));
-    this.#count('clusters that grew', Number(this.#one.archive.voters.length > size));
+    this.#count('clusters that grew', Number(this.#singleHistory.archive.voters.length > size));
     this.#count(
       'restored clusters that served',
       this.#restores.clients.filter(({ isServed }) => isServed).length,
     );
-    this.#count('second histories', this.#all.pasts.forks);
+    this.#count('second histories', this.#forkTolerant.committedEntries.forks);
     return {
       seed: this.#plan.seed,
       hash: this.#trace.hex(),
       simulatedMs: this.kernel.now(),
       events: this.kernel.events,
-      ...countsOf(this.#one.history),
-      refused: this.#refused,
-      committed: this.#one.archive.committed.length,
-      watched: this.#crew.watchers.reduce((sum, { told }) => sum + told, 0),
+      ...countOutcomes(this.#singleHistory.history),
+      rejected: this.#rejected,
+      committed: this.#singleHistory.archive.committed.length,
+      watched: this.#clients.watchers.reduce((sum, { revisionCount }) => sum + revisionCount, 0),
       leases,
-      locks: this.#locks.figures,
+      locks: this.#locks.stats,
       terms: Math.max(...this.nodes.map(({ term }) => term)),
-      faults: Object.fromEntries(this.#nemesis.counts),
+      faults: Object.fromEntries(this.#injector.counts),
       situations: this.#situations,
     };
   }

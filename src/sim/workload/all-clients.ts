@@ -3,29 +3,29 @@
  * instance, which tests that the SDK delivers each response to the right client. Some machines can reach only one or
  * two nodes, so those nodes must forward the requests to the leader.
  */
-import type { WantedLevel } from '../../wire/messages/client-protocol.ts';
+import type { RequestedReadLevel } from '../../wire/messages/client-protocol.ts';
 import type { RandomSource, RandomStream } from '../kernel/random.ts';
-import type { LockBook } from '../laws/service/locks.ts';
+import type { LockChecker } from '../invariants/service/locks.ts';
 import type { SimulatedNode } from '../node/simulated-node.ts';
 import { AdapterClient } from './adapters/adapter-client.ts';
 import { overEtcd } from './adapters/etcd.ts';
 import { overHttp } from './adapters/http.ts';
-import { anyCaller } from './recording/callers.ts';
+import { drawPrincipal } from './recording/principals.ts';
 import { FloodClients } from './flood-clients.ts';
 import { BulkClient } from './bulk-client.ts';
 import { LeaseHolder } from './lease-holder.ts';
-import type { HolderWorld } from './lease-holder.ts';
+import type { LeaseHolderContext } from './lease-holder.ts';
 import { LockHolder } from './lock-holder.ts';
-import type { Recording } from './recording/recorded-caller.ts';
-import { RecordedClient } from './recording/recorded-client.ts';
-import type { Pace } from './recording/recorded-client.ts';
-import { SessionVisitor } from './session-visitor.ts';
+import type { HistorySink } from './recording/call-recorder.ts';
+import { RandomClient } from './recording/random-client.ts';
+import type { ClientTiming } from './recording/random-client.ts';
+import { SessionAbandoner } from './session-abandoner.ts';
 import { ClientMachine, simulatedDriver } from './recording/simulated-client.ts';
-import type { ClientWorld } from './recording/simulated-client.ts';
+import type { ClientContext } from './recording/simulated-client.ts';
 import { UnfencedWriter } from './unfenced-writer.ts';
-import { Watcher } from './watcher.ts';
+import { WatchClient } from './watcher.ts';
 
-const CALLERS = ['a', 'b', 'c'] as const;
+const CLIENT_SUFFIXES = ['a', 'b', 'c'] as const;
 const PINNED_PERCENT = 50;
 /**
  * The percentage of clients that only read. Such clients never block on a write, so they keep testing reads while a
@@ -47,31 +47,31 @@ const ADAPTER_HOSTS = 2;
 const PROTOCOLS = { http: overHttp, grpc: overEtcd('grpc'), json: overEtcd('json') };
 
 export interface AllClients {
-  readonly clients: readonly RecordedClient[];
+  readonly clients: readonly RandomClient[];
   readonly holders: readonly LeaseHolder[];
-  readonly visitors: readonly SessionVisitor[];
-  readonly watchers: readonly Watcher[];
+  readonly sessionAbandoners: readonly SessionAbandoner[];
+  readonly watchers: readonly WatchClient[];
   readonly lockHolders: readonly LockHolder[];
   /** Clients that try to write without holding the lock: one if the run has a lock, otherwise none. */
-  readonly trespassers: readonly UnfencedWriter[];
-  readonly haulers: readonly BulkClient[];
-  readonly crowds: readonly FloodClients[];
+  readonly unfencedWriters: readonly UnfencedWriter[];
+  readonly bulkClients: readonly BulkClient[];
+  readonly floodMachines: readonly FloodClients[];
   readonly adapterClients: readonly AdapterClient[];
 }
 
 /** Returns the number of recorded requests that are still in flight, summed over all clients. */
-export function openIn(all: AllClients): number {
-  const { clients, holders, lockHolders, trespassers, haulers, crowds, adapterClients } = all;
-  const callers = [
+export function countInFlight(all: AllClients): number {
+  const { clients, holders, lockHolders, unfencedWriters, bulkClients, floodMachines, adapterClients } = all;
+  const senders = [
     ...clients,
     ...holders,
     ...lockHolders,
-    ...trespassers,
-    ...haulers,
-    ...crowds,
+    ...unfencedWriters,
+    ...bulkClients,
+    ...floodMachines,
     ...adapterClients,
   ];
-  return callers.reduce((sum, { open }) => sum + open, 0);
+  return senders.reduce((sum, { open }) => sum + open, 0);
 }
 
 export interface AllClientsOptions {
@@ -79,61 +79,61 @@ export interface AllClientsOptions {
   /** The address of every node as `host:port`. */
   readonly endpoints: readonly string[];
   readonly watchers: readonly string[];
-  readonly pace: Pace;
-  readonly aheadMs: HolderWorld['aheadMs'];
+  readonly timing: ClientTiming;
+  readonly aheadMs: LeaseHolderContext['aheadMs'];
   /**
    * Additional read consistency levels. Most reads use a level that is chosen randomly from this list.
    * @default none: all reads are linearizable or local
    */
-  readonly levels?: readonly WantedLevel[];
+  readonly levels?: readonly RequestedReadLevel[];
   /** The checker to which lock clients report the responses that they get. @default null: no client uses a lock */
-  readonly locks?: LockBook | null;
+  readonly locks?: LockChecker | null;
   /** The number of machines with a client that sends large requests. @default 0 */
-  readonly haulers?: number;
+  readonly bulkClients?: number;
   /** The number of machines that can flood the cluster with requests from many clients at once. @default 0 */
-  readonly crowds?: number;
+  readonly floodMachines?: number;
   /** The nodes to which clients of the HTTP and etcd APIs send requests. @default none: there are no such clients */
   readonly adapterNodes?: readonly SimulatedNode[];
 }
 
-export function hireCrew(
-  world: ClientWorld,
+export function createClients(
+  world: ClientContext,
   random: RandomSource,
   {
     hosts,
     endpoints,
     watchers: watching,
-    pace,
+    timing,
     aheadMs,
     levels = [],
     locks = null,
-    haulers: hauling = 0,
-    crowds: crowding = 0,
+    bulkClients: bulkCount = 0,
+    floodMachines: floodCount = 0,
     adapterNodes: nodes = [],
   }: AllClientsOptions,
-  recording: Recording,
+  recording: HistorySink,
 ): AllClients {
   const holders: LeaseHolder[] = [];
-  const visitors: SessionVisitor[] = [];
+  const sessionAbandoners: SessionAbandoner[] = [];
   const lockHolders: LockHolder[] = [];
-  const trespassers: UnfencedWriter[] = [];
-  const haulers: BulkClient[] = [];
-  const clients = hosts.flatMap((host, place) => {
+  const unfencedWriters: UnfencedWriter[] = [];
+  const bulkClients: BulkClient[] = [];
+  const clients = hosts.flatMap((host, position) => {
     const shape = random.stream(`client ${host} shape`);
     // A pinned machine connects to only one or two nodes. The first machine is never pinned, so that at least one
     // machine can fail over to any node.
-    const isPinned = shape.chance(PINNED_PERCENT) && place > 0;
+    const isPinned = shape.chance(PINNED_PERCENT) && position > 0;
     const reach = {
-      seeds: isPinned ? someOf(endpoints, shape) : endpoints,
+      seeds: isPinned ? drawEndpoints(endpoints, shape) : endpoints,
       discover: !isPinned,
       sessions: shape.chance(SESSIONS_PERCENT),
       sessionTtlMs: shape.pick(SESSION_TTLS_MS),
     };
-    const known = anyCaller(host, random.stream(`caller ${host}`));
-    const machine = new ClientMachine(host, world.kernel, { caller: known });
+    const known = drawPrincipal(host, random.stream(`caller ${host}`));
+    const machine = new ClientMachine(host, world.kernel, { principal: known });
     const driver = simulatedDriver(machine, world, random.stream(`client ${host} engine`), reach);
-    if (place < HOLDERS) {
-      const holding = { driver, lookMsMax: pace.thinkMsMax, aheadMs };
+    if (position < HOLDERS) {
+      const holding = { driver, maxPollMs: timing.maxThinkMs, aheadMs };
       holders.push(
         new LeaseHolder({
           name: host,
@@ -143,11 +143,11 @@ export function hireCrew(
         }),
       );
     }
-    if (place === 0) {
-      visitors.push(new SessionVisitor(driver, random.stream(`client ${host} visits`), recording));
+    if (position === 0) {
+      sessionAbandoners.push(new SessionAbandoner(driver, random.stream(`client ${host} visits`), recording));
     }
-    if (locks !== null && place < LOCK_HOLDERS) {
-      const locking = { driver, book: locks };
+    if (locks !== null && position < LOCK_HOLDERS) {
+      const locking = { driver, checker: locks };
       lockHolders.push(
         new LockHolder({
           name: host,
@@ -157,43 +157,43 @@ export function hireCrew(
         }),
       );
     }
-    if (locks !== null && place === 1) {
+    if (locks !== null && position === 1) {
       const draws = random.stream(`client ${host} trespasses`);
-      trespassers.push(new UnfencedWriter({ name: host, driver, book: locks, draws, recording }));
+      unfencedWriters.push(new UnfencedWriter({ name: host, driver, checker: locks, draws, recording }));
     }
-    if (place < hauling) {
-      const hauled = { driver, levels, timeoutsMs: pace.timeoutsMs };
-      haulers.push(
+    if (position < bulkCount) {
+      const bulkContext = { driver, levels, timeoutsMs: timing.timeoutsMs };
+      bulkClients.push(
         new BulkClient({
           name: host,
-          world: hauled,
+          world: bulkContext,
           draws: random.stream(`client ${host} hauls`),
           recording,
         }),
       );
     }
-    return CALLERS.slice(0, shape.between(1, CALLERS.length)).map((caller, turn) => {
-      const name = `${host}${caller}`;
+    return CLIENT_SUFFIXES.slice(0, shape.between(1, CLIENT_SUFFIXES.length)).map((suffix, turn) => {
+      const name = `${host}${suffix}`;
       // The very first client is never read-only, because the liveness check needs an acknowledged write.
-      const habit = shape.chance(READER_PERCENT) && place + turn > 0 ? 'reads' : 'mixed';
-      return new RecordedClient({
+      const habit = shape.chance(READER_PERCENT) && position + turn > 0 ? 'reads' : 'mixed';
+      return new RandomClient({
         name,
-        caller: { driver, habit, levels },
+        config: { driver, mix: habit, levels },
         draws: random.stream(`client ${name}`),
-        pace,
+        timing,
         recording,
       });
     });
   });
   const watchers = watching.map(
-    (host) => new Watcher({ host, endpoints, world, draws: random.stream(`watcher ${host}`), recording }),
+    (host) => new WatchClient({ host, endpoints, world, draws: random.stream(`watcher ${host}`), recording }),
   );
-  const crowds = Array.from({ length: crowding }, (_, place) => {
-    const host = `m${place + 1}`;
+  const floodMachines = Array.from({ length: floodCount }, (_, position) => {
+    const host = `m${position + 1}`;
     // Only the first flooding machine uses a session, so that overload is also tested without sessions.
-    const reach = { seeds: endpoints, discover: true, sessions: place === 0, sessionTtlMs: 60_000 };
-    const known = anyCaller(host, random.stream(`caller ${host}`));
-    const machine = new ClientMachine(host, world.kernel, { caller: known });
+    const reach = { seeds: endpoints, discover: true, sessions: position === 0, sessionTtlMs: 60_000 };
+    const known = drawPrincipal(host, random.stream(`caller ${host}`));
+    const machine = new ClientMachine(host, world.kernel, { principal: known });
     const driver = simulatedDriver(machine, world, random.stream(`crowd ${host} engine`), reach);
     return new FloodClients({ name: host, driver, draws: random.stream(`crowd ${host}`), recording });
   });
@@ -201,19 +201,29 @@ export function hireCrew(
     Object.entries(PROTOCOLS).map(([kind, protocol]) => {
       const name = `${host}-${kind}`;
       const draws = random.stream(`client ${name}`);
-      return new AdapterClient({ name, host, protocol, world, nodes, levels, pace, draws, recording });
+      return new AdapterClient({ name, host, protocol, world, nodes, levels, timing, draws, recording });
     }),
   );
-  return { clients, holders, visitors, watchers, lockHolders, trespassers, haulers, crowds, adapterClients };
+  return {
+    clients,
+    holders,
+    sessionAbandoners,
+    watchers,
+    lockHolders,
+    unfencedWriters,
+    bulkClients,
+    floodMachines,
+    adapterClients,
+  };
 }
 
 /**
  * Draws the one or two nodes that a client machine may connect to. If there are two, the SDK retries slow requests at
  * the other node.
  */
-function someOf(endpoints: readonly string[], shape: RandomStream): readonly string[] {
+function drawEndpoints(endpoints: readonly string[], shape: RandomStream): readonly string[] {
   const first = shape.below(endpoints.length);
-  const others = endpoints.filter((_, place) => place !== first);
+  const others = endpoints.filter((_, position) => position !== first);
   const chosen = endpoints.slice(first, first + 1);
   return shape.chance(50) ? chosen : [...chosen, shape.pick(others)];
 }

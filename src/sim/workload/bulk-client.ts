@@ -5,24 +5,24 @@
  * faults have stopped, the client sends a final read through the same SDK instance, to check that the SDK has
  * recovered.
  */
-import type { Driver } from '../../client/requests/driver.ts';
+import type { EngineDriver } from '../../client/requests/driver.ts';
 import type { KeyRange, Operation, PutOperation, Query, TxnStep } from '../../kv/contract/operation.ts';
-import type { WantedLevel } from '../../wire/messages/client-protocol.ts';
+import type { RequestedReadLevel } from '../../wire/messages/client-protocol.ts';
 import type { RandomStream } from '../kernel/random.ts';
-import { LawBroken } from '../laws/model/law.ts';
+import { InvariantViolation } from '../invariants/model/invariant.ts';
 import { bytes, get } from './requests/keys.ts';
-import { atSomeLevel } from './requests/levels.ts';
-import type { Asked } from './requests/operations.ts';
-import { leaseGrant, leaseOf, Program } from './recording/program.ts';
-import { RecordedCaller } from './recording/recorded-caller.ts';
-import type { Recording } from './recording/recorded-caller.ts';
-import type { Pace } from './recording/recorded-client.ts';
+import { withRandomLevel } from './requests/levels.ts';
+import type { WorkloadRequest } from './requests/operations.ts';
+import { leaseGrant, leaseOf, ClientRuntime } from './recording/client-runtime.ts';
+import { CallRecorder } from './recording/call-recorder.ts';
+import type { HistorySink } from './recording/call-recorder.ts';
+import type { ClientTiming } from './recording/random-client.ts';
 import { ClientLoop } from './recording/client-loop.ts';
 
 const KEYS = 160;
 /** The most puts in one transaction. A transaction may have 128 operations, so this leaves room for other steps. */
-const PUTS_MAX = 120;
-const PAUSE_MS_MAX = 800;
+const MAX_PUTS = 120;
+const MAX_PAUSE_MS = 800;
 const TTLS_MS = [300, 1_500] as const;
 const NO_LEASE = 0n;
 /** The deadline of the final read. It allows for the 5 s that the SDK may need to notice a dead connection. */
@@ -30,72 +30,73 @@ const SERVED_WITHIN_MS = 8_000;
 
 export const SERVED = 'every client is served after healing';
 
-export interface HaulerWorld {
-  readonly driver: Driver;
-  readonly levels: readonly WantedLevel[];
-  readonly timeoutsMs: Pace['timeoutsMs'];
+export interface BulkClientContext {
+  readonly driver: EngineDriver;
+  readonly levels: readonly RequestedReadLevel[];
+  readonly timeoutsMs: ClientTiming['timeoutsMs'];
 }
 
 interface BulkClientParts {
   readonly name: string;
-  readonly world: HaulerWorld;
+  readonly world: BulkClientContext;
   readonly draws: RandomStream;
-  readonly recording: Recording;
+  readonly recording: HistorySink;
 }
 
 export class BulkClient {
   readonly #name: string;
-  readonly #world: HaulerWorld;
-  readonly #program: Program;
-  readonly #caller: RecordedCaller;
+  readonly #world: BulkClientContext;
+  readonly #runtime: ClientRuntime;
+  readonly #recorder: CallRecorder;
   readonly #draws: RandomStream;
-  readonly #shift: ClientLoop;
+  readonly #loop: ClientLoop;
   readonly #end: ClientLoop;
   #values = 0;
 
   constructor({ name, world, draws, recording }: BulkClientParts) {
     this.#name = name;
     this.#world = world;
-    this.#program = new Program(world.driver, recording.kernel);
-    this.#caller = new RecordedCaller(`${name}h`, world.driver, recording);
+    this.#runtime = new ClientRuntime(world.driver, recording.kernel);
+    this.#recorder = new CallRecorder(`${name}h`, world.driver, recording);
     this.#draws = draws;
-    this.#shift = new ClientLoop(recording, () => this.#haul());
+    this.#loop = new ClientLoop(recording, () => this.#run());
     this.#end = new ClientLoop(recording, () =>
-      this.#isServed(new RecordedCaller(`${name}e`, world.driver, recording)),
+      this.#checkServed(new CallRecorder(`${name}e`, world.driver, recording)),
     );
   }
 
   get open(): number {
-    return this.#caller.open;
+    return this.#recorder.open;
   }
 
-  work(): void {
-    this.#shift.begin();
+  start(): void {
+    this.#loop.begin();
   }
 
-  rest(): void {
-    this.#shift.end();
+  stop(): void {
+    this.#loop.end();
     this.#end.begin();
   }
 
-  async #haul(): Promise<void> {
-    while (this.#shift.isOn) {
-      const asked = atSomeLevel(await this.#next(), this.#world.levels, this.#draws);
-      await this.#caller.ask(asked, this.#draws.pick(this.#world.timeoutsMs));
-      await this.#program.pause(this.#draws.below(PAUSE_MS_MAX));
+  async #run(): Promise<void> {
+    while (this.#loop.isOn) {
+      const request = withRandomLevel(await this.#next(), this.#world.levels, this.#draws);
+      await this.#recorder.send(request, this.#draws.pick(this.#world.timeoutsMs));
+      await this.#runtime.pause(this.#draws.below(MAX_PAUSE_MS));
     }
   }
 
-  async #isServed(caller: RecordedCaller): Promise<void> {
-    const asked = { type: 'read', query: get('b'), level: 'linearizable', minRevision: 0 } as const;
-    if ((await caller.ask(asked, SERVED_WITHIN_MS)) !== null) return;
-    const sentence = `${this.#name} received no answer for ${SERVED_WITHIN_MS} ms`;
-    throw new LawBroken(SERVED, null, this.#program.now(), sentence);
+  async #checkServed(recorder: CallRecorder): Promise<void> {
+    const request = { type: 'read', query: get('b'), level: 'linearizable', minRevision: 0 } as const;
+    if ((await recorder.send(request, SERVED_WITHIN_MS)) !== null) return;
+    const detail = `${this.#name} received no response for ${SERVED_WITHIN_MS} ms`;
+    throw new InvariantViolation(SERVED, null, this.#runtime.now(), detail);
   }
 
-  async #next(): Promise<Asked> {
+  async #next(): Promise<WorkloadRequest> {
     const kind = this.#draws.below(100);
-    if (kind < 35) return write(fill(this.#puts(0, this.#draws.chance(40) ? await this.#grant() : NO_LEASE)));
+    if (kind < 35)
+      return write(txnOfPuts(this.#puts(0, this.#draws.chance(40) ? await this.#grant() : NO_LEASE)));
     if (kind < 55) return write(remove(this.#range(), this.#draws.chance(30)));
     if (kind < 70) return write(this.#replace());
     const level = this.#draws.chance(70) ? 'linearizable' : 'local';
@@ -104,15 +105,15 @@ export class BulkClient {
 
   /** Requests a lease that is never renewed, so that its keys expire soon. Returns NO_LEASE if the request fails. */
   async #grant(): Promise<bigint> {
-    return leaseOf(await this.#program.unrecorded(leaseGrant(this.#draws.pick(TTLS_MS)))) ?? NO_LEASE;
+    return leaseOf(await this.#runtime.sendUnrecorded(leaseGrant(this.#draws.pick(TTLS_MS)))) ?? NO_LEASE;
   }
 
   #puts(from: number, lease: bigint): readonly PutOperation[] {
-    const count = this.#draws.between(1, Math.min(PUTS_MAX, KEYS - from));
+    const count = this.#draws.between(1, Math.min(MAX_PUTS, KEYS - from));
     const first = from + this.#draws.below(KEYS - from - count + 1);
-    return Array.from({ length: count }, (_, place) => {
+    return Array.from({ length: count }, (_, position) => {
       this.#values += 1;
-      const [key, value] = [keyAt(first + place), bytes(`${this.#name}.${this.#values}`)];
+      const [key, value] = [keyAt(first + position), bytes(`${this.#name}.${this.#values}`)];
       const put = { type: 'put', key, value, conditions: [], returnPrevious: false } as const;
       return lease === NO_LEASE ? put : { ...put, lease };
     });
@@ -147,15 +148,15 @@ export class BulkClient {
   }
 }
 
-function keyAt(place: number): Uint8Array {
-  return bytes(`b${String(place).padStart(3, '0')}`);
+function keyAt(position: number): Uint8Array {
+  return bytes(`b${String(position).padStart(3, '0')}`);
 }
 
-function write(operation: Operation): Asked {
+function write(operation: Operation): WorkloadRequest {
   return { type: 'write', operation };
 }
 
-function fill(puts: readonly PutOperation[]): Operation {
+function txnOfPuts(puts: readonly PutOperation[]): Operation {
   return { type: 'txn', when: [], do: puts, otherwise: [] };
 }
 

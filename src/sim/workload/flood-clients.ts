@@ -3,41 +3,41 @@
  * the nodes admit (server/clients/admission.ts); at other times they send nothing. Each client increments and reads its
  * own counter. This reveals any request that was applied although it was refused, or that was applied twice.
  */
-import type { Driver } from '../../client/requests/driver.ts';
+import type { EngineDriver } from '../../client/requests/driver.ts';
 import type { RandomStream } from '../kernel/random.ts';
 import { bytes, get } from './requests/keys.ts';
-import type { Asked } from './requests/operations.ts';
-import { RecordedCaller } from './recording/recorded-caller.ts';
-import type { Recording } from './recording/recorded-caller.ts';
+import type { WorkloadRequest } from './requests/operations.ts';
+import { CallRecorder } from './recording/call-recorder.ts';
+import type { HistorySink } from './recording/call-recorder.ts';
 
-const MEMBERS = 14;
+const CLIENTS = 14;
 const READ_PERCENT = 25;
 const TIMEOUTS_MS = [60, 200, 1_500] as const;
 
-interface Member {
-  readonly caller: RecordedCaller;
+interface FloodClient {
+  readonly recorder: CallRecorder;
   readonly key: string;
 }
 
 interface FloodClientsParts {
   readonly name: string;
-  readonly driver: Driver;
+  readonly driver: EngineDriver;
   readonly draws: RandomStream;
-  readonly recording: Recording;
+  readonly recording: HistorySink;
 }
 
 export class FloodClients {
-  readonly #members: readonly Member[];
+  readonly #clients: readonly FloodClient[];
   readonly #draws: RandomStream;
-  readonly #recording: Recording;
+  readonly #recording: HistorySink;
   #everyMs: number | null = null;
   /** A generation counter that increases whenever the interval changes. A timer of an older generation stops itself. */
   #floods = 0;
 
   constructor({ name, driver, draws, recording }: FloodClientsParts) {
-    this.#members = Array.from({ length: MEMBERS }, (_, place) => ({
-      caller: new RecordedCaller(`${name}.${place}`, driver, recording),
-      key: `a/${name}/${place}`,
+    this.#clients = Array.from({ length: CLIENTS }, (_, position) => ({
+      recorder: new CallRecorder(`${name}.${position}`, driver, recording),
+      key: `a/${name}/${position}`,
     }));
     this.#draws = draws;
     this.#recording = recording;
@@ -45,7 +45,7 @@ export class FloodClients {
 
   /** The number of requests in flight. */
   get open(): number {
-    return this.#members.reduce((sum, { caller }) => sum + caller.open, 0);
+    return this.#clients.reduce((sum, { recorder }) => sum + recorder.open, 0);
   }
 
   /** Makes every idle client send a request every `everyMs` milliseconds; null stops the flood. */
@@ -53,28 +53,30 @@ export class FloodClients {
     if (everyMs === this.#everyMs) return;
     this.#everyMs = everyMs;
     this.#floods += 1;
-    this.#askNowAndThen(this.#floods);
+    this.#sendPeriodically(this.#floods);
   }
 
-  work(): void {
+  start(): void {
     // Nothing to start: these clients send requests only after `flood` has set an interval.
   }
 
-  rest(): void {
+  stop(): void {
     this.flood(null);
   }
 
-  #askNowAndThen(flood: number): void {
+  #sendPeriodically(flood: number): void {
     if (this.#everyMs === null || this.#floods !== flood) return;
-    this.#recording.kernel.promised();
-    for (const member of this.#members) if (member.caller.open === 0) this.#ask(member);
-    this.#recording.kernel.schedule(this.#everyMs, () => this.#askNowAndThen(flood));
+    this.#recording.kernel.expectMicrotasks();
+    for (const member of this.#clients) if (member.recorder.open === 0) this.#send(member);
+    this.#recording.kernel.schedule(this.#everyMs, () => this.#sendPeriodically(flood));
   }
 
-  #ask({ caller, key }: Member): void {
-    const asked: Asked = this.#draws.chance(READ_PERCENT)
+  #send({ recorder, key }: FloodClient): void {
+    const request: WorkloadRequest = this.#draws.chance(READ_PERCENT)
       ? { type: 'read', query: get(key), level: 'linearizable', minRevision: 0 }
       : { type: 'write', operation: { type: 'increment', key: bytes(key), by: 1n } };
-    caller.ask(asked, this.#draws.pick(TIMEOUTS_MS)).catch((error: unknown) => this.#recording.broken(error));
+    recorder
+      .send(request, this.#draws.pick(TIMEOUTS_MS))
+      .catch((error: unknown) => this.#recording.fail(error));
   }
 }

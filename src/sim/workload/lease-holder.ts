@@ -7,19 +7,19 @@
  *
  * The client records its writes, so that the checkers know which keys must exist.
  */
-import type { Driver } from '../../client/requests/driver.ts';
+import type { EngineDriver } from '../../client/requests/driver.ts';
 import type { Operation, TxnStep } from '../../kv/contract/operation.ts';
 import { isQueryResult } from '../../kv/contract/query-kinds.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
-import { LawBroken } from '../laws/model/law.ts';
+import { InvariantViolation } from '../invariants/model/invariant.ts';
 import type { RandomStream } from '../kernel/random.ts';
-import { CALL_MS, leaseGrant, leaseOf, Program } from './recording/program.ts';
-import { RecordedCaller } from './recording/recorded-caller.ts';
-import type { Recording } from './recording/recorded-caller.ts';
+import { CALL_MS, leaseGrant, leaseOf, ClientRuntime } from './recording/client-runtime.ts';
+import { CallRecorder } from './recording/call-recorder.ts';
+import type { HistorySink } from './recording/call-recorder.ts';
 import { ClientLoop } from './recording/client-loop.ts';
 
 const TTLS_MS = [150, 600, 2_000] as const;
-const RENEWALS_MAX = 6;
+const MAX_RENEWALS = 6;
 const KEYS = ['a', 'b', 'c', 'd'] as const;
 /** Some renewals race with the lease's expiry: they are sent within this many milliseconds before or after it. */
 const LAST_MOMENT_MS = 60;
@@ -29,10 +29,10 @@ const LAST_MOMENT_MS = 60;
  */
 const CLOSE_MS = 8;
 
-export interface HolderWorld {
-  readonly driver: Driver;
+export interface LeaseHolderContext {
+  readonly driver: EngineDriver;
   /** The longest pause between two reads that poll whether a lease's keys still exist. */
-  readonly lookMsMax: number;
+  readonly maxPollMs: number;
   /**
    * Returns the most that a leader's clock may have gained on the simulator's clock between `fromMs` and `toMs`, in
    * milliseconds. A clock gains by running fast or by jumping ahead.
@@ -41,7 +41,7 @@ export interface HolderWorld {
 }
 
 /** A lease that this client holds. It must not expire before `renewedAt + ttlMs`. */
-interface Held {
+interface HeldLease {
   readonly id: bigint;
   readonly ttlMs: number;
   /** The keys that are attached to the lease. */
@@ -52,58 +52,58 @@ interface Held {
 
 interface LeaseHolderParts {
   readonly name: string;
-  readonly world: HolderWorld;
+  readonly world: LeaseHolderContext;
   readonly draws: RandomStream;
-  readonly recording: Recording;
+  readonly recording: HistorySink;
 }
 
 export class LeaseHolder {
   readonly #name: string;
-  readonly #world: HolderWorld;
-  readonly #program: Program;
-  readonly #caller: RecordedCaller;
+  readonly #world: LeaseHolderContext;
+  readonly #runtime: ClientRuntime;
+  readonly #recorder: CallRecorder;
   readonly #draws: RandomStream;
-  readonly #shift: ClientLoop;
+  readonly #loop: ClientLoop;
   /**
    * A generation number that is part of this client's key names. When a write gets no response, it may still take
    * effect later, so the client increments this number and continues with fresh keys.
    */
-  #lives = 0;
+  #generation = 0;
   #values = 0;
 
   constructor({ name, world, draws, recording }: LeaseHolderParts) {
     this.#name = name;
     this.#world = world;
-    this.#program = new Program(world.driver, recording.kernel);
-    this.#caller = new RecordedCaller(`${name}l`, world.driver, recording);
+    this.#runtime = new ClientRuntime(world.driver, recording.kernel);
+    this.#recorder = new CallRecorder(`${name}l`, world.driver, recording);
     this.#draws = draws;
-    this.#shift = new ClientLoop(recording, () => this.#holdOneAfterTheOther());
+    this.#loop = new ClientLoop(recording, () => this.#run());
   }
 
-  work(): void {
-    this.#shift.begin();
+  start(): void {
+    this.#loop.begin();
   }
 
-  rest(): void {
-    this.#shift.end();
+  stop(): void {
+    this.#loop.end();
   }
 
   get open(): number {
-    return this.#caller.open;
+    return this.#recorder.open;
   }
 
-  async #holdOneAfterTheOther(): Promise<void> {
-    while (this.#shift.isOn) {
-      const held = await this.#take();
-      if (held === null) await this.#program.pause(200);
-      else await this.#live(held);
+  async #run(): Promise<void> {
+    while (this.#loop.isOn) {
+      const held = await this.#acquire();
+      if (held === null) await this.#runtime.pause(200);
+      else await this.#holdUntilExpiry(held);
     }
   }
 
-  async #take(): Promise<Held | null> {
+  async #acquire(): Promise<HeldLease | null> {
     const ttlMs = this.#draws.pick(TTLS_MS);
-    const renewedAt = this.#program.now();
-    const lease = leaseOf(await this.#program.unrecorded(leaseGrant(ttlMs)));
+    const renewedAt = this.#runtime.now();
+    const lease = leaseOf(await this.#runtime.sendUnrecorded(leaseGrant(ttlMs)));
     if (lease === null) return null;
     const keys = KEYS.slice(0, this.#draws.between(1, KEYS.length)).map((end) => this.#key(end));
     const held = { id: lease, ttlMs, keys, renewedAt };
@@ -115,52 +115,52 @@ export class LeaseHolder {
     return held;
   }
 
-  async #live(held: Held): Promise<void> {
-    for (let left = this.#draws.below(RENEWALS_MAX); left > 0 && this.#shift.isOn; left -= 1) {
-      await this.#program.pause(this.#draws.chance(60) ? held.ttlMs / 3 : this.#untilLastMoment(held));
+  async #holdUntilExpiry(held: HeldLease): Promise<void> {
+    for (let left = this.#draws.below(MAX_RENEWALS); left > 0 && this.#loop.isOn; left -= 1) {
+      await this.#runtime.pause(this.#draws.chance(60) ? held.ttlMs / 3 : this.#untilLastMoment(held));
       if (!(await this.#renew(held))) return;
     }
     if (this.#draws.chance(40) && !(await this.#putAgain(held))) return;
-    if (this.#draws.chance(40) && !(await this.#takeBack(held))) return;
+    if (this.#draws.chance(40) && !(await this.#rollBack(held))) return;
     if (this.#draws.chance(15) && !(await this.#revoke(held))) return;
     if (this.#draws.chance(50)) {
-      await this.#program.pause(
-        held.renewedAt + held.ttlMs - this.#program.now() - this.#draws.between(1, CLOSE_MS),
+      await this.#runtime.pause(
+        held.renewedAt + held.ttlMs - this.#runtime.now() - this.#draws.between(1, CLOSE_MS),
       );
     }
-    while (this.#shift.isOn && (await this.#isThere(held)) !== false) {
-      await this.#program.pause(this.#draws.below(this.#world.lookMsMax));
+    while (this.#loop.isOn && (await this.#keysExist(held)) !== false) {
+      await this.#runtime.pause(this.#draws.below(this.#world.maxPollMs));
     }
   }
 
-  #untilLastMoment({ renewedAt, ttlMs }: Held): number {
-    return renewedAt + ttlMs - this.#program.now() + this.#draws.between(-LAST_MOMENT_MS, LAST_MOMENT_MS);
+  #untilLastMoment({ renewedAt, ttlMs }: HeldLease): number {
+    return renewedAt + ttlMs - this.#runtime.now() + this.#draws.between(-LAST_MOMENT_MS, LAST_MOMENT_MS);
   }
 
   /**
    * Renews the lease. Returns false if the cluster reports that the lease no longer exists, and true in other cases.
    */
-  async #renew(held: Held): Promise<boolean> {
-    const sentAt = this.#program.now();
+  async #renew(held: HeldLease): Promise<boolean> {
+    const sentAt = this.#runtime.now();
     const operation = encodeOperation({ type: 'leaseRenew', ids: [held.id] });
-    const answer = await this.#program.unrecorded({ kind: 'repeat', operation });
-    if (answer?.type !== 'written' || answer.reply.type !== 'leaseRenew') return true;
-    if (answer.reply.ttlsMs[0] === 0) {
-      this.#mayBeGone(held, 'a renewal was refused');
+    const response = await this.#runtime.sendUnrecorded({ kind: 'repeat', operation });
+    if (response?.type !== 'writeResponse' || response.response.type !== 'leaseRenew') return true;
+    if (response.response.ttlsMs[0] === 0) {
+      this.#checkNotExpiredEarly(held, 'a renewal was refused');
       return false;
     }
     held.renewedAt = Math.max(held.renewedAt, sentAt);
     return true;
   }
 
-  /** Overwrites one of the lease's keys and keeps it attached. Returns false if the put failed or had no answer. */
-  async #putAgain(held: Held): Promise<boolean> {
+  /** Overwrites one of the lease's keys and keeps it attached. Returns false if the put failed or had no response. */
+  async #putAgain(held: HeldLease): Promise<boolean> {
     const key = this.#draws.pick(held.keys);
     return await this.#writeTo(held, { ...this.#put(key), conditions: [{ type: 'present' }], lease: 'keep' });
   }
 
-  /** Detaches one key from the lease, or deletes the key. Returns false if the write failed or had no answer. */
-  async #takeBack(held: Held): Promise<boolean> {
+  /** Detaches one key from the lease, or deletes the key. Returns false if the write failed or had no response. */
+  async #rollBack(held: HeldLease): Promise<boolean> {
     const key = this.#draws.pick(held.keys);
     const target = { start: key, end: null };
     const remove = { type: 'delete', target, conditions: [], returnPrevious: false } as const;
@@ -170,12 +170,12 @@ export class LeaseHolder {
   }
 
   /** Revokes the lease and reads its keys. Always returns false, because the client is finished with this lease. */
-  async #revoke({ id }: Held): Promise<boolean> {
+  async #revoke({ id }: HeldLease): Promise<boolean> {
     const operation = encodeOperation({ type: 'leaseRevoke', id });
-    const answer = await this.#program.unrecorded({ kind: 'write', operation });
-    if (answer?.type !== 'written') return false;
+    const response = await this.#runtime.sendUnrecorded({ kind: 'write', operation });
+    if (response?.type !== 'writeResponse') return false;
     // This read is recorded in the history, so the linearizability checkers verify that the keys were deleted.
-    await this.#look();
+    await this.#readKeyLeases();
     return false;
   }
 
@@ -183,51 +183,60 @@ export class LeaseHolder {
    * Returns whether the lease's keys exist; null if the read got no response. Throws if the keys were deleted too
    * early, or if only some of them were deleted.
    */
-  async #isThere(held: Held): Promise<boolean | null> {
-    const found = await this.#look();
+  async #keysExist(held: HeldLease): Promise<boolean | null> {
+    const found = await this.#readKeyLeases();
     if (found === null) return null;
     const there = found.filter((lease) => lease === held.id).length;
-    if (there === 0) this.#mayBeGone(held, 'its keys are gone');
+    if (there === 0) this.#checkNotExpiredEarly(held, 'its keys are gone');
     if (there === 0 || there === held.keys.length) return there > 0;
-    const sentence = `${there} of ${held.keys.length} keys of lease ${held.id} are there`;
-    throw new LawBroken('all keys of a lease are deleted together', null, this.#program.now(), sentence);
+    const detail = `${there} of ${held.keys.length} keys of lease ${held.id} still exist`;
+    throw new InvariantViolation(
+      'all keys of a lease are deleted together',
+      null,
+      this.#runtime.now(),
+      detail,
+    );
   }
 
-  /** Reads this client's keys and returns the lease id of each key that exists; null if there was no answer. */
-  async #look(): Promise<readonly bigint[] | null> {
+  /** Reads this client's keys and returns the lease id of each key that exists; null if there was no response. */
+  async #readKeyLeases(): Promise<readonly bigint[] | null> {
     const query = { type: 'get', keys: KEYS.map((end) => this.#key(end)) } as const;
-    const asked = { type: 'read', query, level: 'linearizable', minRevision: 0 } as const;
-    const answer = await this.#caller.ask(asked, CALL_MS);
-    if (answer?.type !== 'answer' || !isQueryResult(answer.result) || answer.result.type !== 'get')
+    const request = { type: 'read', query, level: 'linearizable', minRevision: 0 } as const;
+    const response = await this.#recorder.send(request, CALL_MS);
+    if (
+      response?.type !== 'readResponse' ||
+      !isQueryResult(response.result) ||
+      response.result.type !== 'get'
+    )
       return null;
-    return answer.result.records.flatMap((record) => (record === null ? [] : [record.lease]));
+    return response.result.records.flatMap((record) => (record === null ? [] : [record.lease]));
   }
 
-  #mayBeGone({ id, renewedAt, ttlMs, keys }: Held, how: string): void {
-    const nowMs = this.#program.now();
+  #checkNotExpiredEarly({ id, renewedAt, ttlMs, keys }: HeldLease, how: string): void {
+    const nowMs = this.#runtime.now();
     const earlyMs = renewedAt + ttlMs - nowMs - this.#world.aheadMs(renewedAt, nowMs);
     if (earlyMs <= 0 || keys.length === 0) return;
-    const sentence = `${how}: lease ${id} of ${ttlMs} ms ended ${earlyMs.toFixed(1)} ms early`;
-    throw new LawBroken('a lease never expires early', null, nowMs, sentence);
+    const detail = `${how}: lease ${id} of ${ttlMs} ms ended ${earlyMs.toFixed(1)} ms early`;
+    throw new InvariantViolation('a lease never expires early', null, nowMs, detail);
   }
 
   /**
    * Sends a write to the lease's keys. Returns false if the write got no response, or failed because the lease has
    * expired.
    */
-  async #writeTo(held: Held, operation: Operation): Promise<boolean> {
-    const answer = await this.#caller.ask({ type: 'write', operation }, CALL_MS);
-    if (answer?.type !== 'written') {
-      this.#lives += 1;
+  async #writeTo(held: HeldLease, operation: Operation): Promise<boolean> {
+    const response = await this.#recorder.send({ type: 'write', operation }, CALL_MS);
+    if (response?.type !== 'writeResponse') {
+      this.#generation += 1;
       return false;
     }
-    if (answer.reply.type !== 'failure') return true;
-    this.#mayBeGone(held, `a ${operation.type} was refused`);
+    if (response.response.type !== 'failure') return true;
+    this.#checkNotExpiredEarly(held, `a ${operation.type} was refused`);
     return false;
   }
 
   #key(end: string): Uint8Array {
-    return Buffer.from(`l/${this.#name}/${this.#lives}${end}`);
+    return Buffer.from(`l/${this.#name}/${this.#generation}${end}`);
   }
 
   /** Returns a put of a new unique value. If `lease` is omitted, the put detaches the key from any lease. */

@@ -1,59 +1,60 @@
 /**
  * A client that increments a counter under a lock, with a read followed by a put. Sometimes it pauses between the two
  * until its lease has expired, and then writes with its stale fencing token. To wait for the lock, the client creates a
- * ticket: a key in the lock's wait queue, attached to the client's lease. The oldest ticket holds the lock.
+ * sequential key: a key in the lock's wait queue, attached to the client's lease. The oldest sequential key holds the
+ * lock.
  *
- *   lease ─► ticket ─► oldest ticket? ─► read ─► (pause) ─► write with the token ─► … ─► release, or stop renewing
+ *   lease ─► key ─► oldest key? ─► read ─► (pause) ─► write with the token ─► … ─► release, or stop renewing
  *                            ▲  no │                          └─► FENCED: start again with a new lease
  *                            └─────┘
  *
  * The client implements the lock protocol itself instead of using the SDK's lock, so that it can check every response.
  */
-import type { Driver } from '../../client/requests/driver.ts';
+import type { EngineDriver } from '../../client/requests/driver.ts';
 import type {
   Fence,
   GetQuery,
   KvRecord,
   Operation,
   PutOperation,
-  Reply,
+  OperationResponse,
   Revision,
   ScanQuery,
 } from '../../kv/contract/operation.ts';
 import { isQueryResult } from '../../kv/contract/query-kinds.ts';
-import { ticketKey } from '../../wire/keys/ticket-prefixes.ts';
+import { toSequentialKey } from '../../wire/keys/wait-queue-keys.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { RandomStream } from '../kernel/random.ts';
-import type { LockBook } from '../laws/service/locks.ts';
-import { COUNT, GUARD, LAST, LINE, SUM, TICKETS } from './requests/guarded.ts';
+import type { LockChecker } from '../invariants/service/locks.ts';
+import { COUNT, SET_FENCE, LAST, WAIT_QUEUE, SUM, WAIT_QUEUE_RANGE } from './requests/lock-keys.ts';
 import { bytes, get } from './requests/keys.ts';
-import { CALL_MS, leaseGrant, leaseOf, Program } from './recording/program.ts';
-import { RecordedCaller } from './recording/recorded-caller.ts';
-import type { Recording } from './recording/recorded-caller.ts';
+import { CALL_MS, leaseGrant, leaseOf, ClientRuntime } from './recording/client-runtime.ts';
+import { CallRecorder } from './recording/call-recorder.ts';
+import type { HistorySink } from './recording/call-recorder.ts';
 import { ClientLoop } from './recording/client-loop.ts';
 
 const TTLS_MS = [600, 1_500, 3_000] as const;
-const UPDATES_MAX = 6;
+const MAX_UPDATES = 6;
 const ASLEEP_PERCENT = 20;
-const THINK_MS_MAX = 60;
-const AWAY_MS_MAX = 500;
+const MAX_THINK_MS = 60;
+const MAX_IDLE_MS = 500;
 
-const WHOLE_LINE: ScanQuery = {
+const SCAN_WAIT_QUEUE: ScanQuery = {
   type: 'scan',
-  range: TICKETS,
+  range: WAIT_QUEUE_RANGE,
   limit: 0,
   reverse: false,
   keysOnly: false,
   countOnly: false,
 };
 
-export interface LockWorld {
-  readonly driver: Driver;
-  readonly book: LockBook;
+export interface LockHolderContext {
+  readonly driver: EngineDriver;
+  readonly checker: LockChecker;
 }
 
-/** A ticket is the key that represents a client in the lock's wait queue. It is deleted when its lease expires. */
-interface Ticket {
+/** The sequential key that represents a client in the lock's wait queue. It is deleted when its lease expires. */
+interface WaitQueueEntry {
   readonly lease: bigint;
   readonly ttlMs: number;
   readonly token: Revision;
@@ -61,109 +62,109 @@ interface Ticket {
 
 interface LockHolderParts {
   readonly name: string;
-  readonly world: LockWorld;
+  readonly world: LockHolderContext;
   readonly draws: RandomStream;
-  readonly recording: Recording;
+  readonly recording: HistorySink;
 }
 
 export class LockHolder {
   readonly #name: string;
-  readonly #world: LockWorld;
-  readonly #program: Program;
-  readonly #caller: RecordedCaller;
+  readonly #world: LockHolderContext;
+  readonly #runtime: ClientRuntime;
+  readonly #recorder: CallRecorder;
   readonly #draws: RandomStream;
-  readonly #shift: ClientLoop;
+  readonly #loop: ClientLoop;
   #updates = 0;
 
   constructor({ name, world, draws, recording }: LockHolderParts) {
     this.#name = name;
     this.#world = world;
-    this.#program = new Program(world.driver, recording.kernel);
-    this.#caller = new RecordedCaller(`${name}k`, world.driver, recording);
+    this.#runtime = new ClientRuntime(world.driver, recording.kernel);
+    this.#recorder = new CallRecorder(`${name}k`, world.driver, recording);
     this.#draws = draws;
-    this.#shift = new ClientLoop(recording, () => this.#lockOneTimeAfterTheOther());
+    this.#loop = new ClientLoop(recording, () => this.#run());
   }
 
   get open(): number {
-    return this.#caller.open;
+    return this.#recorder.open;
   }
 
-  work(): void {
-    this.#shift.begin();
+  start(): void {
+    this.#loop.begin();
   }
 
-  rest(): void {
-    this.#shift.end();
+  stop(): void {
+    this.#loop.end();
   }
 
-  async #lockOneTimeAfterTheOther(): Promise<void> {
-    while (this.#shift.isOn && !(await this.#guard())) await this.#away();
-    while (this.#shift.isOn) {
-      const ticket = await this.#queue();
-      if (ticket !== null && (await this.#isItsTurn(ticket))) await this.#update(ticket);
-      await this.#away();
+  async #run(): Promise<void> {
+    while (this.#loop.isOn && !(await this.#setFence())) await this.#idle();
+    while (this.#loop.isOn) {
+      const entry = await this.#queue();
+      if (entry !== null && (await this.#waitForLock(entry))) await this.#update(entry);
+      await this.#idle();
     }
   }
 
-  async #guard(): Promise<boolean> {
-    const reply = await this.#write(GUARD);
-    if (reply?.type !== 'fenceSet') return false;
-    this.#world.book.fenced();
+  async #setFence(): Promise<boolean> {
+    const response = await this.#write(SET_FENCE);
+    if (response?.type !== 'fenceSet') return false;
+    this.#world.checker.onFenced();
     return true;
   }
 
-  async #queue(): Promise<Ticket | null> {
+  async #queue(): Promise<WaitQueueEntry | null> {
     const ttlMs = this.#draws.pick(TTLS_MS);
-    const lease = leaseOf(await this.#program.unrecorded(leaseGrant(ttlMs)));
+    const lease = leaseOf(await this.#runtime.sendUnrecorded(leaseGrant(ttlMs)));
     if (lease === null) return null;
-    const ticket = { ...put(LINE, this.#name), ticket: true, lease } as const;
-    const txn = { type: 'txn', when: [], do: [ticket, WHOLE_LINE], otherwise: [] } as const;
-    const reply = await this.#write(this.#draws.chance(50) ? ticket : txn);
-    if (reply === null || reply.type === 'failure') return null;
-    return { lease, ttlMs, token: reply.revision };
+    const enqueue = { ...put(WAIT_QUEUE, this.#name), sequential: true, lease } as const;
+    const txn = { type: 'txn', when: [], do: [enqueue, SCAN_WAIT_QUEUE], otherwise: [] } as const;
+    const response = await this.#write(this.#draws.chance(50) ? enqueue : txn);
+    if (response === null || response.type === 'failure') return null;
+    return { lease, ttlMs, token: response.revision };
   }
 
   /**
-   * Polls until the client's ticket (its key in the lock's wait queue) is the oldest, and so holds the lock. Returns
-   * false if the ticket was deleted or the client is stopped.
+   * Polls until the client's sequential key (its key in the lock's wait queue) is the oldest, and so holds the lock.
+   * Returns false if the sequential key was deleted or the client is stopped.
    */
-  async #isItsTurn(ticket: Ticket): Promise<boolean> {
-    const own = Buffer.from(ticketKey(LINE, ticket.token));
-    while (this.#shift.isOn) {
-      const { known } = this.#world.book;
-      const line = await this.#read(WHOLE_LINE);
-      const place = line?.findIndex((record) => record !== null && own.equals(record.key));
-      if (place === 0) {
-        this.#world.book.granted(ticket.token, known);
+  async #waitForLock(entry: WaitQueueEntry): Promise<boolean> {
+    const own = Buffer.from(toSequentialKey(WAIT_QUEUE, entry.token));
+    while (this.#loop.isOn) {
+      const { known } = this.#world.checker;
+      const waitQueue = await this.#read(SCAN_WAIT_QUEUE);
+      const position = waitQueue?.findIndex((record) => record !== null && own.equals(record.key));
+      if (position === 0) {
+        this.#world.checker.onGranted(entry.token, known);
         return true;
       }
-      if (place === -1) return false;
-      await this.#program.pause(this.#draws.between(ticket.ttlMs / 6, ticket.ttlMs / 3));
-      await this.#renew(ticket);
+      if (position === -1) return false;
+      await this.#runtime.pause(this.#draws.between(entry.ttlMs / 6, entry.ttlMs / 3));
+      await this.#renew(entry);
     }
     return false;
   }
 
-  async #update(ticket: Ticket): Promise<void> {
-    if (this.#draws.chance(20)) await this.#proclaim(ticket);
-    for (let left = this.#draws.between(1, UPDATES_MAX); left > 0 && this.#shift.isOn; left -= 1) {
-      if (!(await this.#addOne(ticket))) return;
-      await this.#renew(ticket);
+  async #update(entry: WaitQueueEntry): Promise<void> {
+    if (this.#draws.chance(20)) await this.#proclaim(entry);
+    for (let left = this.#draws.between(1, MAX_UPDATES); left > 0 && this.#loop.isOn; left -= 1) {
+      if (!(await this.#addOne(entry))) return;
+      await this.#renew(entry);
     }
     const done = this.#draws.below(3);
     if (done === 0) {
-      const target = { start: ticketKey(LINE, ticket.token), end: null };
+      const target = { start: toSequentialKey(WAIT_QUEUE, entry.token), end: null };
       await this.#write({ type: 'delete', target, conditions: [], returnPrevious: false });
     }
     if (done === 1) {
-      const operation = encodeOperation({ type: 'leaseRevoke', id: ticket.lease });
-      await this.#program.unrecorded({ kind: 'write', operation });
+      const operation = encodeOperation({ type: 'leaseRevoke', id: entry.lease });
+      await this.#runtime.sendUnrecorded({ kind: 'write', operation });
     }
   }
 
   /** Overwrites the value of the client's key in the wait queue, to test that the fencing token stays the same. */
-  async #proclaim({ token }: Ticket): Promise<void> {
-    const key = ticketKey(LINE, token);
+  async #proclaim({ token }: WaitQueueEntry): Promise<void> {
+    const key = toSequentialKey(WAIT_QUEUE, token);
     await this.#write({
       ...put(key, `${this.#name} at work`),
       conditions: [{ type: 'present' }],
@@ -175,35 +176,35 @@ export class LockHolder {
    * Reads the counter, and writes the incremented value with the fencing token. Returns false if the client must stop
    * using the lock: the lock was lost, or the write got no response and may still take effect later.
    */
-  async #addOne({ token, ttlMs }: Ticket): Promise<boolean> {
-    const { book } = this.#world;
-    const before = book.known;
+  async #addOne({ token, ttlMs }: WaitQueueEntry): Promise<boolean> {
+    const { checker } = this.#world;
+    const before = checker.known;
     const records = await this.#read(get('g/count'));
     if (records === null) return true;
-    const count = countOf(records);
-    book.counted(count, before);
+    const count = parseCount(records);
+    checker.checkCounter(count, before);
     const isAsleep = this.#draws.chance(ASLEEP_PERCENT);
-    await this.#program.pause(
-      isAsleep ? ttlMs + this.#draws.below(2 * ttlMs) : this.#draws.below(THINK_MS_MAX),
+    await this.#runtime.pause(
+      isAsleep ? ttlMs + this.#draws.below(2 * ttlMs) : this.#draws.below(MAX_THINK_MS),
     );
-    if (!this.#shift.isOn) return false;
-    const { known } = book;
-    book.updates();
-    const reply = await this.#write(this.#oneMore(count, token));
-    if (reply === null) return false;
-    if (reply.type === 'failure') {
-      book.refused();
-      await this.#ask(token);
+    if (!this.#loop.isOn) return false;
+    const { known } = checker;
+    checker.onUpdateSent();
+    const response = await this.#write(this.#buildUpdate(count, token));
+    if (response === null) return false;
+    if (response.type === 'failure') {
+      checker.onRejected();
+      await this.#verifyToken(token);
       return false;
     }
-    book.held(token, known);
-    book.updated();
+    checker.onTokenAccepted(token, known);
+    checker.onUpdateAcknowledged();
     return true;
   }
 
-  #oneMore(count: number, token: Revision): Operation {
+  #buildUpdate(count: number, token: Revision): Operation {
     this.#updates += 1;
-    const fence: Fence = { line: LINE, token };
+    const fence: Fence = { waitQueue: WAIT_QUEUE, token };
     const counted = { ...put(COUNT, `${count + 1}`), fence };
     if (this.#draws.chance(50)) return counted;
     const last = { ...put(LAST, `${this.#name}.${this.#updates}`), fence };
@@ -213,41 +214,41 @@ export class LockHolder {
   }
 
   /** Asks the cluster whether the fencing token is current, as an external resource would, and checks the response. */
-  async #ask(token: Revision): Promise<void> {
-    const { known } = this.#world.book;
-    const query = { type: 'fenceVerify', line: LINE, token } as const;
-    const answer = await this.#program.unrecorded({
+  async #verifyToken(token: Revision): Promise<void> {
+    const { known } = this.#world.checker;
+    const query = { type: 'fenceVerify', waitQueue: WAIT_QUEUE, token } as const;
+    const response = await this.#runtime.sendUnrecorded({
       kind: 'read',
       level: 'linearizable',
       minRevision: 0,
       query,
     });
-    if (answer?.type !== 'answer' || answer.result.type !== 'fenceVerify') return;
-    if (answer.result.holds) this.#world.book.held(token, known);
-    if (answer.result.current !== null) this.#world.book.granted(answer.result.current, known);
+    if (response?.type !== 'readResponse' || response.result.type !== 'fenceVerify') return;
+    if (response.result.holds) this.#world.checker.onTokenAccepted(token, known);
+    if (response.result.current !== null) this.#world.checker.onGranted(response.result.current, known);
   }
 
-  async #renew({ lease }: Ticket): Promise<void> {
+  async #renew({ lease }: WaitQueueEntry): Promise<void> {
     const operation = encodeOperation({ type: 'leaseRenew', ids: [lease] });
-    await this.#program.unrecorded({ kind: 'repeat', operation });
+    await this.#runtime.sendUnrecorded({ kind: 'repeat', operation });
   }
 
   async #read(query: GetQuery | ScanQuery): Promise<readonly (KvRecord | null)[] | null> {
-    const asked = { type: 'read', query, level: 'linearizable', minRevision: 0 } as const;
-    const answer = await this.#caller.ask(asked, CALL_MS);
-    if (answer?.type !== 'answer' || !isQueryResult(answer.result)) return null;
-    const { result } = answer;
+    const request = { type: 'read', query, level: 'linearizable', minRevision: 0 } as const;
+    const response = await this.#recorder.send(request, CALL_MS);
+    if (response?.type !== 'readResponse' || !isQueryResult(response.result)) return null;
+    const { result } = response;
     return result.type === 'get' || result.type === 'scan' ? result.records : null;
   }
 
-  /** Sends a recorded write and returns its reply; null if the write was not applied or its outcome is unknown. */
-  async #write(operation: Operation): Promise<Reply | null> {
-    const answer = await this.#caller.ask({ type: 'write', operation }, CALL_MS);
-    return answer?.type === 'written' ? answer.reply : null;
+  /** Sends a recorded write and returns its response; null if the write was not applied or its outcome is unknown. */
+  async #write(operation: Operation): Promise<OperationResponse | null> {
+    const response = await this.#recorder.send({ type: 'write', operation }, CALL_MS);
+    return response?.type === 'writeResponse' ? response.response : null;
   }
 
-  #away(): Promise<void> {
-    return this.#program.pause(this.#draws.below(AWAY_MS_MAX));
+  #idle(): Promise<void> {
+    return this.#runtime.pause(this.#draws.below(MAX_IDLE_MS));
   }
 }
 
@@ -256,7 +257,7 @@ function put(key: Uint8Array, value: string): PutOperation {
 }
 
 /** Returns the value of the protected counter from the result of a get; 0 if its key does not exist yet. */
-export function countOf(records: readonly (KvRecord | null)[]): number {
+export function parseCount(records: readonly (KvRecord | null)[]): number {
   const [record = null] = records;
   return record === null ? 0 : Number(Buffer.from(record.value).toString());
 }

@@ -1,12 +1,12 @@
 /** A client that connects to only one node and checks that the node serves a write and then a linearizable read. */
-import type { Driver } from '../../client/requests/driver.ts';
+import type { EngineDriver } from '../../client/requests/driver.ts';
 import type { Operation } from '../../kv/contract/operation.ts';
 import type { RandomSource, RandomStream } from '../kernel/random.ts';
 import { bytes, get } from './requests/keys.ts';
-import { RecordedCaller } from './recording/recorded-caller.ts';
-import type { Recording } from './recording/recorded-caller.ts';
+import { CallRecorder } from './recording/call-recorder.ts';
+import type { HistorySink } from './recording/call-recorder.ts';
 import { ClientMachine, simulatedDriver } from './recording/simulated-client.ts';
-import type { ClientWorld } from './recording/simulated-client.ts';
+import type { ClientContext } from './recording/simulated-client.ts';
 
 export interface ProbedNode {
   readonly id: string;
@@ -16,17 +16,17 @@ export interface ProbedNode {
 
 interface ProberParts {
   readonly node: ProbedNode;
-  readonly world: ClientWorld;
+  readonly world: ClientContext;
   readonly random: RandomSource;
-  readonly recording: Recording;
+  readonly recording: HistorySink;
 }
 
 export class Prober {
   readonly #node: ProbedNode;
   readonly #machine: ClientMachine;
-  readonly #world: ClientWorld;
+  readonly #world: ClientContext;
   readonly #draws: RandomStream;
-  readonly #recording: Recording;
+  readonly #recording: HistorySink;
   #probes = 0;
   #isBusy = false;
 
@@ -43,9 +43,9 @@ export class Prober {
     if (this.#isBusy) return;
     this.#isBusy = true;
     this.#probes += 1;
-    this.#recording.kernel.promised();
+    this.#recording.kernel.expectMicrotasks();
     this.#probe(timeoutMs, served)
-      .catch((error: unknown) => this.#recording.broken(error))
+      .catch((error: unknown) => this.#recording.fail(error))
       .finally(() => {
         this.#isBusy = false;
       });
@@ -54,7 +54,7 @@ export class Prober {
   async #probe(timeoutMs: number, served: () => void): Promise<void> {
     const driver = this.#connect();
     try {
-      await this.#ask(driver, timeoutMs, served);
+      await this.#writeThenRead(driver, timeoutMs, served);
     } finally {
       await driver.close();
     }
@@ -65,16 +65,16 @@ export class Prober {
    * notice, and the probe would wrongly blame that delay on the node. Sessions are disabled, so that probes do not
    * depend on each other.
    */
-  #connect(): Driver {
+  #connect(): EngineDriver {
     const reach = { seeds: [this.#node.endpoint], discover: false, sessions: false, sessionTtlMs: 1_000 };
     return simulatedDriver(this.#machine, this.#world, this.#draws, reach);
   }
 
-  async #ask(driver: Driver, timeoutMs: number, served: () => void): Promise<void> {
+  async #writeThenRead(driver: EngineDriver, timeoutMs: number, served: () => void): Promise<void> {
     const { kernel } = this.#recording;
     const endMs = kernel.now() + timeoutMs;
     const unique = `${this.#machine.host}.${this.#probes}`;
-    const caller = new RecordedCaller(unique, driver, this.#recording);
+    const recorder = new CallRecorder(unique, driver, this.#recording);
     // Each prober writes its own key, so that probes do not overwrite the values of other clients.
     const key = `h/${this.#node.id}`;
     const operation: Operation = {
@@ -84,9 +84,9 @@ export class Prober {
       conditions: [],
       returnPrevious: false,
     };
-    const written = await caller.ask({ type: 'write', operation }, timeoutMs);
+    const written = await recorder.send({ type: 'write', operation }, timeoutMs);
     if (written === null || kernel.now() >= endMs) return;
     const read = { type: 'read', query: get(key), level: 'linearizable', minRevision: 0 } as const;
-    if ((await caller.ask(read, endMs - kernel.now())) !== null) served();
+    if ((await recorder.send(read, endMs - kernel.now())) !== null) served();
   }
 }

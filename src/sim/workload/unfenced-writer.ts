@@ -4,21 +4,21 @@
  * must refuse them all. The client also turns lock protection on and off for a separate key prefix and writes to that
  * prefix; the linearizability checkers verify the results of those writes.
  */
-import type { Driver } from '../../client/requests/driver.ts';
+import type { EngineDriver } from '../../client/requests/driver.ts';
 import type { Fence, Operation, WriteOperation } from '../../kv/contract/operation.ts';
-import { lineOf } from '../../wire/keys/ticket-prefixes.ts';
+import { waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import type { RandomStream } from '../kernel/random.ts';
-import type { LockBook } from '../laws/service/locks.ts';
-import { COUNT, GUARDED, LINE, SUM } from './requests/guarded.ts';
-import { bytes, get, one } from './requests/keys.ts';
-import { CALL_MS, Program } from './recording/program.ts';
-import { RecordedCaller } from './recording/recorded-caller.ts';
-import type { Recording } from './recording/recorded-caller.ts';
+import type { LockChecker } from '../invariants/service/locks.ts';
+import { COUNT, FENCED_RANGE, WAIT_QUEUE, SUM } from './requests/lock-keys.ts';
+import { bytes, get, singleKey } from './requests/keys.ts';
+import { CALL_MS, ClientRuntime } from './recording/client-runtime.ts';
+import { CallRecorder } from './recording/call-recorder.ts';
+import type { HistorySink } from './recording/call-recorder.ts';
 import { ClientLoop } from './recording/client-loop.ts';
 
-const AWAY_MS_MAX = 1_500;
+const MAX_IDLE_MS = 1_500;
 /** The key prefix of a second lock. No client ever acquires this lock, so no fencing token is valid for it. */
-const OTHER_LINE = lineOf('lock', 'other');
+const OTHER_WAIT_QUEUE = waitQueuePrefix('lock', 'other');
 const OWN_PREFIX = bytes('h/');
 const OWN_KEY = bytes('h/a');
 /**
@@ -26,77 +26,77 @@ const OWN_KEY = bytes('h/a');
  * the longer prefix applies.
  */
 const OWN_FENCES = [
-  { prefix: OWN_PREFIX, line: OTHER_LINE },
-  { prefix: OWN_KEY, line: LINE },
+  { prefix: OWN_PREFIX, waitQueue: OTHER_WAIT_QUEUE },
+  { prefix: OWN_KEY, waitQueue: WAIT_QUEUE },
 ] as const;
 const BEFORE_ALL_GUARDED = bytes('e');
 
 interface UnfencedWriterParts {
   readonly name: string;
-  readonly driver: Driver;
-  readonly book: LockBook;
+  readonly driver: EngineDriver;
+  readonly checker: LockChecker;
   readonly draws: RandomStream;
-  readonly recording: Recording;
+  readonly recording: HistorySink;
 }
 
 export class UnfencedWriter {
-  readonly #book: LockBook;
-  readonly #program: Program;
-  readonly #caller: RecordedCaller;
+  readonly #checker: LockChecker;
+  readonly #runtime: ClientRuntime;
+  readonly #recorder: CallRecorder;
   readonly #draws: RandomStream;
-  readonly #shift: ClientLoop;
+  readonly #loop: ClientLoop;
 
-  constructor({ name, driver, book, draws, recording }: UnfencedWriterParts) {
-    this.#book = book;
-    this.#program = new Program(driver, recording.kernel);
-    this.#caller = new RecordedCaller(`${name}t`, driver, recording);
+  constructor({ name, driver, checker, draws, recording }: UnfencedWriterParts) {
+    this.#checker = checker;
+    this.#runtime = new ClientRuntime(driver, recording.kernel);
+    this.#recorder = new CallRecorder(`${name}t`, driver, recording);
     this.#draws = draws;
-    this.#shift = new ClientLoop(recording, () => this.#tryAgainAndAgain());
+    this.#loop = new ClientLoop(recording, () => this.#run());
   }
 
   get open(): number {
-    return this.#caller.open;
+    return this.#recorder.open;
   }
 
-  work(): void {
-    this.#shift.begin();
+  start(): void {
+    this.#loop.begin();
   }
 
-  rest(): void {
-    this.#shift.end();
+  stop(): void {
+    this.#loop.end();
   }
 
-  async #tryAgainAndAgain(): Promise<void> {
-    while (this.#shift.isOn) {
-      await this.#program.pause(this.#draws.below(AWAY_MS_MAX));
-      if (!this.#shift.isOn) return;
+  async #run(): Promise<void> {
+    while (this.#loop.isOn) {
+      await this.#runtime.pause(this.#draws.below(MAX_IDLE_MS));
+      if (!this.#loop.isOn) return;
       if (this.#draws.chance(30)) await this.#write(this.#onOwnPrefix());
-      else if (this.#book.known.isFenced) await this.#trespass();
+      else if (this.#checker.known.isFenced) await this.#tryUnfencedWrite();
     }
   }
 
-  async #trespass(): Promise<void> {
-    const { known } = this.#book;
-    const write = this.#forbidden(this.#uselessFence(known.token));
-    const operation = this.#draws.chance(40) ? this.#hidden(write) : write;
+  async #tryUnfencedWrite(): Promise<void> {
+    const { known } = this.#checker;
+    const write = this.#drawProtectedWrite(this.#drawInvalidFence(known.token));
+    const operation = this.#draws.chance(40) ? this.#wrapInTxn(write) : write;
     const what = operation === write ? `a ${write.type}` : `a ${write.type} in a transaction`;
-    if (await this.#write(operation)) this.#book.trespassed(what, known);
+    if (await this.#write(operation)) this.#checker.onUnfencedWrite(what, known);
   }
 
   /** Returns whether the write was applied. */
   async #write(operation: Operation): Promise<boolean> {
-    const answer = await this.#caller.ask({ type: 'write', operation }, CALL_MS);
-    return answer?.type === 'written' && answer.reply.type !== 'failure';
+    const response = await this.#recorder.send({ type: 'write', operation }, CALL_MS);
+    return response?.type === 'writeResponse' && response.response.type !== 'failure';
   }
 
   /** Draws an invalid fencing token for a write: one older than `newest`, one for another lock, or none at all. */
-  #uselessFence(newest: number): { readonly fence?: Fence } {
+  #drawInvalidFence(newest: number): { readonly fence?: Fence } {
     const kind = this.#draws.below(3);
-    if (kind === 0 && newest > 1) return { fence: { line: LINE, token: newest - 1 } };
-    return kind === 1 ? { fence: { line: OTHER_LINE, token: Math.max(1, newest) } } : {};
+    if (kind === 0 && newest > 1) return { fence: { waitQueue: WAIT_QUEUE, token: newest - 1 } };
+    return kind === 1 ? { fence: { waitQueue: OTHER_WAIT_QUEUE, token: Math.max(1, newest) } } : {};
   }
 
-  #forbidden(fence: { readonly fence?: Fence }): WriteOperation {
+  #drawProtectedWrite(fence: { readonly fence?: Fence }): WriteOperation {
     const plain = { conditions: [], returnPrevious: false, ...fence } as const;
     switch (this.#draws.below(5)) {
       case 0:
@@ -104,16 +104,16 @@ export class UnfencedWriter {
       case 1:
         return { type: 'increment', key: SUM, by: 1n, ...fence };
       case 2:
-        return { type: 'delete', target: one('g/count'), ...plain };
+        return { type: 'delete', target: singleKey('g/count'), ...plain };
       case 3:
-        return { type: 'delete', target: GUARDED, ...plain };
+        return { type: 'delete', target: FENCED_RANGE, ...plain };
       default:
         return { type: 'delete', target: { start: BEFORE_ALL_GUARDED, end: OWN_PREFIX }, ...plain };
     }
   }
 
   /** Wraps the write in a transaction, which is sometimes nested, to test that fencing also applies in transactions. */
-  #hidden(write: WriteOperation): Operation {
+  #wrapInTxn(write: WriteOperation): Operation {
     const inner = { type: 'txn', when: [], do: [write], otherwise: [] } as const;
     const step = this.#draws.chance(50) ? write : inner;
     return { type: 'txn', when: [], do: [get('g/count'), step], otherwise: [] };

@@ -3,9 +3,9 @@
  * implements the disk interfaces with a disk that loses and tears writes.
  */
 import type { Entry } from '../../raft/contract/entry.ts';
-import type { DurableState, Write } from '../../raft/contract/io.ts';
+import type { DurableState, LogWrite } from '../../raft/contract/io.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
-import type { ChainPoint } from './chain.ts';
+import type { ChainPoint } from './hash-chain.ts';
 
 /**
  * An ordered key-value store, such as LevelDB. Writes use callbacks instead of promises, because the node's event loop
@@ -20,10 +20,10 @@ export interface KeyValueEngine {
    */
   range(gte: Uint8Array, lte: Uint8Array, limit: number, reverse: boolean): Promise<readonly EngineRecord[]>;
   /**
-   * Returns the first records with keys in [gte, lte], in key order, up to about `bytesMax` bytes. Returns at least one
+   * Returns the first records with keys in [gte, lte], in key order, up to about `maxBytes` bytes. Returns at least one
    * record unless the range is empty. Rejects with IO_FAILED or CORRUPT.
    */
-  page(gte: Uint8Array, lte: Uint8Array, bytesMax: number): Promise<readonly EngineRecord[]>;
+  page(gte: Uint8Array, lte: Uint8Array, maxBytes: number): Promise<readonly EngineRecord[]>;
   /** Returns up to `limit` keys in [gte, lte], in order, without their values. Rejects with IO_FAILED or CORRUPT. */
   keys(gte: Uint8Array, lte: Uint8Array, limit: number): Promise<readonly Uint8Array[]>;
   /**
@@ -62,11 +62,11 @@ export interface FileEngine {
 /** A disk that holds data directories. `LOCAL_DISK` is the machine's real file system (local-disk.ts). */
 export interface Disk {
   /** Returns a handle for the data directory at `path`, without accessing the disk. */
-  at(path: string): Place;
+  at(path: string): DirectoryHandle;
 }
 
 /** A handle for the path of a data directory. The directory may not exist yet, or may hold unrelated files. */
-export interface Place {
+export interface DirectoryHandle {
   /** The directory's path, for use in messages. */
   readonly path: string;
   readonly files: FileEngine;
@@ -76,11 +76,11 @@ export interface Place {
    */
   list(): Promise<readonly string[] | null>;
   /** Examines the folder of the log without changing it. */
-  inspectLog(): Promise<LogFolder>;
+  inspectLog(): Promise<LogFolderStatus>;
   /** Creates the data directory and its parents durably. Does nothing if the directory exists. */
-  make(): Promise<void>;
+  create(): Promise<void>;
   /** Removes other users' permissions on the directory. Returns a warning if they had any. */
-  closeToOthers(): Promise<readonly string[]>;
+  restrictPermissions(): Promise<readonly string[]>;
   /** Opens the log's database, which locks the directory. Rejects with DATA_LOCKED, CORRUPT or a disk error. */
   openLog(options: OpenEngineOptions): Promise<KeyValueEngine>;
   /**
@@ -88,19 +88,21 @@ export interface Place {
    * identity file. If `lost/` already holds data from an earlier loss, that older data is kept and the current files
    * are deleted. Rejects with DATA_LOCKED while another process has the log open.
    */
-  setAside(): Promise<void>;
-  /** Durably removes the subfolder `lost/`, where `setAside` put unusable data. Does nothing if it does not exist. */
-  removeAside(): Promise<void>;
+  quarantineData(): Promise<void>;
+  /**
+   * Durably removes the subfolder `lost/`, where `quarantineData` put unusable data. Does nothing if it does not exist.
+   */
+  removeQuarantinedData(): Promise<void>;
   /** Closes the file descriptors that `files` holds open. The log's database must be closed separately. */
   close(): void;
 }
 
-export type LogFolder =
+export type LogFolderStatus =
   /** The log's folder has no database, or the database has no records. */
   | { readonly kind: 'empty' }
   | { readonly kind: 'records' }
   /** The log's folder contains the file `name`, which does not belong to a database. */
-  | { readonly kind: 'foreign'; readonly name: string };
+  | { readonly kind: 'unknownFile'; readonly name: string };
 
 export interface OpenEngineOptions {
   /**
@@ -113,22 +115,22 @@ export interface OpenEngineOptions {
    * makes opening the log fail. Pass it only in a single-node cluster: a node with peers should discard the damaged log
    * and fetch an intact copy from them.
    */
-  readonly damaged?: (message: string) => void;
+  readonly onHarmlessDamage?: (message: string) => void;
 }
 
 /**
  * The position at which the background verification of the log continues. If the log is truncated or compacted, the
  * position becomes invalid and the verification starts over.
  */
-export interface CheckPlace {
+export interface LogCheckCursor {
   readonly after: ChainPoint;
-  readonly shape: number;
+  readonly deleteEpoch: number;
 }
 
 export interface LogCheck {
   readonly bytes: number;
   /** Where the next check continues. Null if this check reached the end of the log or found damage. */
-  readonly next: CheckPlace | null;
+  readonly next: LogCheckCursor | null;
   /** The first index at which the log is damaged; null if no damage was found. */
   readonly damagedAt: LogIndex | null;
 }
@@ -150,25 +152,27 @@ export interface LogStore {
    * Starts a write. The caller must wait for `done` before it starts another write. After an error the log accepts no
    * more writes, and the process must exit.
    */
-  write(write: Write, done: (error: Error | null) => void): void;
+  write(write: LogWrite, done: (error: Error | null) => void): void;
   /**
    * Allows the log to remove the entries up to `through`, which must be committed. The log removes them gradually, so
    * that no write is delayed for long: each later write also deletes a few blocks of entries. If no writes arrive, the
-   * log deletes the blocks in writes of its own. After each durable deletion, it calls `gone` with the last removed
-   * index.
+   * log deletes the blocks in writes of its own. After each durable deletion, it calls `onCompacted` with the last
+   * removed index.
    */
-  compact(through: LogIndex, gone: (base: LogIndex) => void): void;
+  compact(through: LogIndex, onCompacted: (base: LogIndex) => void): void;
   /**
-   * Reads the entries from `from` to `to`, inclusive, and stops after the entry that reaches `bytesMax`. The result is
+   * Reads the entries from `from` to `to`, inclusive, and stops after the entry that reaches `maxBytes`. The result is
    * empty only if the entry at `from` was truncated or compacted in the meantime.
    */
   read(
     from: LogIndex,
     to: LogIndex,
-    bytesMax: number,
+    maxBytes: number,
     done: (error: Error | null, entries: readonly Entry[]) => void,
   ): void;
-  /** Verifies the next few blocks of entries on disk. `place` is where the previous check stopped; null starts over. */
-  check(place: CheckPlace | null, done: (error: Error | null, checked: LogCheck) => void): void;
+  /**
+   * Verifies the next few blocks of entries on disk. `cursor` is where the previous check stopped; null starts over.
+   */
+  check(cursor: LogCheckCursor | null, done: (error: Error | null, checked: LogCheck) => void): void;
   close(): Promise<void>;
 }

@@ -6,16 +6,22 @@
 import type { MemberRecord, MembershipAt } from '../../raft/contract/membership.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { Genesis, GenesisVoter } from '../../wire/messages/peer-protocol.ts';
-import { corrupt, unsupported } from '../contract/refusals.ts';
-import { isHexId, isObject, type JsonObject, parseSealedJson, sealJson } from '../contract/sealed-json.ts';
-import { sealState } from '../contract/sealed.ts';
+import { corruptError, unsupportedFormatError } from '../contract/errors.ts';
+import {
+  isHexId,
+  isObject,
+  type JsonObject,
+  parseChecksummedJson,
+  encodeChecksummedJson,
+} from '../contract/checksummed-json.ts';
+import { verifyChecksumHeader } from '../contract/checksum-header.ts';
 import { isMembership, isRoster } from '../snapshots/manifest.ts';
 
 export const IDENTITY_FILE = 'quorate.identity';
 export const DIRECTORY_VERSION = 4;
 const INCARNATION_BYTES = 16;
 
-export interface Identity {
+export interface IdentityRecord {
   readonly nodeId: string;
   /** The random id of this directory, as 32 hex digits. A node with a new directory counts as a new member. */
   readonly incarnation: string;
@@ -27,19 +33,19 @@ export interface Identity {
    * Describes this node's previous data directory, if that was discarded as unusable. Reset to null when the node has
    * rejoined its cluster.
    */
-  readonly replaces: Replaced | null;
+  readonly replaces: ReplacedDirectory | null;
   /**
    * Normally null. If this node's state was found to differ from the majority's state, this field holds the reason, and
    * the directory's snapshots must not be used.
    */
   readonly distrusted: string | null;
   /** Normally null. Set when this node has found that it has another history than its cluster. It then never serves. */
-  readonly forked: Forked | null;
+  readonly forked: ForkPoint | null;
   /** The newest committed membership that this node knows; null until members first change. */
   readonly membership: MembershipAt | null;
 }
 
-export interface Forked {
+export interface ForkPoint {
   /** The name of the node whose history goes on. */
   readonly peer: string;
   /** The first index at which the two logs differ. */
@@ -47,7 +53,7 @@ export interface Forked {
 }
 
 /** Describes an earlier data directory that was given up and replaced. */
-export interface Replaced {
+export interface ReplacedDirectory {
   /** Why the old directory's data could not be used. */
   readonly reason: string;
   /** The old directory's random id; null if its identity file was unreadable too. */
@@ -58,11 +64,11 @@ export interface Replaced {
 }
 
 /** Returns the identity of a new directory. */
-export function freshIdentity(
+export function newIdentity(
   nodeId: string,
   randomBytes: (count: number) => Uint8Array,
-  replaces: Replaced | null = null,
-): Identity {
+  replaces: ReplacedDirectory | null = null,
+): IdentityRecord {
   const incarnation = Buffer.from(randomBytes(INCARNATION_BYTES)).toString('hex');
   const marks = { replaces, distrusted: null, forked: null };
   return { nodeId, incarnation, genesis: null, membership: null, memberSince: 0, ...marks };
@@ -77,7 +83,7 @@ export function encodeIdentity({
   distrusted,
   forked,
   membership,
-}: Identity): Uint8Array {
+}: IdentityRecord): Uint8Array {
   const marks = {
     ...(memberSince === 0 ? {} : { memberSince }),
     ...(replaces === null ? {} : { replaces }),
@@ -85,26 +91,26 @@ export function encodeIdentity({
     ...(forked === null ? {} : { forked }),
     ...(membership === null ? {} : { membership }),
   };
-  return sealJson({ nodeId, incarnation, genesis, ...marks }, DIRECTORY_VERSION);
+  return encodeChecksummedJson({ nodeId, incarnation, genesis, ...marks }, DIRECTORY_VERSION);
 }
 
 /** Decodes the content of an identity file. Throws CORRUPT or FORMAT_UNSUPPORTED. */
-export function decodeIdentity(record: Uint8Array, path: string): Identity {
-  const state = sealState(record, DIRECTORY_VERSION);
-  if (state.kind === 'unsupported') throw unsupported(path, state.version, DIRECTORY_VERSION);
-  const identity = state.kind === 'sound' ? parseIdentity(parseSealedJson(record)) : null;
-  if (identity === null) throw corrupt(`the identity file of ${path} fails its checks`);
+export function decodeIdentity(record: Uint8Array, path: string): IdentityRecord {
+  const state = verifyChecksumHeader(record, DIRECTORY_VERSION);
+  if (state.kind === 'unsupported') throw unsupportedFormatError(path, state.version, DIRECTORY_VERSION);
+  const identity = state.kind === 'valid' ? parseIdentity(parseChecksummedJson(record)) : null;
+  if (identity === null) throw corruptError(`the identity file of ${path} fails its checks`);
   return identity;
 }
 
-function parseIdentity(parsed: JsonObject | null): Identity | null {
+function parseIdentity(parsed: JsonObject | null): IdentityRecord | null {
   if (parsed === null) return null;
   const { nodeId, incarnation, genesis, memberSince = 0, distrusted = null } = parsed;
   const { membership = null, replaces = null, forked = null } = parsed;
   if (typeof nodeId !== 'string' || !isHexId(incarnation) || !isIndex(memberSince)) return null;
   if (distrusted !== null && typeof distrusted !== 'string') return null;
-  if (replaces !== null && !isReplaced(replaces)) return null;
-  if (forked !== null && !isForked(forked)) return null;
+  if (replaces !== null && !isReplacedDirectory(replaces)) return null;
+  if (forked !== null && !isForkPoint(forked)) return null;
   if (membership !== null && !isMembershipAt(membership)) return null;
   const known = genesis === null ? null : parseGenesis(genesis);
   if (known === null && genesis !== null) return null;
@@ -119,11 +125,11 @@ function isMembershipAt(value: unknown): value is MembershipAt {
   return isObject(value) && isIndex(value['index']) && isMembership(value['membership']);
 }
 
-function isForked(value: unknown): value is Forked {
+function isForkPoint(value: unknown): value is ForkPoint {
   return isObject(value) && typeof value['peer'] === 'string' && isIndex(value['index']);
 }
 
-function isReplaced(value: unknown): value is Replaced {
+function isReplacedDirectory(value: unknown): value is ReplacedDirectory {
   if (!isObject(value)) return false;
   const { reason, incarnation, clusterId, roster } = value;
   const ids = [incarnation, clusterId];
@@ -139,7 +145,7 @@ function parseGenesis(value: unknown): Genesis | null {
 }
 
 /** Copies the cluster's founding record with its fields in a fixed order, so that records can be compared as JSON. */
-export function genesisOf({ clusterId, clusterName, voters }: Genesis): Genesis {
+export function normalizeGenesis({ clusterId, clusterName, voters }: Genesis): Genesis {
   return { clusterId, clusterName, voters: voters.map(({ id, incarnation }) => ({ id, incarnation })) };
 }
 

@@ -3,12 +3,12 @@ import { closeSync, constants, open, write } from 'node:fs';
 import { type FileHandle, mkdir, open as openHandle, readFile, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { callbackify, promisify } from 'node:util';
-import { withFreeDescriptor } from './free-descriptor.ts';
-import { unfinishedName } from '../directory/folder.ts';
+import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
+import { temporaryName } from '../directory/folder.ts';
 import type { FileEngine } from '../contract/interfaces.ts';
 
-const PRIVATE_FILE = 0o600;
-const PRIVATE_FOLDER = 0o700;
+const PRIVATE_FILE_MODE = 0o600;
+const PRIVATE_FOLDER_MODE = 0o700;
 
 interface OpenFile {
   readonly descriptor: number;
@@ -17,7 +17,7 @@ interface OpenFile {
    * pending write could go to another file.
    */
   writes: number;
-  isForgotten: boolean;
+  isClosing: boolean;
 }
 
 export class NodeFileEngine implements FileEngine {
@@ -25,18 +25,18 @@ export class NodeFileEngine implements FileEngine {
   /** The open files by name. A file that is overwritten in place stays open between writes. */
   readonly #open = new Map<string, OpenFile>();
   /** Subfolders that were created durably. */
-  readonly #made = new Set<string>();
+  readonly #createdFolders = new Set<string>();
 
   constructor(folder: string) {
     this.#folder = folder;
   }
 
   async read(name: string): Promise<Uint8Array | null> {
-    return unlessAbsent(withFreeDescriptor(() => readFile(this.#at(name))));
+    return nullIfMissing(retryIfOutOfDescriptors(() => readFile(this.#pathOf(name))));
   }
 
   async readPart(name: string, offset: number, length: number): Promise<Uint8Array | null> {
-    const file = await unlessAbsent(openFile(this.#at(name), 'r'));
+    const file = await nullIfMissing(openFile(this.#pathOf(name), 'r'));
     if (file === null) return null;
     try {
       const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(length), 0, length, offset);
@@ -48,22 +48,22 @@ export class NodeFileEngine implements FileEngine {
 
   async replace(name: string, content: Uint8Array): Promise<void> {
     await this.#makeFolderOf(name);
-    const beside = this.#at(unfinishedName(name));
-    const file = await openFile(beside, 'w', PRIVATE_FILE);
+    const temporary = this.#pathOf(temporaryName(name));
+    const file = await openFile(temporary, 'w', PRIVATE_FILE_MODE);
     try {
       await file.writeFile(content);
       await file.sync();
     } finally {
       await file.close();
     }
-    this.#forget(name);
-    await rename(beside, this.#at(name));
-    await syncFolder(path.dirname(this.#at(name)));
+    this.#release(name);
+    await rename(temporary, this.#pathOf(name));
+    await syncFolder(path.dirname(this.#pathOf(name)));
   }
 
   /** Overwrites part of a file durably. The file is opened with O_DSYNC, so write and sync take one thread pool job. */
   overwrite(name: string, offset: number, content: Uint8Array, done: (error: Error | null) => void): void {
-    this.#opened(name, (error, file) => {
+    this.#getOrOpen(name, (error, file) => {
       if (file === null) {
         done(error);
         return;
@@ -71,71 +71,71 @@ export class NodeFileEngine implements FileEngine {
       file.writes += 1;
       writeAll(file.descriptor, offset, content, (failure) => {
         file.writes -= 1;
-        closeIfForgotten(file);
+        closeIfUnused(file);
         done(failure);
       });
     });
   }
 
   async remove(name: string): Promise<void> {
-    this.#forget(name);
-    await rm(this.#at(name), { force: true });
-    await unlessAbsent(syncFolder(path.dirname(this.#at(name))));
+    this.#release(name);
+    await rm(this.#pathOf(name), { force: true });
+    await nullIfMissing(syncFolder(path.dirname(this.#pathOf(name))));
   }
 
   /** Closes all files and forgets which folders exist. The engine can still be used afterwards. */
   close(): void {
-    for (const name of this.#open.keys()) this.#forget(name);
-    this.#made.clear();
+    for (const name of this.#open.keys()) this.#release(name);
+    this.#createdFolders.clear();
   }
 
-  #at(name: string): string {
+  #pathOf(name: string): string {
     return path.join(this.#folder, name);
   }
 
   async #makeFolderOf(name: string): Promise<void> {
     const folder = path.dirname(name);
-    if (folder === '.' || this.#made.has(folder)) return;
-    await mkdir(this.#at(folder), PRIVATE_FOLDER).catch((error: unknown) => {
+    if (folder === '.' || this.#createdFolders.has(folder)) return;
+    await mkdir(this.#pathOf(folder), PRIVATE_FOLDER_MODE).catch((error: unknown) => {
       if (!hasCode(error, 'EEXIST')) throw error;
     });
     await syncFolder(this.#folder);
-    this.#made.add(folder);
+    this.#createdFolders.add(folder);
   }
 
-  #opened(name: string, done: (error: Error | null, file: OpenFile | null) => void): void {
+  #getOrOpen(name: string, done: (error: Error | null, file: OpenFile | null) => void): void {
     const known = this.#open.get(name);
     if (known !== undefined) {
       done(null, known);
       return;
     }
-    openForOverwrite(this.#at(name), (error, descriptor) => {
+    openForOverwrite(this.#pathOf(name), (error, descriptor) => {
       if (error !== null) {
         done(error, null);
         return;
       }
-      const file: OpenFile = { descriptor, writes: 0, isForgotten: false };
-      this.#forget(name);
+      const file: OpenFile = { descriptor, writes: 0, isClosing: false };
+      this.#release(name);
       this.#open.set(name, file);
       done(null, file);
     });
   }
 
-  #forget(name: string): void {
+  #release(name: string): void {
     const file = this.#open.get(name);
     if (file === undefined) return;
     this.#open.delete(name);
-    file.isForgotten = true;
-    closeIfForgotten(file);
+    file.isClosing = true;
+    closeIfUnused(file);
   }
 }
 
 async function openFile(file: string, flags: 'r' | 'w', mode?: number): Promise<FileHandle> {
-  return await withFreeDescriptor(() => openHandle(file, flags, mode));
+  return await retryIfOutOfDescriptors(() => openHandle(file, flags, mode));
 }
 
 const openForOverwrite = callbackify((file: string) =>
-  withFreeDescriptor(() => promisify(open)(file, constants.O_WRONLY | constants.O_DSYNC)),
+  retryIfOutOfDescriptors(() => promisify(open)(file, constants.O_WRONLY | constants.O_DSYNC)),
 );
 
 /** Writes all of `content`, retrying after partial writes. If the disk is full, the retry reports the error. */
@@ -152,11 +152,11 @@ function writeAll(
   });
 }
 
-function closeIfForgotten({ descriptor, writes, isForgotten }: OpenFile): void {
-  if (isForgotten && writes === 0) closeSync(descriptor);
+function closeIfUnused({ descriptor, writes, isClosing: isSessionGone }: OpenFile): void {
+  if (isSessionGone && writes === 0) closeSync(descriptor);
 }
 
-async function unlessAbsent<T>(attempt: Promise<T>): Promise<T | null> {
+async function nullIfMissing<T>(attempt: Promise<T>): Promise<T | null> {
   try {
     return await attempt;
   } catch (error) {

@@ -4,8 +4,8 @@ import path from 'node:path';
 import { callbackify } from 'node:util';
 import { Level } from 'level';
 import type { EngineBatch, EngineRecord, KeyValueEngine, OpenEngineOptions } from '../contract/interfaces.ts';
-import { withFreeDescriptor } from './free-descriptor.ts';
-import { corrupt, ioFailed, locked } from '../contract/refusals.ts';
+import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
+import { corruptError, ioError, lockedError } from '../contract/errors.ts';
 
 declare module 'level' {
   /** Adds `compactRange`, which exists only in Node.js and is therefore missing from the types of `level`. */
@@ -22,7 +22,7 @@ type Database = Level<Uint8Array, Uint8Array>;
  */
 const SCAN_BYTES = 1024 * 1024;
 /** Greater than every key of the log. */
-const BEHIND_ALL = new Uint8Array(16).fill(0xff);
+const KEY_AFTER_ALL = new Uint8Array(16).fill(0xff);
 /**
  * The maximum number of records that one call of `page` returns. A byte limit alone is not enough, because the time to
  * read small records depends on their number.
@@ -63,13 +63,13 @@ export class LevelEngine implements KeyValueEngine {
     this.#database = database;
     this.#location = location;
     this.#commit = callbackify((batch: EngineBatch) =>
-      withFreeDescriptor(() => writeSynced(database, batch), isLogFileRefused),
+      retryIfOutOfDescriptors(() => writeSynced(database, batch), isLogFileOpenFailure),
     );
     this.#lockFile = openSync(path.join(location, 'LOCK'), 'r');
   }
 
   write(batch: EngineBatch, done: (error: Error | null) => void): void {
-    this.#commit(batch, (error) => done(error ?? this.#lockLost()));
+    this.#commit(batch, (error) => done(error ?? this.#checkLockFile()));
   }
 
   async range(
@@ -79,23 +79,23 @@ export class LevelEngine implements KeyValueEngine {
     reverse: boolean,
   ): Promise<readonly EngineRecord[]> {
     const options = { gte, lte, limit, reverse, highWaterMarkBytes: SCAN_BYTES };
-    return (await this.#read(() => this.#database.iterator(options).all())).map(recordOf);
+    return (await this.#read(() => this.#database.iterator(options).all())).map(toEngineRecord);
   }
 
   async #read<T>(attempt: () => Promise<T>): Promise<T> {
     try {
-      return await withFreeDescriptor(attempt, lacksDescriptor);
+      return await retryIfOutOfDescriptors(attempt, isLevelOutOfDescriptors);
     } catch (error) {
       throw readingError(this.#location, error);
     }
   }
 
-  async page(gte: Uint8Array, lte: Uint8Array, bytesMax: number): Promise<readonly EngineRecord[]> {
-    return await this.#read(() => this.#page(gte, lte, bytesMax));
+  async page(gte: Uint8Array, lte: Uint8Array, maxBytes: number): Promise<readonly EngineRecord[]> {
+    return await this.#read(() => this.#page(gte, lte, maxBytes));
   }
 
-  async #page(gte: Uint8Array, lte: Uint8Array, bytesMax: number): Promise<readonly EngineRecord[]> {
-    const iterator = this.#database.iterator({ gte, lte, highWaterMarkBytes: bytesMax });
+  async #page(gte: Uint8Array, lte: Uint8Array, maxBytes: number): Promise<readonly EngineRecord[]> {
+    const iterator = this.#database.iterator({ gte, lte, highWaterMarkBytes: maxBytes });
     try {
       const records = await iterator.nextv(PAGE_RECORDS);
       // Seek only if the database has records: LevelDB aborts the process on a seek in an empty database.
@@ -103,12 +103,12 @@ export class LevelEngine implements KeyValueEngine {
         // Seek past the last key, which makes the iterator free the records that it just read. Otherwise they stay in
         // native memory until the iterator is garbage collected, even after it is closed. V8 is unaware of that memory
         // and collects late, so reading the log at startup would keep the whole log in memory.
-        iterator.seek(BEHIND_ALL);
+        iterator.seek(KEY_AFTER_ALL);
         // This read only serves to free the iterator's memory. Ignore its errors, because the requested records were
         // already read successfully.
         await iterator.nextv(1).catch(() => []);
       }
-      return records.map(recordOf);
+      return records.map(toEngineRecord);
     } finally {
       await iterator.close();
     }
@@ -139,13 +139,13 @@ export class LevelEngine implements KeyValueEngine {
    * process can open the database, and would not see this process's later writes. `write` therefore calls this method
    * after each sync, and reports the write as failed. The check is one fstat of about 2 µs.
    */
-  #lockLost(): Error | null {
+  #checkLockFile(): Error | null {
     if (fstatSync(this.#lockFile).nlink > 0) return null;
-    return locked(this.#location, new Error('its LOCK file was removed while it was open'));
+    return lockedError(this.#location, new Error('its LOCK file was removed while it was open'));
   }
 }
 
-function recordOf([key, value]: [Uint8Array, Uint8Array]): EngineRecord {
+function toEngineRecord([key, value]: [Uint8Array, Uint8Array]): EngineRecord {
   return { key, value };
 }
 
@@ -166,15 +166,17 @@ async function writeSynced(database: Database, { deletes, puts }: EngineBatch): 
  * files exist.
  */
 function openingError(location: string, error: unknown): Error {
-  const { code, cause } = told(error);
-  if (code === 'LEVEL_LOCKED') return locked(location, error);
-  if (code === 'LEVEL_IO_ERROR') return ioFailed(`the database ${location} cannot be opened`, cause);
-  return corrupt(`the database ${location} cannot be opened: ${cause.message}`, error);
+  const { code, cause } = unwrapLevelError(error);
+  if (code === 'LEVEL_LOCKED') return lockedError(location, error);
+  if (code === 'LEVEL_IO_ERROR') return ioError(`the database ${location} cannot be opened`, cause);
+  return corruptError(`the database ${location} cannot be opened: ${cause.message}`, error);
 }
 
 /** LevelDB reports EMFILE and ENFILE only as text. The second text is that of musl. */
-function lacksDescriptor(error: unknown): boolean {
-  return /: (?:Too many open files|No file descriptors available)/u.test(told(error).cause.message);
+function isLevelOutOfDescriptors(error: unknown): boolean {
+  return /: (?:Too many open files|No file descriptors available)/u.test(
+    unwrapLevelError(error).cause.message,
+  );
 }
 
 /**
@@ -182,24 +184,24 @@ function lacksDescriptor(error: unknown): boolean {
  * again. After the same failure in a compaction it refuses all writes until it is reopened, which only a start may do:
  * LevelDB skips a log file that it cannot open, and only the checks of a start would notice that.
  */
-function isLogFileRefused(error: unknown): boolean {
-  return lacksDescriptor(error) && /\d\.log: /u.test(told(error).cause.message);
+function isLogFileOpenFailure(error: unknown): boolean {
+  return isLevelOutOfDescriptors(error) && /\d\.log: /u.test(unwrapLevelError(error).cause.message);
 }
 
 /** Matches LevelDB's error messages for a missing file and for a truncated file (util/env_posix.cc). */
-const FILE_IS_BROKEN = /No such file|Invalid argument/u;
+const BROKEN_FILE_PATTERN = /No such file|Invalid argument/u;
 
 /** Maps a read error to CORRUPT if data is damaged or gone, and to IO_FAILED if it may be readable after a restart. */
 function readingError(location: string, error: unknown): Error {
-  const { code, cause } = told(error);
-  if (code === 'LEVEL_IO_ERROR' && !FILE_IS_BROKEN.test(cause.message)) {
-    return ioFailed(`the database ${location} cannot be read`, cause);
+  const { code, cause } = unwrapLevelError(error);
+  if (code === 'LEVEL_IO_ERROR' && !BROKEN_FILE_PATTERN.test(cause.message)) {
+    return ioError(`the database ${location} cannot be read`, cause);
   }
-  return corrupt(`the database ${location} cannot be read: ${cause.message}`, error);
+  return corruptError(`the database ${location} cannot be read: ${cause.message}`, error);
 }
 
 /** Unwraps an error of the `level` package, and returns the underlying LevelDB error with its code. */
-function told(error: unknown): { readonly code: unknown; readonly cause: Error } {
+function unwrapLevelError(error: unknown): { readonly code: unknown; readonly cause: Error } {
   const outer = error instanceof Error ? error : new Error(String(error));
   const cause = outer.cause instanceof Error ? outer.cause : outer;
   return { code: 'code' in cause ? cause.code : undefined, cause };

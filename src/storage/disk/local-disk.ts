@@ -4,42 +4,53 @@ import { access, chmod, mkdir, readdir, rename, rm, stat } from 'node:fs/promise
 import path from 'node:path';
 import { takeLock } from './lock.ts';
 import { NodeFileEngine, syncFolder } from './file-engine.ts';
-import { withFreeDescriptor } from './free-descriptor.ts';
-import { codeOf, folderError, LOG_FOLDER, LOST_FOLDER } from '../directory/folder.ts';
+import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
+import { errorCodeOf, folderError, LOG_FOLDER, LOST_FOLDER } from '../directory/folder.ts';
 import { IDENTITY_FILE } from '../directory/identity.ts';
-import type { Disk, KeyValueEngine, LogFolder, OpenEngineOptions, Place } from '../contract/interfaces.ts';
+import type {
+  Disk,
+  KeyValueEngine,
+  LogFolderStatus,
+  OpenEngineOptions,
+  DirectoryHandle,
+} from '../contract/interfaces.ts';
 import { openLevelEngine } from './level-engine.ts';
-import { type FileFlaw, findFlaw } from '../level-files/read-database.ts';
-import { logFiles, refuseOrTell } from './log-files.ts';
-import { corrupt } from '../contract/refusals.ts';
+import { type FileDamage, findDatabaseDamage } from '../level-files/read-database.ts';
+import { logFiles, reportDamage } from './log-files.ts';
+import { corruptError } from '../contract/errors.ts';
 import { SNAPSHOT_FOLDER } from '../snapshots/manifest.ts';
 
-const PRIVATE_FOLDER = 0o700;
+const PRIVATE_FOLDER_MODE = 0o700;
 /**
  * Folders that a file system keeps in the root of a volume: ext4, NetApp, Snapper and ZFS. They are ignored when a data
  * directory is listed.
  */
-const OF_THE_VOLUME: ReadonlySet<string> = new Set(['lost+found', '.snapshot', '.snapshots', '.zfs']);
+const VOLUME_SYSTEM_FOLDERS: ReadonlySet<string> = new Set(['lost+found', '.snapshot', '.snapshots', '.zfs']);
 /** The errors of chmod for a folder of another user, and on a file system without modes. */
-const MODE_IS_FIXED: ReadonlySet<string | undefined> = new Set(['EPERM', 'EACCES', 'ENOTSUP', 'ENOSYS']);
+const CHMOD_REFUSED_CODES: ReadonlySet<string | undefined> = new Set([
+  'EPERM',
+  'EACCES',
+  'ENOTSUP',
+  'ENOSYS',
+]);
 
-export const LOCAL_DISK: Disk = { at: (folder) => new LocalPlace(path.resolve(folder)) };
+export const LOCAL_DISK: Disk = { at: (folder) => new LocalDirectory(path.resolve(folder)) };
 
-class LocalPlace implements Place {
+class LocalDirectory implements DirectoryHandle {
   readonly path: string;
   readonly files: NodeFileEngine;
   readonly #log: string;
-  readonly #aside: string;
+  readonly #lostFolder: string;
 
   constructor(folder: string) {
     this.path = folder;
     this.files = new NodeFileEngine(folder);
     this.#log = path.join(folder, LOG_FOLDER);
-    this.#aside = path.join(folder, LOST_FOLDER);
+    this.#lostFolder = path.join(folder, LOST_FOLDER);
   }
 
   async list(): Promise<readonly string[] | null> {
-    const names = await listPlace(this.path);
+    const names = await listDataDirectory(this.path);
     if (names === null) return null;
     await access(this.path, constants.R_OK | constants.W_OK | constants.X_OK).catch((error: unknown) => {
       throw folderError(this.path, error);
@@ -47,27 +58,27 @@ class LocalPlace implements Place {
     return names;
   }
 
-  async inspectLog(): Promise<LogFolder> {
+  async inspectLog(): Promise<LogFolderStatus> {
     const names = (await listFolder(this.#log)) ?? [];
     const isDatabase = names.some((name) => name === 'CURRENT' || name.startsWith('MANIFEST-'));
     const [name] = names;
     if (name !== undefined && !isDatabase && !names.every((each) => /^LOG|^LOCK$/u.test(each))) {
-      return { kind: 'foreign', name };
+      return { kind: 'unknownFile', name };
     }
-    return { kind: (await holdsRecords(this.#log, names)) ? 'records' : 'empty' };
+    return { kind: (await hasRecords(this.#log, names)) ? 'records' : 'empty' };
   }
 
-  async make(): Promise<void> {
+  async create(): Promise<void> {
     await makeFolder(this.path);
   }
 
-  async closeToOthers(): Promise<readonly string[]> {
+  async restrictPermissions(): Promise<readonly string[]> {
     const mode = (await stat(this.path)).mode & 0o777;
     if ((mode & 0o077) === 0) return [];
     try {
-      await chmod(this.path, PRIVATE_FOLDER);
+      await chmod(this.path, PRIVATE_FOLDER_MODE);
     } catch (error) {
-      if (!MODE_IS_FIXED.has(codeOf(error))) throw error;
+      if (!CHMOD_REFUSED_CODES.has(errorCodeOf(error))) throw error;
       // A Kubernetes volume with `fsGroup` belongs to root. The node creates its own files and folders private.
       return [
         `${this.path} is open to other users (mode ${mode.toString(8)}), and this user cannot change that; ` +
@@ -80,33 +91,33 @@ class LocalPlace implements Place {
   async openLog(options: OpenEngineOptions): Promise<KeyValueEngine> {
     // Check for LevelDB's CURRENT file before opening, because a failed open would leave an empty folder behind.
     if (!options.createIfMissing && (await this.files.read(`${LOG_FOLDER}/CURRENT`)) === null) {
-      throw corrupt(`the log of ${this.path} is missing or has lost its file CURRENT`);
+      throw corruptError(`the log of ${this.path} is missing or has lost its file CURRENT`);
     }
     if (options.createIfMissing) await makeFolder(this.#log);
-    else await this.#findDamage(options.damaged);
+    else await this.#checkLogFiles(options.onHarmlessDamage);
     // `openLevelEngine` treats any I/O error as a failing or full disk. Missing or damaged files cannot be the cause,
-    // because `#findDamage` has already verified the files of an existing database.
+    // because `#checkLogFiles` has already verified the files of an existing database.
     const engine = await openLevelEngine(this.#log, options);
     // Sync the folder, because LevelDB does not sync it after writing its CURRENT file.
     await syncFolder(this.#log);
     return engine;
   }
 
-  async #findDamage(damaged: OpenEngineOptions['damaged']): Promise<void> {
-    if ((await this.#findFlaw()) === null) return;
+  async #checkLogFiles(onHarmlessDamage: OpenEngineOptions['onHarmlessDamage']): Promise<void> {
+    if ((await this.#findLogDamage()) === null) return;
     // The first search for damage ran without the directory's lock, so a running node may have been changing the files.
     // Take the lock and search again.
     const unlock = await takeLock(this.#log, this.path);
     try {
-      const flaw = await this.#findFlaw();
-      if (flaw !== null) refuseOrTell(this.path, flaw, damaged);
+      const damage = await this.#findLogDamage();
+      if (damage !== null) reportDamage(this.path, damage, onHarmlessDamage);
     } finally {
       await unlock();
     }
   }
 
-  async #findFlaw(): Promise<FileFlaw | null> {
-    return await findFlaw(logFiles((await listFolder(this.#log)) ?? [], this.files));
+  async #findLogDamage(): Promise<FileDamage | null> {
+    return await findDatabaseDamage(logFiles((await listFolder(this.#log)) ?? [], this.files));
   }
 
   async #assertUnlocked(): Promise<void> {
@@ -114,17 +125,17 @@ class LocalPlace implements Place {
     await unlock();
   }
 
-  async setAside(): Promise<void> {
+  async quarantineData(): Promise<void> {
     await this.#assertUnlocked();
     this.files.close();
-    const names = ((await listFolder(this.path)) ?? []).filter(isOurs);
-    const before = (await listFolder(this.#aside)) ?? [];
+    const names = ((await listFolder(this.path)) ?? []).filter(isQuorateFile);
+    const before = (await listFolder(this.#lostFolder)) ?? [];
     const isEarlierLoss = before.length > 0 && names.includes(IDENTITY_FILE);
-    await makeFolder(this.#aside);
+    await makeFolder(this.#lostFolder);
     for (const name of names.toSorted((a, b) => Number(b === IDENTITY_FILE) - Number(a === IDENTITY_FILE))) {
-      const place = path.join(this.path, name);
-      if (isEarlierLoss || before.includes(name)) await rm(place, { recursive: true });
-      else await rename(place, path.join(this.#aside, name));
+      const source = path.join(this.path, name);
+      if (isEarlierLoss || before.includes(name)) await rm(source, { recursive: true });
+      else await rename(source, path.join(this.#lostFolder, name));
       // Sync right after moving the identity file, before any other file is moved. If the process then crashes, the
       // next start sees that the identity file is gone, and moves the remaining files.
       if (name === IDENTITY_FILE) await this.#syncMoves();
@@ -133,12 +144,12 @@ class LocalPlace implements Place {
   }
 
   async #syncMoves(): Promise<void> {
-    await syncFolder(this.#aside);
+    await syncFolder(this.#lostFolder);
     await syncFolder(this.path);
   }
 
-  async removeAside(): Promise<void> {
-    await rm(this.#aside, { recursive: true, force: true });
+  async removeQuarantinedData(): Promise<void> {
+    await rm(this.#lostFolder, { recursive: true, force: true });
     await syncFolder(this.path);
   }
 
@@ -148,23 +159,23 @@ class LocalPlace implements Place {
 }
 
 /** Whether Quorate created this file or folder. Files that an operator has added are left alone. */
-function isOurs(name: string): boolean {
+function isQuorateFile(name: string): boolean {
   return name.startsWith('quorate.') || name === LOG_FOLDER || name === SNAPSHOT_FOLDER;
 }
 
 /** Like `mkdir -p`, but one level at a time: the recursive `mkdir` of Node 20 never returns for a path below /proc. */
 async function makeFolder(folder: string): Promise<void> {
   try {
-    await mkdir(folder, PRIVATE_FOLDER);
+    await mkdir(folder, PRIVATE_FOLDER_MODE);
   } catch (error) {
-    if (codeOf(error) === 'EEXIST') return;
+    if (errorCodeOf(error) === 'EEXIST') return;
     const parent = path.dirname(folder);
-    if (codeOf(error) !== 'ENOENT' || parent === folder || (await listFolder(parent)) !== null) {
+    if (errorCodeOf(error) !== 'ENOENT' || parent === folder || (await listFolder(parent)) !== null) {
       throw folderError(folder, error);
     }
     await makeFolder(parent);
-    await mkdir(folder, PRIVATE_FOLDER).catch((again: unknown) => {
-      if (codeOf(again) !== 'EEXIST') throw folderError(folder, again);
+    await mkdir(folder, PRIVATE_FOLDER_MODE).catch((again: unknown) => {
+      if (errorCodeOf(again) !== 'EEXIST') throw folderError(folder, again);
     });
   }
   await syncFolder(path.dirname(folder)).catch(() => {
@@ -174,9 +185,10 @@ async function makeFolder(folder: string): Promise<void> {
 }
 
 /**
- * Lists the files of a data directory, including `snapshots/…`. Unlike `Place.list`, this needs no write permission.
+ * Lists the files of a data directory, including `snapshots/…`. Unlike `DirectoryHandle.list`, this needs no write
+ * permission.
  */
-export async function listPlace(folder: string): Promise<readonly string[] | null> {
+export async function listDataDirectory(folder: string): Promise<readonly string[] | null> {
   const names = await listFolder(folder);
   if (names === null || !names.includes(SNAPSHOT_FOLDER)) return names;
   const snapshots = await listFolder(path.join(folder, SNAPSHOT_FOLDER));
@@ -186,15 +198,17 @@ export async function listPlace(folder: string): Promise<readonly string[] | nul
 /** Returns null if there is no such folder. */
 export async function listFolder(folder: string): Promise<readonly string[] | null> {
   try {
-    return (await withFreeDescriptor(() => readdir(folder))).filter((name) => !OF_THE_VOLUME.has(name));
+    return (await retryIfOutOfDescriptors(() => readdir(folder))).filter(
+      (name) => !VOLUME_SYSTEM_FOLDERS.has(name),
+    );
   } catch (error) {
-    if (codeOf(error) === 'ENOENT') return null;
+    if (errorCodeOf(error) === 'ENOENT') return null;
     throw folderError(folder, error);
   }
 }
 
 /** Whether a LevelDB folder has any records: a table file (.ldb, formerly .sst) or a log file that is not empty. */
-async function holdsRecords(folder: string, names: readonly string[]): Promise<boolean> {
+async function hasRecords(folder: string, names: readonly string[]): Promise<boolean> {
   if (names.some((name) => /\.(?:ldb|sst)$/u.test(name))) return true;
   const logs = names.filter((name) => name.endsWith('.log'));
   const sizes = await Promise.all(logs.map(async (name) => (await stat(path.join(folder, name))).size));

@@ -8,14 +8,14 @@ import { access, mkdtemp, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { QuorateError } from '../../wire/errors.ts';
-import { codeOf, folderError } from '../directory/folder.ts';
+import { errorCodeOf, folderError } from '../directory/folder.ts';
 import { openLevelEngine } from './level-engine.ts';
-import { locked, unusable } from '../contract/refusals.ts';
+import { lockedError, unusableDirectoryError } from '../contract/errors.ts';
 
 const LOCK_FILE = 'LOCK';
 /** Errors that show that no node uses the directory: the lock file is missing, or the disk is read-only. */
-const NOBODY_RUNS: ReadonlySet<string | undefined> = new Set(['ENOENT', 'ENOTDIR', 'EROFS']);
-const NOT_ALLOWED: ReadonlySet<string | undefined> = new Set(['EACCES', 'EPERM']);
+const NOT_IN_USE_CODES: ReadonlySet<string | undefined> = new Set(['ENOENT', 'ENOTDIR', 'EROFS']);
+const PERMISSION_CODES: ReadonlySet<string | undefined> = new Set(['EACCES', 'EPERM']);
 
 /**
  * Locks a data directory and returns a function that releases the lock. Rejects with DATA_LOCKED while a node uses the
@@ -27,16 +27,16 @@ export async function takeLock(log: string, scratch?: string): Promise<() => Pro
   try {
     await access(lock, constants.R_OK | constants.W_OK);
   } catch (error) {
-    if (NOBODY_RUNS.has(codeOf(error))) return async () => {};
-    throw NOT_ALLOWED.has(codeOf(error))
-      ? notOurs(path.dirname(log), error)
+    if (NOT_IN_USE_CODES.has(errorCodeOf(error))) return async () => {};
+    throw PERMISSION_CODES.has(errorCodeOf(error))
+      ? lockPermissionError(path.dirname(log), error)
       : folderError(path.dirname(log), error);
   }
-  if (scratch !== undefined) return await lockBy(scratch, lock);
+  if (scratch !== undefined) return await lockViaSymlink(scratch, lock);
   const temporary = tmpdir();
-  return await lockBy(temporary, lock).catch((error: unknown) => {
+  return await lockViaSymlink(temporary, lock).catch((error: unknown) => {
     if (QuorateError.is(error) && error.code === 'DATA_LOCKED') throw error;
-    throw noScratch(temporary, error);
+    throw tempFolderError(temporary, error);
   });
 }
 
@@ -44,9 +44,9 @@ export async function takeLock(log: string, scratch?: string): Promise<() => Pro
  * Returns the error for a user who has no write access to the lock file. Without taking the lock, this process cannot
  * tell whether a node is using the data directory.
  */
-function notOurs(folder: string, error: unknown): QuorateError {
+function lockPermissionError(folder: string, error: unknown): QuorateError {
   const hint = 'Run this as the user that the node runs as, or on a copy of the directory.';
-  return unusable(
+  return unusableDirectoryError(
     folder,
     'cannot be locked by this user, so a node could use it at the same time',
     hint,
@@ -58,10 +58,10 @@ function notOurs(folder: string, error: unknown): QuorateError {
  * Returns the error for an unusable temporary folder. The message names that folder, so that the operator does not
  * suspect the data directory.
  */
-function noScratch(folder: string, error: unknown): QuorateError {
+function tempFolderError(folder: string, error: unknown): QuorateError {
   const why = error instanceof Error ? error.message : String(error);
   const hint = 'Set TMPDIR to a folder on a disk with room, such as /dev/shm.';
-  return unusable(
+  return unusableDirectoryError(
     folder,
     `cannot store the files that are needed to lock a data directory: ${why}`,
     hint,
@@ -69,20 +69,20 @@ function noScratch(folder: string, error: unknown): QuorateError {
   );
 }
 
-async function lockBy(scratch: string, lock: string): Promise<() => Promise<void>> {
+async function lockViaSymlink(scratch: string, lock: string): Promise<() => Promise<void>> {
   const empty = await mkdtemp(path.join(scratch, 'quorate-lock-'));
-  const tidy = (): Promise<void> => rm(empty, { recursive: true, force: true });
+  const cleanUp = (): Promise<void> => rm(empty, { recursive: true, force: true });
   try {
     await symlink(lock, path.join(empty, LOCK_FILE));
     const engine = await openLevelEngine(empty, { createIfMissing: true });
     return async () => {
       await engine.close();
-      await tidy();
+      await cleanUp();
     };
   } catch (error) {
-    await tidy();
+    await cleanUp();
     if (QuorateError.is(error) && error.code === 'DATA_LOCKED')
-      throw locked(path.dirname(path.dirname(lock)), error);
+      throw lockedError(path.dirname(path.dirname(lock)), error);
     throw error;
   }
 }

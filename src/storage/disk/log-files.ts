@@ -1,8 +1,8 @@
 /** Helpers for reading the log's LevelDB files directly, without LevelDB, and for reporting damage in those files. */
 import { LOG_FOLDER } from '../directory/folder.ts';
 import type { FileEngine, OpenEngineOptions } from '../contract/interfaces.ts';
-import { type DatabaseFiles, type FileFlaw, isHarmless } from '../level-files/read-database.ts';
-import { corrupt } from '../contract/refusals.ts';
+import { type DatabaseFiles, type FileDamage, isHarmless } from '../level-files/read-database.ts';
+import { corruptError } from '../contract/errors.ts';
 
 /** Gives access to the database files of the log. `names` lists all files in the log's folder. */
 export function logFiles(names: readonly string[], files: Pick<FileEngine, 'read'>): DatabaseFiles {
@@ -10,12 +10,16 @@ export function logFiles(names: readonly string[], files: Pick<FileEngine, 'read
 }
 
 /**
- * Reports damage in the log's LevelDB files. If the damage lost no data and the `damaged` callback is given, passes a
- * warning to the callback. Otherwise throws CORRUPT.
+ * Reports damage in the log's LevelDB files. If the damage lost no data and the `onHarmlessDamage` callback is given,
+ * passes a warning to the callback. Otherwise throws CORRUPT.
  */
-export function refuseOrTell(folder: string, flaw: FileFlaw, damaged: OpenEngineOptions['damaged']): void {
-  const where = `${LOG_FOLDER}/${flaw.file}, at byte ${flaw.offset}: ${flaw.what}`;
-  if (damaged === undefined || !isHarmless(flaw))
-    throw corrupt(`the log of ${folder} cannot be used: ${where}`);
-  damaged(`${where}; Quorate still uses the file, because it does not read filters`);
+export function reportDamage(
+  folder: string,
+  damage: FileDamage,
+  onHarmlessDamage: OpenEngineOptions['onHarmlessDamage'],
+): void {
+  const where = `${LOG_FOLDER}/${damage.file}, at byte ${damage.offset}: ${damage.what}`;
+  if (onHarmlessDamage === undefined || !isHarmless(damage))
+    throw corruptError(`the log of ${folder} cannot be used: ${where}`);
+  onHarmlessDamage(`${where}; Quorate still uses the file, because it does not read filters`);
 }

@@ -12,16 +12,16 @@
  */
 import { closeSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
 import { crc32 } from 'node:zlib';
-import type { ColdBlock, ColdBlocks } from '../../kv/rows/cold-blocks.ts';
+import type { ColdBlockHandle, ColdBlockStore } from '../../kv/rows/cold-blocks.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { codeOf } from '../directory/folder.ts';
-import { isOutOfDescriptors } from './free-descriptor.ts';
-import { ioFailed } from '../contract/refusals.ts';
+import { errorCodeOf } from '../directory/folder.ts';
+import { isOutOfDescriptors } from './descriptor-retry.ts';
+import { ioError } from '../contract/errors.ts';
 
 const SLOT_BYTES = 64 * 1_024;
 const PAGE_BYTES = 4 * 1_024;
 const PAGES_PER_SLOT = SLOT_BYTES / PAGE_BYTES;
-const PRIVATE_FILE = 0o600;
+const PRIVATE_FILE_MODE = 0o600;
 
 interface StoredBlock {
   readonly slots: readonly number[];
@@ -29,19 +29,19 @@ interface StoredBlock {
 }
 
 /** A part of the file that consists of whole pages. */
-interface Pages {
+interface PageRange {
   readonly first: number;
   readonly content: Uint8Array;
 }
 
-const NO_PAGES: Pages = { first: 0, content: new Uint8Array(0) };
+const NO_PAGES: PageRange = { first: 0, content: new Uint8Array(0) };
 
-export class ScratchFile implements ColdBlocks {
+export class ScratchFile implements ColdBlockStore {
   readonly #path: string;
   /** The file descriptor; null until the first block is written, because most nodes never need the file. */
   #descriptor: number | null = null;
   readonly #blocks: (StoredBlock | null)[] = [];
-  readonly #freeBlocks: ColdBlock[] = [];
+  readonly #freeBlocks: ColdBlockHandle[] = [];
   #slotCount = 0;
   readonly #freeSlots: number[] = [];
   /** The checksum of each page that was written. */
@@ -53,19 +53,22 @@ export class ScratchFile implements ColdBlocks {
     this.#path = path;
   }
 
-  /** Stores a block and returns its handle; null if the disk is full or no descriptor is free. Throws IO_FAILED for other errors. */
-  write(content: Uint8Array): ColdBlock | null {
+  /**
+   * Stores a block and returns its handle; null if the disk is full or no descriptor is free. Throws IO_FAILED for
+   * other errors.
+   */
+  write(content: Uint8Array): ColdBlockHandle | null {
     const slots: number[] = [];
     for (let at = 0; at < content.length; at += SLOT_BYTES) slots.push(this.#takeSlot());
     try {
-      for (const [place, slot] of slots.entries()) {
-        this.#writeSlot(slot, content.subarray(place * SLOT_BYTES, (place + 1) * SLOT_BYTES));
+      for (const [position, slot] of slots.entries()) {
+        this.#writeSlot(slot, content.subarray(position * SLOT_BYTES, (position + 1) * SLOT_BYTES));
       }
     } catch (error) {
       this.#freeSlots.push(...slots);
-      const code = codeOf(error);
+      const code = errorCodeOf(error);
       if (code === 'ENOSPC' || code === 'EDQUOT' || isOutOfDescriptors(error)) return null;
-      throw this.#failed(error);
+      throw this.#ioError(error);
     }
     const block = this.#freeBlocks.pop() ?? this.#blocks.length;
     this.#blocks[block] = { slots, bytes: content.length };
@@ -78,7 +81,7 @@ export class ScratchFile implements ColdBlocks {
 
   #writeSlot(slot: number, part: Uint8Array): void {
     this.#lastRead = NO_PAGES;
-    const descriptor = (this.#descriptor ??= openNameless(this.#path));
+    const descriptor = (this.#descriptor ??= openAndUnlink(this.#path));
     for (let written = 0; written < part.length; ) {
       written += writeSync(descriptor, part, written, part.length - written, slot * SLOT_BYTES + written);
     }
@@ -89,16 +92,16 @@ export class ScratchFile implements ColdBlocks {
   }
 
   /** Reads part of a block. Throws IO_FAILED if the read fails or a checksum does not match. */
-  read(block: ColdBlock, offset: number, length: number): Uint8Array {
+  read(block: ColdBlockHandle, offset: number, length: number): Uint8Array {
     const { slots, bytes } = this.#find(block);
     const result = new Uint8Array(length);
     for (let done = 0; done < length; ) {
       const at = offset + done;
-      const place = Math.floor(at / SLOT_BYTES);
+      const position = Math.floor(at / SLOT_BYTES);
       const from = at % SLOT_BYTES;
       const to = Math.min(from + length - done, SLOT_BYTES);
-      const slotBytes = Math.min(bytes - place * SLOT_BYTES, SLOT_BYTES);
-      result.set(this.#readSlot(slots[place] ?? -1, from, to, slotBytes), done);
+      const slotBytes = Math.min(bytes - position * SLOT_BYTES, SLOT_BYTES);
+      result.set(this.#readSlot(slots[position] ?? -1, from, to, slotBytes), done);
       done += to - from;
     }
     return result;
@@ -127,16 +130,16 @@ export class ScratchFile implements ColdBlocks {
     try {
       found = readSync(this.#descriptor ?? -1, content, 0, length, first * PAGE_BYTES);
     } catch (error) {
-      throw this.#failed(error);
+      throw this.#ioError(error);
     }
     for (let page = 0; page * PAGE_BYTES < length; page += 1) {
       const sum = crc32(content.subarray(page * PAGE_BYTES, (page + 1) * PAGE_BYTES));
-      if (found < length || sum !== this.#checksums[first + page]) throw this.#altered();
+      if (found < length || sum !== this.#checksums[first + page]) throw this.#checksumError();
     }
     this.#lastRead = { first, content };
   }
 
-  free(block: ColdBlock): void {
+  free(block: ColdBlockHandle): void {
     this.#freeSlots.push(...this.#find(block).slots);
     this.#blocks[block] = null;
     this.#freeBlocks.push(block);
@@ -147,22 +150,22 @@ export class ScratchFile implements ColdBlocks {
     this.#descriptor = null;
   }
 
-  #find(block: ColdBlock): StoredBlock {
+  #find(block: ColdBlockHandle): StoredBlock {
     const found = this.#blocks[block];
     if (found === undefined || found === null) throw new Error(`no block ${block} in the scratch file`);
     return found;
   }
 
-  #failed(error: unknown): QuorateError {
+  #ioError(error: unknown): QuorateError {
     const cause = error instanceof Error ? error : new Error(String(error));
-    return ioFailed(`the scratch file ${this.#path} could not be read or written`, cause);
+    return ioError(`the scratch file ${this.#path} could not be read or written`, cause);
   }
 
   /**
    * Returns the error for a checksum mismatch. The code is IO_FAILED, not CORRUPT, because CORRUPT would make the node
    * discard its log, which is not affected.
    */
-  #altered(): QuorateError {
+  #checksumError(): QuorateError {
     const message = `the scratch file ${this.#path} returned data that differs from what was written`;
     const hint = 'No durable data is lost. Start the node again, and check its disk and memory for faults.';
     return new QuorateError('IO_FAILED', message, { outcome: 'not-applied', details: { hint } });
@@ -170,8 +173,8 @@ export class ScratchFile implements ColdBlocks {
 }
 
 /** Opens a file and unlinks it at once. A crash in between leaves an empty file, which is reused later. */
-function openNameless(path: string): number {
-  const descriptor = openSync(path, 'w+', PRIVATE_FILE);
+function openAndUnlink(path: string): number {
+  const descriptor = openSync(path, 'w+', PRIVATE_FILE_MODE);
   rmSync(path, { force: true });
   return descriptor;
 }

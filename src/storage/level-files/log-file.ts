@@ -1,6 +1,6 @@
 /**
  * Reads LevelDB's write-ahead logs and its MANIFEST, which have the same format. A file consists of 32 KiB blocks, and
- * a record that crosses a block boundary is split into fragments ("pieces" in this file). Each fragment has:
+ * a record that crosses a block boundary is split into fragments. Each fragment has:
  *
  *   4 bytes   CRC-32C of the type and the data
  *   2 bytes   length of the data
@@ -16,55 +16,55 @@ const WHOLE = 1;
 const FIRST = 2;
 const LAST = 4;
 
-export type LogPart =
+export type LogFileItem =
   | { readonly kind: 'record'; readonly offset: number; readonly data: Uint8Array }
   /** A damaged record. After a bad checksum or length the rest of its 32 KiB block is skipped, as LevelDB does. */
   | { readonly kind: 'damaged'; readonly offset: number; readonly what: string }
   /** The file ends within a record. Either the process crashed while writing it, or a length field is damaged. */
   | { readonly kind: 'torn'; readonly offset: number };
 
-export function* readLogFile(file: Uint8Array): Generator<LogPart> {
-  let begun: { readonly offset: number; readonly pieces: Uint8Array[] } | null = null;
-  for (const piece of piecesOf(file)) {
-    if (piece.kind !== 'piece') {
+export function* readLogFile(file: Uint8Array): Generator<LogFileItem> {
+  let begun: { readonly offset: number; readonly fragments: Uint8Array[] } | null = null;
+  for (const fragment of readFragments(file)) {
+    if (fragment.kind !== 'fragment') {
       begun = null;
-      yield piece;
+      yield fragment;
       continue;
     }
-    const { offset, type, data } = piece;
-    if (type === WHOLE || type === FIRST) begun = { offset, pieces: [] };
+    const { offset, type, data } = fragment;
+    if (type === WHOLE || type === FIRST) begun = { offset, fragments: [] };
     if (begun === null) {
       yield { kind: 'damaged', offset, what: 'the beginning of a record is missing' };
       continue;
     }
-    begun.pieces.push(data);
+    begun.fragments.push(data);
     if (type !== WHOLE && type !== LAST) continue;
-    yield { kind: 'record', offset: begun.offset, data: Buffer.concat(begun.pieces) };
+    yield { kind: 'record', offset: begun.offset, data: Buffer.concat(begun.fragments) };
     begun = null;
   }
   if (begun !== null) yield { kind: 'torn', offset: begun.offset };
 }
 
-type Piece =
-  | { readonly kind: 'piece'; readonly offset: number; readonly type: number; readonly data: Uint8Array }
-  | Exclude<LogPart, { kind: 'record' }>;
+type Fragment =
+  | { readonly kind: 'fragment'; readonly offset: number; readonly type: number; readonly data: Uint8Array }
+  | Exclude<LogFileItem, { kind: 'record' }>;
 
-function* piecesOf(file: Uint8Array): Generator<Piece> {
+function* readFragments(file: Uint8Array): Generator<Fragment> {
   for (let start = 0; start < file.length; start += BLOCK_BYTES) {
     const block = file.subarray(start, start + BLOCK_BYTES);
     let at = 0;
     while (at + HEADER_BYTES <= block.length) {
-      const piece = pieceAt(block, at, start, start + BLOCK_BYTES >= file.length);
-      if (piece === null) break;
-      yield piece;
-      if (piece.kind !== 'piece') break;
-      at += HEADER_BYTES + piece.data.length;
+      const fragment = readFragmentAt(block, at, start, start + BLOCK_BYTES >= file.length);
+      if (fragment === null) break;
+      yield fragment;
+      if (fragment.kind !== 'fragment') break;
+      at += HEADER_BYTES + fragment.data.length;
     }
   }
 }
 
 /** Reads the record fragment at offset `at`. Returns null for a zeroed header: the rest of the block is unwritten. */
-function pieceAt(block: Uint8Array, at: number, start: number, isLast: boolean): Piece | null {
+function readFragmentAt(block: Uint8Array, at: number, start: number, isLast: boolean): Fragment | null {
   const header = new ByteCursor(block, at);
   const crc = header.fixed(4);
   const length = header.fixed(2);
@@ -78,5 +78,5 @@ function pieceAt(block: Uint8Array, at: number, start: number, isLast: boolean):
   if (maskedCrc(block.subarray(at + HEADER_BYTES - 1, end)) !== crc) {
     return { kind: 'damaged', offset, what: 'a record fails its check' };
   }
-  return { kind: 'piece', offset, type, data: block.subarray(at + HEADER_BYTES, end) };
+  return { kind: 'fragment', offset, type, data: block.subarray(at + HEADER_BYTES, end) };
 }

@@ -3,7 +3,7 @@
  * each a list of tagged fields. Obsolete tables may still exist on disk, and must be ignored: they can hold deleted
  * keys.
  */
-import { ByteCursor, DamagedBytes } from './byte-cursor.ts';
+import { ByteCursor, MalformedBytesError } from './byte-cursor.ts';
 import { readLogFile } from './log-file.ts';
 
 export interface LiveFiles {
@@ -15,12 +15,12 @@ export interface LiveFiles {
   readonly previousLog: number;
 }
 
-export type ReadManifest =
-  | { readonly kind: 'sound'; readonly live: LiveFiles }
+export type ManifestResult =
+  | { readonly kind: 'valid'; readonly live: LiveFiles }
   /** The manifest is damaged, so LevelDB would refuse to open the database. */
   | { readonly kind: 'damaged'; readonly offset: number; readonly what: string };
 
-interface Found {
+interface ManifestState {
   readonly tables: Set<number>;
   /** The tags of the fields that were seen in the manifest. */
   readonly tags: Set<number>;
@@ -28,26 +28,26 @@ interface Found {
   previousLog: number;
 }
 
-export function readManifest(file: Uint8Array): ReadManifest {
-  const found: Found = { tables: new Set(), tags: new Set(), firstLog: 0, previousLog: 0 };
+export function readManifest(file: Uint8Array): ManifestResult {
+  const found: ManifestState = { tables: new Set(), tags: new Set(), firstLog: 0, previousLog: 0 };
   for (const part of readLogFile(file)) {
     if (part.kind === 'torn') break;
     if (part.kind === 'damaged') return part;
     try {
       readEdit(new ByteCursor(part.data), found);
     } catch (error) {
-      if (!(error instanceof DamagedBytes)) throw error;
+      if (!(error instanceof MalformedBytesError)) throw error;
       return { kind: 'damaged', offset: part.offset, what: 'a record is invalid' };
     }
   }
-  if (NEEDED_TAGS.every((tag) => found.tags.has(tag))) return { kind: 'sound', live: found };
+  if (NEEDED_TAGS.every((tag) => found.tags.has(tag))) return { kind: 'valid', live: found };
   return { kind: 'damaged', offset: file.length, what: 'it ends too early' };
 }
 
 /** Tags of the fields that every manifest must have: the first log file, the next file number, the last sequence. */
 const NEEDED_TAGS = [2, 3, 4];
 
-function readEdit(cursor: ByteCursor, found: Found): void {
+function readEdit(cursor: ByteCursor, found: ManifestState): void {
   while (!cursor.isAtEnd) {
     const tag = cursor.varint();
     found.tags.add(tag);
@@ -55,7 +55,7 @@ function readEdit(cursor: ByteCursor, found: Found): void {
   }
 }
 
-function readField(tag: number, cursor: ByteCursor, found: Found): void {
+function readField(tag: number, cursor: ByteCursor, found: ManifestState): void {
   switch (tag) {
     // Skip the name of LevelDB's comparator (tag 1).
     case 1:
@@ -90,6 +90,6 @@ function readField(tag: number, cursor: ByteCursor, found: Found): void {
       found.previousLog = cursor.varint();
       break;
     default:
-      throw new DamagedBytes(`unknown field: ${tag}`);
+      throw new MalformedBytesError(`unknown field: ${tag}`);
   }
 }

@@ -3,35 +3,40 @@
  * opens a database, stops at the first missing file, and does not say where it found damage. This reader keeps only the
  * keys in memory. To get a value, it reads the value's whole file (a few megabytes) again.
  */
-import { DamagedBytes } from './byte-cursor.ts';
+import { ByteCursor, MalformedBytesError } from './byte-cursor.ts';
 import { readLogFile } from './log-file.ts';
 import { type LiveFiles, readManifest } from './manifest-file.ts';
-import { FILTERS_DAMAGED, findDamage, readTable, type TablePart, type Version } from './table-file.ts';
-import { readWriteBatch } from './write-batch.ts';
+import {
+  FILTERS_DAMAGED,
+  findTableDamage,
+  type KeyVersion,
+  readTable,
+  type TablePart,
+} from './table-file.ts';
 
 const TABLE_NAME = /^\d+\.(?:ldb|sst)$/u;
 const LOG_NAME = /^\d+\.log$/u;
 const MISSING = 'it is missing';
 
 /** Damage in a database file, and where it is. */
-export interface FileFlaw {
+export interface FileDamage {
   readonly file: string;
   /** The offset of the first damaged byte; 0 for a missing file. */
   readonly offset: number;
   readonly what: string;
 }
 
-export interface ReadDatabase {
+export interface DatabaseContents {
   /** All keys in the database, as latin1 strings, in no particular order. */
   readonly keys: readonly string[];
   /** Reads the value of a key from its file. Rejects if the value can no longer be read. */
   read(key: string): Promise<Uint8Array>;
-  readonly flaws: readonly FileFlaw[];
+  readonly damages: readonly FileDamage[];
   /**
    * The most serious damage in a table, the MANIFEST or the file CURRENT; null if they are all intact. Even if there is
    * damage, `keys` lists the keys that are still readable.
    */
-  readonly unusable: FileFlaw | null;
+  readonly unusable: FileDamage | null;
 }
 
 export interface DatabaseFiles {
@@ -40,16 +45,16 @@ export interface DatabaseFiles {
   read(name: string): Promise<Uint8Array | null>;
 }
 
-export async function readDatabase(files: DatabaseFiles): Promise<ReadDatabase> {
-  const manifest = await findLive(files);
-  const isLive = manifest.live === null ? (): boolean => true : liveIn(manifest.live);
-  const found = new Found(files, manifest.unusable);
+export async function readDatabase(files: DatabaseFiles): Promise<DatabaseContents> {
+  const manifest = await findLiveFiles(files);
+  const isLive = manifest.live === null ? (): boolean => true : createLiveFileFilter(manifest.live);
+  const found = new KeyIndexBuilder(files, manifest.unusable);
   for (const table of missingTables(files, manifest.live)) found.missing(table);
   for (const file of files.names.toSorted()) {
     const [, digits = '', kind = ''] = /^(\d+)\.(log|ldb|sst)$/u.exec(file) ?? [];
     const content = kind !== '' && isLive(Number(digits), kind) ? await files.read(file) : null;
     if (content === null) continue;
-    found.take(file, content);
+    found.addFile(file, content);
   }
   return found.result();
 }
@@ -61,8 +66,8 @@ export async function readDatabase(files: DatabaseFiles): Promise<ReadDatabase> 
  * damaged record. Ignores damage in write-ahead logs: LevelDB skips damaged records there, and recovery.ts then detects
  * the missing data.
  */
-export async function findFlaw(files: DatabaseFiles): Promise<FileFlaw | null> {
-  const { live, unusable } = await findLive(files);
+export async function findDatabaseDamage(files: DatabaseFiles): Promise<FileDamage | null> {
+  const { live, unusable } = await findLiveFiles(files);
   if (live === null) return unusable;
   const [missing] = missingTables(files, live);
   if (missing !== undefined) return { file: missing, offset: 0, what: MISSING };
@@ -76,17 +81,17 @@ export async function findFlaw(files: DatabaseFiles): Promise<FileFlaw | null> {
  * Verifies the tables, and returns the first damage that affects data. If only Bloom filters are damaged, returns the
  * first such damage. Returns null if all tables are intact. Reads the next table while it verifies the current one.
  */
-async function findDamagedTable(files: DatabaseFiles, tables: readonly string[]): Promise<FileFlaw | null> {
+async function findDamagedTable(files: DatabaseFiles, tables: readonly string[]): Promise<FileDamage | null> {
   let next = readAhead(files, tables[0]);
-  let harmless: FileFlaw | null = null;
+  let harmless: FileDamage | null = null;
   for (const [at, file] of tables.entries()) {
     const current = next;
     next = readAhead(files, tables[at + 1]);
     const content = await current;
-    const damage = content === null ? { offset: 0, what: MISSING } : findDamage(content);
-    const flaw = damage === null ? null : { file, offset: damage.offset, what: damage.what };
-    if (flaw !== null && !isHarmless(flaw)) return flaw;
-    harmless ??= flaw;
+    const damage = content === null ? { offset: 0, what: MISSING } : findTableDamage(content);
+    const fileDamage = damage === null ? null : { file, offset: damage.offset, what: damage.what };
+    if (fileDamage !== null && !isHarmless(fileDamage)) return fileDamage;
+    harmless ??= fileDamage;
   }
   return harmless;
 }
@@ -103,14 +108,14 @@ function readAhead(files: DatabaseFiles, table: string | undefined): Promise<Uin
  * descriptors are lacking. On opening, LevelDB would skip the unreadable file and then delete it, losing its records.
  */
 async function assertLogsCanBeRead(files: DatabaseFiles, live: LiveFiles): Promise<void> {
-  const isLive = liveIn(live);
+  const isLive = createLiveFileFilter(live);
   for (const file of files.names) {
     if (LOG_NAME.test(file) && isLive(Number.parseInt(file, 10), 'log')) await files.read(file);
   }
 }
 
 /** Whether the damage affects only a table's Bloom filters, so that LevelDB can safely read the table. */
-export function isHarmless({ what }: FileFlaw): boolean {
+export function isHarmless({ what }: FileDamage): boolean {
   return what === FILTERS_DAMAGED;
 }
 
@@ -122,90 +127,94 @@ function missingTables({ names }: DatabaseFiles, live: LiveFiles | null): readon
   return missing.map((table) => `${String(table).padStart(6, '0')}.ldb`);
 }
 
-function liveIn({ tables, firstLog, previousLog }: LiveFiles): (number: number, kind: string) => boolean {
+function createLiveFileFilter({
+  tables,
+  firstLog,
+  previousLog,
+}: LiveFiles): (number: number, kind: string) => boolean {
   return (number, kind) => {
     return kind === 'log' ? number >= firstLog || number === previousLog : tables.has(number);
   };
 }
 
-interface FoundLive {
+interface LiveFilesResult {
   readonly live: LiveFiles | null;
-  readonly unusable: FileFlaw | null;
+  readonly unusable: FileDamage | null;
 }
 
 /** Returns the files that LevelDB is using. They are listed in the MANIFEST, whose name is in the file CURRENT. */
-async function findLive(files: DatabaseFiles): Promise<FoundLive> {
+async function findLiveFiles(files: DatabaseFiles): Promise<LiveFilesResult> {
   const current = await files.read('CURRENT');
-  if (current === null) return lost('CURRENT', 0, MISSING);
+  if (current === null) return damagedManifestResult('CURRENT', 0, MISSING);
   const name = /^(MANIFEST-\d+)\n$/u.exec(Buffer.from(current).toString('latin1'))?.[1];
-  if (name === undefined) return lost('CURRENT', 0, 'it does not name a manifest file');
+  if (name === undefined) return damagedManifestResult('CURRENT', 0, 'it does not name a manifest file');
   const content = await files.read(name);
-  if (content === null) return lost(name, 0, MISSING);
+  if (content === null) return damagedManifestResult(name, 0, MISSING);
   const manifest = readManifest(content);
-  if (manifest.kind === 'damaged') return lost(name, manifest.offset, manifest.what);
+  if (manifest.kind === 'damaged') return damagedManifestResult(name, manifest.offset, manifest.what);
   return { live: manifest.live, unusable: null };
 }
 
-function lost(file: string, offset: number, what: string): FoundLive {
+function damagedManifestResult(file: string, offset: number, what: string): LiveFilesResult {
   return { live: null, unusable: { file, offset, what } };
 }
 
 /** The file with the newest version of a key. */
-interface Newest {
+interface NewestVersion {
   readonly file: string;
   readonly sequence: number;
   readonly isDeleted: boolean;
 }
 
-class Found {
+class KeyIndexBuilder {
   readonly #files: DatabaseFiles;
-  readonly #newest = new Map<string, Newest>();
+  readonly #newest = new Map<string, NewestVersion>();
   /** Cache of the values of the file that was read last, because consecutive keys are usually in the same file. */
   #lastRead: { readonly file: string; readonly values: ReadonlyMap<string, Uint8Array> } | null = null;
-  readonly #flaws: FileFlaw[];
-  #unusable: FileFlaw | null;
+  readonly #damages: FileDamage[];
+  #unusable: FileDamage | null;
 
-  constructor(files: DatabaseFiles, unusable: FileFlaw | null) {
+  constructor(files: DatabaseFiles, unusable: FileDamage | null) {
     this.#files = files;
     this.#unusable = unusable;
-    this.#flaws = unusable === null ? [] : [unusable];
+    this.#damages = unusable === null ? [] : [unusable];
   }
 
   /**
    * Indexes the keys of one file and records any damage. A damaged table makes the database unusable; a damaged
    * write-ahead log does not.
    */
-  take(file: string, content: Uint8Array): void {
-    for (const part of partsOf(file, content)) {
-      if (part.kind === 'versions') part.versions.forEach((version) => this.#take(file, version));
-      else if (LOG_NAME.test(file)) this.#flaws.push({ file, offset: part.offset, what: part.what });
-      else this.#unusableAt({ file, offset: part.offset, what: part.what });
+  addFile(file: string, content: Uint8Array): void {
+    for (const part of readFileParts(file, content)) {
+      if (part.kind === 'versions') part.versions.forEach((version) => this.#addVersion(file, version));
+      else if (LOG_NAME.test(file)) this.#damages.push({ file, offset: part.offset, what: part.what });
+      else this.#markUnusable({ file, offset: part.offset, what: part.what });
     }
   }
 
   missing(file: string): void {
-    this.#unusableAt({ file, offset: 0, what: MISSING });
+    this.#markUnusable({ file, offset: 0, what: MISSING });
   }
 
-  #unusableAt(flaw: FileFlaw): void {
-    this.#flaws.push(flaw);
-    const isWorse = this.#unusable === null || (isHarmless(this.#unusable) && !isHarmless(flaw));
-    if (isWorse) this.#unusable = flaw;
+  #markUnusable(fileDamage: FileDamage): void {
+    this.#damages.push(fileDamage);
+    const isWorse = this.#unusable === null || (isHarmless(this.#unusable) && !isHarmless(fileDamage));
+    if (isWorse) this.#unusable = fileDamage;
   }
 
-  #take(file: string, { key, sequence, value }: Version): void {
-    const text = textOf(key);
+  #addVersion(file: string, { key, sequence, value }: KeyVersion): void {
+    const text = toLatin1(key);
     const known = this.#newest.get(text);
     if (known !== undefined && known.sequence >= sequence) return;
     this.#newest.set(text, { file, sequence, isDeleted: value === null });
   }
 
-  result(): ReadDatabase {
+  result(): DatabaseContents {
     for (const [key, { isDeleted }] of this.#newest) if (isDeleted) this.#newest.delete(key);
     return {
       keys: [...this.#newest.keys()],
       read: (key) => this.#read(key),
-      flaws: this.#flaws,
+      damages: this.#damages,
       unusable: this.#unusable,
     };
   }
@@ -223,10 +232,10 @@ class Found {
   /** Returns those values in the file that are the newest version of their key. */
   async #valuesIn(file: string): Promise<ReadonlyMap<string, Uint8Array>> {
     const values = new Map<string, Uint8Array>();
-    for (const part of partsOf(file, (await this.#files.read(file)) ?? new Uint8Array(0))) {
+    for (const part of readFileParts(file, (await this.#files.read(file)) ?? new Uint8Array(0))) {
       if (part.kind === 'damaged') continue;
       for (const { key, sequence, value } of part.versions) {
-        const text = textOf(key);
+        const text = toLatin1(key);
         if (value !== null && this.#newest.get(text)?.sequence === sequence) values.set(text, value);
       }
     }
@@ -238,23 +247,49 @@ class Found {
  * Yields the key versions and the damage in a table or write-ahead log. An incomplete last record in a log is ignored,
  * because that is normal after a crash.
  */
-function* partsOf(file: string, content: Uint8Array): Generator<TablePart> {
+function* readFileParts(file: string, content: Uint8Array): Generator<TablePart> {
   if (!LOG_NAME.test(file)) return yield* readTable(content);
   for (const part of readLogFile(content)) {
     if (part.kind === 'damaged') yield part;
-    if (part.kind === 'record') yield changesIn(part.data, part.offset);
+    if (part.kind === 'record') yield parseWriteBatch(part.data, part.offset);
   }
 }
 
-function changesIn(record: Uint8Array, offset: number): TablePart {
+function parseWriteBatch(record: Uint8Array, offset: number): TablePart {
   try {
     return { kind: 'versions', versions: readWriteBatch(record) };
   } catch (error) {
-    if (!(error instanceof DamagedBytes)) throw error;
+    if (!(error instanceof MalformedBytesError)) throw error;
     return { kind: 'damaged', offset, what: 'a record is invalid' };
   }
 }
 
-function textOf(key: Uint8Array): string {
+function toLatin1(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
+}
+
+const PUT = 1;
+const DELETION = 0;
+
+/**
+ * Parses a write batch, which is one record of LevelDB's write-ahead log (db/write_batch.cc). It holds the first
+ * sequence number (8 bytes), the number of operations (4 bytes), and the operations. A put is the byte 1, a key and a
+ * value. A deletion is the byte 0 and a key.
+ *
+ * Throws `MalformedBytesError`.
+ */
+function readWriteBatch(record: Uint8Array): readonly KeyVersion[] {
+  const cursor = new ByteCursor(record);
+  const first = cursor.fixed(8);
+  const count = cursor.fixed(4);
+  const versions: KeyVersion[] = [];
+  while (!cursor.isAtEnd) {
+    const kind = cursor.byte();
+    if (kind !== PUT && kind !== DELETION) throw new MalformedBytesError(`unknown kind of change: ${kind}`);
+    const key = cursor.string();
+    versions.push({ key, sequence: first + versions.length, value: kind === PUT ? cursor.string() : null });
+  }
+  if (versions.length !== count)
+    throw new MalformedBytesError('the number of changes in a batch differs from its header');
+  return versions;
 }

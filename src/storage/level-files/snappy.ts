@@ -1,14 +1,14 @@
 /** Decompresses Google's Snappy format, which consists of literals and of back-references to earlier output. */
-import { ByteCursor, DamagedBytes } from './byte-cursor.ts';
+import { ByteCursor, MalformedBytesError } from './byte-cursor.ts';
 
 /** Limit for the size of a decompressed block, in bytes. LevelDB's blocks have about 4 KiB, or one large value. */
-const BYTES_MAX = 64 * 1024 * 1024;
+const MAX_BYTES = 64 * 1024 * 1024;
 
-/** Returns the decompressed bytes. Throws `DamagedBytes` for invalid input. */
-export function unsnapped(compressed: Uint8Array): Uint8Array {
+/** Returns the decompressed bytes. Throws `MalformedBytesError` for invalid input. */
+export function decompressSnappy(compressed: Uint8Array): Uint8Array {
   const input = new ByteCursor(compressed);
   const length = input.varint();
-  if (length > BYTES_MAX) throw new DamagedBytes('a compressed block is too large');
+  if (length > MAX_BYTES) throw new MalformedBytesError('a compressed block is too large');
   const output = new Uint8Array(length);
   let at = 0;
   while (!input.isAtEnd) {
@@ -16,7 +16,8 @@ export function unsnapped(compressed: Uint8Array): Uint8Array {
     const kind = tag & 3;
     const size =
       kind === 0 ? literalLength(tag >> 2, input) : kind === 1 ? ((tag >> 2) & 7) + 4 : (tag >> 2) + 1;
-    if (at + size > length) throw new DamagedBytes('a compressed block is longer than its header says');
+    if (at + size > length)
+      throw new MalformedBytesError('a compressed block is longer than its header says');
     if (kind === 0) output.set(input.bytes(size), at);
     else
       copyBack(
@@ -27,7 +28,7 @@ export function unsnapped(compressed: Uint8Array): Uint8Array {
       );
     at += size;
   }
-  if (at < length) throw new DamagedBytes('a compressed block is shorter than its header says');
+  if (at < length) throw new MalformedBytesError('a compressed block is shorter than its header says');
   return output;
 }
 
@@ -42,6 +43,6 @@ function literalLength(tag: number, input: ByteCursor): number {
 /** Copies byte by byte, because source and target may overlap. */
 function copyBack(output: Uint8Array, at: number, distance: number, size: number): void {
   if (distance === 0 || distance > at)
-    throw new DamagedBytes('a copy in a compressed block refers to bytes before the block');
-  for (let place = at; place < at + size; place += 1) output[place] = output[place - distance] ?? 0;
+    throw new MalformedBytesError('a copy in a compressed block refers to bytes before the block');
+  for (let target = at; target < at + size; target += 1) output[target] = output[target - distance] ?? 0;
 }

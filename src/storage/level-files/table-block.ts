@@ -10,71 +10,74 @@
  * A record has three varints: the length of the prefix shared with the previous key, the length of the rest of the key,
  * and the length of the value. The rest of the key and the value follow.
  */
-import { ByteCursor, DamagedBytes } from './byte-cursor.ts';
+import { ByteCursor, MalformedBytesError } from './byte-cursor.ts';
 import { maskedCrc } from './crc32c.ts';
-import { unsnapped } from './snappy.ts';
+import { decompressSnappy } from './snappy.ts';
 
 const SNAPPY = 1;
 
 /** The offset and length of a block in its table file, without the trailing compression byte and checksum. */
-export interface Handle {
+export interface BlockHandle {
   readonly offset: number;
   readonly bytes: number;
 }
 
-export interface Block {
+export interface TableBlock {
   /** The block's records, up to the first damaged record. */
   readonly records: readonly (readonly [key: Uint8Array, value: Uint8Array])[];
-  readonly flaw: string | null;
+  readonly damage: string | null;
 }
 
-/** Reads the offset and length of a block. Throws `DamagedBytes`. */
-export function readHandle(cursor: ByteCursor): Handle {
+/** Reads the offset and length of a block. Throws `MalformedBytesError`. */
+export function readHandle(cursor: ByteCursor): BlockHandle {
   return { offset: cursor.varint(), bytes: cursor.varint() };
 }
 
-/** Whether the block's checksum matches. Throws `DamagedBytes` if the file ends within the block. */
-export function isSoundBlock(file: Uint8Array, { offset, bytes }: Handle): boolean {
+/** Whether the block's checksum matches. Throws `MalformedBytesError` if the file ends within the block. */
+export function hasValidChecksum(file: Uint8Array, { offset, bytes }: BlockHandle): boolean {
   const end = offset + bytes + 1;
   return new ByteCursor(file, end).fixed(4) === maskedCrc(file.subarray(offset, end));
 }
 
-export function readBlock(file: Uint8Array, handle: Handle): Block {
+export function readBlock(file: Uint8Array, handle: BlockHandle): TableBlock {
   const { offset, bytes } = handle;
-  const isSound = attempt(() => isSoundBlock(file, handle));
-  if (isSound === null) return { records: [], flaw: 'lies beyond the end of the file' };
+  const isValid = tryParse(() => hasValidChecksum(file, handle));
+  if (isValid === null) return { records: [], damage: 'lies beyond the end of the file' };
   const stored = file.subarray(offset, offset + bytes);
-  const content = attempt(() => (file[offset + bytes] === SNAPPY ? unsnapped(stored) : stored));
-  const records: Block['records'][number][] = [];
-  const makesSense = content !== null && attempt(() => takeRecords(content, records)) !== null;
-  if (!isSound) return { records, flaw: 'fails its check' };
-  return { records, flaw: makesSense ? null : 'is invalid' };
+  const content = tryParse(() => (file[offset + bytes] === SNAPPY ? decompressSnappy(stored) : stored));
+  const records: TableBlock['records'][number][] = [];
+  const isParsed = content !== null && tryParse(() => parseRecords(content, records)) !== null;
+  if (!isValid) return { records, damage: 'fails its check' };
+  return { records, damage: isParsed ? null : 'is invalid' };
 }
 
-/** Parses a block's content into `records` and returns their number. Throws `DamagedBytes` at a damaged record. */
-function takeRecords(content: Uint8Array, records: Block['records'][number][]): number {
-  const inFull = new ByteCursor(content, Math.max(0, content.length - 4)).fixed(4);
-  const end = content.length - 4 * (inFull + 1);
-  if (end < 0) throw new DamagedBytes('a block is shorter than its list of restart points');
+/**
+ * Parses a block's content into `records` and returns their number. Throws `MalformedBytesError` at a damaged record.
+ */
+function parseRecords(content: Uint8Array, records: TableBlock['records'][number][]): number {
+  const restartCount = new ByteCursor(content, Math.max(0, content.length - 4)).fixed(4);
+  const end = content.length - 4 * (restartCount + 1);
+  if (end < 0) throw new MalformedBytesError('a block is shorter than its list of restart points');
   const cursor = new ByteCursor(content.subarray(0, end));
   let key: Uint8Array = new Uint8Array(0);
   while (!cursor.isAtEnd) {
     const shared = cursor.varint();
     const rest = cursor.varint();
     const valueBytes = cursor.varint();
-    if (shared > key.length) throw new DamagedBytes('a key shares more bytes than the key before it has');
+    if (shared > key.length)
+      throw new MalformedBytesError('a key shares more bytes than the key before it has');
     key = Buffer.concat([key.subarray(0, shared), cursor.bytes(rest)]);
     records.push([key, cursor.bytes(valueBytes)]);
   }
   return records.length;
 }
 
-/** Returns the result of `read`, or null if it throws `DamagedBytes`. */
-export function attempt<T>(read: () => T): T | null {
+/** Returns the result of `read`, or null if it throws `MalformedBytesError`. */
+export function tryParse<T>(read: () => T): T | null {
   try {
     return read();
   } catch (error) {
-    if (error instanceof DamagedBytes) return null;
+    if (error instanceof MalformedBytesError) return null;
     throw error;
   }
 }

@@ -10,7 +10,7 @@
  * A record's key is the user's key plus 8 bytes: one type byte (1 put, 0 deletion) and a 7-byte sequence number.
  */
 import { ByteCursor } from './byte-cursor.ts';
-import { attempt, type Handle, isSoundBlock, readBlock, readHandle } from './table-block.ts';
+import { tryParse, type BlockHandle, hasValidChecksum, readBlock, readHandle } from './table-block.ts';
 
 const FOOTER_BYTES = 48;
 const MAGIC = Uint8Array.of(0x57, 0xfb, 0x80, 0x8b, 0x24, 0x75, 0x47, 0xdb);
@@ -21,7 +21,7 @@ const PUT = 1;
 export const FILTERS_DAMAGED = 'its filters are damaged';
 
 /** One put or deletion of a key. The version with the highest `sequence` number is the current one. */
-export interface Version {
+export interface KeyVersion {
   readonly key: Uint8Array;
   readonly sequence: number;
   /** Null for a deletion. */
@@ -34,11 +34,11 @@ export interface TableDamage {
   readonly what: string;
 }
 
-export type TablePart = { readonly kind: 'versions'; readonly versions: readonly Version[] } | TableDamage;
+export type TablePart = { readonly kind: 'versions'; readonly versions: readonly KeyVersion[] } | TableDamage;
 
 /** Yields all readable key versions in a table, and a report for each damaged part. Continues past damage. */
 export function* readTable(file: Uint8Array): Generator<TablePart> {
-  for (const part of partsOf(file)) {
+  for (const part of readBlockHandles(file)) {
     if (part.kind === 'damaged') yield part;
     else yield* readVersions(file, part.handle);
   }
@@ -48,48 +48,48 @@ export function* readTable(file: Uint8Array): Generator<TablePart> {
  * Verifies a table's checksums without parsing its records. Returns the first damage found, or null. The Bloom filters
  * are checked last, so that their harmless damage does not hide serious damage.
  */
-export function findDamage(file: Uint8Array): TableDamage | null {
-  for (const part of partsOf(file)) {
+export function findTableDamage(file: Uint8Array): TableDamage | null {
+  for (const part of readBlockHandles(file)) {
     if (part.kind === 'damaged') return part;
-    if (attempt(() => isSoundBlock(file, part.handle)) !== true) {
-      return damaged(part.handle.offset, 'a block fails its check');
+    if (tryParse(() => hasValidChecksum(file, part.handle)) !== true) {
+      return tableDamage(part.handle.offset, 'a block fails its check');
     }
   }
   return null;
 }
 
 /** Yields the location of each data block without reading it, and any damage of the footer, index or filters. */
-function* partsOf(
+function* readBlockHandles(
   file: Uint8Array,
-): Generator<TableDamage | { readonly kind: 'block'; readonly handle: Handle }> {
+): Generator<TableDamage | { readonly kind: 'block'; readonly handle: BlockHandle }> {
   const offset = Math.max(0, file.length - FOOTER_BYTES);
   const footer = readFooter(file.subarray(offset));
-  if (footer === null) return yield damaged(offset, 'its end is missing or damaged');
-  const { records, flaw } = readBlock(file, footer.index);
-  if (flaw !== null) yield damaged(footer.index.offset, `its index ${flaw}`);
+  if (footer === null) return yield tableDamage(offset, 'its end is missing or damaged');
+  const { records, damage } = readBlock(file, footer.index);
+  if (damage !== null) yield tableDamage(footer.index.offset, `its index ${damage}`);
   for (const [, value] of records) {
-    const handle = attempt(() => readHandle(new ByteCursor(value)));
+    const handle = tryParse(() => readHandle(new ByteCursor(value)));
     if (handle !== null) yield { kind: 'block', handle };
   }
-  if (!footer.isClean || !hasSoundFilters(file, footer.filters)) {
-    yield damaged(footer.filters.offset, FILTERS_DAMAGED);
+  if (!footer.isClean || !hasValidFilters(file, footer.filters)) {
+    yield tableDamage(footer.filters.offset, FILTERS_DAMAGED);
   }
 }
 
-function damaged(offset: number, what: string): TableDamage {
+function tableDamage(offset: number, what: string): TableDamage {
   return { kind: 'damaged', offset, what };
 }
 
-interface Footer {
-  readonly filters: Handle;
-  readonly index: Handle;
+interface TableFooter {
+  readonly filters: BlockHandle;
+  readonly index: BlockHandle;
   /** Whether the padding before the magic number is all zeros. */
   readonly isClean: boolean;
 }
 
-function readFooter(footer: Uint8Array): Footer | null {
+function readFooter(footer: Uint8Array): TableFooter | null {
   if (Buffer.compare(footer.subarray(-MAGIC.length), MAGIC) !== 0) return null;
-  return attempt(() => {
+  return tryParse(() => {
     const cursor = new ByteCursor(footer.subarray(0, -MAGIC.length));
     const [filters, index] = [readHandle(cursor), readHandle(cursor)];
     let isClean = true;
@@ -98,25 +98,25 @@ function readFooter(footer: Uint8Array): Footer | null {
   });
 }
 
-function hasSoundFilters(file: Uint8Array, list: Handle): boolean {
-  const { records, flaw } = readBlock(file, list);
-  const areSound = records.map(([, value]) =>
-    attempt(() => isSoundBlock(file, readHandle(new ByteCursor(value)))),
+function hasValidFilters(file: Uint8Array, list: BlockHandle): boolean {
+  const { records, damage } = readBlock(file, list);
+  const areValid = records.map(([, value]) =>
+    tryParse(() => hasValidChecksum(file, readHandle(new ByteCursor(value)))),
   );
-  return flaw === null && areSound.every((isSound) => isSound === true);
+  return damage === null && areValid.every((isValid) => isValid === true);
 }
 
-function* readVersions(file: Uint8Array, handle: Handle): Generator<TablePart> {
-  const { records, flaw } = readBlock(file, handle);
-  const versions = records.map(([key, value]) => versionOf(key, value));
-  if (flaw !== null || versions.includes(null)) {
-    yield damaged(handle.offset, `a block ${flaw ?? 'is invalid'}`);
+function* readVersions(file: Uint8Array, handle: BlockHandle): Generator<TablePart> {
+  const { records, damage } = readBlock(file, handle);
+  const versions = records.map(([key, value]) => parseKeyVersion(key, value));
+  if (damage !== null || versions.includes(null)) {
+    yield tableDamage(handle.offset, `a block ${damage ?? 'is invalid'}`);
   }
   yield { kind: 'versions', versions: versions.filter((version) => version !== null) };
 }
 
 /** Splits LevelDB's internal key into user key, type and sequence number. Returns null if the key is malformed. */
-function versionOf(internalKey: Uint8Array, value: Uint8Array): Version | null {
+function parseKeyVersion(internalKey: Uint8Array, value: Uint8Array): KeyVersion | null {
   const end = internalKey.length - SUFFIX_BYTES;
   if (end < 0) return null;
   const suffix = new ByteCursor(internalKey, end);

@@ -1,7 +1,7 @@
 /**
  * Encodes and decodes blocks. A block holds consecutive log entries under one LevelDB key. It has a checksum
- * (sealed.ts) and the hash of the previous block (chain.ts). Blocks save time: LevelDB needs 7 to 10 µs for an entry
- * with its own key, but only 1.5 to 3 µs per entry for a block of 100.
+ * (checksum-header.ts) and the hash of the previous block (hash-chain.ts). Blocks save time: LevelDB needs 7 to 10 µs
+ * for an entry with its own key, but only 1.5 to 3 µs per entry for a block of 100.
  *
  *   offset 0   CRC-32, version   5 bytes
  *          5   length            4 bytes, of the whole block
@@ -26,16 +26,20 @@ import {
   chainHash,
   readChainPoint,
   writeChainPoint,
-} from '../contract/chain.ts';
-import { SEAL_BYTES, seal, sealState } from '../contract/sealed.ts';
+} from '../contract/hash-chain.ts';
+import {
+  CHECKSUM_HEADER_BYTES,
+  writeChecksumHeader,
+  verifyChecksumHeader,
+} from '../contract/checksum-header.ts';
 
 export const BLOCK_VERSION = 3;
 
-const PREVIOUS_AT = SEAL_BYTES + 4;
+const PREVIOUS_AT = CHECKSUM_HEADER_BYTES + 4;
 const RANGE_AT = PREVIOUS_AT + CHAIN_POINT_BYTES;
 const HEADER_BYTES = RANGE_AT + 24;
 
-export interface Block {
+export interface LogBlock {
   readonly previous: ChainPoint;
   /** The block's entries; never empty. */
   readonly entries: readonly Entry[];
@@ -46,38 +50,38 @@ export interface Block {
 }
 
 export type DecodedBlock =
-  | { readonly kind: 'sound'; readonly block: Block }
+  | { readonly kind: 'valid'; readonly block: LogBlock }
   | { readonly kind: 'damaged' }
   | { readonly kind: 'unsupported'; readonly version: number };
 
 /** Encodes `entries` as one block. `entries` must not be empty, and must start at index `previous.index + 1`. */
-export function encodeBlock(previous: ChainPoint, entries: readonly Entry[]): Block {
+export function encodeBlock(previous: ChainPoint, entries: readonly Entry[]): LogBlock {
   const first = entries[0];
   const last = entries.at(-1);
-  if (first === undefined || last === undefined) throw new Error('a block without entries');
+  if (first === undefined || last === undefined) throw new Error('a log block must have at least one entry');
   const value = Buffer.allocUnsafe(HEADER_BYTES + encodedEntriesBytes(entries));
   const view = new DataView(value.buffer, value.byteOffset, value.byteLength);
-  view.setUint32(SEAL_BYTES, value.length);
+  view.setUint32(CHECKSUM_HEADER_BYTES, value.length);
   writeChainPoint(value, PREVIOUS_AT, previous);
   writeRange(view, { firstTerm: first.term, lastIndex: last.index, lastTerm: last.term });
   encodeEntriesInto(value, HEADER_BYTES, entries);
-  seal(value, BLOCK_VERSION);
-  return { previous, entries, end: endOf(value, last), value };
+  writeChecksumHeader(value, BLOCK_VERSION);
+  return { previous, entries, end: blockEndPoint(value, last), value };
 }
 
-/** Packs entries into blocks of up to `bytesMax`. A larger entry gets a block of its own. */
+/** Packs entries into blocks of up to `maxBytes`. A larger entry gets a block of its own. */
 export function packBlocks(
   previous: ChainPoint,
   entries: readonly Entry[],
-  bytesMax: number,
-): readonly Block[] {
-  const blocks: Block[] = [];
+  maxBytes: number,
+): readonly LogBlock[] {
+  const blocks: LogBlock[] = [];
   let start = 0;
   let bytes = 0;
   for (let at = 0; at <= entries.length; at++) {
     const entry = entries[at];
     const size = entry === undefined ? 0 : encodedEntryBytes(entry);
-    const full = entry === undefined || bytes + size > bytesMax;
+    const full = entry === undefined || bytes + size > maxBytes;
     if (full && at > start) {
       blocks.push(encodeBlock(blocks.at(-1)?.end ?? previous, entries.slice(start, at)));
       start = at;
@@ -89,20 +93,20 @@ export function packBlocks(
 }
 
 export function decodeBlock(value: Uint8Array): DecodedBlock {
-  const state = sealState(value, BLOCK_VERSION);
-  if (state.kind !== 'sound') return state;
+  const state = verifyChecksumHeader(value, BLOCK_VERSION);
+  if (state.kind !== 'valid') return state;
   const block = decodeBody(value);
-  return block === null ? { kind: 'damaged' } : { kind: 'sound', block };
+  return block === null ? { kind: 'damaged' } : { kind: 'valid', block };
 }
 
-function decodeBody(value: Uint8Array): Block | null {
+function decodeBody(value: Uint8Array): LogBlock | null {
   if (value.length < HEADER_BYTES) return null;
   const view = new DataView(value.buffer, value.byteOffset, value.byteLength);
   const previous = readChainPoint(value, PREVIOUS_AT);
   const entries = decodeEntries(value.subarray(HEADER_BYTES));
   const first = entries?.[0];
   const last = entries?.at(-1);
-  if (view.getUint32(SEAL_BYTES) !== value.length || previous === null) return null;
+  if (view.getUint32(CHECKSUM_HEADER_BYTES) !== value.length || previous === null) return null;
   if (entries === null || first === undefined || last === undefined) return null;
   const range = readRange(view);
   const fits =
@@ -111,10 +115,10 @@ function decodeBody(value: Uint8Array): Block | null {
     first.term === range.firstTerm &&
     last.index === range.lastIndex &&
     last.term === range.lastTerm;
-  return fits ? { previous, entries, end: endOf(value, last), value } : null;
+  return fits ? { previous, entries, end: blockEndPoint(value, last), value } : null;
 }
 
-function endOf(value: Uint8Array, last: Entry): ChainPoint {
+function blockEndPoint(value: Uint8Array, last: Entry): ChainPoint {
   return { index: last.index, term: last.term, hash: chainHash(value.subarray(0, HEADER_BYTES)) };
 }
 

@@ -13,10 +13,10 @@ const BLOCK_KEY_BYTES = 1 + UINT53_BYTES;
 const STATE_TAG = 0x73;
 
 /** The highest log index that a key can hold; higher than the index of any real entry. */
-export const INDEX_MAX: LogIndex = Number.MAX_SAFE_INTEGER;
+export const MAX_INDEX: LogIndex = Number.MAX_SAFE_INTEGER;
 /** The lowest and the highest possible key. */
 export const FIRST_KEY: Uint8Array = blockKey(0);
-export const LAST_KEY: Uint8Array = blockKey(INDEX_MAX);
+export const LAST_KEY: Uint8Array = blockKey(MAX_INDEX);
 
 export function blockKey(first: LogIndex): Uint8Array {
   const key = new Uint8Array(BLOCK_KEY_BYTES);
@@ -26,7 +26,7 @@ export function blockKey(first: LogIndex): Uint8Array {
 }
 
 /**
- * Returns the key for the state record (term, vote and log bounds) of a log whose last index is `end`. The key sorts
+ * Returns the key for the state record of a log whose last index is `end`. The key sorts
  * after the keys of all entries up to `end`.
  */
 export function stateKey(end: LogIndex): Uint8Array {
@@ -37,7 +37,7 @@ export function stateKey(end: LogIndex): Uint8Array {
 }
 
 /** Returns the smallest key that sorts after `key`. */
-export function keyBehind(key: Uint8Array): Uint8Array {
+export function keyAfter(key: Uint8Array): Uint8Array {
   return Buffer.concat([key, Uint8Array.of(0)]);
 }
 

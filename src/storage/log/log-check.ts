@@ -5,10 +5,10 @@
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { decodeBlock } from './block-codec.ts';
-import { type ChainPoint, samePoint } from '../contract/chain.ts';
+import { type ChainPoint, isSameChainPoint } from '../contract/hash-chain.ts';
 import type { EngineRecord, KeyValueEngine } from '../contract/interfaces.ts';
 import { firstIndexOf, stateKey } from './keys.ts';
-import { stateOf } from './log-records.ts';
+import { decodeStateRecord } from './log-records.ts';
 
 /**
  * The number of LevelDB records that one step of the background verification reads. About half of the records are
@@ -16,12 +16,12 @@ import { stateOf } from './log-records.ts';
  */
 const PAGE_RECORDS = 32;
 
-export interface CheckedBlocks {
+export interface BlockCheckResult {
   readonly bytes: number;
   /** The log is intact up to this point. The next check continues from here. */
-  readonly sound: ChainPoint;
+  readonly verifiedTo: ChainPoint;
   /** Whether there is more to check. */
-  readonly goesOn: boolean;
+  readonly hasMore: boolean;
   /** The first index that cannot be read; null if no damage was found. */
   readonly damagedAt: LogIndex | null;
 }
@@ -34,20 +34,20 @@ export async function checkBlocks(
   engine: KeyValueEngine,
   after: ChainPoint,
   end: ChainPoint,
-): Promise<CheckedBlocks> {
+): Promise<BlockCheckResult> {
   const records = await readPage(engine, after, end);
   let bytes = 0;
-  let sound = after;
+  let verifiedTo = after;
   for (const record of records ?? []) {
     bytes += record.value.length;
-    const next = endOf(record, sound);
-    if (next === null) return { bytes, sound, goesOn: false, damagedAt: sound.index + 1 };
-    sound = next;
+    const next = verifyRecord(record, verifiedTo);
+    if (next === null) return { bytes, verifiedTo, hasMore: false, damagedAt: verifiedTo.index + 1 };
+    verifiedTo = next;
   }
-  const goesOn = records?.length === PAGE_RECORDS;
+  const hasMore = records?.length === PAGE_RECORDS;
   const last = records?.at(-1);
-  const isWhole = last !== undefined && firstIndexOf(last.key) < 0 && samePoint(sound, end);
-  return { bytes, sound, goesOn, damagedAt: goesOn || isWhole ? null : sound.index + 1 };
+  const isComplete = last !== undefined && firstIndexOf(last.key) < 0 && isSameChainPoint(verifiedTo, end);
+  return { bytes, verifiedTo, hasMore, damagedAt: hasMore || isComplete ? null : verifiedTo.index + 1 };
 }
 
 /** Returns the next page of records to check; null if the database reports them as corrupt. */
@@ -69,13 +69,13 @@ async function readPage(
  * point, which is unchanged for a record without entries. Returns null if the record is damaged or breaks the hash
  * chain.
  */
-function endOf(record: EngineRecord, before: ChainPoint): ChainPoint | null {
+function verifyRecord(record: EngineRecord, before: ChainPoint): ChainPoint | null {
   const first = firstIndexOf(record.key);
   if (first < 0) {
-    const found = stateOf(record);
-    return found.kind === 'sound' && samePoint(found.state.end, before) ? before : null;
+    const found = decodeStateRecord(record);
+    return found.kind === 'valid' && isSameChainPoint(found.state.end, before) ? before : null;
   }
   const decoded = decodeBlock(record.value);
-  if (decoded.kind !== 'sound' || first !== before.index + 1) return null;
-  return samePoint(decoded.block.previous, before) ? decoded.block.end : null;
+  if (decoded.kind !== 'valid' || first !== before.index + 1) return null;
+  return isSameChainPoint(decoded.block.previous, before) ? decoded.block.end : null;
 }

@@ -9,7 +9,7 @@
  */
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { decodeBlock } from './block-codec.ts';
-import type { ChainPoint } from '../contract/chain.ts';
+import type { ChainPoint } from '../contract/hash-chain.ts';
 import type { KeyValueEngine } from '../contract/interfaces.ts';
 import { blockKey, FIRST_KEY, firstIndexOf, stateKey } from './keys.ts';
 
@@ -17,17 +17,17 @@ import { blockKey, FIRST_KEY, firstIndexOf, stateKey } from './keys.ts';
  * Maximum number of keys that compaction deletes in one write. A write usually adds two keys, so the log can shrink 64
  * times as fast as it grows.
  */
-const KEYS_A_WRITE = 128;
+const MAX_DELETES_PER_WRITE = 128;
 
 /** One step of compaction: the keys to delete, and the new last compacted entry (`base`). */
-export interface Compacted {
+export interface CompactionStep {
   readonly base: ChainPoint;
   readonly deletes: readonly Uint8Array[];
 }
 
 export class LogCompaction {
   readonly #engine: KeyValueEngine;
-  readonly #found: () => void;
+  readonly #onDeletesReady: () => void;
   #base: ChainPoint;
   #through: LogIndex;
   /** The position of the log's last entry, if compaction may remove the entire log; otherwise null. */
@@ -35,15 +35,15 @@ export class LogCompaction {
   /**
    * True while a compaction step is in progress: from the search for blocks to delete until their deletion is durable.
    */
-  #isUnderWay = false;
-  #next: Compacted | null = null;
+  #isInProgress = false;
+  #next: CompactionStep | null = null;
   /** True if blocks were deleted, but the database has not yet been asked to free their disk space. */
-  #holdsRoom = false;
+  #needsReclaim = false;
 
-  /** `found` is called whenever deletions are ready to be included in the next write. */
-  constructor(engine: KeyValueEngine, base: ChainPoint, found: () => void) {
+  /** `onDeletesReady` is called whenever deletions are ready to be included in the next write. */
+  constructor(engine: KeyValueEngine, base: ChainPoint, onDeletesReady: () => void) {
     this.#engine = engine;
-    this.#found = found;
+    this.#onDeletesReady = onDeletesReady;
     this.#base = base;
     this.#through = base.index;
   }
@@ -54,7 +54,7 @@ export class LogCompaction {
   }
 
   /** Whether deletions are ready and waiting to be included in the next write. */
-  get isWaiting(): boolean {
+  get hasPendingStep(): boolean {
     return this.#next !== null;
   }
 
@@ -62,51 +62,51 @@ export class LogCompaction {
    * Allows the removal of entries up to `through`. Does nothing if that was already allowed. If `through` is the log's
    * last index, pass the end of the log as `end`.
    */
-  raise(through: LogIndex, end: ChainPoint | null = null): void {
+  compactThrough(through: LogIndex, end: ChainPoint | null = null): void {
     if (through <= this.#through) return;
     this.#end = end;
     this.#through = through;
-    this.#lookUp();
+    this.#planNextStep();
   }
 
   /**
    * Returns the pending deletions and clears them; null if there are none. The caller must add them to its next write.
    */
-  take(): Compacted | null {
+  takeStep(): CompactionStep | null {
     const next = this.#next;
     this.#next = null;
     return next;
   }
 
   /** Reports that the write with these deletions is durable, and looks for more blocks to remove. */
-  done({ base }: Compacted): void {
+  onStepDurable({ base }: CompactionStep): void {
     this.#base = base;
-    this.#isUnderWay = false;
-    this.#holdsRoom = true;
-    this.#lookUp();
+    this.#isInProgress = false;
+    this.#needsReclaim = true;
+    this.#planNextStep();
   }
 
-  #lookUp(): void {
-    if (this.#isUnderWay) return;
+  #planNextStep(): void {
+    if (this.#isInProgress) return;
     if (this.#base.index >= this.#through) return this.#reclaim();
-    this.#isUnderWay = true;
+    this.#isInProgress = true;
     const through = this.#through;
-    const found = (next: Compacted | null): void => {
+    const found = (next: CompactionStep | null): void => {
       this.#next = next;
-      this.#isUnderWay = next !== null;
-      if (next !== null) return this.#found();
-      if (this.#through > through) this.#lookUp();
+      this.#isInProgress = next !== null;
+      if (next !== null) return this.#onDeletesReady();
+      if (this.#through > through) this.#planNextStep();
       else this.#reclaim();
     };
     // Treat a failed read as "no blocks to delete"; other readers of the log will report the error. Compaction tries
-    // again the next time that `raise` allows more entries to be removed.
-    findWholeBlocks(this.#engine, this.#base, through, this.#end).then(found, () => found(null));
+    // again the next time that `compactThrough` allows more entries to be removed.
+    findDeletableBlocks(this.#engine, this.#base, through, this.#end).then(found, () => found(null));
   }
 
   /** Asks the database to free the space of the deleted blocks. Called once, when no more blocks can be removed. */
   #reclaim(): void {
-    if (this.#holdsRoom) this.#engine.reclaim(FIRST_KEY, stateKey(this.#base.index));
-    this.#holdsRoom = false;
+    if (this.#needsReclaim) this.#engine.reclaim(FIRST_KEY, stateKey(this.#base.index));
+    this.#needsReclaim = false;
   }
 }
 
@@ -115,18 +115,18 @@ export class LogCompaction {
  * before `through`. Returns their keys and the position of their last entry, or null if there are no such blocks. `end`
  * is the log's last entry if the entire log may be removed, and otherwise null.
  */
-async function findWholeBlocks(
+async function findDeletableBlocks(
   engine: KeyValueEngine,
   base: ChainPoint,
   through: LogIndex,
   end: ChainPoint | null,
-): Promise<Compacted | null> {
+): Promise<CompactionStep | null> {
   // List the keys to delete. The range begins with the state record (term, vote and log bounds) at index `base`. That
   // record still exists if the previous compaction emptied the log, because the newest state record is always kept.
-  const keys = await engine.keys(stateKey(base.index), blockKey(through), KEYS_A_WRITE);
+  const keys = await engine.keys(stateKey(base.index), blockKey(through), MAX_DELETES_PER_WRITE);
   // If this step removes all remaining entries, the last compacted entry is simply the log's last entry, `end`. Its
   // term and hash are known without reading a block, so this step succeeds even if blocks are damaged.
-  if (end !== null && keys.length < KEYS_A_WRITE) {
+  if (end !== null && keys.length < MAX_DELETES_PER_WRITE) {
     return { base: end, deletes: [...keys, stateKey(end.index)] };
   }
   // Search backwards for the last readable block that ends at or below `through`. Damaged blocks before it are removed
@@ -145,6 +145,6 @@ async function findWholeBlocks(
 async function endOfBlock(engine: KeyValueEngine, key: Uint8Array): Promise<ChainPoint | null> {
   const [record] = await engine.range(key, key, 1, false);
   const decoded = record === undefined ? null : decodeBlock(record.value);
-  if (decoded?.kind !== 'sound' || decoded.block.previous.index + 1 !== firstIndexOf(key)) return null;
+  if (decoded?.kind !== 'valid' || decoded.block.previous.index + 1 !== firstIndexOf(key)) return null;
   return decoded.block.end;
 }

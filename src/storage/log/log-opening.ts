@@ -3,26 +3,30 @@
  *
  * 1. Read the two records of how far the log was durable: the state record in LevelDB and the watermark file.
  * 2. Scan the log, and refuse it if anything is damaged or missing (recovery.ts).
- * 3. Reset the log if it does not continue from the newest snapshot (log-joining.ts).
+ * 3. Reset the log if it does not continue from the newest snapshot (`findSnapshotAheadOfLog`).
  * 4. Record the log's current end in the watermark file.
  */
 import type { DurableState } from '../../raft/contract/io.ts';
 import type { Membership, MembershipAt } from '../../raft/contract/membership.ts';
-import type { HardState, LogIndex, TermRun } from '../../raft/contract/types.ts';
-import { type ChainPoint, chainStart } from '../contract/chain.ts';
+import type { HardState, LogIndex, LogPosition, TermRun } from '../../raft/contract/types.ts';
+import { corruptError, dataLossError, unsupportedFormatError } from '../contract/errors.ts';
+import { type ChainPoint, chainStart } from '../contract/hash-chain.ts';
 import type { FileEngine, KeyValueEngine } from '../contract/interfaces.ts';
-import { snapshotAhead } from './log-joining.ts';
-import { readState } from './log-records.ts';
-import { beginAnew, type FoundLog, recordEnd } from './log-repair.ts';
-import { type LogScan, scanLog } from './log-scan.ts';
-import { BLOCK_BYTES_MAX, CACHE_BYTES_MAX, DurableLog } from './log-store.ts';
-import { refusalOf } from './recovery.ts';
-import { unsupported } from '../contract/refusals.ts';
 import type { SnapshotManifest } from '../snapshots/interfaces.ts';
 import type { SnapshotFiles } from '../snapshots/snapshot-files.ts';
+import { readState } from './log-records.ts';
+import { type LogOnDisk, resetLogToSnapshot, writeWatermark } from './log-repair.ts';
+import { type LogScan, scanLog } from './log-scan.ts';
+import { DurableLog, MAX_BLOCK_BYTES, MAX_CACHE_BYTES } from './log-store.ts';
+import { findRecoveryError } from './recovery.ts';
 import { STATE_VERSION, type StateRecord } from './state-record.ts';
+import {
+  decodeWatermarkFile,
+  WATERMARK_FILE,
+  WATERMARK_VERSION,
+  type WatermarkSlots,
+} from './watermark-slots.ts';
 import { DurableWatermark, type Schedule } from './watermark.ts';
-import { type ReadSlots, readSlots, WATERMARK_FILE, WATERMARK_VERSION } from './watermark-slots.ts';
 
 export interface OpenLogOptions {
   readonly engine: KeyValueEngine;
@@ -37,10 +41,10 @@ export interface OpenLogOptions {
   readonly schedule: Schedule;
   /** Called with a warning about each damaged file that does not prevent the log from opening. */
   readonly warn: (message: string) => void;
-  /** @default BLOCK_BYTES_MAX */
-  readonly blockBytesMax?: number;
-  /** @default CACHE_BYTES_MAX */
-  readonly cacheBytesMax?: number;
+  /** @default MAX_BLOCK_BYTES */
+  readonly maxBlockBytes?: number;
+  /** @default MAX_CACHE_BYTES */
+  readonly maxCacheBytes?: number;
 }
 
 const NO_TERM: HardState = { term: 0, votedFor: null };
@@ -48,51 +52,56 @@ const NO_TERM: HardState = { term: 0, votedFor: null };
 export async function openLog(options: OpenLogOptions): Promise<DurableLog> {
   const { engine, files, snapshots } = options;
   const start = chainStart(options.incarnation);
-  const slots = await findSlots(files);
+  const slots = await readWatermarkFile(files);
   const found = await readState(engine);
   if (found.kind === 'unsupported')
-    throw unsupported('the record of term and vote', found.version, STATE_VERSION);
-  const stored = found.kind === 'sound' ? found.state : freshState(start);
+    throw unsupportedFormatError('the record of term and vote', found.version, STATE_VERSION);
+  const stored = found.kind === 'valid' ? found.state : initialStateRecord(start);
   await snapshots.load(stored.base.index > 0);
-  const ask = [slots?.newest?.end.index ?? 0, stored.end.index];
-  const scan = await scanLog(engine, stored.base, membershipAt(stored.base.index, options), ask);
+  const wantedIndexes = [slots?.newest?.end.index ?? 0, stored.end.index];
+  const scan = await scanLog(engine, stored.base, membershipAt(stored.base.index, options), wantedIndexes);
 
-  const refusal = refusalOf({ slots, state: found, scan, start });
-  if (refusal !== null) throw refusal;
+  const rejection = findRecoveryError({ slots, state: found, scan, start });
+  if (rejection !== null) throw rejection;
   if (slots?.unreadable === 1)
     options.warn('one slot of the watermark file is unreadable; the other one is used');
 
-  const log: FoundLog = { engine, files, watermark: slots?.newest ?? null, state: stateAt(scan, stored) };
-  const snapshot = await snapshotAhead(scan, log.state.commitHint, snapshots, options.warn);
+  const log: LogOnDisk = {
+    engine,
+    files,
+    watermark: slots?.newest ?? null,
+    state: clampStateToScan(scan, stored),
+  };
+  const snapshot = await findSnapshotAheadOfLog(scan, log.state.commitHint, snapshots, options.warn);
   if (snapshot !== null) {
-    await beginAnew(log, snapshot, options.incarnation);
+    await resetLogToSnapshot(log, snapshot, options.incarnation);
     // The log is now empty. Open it again from the beginning, exactly as a restart at this point would.
     return openLog(options);
   }
   const { state } = log;
-  const written = await recordEnd(files, log.watermark, state);
+  const written = await writeWatermark(files, log.watermark, state);
   return new DurableLog({
     engine,
-    recovered: recoveredOf({ ...scan, terms: termsOf(scan, snapshots.manifests[0]) }, state),
+    recovered: toDurableState({ ...scan, terms: mergeTermRuns(scan, snapshots.manifests[0]) }, state),
     clusterTimeMs: Math.max(scan.clusterTimeMs, ...snapshots.manifests.map((each) => each.clusterTimeMs)),
     state,
-    blockBytesMax: options.blockBytesMax ?? BLOCK_BYTES_MAX,
-    cacheBytesMax: options.cacheBytesMax ?? CACHE_BYTES_MAX,
+    maxBlockBytes: options.maxBlockBytes ?? MAX_BLOCK_BYTES,
+    maxCacheBytes: options.maxCacheBytes ?? MAX_CACHE_BYTES,
     schedule: options.schedule,
     watermark: (onFailure) => new DurableWatermark({ files, schedule: options.schedule, written, onFailure }),
   });
 }
 
-async function findSlots(files: FileEngine): Promise<ReadSlots | null> {
+async function readWatermarkFile(files: FileEngine): Promise<WatermarkSlots | null> {
   const file = await files.read(WATERMARK_FILE);
   if (file === null) return null;
-  const slots = readSlots(file);
+  const slots = decodeWatermarkFile(file);
   if (slots.unsupported !== null)
-    throw unsupported('the watermark file', slots.unsupported, WATERMARK_VERSION);
+    throw unsupportedFormatError('the watermark file', slots.unsupported, WATERMARK_VERSION);
   return slots;
 }
 
-function freshState(start: ChainPoint): StateRecord {
+function initialStateRecord(start: ChainPoint): StateRecord {
   return { writes: 0, hardState: NO_TERM, commitHint: 0, base: start, end: start, origin: start.hash };
 }
 
@@ -107,19 +116,19 @@ function membershipAt(base: LogIndex, { snapshots, genesisMembership }: OpenLogO
 }
 
 /** Returns the term runs of the log, preceded by those of compacted entries that the newest snapshot has stored. */
-function termsOf({ base, terms }: LogScan, newest: SnapshotManifest | undefined): readonly TermRun[] {
+function mergeTermRuns({ base, terms }: LogScan, newest: SnapshotManifest | undefined): readonly TermRun[] {
   const earlier = newest?.terms.filter(({ from }) => from <= base.index) ?? [];
   if (earlier.at(-1)?.term !== base.term) return terms;
   return [...earlier, ...terms.filter(({ term }) => term > base.term)];
 }
 
 /** Returns a copy of `record` with the log end that the scan found, and with the commit index clamped to the log. */
-function stateAt(scan: LogScan, record: StateRecord): StateRecord {
+function clampStateToScan(scan: LogScan, record: StateRecord): StateRecord {
   const commitHint = Math.max(scan.base.index, Math.min(record.commitHint, scan.end.index));
   return { ...record, end: scan.end, commitHint };
 }
 
-function recoveredOf({ base, end, terms, memberships }: LogScan, state: StateRecord): DurableState {
+function toDurableState({ base, end, terms, memberships }: LogScan, state: StateRecord): DurableState {
   return {
     hardState: state.hardState,
     base: { index: base.index, term: base.term },
@@ -128,4 +137,46 @@ function recoveredOf({ base, end, terms, memberships }: LogScan, state: StateRec
     memberships,
     commitHint: state.commitHint,
   };
+}
+
+/**
+ * Ensures at startup that the log continues from the newest snapshot. Only the newest snapshot is compared, because
+ * only that snapshot can have come from another node. The action depends on the snapshot's last entry:
+ *
+ *   it is in the log                        keep both the log and the snapshot
+ *   it is after the log's end               discard the log, and start an empty log after the snapshot
+ *   the log has another term at its index   discard the log, and start an empty log after the snapshot
+ *   it is before the last compacted entry   ignore the snapshot, which is too old
+ *
+ * Returns the snapshot that must replace the log, or null if the log already continues from the newest snapshot. Drops
+ * snapshots that are too old or damaged. Rejects with RECOVERING if the log is compacted and no snapshot covers the
+ * removed entries.
+ */
+async function findSnapshotAheadOfLog(
+  log: LogScan,
+  commitHint: LogIndex,
+  snapshots: SnapshotFiles,
+  warn: (message: string) => void,
+): Promise<SnapshotManifest | null> {
+  snapshots.unlistBelow(log.base.index);
+  for (const manifest of snapshots.manifests) {
+    const { id, last } = manifest;
+    if (logContains(log, last)) return null;
+    if (last.index <= commitHint) throw corruptError(`snapshot ${id} does not match the committed log`);
+    // Verify every chunk of the snapshot first, because the caller will delete the log and rely on the snapshot.
+    if (await snapshots.isIntact(manifest)) return manifest;
+    warn(`snapshot ${id} is damaged`);
+    snapshots.markDamaged(manifest);
+  }
+  if (log.base.index > 0) throw dataLossError('the snapshot that precedes the log is missing');
+  return null;
+}
+
+/**
+ * Whether the log contains a snapshot's last entry. If so, log and snapshot agree up to that entry, by Raft's Log
+ * Matching property.
+ */
+function logContains({ base, terms, end }: LogScan, { index, term }: LogPosition): boolean {
+  if (index === base.index) return term === base.term;
+  return index <= end.index && terms.findLast((run) => run.from <= index)?.term === term;
 }

@@ -11,32 +11,32 @@
  */
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { EngineRecord, KeyValueEngine } from '../contract/interfaces.ts';
-import { blockKey, FIRST_KEY, firstIndexOf, INDEX_MAX, keyBehind, LAST_KEY, stateKey } from './keys.ts';
+import { blockKey, FIRST_KEY, firstIndexOf, MAX_INDEX, keyAfter, LAST_KEY, stateKey } from './keys.ts';
 import { type DecodedState, decodeState } from './state-record.ts';
 
 /**
  * The number of records that a backward search must read to find a block of entries. Two are enough, because at most
  * one record of another kind (with term, vote and log bounds) follows each block.
  */
-const RECORDS_A_BLOCK = 2;
+const MAX_RECORDS_PER_BLOCK = 2;
 /** Number of keys to read at a time when listing the keys that a truncation deletes. */
 const PAGE_KEYS = 128;
 
 /**
- * Returns the first blocks that begin at or after `from`, in order, up to about `bytesMax`. The result is empty only if
+ * Returns the first blocks that begin at or after `from`, in order, up to about `maxBytes`. The result is empty only if
  * there are no such blocks.
  */
 export async function readBlocks(
   engine: KeyValueEngine,
   from: LogIndex,
-  bytesMax: number,
+  maxBytes: number,
 ): Promise<readonly EngineRecord[]> {
   for (let key = blockKey(from); ; ) {
-    const records = await engine.page(key, blockKey(INDEX_MAX), bytesMax);
+    const records = await engine.page(key, blockKey(MAX_INDEX), maxBytes);
     const blocks = records.filter(isBlock);
     const last = records.at(-1);
     if (blocks.length > 0 || last === undefined) return blocks;
-    key = keyBehind(last.key);
+    key = keyAfter(last.key);
   }
 }
 
@@ -45,7 +45,7 @@ export async function readBlockAt(
   engine: KeyValueEngine,
   index: LogIndex,
 ): Promise<EngineRecord | undefined> {
-  const records = await engine.range(FIRST_KEY, blockKey(index), RECORDS_A_BLOCK, true);
+  const records = await engine.range(FIRST_KEY, blockKey(index), MAX_RECORDS_PER_BLOCK, true);
   return records.find(isBlock);
 }
 
@@ -57,7 +57,7 @@ export async function keysFrom(engine: KeyValueEngine, first: LogIndex): Promise
     keys.push(...page);
     const last = page.at(-1);
     if (page.length < PAGE_KEYS || last === undefined) return keys;
-    from = keyBehind(last);
+    from = keyAfter(last);
   }
 }
 
@@ -67,16 +67,16 @@ export async function keysFrom(engine: KeyValueEngine, first: LogIndex): Promise
  */
 export async function readState(engine: KeyValueEngine): Promise<DecodedState> {
   const [last] = await engine.range(FIRST_KEY, LAST_KEY, 1, true);
-  return last === undefined || isBlock(last) ? { kind: 'absent' } : stateOf(last);
+  return last === undefined || isBlock(last) ? { kind: 'absent' } : decodeStateRecord(last);
 }
 
 /**
  * Decodes a state record (term, vote and log bounds). The record counts as damaged if the index in its key differs from
  * the log end that it stores.
  */
-export function stateOf({ key, value }: EngineRecord): DecodedState {
+export function decodeStateRecord({ key, value }: EngineRecord): DecodedState {
   const found = decodeState(value);
-  const isInPlace = found.kind !== 'sound' || Buffer.compare(key, stateKey(found.state.end.index)) === 0;
+  const isInPlace = found.kind !== 'valid' || Buffer.compare(key, stateKey(found.state.end.index)) === 0;
   return isInPlace ? found : { kind: 'damaged' };
 }
 

@@ -1,15 +1,15 @@
 /** The writes that are made while opening a log, after recovery.ts has verified it. Each is durable before the next. */
-import { chainBehind } from '../contract/chain.ts';
+import { chainStartAfterSnapshot } from '../contract/hash-chain.ts';
 import type { EngineBatch, FileEngine, KeyValueEngine } from '../contract/interfaces.ts';
 import { FIRST_KEY, LAST_KEY, stateKey } from './keys.ts';
 import { keysFrom } from './log-records.ts';
-import { ioFailed } from '../contract/refusals.ts';
+import { ioError } from '../contract/errors.ts';
 import type { SnapshotManifest } from '../snapshots/interfaces.ts';
 import { encodeState, type StateRecord } from './state-record.ts';
 import { encodeSlot, slotOffset, WATERMARK_FILE, type Watermark } from './watermark-slots.ts';
 
 /** A log as it was found on disk. */
-export interface FoundLog {
+export interface LogOnDisk {
   readonly engine: KeyValueEngine;
   readonly files: FileEngine;
   /** The content of the watermark file (how far the log was durable); null if the file is missing or unreadable. */
@@ -26,19 +26,19 @@ export interface FoundLog {
  *
  * Without step 1, the watermark could still name a deleted entry, and the next start would report data loss.
  */
-export async function beginAnew(
-  { engine, files, watermark, state }: FoundLog,
+export async function resetLogToSnapshot(
+  { engine, files, watermark, state }: LogOnDisk,
   snapshot: SnapshotManifest,
   incarnation: string,
 ): Promise<void> {
-  await recordEnd(files, watermark, { ...state, end: state.base });
+  await writeWatermark(files, watermark, { ...state, end: state.base });
   const { last } = snapshot;
   const { term, votedFor } = state.hardState;
-  const base = chainBehind(snapshot, incarnation);
+  const base = chainStartAfterSnapshot(snapshot, incarnation);
   // If the snapshot's last term is above this node's stored term, adopt that term with no vote. Had this node voted in
   // that term, it would have stored the term first.
   const hardState = last.term > term ? { term: last.term, votedFor: null } : { term, votedFor };
-  const anew: StateRecord = {
+  const reset: StateRecord = {
     ...state,
     writes: state.writes + 1,
     hardState,
@@ -46,7 +46,7 @@ export async function beginAnew(
     base,
     end: base,
   };
-  await commit(engine, await keysFrom(engine, 0), anew, 'the log could not be reset');
+  await writeStateRecord(engine, await keysFrom(engine, 0), reset, 'the log could not be reset');
   engine.reclaim(FIRST_KEY, LAST_KEY);
 }
 
@@ -57,7 +57,7 @@ export async function beginAnew(
  * The log must already be durable up to `end`. Everything read from a newly opened log is durable, because LevelDB
  * flushes its write-ahead log when it opens.
  */
-export async function recordEnd(
+export async function writeWatermark(
   files: FileEngine,
   watermark: Watermark | null,
   { writes, end }: Pick<StateRecord, 'writes' | 'end'>,
@@ -68,14 +68,14 @@ export async function recordEnd(
   await new Promise<void>((resolve, reject) => {
     files.overwrite(WATERMARK_FILE, slotOffset(next), encodeSlot(next), (error) => {
       if (error === null) resolve();
-      else reject(ioFailed('the watermark could not be written', error));
+      else reject(ioError('the watermark could not be written', error));
     });
   });
   return next;
 }
 
 /** Deletes the given keys and stores `state` (term, vote and log bounds), in one atomic batch. */
-export async function commit(
+export async function writeStateRecord(
   engine: KeyValueEngine,
   deletes: EngineBatch['deletes'],
   state: StateRecord,
@@ -85,7 +85,7 @@ export async function commit(
   await new Promise<void>((resolve, reject) => {
     engine.write({ deletes, puts: [record] }, (error) => {
       if (error === null) resolve();
-      else reject(ioFailed(failure, error));
+      else reject(ioError(failure, error));
     });
   });
 }

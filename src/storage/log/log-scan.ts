@@ -5,19 +5,20 @@
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { MembershipAt } from '../../raft/contract/membership.ts';
 import type { LogIndex, TermRun } from '../../raft/contract/types.ts';
-import { BLOCK_VERSION, type Block, decodeBlock } from './block-codec.ts';
-import { type ChainPoint, samePoint } from '../contract/chain.ts';
-import { clusterTimeOf } from '../contract/cluster-time.ts';
+import { getUint53, UINT53_BYTES } from '../../wire/bytes/uint53.ts';
+import { ENVELOPE_FORMAT } from '../../wire/log/envelope.ts';
+import { unsupportedFormatError } from '../contract/errors.ts';
+import { type ChainPoint, isSameChainPoint } from '../contract/hash-chain.ts';
 import type { EngineRecord, KeyValueEngine } from '../contract/interfaces.ts';
-import { blockKey, firstIndexOf, keyBehind, LAST_KEY } from './keys.ts';
-import { stateOf } from './log-records.ts';
-import { unsupported } from '../contract/refusals.ts';
+import { BLOCK_VERSION, decodeBlock, type LogBlock } from './block-codec.ts';
+import { blockKey, firstIndexOf, keyAfter, LAST_KEY } from './keys.ts';
+import { decodeStateRecord } from './log-records.ts';
 import { STATE_VERSION } from './state-record.ts';
 
 const PAGE_BYTES = 256 * 1024;
 
 /** Why the scan stopped. `detail` becomes part of a message for the operator. */
-export type ScanStop =
+export type ScanStopReason =
   | { readonly kind: 'end' }
   /** Some entries are missing, but later records exist. */
   | { readonly kind: 'gap'; readonly detail: string }
@@ -28,10 +29,10 @@ export interface LogScan {
   readonly base: ChainPoint;
   /** The index, term and hash up to which the log is intact. */
   readonly end: ChainPoint;
-  readonly stop: ScanStop;
+  readonly stop: ScanStopReason;
   /**
-   * The log's term and hash at each index that was passed to `scanLog` in `ask`. The log has a hash only at the last
-   * entry of each stored block, so any other index is missing from the map.
+   * The log's term and hash at each index that was passed to `scanLog` in `wantedIndexes`. The log has a hash only at
+   * the last entry of each stored block, so any other index is missing from the map.
    */
   readonly points: ReadonlyMap<LogIndex, ChainPoint>;
   readonly terms: readonly TermRun[];
@@ -43,42 +44,42 @@ export async function scanLog(
   engine: KeyValueEngine,
   base: ChainPoint,
   membership: MembershipAt,
-  ask: readonly LogIndex[],
+  wantedIndexes: readonly LogIndex[],
 ): Promise<LogScan> {
-  const findings = new Findings(base, membership, ask);
+  const findings = new LogScanner(base, membership, wantedIndexes);
   for (let from = blockKey(base.index + 1); ; ) {
     const page = await engine.page(from, LAST_KEY, PAGE_BYTES);
     for (const record of page) {
-      const stop = findings.take(record);
+      const stop = findings.scanRecord(record);
       if (stop !== null) return findings.result(stop);
     }
     const last = page.at(-1);
     if (last === undefined) return findings.result({ kind: 'end' });
-    from = keyBehind(last.key);
+    from = keyAfter(last.key);
   }
 }
 
-class Findings {
+class LogScanner {
   end: ChainPoint;
   readonly #base: ChainPoint;
-  readonly #ask: ReadonlySet<LogIndex>;
+  readonly #wantedIndexes: ReadonlySet<LogIndex>;
   readonly #points = new Map<LogIndex, ChainPoint>();
   readonly #terms: TermRun[] = [];
   readonly #memberships: MembershipAt[];
   #clusterTimeMs = 0;
   #writes = 0;
 
-  constructor(base: ChainPoint, membership: MembershipAt, ask: readonly LogIndex[]) {
+  constructor(base: ChainPoint, membership: MembershipAt, wantedIndexes: readonly LogIndex[]) {
     this.end = base;
     this.#base = base;
-    this.#ask = new Set(ask);
+    this.#wantedIndexes = new Set(wantedIndexes);
     this.#memberships = [membership];
-    this.#keepPoint();
+    this.#recordChainPoint();
   }
 
-  take(record: EngineRecord): ScanStop | null {
+  scanRecord(record: EngineRecord): ScanStopReason | null {
     const first = firstIndexOf(record.key);
-    return first < 0 ? this.#takeState(record) : this.#takeBlock(first, record.value);
+    return first < 0 ? this.#scanStateRecord(record) : this.#scanBlock(first, record.value);
   }
 
   /**
@@ -86,17 +87,17 @@ class Findings {
    * records, so write counts must increase in key order. A count that fails to increase belongs to an old record: a
    * truncation deleted it, but LevelDB has lost the deletion.
    */
-  #takeState(record: EngineRecord): ScanStop | null {
-    const found = stateOf(record);
+  #scanStateRecord(record: EngineRecord): ScanStopReason | null {
+    const found = decodeStateRecord(record);
     if (found.kind === 'unsupported')
-      throw unsupported('the record of term and vote', found.version, STATE_VERSION);
-    if (found.kind !== 'sound') {
-      return damaged(`the record of term and vote behind index ${this.end.index} fails its checks`);
+      throw unsupportedFormatError('the record of term and vote', found.version, STATE_VERSION);
+    if (found.kind !== 'valid') {
+      return stopAtDamage(`the record of term and vote behind index ${this.end.index} fails its checks`);
     }
     const { writes, end } = found.state;
-    if (end.index > this.end.index) return this.#missing(end.index);
-    if (!samePoint(end, this.end))
-      return damaged(`the log up to index ${end.index} differs from what was written`);
+    if (end.index > this.end.index) return this.#gapThrough(end.index);
+    if (!isSameChainPoint(end, this.end))
+      return stopAtDamage(`the log up to index ${end.index} differs from what was written`);
     if (writes <= this.#writes) {
       return {
         kind: 'gap',
@@ -107,26 +108,27 @@ class Findings {
     return null;
   }
 
-  #takeBlock(first: LogIndex, value: Uint8Array): ScanStop | null {
+  #scanBlock(first: LogIndex, value: Uint8Array): ScanStopReason | null {
     const decoded = decodeBlock(value);
     if (decoded.kind === 'unsupported')
-      throw unsupported('a block of the log', decoded.version, BLOCK_VERSION);
-    if (decoded.kind === 'damaged') return damaged(`the block at index ${first} fails its checks`);
+      throw unsupportedFormatError('a block of the log', decoded.version, BLOCK_VERSION);
+    if (decoded.kind === 'damaged') return stopAtDamage(`the block at index ${first} fails its checks`);
     const { block } = decoded;
-    if (block.previous.index + 1 !== first) return damaged(`the block at index ${first} is out of place`);
-    if (first > this.end.index + 1) return this.#missing(first - 1);
-    if (!samePoint(block.previous, this.end)) {
-      return damaged(`the block at index ${first} does not continue the log before it`);
+    if (block.previous.index + 1 !== first)
+      return stopAtDamage(`the block at index ${first} is out of place`);
+    if (first > this.end.index + 1) return this.#gapThrough(first - 1);
+    if (!isSameChainPoint(block.previous, this.end)) {
+      return stopAtDamage(`the block at index ${first} does not continue the log before it`);
     }
     this.#accept(block);
     return null;
   }
 
-  #missing(last: LogIndex): ScanStop {
+  #gapThrough(last: LogIndex): ScanStopReason {
     return { kind: 'gap', detail: `entries ${this.end.index + 1} to ${last} are missing` };
   }
 
-  result(stop: ScanStop): LogScan {
+  result(stop: ScanStopReason): LogScan {
     return {
       base: this.#base,
       end: this.end,
@@ -138,10 +140,10 @@ class Findings {
     };
   }
 
-  #accept(block: Block): void {
+  #accept(block: LogBlock): void {
     for (const entry of block.entries) this.#readEntry(entry);
     this.end = block.end;
-    this.#keepPoint();
+    this.#recordChainPoint();
   }
 
   #readEntry(entry: Entry): void {
@@ -156,11 +158,20 @@ class Findings {
     }
   }
 
-  #keepPoint(): void {
-    if (this.#ask.has(this.end.index)) this.#points.set(this.end.index, this.end);
+  #recordChainPoint(): void {
+    if (this.#wantedIndexes.has(this.end.index)) this.#points.set(this.end.index, this.end);
   }
 }
 
-function damaged(detail: string): ScanStop {
+function stopAtDamage(detail: string): ScanStopReason {
   return { kind: 'damaged', detail };
+}
+
+/** Offset of the cluster time, the leader's timestamp, in each command's header (wire/log/envelope.ts). */
+const TIME_AT = 2;
+
+/** Returns the leader's timestamp from an encoded command, without decoding the rest; 0 if the header is invalid. */
+export function clusterTimeOf(data: Uint8Array): number {
+  if (data.length < TIME_AT + UINT53_BYTES || data[0] !== ENVELOPE_FORMAT) return 0;
+  return Math.max(0, getUint53(new DataView(data.buffer, data.byteOffset, data.byteLength), TIME_AT));
 }

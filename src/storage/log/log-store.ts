@@ -5,17 +5,23 @@
 import assert from 'node:assert/strict';
 import { callbackify } from 'node:util';
 import type { Entry } from '../../raft/contract/entry.ts';
-import type { DurableState, Write } from '../../raft/contract/io.ts';
+import type { DurableState, LogWrite } from '../../raft/contract/io.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { encodeBlock, packBlocks } from './block-codec.ts';
-import type { ChainPoint } from '../contract/chain.ts';
-import type { CheckPlace, EngineRecord, KeyValueEngine, LogCheck, LogStore } from '../contract/interfaces.ts';
+import type { ChainPoint } from '../contract/hash-chain.ts';
+import type {
+  LogCheckCursor,
+  EngineRecord,
+  KeyValueEngine,
+  LogCheck,
+  LogStore,
+} from '../contract/interfaces.ts';
 import { blockKey, stateKey } from './keys.ts';
 import { checkBlocks } from './log-check.ts';
-import { type Compacted, LogCompaction } from './log-compaction.ts';
+import { type CompactionStep, LogCompaction } from './log-compaction.ts';
 import { LogReader } from './log-reader.ts';
 import { keysFrom } from './log-records.ts';
-import { corrupt, ioFailed } from '../contract/refusals.ts';
+import { corruptError, ioError } from '../contract/errors.ts';
 import { encodeState, type StateRecord } from './state-record.ts';
 import type { DurableWatermark, Schedule } from './watermark.ts';
 
@@ -23,15 +29,15 @@ import type { DurableWatermark, Schedule } from './watermark.ts';
  * Size limit of a block of entries, in bytes. A block is read and checked as a whole. This size is small enough for one
  * append message, and large enough for the entries of one busy event-loop iteration.
  */
-export const BLOCK_BYTES_MAX = 256 * 1024;
+export const MAX_BLOCK_BYTES = 256 * 1024;
 /** Size of the cache of recently read entries, in bytes. It holds a few append messages for lagging followers. */
-export const CACHE_BYTES_MAX = 4 * 1024 * 1024;
+export const MAX_CACHE_BYTES = 4 * 1024 * 1024;
 /**
  * The size limit of a "small" LevelDB batch, in bytes. After small batches, the log updates the watermark file (its
  * count of durable batches) less often, which saves syncs. Size is measured in bytes, because a single entry can hold
  * the requests of hundreds of clients.
  */
-const SMALL_BYTES_MAX = 1_024;
+const MAX_SMALL_BYTES = 1_024;
 /**
  * How long compacted entries may wait for deletion, in milliseconds. Normally the next write deletes them. If no write
  * comes within this time, the log writes an extra batch to delete them, because the disk space may be needed.
@@ -41,15 +47,15 @@ const IDLE_MS = 1_000;
  * The pause between the batches that an idle log writes only to delete compacted blocks of entries. The pause is short,
  * because each batch deletes only a few blocks, and a log of 1 GB can have a million blocks.
  */
-const OWN_EVERY_MS = 50;
+const COMPACTION_WRITE_INTERVAL_MS = 50;
 
 export interface DurableLogOptions {
   readonly engine: KeyValueEngine;
   readonly recovered: DurableState;
   readonly clusterTimeMs: number;
   readonly state: StateRecord;
-  readonly blockBytesMax: number;
-  readonly cacheBytesMax: number;
+  readonly maxBlockBytes: number;
+  readonly maxCacheBytes: number;
   readonly schedule: Schedule;
   /**
    * Creates the writer of the watermark file, which records how far the log is durable. The writer must call
@@ -58,10 +64,10 @@ export interface DurableLogOptions {
   readonly watermark: (onFailure: (error: Error) => void) => DurableWatermark;
 }
 
-type Done = (error: Error | null) => void;
+type LogWriteCallback = (error: Error | null) => void;
 
 /** The changes that truncate the log: the keys to delete, a shortened block to rewrite, and the log's new end. */
-interface Cut {
+interface Truncation {
   readonly end: ChainPoint;
   readonly deletes: readonly Uint8Array[];
   readonly puts: readonly EngineRecord[];
@@ -74,24 +80,24 @@ export class DurableLog implements LogStore {
   readonly #reader: LogReader;
   readonly #compaction: LogCompaction;
   readonly #watermark: DurableWatermark;
-  readonly #blockBytesMax: number;
+  readonly #maxBlockBytes: number;
   readonly #schedule: Schedule;
   /** The term, vote and log bounds of the newest durable batch. All entries up to its `end` are durable too. */
   #state: StateRecord;
   /** Incremented before and after each batch that deletes blocks, so it is odd while such a batch is in flight. */
-  #shape = 0;
+  #deleteEpoch = 0;
   #busy = false;
   /** True while the log writes an extra batch that only deletes compacted blocks. */
-  #isOwn = false;
+  #isCompactionWrite = false;
   /**
    * Starts a write that was postponed because the log was busy deleting compacted blocks; null if no write is waiting.
    */
-  #afterOwn: (() => void) | null = null;
-  #awaitsIdleness = false;
+  #deferredWrite: (() => void) | null = null;
+  #isCompactionScheduled = false;
   /** True if no `write` call has arrived since the log last started a batch that only deletes compacted blocks. */
   #isIdle = false;
   /** Called with the last removed index after each durable compaction step. Set by `compact`. */
-  #gone: (base: LogIndex) => void = () => {};
+  #onCompacted: (base: LogIndex) => void = () => {};
   #failure: Error | null = null;
   #closed = false;
   #released = false;
@@ -101,11 +107,13 @@ export class DurableLog implements LogStore {
     this.recovered = options.recovered;
     this.clusterTimeMs = options.clusterTimeMs;
     this.#engine = options.engine;
-    this.#reader = new LogReader(options.engine, options.cacheBytesMax, options.state.base.index);
-    this.#compaction = new LogCompaction(options.engine, options.state.base, () => this.#letGoWhenIdle());
+    this.#reader = new LogReader(options.engine, options.maxCacheBytes, options.state.base.index);
+    this.#compaction = new LogCompaction(options.engine, options.state.base, () =>
+      this.#scheduleCompactionWrite(),
+    );
     this.#schedule = options.schedule;
     this.#watermark = options.watermark((error) => this.#fail(error));
-    this.#blockBytesMax = options.blockBytesMax;
+    this.#maxBlockBytes = options.maxBlockBytes;
     this.#state = options.state;
   }
 
@@ -127,83 +135,87 @@ export class DurableLog implements LogStore {
     return this.#failure;
   }
 
-  write(write: Write, done: Done): void {
+  write(write: LogWrite, done: LogWriteCallback): void {
     assert(!this.#closed, 'the log is closed');
-    assert(!this.#busy || (this.#isOwn && this.#afterOwn === null), 'one write is in flight at a time');
+    assert(
+      !this.#busy || (this.#isCompactionWrite && this.#deferredWrite === null),
+      'writes to the log must not overlap',
+    );
     this.#isIdle = false;
-    if (this.#isOwn) this.#afterOwn = () => this.#write(write, done);
+    if (this.#isCompactionWrite) this.#deferredWrite = () => this.#write(write, done);
     else this.#write(write, done);
   }
 
-  #write(write: Write, done: Done): void {
-    assertContinues(write, this.#state);
+  #write(write: LogWrite, done: LogWriteCallback): void {
+    assertWriteContinuesLog(write, this.#state);
     assert(
       (write.truncateFrom ?? Infinity) > this.#compaction.through,
-      'committed entries are never truncated',
+      'committed entries must not be truncated',
     );
     this.#busy = true;
     const from = write.truncateFrom;
     if (this.#failure !== null) queueMicrotask(() => this.#finish(done));
     else if (from !== null && from <= this.#state.end.index) this.#truncateAndCommit(from, write, done);
-    else this.#watermark.admit(() => this.#commit(write, null, done));
+    else this.#watermark.whenBatchAllowed(() => this.#commit(write, null, done));
   }
 
-  #letGoWhenIdle(): void {
-    if (this.#awaitsIdleness) return;
-    this.#awaitsIdleness = true;
-    this.#schedule(this.#isIdle ? OWN_EVERY_MS : IDLE_MS, () => {
-      this.#awaitsIdleness = false;
-      if (this.#closed || this.#failure !== null || !this.#compaction.isWaiting) return;
-      if (this.#busy) this.#letGoWhenIdle();
-      else this.#writeNothing();
+  #scheduleCompactionWrite(): void {
+    if (this.#isCompactionScheduled) return;
+    this.#isCompactionScheduled = true;
+    this.#schedule(this.#isIdle ? COMPACTION_WRITE_INTERVAL_MS : IDLE_MS, () => {
+      this.#isCompactionScheduled = false;
+      if (this.#closed || this.#failure !== null || !this.#compaction.hasPendingStep) return;
+      if (this.#busy) this.#scheduleCompactionWrite();
+      else this.#writeCompactionOnly();
     });
   }
 
-  #writeNothing(): void {
+  #writeCompactionOnly(): void {
     const { commitHint } = this.#state;
-    this.#isOwn = true;
+    this.#isCompactionWrite = true;
     this.#isIdle = true;
     // This empty write only serves to delete compacted blocks. If it fails, `#failure` stores the error, and the next
     // call of `write` reports it.
     this.#write({ seq: 0, append: [], truncateFrom: null, hardState: null, commitHint }, () => {
-      const next = this.#afterOwn;
-      this.#isOwn = false;
-      this.#afterOwn = null;
+      const next = this.#deferredWrite;
+      this.#isCompactionWrite = false;
+      this.#deferredWrite = null;
       next?.();
     });
   }
 
-  compact(through: LogIndex, gone: (base: LogIndex) => void): void {
-    assert(through <= this.#state.end.index, 'only what is in the log is compacted');
-    this.#gone = gone;
-    this.#compaction.raise(through, through === this.#state.end.index ? this.#state.end : null);
+  compact(through: LogIndex, onCompacted: (base: LogIndex) => void): void {
+    assert(through <= this.#state.end.index, 'the index to compact through must not exceed the last index');
+    this.#onCompacted = onCompacted;
+    this.#compaction.compactThrough(through, through === this.#state.end.index ? this.#state.end : null);
   }
 
   read(
     from: LogIndex,
     to: LogIndex,
-    bytesMax: number,
+    maxBytes: number,
     done: (error: Error | null, entries: readonly Entry[]) => void,
   ): void {
     const last = Math.min(to, this.#state.end.index);
-    callbackify(() => this.#reader.read(from, last, bytesMax))((error: Error | null, entries) => {
+    callbackify(() => this.#reader.read(from, last, maxBytes))((error: Error | null, entries) => {
       done(error, error === null ? entries : []);
     });
   }
 
-  check(place: CheckPlace | null, done: (error: Error | null, checked: LogCheck) => void): void {
-    const shape = this.#shape;
+  check(cursor: LogCheckCursor | null, done: (error: Error | null, checked: LogCheck) => void): void {
+    const deleteEpoch = this.#deleteEpoch;
     const { base, end, writes } = this.#state;
     // A log that was never written to has no records to check.
     if (writes === 0) return queueMicrotask(() => done(null, { bytes: 0, next: null, damagedAt: null }));
-    const after = place?.shape === shape ? place.after : base;
+    const after = cursor?.deleteEpoch === deleteEpoch ? cursor.after : base;
     callbackify(() => checkBlocks(this.#engine, after, end))((error: Error | null, checked) => {
       if (error !== null) return done(error, { bytes: 0, next: null, damagedAt: null });
-      const { bytes, sound, goesOn, damagedAt } = checked;
-      const next = { after: sound, shape };
+      const { bytes, verifiedTo, hasMore, damagedAt } = checked;
+      const next = { after: verifiedTo, deleteEpoch };
       // Report no damage if a batch deleted blocks during the check: those blocks would look as if they were lost.
-      if (shape % 2 === 1 || this.#shape !== shape) return done(null, { bytes, next, damagedAt: null });
-      done(null, { bytes, next: goesOn ? next : null, damagedAt });
+      if (deleteEpoch % 2 === 1 || this.#deleteEpoch !== deleteEpoch)
+        return done(null, { bytes, next, damagedAt: null });
+      done(null, { bytes, next: hasMore ? next : null, damagedAt });
     });
   }
 
@@ -220,7 +232,7 @@ export class DurableLog implements LogStore {
     });
     // The data directory keeps a closed log until it opens the next one. The callback would keep the caller's state
     // machine in memory meanwhile, when the node needs the room for the state of a snapshot.
-    this.#gone = () => {};
+    this.#onCompacted = () => {};
     if (this.#failure === null) {
       await new Promise<void>((resolve) => {
         this.#watermark.flush(resolve);
@@ -231,14 +243,14 @@ export class DurableLog implements LogStore {
     this.#released = this.#failure === null;
   }
 
-  #commit(write: Write, cut: Cut | null, done: Done): void {
+  #commit(write: LogWrite, truncation: Truncation | null, done: LogWriteCallback): void {
     if (this.#failure !== null) {
       this.#finish(done);
       return;
     }
-    const start = cut?.end ?? this.#state.end;
-    const compacted = this.#compaction.take();
-    const blocks = packBlocks(start, write.append, this.#blockBytesMax);
+    const start = truncation?.end ?? this.#state.end;
+    const compacted = this.#compaction.takeStep();
+    const blocks = packBlocks(start, write.append, this.#maxBlockBytes);
     const state: StateRecord = {
       ...this.#state,
       writes: this.#state.writes + 1,
@@ -248,32 +260,38 @@ export class DurableLog implements LogStore {
       end: blocks.at(-1)?.end ?? start,
     };
     const puts = [
-      ...(cut?.puts ?? []),
+      ...(truncation?.puts ?? []),
       ...blocks.map((block) => ({ key: blockKey(block.previous.index + 1), value: block.value })),
       { key: stateKey(state.end.index), value: encodeState(state) },
     ];
-    const deletes = [...(compacted?.deletes ?? []), ...(cut?.deletes ?? [])];
+    const deletes = [...(compacted?.deletes ?? []), ...(truncation?.deletes ?? [])];
     // Tell the `LogReader` which entries this batch deletes, before the batch is written. A concurrent read may find
     // the entries missing before the write's callback runs, and would otherwise report damage.
-    this.#reader.letGo(state.base.index);
-    if (cut !== null) this.#reader.truncating();
-    const isSmall = cut === null && write.hardState === null && bytesOf(puts) <= SMALL_BYTES_MAX;
-    const reshapes = deletes.length > 0 ? 1 : 0;
-    this.#shape += reshapes;
+    this.#reader.setBaseIndex(state.base.index);
+    if (truncation !== null) this.#reader.beginTruncation();
+    const isSmall =
+      truncation === null && write.hardState === null && totalValueBytes(puts) <= MAX_SMALL_BYTES;
+    const epochStep = deletes.length > 0 ? 1 : 0;
+    this.#deleteEpoch += epochStep;
     this.#engine.write({ deletes, puts }, (error) => {
-      this.#shape += reshapes;
-      if (error === null) this.#durable(state, cut, compacted, isSmall);
+      this.#deleteEpoch += epochStep;
+      if (error === null) this.#onBatchDurable(state, truncation, compacted, isSmall);
       else this.#fail(error);
       this.#finish(done);
-      if (error === null && compacted !== null) this.#gone(compacted.base.index);
+      if (error === null && compacted !== null) this.#onCompacted(compacted.base.index);
     });
   }
 
-  #durable(state: StateRecord, cut: Cut | null, compacted: Compacted | null, isSmall: boolean): void {
+  #onBatchDurable(
+    state: StateRecord,
+    truncation: Truncation | null,
+    compacted: CompactionStep | null,
+    isSmall: boolean,
+  ): void {
     this.#state = state;
-    if (cut !== null) this.#reader.truncated(cut.end.index + 1);
-    if (compacted !== null) this.#compaction.done(compacted);
-    this.#watermark.batchDurable({ writes: state.writes, end: state.end, isSmall });
+    if (truncation !== null) this.#reader.endTruncation(truncation.end.index + 1);
+    if (compacted !== null) this.#compaction.onStepDurable(compacted);
+    this.#watermark.onBatchDurable({ writes: state.writes, end: state.end, isSmall });
   }
 
   /**
@@ -281,10 +299,10 @@ export class DurableLog implements LogStore {
    * a crash the truncated entries would look like lost data. To prevent that, this method first lowers the watermark to
    * the end of the last block that the truncation leaves unchanged.
    */
-  #truncateAndCommit(from: LogIndex, write: Write, done: Done): void {
-    callbackify(() => this.#planCut(from))((error: Error | null, plan) => {
+  #truncateAndCommit(from: LogIndex, write: LogWrite, done: LogWriteCallback): void {
+    callbackify(() => this.#planTruncation(from))((error: Error | null, plan) => {
       if (error === null) {
-        this.#watermark.lower(plan.whole, () => this.#commit(write, plan.cut, done));
+        this.#watermark.lower(plan.intactEnd, () => this.#commit(write, plan.truncation, done));
       } else {
         this.#fail(error);
         this.#finish(done);
@@ -296,34 +314,36 @@ export class DurableLog implements LogStore {
    * Computes the changes that remove all entries from index `from` on. If `from` is in the middle of a block, that
    * block is rewritten with only its earlier entries.
    */
-  async #planCut(from: LogIndex): Promise<{ readonly cut: Cut; readonly whole: ChainPoint }> {
+  async #planTruncation(
+    from: LogIndex,
+  ): Promise<{ readonly truncation: Truncation; readonly intactEnd: ChainPoint }> {
     const block = await this.#reader.blockAt(from);
-    if (block === null) throw corrupt(`the block with index ${from} is missing from the log`);
-    const whole = block.previous;
+    if (block === null) throw corruptError(`the block with index ${from} is missing from the log`);
+    const intactEnd = block.previous;
     const kept = block.entries.filter((entry) => entry.index < from);
     const deletes = await keysFrom(this.#engine, block.previous.index + 1);
-    if (kept.length === 0) return { cut: { end: whole, deletes, puts: [] }, whole };
-    const rest = encodeBlock(whole, kept);
-    const puts = [{ key: blockKey(whole.index + 1), value: rest.value }];
-    return { cut: { end: rest.end, deletes, puts }, whole };
+    if (kept.length === 0) return { truncation: { end: intactEnd, deletes, puts: [] }, intactEnd };
+    const rest = encodeBlock(intactEnd, kept);
+    const puts = [{ key: blockKey(intactEnd.index + 1), value: rest.value }];
+    return { truncation: { end: rest.end, deletes, puts }, intactEnd };
   }
 
   /**
    * Records a failure and stops all further writes: after a failure LevelDB may acknowledge writes that it then loses.
    */
   #fail(error: Error): void {
-    this.#failure ??= ioFailed('the log could not be written', error);
+    this.#failure ??= ioError('the log could not be written', error);
     this.#watermark.stop();
   }
 
-  #finish(done: Done): void {
+  #finish(done: LogWriteCallback): void {
     this.#busy = false;
     done(this.#failure);
     if (!this.#busy) this.#onIdle?.();
   }
 }
 
-function bytesOf(records: readonly EngineRecord[]): number {
+function totalValueBytes(records: readonly EngineRecord[]): number {
   return records.reduce((sum, { value }) => sum + value.length, 0);
 }
 
@@ -331,9 +351,12 @@ function bytesOf(records: readonly EngineRecord[]): number {
  * Asserts that the write leaves no gap in the log, and appends no entry with a term above the stored current term. The
  * next start would refuse such a log.
  */
-function assertContinues({ truncateFrom, append, hardState }: Write, state: StateRecord): void {
+function assertWriteContinuesLog({ truncateFrom, append, hardState }: LogWrite, state: StateRecord): void {
   const end = Math.min(state.end.index, (truncateFrom ?? Infinity) - 1);
-  assert.equal(append[0]?.index ?? end + 1, end + 1, 'an append continues the log');
+  assert.equal(append[0]?.index ?? end + 1, end + 1, 'an append must continue the log without a gap');
   const term = (hardState ?? state.hardState).term;
-  assert((append.at(-1)?.term ?? 0) <= term, 'no entry is from a term above the current one');
+  assert(
+    (append.at(-1)?.term ?? 0) <= term,
+    'the term of an appended entry must not exceed the current term',
+  );
 }

@@ -17,102 +17,105 @@
  * after the log was reset to a snapshot.
  */
 import type { QuorateError } from '../../wire/errors.ts';
-import { type ChainPoint, samePoint } from '../contract/chain.ts';
+import { type ChainPoint, isSameChainPoint } from '../contract/hash-chain.ts';
 import type { LogScan } from './log-scan.ts';
-import { corrupt, recovering } from '../contract/refusals.ts';
+import { corruptError, dataLossError } from '../contract/errors.ts';
 import type { DecodedState, StateRecord } from './state-record.ts';
-import type { ReadSlots, Watermark } from './watermark-slots.ts';
+import type { WatermarkSlots, Watermark } from './watermark-slots.ts';
 
-export interface Evidence {
+export interface RecoveryInput {
   /** The parsed watermark file, which records how far the log was durable; null if the file is missing. */
-  readonly slots: ReadSlots | null;
+  readonly slots: WatermarkSlots | null;
   readonly state: DecodedState;
   readonly scan: LogScan;
   /** The start of this directory's hash chain (`chainStart`). A log from another directory has a different start. */
   readonly start: ChainPoint;
 }
 
-interface Facts extends Evidence {
+interface RecoveryFacts extends RecoveryInput {
   /** How far the log was durable according to the watermark file; null if the file is missing or unreadable. */
   readonly watermark: Watermark | null;
   readonly record: StateRecord | null;
-  readonly vouched: number;
+  readonly requiredIndex: number;
 }
 
-interface Rule {
-  readonly holds: (facts: Facts) => boolean;
-  readonly refusal: (facts: Facts) => QuorateError;
+interface RecoveryRule {
+  readonly matches: (facts: RecoveryFacts) => boolean;
+  readonly rejection: (facts: RecoveryFacts) => QuorateError;
 }
 
-const RULES: readonly Rule[] = [
+const RULES: readonly RecoveryRule[] = [
   {
-    holds: ({ watermark }) => watermark === null,
-    refusal: ({ slots }) =>
-      recovering(
+    matches: ({ watermark }) => watermark === null,
+    rejection: ({ slots }) =>
+      dataLossError(
         slots === null ? 'the watermark file is missing' : 'both slots of the watermark file are unreadable',
       ),
   },
   {
-    holds: ({ state }) => state.kind === 'damaged',
-    refusal: () => corrupt('the record of term and vote fails its checks'),
+    matches: ({ state }) => state.kind === 'damaged',
+    rejection: () => corruptError('the record of term and vote fails its checks'),
   },
   {
     // The log has entries but does not end with a state record (term, vote and log bounds). Every batch ends with such
     // a record, so data was lost.
-    holds: ({ state, scan }) => state.kind === 'absent' && (scan.end.index > 0 || scan.stop.kind !== 'end'),
-    refusal: () => recovering('the record of term and vote is missing'),
+    matches: ({ state, scan }) => state.kind === 'absent' && (scan.end.index > 0 || scan.stop.kind !== 'end'),
+    rejection: () => dataLossError('the record of term and vote is missing'),
   },
   {
     // The watermark file has counted more durable batches than the database has. So LevelDB has lost whole batches,
     // perhaps with a vote.
-    holds: ({ watermark, record }) => (record?.writes ?? 0) < (watermark?.writes ?? 0),
-    refusal: ({ watermark, record }) =>
-      recovering(`the log has ${record?.writes ?? 0} writes, but at least ${watermark?.writes} were made`),
+    matches: ({ watermark, record }) => (record?.writes ?? 0) < (watermark?.writes ?? 0),
+    rejection: ({ watermark, record }) =>
+      dataLossError(`the log has ${record?.writes ?? 0} writes, but at least ${watermark?.writes} were made`),
   },
   {
-    holds: ({ scan }) => scan.stop.kind === 'damaged',
-    refusal: ({ scan }) => corrupt(`the log is damaged: ${detailOf(scan)}`),
+    matches: ({ scan }) => scan.stop.kind === 'damaged',
+    rejection: ({ scan }) => corruptError(`the log is damaged: ${describeScanStop(scan)}`),
   },
   {
-    holds: ({ scan, vouched }) => scan.end.index < vouched || scan.stop.kind === 'gap',
-    refusal: ({ scan, vouched }) =>
-      recovering(`log ends at index ${scan.end.index}, but must reach ${vouched}${gapOf(scan)}`),
+    matches: ({ scan, requiredIndex }) => scan.end.index < requiredIndex || scan.stop.kind === 'gap',
+    rejection: ({ scan, requiredIndex }) =>
+      dataLossError(
+        `log ends at index ${scan.end.index}, but must reach ${requiredIndex}${describeGap(scan)}`,
+      ),
   },
   {
-    holds: ({ scan, watermark, record }) => !isOnChain(scan, watermark?.end) || !isOnChain(scan, record?.end),
-    refusal: ({ vouched }) =>
-      corrupt(`the log up to index ${vouched} differs from the one that was written here`),
+    matches: ({ scan, watermark, record }) =>
+      !isOnChain(scan, watermark?.end) || !isOnChain(scan, record?.end),
+    rejection: ({ requiredIndex }) =>
+      corruptError(`the log up to index ${requiredIndex} differs from the one that was written here`),
   },
   {
-    holds: ({ start, record }) => record !== null && Buffer.compare(record.origin, start.hash) !== 0,
-    refusal: () => corrupt('the log belongs to another directory'),
+    matches: ({ start, record }) => record !== null && Buffer.compare(record.origin, start.hash) !== 0,
+    rejection: () => corruptError('the log belongs to another directory'),
   },
   {
-    holds: ({ scan, record }) => scan.end.term > (record?.hardState.term ?? 0),
-    refusal: ({ scan, record }) =>
-      corrupt(`the log reaches term ${scan.end.term}, but the saved term is ${record?.hardState.term}`),
+    matches: ({ scan, record }) => scan.end.term > (record?.hardState.term ?? 0),
+    rejection: ({ scan, record }) =>
+      corruptError(`the log reaches term ${scan.end.term}, but the saved term is ${record?.hardState.term}`),
   },
 ];
 
 /** Returns why the node must not start with this log; null if the log is complete and intact. */
-export function refusalOf(evidence: Evidence): QuorateError | null {
+export function findRecoveryError(evidence: RecoveryInput): QuorateError | null {
   const watermark = evidence.slots?.newest ?? null;
-  const record = evidence.state.kind === 'sound' ? evidence.state.state : null;
-  const vouched = Math.max(watermark?.end.index ?? 0, record?.end.index ?? 0);
-  const facts: Facts = { ...evidence, watermark, record, vouched };
-  return RULES.find((rule) => rule.holds(facts))?.refusal(facts) ?? null;
+  const record = evidence.state.kind === 'valid' ? evidence.state.state : null;
+  const requiredIndex = Math.max(watermark?.end.index ?? 0, record?.end.index ?? 0);
+  const facts: RecoveryFacts = { ...evidence, watermark, record, requiredIndex };
+  return RULES.find((rule) => rule.matches(facts))?.rejection(facts) ?? null;
 }
 
 function isOnChain(scan: LogScan, point: ChainPoint | undefined): boolean {
   if (point === undefined || point.index < scan.base.index) return true;
   const found = scan.points.get(point.index);
-  return found !== undefined && samePoint(found, point);
+  return found !== undefined && isSameChainPoint(found, point);
 }
 
-function detailOf(scan: LogScan): string {
+function describeScanStop(scan: LogScan): string {
   return scan.stop.kind === 'end' ? 'nothing' : scan.stop.detail;
 }
 
-function gapOf(scan: LogScan): string {
+function describeGap(scan: LogScan): string {
   return scan.stop.kind === 'gap' ? ` (${scan.stop.detail})` : '';
 }

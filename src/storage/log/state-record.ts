@@ -22,8 +22,12 @@ import {
   HASH_BYTES,
   readChainPoint,
   writeChainPoint,
-} from '../contract/chain.ts';
-import { SEAL_BYTES, seal, sealState } from '../contract/sealed.ts';
+} from '../contract/hash-chain.ts';
+import {
+  CHECKSUM_HEADER_BYTES,
+  writeChecksumHeader,
+  verifyChecksumHeader,
+} from '../contract/checksum-header.ts';
 
 /**
  * The format version of state records (term, vote and log bounds). It deliberately equals the format version of entry
@@ -32,7 +36,7 @@ import { SEAL_BYTES, seal, sealState } from '../contract/sealed.ts';
  */
 export const STATE_VERSION = BLOCK_VERSION;
 
-const BASE_AT = SEAL_BYTES + 24;
+const BASE_AT = CHECKSUM_HEADER_BYTES + 24;
 const END_AT = BASE_AT + CHAIN_POINT_BYTES;
 const ORIGIN_AT = END_AT + CHAIN_POINT_BYTES;
 const VOTE_AT = ORIGIN_AT + HASH_BYTES;
@@ -54,7 +58,7 @@ export interface StateRecord {
 }
 
 export type DecodedState =
-  | { readonly kind: 'sound'; readonly state: StateRecord }
+  | { readonly kind: 'valid'; readonly state: StateRecord }
   /** There is no state record. */
   | { readonly kind: 'absent' }
   | { readonly kind: 'damaged' }
@@ -64,30 +68,30 @@ export function encodeState(state: StateRecord): Uint8Array {
   const vote = Buffer.from(state.hardState.votedFor ?? '', 'utf8');
   const record = Buffer.allocUnsafe(VOTE_AT + vote.length);
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength);
-  setUint53(view, SEAL_BYTES, state.writes);
-  setUint53(view, SEAL_BYTES + 8, state.hardState.term);
-  setUint53(view, SEAL_BYTES + 16, state.commitHint);
+  setUint53(view, CHECKSUM_HEADER_BYTES, state.writes);
+  setUint53(view, CHECKSUM_HEADER_BYTES + 8, state.hardState.term);
+  setUint53(view, CHECKSUM_HEADER_BYTES + 16, state.commitHint);
   writeChainPoint(record, BASE_AT, state.base);
   writeChainPoint(record, END_AT, state.end);
   record.set(state.origin, ORIGIN_AT);
   record.set(vote, VOTE_AT);
-  seal(record, STATE_VERSION);
+  writeChecksumHeader(record, STATE_VERSION);
   return record;
 }
 
 export function decodeState(record: Uint8Array): DecodedState {
-  const sealed = sealState(record, STATE_VERSION);
-  if (sealed.kind !== 'sound') return sealed;
+  const header = verifyChecksumHeader(record, STATE_VERSION);
+  if (header.kind !== 'valid') return header;
   const state = decodeBody(record);
-  return state === null ? { kind: 'damaged' } : { kind: 'sound', state };
+  return state === null ? { kind: 'damaged' } : { kind: 'valid', state };
 }
 
 function decodeBody(record: Uint8Array): StateRecord | null {
   if (record.length < VOTE_AT) return null;
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength);
-  const writes = getUint53(view, SEAL_BYTES);
-  const term = getUint53(view, SEAL_BYTES + 8);
-  const commitHint = getUint53(view, SEAL_BYTES + 16);
+  const writes = getUint53(view, CHECKSUM_HEADER_BYTES);
+  const term = getUint53(view, CHECKSUM_HEADER_BYTES + 8);
+  const commitHint = getUint53(view, CHECKSUM_HEADER_BYTES + 16);
   const base = readChainPoint(record, BASE_AT);
   const end = readChainPoint(record, END_AT);
   if (writes < 0 || term < 0 || commitHint < 0 || base === null || end === null) return null;

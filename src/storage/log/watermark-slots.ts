@@ -10,14 +10,18 @@
  *         53   zeros to 4096
  */
 import { getUint53, setUint53 } from '../../wire/bytes/uint53.ts';
-import { type ChainPoint, readChainPoint, writeChainPoint } from '../contract/chain.ts';
-import { SEAL_BYTES, seal, sealState } from '../contract/sealed.ts';
+import { type ChainPoint, readChainPoint, writeChainPoint } from '../contract/hash-chain.ts';
+import {
+  CHECKSUM_HEADER_BYTES,
+  writeChecksumHeader,
+  verifyChecksumHeader,
+} from '../contract/checksum-header.ts';
 
 export const WATERMARK_FILE = 'quorate.watermark';
 export const WATERMARK_VERSION = 1;
 export const SLOT_BYTES = 4_096;
 
-const END_AT = SEAL_BYTES + 16;
+const END_AT = CHECKSUM_HEADER_BYTES + 16;
 
 export interface Watermark {
   /** Counts the updates of the file, from 0. Of the file's two slots, the slot with the higher number is newer. */
@@ -27,7 +31,7 @@ export interface Watermark {
   readonly end: ChainPoint;
 }
 
-export interface ReadSlots {
+export interface WatermarkSlots {
   /** The content of the newer of the file's two slots, ignoring a damaged slot; null if both are damaged. */
   readonly newest: Watermark | null;
   readonly unreadable: number;
@@ -42,32 +46,32 @@ export function slotOffset(watermark: Watermark): number {
 export function encodeSlot(watermark: Watermark): Uint8Array {
   const slot = new Uint8Array(SLOT_BYTES);
   const view = new DataView(slot.buffer);
-  setUint53(view, SEAL_BYTES, watermark.sequence);
-  setUint53(view, SEAL_BYTES + 8, watermark.writes);
+  setUint53(view, CHECKSUM_HEADER_BYTES, watermark.sequence);
+  setUint53(view, CHECKSUM_HEADER_BYTES + 8, watermark.writes);
   writeChainPoint(slot, END_AT, watermark.end);
-  seal(slot, WATERMARK_VERSION);
+  writeChecksumHeader(slot, WATERMARK_VERSION);
   return slot;
 }
 
 /** Returns the initial content of the watermark file (the count of durable writes), for an empty log. */
-export function freshSlots(start: ChainPoint): Uint8Array {
-  return bothSlots({ writes: 0, end: start });
+export function initialWatermarkFile(start: ChainPoint): Uint8Array {
+  return encodeWatermarkFile({ writes: 0, end: start });
 }
 
 /** Returns the content of a watermark file that stores the given write count and log end in both of its slots. */
-export function bothSlots(watermark: Pick<Watermark, 'writes' | 'end'>): Uint8Array {
+export function encodeWatermarkFile(watermark: Pick<Watermark, 'writes' | 'end'>): Uint8Array {
   return Buffer.concat([0, 1].map((sequence) => encodeSlot({ sequence, ...watermark })));
 }
 
-export function readSlots(file: Uint8Array): ReadSlots {
+export function decodeWatermarkFile(file: Uint8Array): WatermarkSlots {
   let newest: Watermark | null = null;
   let unreadable = 0;
   let unsupported: number | null = null;
   for (const number of [0, 1]) {
     const slot = file.subarray(number * SLOT_BYTES, (number + 1) * SLOT_BYTES);
-    const state = sealState(slot, WATERMARK_VERSION);
+    const state = verifyChecksumHeader(slot, WATERMARK_VERSION);
     if (state.kind === 'unsupported') unsupported = state.version;
-    const watermark = state.kind === 'sound' ? decodeSlot(slot, number) : null;
+    const watermark = state.kind === 'valid' ? decodeSlot(slot, number) : null;
     if (watermark === null) unreadable += 1;
     else if (newest === null || watermark.sequence > newest.sequence) newest = watermark;
   }
@@ -77,8 +81,8 @@ export function readSlots(file: Uint8Array): ReadSlots {
 function decodeSlot(slot: Uint8Array, number: number): Watermark | null {
   if (slot.length !== SLOT_BYTES) return null;
   const view = new DataView(slot.buffer, slot.byteOffset, slot.byteLength);
-  const sequence = getUint53(view, SEAL_BYTES);
-  const writes = getUint53(view, SEAL_BYTES + 8);
+  const sequence = getUint53(view, CHECKSUM_HEADER_BYTES);
+  const writes = getUint53(view, CHECKSUM_HEADER_BYTES + 8);
   const end = readChainPoint(slot, END_AT);
   if (sequence < 0 || sequence % 2 !== number || writes < 0 || end === null) return null;
   return { sequence, writes, end };

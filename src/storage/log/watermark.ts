@@ -1,7 +1,7 @@
 /**
  * Updates the watermark file, which records how many batches of the log are durable. At startup the file reveals
  * batches that LevelDB has lost. The file lags a little behind the log, and is never ahead of it. It is updated after
- * every second large batch, before the next batch begins, and also after a short idle time (`REST_MS`).
+ * every second large batch, before the next batch begins, and also after a short idle time (`WATERMARK_IDLE_MS`).
  *
  *   batch       ── N ──┐ ── N+1 ──┐        ── N+2 ──┐ ── N+3 ──┐          ── N+4 ──┐  idle
  *   watermark                     └─ N+1 ─┐                    └─ N+3 ─┐            ······─ N+4 ─
@@ -13,7 +13,7 @@
  * watermark is lowered before a truncation. Otherwise the truncated entries would look like lost data after a crash.
  */
 import assert from 'node:assert/strict';
-import type { ChainPoint } from '../contract/chain.ts';
+import type { ChainPoint } from '../contract/hash-chain.ts';
 import type { FileEngine } from '../contract/interfaces.ts';
 import { encodeSlot, slotOffset, WATERMARK_FILE, type Watermark } from './watermark-slots.ts';
 
@@ -21,19 +21,19 @@ import { encodeSlot, slotOffset, WATERMARK_FILE, type Watermark } from './waterm
  * Once the log has been idle for this many milliseconds, the watermark file is updated with the latest count of durable
  * batches.
  */
-export const REST_MS = 10;
+export const WATERMARK_IDLE_MS = 10;
 
 /**
  * The maximum lag of the watermark file (the count of durable batches) behind the log, in points. Each batch that is
- * missing from the file counts 1 point if it is small, and `LARGE_BATCH` points otherwise. At this limit, the next
- * batch waits until the file is updated. So the file misses at most two large batches, or seven small batches plus one
- * of any size.
+ * missing from the file counts 1 point if it is small, and `LARGE_BATCH_POINTS` points otherwise. At this limit, the
+ * next batch waits until the file is updated. So the file misses at most two large batches, or seven small batches plus
+ * one of any size.
  */
-const UNRECORDED_MAX = 8;
-const LARGE_BATCH = UNRECORDED_MAX - 1;
+const MAX_UNRECORDED_POINTS = 8;
+const LARGE_BATCH_POINTS = MAX_UNRECORDED_POINTS - 1;
 
 /** Describes a log batch that has become durable, for recording in the watermark file. */
-export interface Recordable {
+export interface DurableBatch {
   /** The number of batches written since the directory was created, including this batch. */
   readonly writes: number;
   readonly end: ChainPoint;
@@ -65,10 +65,13 @@ export class DurableWatermark {
   #writing: Watermark | null = null;
   /** The log's durable write count and end, which the next watermark update will record. */
   #durable: Pick<Watermark, 'writes' | 'end'>;
-  /** How far the file lags behind the log. Each unrecorded batch adds 1 if it is small, and `LARGE_BATCH` otherwise. */
+  /**
+   * How far the file lags behind the log. Each unrecorded batch adds 1 if it is small, and `LARGE_BATCH_POINTS`
+   * otherwise.
+   */
   #unrecorded = 0;
   #afterWriting: (() => void) | null = null;
-  #restScheduled = false;
+  #isIdleSyncScheduled = false;
   #stopped = false;
 
   constructor(options: WatermarkOptions) {
@@ -83,22 +86,22 @@ export class DurableWatermark {
    * Calls `start` when the next batch may be written. That is at once, unless too many earlier batches are not yet
    * recorded in the watermark file.
    */
-  admit(start: () => void): void {
-    if (this.#unrecorded < UNRECORDED_MAX) return start();
+  whenBatchAllowed(start: () => void): void {
+    if (this.#unrecorded < MAX_UNRECORDED_POINTS) return start();
     this.#whenIdle(() => {
       // The update of the watermark file has finished, but it omits batches that became durable while it ran. If too
       // many batches are still unrecorded, update the file again before the next batch starts.
-      if (this.#unrecorded < UNRECORDED_MAX || this.#stopped) start();
+      if (this.#unrecorded < MAX_UNRECORDED_POINTS || this.#stopped) start();
       else this.#sync(start);
     });
   }
 
   /** Reports that a batch is durable and where the log ends now. */
-  batchDurable({ writes, end, isSmall }: Recordable): void {
+  onBatchDurable({ writes, end, isSmall }: DurableBatch): void {
     this.#durable = { writes, end };
-    this.#unrecorded += isSmall ? 1 : LARGE_BATCH;
-    if (this.#unrecorded >= UNRECORDED_MAX) this.#record();
-    else this.#rest();
+    this.#unrecorded += isSmall ? 1 : LARGE_BATCH_POINTS;
+    if (this.#unrecorded >= MAX_UNRECORDED_POINTS) this.#syncIfBehind();
+    else this.#scheduleIdleSync();
   }
 
   /**
@@ -123,18 +126,18 @@ export class DurableWatermark {
     this.#stopped = true;
   }
 
-  #record(): void {
+  #syncIfBehind(): void {
     if (!this.#stopped && this.#writing === null && this.#unrecorded > 0) this.#sync(() => {});
   }
 
-  #rest(): void {
-    if (this.#restScheduled) return;
-    this.#restScheduled = true;
+  #scheduleIdleSync(): void {
+    if (this.#isIdleSyncScheduled) return;
+    this.#isIdleSyncScheduled = true;
     const { writes } = this.#durable;
-    this.#schedule(REST_MS, () => {
-      this.#restScheduled = false;
-      if (this.#durable.writes === writes) this.#record();
-      else this.#rest();
+    this.#schedule(WATERMARK_IDLE_MS, () => {
+      this.#isIdleSyncScheduled = false;
+      if (this.#durable.writes === writes) this.#syncIfBehind();
+      else this.#scheduleIdleSync();
     });
   }
 
@@ -143,12 +146,12 @@ export class DurableWatermark {
       fn();
       return;
     }
-    assert.equal(this.#afterWriting, null, 'one batch or close at a time waits for the watermark');
+    assert.equal(this.#afterWriting, null, 'only one batch or close may wait for the watermark at a time');
     this.#afterWriting = fn;
   }
 
   #sync(done: () => void): void {
-    assert.equal(this.#writing, null, 'one watermark is written at a time');
+    assert.equal(this.#writing, null, 'writes of the watermark file must not overlap');
     const next: Watermark = { sequence: this.#written.sequence + 1, ...this.#durable };
     this.#writing = next;
     const covered = this.#unrecorded;
@@ -166,7 +169,7 @@ export class DurableWatermark {
       after?.();
       // Batches that became durable during this update are not in the watermark file yet. Restart the idle timer, so
       // that they are recorded even if no further batch is written.
-      if (this.#unrecorded > 0) this.#rest();
+      if (this.#unrecorded > 0) this.#scheduleIdleSync();
     });
   }
 }

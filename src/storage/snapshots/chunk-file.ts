@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { callbackify } from 'node:util';
 import type { FileEngine } from '../contract/interfaces.ts';
-import { superfluousFailed } from '../contract/refusals.ts';
+import { nonessentialWriteError } from '../contract/errors.ts';
 import { dataFile } from './manifest.ts';
 
-type Done = (error: Error | null) => void;
+type ChunkCallback = (error: Error | null) => void;
 
 export class ChunkFile {
   readonly #files: FileEngine;
@@ -19,12 +19,14 @@ export class ChunkFile {
     this.#chunkBytes = chunkBytes;
   }
 
-  write(position: number, chunk: Uint8Array, done: Done): void {
-    assert(!this.#isBusy, 'one chunk is written at a time');
+  write(position: number, chunk: Uint8Array, done: ChunkCallback): void {
+    assert(!this.#isBusy, 'writes of snapshot chunks must not overlap');
     this.#isBusy = true;
     const written = (error: Error | null): void => {
       this.#isBusy = false;
-      done(error === null ? null : superfluousFailed(`snapshot ${this.#id} could not be written`, error));
+      done(
+        error === null ? null : nonessentialWriteError(`snapshot ${this.#id} could not be written`, error),
+      );
     };
     const name = dataFile(this.#id);
     // The first chunk creates the file, and replaces what an earlier attempt may have left.

@@ -6,7 +6,7 @@ export type { SnapshotManifest };
 /** Size of a snapshot chunk, in bytes: large enough that one sync per chunk is cheap, small enough for one message. */
 export const SNAPSHOT_CHUNK_BYTES = 256 * 1024;
 
-export type SnapshotFacts = Omit<SnapshotManifest, 'id' | 'bytes' | 'chunks'>;
+export type SnapshotMetadata = Omit<SnapshotManifest, 'id' | 'bytes' | 'chunks'>;
 
 export interface SnapshotStore {
   /** The size of a snapshot chunk, in bytes; `SNAPSHOT_CHUNK_BYTES` by default. It must be the same on all nodes. */
@@ -19,7 +19,7 @@ export interface SnapshotStore {
   /** The ids of snapshots that have data but no manifest yet. */
   readonly unfinished: readonly string[];
   /** True if a snapshot was found to be damaged, and no new snapshot has been finished since. */
-  readonly hasLost: boolean;
+  readonly hasLostSnapshot: boolean;
   /** Begins a snapshot of this node's own state. Abandons the previous such snapshot if it is still unfinished. */
   begin(id: string): SnapshotWriter;
   /**
@@ -29,21 +29,21 @@ export interface SnapshotStore {
   read(id: string, chunk: number): Promise<Uint8Array | null>;
   /**
    * Begins to receive a snapshot from another node, and abandons any unfinished earlier transfer. Chunks that an
-   * earlier attempt wrote can be reused with `IncomingSnapshot.recall`, even after a restart. Rejects with CORRUPT if
-   * the manifest is invalid.
+   * earlier attempt wrote can be reused with `IncomingSnapshot.readStoredChunk`, even after a restart. Rejects with
+   * CORRUPT if the manifest is invalid.
    */
   receive(manifest: SnapshotManifest): Promise<IncomingSnapshot>;
   /**
    * Returns false if the snapshot's manifest file on disk is missing or damaged. Exception: returns true if the
    * snapshot has been removed from `manifests`, because its files may then have been deleted on purpose.
    */
-  isListed(manifest: SnapshotManifest): Promise<boolean>;
+  isManifestIntact(manifest: SnapshotManifest): Promise<boolean>;
   /** Reads the whole snapshot and returns whether its manifest and all its chunks are intact. */
-  isWhole(manifest: SnapshotManifest): Promise<boolean>;
-  /** Removes a damaged snapshot from `manifests`. Its files stay on disk until `keepOnly` deletes them. */
-  forget(manifest: SnapshotManifest): void;
+  isIntact(manifest: SnapshotManifest): Promise<boolean>;
+  /** Removes a damaged snapshot from `manifests`. Its files stay on disk until `deleteAllExcept` deletes them. */
+  markDamaged(manifest: SnapshotManifest): void;
   /** Deletes all snapshots, finished or unfinished, except those in `ids` and those that are still being written. */
-  keepOnly(ids: ReadonlySet<string>): Promise<void>;
+  deleteAllExcept(ids: ReadonlySet<string>): Promise<void>;
   /** Abandons an unfinished snapshot and deletes its files, once all disk operations in progress are done. */
   discard(id: string): Promise<void>;
   /** Resolves when the disk operations in progress are done. New operations may have started by then. */
@@ -58,7 +58,7 @@ export interface SnapshotWriter {
    */
   write(chunk: Uint8Array, done: (error: Error | null) => void): void;
   /** Writes the manifest durably, which completes the snapshot and adds it to `manifests`. */
-  finish(facts: SnapshotFacts): Promise<SnapshotManifest>;
+  finish(facts: SnapshotMetadata): Promise<SnapshotManifest>;
 }
 
 export interface IncomingSnapshot {
@@ -69,7 +69,7 @@ export interface IncomingSnapshot {
    * Returns the chunk at position `next` if an earlier attempt left it on disk undamaged, and advances `next`. Returns
    * null if the chunk must be fetched and written.
    */
-  recall(): Promise<Uint8Array | null>;
+  readStoredChunk(): Promise<Uint8Array | null>;
   /**
    * Writes the chunk at position `next`. If the chunk does not match the manifest, `done` gets CORRUPT at once and
    * nothing is written. If the disk is full, `done` gets NO_SPACE and the write can be retried.

@@ -3,10 +3,10 @@
  */
 import { crc32 } from 'node:zlib';
 import type { MemberRecord, Membership } from '../../raft/contract/membership.ts';
-import type { LogIndex, Position } from '../../raft/contract/types.ts';
-import { unsupported } from '../contract/refusals.ts';
-import { isObject, parseSealedJson, sealJson } from '../contract/sealed-json.ts';
-import { sealState } from '../contract/sealed.ts';
+import type { LogIndex, LogPosition } from '../../raft/contract/types.ts';
+import { unsupportedFormatError } from '../contract/errors.ts';
+import { isObject, parseChecksummedJson, encodeChecksummedJson } from '../contract/checksummed-json.ts';
+import { verifyChecksumHeader } from '../contract/checksum-header.ts';
 import type { SnapshotManifest } from './interfaces.ts';
 
 const SNAPSHOT_VERSION = 1;
@@ -26,7 +26,7 @@ export function manifestFile(id: string): string {
 }
 
 /** Returns the id of the snapshot that a file belongs to, or null for any other file. */
-export function snapshotOf(name: string): string | null {
+export function snapshotIdOfFile(name: string): string | null {
   return FILE.exec(name)?.[1] ?? null;
 }
 
@@ -39,24 +39,25 @@ export function isSnapshotId(id: string): boolean {
  * Whether two snapshots end at the same log entry, and so contain the same state. Comparing the whole ids would not
  * work, because each node gives its snapshots its own ids.
  */
-export function isOfSameEntry(id: string, other: string): boolean {
-  return lastIndexIn(id) === lastIndexIn(other);
+export function haveSameLastIndex(id: string, other: string): boolean {
+  return snapshotLastIndex(id) === snapshotLastIndex(other);
 }
 
 /** Returns the index of a snapshot's last entry, which is the first part of the snapshot's id. */
-export function lastIndexIn(id: string): LogIndex {
+export function snapshotLastIndex(id: string): LogIndex {
   return Number.parseInt(id, 10);
 }
 
 export function encodeManifest(manifest: SnapshotManifest): Uint8Array {
-  return sealJson(manifest, SNAPSHOT_VERSION);
+  return encodeChecksummedJson(manifest, SNAPSHOT_VERSION);
 }
 
 /** Decodes a manifest; null if it is damaged. Throws FORMAT_UNSUPPORTED for an unknown format version. */
 export function decodeManifest(record: Uint8Array, chunkBytes: number): SnapshotManifest | null {
-  const state = sealState(record, SNAPSHOT_VERSION);
-  if (state.kind === 'unsupported') throw unsupported('a snapshot', state.version, SNAPSHOT_VERSION);
-  const manifest = state.kind === 'sound' ? parseSealedJson(record) : null;
+  const state = verifyChecksumHeader(record, SNAPSHOT_VERSION);
+  if (state.kind === 'unsupported')
+    throw unsupportedFormatError('a snapshot', state.version, SNAPSHOT_VERSION);
+  const manifest = state.kind === 'valid' ? parseChecksummedJson(record) : null;
   return isManifest(manifest, chunkBytes) ? manifest : null;
 }
 
@@ -75,7 +76,7 @@ export function isManifest(value: unknown, chunkBytes: number): value is Snapsho
     Array.isArray(value['terms']) &&
     value['terms'].every(isTermRun) &&
     [value['clusterId'], value['digest']].every((text) => typeof text === 'string') &&
-    [value['term'], value['clusterTimeMs'], value['revision'], value['floor']].every(isCount)
+    [value['term'], value['clusterTimeMs'], value['revision'], value['compactRevision']].every(isCount)
   );
 }
 
@@ -89,7 +90,7 @@ export function chunkRange(
   return [from, Math.min(from + chunkBytes, manifest.bytes)];
 }
 
-export function isSoundChunk(
+export function isValidChunk(
   manifest: SnapshotManifest,
   position: number,
   chunk: Uint8Array,
@@ -99,7 +100,7 @@ export function isSoundChunk(
   return chunk.length === to - from && crc32(chunk) === manifest.chunks[position];
 }
 
-function isPosition(value: unknown): value is Position {
+function isPosition(value: unknown): value is LogPosition {
   return isObject(value) && isCount(value['index']) && isCount(value['term']);
 }
 

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { QuorateError } from '../../wire/errors.ts';
 import type { ChunkFile } from './chunk-file.ts';
 import type { IncomingSnapshot, SnapshotManifest } from './interfaces.ts';
-import { isSoundChunk } from './manifest.ts';
+import { isValidChunk } from './manifest.ts';
 
 export interface ReceivedSnapshotOptions {
   readonly manifest: SnapshotManifest;
   /** Returns the chunk that is already on disk, or null if it is missing or damaged. */
-  readonly recall: (chunk: number) => Promise<Uint8Array | null>;
+  readonly readStoredChunk: (chunk: number) => Promise<Uint8Array | null>;
   readonly chunkBytes: number;
   readonly file: ChunkFile;
   readonly publish: (manifest: SnapshotManifest) => Promise<void>;
@@ -28,17 +28,17 @@ export class ReceivedSnapshot implements IncomingSnapshot {
     return this.#next;
   }
 
-  async recall(): Promise<Uint8Array | null> {
+  async readStoredChunk(): Promise<Uint8Array | null> {
     if (this.#next === this.manifest.chunks.length) return null;
-    const chunk = await this.#options.recall(this.#next);
+    const chunk = await this.#options.readStoredChunk(this.#next);
     if (chunk !== null) this.#next += 1;
     return chunk;
   }
 
   write(chunk: Uint8Array, done: (error: Error | null) => void): void {
     const { id, chunks } = this.manifest;
-    assert(this.#next < chunks.length, 'a chunk is missing');
-    if (!isSoundChunk(this.manifest, this.#next, chunk, this.#options.chunkBytes)) {
+    assert(this.#next < chunks.length, 'cannot write a chunk: the snapshot already has all its chunks');
+    if (!isValidChunk(this.manifest, this.#next, chunk, this.#options.chunkBytes)) {
       done(new QuorateError('CORRUPT', `chunk ${this.#next} of snapshot ${id} does not match its manifest`));
       return;
     }
@@ -49,7 +49,11 @@ export class ReceivedSnapshot implements IncomingSnapshot {
   }
 
   async finish(): Promise<void> {
-    assert.equal(this.#next, this.manifest.chunks.length, 'every chunk is here');
+    assert.equal(
+      this.#next,
+      this.manifest.chunks.length,
+      'all chunks must be written before the snapshot is finished',
+    );
     await this.#options.publish(this.manifest);
   }
 }

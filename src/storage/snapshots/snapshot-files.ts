@@ -6,12 +6,19 @@
  *   delete   the manifest, then the data
  */
 import assert from 'node:assert/strict';
+import { crc32 } from 'node:zlib';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { Place } from '../contract/interfaces.ts';
-import { corrupt, ioFailed, superfluousFailed } from '../contract/refusals.ts';
+import { corruptError, ioError, nonessentialWriteError } from '../contract/errors.ts';
+import type { DirectoryHandle } from '../contract/interfaces.ts';
 import { ChunkFile } from './chunk-file.ts';
-import type { IncomingSnapshot, SnapshotManifest, SnapshotStore, SnapshotWriter } from './interfaces.ts';
+import type {
+  IncomingSnapshot,
+  SnapshotManifest,
+  SnapshotMetadata,
+  SnapshotStore,
+  SnapshotWriter,
+} from './interfaces.ts';
 import {
   chunkRange,
   dataFile,
@@ -19,18 +26,17 @@ import {
   encodeManifest,
   isManifest,
   isSnapshotId,
-  isSoundChunk,
+  isValidChunk,
   manifestFile,
-  snapshotOf,
+  snapshotIdOfFile,
 } from './manifest.ts';
-import { OwnSnapshot } from './own-snapshot.ts';
 import { ReceivedSnapshot } from './received-snapshot.ts';
 import { TrackedFiles } from './tracked-files.ts';
 
 export interface SnapshotFilesOptions {
-  readonly place: Pick<Place, 'files' | 'list'>;
+  readonly directory: Pick<DirectoryHandle, 'files' | 'list'>;
   /** Whether the directory had snapshots when it was first listed, which happens before its lock is taken. */
-  readonly hadSome: boolean;
+  readonly hadSnapshots: boolean;
   /** Returns the id of this node's cluster; null if the node has not joined a cluster yet. */
   readonly clusterId: () => string | null;
   readonly chunkBytes: number;
@@ -43,10 +49,10 @@ export class SnapshotFiles implements SnapshotStore {
   readonly #files: TrackedFiles;
   #manifests: readonly SnapshotManifest[] = [];
   #isLoaded = false;
-  #hasLost = false;
+  #hasLostSnapshot = false;
   readonly #unfinished = new Set<string>();
   /** The id of the snapshot that this node is making. */
-  #making: string | null = null;
+  #creatingId: string | null = null;
   /**
    * The snapshot that this node is receiving from a peer. Each transfer gets a new object, even for the same id. An
    * abandoned transfer that finishes late compares the objects, and so leaves a newer transfer alone.
@@ -56,7 +62,7 @@ export class SnapshotFiles implements SnapshotStore {
 
   constructor(options: SnapshotFilesOptions) {
     this.#options = options;
-    this.#files = new TrackedFiles(options.place.files);
+    this.#files = new TrackedFiles(options.directory.files);
   }
 
   get chunkBytes(): number {
@@ -71,8 +77,8 @@ export class SnapshotFiles implements SnapshotStore {
     return [...this.#unfinished];
   }
 
-  get hasLost(): boolean {
-    return this.#hasLost;
+  get hasLostSnapshot(): boolean {
+    return this.#hasLostSnapshot;
   }
 
   /**
@@ -84,10 +90,10 @@ export class SnapshotFiles implements SnapshotStore {
    */
   async load(isNeeded: boolean): Promise<void> {
     if (this.#isLoaded) return;
-    if (isNeeded || this.#options.hadSome) {
-      const names = new Set(await this.#options.place.list());
-      for (const id of new Set([...names].map(snapshotOf))) {
-        if (id !== null && names.has(manifestFile(id))) await this.#find(id, names.has(dataFile(id)));
+    if (isNeeded || this.#options.hadSnapshots) {
+      const names = new Set(await this.#options.directory.list());
+      for (const id of new Set([...names].map(snapshotIdOfFile))) {
+        if (id !== null && names.has(manifestFile(id))) await this.#loadManifest(id, names.has(dataFile(id)));
         else if (id !== null) this.#unfinished.add(id);
       }
     }
@@ -98,22 +104,22 @@ export class SnapshotFiles implements SnapshotStore {
    * Removes a damaged snapshot from `manifests`. Its files stay on disk, so that this node can reuse the intact chunks
    * if it fetches the same snapshot from a peer.
    */
-  forget(manifest: SnapshotManifest): void {
-    this.#hasLost = true;
+  markDamaged(manifest: SnapshotManifest): void {
+    this.#hasLostSnapshot = true;
     this.#manifests = this.#manifests.filter((each) => each !== manifest);
   }
 
   /**
    * Removes from `manifests` the snapshots that end before `base`, the log's last compacted index. Keeps their files.
    */
-  forgetBelow(base: LogIndex): void {
+  unlistBelow(base: LogIndex): void {
     this.#manifests = this.#manifests.filter(({ last }) => last.index >= base);
   }
 
   begin(id: string): SnapshotWriter {
     assert(isSnapshotId(id), `${id} is not a snapshot id`);
-    this.#making = id;
-    return new OwnSnapshot({
+    this.#creatingId = id;
+    return new LocalSnapshotWriter({
       id,
       chunkBytes: this.chunkBytes,
       file: new ChunkFile(this.#files, id, this.chunkBytes),
@@ -131,7 +137,7 @@ export class SnapshotFiles implements SnapshotStore {
     await this.idle();
     return new ReceivedSnapshot({
       manifest,
-      recall: (chunk) => this.#readSound(manifest, chunk),
+      readStoredChunk: (chunk) => this.#readValidChunk(manifest, chunk),
       chunkBytes: this.chunkBytes,
       file: new ChunkFile(this.#files, manifest.id, this.chunkBytes),
       publish: () => this.#publish(manifest),
@@ -141,29 +147,32 @@ export class SnapshotFiles implements SnapshotStore {
   async read(id: string, chunk: number): Promise<Uint8Array | null> {
     const manifest = this.#manifests.find((each) => each.id === id);
     if (manifest === undefined || chunk >= manifest.chunks.length) return null;
-    const found = await this.#readSound(manifest, chunk);
+    const found = await this.#readValidChunk(manifest, chunk);
     // A failed read is not damage if the snapshot was deleted during the read.
     if (found !== null || !this.#manifests.includes(manifest)) return found;
-    throw corrupt(`chunk ${chunk} of snapshot ${id} fails its check`);
+    throw corruptError(`chunk ${chunk} of snapshot ${id} fails its check`);
   }
 
-  async isListed(manifest: SnapshotManifest): Promise<boolean> {
+  async isManifestIntact(manifest: SnapshotManifest): Promise<boolean> {
     const record = await this.#files.read(manifestFile(manifest.id));
     const isThere = record !== null && Buffer.compare(record, encodeManifest(manifest)) === 0;
     return isThere || !this.#manifests.includes(manifest);
   }
 
-  async isWhole(manifest: SnapshotManifest): Promise<boolean> {
-    return (await this.isListed(manifest)) && (await this.#soundChunks(manifest)) === manifest.chunks.length;
+  async isIntact(manifest: SnapshotManifest): Promise<boolean> {
+    return (
+      (await this.isManifestIntact(manifest)) &&
+      (await this.#countValidChunks(manifest)) === manifest.chunks.length
+    );
   }
 
-  async keepOnly(ids: ReadonlySet<string>): Promise<void> {
+  async deleteAllExcept(ids: ReadonlySet<string>): Promise<void> {
     this.#manifests = this.#manifests.filter(({ id }) => ids.has(id));
     await this.#delete((id) => !ids.has(id) && !this.#isInUse(id));
   }
 
   async discard(id: string): Promise<void> {
-    if (id === this.#making) this.#making = null;
+    if (id === this.#creatingId) this.#creatingId = null;
     if (id === this.#receiving?.id) this.#receiving = null;
     this.#unfinished.delete(id);
     // Wait for pending writes before deleting: a write in progress would create the file again.
@@ -176,13 +185,13 @@ export class SnapshotFiles implements SnapshotStore {
     await this.#files.idle();
   }
 
-  async #find(id: string, hasData: boolean): Promise<void> {
+  async #loadManifest(id: string, hasData: boolean): Promise<void> {
     const { warn, clusterId } = this.#options;
     const record = await this.#files.read(manifestFile(id));
     const manifest = record === null ? null : decodeManifest(record, this.chunkBytes);
-    const isSound = manifest !== null && manifest.id === id;
-    if (!isSound || !hasData) this.#hasLost = true;
-    if (!isSound) warn(`the manifest of snapshot ${id} is damaged`);
+    const isValid = manifest !== null && manifest.id === id;
+    if (!isValid || !hasData) this.#hasLostSnapshot = true;
+    if (!isValid) warn(`the manifest of snapshot ${id} is damaged`);
     else if (!hasData) warn(`the data of snapshot ${id} is missing`);
     else if (manifest.clusterId !== (clusterId() ?? manifest.clusterId))
       warn(`snapshot ${id} belongs to another cluster`);
@@ -190,28 +199,28 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   /**
-   * Deletes the files of the snapshots whose id satisfies `goes`. The predicate is evaluated again just before each
-   * file is deleted. Calls are serialized.
+   * Deletes the files of the snapshots whose id satisfies `shouldDelete`. The predicate is evaluated again just before
+   * each file is deleted. Calls are serialized.
    */
-  async #delete(goes: (id: string) => boolean): Promise<void> {
-    const deleting = this.#deleting.then(() => this.#deleteNow(goes));
+  async #delete(shouldDelete: (id: string) => boolean): Promise<void> {
+    const deleting = this.#deleting.then(() => this.#deleteNow(shouldDelete));
     this.#deleting = deleting.catch(() => {});
     await deleting;
   }
 
-  async #deleteNow(goes: (id: string) => boolean): Promise<void> {
-    const names = (await this.#options.place.list()) ?? [];
+  async #deleteNow(shouldDelete: (id: string) => boolean): Promise<void> {
+    const names = (await this.#options.directory.list()) ?? [];
     // Delete in reverse name order, so that `x.manifest` is deleted before its data file `x`. A crash then never leaves
     // a manifest without data.
     for (const name of names.toSorted().toReversed()) {
-      const id = snapshotOf(name);
-      if (id === null || !goes(id)) continue;
+      const id = snapshotIdOfFile(name);
+      if (id === null || !shouldDelete(id)) continue;
       this.#unfinished.delete(id);
       try {
         await this.#files.remove(name);
       } catch (error) {
         throw error instanceof Error
-          ? ioFailed(`the snapshot file ${name} could not be deleted`, error)
+          ? ioError(`the snapshot file ${name} could not be deleted`, error)
           : error;
       }
     }
@@ -223,21 +232,21 @@ export class SnapshotFiles implements SnapshotStore {
    */
   #isInUse(id: string): boolean {
     return (
-      id === this.#making || id === this.#receiving?.id || this.#manifests.some((each) => each.id === id)
+      id === this.#creatingId || id === this.#receiving?.id || this.#manifests.some((each) => each.id === id)
     );
   }
 
   async #publish(manifest: SnapshotManifest): Promise<void> {
     const { id } = manifest;
     const receiving = this.#receiving;
-    assert(id === this.#making || id === receiving?.id, `snapshot ${id} was replaced by another one`);
+    assert(id === this.#creatingId || id === receiving?.id, `snapshot ${id} was replaced by another one`);
     await this.#files.replace(manifestFile(id), encodeManifest(manifest)).catch((error: Error) => {
-      throw superfluousFailed(`the manifest of snapshot ${id} could not be written`, error);
+      throw nonessentialWriteError(`the manifest of snapshot ${id} could not be written`, error);
     });
     this.#add(manifest);
     this.#unfinished.delete(id);
-    this.#hasLost = false;
-    if (id === this.#making) this.#making = null;
+    this.#hasLostSnapshot = false;
+    if (id === this.#creatingId) this.#creatingId = null;
     if (id === receiving?.id && this.#receiving === receiving) this.#receiving = null;
   }
 
@@ -247,17 +256,65 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   /** Counts the chunks before the first one that is missing or damaged. */
-  async #soundChunks(manifest: SnapshotManifest): Promise<number> {
+  async #countValidChunks(manifest: SnapshotManifest): Promise<number> {
     let count = 0;
-    while (count < manifest.chunks.length && (await this.#readSound(manifest, count)) !== null) count += 1;
+    while (count < manifest.chunks.length && (await this.#readValidChunk(manifest, count)) !== null)
+      count += 1;
     return count;
   }
 
-  async #readSound(manifest: SnapshotManifest, position: number): Promise<Uint8Array | null> {
+  async #readValidChunk(manifest: SnapshotManifest, position: number): Promise<Uint8Array | null> {
     const [from, to] = chunkRange(manifest, position, this.chunkBytes);
     const chunk = await this.#files.readPart(dataFile(manifest.id), from, to - from).catch((error: Error) => {
-      throw ioFailed(`snapshot ${manifest.id} could not be read`, error);
+      throw ioError(`snapshot ${manifest.id} could not be read`, error);
     });
-    return chunk !== null && isSoundChunk(manifest, position, chunk, this.chunkBytes) ? chunk : null;
+    return chunk !== null && isValidChunk(manifest, position, chunk, this.chunkBytes) ? chunk : null;
+  }
+}
+
+interface LocalSnapshotWriterOptions {
+  readonly id: string;
+  readonly chunkBytes: number;
+  readonly file: ChunkFile;
+  readonly publish: (manifest: SnapshotManifest) => Promise<void>;
+}
+
+/** A snapshot that this node makes of its own state. */
+class LocalSnapshotWriter implements SnapshotWriter {
+  readonly #options: LocalSnapshotWriterOptions;
+  /** The checksums of the durable chunks. */
+  readonly #chunks: number[] = [];
+  #bytes = 0;
+
+  constructor(options: LocalSnapshotWriterOptions) {
+    this.#options = options;
+  }
+
+  write(chunk: Uint8Array, done: (error: Error | null) => void): void {
+    const { chunkBytes, file } = this.#options;
+    assert(
+      chunk.length > 0 && chunk.length <= chunkBytes,
+      'a snapshot chunk must have between 1 and chunkBytes bytes',
+    );
+    assert.equal(
+      this.#bytes,
+      this.#chunks.length * chunkBytes,
+      'only the last chunk of a snapshot may be shorter than chunkBytes',
+    );
+    const crc = crc32(chunk);
+    file.write(this.#chunks.length, chunk, (error) => {
+      if (error === null) {
+        this.#chunks.push(crc);
+        this.#bytes += chunk.length;
+      }
+      done(error);
+    });
+  }
+
+  async finish(metadata: SnapshotMetadata): Promise<SnapshotManifest> {
+    assert(this.#bytes > 0, 'a snapshot must have at least one chunk');
+    const manifest = { ...metadata, id: this.#options.id, bytes: this.#bytes, chunks: this.#chunks };
+    await this.#options.publish(manifest);
+    return manifest;
   }
 }

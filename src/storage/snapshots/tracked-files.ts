@@ -3,7 +3,7 @@ import type { FileEngine } from '../contract/interfaces.ts';
 
 export class TrackedFiles implements FileEngine {
   readonly #files: FileEngine;
-  #underWay = 0;
+  #inFlight = 0;
   #waiting: (() => void)[] = [];
 
   constructor(files: FileEngine) {
@@ -14,48 +14,48 @@ export class TrackedFiles implements FileEngine {
    * Resolves as soon as no read or write is in progress. A new operation may have started by the time the caller runs.
    */
   async idle(): Promise<void> {
-    if (this.#underWay === 0) return;
+    if (this.#inFlight === 0) return;
     await new Promise<void>((resolve) => {
       this.#waiting.push(resolve);
     });
   }
 
   read(name: string): Promise<Uint8Array | null> {
-    return this.#tracked(this.#files.read(name));
+    return this.#track(this.#files.read(name));
   }
 
   readPart(name: string, offset: number, length: number): Promise<Uint8Array | null> {
-    return this.#tracked(this.#files.readPart(name, offset, length));
+    return this.#track(this.#files.readPart(name, offset, length));
   }
 
   replace(name: string, content: Uint8Array): Promise<void> {
-    return this.#tracked(this.#files.replace(name, content));
+    return this.#track(this.#files.replace(name, content));
   }
 
   overwrite(name: string, offset: number, content: Uint8Array, done: (error: Error | null) => void): void {
-    this.#underWay += 1;
+    this.#inFlight += 1;
     this.#files.overwrite(name, offset, content, (error) => {
-      this.#ended();
+      this.#onOperationEnd();
       done(error);
     });
   }
 
   remove(name: string): Promise<void> {
-    return this.#tracked(this.#files.remove(name));
+    return this.#track(this.#files.remove(name));
   }
 
-  async #tracked<T>(work: Promise<T>): Promise<T> {
-    this.#underWay += 1;
+  async #track<T>(work: Promise<T>): Promise<T> {
+    this.#inFlight += 1;
     try {
       return await work;
     } finally {
-      this.#ended();
+      this.#onOperationEnd();
     }
   }
 
-  #ended(): void {
-    this.#underWay -= 1;
-    if (this.#underWay > 0) return;
+  #onOperationEnd(): void {
+    this.#inFlight -= 1;
+    if (this.#inFlight > 0) return;
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const resolve of waiting) resolve();

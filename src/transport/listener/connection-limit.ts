@@ -7,7 +7,7 @@ import type { Socket } from 'node:net';
 import { networkOf } from '../../wire/names/networks.ts';
 import type { Clock } from '../sockets/clock.ts';
 
-interface Arrival {
+interface TrackedConnection {
   readonly network: string;
   readonly at: number;
 }
@@ -15,27 +15,27 @@ interface Arrival {
 export class ConnectionLimit {
   #max: number;
   readonly #clock: Pick<Clock, 'now'>;
-  readonly #sureMs: number;
-  readonly #arrivals = new Map<Socket, Arrival>();
+  readonly #graceMs: number;
+  readonly #connections = new Map<Socket, TrackedConnection>();
   /** The connections of each remote network (an IPv4 address or an IPv6 /64 prefix), oldest first. */
   readonly #byNetwork = new Map<string, Set<Socket>>();
 
   /**
-   * `max` is the connection limit. `sureMs` is a grace period in which a connection can finish its handshake. If the
+   * `max` is the connection limit. `graceMs` is a grace period in which a connection can finish its handshake. If the
    * connection that would be evicted is still in its grace period, the new connection is closed instead. Otherwise
    * hundreds of clients that connect at once would keep evicting each other.
    *
    * The grace period is ignored if the new connection comes from a network (IPv4 address or IPv6 /64) with fewer
    * connections than the busiest network. So one network cannot lock out the others.
    */
-  constructor(max: number, clock: Pick<Clock, 'now'>, sureMs: number) {
+  constructor(max: number, clock: Pick<Clock, 'now'>, graceMs: number) {
     this.#max = max;
     this.#clock = clock;
-    this.#sureMs = sureMs;
+    this.#graceMs = graceMs;
   }
 
   get size(): number {
-    return this.#arrivals.size;
+    return this.#connections.size;
   }
 
   /**
@@ -43,43 +43,43 @@ export class ConnectionLimit {
    * caller must close. That is usually the oldest connection of the remote network with the most connections, but may
    * be the new connection itself.
    */
-  take(socket: Socket): Socket | null {
-    if (this.#arrivals.has(socket)) return null;
+  add(socket: Socket): Socket | null {
+    if (this.#connections.has(socket)) return null;
     const network = networkOf(socket.remoteAddress ?? '');
     const neighbours = (this.#byNetwork.get(network) ?? new Set()).add(socket);
-    this.#arrivals.set(socket, { network, at: this.#clock.now() });
+    this.#connections.set(socket, { network, at: this.#clock.now() });
     this.#byNetwork.set(network, neighbours);
     if (this.size <= this.#max) return null;
-    const largest = this.#largest();
+    const largest = this.#busiestNetwork();
     const [oldest = socket] = largest;
-    const isSure = neighbours.size === largest.size && this.#ageOf(oldest) < this.#sureMs;
-    const leaving = isSure ? socket : oldest;
-    this.free(leaving);
-    return leaving;
+    const isProtected = neighbours.size === largest.size && this.#ageOf(oldest) < this.#graceMs;
+    const evicted = isProtected ? socket : oldest;
+    this.remove(evicted);
+    return evicted;
   }
 
   /** Changes the limit. Returns the connections beyond it, which the caller must close. */
   resize(max: number): readonly Socket[] {
     this.#max = max;
-    const leaving: Socket[] = [];
+    const evicted: Socket[] = [];
     while (this.size > max) {
-      const [oldest] = this.#largest();
+      const [oldest] = this.#busiestNetwork();
       if (oldest === undefined) break;
-      this.free(oldest);
-      leaving.push(oldest);
+      this.remove(oldest);
+      evicted.push(oldest);
     }
-    return leaving;
+    return evicted;
   }
 
   #ageOf(socket: Socket): number {
-    return this.#clock.now() - (this.#arrivals.get(socket)?.at ?? 0);
+    return this.#clock.now() - (this.#connections.get(socket)?.at ?? 0);
   }
 
   /** Stops counting the connection. Returns false if it was not counted. */
-  free(socket: Socket): boolean {
-    const network = this.#arrivals.get(socket)?.network;
+  remove(socket: Socket): boolean {
+    const network = this.#connections.get(socket)?.network;
     if (network === undefined) return false;
-    this.#arrivals.delete(socket);
+    this.#connections.delete(socket);
     const neighbours = this.#byNetwork.get(network);
     neighbours?.delete(socket);
     if (neighbours?.size === 0) this.#byNetwork.delete(network);
@@ -88,10 +88,10 @@ export class ConnectionLimit {
 
   /** Returns all counted connections, oldest first. */
   all(): readonly Socket[] {
-    return [...this.#arrivals.keys()];
+    return [...this.#connections.keys()];
   }
 
-  #largest(): ReadonlySet<Socket> {
+  #busiestNetwork(): ReadonlySet<Socket> {
     let largest: ReadonlySet<Socket> = new Set();
     for (const sockets of this.#byNetwork.values()) if (sockets.size > largest.size) largest = sockets;
     return largest;

@@ -14,7 +14,7 @@ const HTTP_EVENTS = ['data', 'end', 'drain', 'timeout', 'error', 'resume', 'paus
  * If `error` means that the HTTP/1.1 parser met an HTTP/2 preface, returns the received bytes, starting with the
  * preface. Returns null for any other error.
  */
-export function sentAsHttp2(error: Error): Buffer | null {
+export function extractHttp2Preface(error: Error): Buffer | null {
   if (!('code' in error) || error.code !== 'HPE_PAUSED_H2_UPGRADE') return null;
   if (!('bytesParsed' in error) || !('rawPacket' in error)) return null;
   const { bytesParsed, rawPacket } = error;
@@ -27,7 +27,7 @@ export function sentAsHttp2(error: Error): Buffer | null {
  * bytes in `sent` back onto the socket, so that they can be read again. Not for TLS sockets: it calls all listeners for
  * `close`, and further data on such a socket would then end the process.
  */
-export function detach(socket: Socket, sent: Buffer): void {
+export function detachFromHttpServer(socket: Socket, sent: Buffer): void {
   // Adding a `data` listener makes Node's HTTP parser stop reading directly from the socket.
   socket.on('data', () => {});
   const closed = socket.listeners('close');

@@ -9,33 +9,38 @@ import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type WebSocket, WebSocketServer } from 'ws';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
-import { refuseNoHost, refuseRequest, refuseTwoHosts, refuseUpgrade } from './admission.ts';
-import type { HttpRefusal } from './admission.ts';
+import {
+  checkHostPresent,
+  checkRequestHeaders,
+  checkSingleHost,
+  checkUpgradeHeaders,
+} from './header-checks.ts';
+import type { HttpRejection } from './header-checks.ts';
 import { systemClock } from '../sockets/clock.ts';
 import type { Clock } from '../sockets/clock.ts';
 import { bindError } from './bind-error.ts';
-import { serverTerms } from '../sockets/keys.ts';
-import type { Keys } from '../sockets/keys.ts';
-import { chooseProtocol, detach, sentAsHttp2 } from './http2-preface.ts';
-import { isChunked, isParseError, stopAtLastRequest } from './last-request.ts';
+import { serverTlsOptions } from '../sockets/tls-keys.ts';
+import type { TlsKeys } from '../sockets/tls-keys.ts';
+import { chooseProtocol, detachFromHttpServer, extractHttp2Preface } from './http2-preface.ts';
+import { isChunked, isParseError, stopAtLastRequest } from './parser-stop.ts';
 import { LISTENER_LIMITS } from './listener-options.ts';
 import type { AnyRequest, ListenerLimits, ListenerOptions, ListenerStats } from './listener-options.ts';
-import { goOnInHttp, isForWebSocket, whenAnswered } from './other-upgrade.ts';
-import { OpenCalls } from './open-calls.ts';
+import { resumeAsPlainHttp, isForWebSocket, afterResponse } from './non-websocket-upgrade.ts';
+import { OpenHttp2Requests } from './open-http2-requests.ts';
 import { OpenSockets } from './open-sockets.ts';
 import { ConnectionLimit } from './connection-limit.ts';
-import { rawRefusal, sendRefusal } from './refusals.ts';
+import { formatRawRejection, sendRejection } from './rejections.ts';
 import { createSecureServer } from './secure-server.ts';
-import { SmallPieces } from './small-pieces.ts';
+import { SmallChunkGuard } from './small-chunk-guard.ts';
 import { socketLimits } from '../sockets/socket-options.ts';
-import { tellUnfinished } from './partial-messages.ts';
+import { trackPartialMessages } from './partial-messages.ts';
 
-const CLOSE_BOUND_MS = 1_000;
+const CLOSE_TIMEOUT_MS = 1_000;
 /**
  * The grace period during which a new connection is protected from eviction on a full port (connection-limit.ts). It is
  * long enough for a TLS handshake while about a hundred other handshakes are in progress.
  */
-const SURE_MS = 1_000;
+const EVICTION_GRACE_MS = 1_000;
 
 /** Opens a port. Rejects with ADDRESS_IN_USE, RESOURCE_UNAVAILABLE or CONFIG_INVALID (bind-error.ts). */
 export async function listen(options: ListenerOptions): Promise<Listener> {
@@ -52,24 +57,24 @@ export class Listener {
   readonly #upgrader: WebSocketServer;
   readonly #webSockets: OpenSockets;
   /** Connections that have sent neither a first frame nor a request, apart from one without credentials. */
-  readonly #silent: ConnectionLimit;
+  readonly #pending: ConnectionLimit;
   /** The HTTP connections that have sent a request, least recently used first. */
   readonly #http: ConnectionLimit;
   /** Maps each connection to the response that is still being sent on it, if any. */
-  readonly #answering = new WeakMap<Duplex, ServerResponse>();
+  readonly #activeResponses = new WeakMap<Duplex, ServerResponse>();
   /** The unfinished responses for which a later request on the same connection is already waiting. */
   readonly #awaited = new WeakSet<ServerResponse>();
   /** The connections that serve no further request, because one was refused or had no credentials. */
   readonly #ending = new WeakSet<Duplex>();
-  readonly #pieces: SmallPieces;
-  readonly #calls: OpenCalls;
+  readonly #chunkGuard: SmallChunkGuard;
+  readonly #calls: OpenHttp2Requests;
   #address: Endpoint | null = null;
   /** The file descriptors for connections that have sent something. WebSockets and HTTP connections share them. */
-  #establishedMax = Number.POSITIVE_INFINITY;
-  #webSocketsMax: number;
+  #maxEstablished = Number.POSITIVE_INFINITY;
+  #maxWebSockets: number;
   #displaced = 0;
   #webSocketsOverLimit = 0;
-  #refused = 0;
+  #rejected = 0;
   #invalidRequests = 0;
   #closing: Promise<void> | null = null;
 
@@ -77,22 +82,25 @@ export class Listener {
     this.#options = options;
     this.#limits = { ...LISTENER_LIMITS, ...options.limits };
     this.#clock = options.clock ?? systemClock;
-    this.#webSockets = new OpenSockets(this.#clock, this.#limits, options.refuse);
-    this.#silent = new ConnectionLimit(this.#limits.silentMax, this.#clock, SURE_MS);
-    this.#http = new ConnectionLimit(options.connectionsMax, this.#clock, 0);
-    this.#webSocketsMax = options.connectionsMax;
-    this.#calls = new OpenCalls(this.#clock, (request) => options.refuse?.(request, 'answer') ?? null);
-    this.#pieces = new SmallPieces({
+    this.#webSockets = new OpenSockets(this.#clock, this.#limits, options.reject);
+    this.#pending = new ConnectionLimit(this.#limits.maxPendingConnections, this.#clock, EVICTION_GRACE_MS);
+    this.#http = new ConnectionLimit(options.maxConnections, this.#clock, 0);
+    this.#maxWebSockets = options.maxConnections;
+    this.#calls = new OpenHttp2Requests(
+      this.#clock,
+      (request) => options.reject?.(request, 'response') ?? null,
+    );
+    this.#chunkGuard = new SmallChunkGuard({
       clock: this.#clock,
       isForNodes: options.onRequest === undefined,
-      httpConnections: () => [...this.#http.all(), ...this.#silent.all()],
-      isUnanswered: (socket) => this.#answering.get(socket)?.headersSent === false,
-      closing: () => {
+      httpConnections: () => [...this.#http.all(), ...this.#pending.all()],
+      isResponsePending: (socket) => this.#activeResponses.get(socket)?.headersSent === false,
+      onClose: () => {
         this.#invalidRequests += 1;
       },
     });
     this.#upgrader = new WebSocketServer({
-      ...socketLimits(options.frameBytesMax),
+      ...socketLimits(options.maxFrameBytes),
       noServer: true,
       clientTracking: false,
       handleProtocols: () => options.subprotocol,
@@ -102,9 +110,9 @@ export class Listener {
 
   #createServer(): Server | SecureServer {
     const { tls } = this.#options;
-    const { headerBytesMax, headersTimeoutMs, requestTimeoutMs } = this.#limits;
+    const { maxHeaderBytes, headersTimeoutMs, requestTimeoutMs } = this.#limits;
     const options = {
-      maxHeaderSize: headerBytesMax,
+      maxHeaderSize: maxHeaderBytes,
       headersTimeout: headersTimeoutMs,
       // Limits the time for receiving a whole request. `#awaitBody` aborts a request sooner if its body stalls.
       requestTimeout: requestTimeoutMs,
@@ -115,7 +123,7 @@ export class Listener {
       // Node.js would refuse such a request itself, and go on parsing the connection.
       requireHostHeader: false,
       // Emit `upgrade` only for WebSocket. Older Node.js versions ignore this option and emit the event for every
-      // protocol; other-upgrade.ts handles those requests.
+      // protocol; non-websocket-upgrade.ts handles those requests.
       shouldUpgradeCallback: isForWebSocket,
     };
     const server =
@@ -124,37 +132,37 @@ export class Listener {
         : createSecureServer(
             {
               ...options,
-              ...serverTerms(tls.keys, tls.minVersion),
+              ...serverTlsOptions(tls.keys, tls.minVersion),
               ...(this.#options.onHttp2 === undefined ? {} : { ALPNCallback: chooseProtocol }),
             },
             { clock: this.#clock, handshakeTimeoutMs: headersTimeoutMs },
             {
-              secured: (socket, before) => {
-                if (this.#silent.free(before)) this.#arrived(socket);
-                this.#pieces.countStreamed(socket);
+              onSecured: (socket, before) => {
+                if (this.#pending.remove(before)) this.#onConnection(socket);
+                this.#chunkGuard.countStreamed(socket);
               },
-              http2: (socket) => this.#serveHttp2(socket),
-              failed: () => {
+              onHttp2: (socket) => this.#serveHttp2(socket),
+              onHandshakeError: () => {
                 this.#invalidRequests += 1;
               },
             },
           );
-    server.timeout = this.#limits.answerTimeoutMs;
+    server.timeout = this.#limits.responseTimeoutMs;
     server.on('connection', (socket: Socket) => {
       // Register only new connections, which have received no data yet. After an upgrade request that is not for
-      // WebSocket, other-upgrade.ts emits `connection` again for the same socket.
-      if (socket.bytesRead === 0) this.#arrived(socket);
+      // WebSocket, non-websocket-upgrade.ts emits `connection` again for the same socket.
+      if (socket.bytesRead === 0) this.#onConnection(socket);
     });
     server.on(tls === undefined ? 'connection' : 'secureConnection', (socket: Socket) => {
       stopAtLastRequest(socket, () => this.#ending.has(socket) || socket.destroyed);
-      this.#pieces.countParsed(socket);
+      this.#chunkGuard.countParsed(socket);
     });
     server.on('checkExpectation', (request, response) =>
-      this.#refuse(request, response, UNKNOWN_EXPECTATION),
+      this.#reject(request, response, UNKNOWN_EXPECTATION),
     );
-    server.on('request', (request, response) => this.#request(request, response));
+    server.on('request', (request, response) => this.#onRequest(request, response));
     server.on('upgrade', (request, socket, head) => this.#upgrade(request, socket, head));
-    server.on('clientError', (error, socket) => this.#notHttp(error, socket));
+    server.on('clientError', (error, socket) => this.#onClientError(error, socket));
     return server;
   }
 
@@ -165,27 +173,28 @@ export class Listener {
       this.#server.listen({ host, port }, resolve);
     });
     const bound = this.#server.address();
-    if (bound === null || typeof bound === 'string') throw new Error('a bound TCP port has an address');
+    if (bound === null || typeof bound === 'string')
+      throw new Error('the listener is bound but has no TCP address');
     this.#address = { host: bound.address, port: bound.port };
     // Once the port is open, server errors come from accept(2), for example when file descriptors run out. Such an
     // error affects only one incoming connection, so count it and keep listening.
     this.#server.removeAllListeners('error').on('error', () => {
-      this.#refused += 1;
+      this.#rejected += 1;
     });
   }
 
   /** Uses `keys` for new TLS connections, and closes the open connections whose credentials are no longer accepted. */
-  renew(keys: Keys): void {
+  updateTlsKeys(keys: TlsKeys): void {
     const { tls } = this.#options;
     if (tls !== undefined && 'setSecureContext' in this.#server) {
-      this.#server.setSecureContext(serverTerms(keys, tls.minVersion));
+      this.#server.setSecureContext(serverTlsOptions(keys, tls.minVersion));
     }
     for (const socket of this.#http.all()) {
-      const request = this.#answering.get(socket)?.req;
-      if (request !== undefined && this.#options.refuse?.(request, 'answer')) socket.destroy();
+      const request = this.#activeResponses.get(socket)?.req;
+      if (request !== undefined && this.#options.reject?.(request, 'response')) socket.destroy();
     }
-    this.#webSockets.judgeAgain();
-    this.#calls.judgeAgain();
+    this.#webSockets.recheckCredentials();
+    this.#calls.recheckCredentials();
   }
 
   /**
@@ -194,25 +203,25 @@ export class Listener {
    */
   limitDescriptors(max: number): void {
     const eighth = Math.ceil(max / 8);
-    const silentMax = Math.min(this.#limits.silentMax, eighth);
-    this.#establishedMax = max - silentMax;
-    this.#webSocketsMax = Math.min(this.#options.connectionsMax, this.#establishedMax - eighth);
-    if (this.#webSockets.size > this.#webSocketsMax) {
-      this.#webSocketsOverLimit += this.#webSockets.size - this.#webSocketsMax;
-      this.#webSockets.cut(this.#webSocketsMax);
+    const maxSilent = Math.min(this.#limits.maxPendingConnections, eighth);
+    this.#maxEstablished = max - maxSilent;
+    this.#maxWebSockets = Math.min(this.#options.maxConnections, this.#maxEstablished - eighth);
+    if (this.#webSockets.size > this.#maxWebSockets) {
+      this.#webSocketsOverLimit += this.#webSockets.size - this.#maxWebSockets;
+      this.#webSockets.terminateOldest(this.#maxWebSockets);
     }
-    this.#resize(this.#silent, silentMax);
-    this.#fitHttp();
+    this.#resize(this.#pending, maxSilent);
+    this.#resizeHttpLimit();
   }
 
   /** Gives HTTP connections the file descriptors that WebSockets do not use. */
-  #fitHttp(): void {
-    const left = this.#establishedMax - Math.min(this.#webSockets.size, this.#webSocketsMax);
-    this.#resize(this.#http, Math.min(this.#options.connectionsMax, left));
+  #resizeHttpLimit(): void {
+    const left = this.#maxEstablished - Math.min(this.#webSockets.size, this.#maxWebSockets);
+    this.#resize(this.#http, Math.min(this.#options.maxConnections, left));
   }
 
-  #resize(places: ConnectionLimit, max: number): void {
-    for (const socket of places.resize(max)) {
+  #resize(limit: ConnectionLimit, max: number): void {
+    for (const socket of limit.resize(max)) {
       this.#displaced += 1;
       socket.destroy();
     }
@@ -227,12 +236,12 @@ export class Listener {
   stats(): ListenerStats {
     return {
       webSockets: this.#webSockets.size,
-      webSocketsMax: this.#webSocketsMax,
+      maxWebSockets: this.#maxWebSockets,
       overLimit: this.#displaced + this.#webSocketsOverLimit,
       http: this.#http.size,
-      silent: this.#silent.size,
+      silent: this.#pending.size,
       displaced: this.#displaced,
-      refused: this.#refused,
+      rejected: this.#rejected,
       invalidRequests: this.#invalidRequests,
       ...this.#webSockets.stats,
     };
@@ -240,84 +249,84 @@ export class Listener {
 
   /**
    * Stops accepting connections and sends a close frame on every WebSocket. Destroys the connections that are still
-   * open after `boundMs`.
+   * open after `timeoutMs`.
    */
-  close(boundMs: number = CLOSE_BOUND_MS): Promise<void> {
-    this.#closing ??= this.#close(boundMs);
+  close(timeoutMs: number = CLOSE_TIMEOUT_MS): Promise<void> {
+    this.#closing ??= this.#close(timeoutMs);
     return this.#closing;
   }
 
-  async #close(boundMs: number): Promise<void> {
+  async #close(timeoutMs: number): Promise<void> {
     const closed = new Promise<void>((resolve) => {
       this.#server.close(() => resolve());
     });
-    this.#webSockets.sayGoodbye();
-    for (const socket of this.#silent.all()) socket.destroy();
-    const cancel = this.#clock.schedule(boundMs, () => {
-      this.#webSockets.cut();
+    this.#webSockets.closeAll();
+    for (const socket of this.#pending.all()) socket.destroy();
+    const cancel = this.#clock.schedule(timeoutMs, () => {
+      this.#webSockets.terminateOldest();
       this.#server.closeAllConnections();
     });
     await closed;
     cancel();
   }
 
-  #arrived(socket: Socket): void {
+  #onConnection(socket: Socket): void {
     socket.once('close', () => {
-      this.#silent.free(socket);
-      this.#http.free(socket);
+      this.#pending.remove(socket);
+      this.#http.remove(socket);
     });
-    this.#fitHttp();
-    this.#place(socket, this.#silent);
+    this.#resizeHttpLimit();
+    this.#admit(socket, this.#pending);
   }
 
-  #place(socket: Socket, places: ConnectionLimit): void {
-    const displaced = places.take(socket);
+  #admit(socket: Socket, limit: ConnectionLimit): void {
+    const displaced = limit.add(socket);
     if (displaced === null) return;
     this.#displaced += 1;
     displaced.destroy();
   }
 
-  #request(request: IncomingMessage, response: ServerResponse): void {
-    const before = this.#answering.get(request.socket);
+  #onRequest(request: IncomingMessage, response: ServerResponse): void {
+    const before = this.#activeResponses.get(request.socket);
     // If the previous response on this connection is fully written, wait for its `close` event before handling this
     // request. Over TLS, the client's next request can arrive before that event. The listener would then consider the
     // previous response unfinished, and refuse the request as pipelined.
     if (before?.writableEnded === true && !this.#awaited.has(before)) {
       this.#awaited.add(before);
-      return whenAnswered(request.socket, before, () => this.#request(request, response));
+      return afterResponse(request.socket, before, () => this.#onRequest(request, response));
     }
-    const refusal =
-      refuseTwoHosts(request.rawHeaders) ??
-      refuseNoHost(request.httpVersion, request.headers) ??
-      refuseRequest(request.headers, this.#options, request.method) ??
-      this.#notHere() ??
-      this.#options.refuse?.(request, 'answer') ??
-      this.#pipelined(request) ??
-      this.#unmeasured(request);
-    if (refusal === null) this.#answer(request, response);
-    else this.#refuse(request, response, refusal);
+    const rejection =
+      checkSingleHost(request.rawHeaders) ??
+      checkHostPresent(request.httpVersion, request.headers) ??
+      checkRequestHeaders(request.headers, this.#options, request.method) ??
+      this.#checkServesHttp() ??
+      this.#options.reject?.(request, 'response') ??
+      this.#checkNotPipelined(request) ??
+      this.#checkContentLength(request);
+    if (rejection === null) this.#serve(request, response);
+    else this.#reject(request, response, rejection);
   }
 
-  #refuse(request: IncomingMessage, response: ServerResponse, refusal: HttpRefusal): void {
-    this.#refused += 1;
+  #reject(request: IncomingMessage, response: ServerResponse, rejection: HttpRejection): void {
+    this.#rejected += 1;
     this.#ending.add(request.socket);
-    sendRefusal(response, refusal);
+    sendRejection(response, rejection);
   }
 
-  #answer(request: IncomingMessage, response: ServerResponse): void {
+  #serve(request: IncomingMessage, response: ServerResponse): void {
     const { socket } = request;
-    this.#answering.set(socket, response);
-    response.once('close', () => this.#answering.delete(socket));
+    this.#activeResponses.set(socket, response);
+    response.once('close', () => this.#activeResponses.delete(socket));
     if (this.#options.isAnonymous?.(request) === true) {
       this.#ending.add(socket);
       response.setHeader('connection', 'close');
       const cancel = this.#clock.schedule(this.#limits.anonymousTimeoutMs, () => socket.destroy());
       socket.once('close', cancel);
     } else {
-      this.#pieces.identified.add(socket);
-      this.#silent.free(socket);
-      this.#http.free(socket);
-      this.#place(socket, this.#http);
+      this.#chunkGuard.identified.add(socket);
+      this.#pending.remove(socket);
+      this.#http.remove(socket);
+      this.#admit(socket, this.#http);
     }
     if (hasBody(request)) this.#awaitBody(request, response);
     this.#options.onRequest?.(request, response);
@@ -325,26 +334,26 @@ export class Listener {
 
   /** Aborts the request with status 408 if no part of its body arrives for `bodyTimeoutMs`. */
   #awaitBody(request: IncomingMessage, response: ServerResponse): void {
-    const { answerTimeoutMs, bodyTimeoutMs } = this.#limits;
+    const { responseTimeoutMs, bodyTimeoutMs } = this.#limits;
     const { socket } = request;
     const stopped = (): void => {
-      socket.setTimeout(answerTimeoutMs);
+      socket.setTimeout(responseTimeoutMs);
       if (request.complete) return;
       this.#invalidRequests += 1;
       if (response.headersSent) return void socket.destroy();
       const message = `no part of the request's body has arrived for ${bodyTimeoutMs} ms`;
-      sendRefusal(response, { status: 408, code: 'TIMEOUT', message });
+      sendRejection(response, { status: 408, code: 'TIMEOUT', message });
     };
     // Node.js emits `timeout` on the response when the socket has been idle for `bodyTimeoutMs`.
     socket.setTimeout(bodyTimeoutMs);
     response.once('timeout', stopped);
     request.once('end', () => {
       response.off('timeout', stopped);
-      socket.setTimeout(answerTimeoutMs);
+      socket.setTimeout(responseTimeoutMs);
     });
   }
 
-  #notHere(): HttpRefusal | null {
+  #checkServesHttp(): HttpRejection | null {
     if (this.#options.onRequest !== undefined) return null;
     const message = `this port speaks ${this.#options.subprotocol} over WebSocket only; clients and commands use the client port`;
     return { status: 426, code: 'PROTOCOL_MISMATCH', message };
@@ -354,14 +363,16 @@ export class Listener {
    * Refuses a pipelined request, that is, one sent before the previous response was complete. Responses are created
    * immediately but sent in order, so a client that never reads could otherwise pile up hundreds of them in memory.
    */
-  #pipelined({ socket }: IncomingMessage): HttpRefusal | null {
-    if (!this.#answering.has(socket)) return null;
+  #checkNotPipelined({ socket }: IncomingMessage): HttpRejection | null {
+    if (!this.#activeResponses.has(socket)) return null;
     const message = 'send one request at a time on a connection: the previous one is not answered yet';
     return { status: 429, code: 'OVERLOADED', message };
   }
 
-  /** Refuses a chunked body without credentials. Its chunks can be single bytes, and each costs as much as a large one. */
-  #unmeasured(request: IncomingMessage): HttpRefusal | null {
+  /**
+   * Refuses a chunked body without credentials. Its chunks can be single bytes, and each costs as much as a large one.
+   */
+  #checkContentLength(request: IncomingMessage): HttpRejection | null {
     if (!isChunked(request) || this.#options.isAnonymous?.(request) !== true) return null;
     const message = 'a request without a certificate or token needs a Content-Length';
     return { status: 411, code: 'INVALID_ARGUMENT', message };
@@ -369,79 +380,84 @@ export class Listener {
 
   #upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     if (!isForWebSocket(request)) {
-      return whenAnswered(socket, this.#answering.get(socket), () => {
-        goOnInHttp(this.#server, request, socket, head);
+      return afterResponse(socket, this.#activeResponses.get(socket), () => {
+        resumeAsPlainHttp(this.#server, request, socket, head);
       });
     }
-    const refusal =
-      refuseTwoHosts(request.rawHeaders) ??
-      refuseUpgrade(request.headers, this.#options) ??
-      this.#options.refuse?.(request, 'webSocket') ??
-      this.#full();
-    if (refusal === null) {
-      this.#upgrader.handleUpgrade(request, socket, head, (webSocket) => this.#opened(webSocket, request));
+    const rejection =
+      checkSingleHost(request.rawHeaders) ??
+      checkUpgradeHeaders(request.headers, this.#options) ??
+      this.#options.reject?.(request, 'webSocket') ??
+      this.#checkCapacity();
+    if (rejection === null) {
+      this.#upgrader.handleUpgrade(request, socket, head, (webSocket) =>
+        this.#onWebSocketOpen(webSocket, request),
+      );
       return;
     }
-    this.#refused += 1;
+    this.#rejected += 1;
     // If a browser fails authentication, accept its WebSocket and then close it with the reason. A web page can read a
     // close reason, but not the HTTP status of a refused upgrade.
-    if (refusal.status === 401 && request.headers.origin !== undefined) {
+    if (rejection.status === 401 && request.headers.origin !== undefined) {
       return this.#upgrader.handleUpgrade(request, socket, head, (webSocket) =>
-        this.#webSockets.turnAway(webSocket, socket, refusal),
+        this.#webSockets.rejectAfterUpgrade(webSocket, socket, rejection),
       );
     }
     socket.on('error', () => socket.destroy());
     socket.once('finish', () => socket.destroy());
-    socket.end(rawRefusal(refusal));
+    socket.end(formatRawRejection(rejection));
   }
 
-  #full(): HttpRefusal | null {
+  #checkCapacity(): HttpRejection | null {
     if (this.#closing !== null)
       return { status: 503, code: 'OVERLOADED', message: 'this node is stopping; use another node' };
-    if (this.#webSockets.size < this.#webSocketsMax) return null;
+    if (this.#webSockets.size < this.#maxWebSockets) return null;
     this.#webSocketsOverLimit += 1;
-    const limit = this.#webSocketsMax < this.#options.connectionsMax ? 'open files' : 'connectionsMax';
-    const message = `this node has ${this.#webSocketsMax} connections, its limit (${limit}); use another node`;
+    const limit = this.#maxWebSockets < this.#options.maxConnections ? 'open files' : 'maxConnections';
+    const message = `this node has ${this.#maxWebSockets} connections, its limit (${limit}); use another node`;
     return { status: 503, code: 'OVERLOADED', message };
   }
 
-  #opened(webSocket: WebSocket, request: IncomingMessage): void {
+  #onWebSocketOpen(webSocket: WebSocket, request: IncomingMessage): void {
     const { socket } = request;
-    this.#pieces.identified.add(socket);
-    if (this.#http.free(socket)) this.#place(socket, this.#silent);
-    this.#webSockets.add(webSocket, request, () => this.#silent.free(socket));
-    tellUnfinished(webSocket, socket);
+    this.#chunkGuard.identified.add(socket);
+    if (this.#http.remove(socket)) this.#admit(socket, this.#pending);
+    this.#webSockets.add(webSocket, request, () => this.#pending.remove(socket));
+    trackPartialMessages(webSocket, socket);
     this.#options.onConnection(webSocket, request);
   }
 
-  #refusalOf(request: AnyRequest): HttpRefusal | null {
-    const refusal =
-      refuseRequest(request.headers, this.#options, request.method) ??
-      this.#options.refuse?.(request, 'answer') ??
+  #checkHttp2Request(request: AnyRequest): HttpRejection | null {
+    const rejection =
+      checkRequestHeaders(request.headers, this.#options, request.method) ??
+      this.#options.reject?.(request, 'response') ??
       null;
-    if (refusal !== null) this.#refused += 1;
-    else if (!this.#pieces.identified.has(request.socket) && this.#options.isAnonymous?.(request) !== true)
-      this.#pieces.identified.add(request.socket);
-    return refusal;
+    if (rejection !== null) this.#rejected += 1;
+    else if (
+      !this.#chunkGuard.identified.has(request.socket) &&
+      this.#options.isAnonymous?.(request) !== true
+    )
+      this.#chunkGuard.identified.add(request.socket);
+    return rejection;
   }
 
   #serveHttp2(socket: Socket): void {
-    this.#silent.free(socket);
-    this.#place(socket, this.#http);
+    this.#pending.remove(socket);
+    this.#admit(socket, this.#http);
     this.#options.onHttp2?.(socket, {
-      refusalOf: (request) => this.#refusalOf(request),
-      follow: (request, end) => this.#calls.add(request, end),
+      checkRequest: (request) => this.#checkHttp2Request(request),
+      track: (request, end) => this.#calls.add(request, end),
     });
   }
 
-  #notHttp(error: Error, socket: Duplex): void {
+  #onClientError(error: Error, socket: Duplex): void {
     // The connection closes after the response to its last request.
     if (this.#ending.has(socket) && isParseError(error) && !socket.readableEnded) return;
-    // Over TLS, HTTP/2 must be negotiated (RFC 9113, section 3.3). `detach` would also end the TLS layer.
-    const sent = this.#options.tls === undefined ? sentAsHttp2(error) : null;
+    // Over TLS, HTTP/2 must be negotiated (RFC 9113, section 3.3). `detachFromHttpServer` would also end the TLS layer.
+    const sent = this.#options.tls === undefined ? extractHttp2Preface(error) : null;
     if (this.#options.onHttp2 !== undefined && sent !== null && socket instanceof Socket) {
-      detach(socket, sent);
-      socket.once('close', () => this.#http.free(socket));
+      detachFromHttpServer(socket, sent);
+      socket.once('close', () => this.#http.remove(socket));
       return this.#serveHttp2(socket);
     }
     this.#invalidRequests += 1;
@@ -452,7 +468,7 @@ export class Listener {
     const status = 'code' in error ? (PARSER_STATUS[String(error.code)] ?? 400) : 400;
     const message = STATUS_CODES[status] ?? 'Bad Request';
     socket.once('finish', () => socket.destroy());
-    socket.end(rawRefusal({ status, code: status === 408 ? 'TIMEOUT' : 'FRAME_INVALID', message }));
+    socket.end(formatRawRejection({ status, code: status === 408 ? 'TIMEOUT' : 'FRAME_INVALID', message }));
   }
 }
 
@@ -460,7 +476,7 @@ function hasBody(request: IncomingMessage): boolean {
   return isChunked(request) || Number(request.headers['content-length'] ?? 0) > 0;
 }
 
-const UNKNOWN_EXPECTATION: HttpRefusal = {
+const UNKNOWN_EXPECTATION: HttpRejection = {
   status: 417,
   code: 'INVALID_ARGUMENT',
   message: 'the only known value of the Expect header is 100-continue',

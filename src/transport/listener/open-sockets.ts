@@ -2,27 +2,27 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { WebSocket } from 'ws';
-import type { HttpRefusal } from './admission.ts';
+import type { HttpRejection } from './header-checks.ts';
 import type { Clock } from '../sockets/clock.ts';
-import { inTurns } from '../sockets/in-turns.ts';
+import { forEachInBatches } from '../sockets/for-each-in-batches.ts';
 import type { ListenerLimits, ListenerOptions } from './listener-options.ts';
-import { turnOut } from './refusals.ts';
+import { sendUnauthorizedClose } from './rejections.ts';
 import { CLOSE_GOING_AWAY, CLOSE_POLICY, closeWith } from '../sockets/socket-options.ts';
 
 /** How long a refused client has to read the close frame before its socket is destroyed. */
-const FAREWELL_MS = 1_000;
+const CLOSE_GRACE_MS = 1_000;
 /** How much a client without credentials may send meanwhile. That is enough for a hello and a close frame. */
-const FAREWELL_BYTES = 4 * 1024;
+const MAX_BYTES_WHILE_CLOSING = 4 * 1024;
 /**
  * The most pings and pongs that may arrive at once, or while the client does not read. `ws` answers each ping
  * immediately, and neither the scheduler nor the memory limit sees these frames.
  */
-const CONTROL_FRAMES_MAX = 100;
+const MAX_CONTROL_FRAMES = 100;
 
 export class OpenSockets {
   readonly #clock: Clock;
   readonly #limits: ListenerLimits;
-  readonly #refuse: ListenerOptions['refuse'];
+  readonly #reject: ListenerOptions['reject'];
   /**
    * Maps each open WebSocket to its upgrade request, which is kept so that the credentials can be rechecked. The value
    * is null if the port does not check credentials.
@@ -31,10 +31,10 @@ export class OpenSockets {
   #invalidFrames = 0;
   #firstFrameTimeouts = 0;
 
-  constructor(clock: Clock, limits: ListenerLimits, refuse: ListenerOptions['refuse']) {
+  constructor(clock: Clock, limits: ListenerLimits, reject: ListenerOptions['reject']) {
     this.#clock = clock;
     this.#limits = limits;
-    this.#refuse = refuse;
+    this.#reject = reject;
   }
 
   get size(): number {
@@ -45,22 +45,22 @@ export class OpenSockets {
     return { invalidFrames: this.#invalidFrames, firstFrameTimeouts: this.#firstFrameTimeouts };
   }
 
-  /** Tracks a new WebSocket and starts its timeouts. `heard` is called when its first message arrives. */
-  add(webSocket: WebSocket, request: IncomingMessage, heard: () => void): void {
-    this.#sockets.set(webSocket, this.#refuse === undefined ? null : request);
+  /** Tracks a new WebSocket and starts its timeouts. `onFirstMessage` is called when its first message arrives. */
+  add(webSocket: WebSocket, request: IncomingMessage, onFirstMessage: () => void): void {
+    this.#sockets.set(webSocket, this.#reject === undefined ? null : request);
     // Disconnect a client that has stopped reading. Use the TCP socket's idle timeout, because it detects progress
     // within a frame, which the WebSocket API does not show.
-    request.socket.setTimeout(this.#limits.answerTimeoutMs, () => {
+    request.socket.setTimeout(this.#limits.responseTimeoutMs, () => {
       if (webSocket.bufferedAmount > 0) webSocket.terminate();
     });
     const cancel = this.#clock.schedule(this.#limits.firstFrameTimeoutMs, () => {
       this.#firstFrameTimeouts += 1;
       closeWith(webSocket, CLOSE_POLICY, 'the client sent no message in time');
-      this.#cutAfter(webSocket, this.#limits.firstFrameTimeoutMs);
+      this.#terminateAfter(webSocket, this.#limits.firstFrameTimeoutMs);
     });
     webSocket.once('message', () => {
       cancel();
-      heard();
+      onFirstMessage();
     });
     webSocket.once('close', () => {
       cancel();
@@ -81,7 +81,7 @@ export class OpenSockets {
     });
     const counted = (): void => {
       count += 1;
-      if (count !== CONTROL_FRAMES_MAX + 1) return;
+      if (count !== MAX_CONTROL_FRAMES + 1) return;
       this.#invalidFrames += 1;
       webSocket.terminate();
     };
@@ -89,46 +89,46 @@ export class OpenSockets {
   }
 
   /** Closes a WebSocket that was opened only to tell a web page why it is refused. No memory limit counts its data. */
-  turnAway(webSocket: WebSocket, connection: Duplex, refusal: HttpRefusal): void {
+  rejectAfterUpgrade(webSocket: WebSocket, connection: Duplex, rejection: HttpRejection): void {
     let bytes = 0;
     connection.on('data', ({ length }: Buffer) => {
       bytes += length;
-      if (bytes <= FAREWELL_BYTES || connection.destroyed) return;
+      if (bytes <= MAX_BYTES_WHILE_CLOSING || connection.destroyed) return;
       this.#invalidFrames += 1;
       webSocket.terminate();
     });
-    this.turnOut(webSocket, refusal);
+    this.closeUnauthorized(webSocket, rejection);
   }
 
   /** Rechecks the credentials of all WebSockets, and closes those that are no longer accepted. */
-  judgeAgain(): void {
-    inTurns(this.#clock, [...this.#sockets], ([webSocket, request]) => {
-      const refusal = request === null ? null : this.#refuse?.(request, 'webSocket');
-      if (refusal) this.turnOut(webSocket, refusal);
+  recheckCredentials(): void {
+    forEachInBatches(this.#clock, [...this.#sockets], ([webSocket, request]) => {
+      const rejection = request === null ? null : this.#reject?.(request, 'webSocket');
+      if (rejection) this.closeUnauthorized(webSocket, rejection);
     });
   }
 
   /**
-   * Closes a WebSocket with the reason for the refusal. Further messages are ignored, because the client may keep
+   * Closes a WebSocket with the reason for the rejection. Further messages are ignored, because the client may keep
    * sending and never confirm the close.
    */
-  turnOut(webSocket: WebSocket, refusal: HttpRefusal): void {
+  closeUnauthorized(webSocket: WebSocket, rejection: HttpRejection): void {
     webSocket.removeAllListeners('message');
-    turnOut(webSocket, refusal);
-    this.#cutAfter(webSocket, FAREWELL_MS);
+    sendUnauthorizedClose(webSocket, rejection);
+    this.#terminateAfter(webSocket, CLOSE_GRACE_MS);
   }
 
-  sayGoodbye(): void {
+  closeAll(): void {
     for (const socket of this.#sockets.keys()) closeWith(socket, CLOSE_GOING_AWAY, 'the node is stopping');
   }
 
   /** Destroys the oldest WebSockets, so that at most `keeping` remain. */
-  cut(keeping = 0): void {
+  terminateOldest(keeping = 0): void {
     for (const socket of [...this.#sockets.keys()].slice(0, Math.max(0, this.size - keeping)))
       socket.terminate();
   }
 
-  #cutAfter(webSocket: WebSocket, delayMs: number): void {
+  #terminateAfter(webSocket: WebSocket, delayMs: number): void {
     const cancel = this.#clock.schedule(delayMs, () => webSocket.terminate());
     webSocket.once('close', cancel);
   }

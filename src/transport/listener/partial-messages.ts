@@ -13,31 +13,31 @@ const PIECE_BYTES = 512;
  * 0. Such a small remainder may be just the frame headers of a fragmented message, which has up to 16 fragments
  * (socket-options.ts).
  */
-const REST_BYTES = 256;
+const MAX_LEFTOVER_BYTES = 256;
 
 /**
  * Makes the WebSocket emit `unfinished`, with the buffered size in bytes, whenever more of an incomplete message
  * arrives. When the message is complete, the event is emitted once more with 0.
  */
-export function tellUnfinished(webSocket: WebSocket, connection: Duplex): void {
+export function trackPartialMessages(webSocket: WebSocket, connection: Duplex): void {
   let bytes = 0;
   let pieces = 0;
-  let told = 0;
-  const whole = (length: number): void => {
+  let reported = 0;
+  const onComplete = (length: number): void => {
     bytes -= length + headBytes(length);
     pieces = 0;
   };
-  webSocket.on('message', (data) => whole(Buffer.isBuffer(data) ? data.length : 0));
-  for (const event of ['ping', 'pong'] as const) webSocket.on(event, ({ length }) => whole(length));
+  webSocket.on('message', (data) => onComplete(Buffer.isBuffer(data) ? data.length : 0));
+  for (const event of ['ping', 'pong'] as const) webSocket.on(event, ({ length }) => onComplete(length));
   // This listener runs after `ws` has processed the same data, because `ws` added its own listener first.
   connection.on('data', (piece: Buffer) => {
     bytes = Math.max(0, bytes + piece.length);
-    if (pieces === 0 && bytes < REST_BYTES) bytes = 0;
+    if (pieces === 0 && bytes < MAX_LEFTOVER_BYTES) bytes = 0;
     pieces = bytes > 0 ? pieces + 1 : 0;
-    const held = bytes + pieces * PIECE_BYTES;
-    if (held === told) return;
-    told = held;
-    webSocket.emit('unfinished', held);
+    const buffered = bytes + pieces * PIECE_BYTES;
+    if (buffered === reported) return;
+    reported = buffered;
+    webSocket.emit('unfinished', buffered);
   });
 }
 

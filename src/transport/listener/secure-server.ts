@@ -7,20 +7,20 @@ import type { Server, ServerOptions } from 'node:https';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { Cancel, Clock } from '../sockets/clock.ts';
-import { rawRefusal } from './refusals.ts';
+import { formatRawRejection } from './rejections.ts';
 
-interface Handshake {
+interface PendingTlsHandshake {
   readonly socket: Socket;
   readonly cancel: Cancel;
 }
 
 export interface SecureServerEvents {
   /** Called after the TLS handshake. `before` is the underlying TCP socket from the server's `connection` event. */
-  secured(socket: TLSSocket, before: Socket): void;
-  /** Called after `secured` if the client has negotiated HTTP/2 (ALPN). */
-  http2(socket: TLSSocket): void;
+  onSecured(socket: TLSSocket, before: Socket): void;
+  /** Called after `onSecured` if the client has negotiated HTTP/2 (ALPN). */
+  onHttp2(socket: TLSSocket): void;
   /** Called when a TLS handshake has failed. The connection is closed or about to be. */
-  failed(error: Error): void;
+  onHandshakeError(error: Error): void;
 }
 
 /**
@@ -32,18 +32,18 @@ export function createSecureServer(
   { clock, handshakeTimeoutMs }: { readonly clock: Clock; readonly handshakeTimeoutMs: number },
   events: SecureServerEvents,
 ): Server {
-  const handshakes = new Map<string, Handshake>();
+  const handshakes = new Map<string, PendingTlsHandshake>();
   const server = createServer({ ...options, requestCert: true, rejectUnauthorized: false });
   const speakHttp = server.listeners('secureConnection');
   server.removeAllListeners('secureConnection');
   const ended = (socket: Socket): Socket | null => {
-    const handshake = handshakes.get(originOf(socket));
+    const handshake = handshakes.get(remoteEndpointKey(socket));
     handshake?.cancel();
-    handshakes.delete(originOf(socket));
+    handshakes.delete(remoteEndpointKey(socket));
     return handshake?.socket ?? null;
   };
   server.on('connection', (socket: Socket) => {
-    const origin = originOf(socket);
+    const origin = remoteEndpointKey(socket);
     // The handshake timeout runs from the start of the connection, and is not extended when data arrives.
     const cancel = clock.schedule(handshakeTimeoutMs, () => socket.destroy());
     handshakes.set(origin, { socket, cancel });
@@ -58,25 +58,25 @@ export function createSecureServer(
     // Keep HTTP/2 connections away from Node's HTTP/1.1 server, which would consume their data.
     if (socket.alpnProtocol !== 'h2') for (const speak of speakHttp) speak.call(server, socket);
     const before = ended(socket);
-    if (before !== null) events.secured(socket, before);
-    if (socket.alpnProtocol === 'h2') events.http2(socket);
+    if (before !== null) events.onSecured(socket, before);
+    if (socket.alpnProtocol === 'h2') events.onHttp2(socket);
   });
   server.on('tlsClientError', (error, socket) => {
     const before = ended(socket);
-    if ('code' in error && error.code === 'ERR_SSL_HTTP_REQUEST') before?.end(SPEAK_TLS);
-    events.failed(error);
+    if ('code' in error && error.code === 'ERR_SSL_HTTP_REQUEST') before?.end(TLS_REQUIRED_RESPONSE);
+    events.onHandshakeError(error);
   });
   return server;
 }
 
-function originOf({ remoteAddress, remotePort }: Socket): string {
+function remoteEndpointKey({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress} ${remotePort}`;
 }
 
 /**
  * The plain-text response for a client that sends HTTP without TLS. It explains the failure (RFC 2817, section 4.2).
  */
-const SPEAK_TLS = rawRefusal({
+const TLS_REQUIRED_RESPONSE = formatRawRejection({
   status: 426,
   code: 'PROTOCOL_MISMATCH',
   message: 'this port speaks TLS: dial it with quorates:// or https://',

@@ -8,7 +8,7 @@
  *   a long round trip   the first attempt keeps running and succeeds, and the later attempts are aborted
  */
 import type { Endpoint } from '../../wire/names/endpoints.ts';
-import { tlsFailure } from '../../wire/tls-failures.ts';
+import { fromTlsError } from '../../wire/tls-failures.ts';
 import type { Cancel, Clock } from '../sockets/clock.ts';
 import type { DialledSocket, DialPeer } from '../sockets/frame-socket.ts';
 import type { LinkTuning } from './link-tuning.ts';
@@ -16,7 +16,7 @@ import type { LinkTuning } from './link-tuning.ts';
 export interface DiallerOptions {
   /** The id of the node to connect to. */
   readonly id: string;
-  readonly frameBytesMax: number;
+  readonly maxFrameBytes: number;
   readonly tuning: LinkTuning;
   readonly clock: Clock;
   readonly random: () => number;
@@ -29,10 +29,10 @@ export interface DiallerHandlers {
    */
   onOpen(socket: DialledSocket, roundTripMs: number): void;
   /** Called when the server at `address` responds, but is not the expected node's peer port. */
-  onForeign(address: Endpoint, reason: string): void;
+  onWrongServer(address: Endpoint, reason: string): void;
 }
 
-type State =
+type DiallerState =
   | { readonly name: 'stopped' }
   /** Not connected yet. `cancel` cancels the timer that starts the next attempt. */
   | { readonly name: 'trying'; readonly cancel: Cancel }
@@ -44,8 +44,8 @@ export class Dialler {
   readonly #handlers: DiallerHandlers;
   #addresses: readonly Endpoint[];
   /** The sockets of the connection attempts in progress, oldest first. */
-  readonly #underWay = new Set<DialledSocket>();
-  #state: State = { name: 'stopped' };
+  readonly #pending = new Set<DialledSocket>();
+  #state: DiallerState = { name: 'stopped' };
   #failures = 0;
   #attempts = 0;
 
@@ -60,7 +60,7 @@ export class Dialler {
   }
 
   /** The address at which the node was reached; null while there is no open socket. */
-  get reachedAt(): Endpoint | null {
+  get dialledAddress(): Endpoint | null {
     return this.#state.name === 'connected' ? this.#state.address : null;
   }
 
@@ -74,85 +74,89 @@ export class Dialler {
   }
 
   stop(): void {
-    this.#become({ name: 'stopped' });
-    this.#abandon(0);
+    this.#setState({ name: 'stopped' });
+    this.#abortOldestAttempts(0);
   }
 
   /** Resets the backoff. Call this when the peer has accepted the connection. */
-  succeeded(): void {
+  resetBackoff(): void {
     this.#failures = 0;
   }
 
   /** Connects again after a backoff. Call this when the socket that was passed to `onOpen` has closed. */
   redial(): void {
-    if (this.#state.name === 'connected') this.#wait();
+    if (this.#state.name === 'connected') this.#backOff();
   }
 
   #dial(): void {
     const address = this.#addresses[this.#attempts % this.#addresses.length];
     // If the peer's address is unknown, retry later. The address becomes known when the peer reports it
     // (server/cluster/moved-members.ts).
-    if (address === undefined) return this.#wait();
+    if (address === undefined) return this.#backOff();
     this.#attempts += 1;
-    const { id, frameBytesMax, tuning, clock } = this.#options;
-    const socket = this.#options.dial(address, frameBytesMax, id);
+    const { id, maxFrameBytes, tuning, clock } = this.#options;
+    const socket = this.#options.dial(address, maxFrameBytes, id);
     let stepSince = clock.now();
-    this.#underWay.add(socket);
-    this.#abandon(tuning.dialsAtOnceMax);
-    this.#awaitHeadway();
+    this.#pending.add(socket);
+    this.#abortOldestAttempts(tuning.maxConcurrentDials);
+    this.#restartDialTimeout();
     socket.on('connected', () => {
       stepSince = clock.now();
-      if (this.#underWay.has(socket)) this.#awaitHeadway();
+      if (this.#pending.has(socket)) this.#restartDialTimeout();
     });
     // An HTTP response instead of a WebSocket upgrade suggests that the wrong server is at this address. A 5xx status
     // is the exception, because a Quorate node returns 5xx when it is full or stopping.
     socket.on('unexpected-response', (_request, { statusCode = 0, statusMessage = '' }) =>
-      this.#failed(socket, address, statusCode < 500 ? `HTTP status ${statusCode}, ${statusMessage}` : null),
+      this.#onAttemptFailed(
+        socket,
+        address,
+        statusCode < 500 ? `HTTP status ${statusCode}, ${statusMessage}` : null,
+      ),
     );
-    socket.on('error', (error) => this.#failed(socket, address, foreignness(error)));
-    socket.on('close', () => this.#failed(socket, address, null));
+    socket.on('error', (error) => this.#onAttemptFailed(socket, address, describeWrongServer(error)));
+    socket.on('close', () => this.#onAttemptFailed(socket, address, null));
     socket.on('open', () => {
-      if (!this.#underWay.delete(socket)) return;
-      this.#become({ name: 'connected', address });
-      this.#abandon(0);
+      if (!this.#pending.delete(socket)) return;
+      this.#setState({ name: 'connected', address });
+      this.#abortOldestAttempts(0);
       this.#handlers.onOpen(socket, clock.now() - stepSince);
     });
   }
 
-  #failed(socket: DialledSocket, address: Endpoint, foreign: string | null): void {
-    const isNewest = [...this.#underWay].at(-1) === socket;
-    if (!this.#underWay.delete(socket)) return;
+  #onAttemptFailed(socket: DialledSocket, address: Endpoint, wrongServerReason: string | null): void {
+    const isNewest = [...this.#pending].at(-1) === socket;
+    if (!this.#pending.delete(socket)) return;
     socket.terminate();
-    if (foreign !== null) this.#handlers.onForeign(address, foreign);
-    if (isNewest) this.#wait();
+    if (wrongServerReason !== null) this.#handlers.onWrongServer(address, wrongServerReason);
+    if (isNewest) this.#backOff();
   }
 
-  /** Aborts the oldest connection attempts, until at most `leaving` of them remain. */
-  #abandon(leaving: number): void {
-    for (const socket of this.#underWay) {
-      if (this.#underWay.size <= leaving) return;
-      this.#underWay.delete(socket);
+  /** Aborts the oldest connection attempts, until at most `keep` of them remain. */
+  #abortOldestAttempts(keep: number): void {
+    for (const socket of this.#pending) {
+      if (this.#pending.size <= keep) return;
+      this.#pending.delete(socket);
       socket.terminate();
     }
   }
 
-  #awaitHeadway(): void {
-    this.#after(this.#options.tuning.dialTimeoutMs, () => this.#wait());
+  #restartDialTimeout(): void {
+    this.#schedule(this.#options.tuning.dialTimeoutMs, () => this.#backOff());
   }
 
-  #wait(): void {
-    const { backoffMinMs, backoffMaxMs } = this.#options.tuning;
-    const pauseMs = Math.min(backoffMaxMs, backoffMinMs * 2 ** this.#failures);
+  #backOff(): void {
+    const { minBackoffMs, maxBackoffMs } = this.#options.tuning;
+    const pauseMs = Math.min(maxBackoffMs, minBackoffMs * 2 ** this.#failures);
     this.#failures = Math.min(this.#failures + 1, 16);
     // Randomize the backoff by up to half, so that nodes that were disconnected together do not all retry together.
-    this.#after(pauseMs * (0.5 + this.#options.random() / 2), () => this.#dial());
+    this.#schedule(pauseMs * (0.5 + this.#options.random() / 2), () => this.#dial());
   }
 
-  #after(delayMs: number, next: () => void): void {
-    this.#become({ name: 'trying', cancel: this.#options.clock.schedule(delayMs, next) });
+  #schedule(delayMs: number, next: () => void): void {
+    this.#setState({ name: 'trying', cancel: this.#options.clock.schedule(delayMs, next) });
   }
 
-  #become(state: State): void {
+  #setState(state: DiallerState): void {
     if (this.#state.name === 'trying') this.#state.cancel();
     this.#state = state;
   }
@@ -163,8 +167,8 @@ export class Dialler {
  * failures, errors of the `ws` library (which have no code) and HTTP parser errors (HPE_…). Returns null for system
  * errors such as ECONNREFUSED, which only mean that the network or the node is down.
  */
-function foreignness(error: Error): string | null {
-  const failure = tlsFailure(error);
+function describeWrongServer(error: Error): string | null {
+  const failure = fromTlsError(error);
   if (failure !== null) return failure.message;
   return 'code' in error && !String(error.code).startsWith('HPE_') ? null : error.message;
 }

@@ -6,7 +6,7 @@
  */
 import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
 
-export type Piece = Extract<PeerMessage, { type: 'piece' }>;
+export type FramePiece = Extract<PeerMessage, { type: 'piece' }>;
 
 /**
  * Frames above this size are split into pieces. The limit is slightly larger than one piece with its header, so that a
@@ -15,17 +15,17 @@ export type Piece = Extract<PeerMessage, { type: 'piece' }>;
  * A higher limit would be risky on slow links. At 1 Mbit/s, an unsplit frame of 64 KiB takes 524 ms, and a follower
  * that receives nothing for so long starts an election. Splitting that frame costs only 30 µs of CPU time.
  */
-export const WHOLE_FRAME_BYTES_MAX = 18 * 1024;
+export const MAX_WHOLE_FRAME_BYTES = 18 * 1024;
 const PIECE_BYTES = 16 * 1024;
 /**
  * The minimum size of each received piece of a split frame, except the last piece. The limit protects against a
  * malicious sender: each piece takes about 100 extra bytes of memory, and one frame sent in one-byte pieces took 410
  * MB. All versions of Quorate send pieces of `PIECE_BYTES`, well above this minimum.
  */
-const PIECE_BYTES_MIN = 1024;
+const MIN_PIECE_BYTES = 1024;
 
-export function inPieces(frame: Uint8Array): readonly Piece[] {
-  const pieces: Piece[] = [];
+export function splitFrame(frame: Uint8Array): readonly FramePiece[] {
+  const pieces: FramePiece[] = [];
   for (let from = 0; from < frame.length; from += PIECE_BYTES) {
     const end = from + PIECE_BYTES;
     pieces.push({ type: 'piece', bytes: frame.subarray(from, end), isLast: end >= frame.length });
@@ -34,24 +34,24 @@ export function inPieces(frame: Uint8Array): readonly Piece[] {
 }
 
 /** Reassembles a frame from its pieces. A connection has at most one incomplete frame at a time. */
-export class PartialFrame {
-  readonly #bytesMax: number;
+export class FrameAssembler {
+  readonly #maxBytes: number;
   #pieces: Uint8Array[] = [];
   #bytes = 0;
   #hasGrown = false;
 
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
   }
 
   /**
-   * Adds a piece, and returns the frame if it is now complete. Returns 'crumbled' for an invalid piece: one that is
-   * empty, or one that is not the last and is below `PIECE_BYTES_MIN`.
+   * Adds a piece, and returns the frame if it is now complete. Returns 'too fragmented' for an invalid piece: one that
+   * is empty, or one that is not the last and is below `MIN_PIECE_BYTES`.
    */
-  add({ bytes, isLast }: Piece): Uint8Array | 'incomplete' | 'too large' | 'crumbled' {
-    if (bytes.length < (isLast ? 1 : PIECE_BYTES_MIN)) return 'crumbled';
+  add({ bytes, isLast }: FramePiece): Uint8Array | 'incomplete' | 'too large' | 'too fragmented' {
+    if (bytes.length < (isLast ? 1 : MIN_PIECE_BYTES)) return 'too fragmented';
     this.#bytes += bytes.length;
-    if (this.#bytes > this.#bytesMax) return 'too large';
+    if (this.#bytes > this.#maxBytes) return 'too large';
     this.#pieces.push(bytes);
     this.#hasGrown = true;
     if (!isLast) return 'incomplete';
@@ -63,7 +63,7 @@ export class PartialFrame {
   }
 
   /** Returns true if a piece has arrived since the last call and the frame is still incomplete. */
-  takeGrowth(): boolean {
+  takeProgress(): boolean {
     const hasGrown = this.#hasGrown;
     this.#hasGrown = false;
     return hasGrown;

@@ -21,35 +21,41 @@
  *   | the peer is a member but has no cluster id yet                        | accept             |
  *   | the peer has a cluster id, and we have none                           | accept             |
  *
- * A peer that gets INCARNATION_FENCED must ask to join (place-seeker.ts). A member without a cluster id has missed the
- * cluster's founding record, and is sent the record again (server/cluster/bootstrap.ts). In the last row the decision
- * is left to the peer, which refuses us if we are not a member of its cluster.
+ * A peer that gets INCARNATION_FENCED must ask to join (join-requester.ts). A member without a cluster id has missed
+ * the cluster's founding record, and is sent the record again (server/cluster/bootstrap.ts). In the last row the
+ * decision is left to the peer, which refuses us if we are not a member of its cluster.
  *
  * The feature level is checked first, because it defines the meaning of all other fields of the hello.
  */
 import type { ErrorCode } from '../../wire/errors.ts';
 import type { Genesis, PeerHello } from '../../wire/messages/peer-protocol.ts';
-import { FIRST_LEVEL, negotiate, versionFor, versionOf, type VersionRange } from '../../wire/versions.ts';
+import {
+  INITIAL_FEATURE_LEVEL,
+  negotiate,
+  describeRequiredRelease,
+  releaseOfLevel,
+  type VersionRange,
+} from '../../wire/versions.ts';
 
 /** The fields of the hello message that describe the sending node and are the same for every peer. */
 export type PeerIdentity = Omit<PeerHello, 'type' | 'expects' | 'clusterId'>;
 
-export interface OwnSide {
+export interface HandshakeContext {
   readonly self: PeerIdentity;
   /** The record with which this node's cluster was founded; null while the node belongs to no cluster. */
   readonly genesis: Genesis | null;
   /** @default the members in the genesis record */
-  readonly members?: Members | null;
+  readonly members?: MemberIncarnations | null;
   /**
    * The feature level (version of the wire and storage formats) that our cluster uses.
-   * @default FIRST_LEVEL
+   * @default INITIAL_FEATURE_LEVEL
    */
   readonly level?: number;
   /** The node that we connected to; null if the other node connected to us. */
   readonly dialled: string | null;
   /**
    * The node id in the peer's certificate. It is null without TLS. It is also null for outgoing connections, because
-   * their certificate was already checked while connecting (secure-dials.ts).
+   * their certificate was already checked while connecting (tls-dialler.ts).
    */
   readonly certified?: string | null;
 }
@@ -58,17 +64,17 @@ export interface OwnSide {
  * Maps each member's node name to its incarnations (the ids of its data directories). A name has two incarnations while
  * a node with a new data directory replaces the old member of that name.
  */
-export type Members = ReadonlyMap<string, readonly string[]>;
+export type MemberIncarnations = ReadonlyMap<string, readonly string[]>;
 
-export type Verdict = Accepted | Refused;
+export type HandshakeResult = HandshakeAccepted | HandshakeRejected;
 
-interface Accepted {
+interface HandshakeAccepted {
   readonly accept: true;
   /** One warning for each setting that differs between the two nodes but does not prevent the connection. */
   readonly warnings: readonly string[];
 }
 
-export interface Refused {
+export interface HandshakeRejected {
   readonly accept: false;
   readonly code: ErrorCode;
   /** What is wrong and how to fix it. The text refers to both nodes by name, because it appears in the logs of both. */
@@ -81,90 +87,93 @@ export interface Refused {
  * `heartbeatMs`: a node's idle timeout is a multiple of its own heartbeat interval, so it would keep disconnecting a
  * peer that sends heartbeats much less often.
  *
- * `requestBytesMax`: the node with the larger value would send frames that the other node refuses as too large.
+ * `maxRequestBytes`: the node with the larger value would send frames that the other node refuses as too large.
  */
-export const SETTINGS_MUST_BE_EQUAL: readonly string[] = ['heartbeatMs', 'requestBytesMax'];
+export const SETTINGS_MUST_BE_EQUAL: readonly string[] = ['heartbeatMs', 'maxRequestBytes'];
 
 /** Whether node `from` dials node `to`. Two nodes share one connection, which the node with the smaller id opens. */
-export function dials(from: string, to: string): boolean {
+export function shouldDial(from: string, to: string): boolean {
   return from < to;
 }
 
-export function ownHello(side: Pick<OwnSide, 'self' | 'genesis'>, expects: string): PeerHello {
+export function createHello(side: Pick<HandshakeContext, 'self' | 'genesis'>, expects: string): PeerHello {
   const clusterId = side.genesis?.clusterId ?? null;
-  return { type: 'hello', ...side.self, clusterId, voters: founders(side), expects };
+  return { type: 'hello', ...side.self, clusterId, voters: foundingVoters(side), expects };
 }
 
 /**
  * Returns the voters with which the cluster was founded, or the configured voters if it is not founded yet. The hello
  * message carries this list instead of the current members, because this list never changes.
  */
-function founders({ self, genesis }: Pick<OwnSide, 'self' | 'genesis'>): readonly string[] {
+function foundingVoters({ self, genesis }: Pick<HandshakeContext, 'self' | 'genesis'>): readonly string[] {
   return genesis?.voters.map(({ id }) => id) ?? self.voters;
 }
 
-function membersOf({ genesis, members }: OwnSide): Members | null {
+function membersOf({ genesis, members }: HandshakeContext): MemberIncarnations | null {
   if (members !== undefined && members !== null) return members;
   return genesis === null ? null : new Map(genesis.voters.map(({ id, incarnation }) => [id, [incarnation]]));
 }
 
-export function judgeHello(own: OwnSide, other: PeerHello): Verdict {
+export function checkHello(own: HandshakeContext, other: PeerHello): HandshakeResult {
   const { self } = own;
-  const refused =
-    noCommonLevel(self, other) ??
-    otherCluster(own, other) ??
-    otherCertificate(own.certified ?? null, other.nodeId) ??
-    otherNode(own, other) ??
-    otherIncarnation(own, other) ??
-    otherLevel(own, other) ??
-    otherVoters(own, other) ??
-    unequalSettings(self, other);
-  return refused ?? { accept: true, warnings: settingsWarnings(self, other) };
+  const rejected =
+    checkCommonLevel(self, other) ??
+    checkSameCluster(own, other) ??
+    checkCertifiedNodeId(own.certified ?? null, other.nodeId) ??
+    checkNodeIds(own, other) ??
+    checkIncarnation(own, other) ??
+    checkClusterLevel(own, other) ??
+    checkSameVoters(own, other) ??
+    checkEqualSettings(self, other);
+  return rejected ?? { accept: true, warnings: settingsWarnings(self, other) };
 }
 
-function refuse(code: ErrorCode, what: string, advice: string): Refused {
+function reject(code: ErrorCode, what: string, advice: string): HandshakeRejected {
   return { accept: false, code, message: `${what}; ${advice}` };
 }
 
-function levelsOf({ levelMin: min, levelMax: max }: PeerIdentity): VersionRange {
+function levelsOf({ minLevel: min, maxLevel: max }: PeerIdentity): VersionRange {
   return { min, max };
 }
 
-function named({ min, max }: VersionRange): string {
-  return `${versionOf(min)} to ${versionOf(max)}`;
+function formatLevelRange({ min, max }: VersionRange): string {
+  return `${releaseOfLevel(min)} to ${releaseOfLevel(max)}`;
 }
 
-function noCommonLevel(self: PeerIdentity, other: PeerHello): Refused | null {
+function checkCommonLevel(self: PeerIdentity, other: PeerHello): HandshakeRejected | null {
   const [own, theirs] = [levelsOf(self), levelsOf(other)];
   if (negotiate(own, theirs) !== null) return null;
-  return refuse(
+  return reject(
     'PROTOCOL_MISMATCH',
-    `${self.nodeId} supports the feature levels ${named(own)}, ${other.nodeId} ${named(theirs)}`,
+    `${self.nodeId} supports the feature levels ${formatLevelRange(own)}, ${other.nodeId} ${formatLevelRange(theirs)}`,
     'run versions of Quorate that have a level in common on all nodes',
   );
 }
 
-function otherLevel({ self, genesis, level = FIRST_LEVEL }: OwnSide, other: PeerHello): Refused | null {
+function checkClusterLevel(
+  { self, genesis, level = INITIAL_FEATURE_LEVEL }: HandshakeContext,
+  other: PeerHello,
+): HandshakeRejected | null {
   if (genesis === null) return null;
-  const needed = versionFor(level, levelsOf(other));
+  const needed = describeRequiredRelease(level, levelsOf(other));
   if (needed === null) return null;
-  return refuse(
+  return reject(
     'PROTOCOL_MISMATCH',
-    `cluster "${self.clusterName}" has the feature level ${versionOf(level)}, which ${other.nodeId} does not support`,
+    `cluster "${self.clusterName}" has the feature level ${releaseOfLevel(level)}, which ${other.nodeId} does not support`,
     `run ${needed} on ${other.nodeId}`,
   );
 }
 
-function otherCluster({ self, genesis }: OwnSide, other: PeerHello): Refused | null {
+function checkSameCluster({ self, genesis }: HandshakeContext, other: PeerHello): HandshakeRejected | null {
   if (other.clusterName !== self.clusterName) {
-    return refuse(
+    return reject(
       'WRONG_CLUSTER',
       `${self.nodeId} belongs to cluster "${self.clusterName}", ${other.nodeId} to "${other.clusterName}"`,
       'give both nodes the same cluster name, or each the addresses of its own cluster',
     );
   }
   if (genesis === null || other.clusterId === null || other.clusterId === genesis.clusterId) return null;
-  return refuse(
+  return reject(
     'WRONG_CLUSTER',
     `two clusters are named "${self.clusterName}": ${self.nodeId} belongs to ${genesis.clusterId}, ` +
       `${other.nodeId} to ${other.clusterId}`,
@@ -172,49 +181,49 @@ function otherCluster({ self, genesis }: OwnSide, other: PeerHello): Refused | n
   );
 }
 
-export function otherCertificate(certified: string | null, nodeId: string): Refused | null {
+export function checkCertifiedNodeId(certified: string | null, nodeId: string): HandshakeRejected | null {
   if (certified === null || certified === nodeId) return null;
-  return refuse(
+  return reject(
     'WRONG_NODE',
     `a node with the id ${nodeId} uses the certificate of ${certified}`,
     'give every node the certificate that was made for its id',
   );
 }
 
-function otherNode(own: OwnSide, other: PeerHello): Refused | null {
+function checkNodeIds(own: HandshakeContext, other: PeerHello): HandshakeRejected | null {
   const { self, dialled } = own;
   if (other.nodeId === self.nodeId) {
     const who =
       other.incarnation === self.incarnation
         ? `${self.nodeId} has connected to itself, or to a process with a copy of its data directory`
         : `two nodes have the id ${self.nodeId}`;
-    return refuse('WRONG_NODE', who, 'give every node an id, an address and a data directory of its own');
+    return reject('WRONG_NODE', who, 'give every node an id, an address and a data directory of its own');
   }
   if (other.expects !== self.nodeId) {
-    return refuse(
+    return reject(
       'WRONG_NODE',
       `${other.nodeId} expected ${other.expects} at the address of ${self.nodeId}`,
       `correct the address of ${other.expects} in the list of peers of ${other.nodeId}`,
     );
   }
   if (dialled !== null && other.nodeId !== dialled) {
-    return refuse(
+    return reject(
       'WRONG_NODE',
       `${self.nodeId} expected ${dialled} at the address of ${other.nodeId}`,
       `correct the address of ${dialled} in the list of peers of ${self.nodeId}`,
     );
   }
   if (own.genesis === null && !self.voters.includes(other.nodeId)) {
-    // The list need not be corrected: the member greets this node, which then asks it for a place.
-    if (other.clusterId !== null) return mustAskToJoin(self.nodeId, self.clusterName);
-    return refuse(
+    // The list need not be corrected: the member greets this node, which then asks to join.
+    if (other.clusterId !== null) return notMemberRejection(self.nodeId, self.clusterName);
+    return reject(
       'WRONG_NODE',
       `${other.nodeId} is not in the list of peers of ${self.nodeId} (${self.voters.join(', ')})`,
       'give all nodes the same list of peers',
     );
   }
-  if (dialled !== null || dials(other.nodeId, self.nodeId)) return null;
-  return refuse(
+  if (dialled !== null || shouldDial(other.nodeId, self.nodeId)) return null;
+  return reject(
     'PROTOCOL_MISMATCH',
     `${other.nodeId} has connected to ${self.nodeId}, but the node with the smaller id has to open the connection`,
     'run the same version of Quorate on both nodes',
@@ -222,42 +231,42 @@ function otherNode(own: OwnSide, other: PeerHello): Refused | null {
 }
 
 /** Refuses the peer if neither node has a cluster yet and their lists of voters differ. */
-function otherVoters(side: OwnSide, other: PeerHello): Refused | null {
+function checkSameVoters(side: HandshakeContext, other: PeerHello): HandshakeRejected | null {
   const { self, genesis } = side;
   if (genesis !== null || other.clusterId !== null) return null;
-  const own = founders(side).toSorted();
+  const own = foundingVoters(side).toSorted();
   const theirs = other.voters.toSorted();
-  if (own.length === theirs.length && own.every((id, place) => id === theirs[place])) return null;
-  return refuse(
+  if (own.length === theirs.length && own.every((id, at) => id === theirs[at])) return null;
+  return reject(
     'WRONG_CLUSTER',
     `${self.nodeId} has the voters ${own.join(', ')}; ${other.nodeId} has ${theirs.join(', ')}`,
     'give all nodes the same list of peers',
   );
 }
 
-function otherIncarnation(own: OwnSide, other: PeerHello): Refused | null {
+function checkIncarnation(own: HandshakeContext, other: PeerHello): HandshakeRejected | null {
   const { genesis } = own;
   if (genesis === null) return null;
   if (membersOf(own)?.get(other.nodeId)?.includes(other.incarnation) === true) return null;
-  return mustAskToJoin(other.nodeId, genesis.clusterName);
+  return notMemberRejection(other.nodeId, genesis.clusterName);
 }
 
-function mustAskToJoin(nodeId: string, clusterName: string): Refused {
+function notMemberRejection(nodeId: string, clusterName: string): HandshakeRejected {
   const message = `${nodeId} with its data directory is not a member of cluster "${clusterName}" and has to ask to join`;
   // The message gives the operator no advice, because the refused node asks to join automatically.
   return { accept: false, code: 'INCARNATION_FENCED', message };
 }
 
-function unequalSettings(self: PeerIdentity, other: PeerHello): Refused | null {
+function checkEqualSettings(self: PeerIdentity, other: PeerHello): HandshakeRejected | null {
   const unequal = SETTINGS_MUST_BE_EQUAL.filter((name) => {
     const [own, theirs] = [self.settings[name], other.settings[name]];
     // Skip a setting that one of the nodes does not report, because that node's version does not have it.
     return own !== undefined && theirs !== undefined && own !== theirs;
   });
   if (unequal.length === 0) return null;
-  return refuse(
+  return reject(
     'CONFIG_INVALID',
-    unequal.map((name) => differs(name, self, other)).join('; '),
+    unequal.map((name) => describeSettingMismatch(name, self, other)).join('; '),
     `give ${unequal.join(', ')} the same value on all nodes`,
   );
 }
@@ -267,10 +276,10 @@ function settingsWarnings(self: PeerIdentity, other: PeerHello): readonly string
   return [...names]
     .toSorted()
     .filter((name) => self.settings[name] !== other.settings[name])
-    .map((name) => differs(name, self, other));
+    .map((name) => describeSettingMismatch(name, self, other));
 }
 
-function differs(name: string, self: PeerIdentity, other: PeerHello): string {
+function describeSettingMismatch(name: string, self: PeerIdentity, other: PeerHello): string {
   const printed = ({ settings }: PeerIdentity): string => settings[name] ?? 'unset';
   return `${name} is ${printed(self)} on ${self.nodeId} and ${printed(other)} on ${other.nodeId}`;
 }

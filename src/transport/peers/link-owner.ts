@@ -1,9 +1,9 @@
 /** The interface between one peer connection and `PeerLinks`, which manages all peer connections. */
-import type { PeerHello, PeerMessage, PlaceWanted } from '../../wire/messages/peer-protocol.ts';
-import type { Refused, Verdict } from './handshake.ts';
+import type { PeerHello, PeerMessage, JoinRequest } from '../../wire/messages/peer-protocol.ts';
+import type { HandshakeRejected, HandshakeResult } from './handshake.ts';
 import type { LinkTuning } from './link-tuning.ts';
 
-export type LinkEnd =
+export type LinkCloseReason =
   /** The peer closed the connection, the peer's process exited, or a network error occurred. */
   | 'closed'
   /** No frame has arrived for too long. */
@@ -15,7 +15,7 @@ export type LinkEnd =
   /** The peer has opened a new connection, which replaces this one. */
   | 'replaced'
   /** One of the two nodes refused the other node's hello message. */
-  | 'refused'
+  | 'rejected'
   /** The peer has sent an invalid frame. */
   | 'invalid'
   /** This node is stopping. */
@@ -32,10 +32,10 @@ export interface LinkCounters {
   messagesDropped: number;
 }
 
-export type Refusal = Extract<PeerMessage, { type: 'refuse' }>;
+export type RejectMessage = Extract<PeerMessage, { type: 'reject' }>;
 
 /** What is known of the other node before its first message. */
-export interface OtherEnd {
+export interface RemoteEnd {
   /** The node that we connected to; null if it connected to us. */
   readonly dialled: string | null;
   /**
@@ -48,23 +48,23 @@ export interface OtherEnd {
 /** The limits and callbacks that `PeerLinks` gives to each connection. `Link` is the type of the connection. */
 export interface LinkOwner<Link> {
   readonly tuning: LinkTuning;
-  readonly frameBytesMax: number;
+  readonly maxFrameBytes: number;
   /** Returns the factor, from 1 to 3, by which the timeout for a silent peer is extended under packet loss. */
-  patience(): number;
-  judge(link: Link, hello: PeerHello): Verdict;
-  helloTo(peer: string): PeerHello;
+  timeoutMultiplier(): number;
+  checkHello(link: Link, hello: PeerHello): HandshakeResult;
+  createHello(peer: string): PeerHello;
   /** Called on an incoming connection after this node has accepted the peer's hello, and before it sends its own. */
-  claimed(link: Link, hello: PeerHello): void;
-  up(hello: PeerHello): void;
-  messages(link: Link, messages: readonly PeerMessage[]): void;
+  onHelloAccepted(link: Link, hello: PeerHello): void;
+  onUp(hello: PeerHello): void;
+  onMessages(link: Link, onMessages: readonly PeerMessage[]): void;
   /** Reports the settings that differ between the two nodes but do not prevent the connection, one sentence each. */
-  settings(hello: PeerHello, sentences: readonly string[]): void;
-  answerTo(link: Link, question: PlaceWanted): PeerMessage;
+  onSettingsMismatch(hello: PeerHello, sentences: readonly string[]): void;
+  handleJoinRequest(link: Link, request: JoinRequest): PeerMessage;
   /** Called when this node has refused the peer. */
-  refused(hello: PeerHello, refused: Refused): void;
+  onPeerRejected(hello: PeerHello, onPeerRejected: HandshakeRejected): void;
   /** Called when the peer has refused this node. */
-  told(link: Link, refusal: Refusal): void;
-  invalid(link: Link, reason: string): void;
+  onRejectedByPeer(link: Link, rejection: RejectMessage): void;
+  onInvalidFrame(link: Link, reason: string): void;
   /** Called exactly once for each connection, when it closes for any reason. */
-  ended(link: Link, reason: LinkEnd, wasUp: boolean): void;
+  onClosed(link: Link, reason: LinkCloseReason, wasUp: boolean): void;
 }

@@ -9,35 +9,35 @@ export interface LinkTuning extends OutboxLimits {
    */
   readonly dialTimeoutMs: number;
   /** The maximum number of parallel attempts to connect to one peer. A further attempt aborts the oldest attempt. */
-  readonly dialsAtOnceMax: number;
+  readonly maxConcurrentDials: number;
   /**
-   * The first backoff between two connection attempts. It doubles up to `backoffMaxMs`, and up to half of each backoff
+   * The first backoff between two connection attempts. It doubles up to `maxBackoffMs`, and up to half of each backoff
    * is subtracted at random.
    */
-  readonly backoffMinMs: number;
-  readonly backoffMaxMs: number;
+  readonly minBackoffMs: number;
+  readonly maxBackoffMs: number;
   /**
    * A connection is closed if no frame arrives for this many heartbeat intervals. Under packet loss the limit is up to
-   * three times as high (src/raft/state/silences.ts).
+   * three times as high (src/raft/state/heartbeat-gaps.ts).
    */
-  readonly silentHeartbeatsMax: number;
+  readonly maxSilentHeartbeats: number;
   /**
    * How many heartbeat intervals the peer of an incoming connection has to send its hello message. The limit is fixed,
    * because the round-trip time to that peer is not known yet.
    */
-  readonly strangerHeartbeatsMax: number;
+  readonly maxHelloWaitHeartbeats: number;
   /**
    * How long a node waits for the peer's next handshake message, in round trips. The round-trip time is estimated from
    * the duration of the preceding handshake step.
    */
-  readonly answerRoundTripsMax: number;
+  readonly maxResponseRoundTrips: number;
   /**
    * The upper limit of that wait, in heartbeat intervals. The estimate of the round-trip time is far too high if one of
    * the nodes was paused during the preceding step.
    */
-  readonly answerHeartbeatsMax: number;
+  readonly maxResponseHeartbeats: number;
   /** A connection is closed after its send backlog has stayed above `bufferedBytesHard` for this many heartbeats. */
-  readonly stalledHeartbeatsMax: number;
+  readonly maxStalledHeartbeats: number;
 }
 
 /**
@@ -50,15 +50,15 @@ export const LINK_TUNING: LinkTuning = {
    * While connection attempts hang, a new one starts about every 300 ms, and the ninth aborts the first. So each
    * attempt has at least 2.5 s, which exceeds any real round-trip time.
    */
-  dialsAtOnceMax: 8,
-  backoffMinMs: 20,
-  backoffMaxMs: 100,
-  silentHeartbeatsMax: 10,
+  maxConcurrentDials: 8,
+  minBackoffMs: 20,
+  maxBackoffMs: 100,
+  maxSilentHeartbeats: 10,
   /** 100 heartbeat intervals are 5 s by default, which equals the listener's timeout for a first frame. */
-  strangerHeartbeatsMax: 100,
-  answerRoundTripsMax: 3,
-  answerHeartbeatsMax: 50,
-  stalledHeartbeatsMax: 40,
+  maxHelloWaitHeartbeats: 100,
+  maxResponseRoundTrips: 3,
+  maxResponseHeartbeats: 50,
+  maxStalledHeartbeats: 40,
   /**
    * Keep frames small to limit head-of-line blocking: at 10 Mbit/s, a frame of 64 KiB delays the messages behind it by
    * 52 ms. Frames of this size are split further for sending, so that the receiver sees steady progress
@@ -74,8 +74,8 @@ export const LINK_TUNING: LinkTuning = {
 };
 
 /** Returns how long to wait for a peer's next handshake message. Argument and result are in heartbeat intervals. */
-export function answerHeartbeats(tuning: LinkTuning, roundTripHeartbeats: number): number {
-  return Math.min(tuning.answerRoundTripsMax * roundTripHeartbeats, tuning.answerHeartbeatsMax);
+export function handshakeTimeoutHeartbeats(tuning: LinkTuning, roundTripHeartbeats: number): number {
+  return Math.min(tuning.maxResponseRoundTrips * roundTripHeartbeats, tuning.maxResponseHeartbeats);
 }
 
 /** The timeout for each step of connecting (TCP, TLS, WebSocket), in heartbeat intervals: 300 ms by default. */

@@ -22,7 +22,7 @@ export interface OutboxLimits {
   readonly bufferedBytesHard: number;
 }
 
-export type Queued = 'queued' | 'dropped' | 'overflow';
+export type EnqueueResult = 'queued' | 'dropped' | 'overflow';
 
 export class Outbox {
   readonly #limits: OutboxLimits;
@@ -43,10 +43,10 @@ export class Outbox {
    * Queues the message unless the backlog is too large. `inSocket` is the number of bytes in the socket's send buffer
    * that the kernel has not accepted yet.
    */
-  push(message: PeerMessage, inSocket: number): Queued {
+  push(message: PeerMessage, inSocket: number): EnqueueResult {
     const waiting = this.#bytes + inSocket;
     if (waiting > this.#limits.bufferedBytesHard) return message.type === 'raft' ? 'dropped' : 'overflow';
-    if (waiting > this.#limits.bufferedBytesSoft && isBulk(message)) return 'dropped';
+    if (waiting > this.#limits.bufferedBytesSoft && carriesEntries(message)) return 'dropped';
     const bytes = estimatedBytes(message);
     this.#messages.push(message);
     this.#sizes.push(bytes);
@@ -55,18 +55,18 @@ export class Outbox {
   }
 
   /** Empties the outbox and returns its messages in order, grouped into frames. */
-  take(): readonly (readonly PeerMessage[])[] {
+  takeFrames(): readonly (readonly PeerMessage[])[] {
     const [messages, sizes] = [this.#messages, this.#sizes];
     const whole = this.#bytes <= this.#limits.frameBytesTarget;
     this.#messages = [];
     this.#sizes = [];
     this.#bytes = 0;
     if (messages.length === 0) return [];
-    return whole ? [messages] : split(messages, sizes, this.#limits.frameBytesTarget);
+    return whole ? [messages] : splitIntoFrames(messages, sizes, this.#limits.frameBytesTarget);
   }
 }
 
-function split(
+function splitIntoFrames(
   messages: readonly PeerMessage[],
   sizes: readonly number[],
   bytesTarget: number,
@@ -74,8 +74,8 @@ function split(
   const frames: PeerMessage[][] = [];
   let open: PeerMessage[] = [];
   let openBytes = 0;
-  messages.forEach((message, place) => {
-    const bytes = sizes[place] ?? 0;
+  messages.forEach((message, at) => {
+    const bytes = sizes[at] ?? 0;
     if (open.length > 0 && openBytes + bytes > bytesTarget) {
       frames.push(open);
       open = [];
@@ -125,34 +125,34 @@ export function estimatedBytes(message: PeerMessage): number {
       return HEAD_BYTES + message.outline.terms.length * TERM_RUN_BYTES;
     case 'forked':
     case 'initPoll':
-    case 'initAnswer':
+    case 'initResponse':
     case 'initAgreed':
     case 'hello':
-    case 'refuse':
+    case 'reject':
     case 'readIndex':
-    case 'readIndexReply':
+    case 'readIndexResponse':
     case 'space':
     case 'ping':
     case 'arriving':
-    case 'snapshotWanted':
-    case 'partWanted':
-    case 'placeWanted':
+    case 'snapshotRequest':
+    case 'partRequest':
+    case 'joinRequest':
     case 'durableWrites':
     case 'rememberedWrites':
     case 'stateDigest':
-    case 'youForgot':
+    case 'logRegression':
       return HEAD_BYTES;
   }
 }
 
 function entryBytes(message: Message): number {
-  if (message.type !== 'append' && message.type !== 'pullReply') return 0;
+  if (message.type !== 'append' && message.type !== 'pullResponse') return 0;
   return message.entries.reduce(
     (sum, entry) => sum + ENTRY_HEAD_BYTES + (entry.kind === 'command' ? entry.data.length : 0),
     0,
   );
 }
 
-function isBulk(message: PeerMessage): boolean {
+function carriesEntries(message: PeerMessage): boolean {
   return message.type === 'raft' && entryBytes(message.message) > 0;
 }

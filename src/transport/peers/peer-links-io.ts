@@ -1,23 +1,25 @@
 /** The options, events and status of the connections between nodes. */
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
-import type { Genesis, PeerHello, PeerMessage, PlaceWanted } from '../../wire/messages/peer-protocol.ts';
+import type { Genesis, PeerHello, PeerMessage, JoinRequest } from '../../wire/messages/peer-protocol.ts';
 import type { Clock } from '../sockets/clock.ts';
 import type { DialPeer } from '../sockets/frame-socket.ts';
-import type { Members, PeerIdentity } from './handshake.ts';
+import type { MemberIncarnations, PeerIdentity } from './handshake.ts';
 import type { LinkTuning } from './link-tuning.ts';
-import type { LinkCounters, LinkEnd } from './link-owner.ts';
+import type { LinkCounters, LinkCloseReason } from './link-owner.ts';
 
 /**
  * One address of a peer. A peer that has moved is listed several times: with the new address that it reported, and with
  * its configured address.
  */
-export interface PeerAddress {
+export interface PeerEndpoint {
   readonly id: string;
   readonly address: Endpoint;
 }
 
-export function addressesOf(peers: readonly PeerAddress[]): ReadonlyMap<string, readonly Endpoint[]> {
+export function groupAddressesByPeer(
+  peers: readonly PeerEndpoint[],
+): ReadonlyMap<string, readonly Endpoint[]> {
   const found = new Map<string, Endpoint[]>();
   for (const { id, address } of peers) found.set(id, [...(found.get(id) ?? []), address]);
   return found;
@@ -25,8 +27,8 @@ export function addressesOf(peers: readonly PeerAddress[]): ReadonlyMap<string, 
 
 /** The cluster's members and their addresses, which determine the connections. They may include this node itself. */
 export interface KnownMembers {
-  readonly peers: readonly PeerAddress[];
-  readonly members: Members;
+  readonly peers: readonly PeerEndpoint[];
+  readonly members: MemberIncarnations;
   /** The feature level (version of the wire and storage formats) that the cluster uses. */
   readonly level: number;
 }
@@ -36,15 +38,15 @@ export interface PeerLinksOptions {
   /** The record with which the cluster was founded, as stored at startup; null if this node has no cluster yet. */
   readonly genesis: Genesis | null;
   /** The addresses of the peers, at least one for each voter. May include this node itself. */
-  readonly peers: readonly PeerAddress[];
+  readonly peers: readonly PeerEndpoint[];
   /** @default the members in the genesis record */
-  readonly members?: Members;
-  /** @default FIRST_LEVEL */
+  readonly members?: MemberIncarnations;
+  /** @default INITIAL_FEATURE_LEVEL */
   readonly level?: number;
   readonly heartbeatMs: number;
-  readonly frameBytesMax: number;
+  readonly maxFrameBytes: number;
   /** Returns a factor from 1 to 3 that extends the idle timeout of connections. Called on every heartbeat tick. */
-  readonly patience?: () => number;
+  readonly timeoutMultiplier?: () => number;
   /** Returns a number in [0, 1). */
   readonly random: () => number;
   readonly clock?: Clock;
@@ -59,26 +61,26 @@ export interface PeerLinksOptions {
 export interface PeerLinksHandlers {
   onUp(peer: string, hello: PeerHello): void;
   /** Called when the connection to a peer closes. Each `onUp` is followed by one `onDown`. */
-  onDown(peer: string, reason: LinkEnd): void;
-  /** Delivers a peer's messages in the order in which they were sent. Hello, refuse and ping are not delivered. */
+  onDown(peer: string, reason: LinkCloseReason): void;
+  /** Delivers a peer's messages in the order in which they were sent. Hello, reject and ping are not delivered. */
   onMessages(peer: string, messages: readonly PeerMessage[]): void;
-  /** Answers a node that asks to join, with `admitted` or `refuse`. */
-  onPlaceWanted(question: PlaceWanted): PeerMessage;
+  /** Answers a node that asks to join, with `admitted` or `reject`. */
+  onJoinRequest(request: JoinRequest): PeerMessage;
   /** Reports a problem with a connection. The same warning is reported at most every 30 s. */
   onWarning(warning: LinkWarning): void;
 }
 
 export interface LinkWarning {
   readonly kind: /** We refused a peer. */
-    | 'refused'
+    | 'rejected'
     /** A peer has refused us. */
-    | 'refusedByPeer'
+    | 'rejectedByPeer'
     /** A setting differs between the two nodes, but does not prevent the connection. */
     | 'settings'
     /** A peer or an unknown program has sent an invalid frame. */
     | 'invalidFrame'
     /** The server at a peer's address responds, but is not that node's peer port. */
-    | 'foreign'
+    | 'wrongServer'
     /** Two processes are connecting as the same node. */
     | 'contested';
   /** The node id of the peer; null if the other side has not identified itself. */
@@ -101,13 +103,13 @@ export interface PeerStats {
   /** The counters of the current connection. */
   readonly link: LinkCounters | null;
   readonly downs: number;
-  readonly lastDown: LinkEnd | null;
+  readonly lastDown: LinkCloseReason | null;
   readonly dialAttempts: number;
 }
 
 export interface PeerLinksStats {
   readonly peers: readonly PeerStats[];
-  readonly refused: number;
+  readonly rejected: number;
   readonly invalidFrames: number;
   /** The number of Raft messages dropped because of a send backlog, summed over all connections so far. */
   readonly messagesDropped: number;

@@ -7,45 +7,45 @@ const REPEAT_MS = 30_000;
  * The maximum number of warnings that are remembered to suppress repeats. A limit is needed, because untrusted senders
  * can cause any number of different warnings.
  */
-const REMEMBERED_MAX = 256;
+const MAX_REMEMBERED = 256;
 
-/** The maximum length of a warning. It equals the limit for a refusal's message (wire/messages/shared-shapes.ts). */
-const LENGTH_MAX = 4_096;
+/** The maximum length of a warning. It equals the limit for a rejection's message (wire/messages/shared-shapes.ts). */
+const MAX_LENGTH = 4_096;
 /** Characters that move the cursor, colour the screen or change the direction of the text. */
-const UNSEEN = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
+const CONTROL_CHARACTERS = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
 /**
  * Replaces control characters in a warning. A warning may quote untrusted text from a peer, and is shown in terminals.
  */
-export function legible(warning: LinkWarning): LinkWarning {
+export function sanitizeWarning(warning: LinkWarning): LinkWarning {
   const { peer, message } = warning;
-  return { ...warning, peer: peer === null ? null : plain(peer), message: plain(message) };
+  return { ...warning, peer: peer === null ? null : sanitizeText(peer), message: sanitizeText(message) };
 }
 
-function plain(text: string): string {
-  return text.slice(0, LENGTH_MAX).replace(UNSEEN, '\uFFFD');
+function sanitizeText(text: string): string {
+  return text.slice(0, MAX_LENGTH).replace(CONTROL_CHARACTERS, '\uFFFD');
 }
 
 /** Suppresses repeats of a warning for 30 s, because a failing connection is retried several times a second. */
 export class WarningFilter {
-  readonly #saidAt = new Map<string, number>();
+  readonly #reportedAt = new Map<string, number>();
 
-  passes(warning: LinkWarning, nowMs: number): boolean {
+  shouldReport(warning: LinkWarning, nowMs: number): boolean {
     const key = `${warning.kind} ${warning.peer ?? ''} ${warning.message}`;
-    const saidAt = this.#saidAt.get(key);
-    if (saidAt !== undefined && nowMs - saidAt < REPEAT_MS) return false;
-    if (this.#saidAt.size >= REMEMBERED_MAX) this.#saidAt.clear();
-    this.#saidAt.set(key, nowMs);
+    const reportedAt = this.#reportedAt.get(key);
+    if (reportedAt !== undefined && nowMs - reportedAt < REPEAT_MS) return false;
+    if (this.#reportedAt.size >= MAX_REMEMBERED) this.#reportedAt.clear();
+    this.#reportedAt.set(key, nowMs);
     return true;
   }
 }
 
-export function foreign(peer: string, address: Endpoint, reason: string): LinkWarning {
+export function wrongServerWarning(peer: string, address: Endpoint, reason: string): LinkWarning {
   const message = `cannot connect to ${peer} at its peer address ${formatEndpoint(address)}: ${reason}`;
-  return { kind: 'foreign', peer, code: 'WRONG_NODE', message };
+  return { kind: 'wrongServer', peer, code: 'WRONG_NODE', message };
 }
 
-export function contested(peer: string): LinkWarning {
+export function duplicateNodeWarning(peer: string): LinkWarning {
   const message = `two processes run as ${peer}, with the same data directory or a copy of it; stop one of them`;
   return { kind: 'contested', peer, code: 'WRONG_NODE', message };
 }

@@ -3,7 +3,7 @@ import type { ConnectionOptions } from 'node:tls';
 import { WebSocket } from 'ws';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
-import { NameLookups } from '../../wire/names/name-lookups.ts';
+import { DnsLookupQueue } from '../../wire/names/dns-lookup-queue.ts';
 import { systemLookup } from './system-lookup.ts';
 import { PEER_SUBPROTOCOL } from '../../wire/versions.ts';
 import { systemClock } from './clock.ts';
@@ -11,25 +11,25 @@ import type { DialledSocket, DialPeer } from './frame-socket.ts';
 import { socketLimits, zeroMask } from './socket-options.ts';
 
 /** One instance for the whole process, because all look-ups share the threads of Node.js. */
-const { lookup } = new NameLookups({
+const { lookup } = new DnsLookupQueue({
   lookup: systemLookup,
   now: () => systemClock.now(),
-  soon: (task) => queueMicrotask(task),
+  queueMicrotask: (task) => queueMicrotask(task),
 });
 
-export const dialWebSocket: DialPeer = (address, frameBytesMax) => dial('ws', address, frameBytesMax, {});
+export const dialWebSocket: DialPeer = (address, maxFrameBytes) => dial('ws', address, maxFrameBytes, {});
 
 /** Opens a WebSocket to a peer port. The `tls` options apply only to the scheme `wss`. */
 export function dial(
   scheme: 'ws' | 'wss',
   address: Endpoint,
-  frameBytesMax: number,
+  maxFrameBytes: number,
   tls: ConnectionOptions,
 ): DialledSocket {
   const connection: ConnectionOptions = { ...tls, lookup };
   return new WebSocket(`${scheme}://${formatEndpoint(address)}/`, PEER_SUBPROTOCOL, {
     ...connection,
-    ...socketLimits(frameBytesMax),
+    ...socketLimits(maxFrameBytes),
     generateMask: zeroMask,
     finishRequest: (request, socket) => {
       const advanced = (): void => void socket.emit('connected');

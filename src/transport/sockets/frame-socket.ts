@@ -45,4 +45,4 @@ export interface UnexpectedResponse {
 }
 
 /** Connects to the peer port of a node. The returned socket emits no event before the function has returned. */
-export type DialPeer = (address: Endpoint, frameBytesMax: number, id: string) => DialledSocket;
+export type DialPeer = (address: Endpoint, maxFrameBytes: number, id: string) => DialledSocket;

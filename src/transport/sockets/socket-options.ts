@@ -8,7 +8,7 @@ export const CLOSE_POLICY = 1008;
 export const CLOSE_UNAUTHORIZED = 3000;
 
 /** The maximum length of a close reason. A close frame holds 125 bytes, of which the code takes two (RFC 6455 §5.5). */
-const CLOSE_REASON_BYTES_MAX = 123;
+const MAX_CLOSE_REASON_BYTES = 123;
 
 /**
  * The assumed size of the smallest TCP segments, in bytes, close to the IPv4 minimum. On a very slow link, each read
@@ -25,16 +25,16 @@ export interface SocketLimits {
   readonly closeTimeout: number;
 }
 
-export function socketLimits(frameBytesMax: number): SocketLimits {
+export function socketLimits(maxFrameBytes: number): SocketLimits {
   return {
     perMessageDeflate: false,
-    maxPayload: frameBytesMax,
+    maxPayload: maxFrameBytes,
     // Allow few fragments per message, since Quorate never fragments messages. The `ws` default of 16,384 would let an
     // attacker waste memory with tiny fragments.
     maxFragments: 16,
     // `ws` limits how many socket reads ("chunks") it buffers for one frame. Allow enough for the largest frame to
     // arrive one small TCP segment at a time. A fixed limit of 1,024 would reject frames above 1.4 MiB on slow links.
-    maxBufferedChunks: 1_024 + Math.ceil(frameBytesMax / SEGMENT_BYTES),
+    maxBufferedChunks: 1_024 + Math.ceil(maxFrameBytes / SEGMENT_BYTES),
     closeTimeout: 5_000,
   };
 }
@@ -50,7 +50,7 @@ export function zeroMask(mask: Buffer): void {
 
 /** Closes a connection with a reason, shortened to fit into a close frame. */
 export function closeWith(socket: FrameSocket, code: number, reason: string): void {
-  const bytes = Buffer.from(reason, 'utf8').subarray(0, CLOSE_REASON_BYTES_MAX);
+  const bytes = Buffer.from(reason, 'utf8').subarray(0, MAX_CLOSE_REASON_BYTES);
   // If the truncation split a multi-byte character, drop the remainder, because the reason must be valid UTF-8.
   socket.close(code, bytes.toString('utf8').replace(/\uFFFD+$/u, ''));
 }

@@ -4,7 +4,7 @@ const NOTHING = new Uint8Array(0);
 
 /**
  * Reads binary fields in order. A read past the end returns zero or empty bytes instead of throwing, so the caller
- * checks `complete` once after the last field. Returned bytes are views of the input.
+ * checks `isComplete` once after the last field. Returned bytes are views of the input.
  *
  * Every node creates a reader for every write, so the reader avoids a DataView, which would double its cost.
  */
@@ -12,23 +12,23 @@ export class ByteReader {
   readonly #bytes: Uint8Array;
   readonly #end: number;
   #at: number;
-  #short = false;
+  #isTruncated = false;
 
   /** Creates a reader for the range [from, end) of `bytes`. */
   constructor(bytes: Uint8Array, from = 0, end: number = bytes.length) {
-    if (end > bytes.length) throw new RangeError(`up to ${end} of ${bytes.length} bytes`);
+    if (end > bytes.length) throw new RangeError(`cannot read up to offset ${end} of ${bytes.length} bytes`);
     this.#bytes = bytes;
     this.#at = from;
     this.#end = end;
   }
 
-  get complete(): boolean {
-    return !this.#short && this.#at === this.#end;
+  get isComplete(): boolean {
+    return !this.#isTruncated && this.#at === this.#end;
   }
 
   /** Whether a read went past the end of the input. */
-  get short(): boolean {
-    return this.#short;
+  get isTruncated(): boolean {
+    return this.#isTruncated;
   }
 
   byte(): number {
@@ -94,8 +94,8 @@ export class ByteReader {
   /** Advances by `count` bytes and returns the offset at which they start; -1 if the input is too short. */
   #take(count: number): number {
     const at = this.#at;
-    if (this.#short || at + count > this.#end) {
-      this.#short = true;
+    if (this.#isTruncated || at + count > this.#end) {
+      this.#isTruncated = true;
       return -1;
     }
     this.#at = at + count;

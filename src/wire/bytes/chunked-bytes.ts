@@ -29,7 +29,7 @@ export class ChunkedBytes {
     const chunk = this.#chunks[0] ?? NOTHING;
     const from = this.#at;
     if (from + count > chunk.length) return new ByteReader(this.#join(count));
-    this.#passFirst(count);
+    this.#consumeFromFirstChunk(count);
     return new ByteReader(chunk, from, from + count);
   }
 
@@ -40,13 +40,13 @@ export class ChunkedBytes {
       const part = chunk.subarray(this.#at, this.#at + count - filled);
       piece.set(part, filled);
       filled += part.length;
-      this.#passFirst(part.length);
+      this.#consumeFromFirstChunk(part.length);
     }
     return piece;
   }
 
   /** Consumes `count` bytes of the first chunk, and drops the chunk once it is fully consumed. */
-  #passFirst(count: number): void {
+  #consumeFromFirstChunk(count: number): void {
     this.#at += count;
     this.#length -= count;
     if (this.#at < (this.#chunks[0]?.length ?? 0)) return;

@@ -1,21 +1,21 @@
 /** Makes text from clients and other nodes safe to show to a person, and to copy into a shell. */
 
 /** Characters that move the cursor, colour the screen or change the direction of the text. */
-export const UNSEEN = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
+export const CONTROL_CHARACTERS = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
 /** Escapes all control characters. */
 export function printable(text: string): string {
-  return text.replace(UNSEEN, escaped);
+  return text.replace(CONTROL_CHARACTERS, escapeCharacter);
 }
 
 /** Quotes text as one shell word, for commands that people copy. */
-export function shellWord(text: string): string {
+export function shellQuote(text: string): string {
   return /^[\w@%+=:,./-]+$/u.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
 const NAMED: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
 
-function escaped(character: string): string {
+function escapeCharacter(character: string): string {
   const code = character.codePointAt(0) ?? 0;
   return NAMED[character] ?? (code < 0x100 ? `\\x${hex(code, 2)}` : `\\u{${hex(code, 4)}}`);
 }

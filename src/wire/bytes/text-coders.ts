@@ -15,34 +15,34 @@ interface Decoder {
 const REPLACEMENT = '\uFFFD';
 /** Matches the percent-encoded bytes of one UTF-8 character: a sequence of two to four bytes, or a single byte. */
 const SEQUENCE = /%[cd].%[89ab].|%e.(?:%[89ab].){2}|%f.(?:%[89ab].){3}|%../gu;
-const isPlain = typeof TextDecoder === 'undefined';
+const needsFallback = typeof TextDecoder === 'undefined';
 
-export const encoder: Encoder = isPlain
-  ? { encode: plainBytes, encodeInto: (text, target) => target.set(plainBytes(text)) }
+export const encoder: Encoder = needsFallback
+  ? { encode: encodeFallback, encodeInto: (text, target) => target.set(encodeFallback(text)) }
   : new TextEncoder();
 
 /** A UTF-8 decoder that throws for invalid bytes. It does not strip a leading byte order mark. */
-export const strictDecoder: Decoder = isPlain
-  ? { decode: (bytes) => decodeURIComponent(escaped(bytes)) }
+export const strictDecoder: Decoder = needsFallback
+  ? { decode: (bytes) => decodeURIComponent(percentEncode(bytes)) }
   : new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** A UTF-8 decoder that replaces invalid bytes with U+FFFD. It does not strip a leading byte order mark. */
-export const lenientDecoder: Decoder = isPlain
-  ? { decode: (bytes) => escaped(bytes).replaceAll(SEQUENCE, unescaped) }
+export const lenientDecoder: Decoder = needsFallback
+  ? { decode: (bytes) => percentEncode(bytes).replaceAll(SEQUENCE, percentDecode) }
   : new TextDecoder('utf-8', { ignoreBOM: true });
 
-function plainBytes(text: string): Uint8Array<ArrayBuffer> {
+function encodeFallback(text: string): Uint8Array<ArrayBuffer> {
   const units = encodeURIComponent(text.replaceAll(/\p{Surrogate}/gu, REPLACEMENT)).match(/%..|./gu) ?? [];
   return Uint8Array.from(units, (unit) =>
     unit.length === 1 ? unit.charCodeAt(0) : Number.parseInt(unit.slice(1), 16),
   );
 }
 
-function escaped(bytes: Uint8Array): string {
+function percentEncode(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => `%${byte.toString(16).padStart(2, '0')}`).join('');
 }
 
-function unescaped(sequence: string): string {
+function percentDecode(sequence: string): string {
   try {
     return decodeURIComponent(sequence);
   } catch {

@@ -4,7 +4,7 @@
  */
 const TWO_32 = 0x1_0000_0000;
 /** The largest value that the upper 32 bits of a safe integer can have. */
-const HIGH_MAX = 0x1f_ffff;
+const MAX_HIGH = 0x1f_ffff;
 
 export const UINT53_BYTES = 8;
 
@@ -20,5 +20,5 @@ export function getUint53(view: DataView, at: number): number {
 
 /** Combines the upper and lower 32 bits of a number. Returns -1 if the result is not a safe integer. */
 export function uint53Of(high: number, low: number): number {
-  return high > HIGH_MAX ? -1 : high * TWO_32 + low;
+  return high > MAX_HIGH ? -1 : high * TWO_32 + low;
 }

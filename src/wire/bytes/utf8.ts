@@ -6,7 +6,7 @@ import { encoder, strictDecoder } from './text-coders.ts';
 
 const ASCII_END = 0x80;
 /** Up to this many bytes, a loop decodes ASCII faster than TextDecoder. */
-const SHORT = 32;
+const MAX_LOOP_DECODE_BYTES = 32;
 
 /**
  * Returns the size of `text` in UTF-8, in bytes. An unpaired surrogate counts as 3 bytes, because it is written as
@@ -19,12 +19,12 @@ export function utf8Length(text: string): number {
     if (unit < ASCII_END) continue;
     length += unit < 0x800 ? 1 : 2;
     // Skip the second half of a surrogate pair: the pair is one character, and its 4 bytes are counted already.
-    if (isPair(text, at, unit)) at += 1;
+    if (isSurrogatePair(text, at, unit)) at += 1;
   }
   return length;
 }
 
-function isPair(text: string, at: number, unit: number): boolean {
+function isSurrogatePair(text: string, at: number, unit: number): boolean {
   return (unit & 0xfc00) === 0xd800 && (text.charCodeAt(at + 1) & 0xfc00) === 0xdc00;
 }
 
@@ -39,7 +39,7 @@ export function writeUtf8(bytes: Uint8Array, at: number, text: string, length: n
 
 /** Decodes the range [start, end) of `bytes` as UTF-8. Throws if the bytes are not valid UTF-8. */
 export function readUtf8(bytes: Uint8Array, start: number, end: number): string {
-  if (end - start > SHORT) return strictDecoder.decode(bytes.subarray(start, end));
+  if (end - start > MAX_LOOP_DECODE_BYTES) return strictDecoder.decode(bytes.subarray(start, end));
   let text = '';
   for (let at = start; at < end; at += 1) {
     const byte = bytes[at] ?? 0;

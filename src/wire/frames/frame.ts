@@ -4,24 +4,24 @@
  */
 import { Packr, RESET_BUFFER_MODE } from 'msgpackr/pack';
 import { allocate } from '../bytes/allocate.ts';
-import { Malformed } from './shape.ts';
+import { SchemaMismatchError } from './shape.ts';
 import type { Shape } from './shape.ts';
-import { Flaw, WireReader } from './wire-reader.ts';
+import { InvalidFrameError, WireReader } from './wire-reader.ts';
 
-export type Result<T> =
+export type DecodeResult<T> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly reason: string };
 
 export interface FrameLimits {
-  readonly frameBytesMax: number;
+  readonly maxFrameBytes: number;
   /** Maximum total number of elements in all lists of a frame. Defaults to the frame's size in bytes. */
-  readonly elementsMax?: number;
+  readonly maxElements?: number;
 }
 
 const packr = new Packr({ useRecords: false, useToJSON: false });
 
 /** Size of the buffer that msgpackr reuses for encoding frames, in bytes. It grows for a larger frame. */
-const MEMORY_BYTES = 64 * 1024;
+const PACK_BUFFER_BYTES = 64 * 1024;
 
 export function packFrame<T>(messages: readonly T[], shape: Shape<T>): Uint8Array {
   const packed = packr.pack(
@@ -30,7 +30,7 @@ export function packFrame<T>(messages: readonly T[], shape: Shape<T>): Uint8Arra
   );
   // Replace msgpackr's buffer if it has grown. Otherwise msgpackr would retain a buffer of up to four times the frame's
   // size.
-  if (packed.buffer.byteLength > MEMORY_BYTES) packr.useBuffer(allocate(MEMORY_BYTES));
+  if (packed.buffer.byteLength > PACK_BUFFER_BYTES) packr.useBuffer(allocate(PACK_BUFFER_BYTES));
   const frame = allocate(packed.length);
   frame.set(packed);
   return frame;
@@ -40,40 +40,41 @@ export function packFrame<T>(messages: readonly T[], shape: Shape<T>): Uint8Arra
  * Decodes all messages of a frame. One invalid message fails the whole frame, because the sender must be faulty or
  * hostile.
  */
-export function unpackFrame<T>(frame: Uint8Array, shape: Shape<T>, limits: FrameLimits): Result<T[]> {
-  return resultOf(() => {
+export function unpackFrame<T>(frame: Uint8Array, shape: Shape<T>, limits: FrameLimits): DecodeResult<T[]> {
+  return tryDecode(() => {
     const { reader, count } = beginFrame(frame, limits);
     const messages: T[] = [];
     while (messages.length < count) messages.push(shape.read(reader));
-    reader.end();
+    reader.expectEnd();
     return messages;
   });
 }
 
 /**
  * Checks a frame's size and reads how many messages it contains. Throws for an invalid frame, so call it within
- * `resultOf`, which turns the exception into a failed result.
+ * `tryDecode`, which turns the exception into a failed result.
  */
 export function beginFrame(
   frame: Uint8Array,
-  { frameBytesMax, elementsMax = frame.length }: FrameLimits,
+  { maxFrameBytes, maxElements = frame.length }: FrameLimits,
 ): { readonly reader: WireReader; readonly count: number } {
-  if (frame.length > frameBytesMax) {
-    throw new Malformed(`a frame of ${frame.length} bytes; the most is ${frameBytesMax}`);
+  if (frame.length > maxFrameBytes) {
+    throw new SchemaMismatchError(`a frame of ${frame.length} bytes; the limit is ${maxFrameBytes}`);
   }
-  const reader = new WireReader(frame, Math.min(elementsMax, frame.length));
-  const count = reader.enter();
+  const reader = new WireReader(frame, Math.min(maxElements, frame.length));
+  const count = reader.enterList();
   if (count >= 0) return { reader, count };
   // The frame is not a list. Parse it anyway, so that invalid MessagePack is reported with a more precise error.
   reader.read();
-  throw new Malformed('a frame must be a list of messages');
+  throw new SchemaMismatchError('a frame must be a list of messages');
 }
 
-export function resultOf<T>(read: () => T): Result<T> {
+export function tryDecode<T>(read: () => T): DecodeResult<T> {
   try {
     return { ok: true, value: read() };
   } catch (error) {
-    if (error instanceof Flaw || error instanceof Malformed) return { ok: false, reason: error.message };
+    if (error instanceof InvalidFrameError || error instanceof SchemaMismatchError)
+      return { ok: false, reason: error.message };
     throw error;
   }
 }

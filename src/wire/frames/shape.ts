@@ -4,25 +4,25 @@
  * with one shape per message, which the compiler checks against the message types.
  */
 import { isBytes } from '../bytes/is-bytes.ts';
-import type { Wire } from './wire.ts';
+import type { WireValue } from './wire-value.ts';
 import type { WireReader } from './wire-reader.ts';
 
 export interface Shape<T> {
-  toWire: (value: T) => Wire;
-  /** Reads and validates one value. Throws `Malformed` if the value does not match this schema. */
+  toWire: (value: T) => WireValue;
+  /** Reads and validates one value. Throws `SchemaMismatchError` if the value does not match this schema. */
   read: (from: WireReader) => T;
 }
 
-/** Thrown for a value that does not match its schema. `resultOf` catches it and returns a failed result. */
-export class Malformed extends Error {
+/** Thrown for a value that does not match its schema. `tryDecode` catches it and returns a failed result. */
+export class SchemaMismatchError extends Error {
   override readonly name = 'Malformed';
 }
 
-export function malformed(expected: string, wire: Wire): never {
-  throw new Malformed(`expected ${expected}, got ${describe(wire)}`);
+export function throwMismatch(expected: string, wire: WireValue): never {
+  throw new SchemaMismatchError(`expected ${expected}, got ${describe(wire)}`);
 }
 
-function describe(wire: Wire): string {
+function describe(wire: WireValue): string {
   if (wire === null) return 'nil';
   if (isBytes(wire)) return `${wire.length} bytes`;
   if (Array.isArray(wire)) return `a list of ${wire.length}`;
@@ -41,7 +41,7 @@ export function integer(min = 0, max: number = Number.MAX_SAFE_INTEGER): Shape<n
       const value = typeof wire === 'bigint' ? Number(wire) : wire;
       if (typeof value === 'number' && Number.isSafeInteger(value) && value >= min && value <= max)
         return value;
-      return malformed(`an integer from ${min} to ${max}`, wire);
+      return throwMismatch(`an integer from ${min} to ${max}`, wire);
     },
   };
 }
@@ -56,7 +56,7 @@ export const int64: Shape<bigint> = {
     const wire = from.read();
     if (typeof wire === 'number' && Number.isSafeInteger(wire)) return BigInt(wire);
     if (typeof wire === 'bigint' && wire >= INT64_MIN && wire <= INT64_MAX) return wire;
-    return malformed('a signed 64-bit integer', wire);
+    return throwMismatch('a signed 64-bit integer', wire);
   },
 };
 
@@ -64,21 +64,21 @@ export const bool: Shape<boolean> = {
   toWire: (value) => value,
   read: (from) => {
     const wire = from.read();
-    return typeof wire === 'boolean' ? wire : malformed('true or false', wire);
+    return typeof wire === 'boolean' ? wire : throwMismatch('true or false', wire);
   },
 };
 
 const BYTE_ORDER_MARK = '\ufeff';
 
-/** A string of at most `lengthMax` characters. A leading byte order mark is refused, as some decoders drop it. */
-export function text(lengthMax: number): Shape<string> {
+/** A string of at most `maxLength` characters. A leading byte order mark is refused, as some decoders drop it. */
+export function text(maxLength: number): Shape<string> {
   return {
     toWire: (value) => value,
     read: (from) => {
       const wire = from.read();
-      return typeof wire === 'string' && wire.length <= lengthMax && !wire.startsWith(BYTE_ORDER_MARK)
+      return typeof wire === 'string' && wire.length <= maxLength && !wire.startsWith(BYTE_ORDER_MARK)
         ? wire
-        : malformed(`a string of at most ${lengthMax} characters`, wire);
+        : throwMismatch(`a string of at most ${maxLength} characters`, wire);
     },
   };
 }
@@ -89,31 +89,31 @@ export const bytes: Shape<Uint8Array> = {
   toWire: (value) => (value instanceof Uint8Array ? value : new Uint8Array(value)),
   read: (from) => {
     const wire = from.read();
-    return isBytes(wire) ? wire : malformed('bytes', wire);
+    return isBytes(wire) ? wire : throwMismatch('bytes', wire);
   },
 };
 
 export function nullable<T>(shape: Shape<T>): Shape<T | null> {
   return {
     toWire: (value) => (value === null ? null : shape.toWire(value)),
-    read: (from) => (from.nil() ? null : shape.read(from)),
+    read: (from) => (from.skipNil() ? null : shape.read(from)),
   };
 }
 
 /**
- * Returns the schema of a list. Only the first `readMax` items are decoded and the rest are skipped, which saves work
+ * Returns the schema of a list. Only the first `maxRead` items are decoded and the rest are skipped, which saves work
  * if the receiver will reject such a long list anyway.
  */
-export function list<T>(shape: Shape<T>, readMax = Infinity): Shape<readonly T[]> {
+export function list<T>(shape: Shape<T>, maxRead = Infinity): Shape<readonly T[]> {
   return {
     toWire: (values) => values.map((value) => shape.toWire(value)),
     read: (from) => {
-      const length = from.enter();
-      if (length < 0) return malformed('a list', from.read());
+      const length = from.enterList();
+      if (length < 0) return throwMismatch('a list', from.read());
       const values: T[] = [];
-      while (values.length < length && values.length < readMax) values.push(shape.read(from));
+      while (values.length < length && values.length < maxRead) values.push(shape.read(from));
       for (let at = values.length; at < length; at += 1) from.skip();
-      from.leave();
+      from.leaveList();
       return values;
     },
   };
@@ -141,43 +141,46 @@ export function oneOf<T extends string>(...names: readonly T[]): Shape<T> {
     read: (from) => {
       const wire = from.read();
       const name = typeof wire === 'number' ? names[wire] : undefined;
-      return name ?? malformed(`one of ${names.join(', ')}`, wire);
+      return name ?? throwMismatch(`one of ${names.join(', ')}`, wire);
     },
   };
 }
 
-export type Fields<T> = { readonly [K in keyof T]-?: Shape<T[K]> };
+export type FieldShapes<T> = { readonly [K in keyof T]-?: Shape<T[K]> };
 
 /** Returns the schema of an object. The object is sent as a tuple of its field values, in the order of `fields`. */
-export function record<T extends object>(fields: Fields<T>): Shape<T> {
-  const columns = columnsOf(fields);
+export function record<T extends object>(fields: FieldShapes<T>): Shape<T> {
+  const columns = tupleFieldsOf(fields);
   return {
-    toWire: (value) => withColumns([], columns, value),
+    toWire: (value) => appendTupleFields([], columns, value),
     read: (from) => {
-      const length = from.enter();
-      return typed<T>(readColumns({}, from, columns, length, 0));
+      const length = from.enterList();
+      return uncheckedCast<T>(readTupleFields({}, from, columns, length, 0));
     },
   };
 }
 
-type Cases<D extends string, U extends Tagged<D>> = {
+type VariantShapes<D extends string, U extends Discriminated<D>> = {
   readonly [K in U[D]]: {
     readonly tag: number;
-    readonly fields: Fields<Omit<Extract<U, Readonly<Record<D, K>>>, D>>;
+    readonly fields: FieldShapes<Omit<Extract<U, Readonly<Record<D, K>>>, D>>;
   };
 };
 
-type Tagged<D extends string> = Readonly<Record<D, string>>;
+type Discriminated<D extends string> = Readonly<Record<D, string>>;
 
 /** Returns the schema of a union that is discriminated by `type`. A value is sent as the tuple [tag, ...fields]. */
-export function variants<U extends Tagged<'type'>>(cases: Cases<'type', U>): Shape<U> {
+export function variants<U extends Discriminated<'type'>>(cases: VariantShapes<'type', U>): Shape<U> {
   return union<'type', U>('type', cases);
 }
 
 /** Returns the schema of a union that is discriminated by the field whose name is `by`. */
-export function union<D extends string, U extends Tagged<D>>(by: D, cases: Cases<D, U>): Shape<U> {
+export function union<D extends string, U extends Discriminated<D>>(
+  by: D,
+  cases: VariantShapes<D, U>,
+): Shape<U> {
   const rows = Object.entries<{ readonly tag: number; readonly fields: object }>(cases).map(
-    ([kind, { tag, fields }]) => ({ kind, tag, columns: columnsOf(fields) }),
+    ([kind, { tag, fields }]) => ({ kind, tag, columns: tupleFieldsOf(fields) }),
   );
   const byKind = new Map(rows.map((row) => [row.kind, row]));
   const byTag = new Map(rows.map((row) => [row.tag, row]));
@@ -185,34 +188,34 @@ export function union<D extends string, U extends Tagged<D>>(by: D, cases: Cases
   return {
     toWire: (value) => {
       const row = byKind.get(value[by]);
-      if (row === undefined) throw new Error(`no row for ${value[by]}`);
-      return withColumns([row.tag], row.columns, value);
+      if (row === undefined) throw new Error(`no schema for the variant ${value[by]}`);
+      return appendTupleFields([row.tag], row.columns, value);
     },
     read: (from) => {
-      const length = from.enter();
-      if (length < 1) return malformed('a tagged tuple', length < 0 ? from.read() : []);
+      const length = from.enterList();
+      if (length < 1) return throwMismatch('a tagged tuple', length < 0 ? from.read() : []);
       const tag = from.read();
       const row = typeof tag === 'number' ? byTag.get(tag) : undefined;
-      if (row === undefined) return malformed('a known tag', tag);
+      if (row === undefined) return throwMismatch('a known tag', tag);
       // Assign the discriminant separately: a computed property name in an object literal is ten times as slow in V8.
       const value: Record<string, unknown> = {};
       value[by] = row.kind;
-      return typed<U>(readColumns(value, from, row.columns, length, 1));
+      return uncheckedCast<U>(readTupleFields(value, from, row.columns, length, 1));
     },
   };
 }
 
-interface Column {
+interface TupleField {
   readonly name: string;
   readonly shape: Shape<unknown>;
 }
 
-function columnsOf(fields: object): readonly Column[] {
+function tupleFieldsOf(fields: object): readonly TupleField[] {
   return Object.entries<Shape<unknown>>({ ...fields }).map(([name, shape]) => ({ name, shape }));
 }
 
-function withColumns(tuple: Wire[], columns: readonly Column[], value: object): Wire {
-  const fields = typed<Readonly<Record<string, unknown>>>(value);
+function appendTupleFields(tuple: WireValue[], columns: readonly TupleField[], value: object): WireValue {
+  const fields = uncheckedCast<Readonly<Record<string, unknown>>>(value);
   for (const { name, shape } of columns) tuple.push(shape.toWire(fields[name]));
   return tuple;
 }
@@ -221,28 +224,28 @@ function withColumns(tuple: Wire[], columns: readonly Column[], value: object): 
  * Reads the remaining elements of a tuple into the fields of `value`. `length` is the tuple's length, and `read` is the
  * number of elements that the caller has already consumed.
  */
-function readColumns(
+function readTupleFields(
   value: Record<string, unknown>,
   from: WireReader,
-  columns: readonly Column[],
+  columns: readonly TupleField[],
   length: number,
   read: number,
 ): object {
-  if (length < 0) return malformed(`a tuple of ${columns.length}`, from.read());
+  if (length < 0) return throwMismatch(`a tuple of ${columns.length}`, from.read());
   if (length !== columns.length + read) {
-    throw new Malformed(`expected a tuple of ${columns.length + read}, got a list of ${length}`);
+    throw new SchemaMismatchError(`expected a tuple of ${columns.length + read}, got a list of ${length}`);
   }
   for (const { name, shape } of columns) value[name] = shape.read(from);
-  from.leave();
+  from.leaveList();
   return value;
 }
 
 /**
  * Casts an object to `T` without a check; the only type assertion in this file. The cast is safe because the types
- * `Fields` and `Cases` force each field's schema to match that field's type.
+ * `FieldShapes` and `VariantShapes` force each field's schema to match that field's type.
  */
 // oxlint-disable-next-line typescript/no-unnecessary-type-parameters
-function typed<T>(value: object): T {
+function uncheckedCast<T>(value: object): T {
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion
   return value as T;
 }

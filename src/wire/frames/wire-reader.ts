@@ -4,36 +4,38 @@
  * extension types and non-integer numbers are rejected.
  */
 import { readUtf8 } from '../bytes/utf8.ts';
-import type { Wire } from './wire.ts';
+import type { WireValue } from './wire-value.ts';
 
-/** Thrown for bytes that are not an acceptable MessagePack frame. `resultOf` catches it and returns a failed result. */
-export class Flaw extends Error {
+/**
+ * Thrown for bytes that are not an acceptable MessagePack frame. `tryDecode` catches it and returns a failed result.
+ */
+export class InvalidFrameError extends Error {
   override readonly name = 'Flaw';
 }
 
 /**
- * Maximum nesting depth of non-empty lists in a frame. The answer to a simple read has five levels (frame, answer,
+ * Maximum nesting depth of non-empty lists in a frame. The response to a simple read has five levels (frame, response,
  * result, records, record), and nested transactions add more.
  */
-const DEPTH_MAX = 16;
+const MAX_DEPTH = 16;
 
 /**
  * Reads the MessagePack values of a frame in order. Byte strings are returned as views of the frame, so they keep the
- * frame in memory unless the caller copies them. The methods throw `Flaw` for invalid input.
+ * frame in memory unless the caller copies them. The methods throw `InvalidFrameError` for invalid input.
  */
 export class WireReader {
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
-  readonly #elementsMax: number;
+  readonly #maxElements: number;
   #elements = 0;
   /** The current nesting depth: the number of lists that were entered and not left yet. */
   #depth = 0;
   #at = 0;
 
-  constructor(bytes: Uint8Array, elementsMax: number) {
+  constructor(bytes: Uint8Array, maxElements: number) {
     this.#bytes = bytes;
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    this.#elementsMax = elementsMax;
+    this.#maxElements = maxElements;
   }
 
   /** The position of the next value. */
@@ -58,8 +60,8 @@ export class WireReader {
     this.#depth = depth;
   }
 
-  end(): void {
-    if (this.#at < this.#bytes.length) throw new Flaw('unexpected bytes after the frame');
+  expectEnd(): void {
+    if (this.#at < this.#bytes.length) throw new InvalidFrameError('unexpected bytes after the frame');
   }
 
   get isAtList(): boolean {
@@ -70,25 +72,25 @@ export class WireReader {
   /**
    * Returns the first element of the next list without consuming it; null if the next value is not a non-empty list.
    */
-  first(): Wire {
+  peekFirstElement(): WireValue {
     const { at, elements, depth } = this;
-    const first = this.enter() > 0 ? this.read() : null;
+    const peekFirstElement = this.enterList() > 0 ? this.read() : null;
     this.rewind(at, elements, depth);
-    return first;
+    return peekFirstElement;
   }
 
   /** If the next value is nil, consumes it and returns true. Otherwise consumes nothing and returns false. */
-  nil(): boolean {
+  skipNil(): boolean {
     if (this.#bytes[this.#at] !== 0xc0) return false;
     this.#at += 1;
     return true;
   }
 
   /**
-   * Begins a list and returns its length. The caller must call `leave` after the last element. Returns -1 and reads
+   * Begins a list and returns its length. The caller must call `leaveList` after the last element. Returns -1 and reads
    * nothing if the next value is not a list.
    */
-  enter(): number {
+  enterList(): number {
     if (!this.isAtList) return -1;
     const type = this.#byte();
     const length = type < 0xa0 ? type & 0x0f : type === 0xdc ? this.#uint16() : this.#uint32();
@@ -97,22 +99,23 @@ export class WireReader {
       return 0;
     }
     this.#elements += length;
-    if (this.#elements > this.#elementsMax) throw new Flaw(`more than ${this.#elementsMax} elements`);
-    if (this.#depth >= DEPTH_MAX) throw new Flaw(`nested deeper than ${DEPTH_MAX}`);
+    if (this.#elements > this.#maxElements)
+      throw new InvalidFrameError(`more than ${this.#maxElements} elements`);
+    if (this.#depth >= MAX_DEPTH) throw new InvalidFrameError(`nested deeper than ${MAX_DEPTH}`);
     this.#depth += 1;
     return length;
   }
 
-  leave(): void {
+  leaveList(): void {
     this.#depth -= 1;
   }
 
   /** Skips the next value without building its lists. The limits for elements and depth still apply. */
   skip(): void {
-    const length = this.enter();
+    const length = this.enterList();
     if (length >= 0) {
       for (let at = 0; at < length; at += 1) this.skip();
-      return this.leave();
+      return this.leaveList();
     }
     const type = this.#bytes[this.#at] ?? 0;
     // Skip any float, so that a number out of range is an error of its message and not of the frame.
@@ -126,17 +129,17 @@ export class WireReader {
   }
 
   /** Reads a value of any type. */
-  read(): Wire {
+  read(): WireValue {
     const type = this.#byte();
     if (type < 0x80) return type;
     if (type >= 0xe0) return type - 256;
     if (type >= 0xa0 && type < 0xc0) return this.#text(type & 0x1f);
-    if (type < 0x90) throw new Flaw('unexpected map in a frame');
+    if (type < 0x90) throw new InvalidFrameError('unexpected map in a frame');
     if (type < 0xa0 || type === 0xdc || type === 0xdd) return this.#list();
-    return this.#long(type);
+    return this.#readByTypeByte(type);
   }
 
-  #long(type: number): Wire {
+  #readByTypeByte(type: number): WireValue {
     const view = this.#view;
     switch (type) {
       case 0xc0:
@@ -176,17 +179,17 @@ export class WireReader {
       case 0xdb:
         return this.#text(this.#uint32());
       default:
-        throw new Flaw(`unexpected type 0x${type.toString(16)} in a frame`);
+        throw new InvalidFrameError(`unexpected type 0x${type.toString(16)} in a frame`);
     }
   }
 
   /** Reads a list whose type byte was just consumed. */
-  #list(): Wire {
+  #list(): WireValue {
     this.#at -= 1;
-    const length = this.enter();
-    const values: Wire[] = [];
+    const length = this.enterList();
+    const values: WireValue[] = [];
     for (let at = 0; at < length; at += 1) values.push(this.read());
-    this.leave();
+    this.leaveList();
     return values;
   }
 
@@ -194,7 +197,7 @@ export class WireReader {
     const value = this.#view.getFloat64(this.#take(8));
     // Accept only safe integers. Negative zero is refused too, because it would not survive being encoded again.
     if (Number.isSafeInteger(value) && !Object.is(value, -0)) return value;
-    throw new Flaw('unexpected float in a frame');
+    throw new InvalidFrameError('unexpected float in a frame');
   }
 
   #text(length: number): string {
@@ -202,7 +205,7 @@ export class WireReader {
     try {
       return readUtf8(this.#bytes, at, at + length);
     } catch {
-      throw new Flaw('a string is not UTF-8');
+      throw new InvalidFrameError('a string is not UTF-8');
     }
   }
 
@@ -224,11 +227,14 @@ export class WireReader {
     return this.#view.getUint32(this.#take(4));
   }
 
-  /** Advances by `count` bytes and returns the offset at which they start. Throws `Flaw` if the frame is too short. */
+  /**
+   * Advances by `count` bytes and returns the offset at which they start. Throws `InvalidFrameError` if the frame is
+   * too short.
+   */
   #take(count: number): number {
     const at = this.#at;
     this.#at = at + count;
-    if (this.#at > this.#bytes.length) throw new Flaw('the frame is truncated');
+    if (this.#at > this.#bytes.length) throw new InvalidFrameError('the frame is truncated');
     return at;
   }
 }

@@ -9,5 +9,5 @@ export const BACKUPS_PREFIX = '~backup/';
  * Upper bound for the number of records that nodes themselves write to the store: one for the last backup, up to 100
  * for failovers, and up to 100 for drills (deliberate leader failures).
  */
-export const NODE_RECORDS_MAX = 256;
-export const NODE_RECORDS: readonly string[] = [BACKUPS_PREFIX, DRILLS_PREFIX, FAILOVERS_PREFIX];
+export const MAX_NODE_RECORDS = 256;
+export const NODE_RECORD_PREFIXES: readonly string[] = [BACKUPS_PREFIX, DRILLS_PREFIX, FAILOVERS_PREFIX];

@@ -2,7 +2,7 @@ import type { Bytes, KeyRange } from '../../kv/contract/operation.ts';
 
 /** Returns the range of all keys that begin with `prefix`; an empty prefix means all keys. */
 export function prefixRange(prefix: Bytes): KeyRange {
-  const end = afterPrefix(prefix);
+  const end = prefixEnd(prefix);
   // An empty prefix needs no special case: an empty `start` is below every key, and an empty `end` means no bound.
   return { start: prefix, end };
 }
@@ -16,7 +16,7 @@ export function prefixRange(prefix: Bytes): KeyRange {
  *   61 ff      62
  *   ff ff      (empty)
  */
-function afterPrefix(prefix: Bytes): Bytes {
+function prefixEnd(prefix: Bytes): Bytes {
   for (let last = prefix.length - 1; last >= 0; last -= 1) {
     const byte = prefix[last];
     if (byte === undefined || byte === 0xff) continue;

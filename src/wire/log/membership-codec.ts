@@ -43,7 +43,7 @@ function writeTexts(bytes: number[], count: number, texts: readonly string[]): v
   for (const text of texts) {
     const encoded = encoder.encode(text);
     if (encoded.length === 0 || encoded.length > 0xff)
-      throw new Error(`a name of ${encoded.length} bytes in a log entry`);
+      throw new Error(`a name in a membership entry must have 1 to 255 bytes, not ${encoded.length}`);
     bytes.push(encoded.length, ...encoded);
   }
 }
@@ -52,10 +52,10 @@ function writeTexts(bytes: number[], count: number, texts: readonly string[]): v
 export function decodeMembership(data: Uint8Array): Membership | null {
   const from = new ByteReader(data);
   const lists = { voters: readIds(from), outgoing: readIds(from), learners: readIds(from) };
-  const roster = from.complete ? undefined : readRoster(from);
-  const invited = roster === undefined ? [] : readEach(from, () => readText(from));
-  const level = from.complete ? undefined : from.uint16();
-  if (!from.complete || lists.voters.length === 0) return null;
+  const roster = from.isComplete ? undefined : readRoster(from);
+  const invited = roster === undefined ? [] : readList(from, () => readText(from));
+  const level = from.isComplete ? undefined : from.uint16();
+  if (!from.isComplete || lists.voters.length === 0) return null;
   const ids = [lists.voters, lists.outgoing, lists.learners, roster?.map(({ id }) => id) ?? [], invited];
   if (roster?.some(({ address }) => address === '') === true) return null;
   if (!ids.every(isAscending) || lists.learners.some((id) => lists.voters.includes(id))) return null;
@@ -69,17 +69,17 @@ export function decodeMembership(data: Uint8Array): Membership | null {
 }
 
 function readIds(from: ByteReader): readonly MemberId[] {
-  return readEach(from, () => readId(from));
+  return readList(from, () => readId(from));
 }
 
 function readRoster(from: ByteReader): readonly MemberRecord[] {
-  return readEach(from, () => ({ id: readId(from), address: readText(from) }));
+  return readList(from, () => ({ id: readId(from), address: readText(from) }));
 }
 
 /** Reads a 2-byte count and that many items. Stops at the end of the input, even if the count is larger. */
-function readEach<T>(from: ByteReader, read: () => T): readonly T[] {
+function readList<T>(from: ByteReader, read: () => T): readonly T[] {
   const items: T[] = [];
-  for (let left = from.uint16(); left > 0 && !from.short; left -= 1) items.push(read());
+  for (let left = from.uint16(); left > 0 && !from.isTruncated; left -= 1) items.push(read());
   return items;
 }
 
@@ -99,5 +99,5 @@ function readText(from: ByteReader): string {
 
 /** Whether the names are strictly ascending and none is empty. */
 function isAscending(ids: readonly string[]): boolean {
-  return ids.every((id, place) => id > (ids[place - 1] ?? ''));
+  return ids.every((id, index) => id > (ids[index - 1] ?? ''));
 }

@@ -12,23 +12,23 @@ import type {
   ServerMessage,
   Topology,
   TopologyMember,
-  WantedLevel,
+  RequestedReadLevel,
   WatchFilter,
 } from './client-protocol.ts';
-import { CLIENT_FRAME_ELEMENTS_MAX } from '../defaults.ts';
+import { MAX_CLIENT_FRAME_ELEMENTS } from '../defaults.ts';
 import { QuorateError } from '../errors.ts';
-import { typeOf } from '../operations/header.ts';
+import { peekOperationType } from '../operations/header.ts';
 import { isRenewal } from '../operations/write-priority.ts';
 import { packFrame, unpackFrame } from '../frames/frame.ts';
-import type { FrameLimits, Result } from '../frames/frame.ts';
-import { OpenFrame } from '../frames/open-frame.ts';
+import type { FrameLimits, DecodeResult } from '../frames/frame.ts';
+import { IncrementalFrameDecoder } from '../frames/incremental-decoder.ts';
 import {
   bool,
   bytes,
   int64,
   integer,
   list,
-  Malformed,
+  SchemaMismatchError,
   nullable,
   oneOf,
   oneOrMore,
@@ -47,22 +47,22 @@ import {
   outcome,
   queryResult,
   queryShape,
-  reply,
-  sentence,
+  response,
+  freeText,
 } from './shared-shapes.ts';
-import { TXN_ITEMS_READ_MAX } from '../operations/txn-room.ts';
+import { MAX_TXN_ITEMS_READ } from '../operations/txn-decode-budget.ts';
 
 /** The id of a request, from 1. In a `failed` message, a node also uses 0 to refer to the whole connection. */
 const requestId = integer(1, 2 ** 32 - 1);
 const timeoutMs = integer(0, 2 ** 31 - 1);
 const level: Shape<ReadLevel> = oneOf<ReadLevel>('linearizable', 'local', 'bounded');
-const plainLevel = oneOf<Extract<WantedLevel, string>>('linearizable', 'local');
-const bound = record<Exclude<WantedLevel, string>>({ maxStalenessMs: integer(1, 2 ** 31 - 1) });
+const plainLevel = oneOf<Extract<RequestedReadLevel, string>>('linearizable', 'local');
+const bound = record<Exclude<RequestedReadLevel, string>>({ maxStalenessMs: integer(1, 2 ** 31 - 1) });
 /**
  * The schema of a read's consistency level. `linearizable` and `local` are sent as numbers. A bounded-staleness level
  * is sent as a tuple that holds the maximum staleness.
  */
-const wantedLevel: Shape<WantedLevel> = {
+const requestedLevel: Shape<RequestedReadLevel> = {
   toWire: (value) => (typeof value === 'string' ? plainLevel.toWire(value) : bound.toWire(value)),
   read: (from) => (from.isAtList ? bound.read(from) : plainLevel.read(from)),
 };
@@ -75,10 +75,10 @@ const topology: Shape<Topology> = record<Topology>({
 });
 
 const limits: Shape<ClientLimits> = record<ClientLimits>({
-  keyBytesMax: count,
-  valueBytesMax: count,
-  requestBytesMax: count,
-  inFlightMax: count,
+  maxKeyBytes: count,
+  maxValueBytes: count,
+  maxRequestBytes: count,
+  maxInFlight: count,
 });
 
 /** The tags of the messages that open a request. Their first field is its id. */
@@ -88,7 +88,7 @@ function clientMessage(query: Shape<AnyQuery>): Shape<ClientMessage> {
   return variants<ClientMessage>({
     hello: {
       tag: 0,
-      fields: { protocolMin: count, protocolMax: count, client: name, clusterId: nullable(name) },
+      fields: { minProtocol: count, maxProtocol: count, client: name, clusterId: nullable(name) },
     },
     write: {
       tag: REQUEST_TAGS.write,
@@ -96,7 +96,7 @@ function clientMessage(query: Shape<AnyQuery>): Shape<ClientMessage> {
     },
     read: {
       tag: REQUEST_TAGS.read,
-      fields: { id: requestId, timeoutMs, level: wantedLevel, minRevision: count, query },
+      fields: { id: requestId, timeoutMs, level: requestedLevel, minRevision: count, query },
     },
     cancel: { tag: 3, fields: { id: requestId } },
     ping: { tag: 4, fields: { nonce: count } },
@@ -113,25 +113,25 @@ function clientMessage(query: Shape<AnyQuery>): Shape<ClientMessage> {
       },
     },
     credit: { tag: 6, fields: { id: requestId, bytes: count } },
-    askProgress: { tag: 7, fields: { id: requestId } },
+    requestProgress: { tag: 7, fields: { id: requestId } },
   });
 }
 
-const sent = clientMessage(
+const clientMessageEncoder = clientMessage(
   queryShape(() => {
-    throw new Malformed('what is sent is not read here');
+    throw new SchemaMismatchError('this schema only encodes client messages');
   }),
 );
 /**
  * The schema for decoding client messages. Only nodes need it. The calls are marked as pure, so that a bundler can drop
  * the operation decoders from a browser build.
  */
-const received = /* @__PURE__ */ clientMessage(/* @__PURE__ */ queryShape(decodeReadTxn));
+const clientMessageDecoder = /* @__PURE__ */ clientMessage(/* @__PURE__ */ queryShape(decodeReadTxn));
 
 const serverMessage: Shape<ServerMessage> = variants<ServerMessage>({
   welcome: { tag: 0, fields: { protocol: count, clusterId: name, nodeId: name, topology, limits } },
-  written: { tag: 1, fields: { id: requestId, term: count, reply } },
-  answer: {
+  writeResponse: { tag: 1, fields: { id: requestId, term: count, response } },
+  readResponse: {
     tag: 2,
     fields: { id: requestId, term: count, revision: count, level, ageMs: integer(-1), result: queryResult },
   },
@@ -140,7 +140,7 @@ const serverMessage: Shape<ServerMessage> = variants<ServerMessage>({
     fields: {
       id: integer(0, 2 ** 32 - 1),
       code: errorCode,
-      message: sentence,
+      message: freeText,
       outcome,
       details: errorDetails,
     },
@@ -153,12 +153,15 @@ const serverMessage: Shape<ServerMessage> = variants<ServerMessage>({
 });
 
 export function encodeClientMessages(messages: readonly ClientMessage[]): Uint8Array {
-  return packFrame(messages, sent);
+  return packFrame(messages, clientMessageEncoder);
 }
 
 /** Decodes all messages of a client's frame. On failure, returns the reason; the connection must then be closed. */
-export function decodeClientFrame(frame: Uint8Array, frameLimits: FrameLimits): Result<ClientMessage[]> {
-  return unpackFrame(frame, received, withElementsMax(frameLimits));
+export function decodeClientFrame(
+  frame: Uint8Array,
+  frameLimits: FrameLimits,
+): DecodeResult<ClientMessage[]> {
+  return unpackFrame(frame, clientMessageDecoder, withMaxElements(frameLimits));
 }
 
 /**
@@ -168,17 +171,22 @@ export function decodeClientFrame(frame: Uint8Array, frameLimits: FrameLimits): 
 export function openClientFrame(
   frame: Uint8Array,
   frameLimits: FrameLimits,
-): Result<OpenFrame<ReceivedMessage>> {
-  return OpenFrame.open(frame, { read: readReceived }, withElementsMax(frameLimits), costOfItems);
+): DecodeResult<IncrementalFrameDecoder<ReceivedMessage>> {
+  return IncrementalFrameDecoder.open(
+    frame,
+    { read: readClientMessage },
+    withMaxElements(frameLimits),
+    estimateDecodeCost,
+  );
 }
 
-function readReceived(from: WireReader): ReceivedMessage {
+function readClientMessage(from: WireReader): ReceivedMessage {
   const { at, elements, depth } = from;
   try {
-    return received.read(from);
+    return clientMessageDecoder.read(from);
   } catch (error) {
     from.rewind(at, elements, depth);
-    const tag = from.enter() >= 2 ? from.read() : null;
+    const tag = from.enterList() >= 2 ? from.read() : null;
     if (!Object.values(REQUEST_TAGS).some((each) => each === tag)) throw error;
     const id = requestId.read(from);
     from.rewind(at, elements, depth);
@@ -203,23 +211,26 @@ const ID_BYTES = 8;
 /** The time to throw and catch the error of an invalid request, in the same unit. */
 const INVALID_COST = 128;
 
-function costOfItems(message: ReceivedMessage, length: number): number {
-  const txnCost = TXN_ITEM_COST * Math.min(TXN_ITEMS_READ_MAX, length / TXN_ITEM_BYTES);
+function estimateDecodeCost(message: ReceivedMessage, length: number): number {
+  const txnCost = TXN_ITEM_COST * Math.min(MAX_TXN_ITEMS_READ, length / TXN_ITEM_BYTES);
   if (message.type === 'invalid') return INVALID_COST + txnCost;
   if (message.type === 'read') return message.query.type === 'txn' ? txnCost : 0;
   if (message.type !== 'write') return 0;
   if (isRenewal(message.operation)) return length / ID_BYTES;
-  return typeOf(message.operation) === 'txn' ? txnCost : 0;
+  return peekOperationType(message.operation) === 'txn' ? txnCost : 0;
 }
 
-function withElementsMax(frameLimits: FrameLimits): FrameLimits {
-  return { elementsMax: CLIENT_FRAME_ELEMENTS_MAX, ...frameLimits };
+function withMaxElements(frameLimits: FrameLimits): FrameLimits {
+  return { maxElements: MAX_CLIENT_FRAME_ELEMENTS, ...frameLimits };
 }
 
 export function encodeServerMessages(messages: readonly ServerMessage[]): Uint8Array {
   return packFrame(messages, serverMessage);
 }
 
-export function decodeServerFrame(frame: Uint8Array, frameLimits: FrameLimits): Result<ServerMessage[]> {
+export function decodeServerFrame(
+  frame: Uint8Array,
+  frameLimits: FrameLimits,
+): DecodeResult<ServerMessage[]> {
   return unpackFrame(frame, serverMessage, frameLimits);
 }

@@ -8,12 +8,12 @@ import type {
   AnyQueryResult,
   Bytes,
   KeyRange,
-  Reply,
+  OperationResponse,
   Revision,
 } from '../../kv/contract/operation.ts';
 import type { ErrorCode, ErrorDetails, Outcome } from '../errors.ts';
 
-/** The types in requests and answers. The SDK imports them from here. */
+/** The types in requests and responses. The SDK imports them from here. */
 export type {
   AnyQuery,
   AnyQueryResult,
@@ -30,14 +30,14 @@ export type {
   OwnedFence,
   Query,
   QueryResult,
-  Reply,
+  OperationResponse,
   Revision,
   RevisionFilter,
   ScanQuery,
   SessionInfo,
   StepResult,
   TxnOperation,
-  TxnReply,
+  TxnResponse,
   TxnStep,
 } from '../../kv/contract/operation.ts';
 
@@ -52,7 +52,7 @@ export type ReadLevel = 'linearizable' | 'local' | 'bounded';
  * The consistency level that a client requests for a read. A bounded-staleness read is requested by giving the maximum
  * staleness.
  */
-export type WantedLevel = Exclude<ReadLevel, 'bounded'> | { readonly maxStalenessMs: number };
+export type RequestedReadLevel = Exclude<ReadLevel, 'bounded'> | { readonly maxStalenessMs: number };
 
 /** The kinds of events that a watch gets. */
 export type WatchFilter = 'all' | 'puts' | 'deletes';
@@ -61,8 +61,8 @@ export type ClientMessage =
   /** The first message. If `clusterId` is set, a node of another cluster refuses the connection. */
   | {
       readonly type: 'hello';
-      readonly protocolMin: number;
-      readonly protocolMax: number;
+      readonly minProtocol: number;
+      readonly maxProtocol: number;
       readonly client: string;
       readonly clusterId: string | null;
     }
@@ -79,7 +79,7 @@ export type ClientMessage =
       readonly type: 'read';
       readonly id: RequestId;
       readonly timeoutMs: number;
-      readonly level: WantedLevel;
+      readonly level: RequestedReadLevel;
       /** The node must have reached at least this revision to answer the read; 0 for no minimum. */
       readonly minRevision: Revision;
       readonly query: AnyQuery;
@@ -110,10 +110,12 @@ export type ClientMessage =
   /** Flow control: the client has processed `bytes` bytes of a watch's events, so the node may send that many more. */
   | { readonly type: 'credit'; readonly id: RequestId; readonly bytes: number }
   /** Requests an extra `progress` message, to be sent as soon as the watch has received all changes so far. */
-  | { readonly type: 'askProgress'; readonly id: RequestId }
+  | { readonly type: 'requestProgress'; readonly id: RequestId }
   | { readonly type: 'ping'; readonly nonce: number };
 
-/** Stands for a read, write or watch whose id could be decoded, but not its other fields. The node fails that request. */
+/**
+ * Stands for a read, write or watch whose id could be decoded, but not its other fields. The node fails that request.
+ */
 export interface InvalidRequest {
   readonly type: 'invalid';
   readonly id: RequestId;
@@ -124,7 +126,7 @@ export interface InvalidRequest {
 export type ReceivedMessage = ClientMessage | InvalidRequest;
 
 export type ServerMessage =
-  /** The node's answer to the client's `hello` message. */
+  /** The node's response to the client's `hello` message. */
   | {
       readonly type: 'welcome';
       readonly protocol: number;
@@ -134,13 +136,13 @@ export type ServerMessage =
       readonly limits: ClientLimits;
     }
   | {
-      readonly type: 'written';
+      readonly type: 'writeResponse';
       readonly id: RequestId;
       readonly term: number;
-      readonly reply: Reply;
+      readonly response: OperationResponse;
     }
   | {
-      readonly type: 'answer';
+      readonly type: 'readResponse';
       readonly id: RequestId;
       readonly term: number;
       readonly revision: Revision;
@@ -206,8 +208,8 @@ export interface TopologyMember {
 }
 
 export interface ClientLimits {
-  readonly keyBytesMax: number;
-  readonly valueBytesMax: number;
-  readonly requestBytesMax: number;
-  readonly inFlightMax: number;
+  readonly maxKeyBytes: number;
+  readonly maxValueBytes: number;
+  readonly maxRequestBytes: number;
+  readonly maxInFlight: number;
 }

@@ -2,16 +2,16 @@
  * Encodes and decodes the messages between nodes. Each message type has one entry in the tables below, which lists its
  * fields in wire order.
  */
-import type { Caller } from '../../kv/contract/caller.ts';
+import type { Principal } from '../../kv/contract/principal.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { MemberRecord, Membership } from '../../raft/contract/membership.ts';
-import type { AppendRejected, AppendReply, Message } from '../../raft/contract/message.ts';
-import type { LogOutline, MemberId, Position, TermRun } from '../../raft/contract/types.ts';
-import { isCaller } from '../names/callers.ts';
+import type { AppendRejected, AppendResponse, Message } from '../../raft/contract/message.ts';
+import type { LogOutline, MemberId, LogPosition, TermRun } from '../../raft/contract/types.ts';
+import { isPrincipal } from '../names/principals.ts';
 import type { EncodedRequest } from '../log/envelope.ts';
 import { decodeEntries, encodeEntries } from '../log/entry-codec.ts';
 import { packFrame, unpackFrame } from '../frames/frame.ts';
-import type { FrameLimits, Result } from '../frames/frame.ts';
+import type { FrameLimits, DecodeResult } from '../frames/frame.ts';
 import { asMemberId } from '../names/member-id.ts';
 import { RESOURCES } from './peer-protocol.ts';
 import type {
@@ -28,34 +28,34 @@ import {
   int64,
   isAscending,
   list,
-  Malformed,
-  malformed,
+  SchemaMismatchError,
+  throwMismatch,
   nullable,
   oneOf,
   record,
   variants,
 } from '../frames/shape.ts';
 import type { Shape } from '../frames/shape.ts';
-import { count, errorCode, name, outcome, sentence } from './shared-shapes.ts';
+import { count, errorCode, name, outcome, freeText } from './shared-shapes.ts';
 
 const memberId: Shape<MemberId> = {
   toWire: (id) => id,
   read: (from) => {
     const id = name.read(from);
     if (id !== '') return asMemberId(id);
-    throw new Malformed('a member id cannot be empty');
+    throw new SchemaMismatchError('a member id cannot be empty');
   },
 };
 
-const position: Shape<Position> = record<Position>({ index: count, term: count });
+const position: Shape<LogPosition> = record<LogPosition>({ index: count, term: count });
 
 /** Log entries, sent as one field of bytes in the format of entry-codec.ts. They are encoded once for all followers. */
 const entries: Shape<readonly Entry[]> = {
-  toWire: (value) => (value.length === 0 ? null : encodeOnce(value)),
+  toWire: (value) => (value.length === 0 ? null : encodeEntriesCached(value)),
   read: (from) => {
-    if (from.nil()) return [];
+    if (from.skipNil()) return [];
     const decoded = decodeEntries(bytes.read(from));
-    if (decoded === null) throw new Malformed('the entries of an append cannot be read');
+    if (decoded === null) throw new SchemaMismatchError('the entries of an append cannot be read');
     return decoded;
   },
 };
@@ -66,7 +66,7 @@ const entries: Shape<readonly Entry[]> = {
  */
 const encodedSlices = new WeakMap<readonly Entry[], Uint8Array>();
 
-function encodeOnce(slice: readonly Entry[]): Uint8Array {
+function encodeEntriesCached(slice: readonly Entry[]): Uint8Array {
   const known = encodedSlices.get(slice);
   if (known !== undefined) return known;
   const encoded = encodeEntries(slice);
@@ -77,10 +77,10 @@ function encodeOnce(slice: readonly Entry[]): Uint8Array {
 const rejected = record<Omit<AppendRejected, 'accepted'>>({ prevIndex: count, hint: position });
 
 /**
- * The schema of a follower's answer to an append. Success is sent as the match index. A rejection is sent as the tuple
- * [prevIndex, hint], where `hint` is the log position from which the leader should retry.
+ * The schema of a follower's response to an append. Success is sent as the match index. A rejection is sent as the
+ * tuple [prevIndex, hint], where `hint` is the log position from which the leader should retry.
  */
-const appendResult: Shape<AppendReply['result']> = {
+const appendResult: Shape<AppendResponse['result']> = {
   toWire: (result) => (result.accepted ? result.match : rejected.toWire(result)),
   read: (from) =>
     from.isAtList ? { accepted: false, ...rejected.read(from) } : { accepted: true, match: count.read(from) },
@@ -90,20 +90,20 @@ const head = { from: memberId, to: memberId, term: count };
 
 const raftMessage: Shape<Message> = variants<Message>({
   preVote: { tag: 1, fields: { ...head, last: position } },
-  preVoteReply: { tag: 2, fields: { ...head, granted: bool, ahead: nullable(position) } },
+  preVoteResponse: { tag: 2, fields: { ...head, granted: bool, ahead: nullable(position) } },
   vote: {
     tag: 3,
     fields: { ...head, last: position, reason: oneOf<'election' | 'transfer'>('election', 'transfer') },
   },
-  voteReply: { tag: 4, fields: { ...head, granted: bool } },
+  voteResponse: { tag: 4, fields: { ...head, granted: bool } },
   append: {
     tag: 5,
     fields: { ...head, prev: position, entries, commit: count, readSeq: count, sentAt: count },
   },
-  appendReply: { tag: 6, fields: { ...head, result: appendResult, readSeq: count, sentAt: count } },
+  appendResponse: { tag: 6, fields: { ...head, result: appendResult, readSeq: count, sentAt: count } },
   timeoutNow: { tag: 7, fields: { ...head, last: position } },
   pull: { tag: 8, fields: { ...head, after: position } },
-  pullReply: { tag: 9, fields: { ...head, asked: position, prev: position, entries } },
+  pullResponse: { tag: 9, fields: { ...head, after: position, prev: position, entries } },
   installSnapshot: { tag: 10, fields: { ...head, base: position, readSeq: count, sentAt: count } },
 });
 
@@ -115,7 +115,7 @@ const hexId: Shape<string> = {
   read: (from) => {
     const wire = from.read();
     if (typeof wire === 'string' && /^[0-9a-f]{32}$/.test(wire)) return wire;
-    throw new Malformed('an id must be 32 hex digits');
+    throw new SchemaMismatchError('an id must be 32 hex digits');
   },
 };
 
@@ -128,7 +128,7 @@ const initObjection = record<InitObjection>({
   nodes: list(name),
 });
 
-const settingPairs = list(record<{ setting: string; printed: string }>({ setting: name, printed: sentence }));
+const settingPairs = list(record<{ setting: string; printed: string }>({ setting: name, printed: freeText }));
 
 /** A node's settings, sent as pairs of name and value, sorted by name and without duplicates. */
 const settings: Shape<Readonly<Record<string, string>>> = {
@@ -140,7 +140,8 @@ const settings: Shape<Readonly<Record<string, string>>> = {
     ),
   read: (from) => {
     const pairs = settingPairs.read(from);
-    if (!isAscending(pairs.map(({ setting }) => setting))) throw new Malformed('settings are not in order');
+    if (!isAscending(pairs.map(({ setting }) => setting)))
+      throw new SchemaMismatchError('settings are not in order');
     return Object.fromEntries(pairs.map(({ setting, printed }) => [setting, printed]));
   },
 };
@@ -150,16 +151,16 @@ const settings: Shape<Readonly<Record<string, string>>> = {
  * and later requests refer to it by index.
  */
 const forwardedRequests: Shape<readonly EncodedRequest[]> = {
-  toWire: (requests) => requestsOf(namedOnce()).toWire(requests),
-  read: (from) => requestsOf(namedOnce()).read(from),
+  toWire: (requests) => requestListShape(internedPrincipals()).toWire(requests),
+  read: (from) => requestListShape(internedPrincipals()).read(from),
 };
 
-function requestsOf(caller: Shape<Caller>): Shape<readonly EncodedRequest[]> {
+function requestListShape(principal: Shape<Principal>): Shape<readonly EncodedRequest[]> {
   return list(
     record<EncodedRequest>({
       session: int64,
       sequence: count,
-      caller,
+      principal,
       isConfined: bool,
       operation: bytes,
     }),
@@ -170,25 +171,26 @@ function requestsOf(caller: Shape<Caller>): Shape<readonly EncodedRequest[]> {
  * Returns a stateful schema for the client identities in one message. It sends an identity as a string the first time,
  * and as an index after that.
  */
-function namedOnce(): Shape<Caller> {
-  const places = new Map<Caller, number>();
-  const named: Caller[] = [];
-  const add = (caller: Caller): void => {
-    places.set(caller, named.length);
-    named.push(caller);
+function internedPrincipals(): Shape<Principal> {
+  const indexes = new Map<Principal, number>();
+  const named: Principal[] = [];
+  const add = (principal: Principal): void => {
+    indexes.set(principal, named.length);
+    named.push(principal);
   };
   return {
-    toWire: (caller) => {
-      const place = places.get(caller);
-      if (place !== undefined) return place;
-      add(caller);
-      return caller;
+    toWire: (principal) => {
+      const index = indexes.get(principal);
+      if (index !== undefined) return index;
+      add(principal);
+      return principal;
     },
     read: (from) => {
       const wire = from.read();
       const known = typeof wire === 'number' ? named[wire] : undefined;
       if (known !== undefined) return known;
-      if (typeof wire !== 'string' || !isCaller(wire) || places.has(wire)) return malformed('a caller', wire);
+      if (typeof wire !== 'string' || !isPrincipal(wire) || indexes.has(wire))
+        return throwMismatch('a principal', wire);
       add(wire);
       return wire;
     },
@@ -196,20 +198,24 @@ function namedOnce(): Shape<Caller> {
 }
 
 type ForwardAccepted = Extract<ForwardResult, { accepted: true }>;
-type ForwardRefused = Extract<ForwardResult, { accepted: false }>;
+type ForwardRejected = Extract<ForwardResult, { accepted: false }>;
 
 const accepted = record<Omit<ForwardAccepted, 'accepted'>>({ term: count, index: count, ordinal: count });
-const refused = record<Omit<ForwardRefused, 'accepted'>>({ code: errorCode, message: sentence, outcome });
+const forwardRejected = record<Omit<ForwardRejected, 'accepted'>>({
+  code: errorCode,
+  message: freeText,
+  outcome,
+});
 
 /**
  * The result of a forwarded request. It is [term, index, position in the entry] if the leader appended the request to
  * its log, and [code, message, outcome] otherwise. The type of the first element distinguishes the two.
  */
 const forwardResult: Shape<ForwardResult> = {
-  toWire: (result) => (result.accepted ? accepted.toWire(result) : refused.toWire(result)),
+  toWire: (result) => (result.accepted ? accepted.toWire(result) : forwardRejected.toWire(result)),
   read: (from) =>
-    typeof from.first() === 'string'
-      ? { accepted: false, ...refused.read(from) }
+    typeof from.peekFirstElement() === 'string'
+      ? { accepted: false, ...forwardRejected.read(from) }
       : { accepted: true, ...accepted.read(from) },
 };
 
@@ -231,19 +237,21 @@ const membership: Shape<Membership> = {
     return [...lists, roster.toWire(value.roster), invited.toWire(value.invited ?? []), ...level];
   },
   read: (from) => {
-    const length = from.enter();
+    const length = from.enterList();
     if (length !== 3 && length !== 5 && length !== 6)
-      throw new Malformed('a membership must have 3 lists, 5 lists, or 5 lists and a feature level');
+      throw new SchemaMismatchError(
+        'a membership must have 3 lists, 5 lists, or 5 lists and a feature level',
+      );
     const lists = { voters: ids.read(from), outgoing: ids.read(from), learners: ids.read(from) };
     const value =
-      length === 3 ? lists : withNames({ ...lists, roster: roster.read(from) }, invited.read(from));
+      length === 3 ? lists : withInvited({ ...lists, roster: roster.read(from) }, invited.read(from));
     const level = length === 6 ? { level: count.read(from) } : {};
-    from.leave();
+    from.leaveList();
     return { ...value, ...level };
   },
 };
 
-function withNames(value: Membership, names: readonly string[]): Membership {
+function withInvited(value: Membership, names: readonly string[]): Membership {
   return names.length === 0 ? value : { ...value, invited: names };
 }
 
@@ -253,7 +261,7 @@ const snapshotId: Shape<string> = {
   read: (from) => {
     const wire = from.read();
     if (typeof wire === 'string' && SNAPSHOT_ID.test(wire)) return wire;
-    throw new Malformed('a snapshot name must consist of its index and 8 hex digits');
+    throw new SchemaMismatchError('a snapshot name must consist of its index and 8 hex digits');
   },
 };
 
@@ -265,7 +273,7 @@ const terms: Shape<readonly TermRun[]> = {
   read: (from) => {
     const value = runs.read(from);
     if (isAscending(value.map((run) => run.from)) && isAscending(value.map((run) => run.term))) return value;
-    throw new Malformed('term runs are not in order');
+    throw new SchemaMismatchError('term runs are not in order');
   },
 };
 
@@ -289,7 +297,7 @@ const snapshotManifest: Shape<SnapshotManifest> = record<SnapshotManifest>({
   terms,
   clusterTimeMs: count,
   revision: count,
-  floor: count,
+  compactRevision: count,
   digest: hexId,
   bytes: count,
   chunks: list(count),
@@ -301,8 +309,8 @@ const peerMessage: Shape<PeerMessage> = variants<PeerMessage>({
   hello: {
     tag: 10,
     fields: {
-      levelMin: count,
-      levelMax: count,
+      minLevel: count,
+      maxLevel: count,
       clusterName: name,
       clusterId: nullable(hexId),
       nodeId: name,
@@ -313,28 +321,28 @@ const peerMessage: Shape<PeerMessage> = variants<PeerMessage>({
       settings,
     },
   },
-  refuse: { tag: 11, fields: { code: errorCode, message: sentence } },
+  reject: { tag: 11, fields: { code: errorCode, message: freeText } },
   initPoll: { tag: 40, fields: { round: count, minUptimeMs: count } },
-  initAnswer: { tag: 41, fields: { round: count, objection: nullable(initObjection) } },
+  initResponse: { tag: 41, fields: { round: count, objection: nullable(initObjection) } },
   initAgreed: { tag: 42, fields: { voters: founders } },
   genesis: { tag: 12, fields: { genesis } },
   raft: { tag: 13, fields: { message: raftMessage } },
   forward: { tag: 14, fields: { batch, requests: forwardedRequests } },
   forwarded: { tag: 15, fields: { batch, results: list(forwardResult) } },
   readIndex: { tag: 16, fields: { batch } },
-  readIndexReply: { tag: 17, fields: { batch, index: nullable(count) } },
+  readIndexResponse: { tag: 17, fields: { batch, index: nullable(count) } },
   ping: { tag: 18, fields: {} },
-  snapshotWanted: { tag: 19, fields: { begun: list(snapshotId), least: count } },
+  snapshotRequest: { tag: 19, fields: { partialIds: list(snapshotId), minIndex: count } },
   snapshot: { tag: 20, fields: { manifest: nullable(snapshotManifest) } },
-  partWanted: { tag: 21, fields: { id: snapshotId, part: count } },
+  partRequest: { tag: 21, fields: { id: snapshotId, part: count } },
   part: { tag: 22, fields: { id: snapshotId, part: count, bytes: nullable(bytes) } },
   space: { tag: 23, fields: { of: oneOf(...RESOURCES), isShort: bool } },
-  youForgot: { tag: 27, fields: {} },
+  logRegression: { tag: 27, fields: {} },
   durableWrites: { tag: 28, fields: { writes: count } },
   rememberedWrites: { tag: 29, fields: { writes: count } },
   piece: { tag: 30, fields: { bytes, isLast: bool } },
   arriving: { tag: 31, fields: {} },
-  placeWanted: {
+  joinRequest: {
     tag: 33,
     fields: {
       clusterName: name,
@@ -345,8 +353,8 @@ const peerMessage: Shape<PeerMessage> = variants<PeerMessage>({
       memberSince: nullable(count),
       replaces: nullable(hexId),
       outline: nullable(outline),
-      levelMin: count,
-      levelMax: count,
+      minLevel: count,
+      maxLevel: count,
     },
   },
   admitted: { tag: 34, fields: { genesis, membership, index: count } },
@@ -360,6 +368,6 @@ export function encodePeerMessages(messages: readonly PeerMessage[]): Uint8Array
 }
 
 /** Decodes all messages of a peer's frame. On failure, returns the reason; the connection must then be closed. */
-export function decodePeerFrame(frame: Uint8Array, limits: FrameLimits): Result<PeerMessage[]> {
+export function decodePeerFrame(frame: Uint8Array, limits: FrameLimits): DecodeResult<PeerMessage[]> {
   return unpackFrame(frame, peerMessage, limits);
 }

@@ -5,7 +5,7 @@
  */
 import type { Message } from '../../raft/contract/message.ts';
 import type { Membership } from '../../raft/contract/membership.ts';
-import type { LogIndex, LogOutline, Position, Term, TermRun } from '../../raft/contract/types.ts';
+import type { LogIndex, LogOutline, LogPosition, Term, TermRun } from '../../raft/contract/types.ts';
 import type { Bytes } from '../../kv/contract/operation.ts';
 import type { EncodedRequest } from '../log/envelope.ts';
 import type { ErrorCode, Outcome } from '../errors.ts';
@@ -17,14 +17,14 @@ export const RESOURCES: readonly Resource[] = ['disk', 'memory'];
 export type PeerMessage =
   | PeerHello
   /** Sent before closing a connection, with the reason. */
-  | { readonly type: 'refuse'; readonly code: ErrorCode; readonly message: string }
+  | { readonly type: 'reject'; readonly code: ErrorCode; readonly message: string }
   /**
    * A request to join the cluster. A node sends it instead of `hello` in three cases: the node is not a member yet, it
    * has had no leader for a long time, or the receiver is a member that is not connected. The receiver answers
-   * `admitted` if the sender is a member, or `refuse` if not. The connection is then closed. Members forward a new
+   * `admitted` if the sender is a member, or `reject` if not. The connection is then closed. Members forward a new
    * node's request to each other, so that it reaches the leader.
    */
-  | PlaceWanted
+  | JoinRequest
   /** Tells the receiver that it is a member: `membership` is committed at `index` and contains the receiver. */
   | {
       readonly type: 'admitted';
@@ -39,7 +39,7 @@ export type PeerMessage =
    */
   | { readonly type: 'genesis'; readonly genesis: Genesis }
   | { readonly type: 'raft'; readonly message: Message }
-  | HistoryReport
+  | LogHistoryMessage
   /** A follower forwards its clients' writes to the leader. All writes of one event-loop turn share one message. */
   | { readonly type: 'forward'; readonly batch: number; readonly requests: readonly EncodedRequest[] }
   /**
@@ -49,15 +49,15 @@ export type PeerMessage =
   | { readonly type: 'forwarded'; readonly batch: number; readonly results: readonly ForwardResult[] }
   /** A follower asks the leader for a read index. One request covers all reads that are waiting when it is sent. */
   | { readonly type: 'readIndex'; readonly batch: number }
-  | { readonly type: 'readIndexReply'; readonly batch: number; readonly index: LogIndex | null }
+  | { readonly type: 'readIndexResponse'; readonly batch: number; readonly index: LogIndex | null }
   /**
    * Asks a peer for a snapshot, because log entries that the sender needs were compacted. The snapshot must include the
-   * log index `least`; the peer creates a new snapshot if necessary. `begun` lists the snapshots that the sender has
-   * partly downloaded. The answer is a `snapshot` message.
+   * log index `minIndex`; the peer creates a new snapshot if necessary. `partialIds` lists the snapshots that the
+   * sender has partly downloaded. The response is a `snapshot` message.
    */
-  | { readonly type: 'snapshotWanted'; readonly begun: readonly string[]; readonly least: LogIndex }
+  | { readonly type: 'snapshotRequest'; readonly partialIds: readonly string[]; readonly minIndex: LogIndex }
   /**
-   * Answers `snapshotWanted` with a snapshot's manifest; null if the sender has no snapshot. The sender prefers a
+   * Answers `snapshotRequest` with a snapshot's manifest; null if the sender has no snapshot. The sender prefers a
    * snapshot that the requester has partly downloaded, and otherwise offers its newest snapshot.
    */
   | { readonly type: 'snapshot'; readonly manifest: SnapshotManifest | null }
@@ -65,8 +65,8 @@ export type PeerMessage =
    * Requests one part of a snapshot. A snapshot consists of checksummed chunks, and each chunk is sent in four parts,
    * because larger messages would delay heartbeats. The requests are answered in order.
    */
-  | { readonly type: 'partWanted'; readonly id: string; readonly part: number }
-  /** A part of a snapshot, in answer to `partWanted`. `bytes` is null if the sender no longer has the snapshot. */
+  | { readonly type: 'partRequest'; readonly id: string; readonly part: number }
+  /** A part of a snapshot, in response to `partRequest`. `bytes` is null if the sender no longer has the snapshot. */
   | { readonly type: 'part'; readonly id: string; readonly part: number; readonly bytes: Bytes | null }
   /**
    * Reports how many durable writes the sender has made since its data directory was created. Peers remember the count,
@@ -82,13 +82,18 @@ export type PeerMessage =
    * A leader notifies a follower that the follower has lost log entries which it had acknowledged. Most likely, the
    * follower was started on an old copy of its data directory.
    */
-  | { readonly type: 'youForgot' }
+  | { readonly type: 'logRegression' }
   /**
    * The hash of the sender's state after it applied the log entry `at`, for detecting divergence. All nodes hash at the
    * same entries: the first one in each second, by the entries' timestamps. The receiver ignores the message if it uses
    * a different hash `format`.
    */
-  | { readonly type: 'stateDigest'; readonly format: number; readonly at: Position; readonly digest: string }
+  | {
+      readonly type: 'stateDigest';
+      readonly format: number;
+      readonly at: LogPosition;
+      readonly digest: string;
+    }
   /** Reports whether the sender is short of disk space or memory. Repeated for as long as the shortage lasts. */
   | { readonly type: 'space'; readonly of: Resource; readonly isShort: boolean }
   /** A keepalive, sent when the connection is otherwise idle. */
@@ -107,7 +112,7 @@ export type PeerMessage =
 export type InitMessage =
   /** Asks whether the receiver objects to a new cluster. It must object if it has run for less than `minUptimeMs`. */
   | { readonly type: 'initPoll'; readonly round: number; readonly minUptimeMs: number }
-  | { readonly type: 'initAnswer'; readonly round: number; readonly objection: InitObjection | null }
+  | { readonly type: 'initResponse'; readonly round: number; readonly objection: InitObjection | null }
   /** Tells the node with the smallest id that none of these data directories has objected. */
   | { readonly type: 'initAgreed'; readonly voters: readonly GenesisVoter[] };
 
@@ -123,15 +128,15 @@ export interface InitObjection {
   readonly nodes: readonly string[];
 }
 
-/** What a member tells about its history (server/cluster/forks.ts). Both messages also answer `placeWanted`. */
-export type HistoryReport =
+/** What a member tells about its history (server/cluster/forks.ts). Both messages also answer `joinRequest`. */
+export type LogHistoryMessage =
   /** Precedes the first message of the sender's Raft core, and the first one after each change of its log's terms. */
   | { readonly type: 'outline'; readonly outline: LogOutline }
   /** The sender has stopped for good, because from `index` on its log differs from that of another member. */
   | { readonly type: 'forked'; readonly index: LogIndex };
 
-export interface PlaceWanted {
-  readonly type: 'placeWanted';
+export interface JoinRequest {
+  readonly type: 'joinRequest';
   readonly clusterName: string;
   /** The id of the node's cluster, or of its former cluster if its data was lost; null if unknown. */
   readonly clusterId: string | null;
@@ -149,15 +154,15 @@ export interface PlaceWanted {
   /** The outline of the node's log; null while it has no open log. */
   readonly outline: LogOutline | null;
   /** The range of feature levels (versions of the peer protocol and data formats) that the node supports. */
-  readonly levelMin: number;
-  readonly levelMax: number;
+  readonly minLevel: number;
+  readonly maxLevel: number;
 }
 
 export interface PeerHello {
   readonly type: 'hello';
   /** The range of feature levels (versions of the peer protocol and data formats) that the sender supports. */
-  readonly levelMin: number;
-  readonly levelMax: number;
+  readonly minLevel: number;
+  readonly maxLevel: number;
   readonly clusterName: string;
   /** The id of the sender's cluster, as 32 hex digits; null if its data directory belongs to no cluster yet. */
   readonly clusterId: string | null;
@@ -196,7 +201,7 @@ export interface SnapshotManifest {
   readonly id: string;
   readonly clusterId: string;
   /** The position of the last log entry that the snapshot includes. */
-  readonly last: Position;
+  readonly last: LogPosition;
   /**
    * The Raft term that the snapshot's creator was in. A node that receives the snapshot must persist this term, or a
    * later one, before it keeps the snapshot (`Raft.restore`).
@@ -210,7 +215,7 @@ export interface SnapshotManifest {
   readonly terms: readonly TermRun[];
   readonly clusterTimeMs: number;
   readonly revision: number;
-  readonly floor: number;
+  readonly compactRevision: number;
   /** The hash of the state that the snapshot contains. */
   readonly digest: string;
   readonly bytes: number;

@@ -1,40 +1,40 @@
-import type { ReadLevel, WantedLevel } from './client-protocol.ts';
+import type { ReadLevel, RequestedReadLevel } from './client-protocol.ts';
 import { QuorateError } from '../errors.ts';
 
 /** Upper limit for `maxStalenessMs`, because the protocol sends it as a signed 32-bit number. */
-const STALENESS_MS_MAX = 2 ** 31 - 1;
+const MAX_STALENESS_MS = 2 ** 31 - 1;
 
 /** Returns the name of the requested consistency level. */
-export function levelOf(wanted: WantedLevel): ReadLevel {
-  return typeof wanted === 'string' ? wanted : 'bounded';
+export function readLevelName(requested: RequestedReadLevel): ReadLevel {
+  return typeof requested === 'string' ? requested : 'bounded';
 }
 
 /** Whether the read must see every write that was acknowledged before it began, and so needs the leader. */
-export function isLinearizable(wanted: WantedLevel | ReadLevel): boolean {
-  return wanted === 'linearizable';
+export function isLinearizable(requested: RequestedReadLevel | ReadLevel): boolean {
+  return requested === 'linearizable';
 }
 
 export const READ_LEVELS = ['linearizable', 'bounded', 'local'] as const satisfies readonly ReadLevel[];
 
 /** Validates a user's consistency level and staleness bound, and combines them into one value. @throws QuorateError */
-export function wantedLevel(level: unknown = 'linearizable', maxStalenessMs?: number): WantedLevel {
+export function parseReadLevel(level: unknown = 'linearizable', maxStalenessMs?: number): RequestedReadLevel {
   const known = READ_LEVELS.find((each) => each === level);
   if (known === undefined) {
-    throw invalid(`level must be one of ${READ_LEVELS.join(', ')}, not ${String(level)}`);
+    throw invalidArgumentError(`level must be one of ${READ_LEVELS.join(', ')}, not ${String(level)}`);
   }
   if (known !== 'bounded') {
     if (maxStalenessMs === undefined) return known;
-    throw invalid(`maxStalenessMs needs level bounded, not ${known}`);
+    throw invalidArgumentError(`maxStalenessMs needs level bounded, not ${known}`);
   }
-  if (maxStalenessMs === undefined) throw invalid('level bounded needs maxStalenessMs');
-  if (Number.isSafeInteger(maxStalenessMs) && maxStalenessMs >= 1 && maxStalenessMs <= STALENESS_MS_MAX) {
+  if (maxStalenessMs === undefined) throw invalidArgumentError('level bounded needs maxStalenessMs');
+  if (Number.isSafeInteger(maxStalenessMs) && maxStalenessMs >= 1 && maxStalenessMs <= MAX_STALENESS_MS) {
     return { maxStalenessMs };
   }
-  throw invalid(
-    `maxStalenessMs must be an integer from 1 to ${STALENESS_MS_MAX}, not ${String(maxStalenessMs)}`,
+  throw invalidArgumentError(
+    `maxStalenessMs must be an integer from 1 to ${MAX_STALENESS_MS}, not ${String(maxStalenessMs)}`,
   );
 }
 
-function invalid(message: string): QuorateError {
+function invalidArgumentError(message: string): QuorateError {
   return new QuorateError('INVALID_ARGUMENT', message);
 }

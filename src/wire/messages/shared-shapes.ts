@@ -1,4 +1,4 @@
-/** Wire schemas (`Shape`s) for queries, replies, errors and other values that the protocols' messages contain. */
+/** Wire schemas (`Shape`s) for queries, responses, errors and other values that the protocols' messages contain. */
 import type {
   AnyQuery,
   AnyQueryResult,
@@ -7,29 +7,33 @@ import type {
   GetResult,
   KeyRange,
   KvRecord,
+  LeaseInfo,
+  OwnedFence,
   ReadTxn,
-  Reply,
+  OperationResponse,
   Resolution,
   RevisionFilter,
   ScanQuery,
   ScanResult,
+  SessionInfo,
   StepFailure,
   StepResult,
 } from '../../kv/contract/operation.ts';
-import { type OpName, type ReplyFieldTypes, type ReplyOf, SPECS } from '../../ops/index.ts';
-import { KEYS_IN_READ_MAX } from '../defaults.ts';
+import { type OpName, type ResponseFieldTypes, type ResponseOf, SPECS } from '../../ops/index.ts';
+import { MAX_KEYS_IN_READ } from '../defaults.ts';
 import { isErrorCode, QuorateError } from '../errors.ts';
 import type { ErrorCode, ErrorDetails, Outcome } from '../errors.ts';
 import { decodeOperation, encodeOperation } from '../operations/operation-codec.ts';
-import { caller, leaseInfo, ownedFence, quota, sessionInfo } from './lease-session-fence-shapes.ts';
+import { isPrincipal } from '../names/principals.ts';
+import type { Principal } from '../../kv/contract/principal.ts';
 import {
   bool,
   bytes,
   int64,
   integer,
   list,
-  Malformed,
-  malformed,
+  SchemaMismatchError,
+  throwMismatch,
   nullable,
   oneOf,
   record,
@@ -37,24 +41,24 @@ import {
   union,
   variants,
 } from '../frames/shape.ts';
-import type { Fields, Shape } from '../frames/shape.ts';
+import type { FieldShapes, Shape } from '../frames/shape.ts';
 import { isReadOnly } from '../operations/txn-check.ts';
 
 export const count: Shape<number> = integer();
 export const name: Shape<string> = text(256);
 
 /** Limits that accept any size while decoding. The receiving node checks its own limits afterwards. */
-const ANY_SIZE = { keyBytesMax: Infinity, valueBytesMax: Infinity };
+const ANY_SIZE = { maxKeyBytes: Infinity, maxValueBytes: Infinity };
 
-const SENTENCE_LENGTH_MAX = 4_096;
+const MAX_FREE_TEXT_LENGTH = 4_096;
 
 /**
  * Free text, such as an error message. The encoder truncates it, because the receiver would reject longer text and
  * close the connection.
  */
-export const sentence: Shape<string> = {
-  ...text(SENTENCE_LENGTH_MAX),
-  toWire: (value) => value.slice(0, SENTENCE_LENGTH_MAX),
+export const freeText: Shape<string> = {
+  ...text(MAX_FREE_TEXT_LENGTH),
+  toWire: (value) => value.slice(0, MAX_FREE_TEXT_LENGTH),
 };
 
 export const outcome: Shape<Outcome> = oneOf<Outcome>('applied', 'not-applied', 'unknown');
@@ -65,7 +69,7 @@ export const errorCode: Shape<ErrorCode> = {
   read: (from) => {
     const wire = from.read();
     if (typeof wire === 'string' && isErrorCode(wire)) return wire;
-    throw new Malformed(`unknown error code ${String(wire)}`);
+    throw new SchemaMismatchError(`unknown error code ${String(wire)}`);
   },
 };
 
@@ -79,35 +83,35 @@ const DETAILS: readonly (readonly [keyof ErrorDetails, Shape<string> | Shape<num
   ['currentRevision', count],
   ['limit', count],
   ['actual', count],
-  ['hint', sentence],
-  ['floor', count],
+  ['hint', freeText],
+  ['compactRevision', count],
   ['revision', count],
-  ['at', sentence],
+  ['at', freeText],
   ['ageMs', count],
   ['current', count],
 ];
 
 export const errorDetails: Shape<ErrorDetails> = {
   toWire: (details) =>
-    DETAILS.flatMap(([field], place) => {
+    DETAILS.flatMap(([field], index) => {
       const value = details[field];
       if (value === undefined) return [];
-      return [[place, typeof value === 'string' ? sentence.toWire(value) : value]];
+      return [[index, typeof value === 'string' ? freeText.toWire(value) : value]];
     }),
   read: (from) => {
-    const length = from.enter();
-    if (length < 0) return malformed('a list', from.read());
+    const length = from.enterList();
+    if (length < 0) return throwMismatch('a list', from.read());
     const pairs: [keyof ErrorDetails, string | number][] = [];
-    for (let before = -1; pairs.length < length; from.leave()) {
-      if (from.enter() !== 2) throw new Malformed('an error detail is a pair');
-      const place = count.read(from);
-      const row = DETAILS[place];
-      if (row === undefined) throw new Malformed(`unknown error detail ${place}`);
-      if (place <= before) throw new Malformed('error details are not in order');
+    for (let before = -1; pairs.length < length; from.leaveList()) {
+      if (from.enterList() !== 2) throw new SchemaMismatchError('an error detail must be a pair');
+      const index = count.read(from);
+      const row = DETAILS[index];
+      if (row === undefined) throw new SchemaMismatchError(`unknown error detail ${index}`);
+      if (index <= before) throw new SchemaMismatchError('error details are not in order');
       pairs.push([row[0], row[1].read(from)]);
-      before = place;
+      before = index;
     }
-    from.leave();
+    from.leaveList();
     return Object.fromEntries(pairs);
   },
 };
@@ -127,7 +131,7 @@ export const kvRecord: Shape<KvRecord> = record<KvRecord>({
  * The keys of a get. The decoder keeps at most one key more than the limit and skips the rest. That extra key lets the
  * node detect and refuse an overlong list.
  */
-const keys = list(bytes, KEYS_IN_READ_MAX + 1);
+const keys = list(bytes, MAX_KEYS_IN_READ + 1);
 const get = { tag: 1, fields: { keys } };
 const scan = {
   tag: 2,
@@ -142,28 +146,30 @@ const revisionFilter = record<RevisionFilter>({
 });
 const filter: Shape<RevisionFilter | undefined> = {
   toWire: (value) => (value === undefined ? null : revisionFilter.toWire(value)),
-  read: (from) => (from.nil() ? undefined : revisionFilter.read(from)),
+  read: (from) => (from.skipNil() ? undefined : revisionFilter.read(from)),
 };
-const pastRead = variants<GetQuery | ScanQuery>({ get, scan });
-const past = { tag: 3, fields: { revision: count, read: pastRead, filter } };
+const getOrScan = variants<GetQuery | ScanQuery>({ get, scan });
+const historical = { tag: 3, fields: { revision: count, read: getOrScan, filter } };
 
 /** Decodes a transaction that only reads. */
 export function decodeReadTxn(encoded: Uint8Array): ReadTxn {
   const decoded = decodeOperation(encoded, ANY_SIZE);
   if (!decoded.ok)
-    throw new Malformed(decoded.message, { cause: new QuorateError(decoded.code, decoded.message) });
+    throw new SchemaMismatchError(decoded.message, {
+      cause: new QuorateError(decoded.code, decoded.message),
+    });
   if (decoded.value.type === 'txn' && isReadOnly(decoded.value)) return decoded.value;
-  throw new Malformed('expected a transaction that only reads');
+  throw new SchemaMismatchError('expected a transaction that only reads');
 }
 const TAG_TXN = 4;
 
-const untransacted = variants<Exclude<AnyQuery, ReadTxn>>({
+const nonTxnQuery = variants<Exclude<AnyQuery, ReadTxn>>({
   get,
   scan,
-  past,
+  historical,
   leaseInspect: { tag: 5, fields: { id: int64 } },
   leaseList: { tag: 6, fields: { after: nullable(int64), limit: count } },
-  fenceVerify: { tag: 7, fields: { line: bytes, token: count } },
+  fenceVerify: { tag: 7, fields: { waitQueue: bytes, token: count } },
   fenceList: { tag: 8, fields: { after: nullable(bytes) } },
   sessionList: { tag: 9, fields: { after: nullable(int64), limit: count } },
 });
@@ -176,23 +182,53 @@ const untransacted = variants<Exclude<AnyQuery, ReadTxn>>({
 export function queryShape(readTxn: (encoded: Uint8Array) => ReadTxn): Shape<AnyQuery> {
   return {
     toWire: (value) =>
-      value.type === 'txn' ? [TAG_TXN, bytes.toWire(encodeOperation(value))] : untransacted.toWire(value),
+      value.type === 'txn' ? [TAG_TXN, bytes.toWire(encodeOperation(value))] : nonTxnQuery.toWire(value),
     read: (from) => {
-      if (from.first() !== TAG_TXN) return untransacted.read(from);
-      if (from.enter() !== 2) throw new Malformed('expected a tuple of 2');
+      if (from.peekFirstElement() !== TAG_TXN) return nonTxnQuery.read(from);
+      if (from.enterList() !== 2) throw new SchemaMismatchError('expected a tuple of 2');
       from.read();
       const txn = readTxn(bytes.read(from));
-      from.leave();
+      from.leaveList();
       return txn;
     },
   };
 }
 
+const principal: Shape<Principal> = {
+  toWire: (value) => value,
+  read: (from) => {
+    const wire = from.read();
+    return typeof wire === 'string' && isPrincipal(wire) ? wire : throwMismatch('a principal', wire);
+  },
+};
+
+/** The fields of a quota failure, which reports that a principal has too many sessions, leases or fences. */
+const quota = { principal, own: count, free: count, limit: count };
+
+const leaseInfo: Shape<LeaseInfo> = record<LeaseInfo>({
+  id: int64,
+  principal,
+  ttlMs: count,
+  remainingMs: count,
+  keyCount: count,
+});
+
+const sessionInfo: Shape<SessionInfo> = record<SessionInfo>({
+  id: int64,
+  principal,
+  ttlMs: count,
+  remainingMs: count,
+  responseCount: count,
+  responseBytes: count,
+});
+
+const ownedFence: Shape<OwnedFence> = record<OwnedFence>({ prefix: bytes, waitQueue: bytes, principal });
+
 const stepFailures = {
   CONFLICT: { tag: 1, fields: { current: nullable(kvRecord) } },
   NOT_A_COUNTER: { tag: 2, fields: {} },
   COUNTER_OVERFLOW: { tag: 3, fields: { value: int64 } },
-  COMPACTED: { tag: 4, fields: { floor: count } },
+  COMPACTED: { tag: 4, fields: { compactRevision: count } },
   FUTURE_REVISION: { tag: 5, fields: { revision: count } },
   DUPLICATE_KEY: { tag: 6, fields: {} },
   LEASE_NOT_FOUND: { tag: 12, fields: { lease: int64 } },
@@ -202,9 +238,9 @@ const stepFailures = {
 
 const failure = union<'code', Failure>('code', {
   ...stepFailures,
-  TXN_FAILED: { tag: 7, fields: { at: sentence, cause: union<'code', StepFailure>('code', stepFailures) } },
+  TXN_FAILED: { tag: 7, fields: { at: freeText, cause: union<'code', StepFailure>('code', stepFailures) } },
   SESSION_EXPIRED: { tag: 8, fields: {} },
-  SESSION_NOT_OWNED: { tag: 19, fields: { owner: caller } },
+  SESSION_NOT_OWNED: { tag: 19, fields: { owner: principal } },
   SEQUENCE_ACKNOWLEDGED: { tag: 9, fields: { acknowledgedThrough: count } },
   RESOLVED_NEVER: { tag: 10, fields: {} },
   TOO_MANY_UNACKNOWLEDGED: { tag: 11, fields: { acknowledgedThrough: count } },
@@ -214,12 +250,12 @@ const failure = union<'code', Failure>('code', {
   TOO_MANY_SESSIONS: { tag: 18, fields: quota },
 });
 
-const gotten = { records: list(nullable(kvRecord)) };
-const scanned = { records: list(kvRecord), count, more: bool };
-const pastResult = {
+const getResultFields = { records: list(nullable(kvRecord)) };
+const scanResultFields = { records: list(kvRecord), count, more: bool };
+const historicalResult = {
   result: variants<GetResult | ScanResult>({
-    get: { tag: 1, fields: gotten },
-    scan: { tag: 2, fields: scanned },
+    get: { tag: 1, fields: getResultFields },
+    scan: { tag: 2, fields: scanResultFields },
   }),
   resume: nullable(bytes),
 };
@@ -231,14 +267,15 @@ const stepResult: Shape<StepResult> = {
 };
 
 /**
- * The stored reply that a `resolve` operation returns. It refers to `reply` lazily, because the schema is recursive.
+ * The stored response that a `resolve` operation returns. It refers to `response` lazily, because the schema is
+ * recursive.
  */
-const earlier: Shape<Reply> = {
-  toWire: (value) => reply.toWire(value),
-  read: (from) => reply.read(from),
+const resolvedResponse: Shape<OperationResponse> = {
+  toWire: (value) => response.toWire(value),
+  read: (from) => response.read(from),
 };
 
-const REPLY_FIELDS: { readonly [T in keyof ReplyFieldTypes]: Shape<ReplyFieldTypes[T]> } = {
+const RESPONSE_FIELDS: { readonly [T in keyof ResponseFieldTypes]: Shape<ResponseFieldTypes[T]> } = {
   count,
   counts: list(count),
   int64,
@@ -248,52 +285,53 @@ const REPLY_FIELDS: { readonly [T in keyof ReplyFieldTypes]: Shape<ReplyFieldTyp
   records: list(kvRecord),
   results: list(stepResult),
   resolution: variants<Resolution>({
-    applied: { tag: 1, fields: { reply: earlier } },
+    applied: { tag: 1, fields: { response: resolvedResponse } },
     never: { tag: 2, fields: {} },
   }),
 };
 
-/** The tag of a failure among the replies. The reply to an operation has its tag, or one more from this tag on. */
+/** The tag of a failure among the responses. The response to an operation has its tag, or one more from this tag on. */
 const TAG_FAILURE = 4;
 
-type ReplyCases = {
-  readonly [N in OpName]: { readonly tag: number; readonly fields: Fields<Omit<ReplyOf<N>, 'type'>> };
+type ResponseCases = {
+  readonly [N in OpName]: { readonly tag: number; readonly fields: FieldShapes<Omit<ResponseOf<N>, 'type'>> };
 };
 
-/** Returns the schemas of the replies to the operations that `isWanted` selects. Use only the selected ones. */
-function replyCases(isWanted: (spec: object) => boolean): ReplyCases {
+/** Returns the schemas of the responses to the operations that `isWanted` selects. Use only the selected ones. */
+function responseCases(isWanted: (spec: object) => boolean): ResponseCases {
   const cases: Record<string, object> = {};
   for (const [type, spec] of Object.entries(SPECS)) {
     const fields: Record<string, object> = { revision: count };
-    for (const [field, fieldType] of Object.entries(spec.reply)) fields[field] = REPLY_FIELDS[fieldType];
+    for (const [field, fieldType] of Object.entries(spec.response))
+      fields[field] = RESPONSE_FIELDS[fieldType];
     if (isWanted(spec)) cases[type] = { tag: spec.tag < TAG_FAILURE ? spec.tag : spec.tag + 1, fields };
   }
-  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the type `Reply` is derived from the same fields
-  return cases as ReplyCases;
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the type `OperationResponse` is derived from the same fields
+  return cases as ResponseCases;
 }
 
-const replies = replyCases(() => true);
-const txnReply = replies.txn.fields;
+const responses = responseCases(() => true);
+const txnResponse = responses.txn.fields;
 
-export const reply: Shape<Reply> = variants<Reply>({
-  ...replies,
+export const response: Shape<OperationResponse> = variants<OperationResponse>({
+  ...responses,
   failure: { tag: TAG_FAILURE, fields: { revision: count, failure } },
 });
 
 const stepResults = variants<StepResult>({
-  ...replyCases((spec) => 'touches' in spec),
-  get: { tag: 4, fields: gotten },
-  scan: { tag: 5, fields: scanned },
-  past: { tag: 6, fields: pastResult },
-  txn: { tag: 7, fields: txnReply },
+  ...responseCases((spec) => 'touches' in spec),
+  get: { tag: 4, fields: getResultFields },
+  scan: { tag: 5, fields: scanResultFields },
+  historical: { tag: 6, fields: historicalResult },
+  txn: { tag: 7, fields: txnResponse },
 });
 
 export const queryResult: Shape<AnyQueryResult> = variants<AnyQueryResult>({
-  get: { tag: 1, fields: gotten },
-  scan: { tag: 2, fields: scanned },
-  past: { tag: 3, fields: pastResult },
+  get: { tag: 1, fields: getResultFields },
+  scan: { tag: 2, fields: scanResultFields },
+  historical: { tag: 3, fields: historicalResult },
   failure: { tag: 4, fields: { failure } },
-  txn: { tag: 5, fields: txnReply },
+  txn: { tag: 5, fields: txnResponse },
   leaseInspect: { tag: 6, fields: { lease: nullable(leaseInfo), keys: list(bytes) } },
   leaseList: { tag: 7, fields: { leases: list(leaseInfo), more: bool } },
   fenceVerify: { tag: 8, fields: { holds: bool, current: nullable(count) } },

@@ -1,7 +1,7 @@
 /** Encodes watch events separately from their message, so that all watchers of a key can share the encoded bytes. */
 import type { Bytes, KvRecord, Revision } from '../../kv/contract/operation.ts';
 import { packFrame, unpackFrame } from '../frames/frame.ts';
-import type { FrameLimits, Result } from '../frames/frame.ts';
+import type { FrameLimits, DecodeResult } from '../frames/frame.ts';
 import { bytes, nullable, variants } from '../frames/shape.ts';
 import type { Shape } from '../frames/shape.ts';
 import { count, kvRecord } from './shared-shapes.ts';
@@ -10,7 +10,7 @@ import { count, kvRecord } from './shared-shapes.ts';
  * One change that a watch reports. `previous` is the record before the change; null if the key did not exist, the
  * client did not ask for it, or history no longer has it.
  */
-export type WatchEvent =
+export type WireWatchEvent =
   | { readonly type: 'put'; readonly record: KvRecord; readonly previous: KvRecord | null }
   | {
       readonly type: 'delete';
@@ -19,16 +19,16 @@ export type WatchEvent =
       readonly previous: KvRecord | null;
     };
 
-const event: Shape<WatchEvent> = variants<WatchEvent>({
+const event: Shape<WireWatchEvent> = variants<WireWatchEvent>({
   put: { tag: 1, fields: { record: kvRecord, previous: nullable(kvRecord) } },
   delete: { tag: 2, fields: { key: bytes, revision: count, previous: nullable(kvRecord) } },
 });
 
-export function encodeWatchEvents(events: readonly WatchEvent[]): Bytes {
+export function encodeWatchEvents(events: readonly WireWatchEvent[]): Bytes {
   return packFrame(events, event);
 }
 
 /** Decodes the events of a watch message. On failure, returns the reason; the connection must then be closed. */
-export function decodeWatchEvents(encoded: Bytes, limits: FrameLimits): Result<WatchEvent[]> {
+export function decodeWatchEvents(encoded: Bytes, limits: FrameLimits): DecodeResult<WireWatchEvent[]> {
   return unpackFrame(encoded, event, limits);
 }

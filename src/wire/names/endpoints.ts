@@ -25,11 +25,11 @@ export function parseEndpoints(url: string): readonly Endpoint[] {
   const scheme = [SCHEME, SECURE_SCHEME].find((each) => url.startsWith(each));
   const list = scheme === undefined ? url : url.slice(scheme.length).replace(/\/$/, '');
   return list.split(',').map((part) => {
-    if (part.trim() === '') throw refusal(`an address is missing in "${url}"`);
+    if (part.trim() === '') throw invalidArgumentError(`an address is missing in "${url}"`);
     const endpoint = parseEndpoint(part.trim());
     // Let the URL parser check the host: `10.0.0.256` and `foo^bar` look like host names, but WebSocket refuses them.
     if (URL.canParse(`ws://${formatEndpoint(endpoint)}`)) return endpoint;
-    throw invalid(part.trim(), 'the host is neither a name nor an IP address');
+    throw invalidEndpointError(part.trim(), 'the host is neither a name nor an IP address');
   });
 }
 
@@ -37,9 +37,9 @@ export function parseEndpoints(url: string): readonly Endpoint[] {
 export function parseEndpoint(text: string, defaultPort: number = DEFAULT_CLIENT_PORT): Endpoint {
   const match = /^(?:\[([0-9a-fA-F:.]+)\]|([^\s:/?#@[\]]+))(?::(\d{1,5}))?$/.exec(text);
   const host = match?.[1] ?? match?.[2];
-  if (host === undefined) throw invalid(text, 'use host:port, with an IPv6 address in brackets');
+  if (host === undefined) throw invalidEndpointError(text, 'use host:port, with an IPv6 address in brackets');
   const port = match?.[3] === undefined ? defaultPort : Number(match[3]);
-  if (port < 1 || port > 65_535) throw invalid(text, 'the port must be from 1 to 65535');
+  if (port < 1 || port > 65_535) throw invalidEndpointError(text, 'the port must be from 1 to 65535');
   return { host, port };
 }
 
@@ -48,11 +48,11 @@ export function formatEndpoint({ host, port }: Endpoint): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-function invalid(text: string, rule: string): QuorateError {
-  return refusal(`"${text}" is not an endpoint: ${rule}`);
+function invalidEndpointError(text: string, rule: string): QuorateError {
+  return invalidArgumentError(`"${text}" is not an endpoint: ${rule}`);
 }
 
-function refusal(message: string): QuorateError {
+function invalidArgumentError(message: string): QuorateError {
   return new QuorateError('INVALID_ARGUMENT', message, {
     details: { hint: `for example ${DEFAULT_ENDPOINTS}` },
   });

@@ -3,7 +3,7 @@ const GROUPS = 8;
 const NETWORK_GROUPS = 4;
 
 /** Converts an IPv4-mapped address (`::ffff:10.0.0.7`), as a dual-stack socket reports it, to plain IPv4. */
-export function plainAddress(address: string): string {
+export function unmapIpv4(address: string): string {
   return address.toLowerCase().replace(/^::ffff:(?=\d+\.)/u, '');
 }
 
@@ -13,7 +13,7 @@ export function plainAddress(address: string): string {
  * link share its prefix.
  */
 export function networkOf(address: string): string {
-  const plain = plainAddress(address);
+  const plain = unmapIpv4(address);
   if (!plain.includes(':') || plain === '::1' || plain.startsWith('fe80:')) return plain;
   const [front = [], back = []] = plain.split('::').map((part) => part.split(':').filter(Boolean));
   // Count the groups that are written out. A dotted IPv4 address at the end counts as two groups.

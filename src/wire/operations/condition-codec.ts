@@ -9,7 +9,7 @@ const CONDITION = { absent: 1, present: 2, revision: 3, version: 4 } as const sa
   number
 >;
 export const CONDITION_BYTES = 1 + UINT53_BYTES;
-export const CONDITIONS_MAX = 8;
+export const MAX_CONDITIONS = 8;
 
 export function writeCondition(writer: ByteWriter, condition: Condition): void {
   writer.byte(CONDITION[condition.type]);
@@ -24,7 +24,7 @@ const NONE: readonly Condition[] = [];
 export function decodeConditions(reader: ByteReader): readonly Condition[] | null {
   const count = reader.byte();
   if (count === 0) return NONE;
-  if (count > CONDITIONS_MAX) return null;
+  if (count > MAX_CONDITIONS) return null;
   const conditions: Condition[] = [];
   for (let i = 0; i < count; i += 1) {
     const condition = conditionOf(reader.byte(), reader.uint53());

@@ -3,7 +3,14 @@ import { type FieldTypes, type Operation, type OpName, OPS } from '../../ops/ind
 import type { Bytes, Condition } from '../../ops/records.ts';
 import type { OptionalType } from '../../ops/spec.ts';
 import type { ByteReader } from '../bytes/byte-reader.ts';
-import { checkKey, checkValue, type Decoded, type OperationLimits, refuse, type Refused } from './decoded.ts';
+import {
+  checkKey,
+  checkValue,
+  type Decoded,
+  type OperationLimits,
+  reject,
+  type DecodeFailure,
+} from './decode-result.ts';
 import {
   FLAG_FENCE,
   FLAG_KEEP_LEASE,
@@ -11,34 +18,38 @@ import {
   FLAG_LEASE,
   FLAG_PREVIOUS,
   FLAG_RANGE,
-  FLAG_TICKET,
+  FLAG_SEQUENTIAL,
 } from './header.ts';
 
 export const INVALID_FLAGS = 'invalid flags or conditions for this kind of operation';
 
-/** Number of bytes that the state machine appends to the key of a put with the `ticket` flag: a 16-digit revision. */
-const TICKET_BYTES = 16;
+/**
+ * Number of bytes that the state machine appends to the key of a put with the `sequential` flag: a 16-digit revision.
+ */
+const SEQUENTIAL_SUFFIX_BYTES = 16;
 const MIN_TTL_MS = 100;
 /** The longest time to live in milliseconds, about 34 years. With this limit every deadline is a safe integer. */
 const MAX_TTL_MS = 2 ** 40;
 
 /** An operation whose header has been read. */
-interface Input {
+interface OperationInput {
   readonly reader: ByteReader;
   readonly limits: OperationLimits;
   readonly flags: number;
   readonly conditions: readonly Condition[];
 }
 
-/** Reads the fields of one operation. It continues after a flaw, so that the caller can tell if bytes are missing. */
+/**
+ * Reads the fields of one operation. It continues after a failure, so that the caller can tell if bytes are missing.
+ */
 class FieldSource {
-  readonly input: Input;
+  readonly input: OperationInput;
   /** The first reason to reject the operation. */
-  flaw: Refused | null = null;
+  failure: DecodeFailure | null = null;
   /** The flags that no field has claimed yet. */
   unclaimedFlags: number;
 
-  constructor(input: Input) {
+  constructor(input: OperationInput) {
     this.input = input;
     this.unclaimedFlags = input.flags;
   }
@@ -50,26 +61,26 @@ class FieldSource {
   }
 
   require(isValid: boolean, message: string): void {
-    if (!isValid) this.flaw ??= refuse('INVALID_ARGUMENT', message);
+    if (!isValid) this.failure ??= reject('INVALID_ARGUMENT', message);
   }
 
   /** `appendedBytes` is what the state machine will append to the key. */
   key(appendedBytes = 0): Bytes {
     const key = this.input.reader.bytes16();
-    this.flaw ??= checkKey(key, this.input.limits, false, appendedBytes);
+    this.failure ??= checkKey(key, this.input.limits, false, appendedBytes);
     return key;
   }
 
   /** Reads the start or end of a range, which may be empty. */
   bound(): Bytes {
     const key = this.input.reader.bytes16();
-    this.flaw ??= checkKey(key, this.input.limits, true);
+    this.failure ??= checkKey(key, this.input.limits, true);
     return key;
   }
 
   value(): Bytes {
     const value = this.input.reader.bytes32();
-    this.flaw ??= checkValue(value, this.input.limits);
+    this.failure ??= checkValue(value, this.input.limits);
     return value;
   }
 
@@ -81,9 +92,9 @@ class FieldSource {
 }
 
 /** A transaction has a decoder of its own, which limits its size while it reads (txn-codec.ts). */
-type FlatName = Exclude<OpName, 'txn'>;
-type FlatType = Exclude<keyof FieldTypes, 'compares' | 'steps'>;
-type FieldReader<T> = (from: FieldSource, input: Input, name: string, type: OpName) => T;
+type NonTxnName = Exclude<OpName, 'txn'>;
+type NonTxnFieldType = Exclude<keyof FieldTypes, 'compares' | 'steps'>;
+type FieldReader<T> = (from: FieldSource, input: OperationInput, name: string, type: OpName) => T;
 
 const ttlMs: FieldReader<number> = (from, { reader }) => {
   const ms = reader.uint53();
@@ -96,14 +107,14 @@ const ttlMs: FieldReader<number> = (from, { reader }) => {
 const ids: FieldReader<readonly bigint[]> = (_, { reader }) => {
   const list: bigint[] = [];
   const length = reader.uint16();
-  while (list.length < length && !reader.short) list.push(reader.int64());
+  while (list.length < length && !reader.isTruncated) list.push(reader.int64());
   return list;
 };
 
 const READERS: {
-  readonly [T in FlatType]: FieldReader<FieldTypes[T] | (T extends OptionalType ? undefined : never)>;
+  readonly [T in NonTxnFieldType]: FieldReader<FieldTypes[T] | (T extends OptionalType ? undefined : never)>;
 } = {
-  key: (from, { flags }) => from.key((flags & FLAG_TICKET) === 0 ? 0 : TICKET_BYTES),
+  key: (from, { flags }) => from.key((flags & FLAG_SEQUENTIAL) === 0 ? 0 : SEQUENTIAL_SUFFIX_BYTES),
   fencedPrefix: (from) => from.key(),
   value: (from) => from.value(),
   valueOrKeep: (from) => {
@@ -142,10 +153,10 @@ const READERS: {
     return lease;
   },
   fence: (from) =>
-    from.flag(FLAG_FENCE) ? { line: from.key(), token: from.count('fencing token') } : undefined,
+    from.flag(FLAG_FENCE) ? { waitQueue: from.key(), token: from.count('fencing token') } : undefined,
   returnPrevious: (from) => from.flag(FLAG_PREVIOUS),
-  ticket: (from, { flags, conditions }) => {
-    if (!from.flag(FLAG_TICKET)) return undefined;
+  sequential: (from, { flags, conditions }) => {
+    if (!from.flag(FLAG_SEQUENTIAL)) return undefined;
     // The key is always new, so there is nothing to compare, keep or return.
     const needsRecord = (flags & (FLAG_PREVIOUS | FLAG_KEEP_LEASE | FLAG_KEEP_VALUE)) !== 0;
     from.require(!needsRecord && conditions.length === 0, INVALID_FLAGS);
@@ -154,11 +165,13 @@ const READERS: {
   conditions: (_, { conditions }) => conditions,
 };
 
-const FLAT_OPS: Readonly<Record<FlatName, { readonly request: Readonly<Record<string, FlatType>> }>> = OPS;
+const NON_TXN_OPS: Readonly<
+  Record<NonTxnName, { readonly request: Readonly<Record<string, NonTxnFieldType>> }>
+> = OPS;
 
 /** Reads everything that follows the conditions. The caller must check that the input is complete. */
-export function readFields(type: FlatName, input: Input): Decoded<Operation> {
-  const { request } = FLAT_OPS[type];
+export function readFields(type: NonTxnName, input: OperationInput): Decoded<Operation> {
+  const { request } = NON_TXN_OPS[type];
   const from = new FieldSource(input);
   const operation: Record<string, unknown> = { type };
   for (const name in request) {
@@ -171,5 +184,5 @@ export function readFields(type: FlatName, input: Input): Decoded<Operation> {
     INVALID_FLAGS,
   );
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the type `Operation` is derived from the same fields
-  return from.flaw ?? { ok: true, value: operation as Operation };
+  return from.failure ?? { ok: true, value: operation as Operation };
 }

@@ -10,7 +10,7 @@
  *   lease                 with flag 4: the id, which is not 0. Flag 8 keeps the lease
  *   fence                 with flag 32: the lock's key prefix, encoded like a key, and 8 bytes fencing token
  *   returnPrevious        flag 1
- *   ticket                flag 16
+ *   sequential            flag 16
  *   conditions            in the header
  *   compares, steps       see txn-codec.ts
  */
@@ -24,12 +24,12 @@ import {
   FLAG_LEASE,
   FLAG_PREVIOUS,
   FLAG_RANGE,
-  FLAG_TICKET,
+  FLAG_SEQUENTIAL,
 } from './header.ts';
-import { type Encode, writeCompare, writeRange, writeStep } from './txn-codec.ts';
+import { type OperationEncoder, writeCompare, writeRange, writeStep } from './txn-codec.ts';
 
 /** Writes a field, and returns the flags that it sets in the header, if any. */
-type FieldWriter<T> = (to: ByteWriter, value: T, encode: Encode) => number | void;
+type FieldWriter<T> = (to: ByteWriter, value: T, encode: OperationEncoder) => number | void;
 
 const key: FieldWriter<Uint8Array> = (to, bytes) => to.key(bytes);
 const count: FieldWriter<number> = (to, number) => to.uint53(number);
@@ -42,9 +42,9 @@ function list<T>(writeItem: FieldWriter<T>): FieldWriter<readonly T[]> {
   };
 }
 
-type Written<T extends keyof FieldTypes> = FieldTypes[T] | (T extends OptionalType ? undefined : never);
+type FieldValue<T extends keyof FieldTypes> = FieldTypes[T] | (T extends OptionalType ? undefined : never);
 
-const WRITERS: { readonly [T in keyof FieldTypes]: FieldWriter<Written<T>> } = {
+const WRITERS: { readonly [T in keyof FieldTypes]: FieldWriter<FieldValue<T>> } = {
   key,
   fencedPrefix: key,
   value: (to, value) => to.value(value),
@@ -72,19 +72,19 @@ const WRITERS: { readonly [T in keyof FieldTypes]: FieldWriter<Written<T>> } = {
   },
   fence: (to, fence) => {
     if (fence === undefined) return 0;
-    to.key(fence.line);
+    to.key(fence.waitQueue);
     to.uint53(fence.token);
     return FLAG_FENCE;
   },
   returnPrevious: (_, isSet) => (isSet ? FLAG_PREVIOUS : 0),
-  ticket: (_, isSet) => (isSet ? FLAG_TICKET : 0),
+  sequential: (_, isSet) => (isSet ? FLAG_SEQUENTIAL : 0),
   conditions: () => 0,
   compares: list(writeCompare),
   steps: list(writeStep),
 };
 
 /** Writes everything that follows the conditions, and returns the flags for the header. */
-export function writeFields(to: ByteWriter, operation: Operation, encode: Encode): number {
+export function writeFields(to: ByteWriter, operation: Operation, encode: OperationEncoder): number {
   let flags = 0;
   const { request } = SPECS[operation.type];
   for (const name in request) {
@@ -97,8 +97,8 @@ export function writeFields(to: ByteWriter, operation: Operation, encode: Encode
 function writeField<T extends keyof FieldTypes>(
   to: ByteWriter,
   type: T,
-  value: Written<T>,
-  encode: Encode,
+  value: FieldValue<T>,
+  encode: OperationEncoder,
 ): number | void {
   return WRITERS[type](to, value, encode);
 }

@@ -10,7 +10,7 @@ export const FORMAT = 1;
 export const HEADER_BYTES = 4;
 export const FLAGS_OFFSET = 2;
 
-/** The first byte and the size of the prefix that acknowledges replies (acknowledged-operation.ts). */
+/** The first byte and the size of the prefix that acknowledges responses (acknowledged-operation.ts). */
 export const ACKNOWLEDGED_FORMAT = 2;
 export const ACKNOWLEDGEMENT_BYTES = 3;
 
@@ -18,7 +18,7 @@ export const FLAG_PREVIOUS = 1;
 export const FLAG_RANGE = 2;
 export const FLAG_LEASE = 4;
 export const FLAG_KEEP_LEASE = 8;
-export const FLAG_TICKET = 16;
+export const FLAG_SEQUENTIAL = 16;
 export const FLAG_FENCE = 32;
 export const FLAG_KEEP_VALUE = 64;
 
@@ -31,33 +31,33 @@ export function typeOfTag(tag: number): OpName | undefined {
 }
 
 /** Returns the type of an encoded operation, such as `put`; undefined if it is unknown. */
-export function typeOf(bytes: Uint8Array): OpName | undefined {
-  return TYPE_OF_TAG[bytes[startOf(bytes) + 1] ?? 0];
+export function peekOperationType(bytes: Uint8Array): OpName | undefined {
+  return TYPE_OF_TAG[bytes[headerOffset(bytes) + 1] ?? 0];
 }
 
-export function specOf(bytes: Uint8Array): OpSpec | undefined {
-  const type = typeOf(bytes);
+export function peekOperationSpec(bytes: Uint8Array): OpSpec | undefined {
+  const type = peekOperationType(bytes);
   return type === undefined ? undefined : SPECS[type];
 }
 
 /** Returns the type of an encoded operation for messages and audit records; `write` if it is unknown. */
 export function nameOfOperation(bytes: Uint8Array): string {
-  return typeOf(bytes) ?? 'write';
+  return peekOperationType(bytes) ?? 'write';
 }
 
 export function hasFlag(bytes: Uint8Array, flag: number): boolean {
-  return ((bytes[startOf(bytes) + FLAGS_OFFSET] ?? 0) & flag) !== 0;
+  return ((bytes[headerOffset(bytes) + FLAGS_OFFSET] ?? 0) & flag) !== 0;
 }
 
 /** Returns the key of a write to a single key, or null for other operations. The key is the first field of a write. */
-export function keyIn(bytes: Uint8Array): Uint8Array | null {
-  if (!('touches' in (specOf(bytes) ?? {})) || hasFlag(bytes, FLAG_RANGE)) return null;
-  const body = startOf(bytes) + HEADER_BYTES;
+export function peekKey(bytes: Uint8Array): Uint8Array | null {
+  if (!('touches' in (peekOperationSpec(bytes) ?? {})) || hasFlag(bytes, FLAG_RANGE)) return null;
+  const body = headerOffset(bytes) + HEADER_BYTES;
   const at = body + (bytes[body - 1] ?? 0) * CONDITION_BYTES;
   const length = 256 * (bytes[at] ?? 0) + (bytes[at + 1] ?? 0);
   return bytes.subarray(at + 2, at + 2 + length);
 }
 
-function startOf(bytes: Uint8Array): number {
+function headerOffset(bytes: Uint8Array): number {
   return bytes[0] === ACKNOWLEDGED_FORMAT ? ACKNOWLEDGEMENT_BYTES : 0;
 }

@@ -16,29 +16,29 @@ import { type Operation, OPS, type PutOperation, SPECS } from '../../ops/index.t
 import { ByteReader } from '../bytes/byte-reader.ts';
 import { ByteWriter } from '../bytes/byte-writer.ts';
 import { QuorateError } from '../errors.ts';
-import { CONDITIONS_MAX, decodeConditions, writeCondition } from './condition-codec.ts';
-import { checkKey, checkValue, refuse } from './decoded.ts';
-import type { Decoded, OperationLimits } from './decoded.ts';
+import { MAX_CONDITIONS, decodeConditions, writeCondition } from './condition-codec.ts';
+import { checkKey, checkValue, reject } from './decode-result.ts';
+import type { Decoded, OperationLimits } from './decode-result.ts';
 import { INVALID_FLAGS, readFields } from './field-readers.ts';
 import { writeFields } from './field-writers.ts';
 import { FLAGS_OFFSET, FORMAT, HEADER_BYTES, typeOfTag } from './header.ts';
 import { decodeTxn } from './txn-codec.ts';
-import { TxnRoom } from './txn-room.ts';
+import { TxnDecodeBudget } from './txn-decode-budget.ts';
 
-export type { Decoded, OperationLimits } from './decoded.ts';
+export type { Decoded, OperationLimits } from './decode-result.ts';
 
 /** The length prefixes of a key and a value. */
 const PUT_LENGTHS_BYTES = 6;
 /** The initial space for an operation apart from its keys and values. The buffer grows if that is too little. */
-const USUAL_BYTES = 64;
-const CUT_SHORT = 'the operation is cut short, or something follows it';
+const INITIAL_BUFFER_BYTES = 64;
+const WRONG_LENGTH_MESSAGE = 'the operation is truncated or has trailing bytes';
 
 /**
  * Encodes an operation. It does not check the configured size limits; the receiving node does. It throws only if the
  * format cannot represent the operation, with KEY_TOO_LARGE, TOO_MANY_OPERATIONS or INVALID_ARGUMENT.
  */
 export function encodeOperation(operation: Operation): Uint8Array {
-  if (operation.type === 'put' && isPlain(operation)) {
+  if (operation.type === 'put' && isPlainPut(operation)) {
     const { key, value } = operation;
     const writer = writerWithHeader(
       operation,
@@ -50,10 +50,10 @@ export function encodeOperation(operation: Operation): Uint8Array {
     return writer.bytes;
   }
   const conditions = 'conditions' in operation ? operation.conditions : [];
-  if (conditions.length > CONDITIONS_MAX) {
-    throw new QuorateError('INVALID_ARGUMENT', `a write takes at most ${CONDITIONS_MAX} conditions`);
+  if (conditions.length > MAX_CONDITIONS) {
+    throw new QuorateError('INVALID_ARGUMENT', `a write takes at most ${MAX_CONDITIONS} conditions`);
   }
-  let expectedBytes = USUAL_BYTES;
+  let expectedBytes = INITIAL_BUFFER_BYTES;
   for (const field of Object.values(operation))
     if (field instanceof Uint8Array) expectedBytes += field.length;
   const writer = writerWithHeader(operation, conditions.length, expectedBytes);
@@ -64,8 +64,8 @@ export function encodeOperation(operation: Operation): Uint8Array {
   return bytes;
 }
 
-function isPlain(put: PutOperation): put is PutOperation & { readonly value: Uint8Array } {
-  const hasOptions = put.returnPrevious || (put.lease ?? put.ticket ?? put.fence) !== undefined;
+function isPlainPut(put: PutOperation): put is PutOperation & { readonly value: Uint8Array } {
+  const hasOptions = put.returnPrevious || (put.lease ?? put.sequential ?? put.fence) !== undefined;
   return !hasOptions && put.conditions.length === 0 && put.value !== 'keep';
 }
 
@@ -91,34 +91,34 @@ export function decodeOperation(bytes: Uint8Array, limits: OperationLimits): Dec
 export function readOperation(
   reader: ByteReader,
   limits: OperationLimits,
-  outer?: TxnRoom,
+  outer?: TxnDecodeBudget,
 ): Decoded<Operation> {
   const format = reader.byte();
-  if (format !== FORMAT) return refuse('INVALID_ARGUMENT', `operation format ${format} is not known here`);
+  if (format !== FORMAT) return reject('INVALID_ARGUMENT', `unknown operation format ${format}`);
   const tag = reader.byte();
   const type = typeOfTag(tag);
-  if (type === undefined) return refuse('INVALID_ARGUMENT', `operation kind ${tag} is not known here`);
+  if (type === undefined) return reject('INVALID_ARGUMENT', `unknown operation kind ${tag}`);
   const flags = reader.byte();
   const conditions = decodeConditions(reader);
-  if (conditions === null) return refuse('INVALID_ARGUMENT', CUT_SHORT);
+  if (conditions === null) return reject('INVALID_ARGUMENT', WRONG_LENGTH_MESSAGE);
   const isBare = flags === 0 && conditions.length === 0;
   if (type === 'put' && isBare) {
     const key = reader.bytes16();
     const value = reader.bytes32();
-    if (!reader.complete) return refuse('INVALID_ARGUMENT', CUT_SHORT);
+    if (!reader.isComplete) return reject('INVALID_ARGUMENT', WRONG_LENGTH_MESSAGE);
     const put = { type, key, value, conditions, returnPrevious: false };
     return checkKey(key, limits, false) ?? checkValue(value, limits) ?? { ok: true, value: put };
   }
   if (type === 'txn') {
-    if (!isBare) return refuse('INVALID_ARGUMENT', INVALID_FLAGS);
-    const room = outer ?? new TxnRoom();
-    const txn = decodeTxn(reader, limits, room, (nested) =>
-      readOperation(new ByteReader(nested), limits, room),
+    if (!isBare) return reject('INVALID_ARGUMENT', INVALID_FLAGS);
+    const budget = outer ?? new TxnDecodeBudget();
+    const txn = decodeTxn(reader, limits, budget, (nested) =>
+      readOperation(new ByteReader(nested), limits, budget),
     );
-    return txn.ok && !reader.complete ? refuse('INVALID_ARGUMENT', CUT_SHORT) : txn;
+    return txn.ok && !reader.isComplete ? reject('INVALID_ARGUMENT', WRONG_LENGTH_MESSAGE) : txn;
   }
   const decoded = readFields(type, { reader, limits, flags, conditions });
-  if (!reader.complete) return refuse('INVALID_ARGUMENT', CUT_SHORT);
-  const flaw = decoded.ok ? (SPECS[type].check?.(decoded.value, limits) ?? null) : null;
-  return flaw === null ? decoded : refuse('INVALID_ARGUMENT', flaw);
+  if (!reader.isComplete) return reject('INVALID_ARGUMENT', WRONG_LENGTH_MESSAGE);
+  const problem = decoded.ok ? (SPECS[type].check?.(decoded.value, limits) ?? null) : null;
+  return problem === null ? decoded : reject('INVALID_ARGUMENT', problem);
 }

@@ -19,61 +19,64 @@ import type { ErrorCode } from '../errors.ts';
  * Maximum number of steps in a transaction, including nested steps. The same limit applies separately to its
  * comparisons. Only the longer of two branches counts, and each key of a `get` counts as one step.
  */
-export const TXN_OPERATIONS_MAX = 128;
+export const MAX_TXN_OPERATIONS = 128;
 /**
- * Maximum nesting depth of transactions. A reply nests as deeply as its transaction, and must stay within the depth
+ * Maximum nesting depth of transactions. A response nests as deeply as its transaction, and must stay within the depth
  * limit of a MessagePack frame.
  */
-export const TXN_DEPTH_MAX = 4;
+export const MAX_TXN_DEPTH = 4;
 
-export interface TxnFlaw {
+export interface TxnRejection {
   readonly code: ErrorCode;
   readonly message: string;
 }
 
 /** Whether no branch of the transaction writes. Such a transaction is a query and needs no log entry. */
 export function isReadOnly(txn: TxnOperation): txn is ReadTxn {
-  return [...txn.do, ...txn.otherwise].every(readsOnly);
+  return [...txn.do, ...txn.otherwise].every(isReadOnlyStep);
 }
 
-function readsOnly(step: TxnStep): step is ReadStep {
+function isReadOnlyStep(step: TxnStep): step is ReadStep {
   if (step.type === 'txn') return isReadOnly(step);
   return isRead(step);
 }
 
 /** Returns why the transaction is refused, or null if it is valid. */
-export function checkTxn(txn: TxnOperation, operationsMax: number = TXN_OPERATIONS_MAX): TxnFlaw | null {
-  const tooLarge = checkTxnSize(txn, operationsMax);
+export function checkTxn(txn: TxnOperation, maxOperations: number = MAX_TXN_OPERATIONS): TxnRejection | null {
+  const tooLarge = checkTxnSize(txn, maxOperations);
   if (tooLarge !== null) return tooLarge;
-  const again = writesOf(txn, '').again;
-  if (again === null) return null;
-  return { code: 'DUPLICATE_KEY', message: `${again} writes a key that an earlier operation writes` };
+  const duplicateAt = writesOf(txn, '').duplicateAt;
+  if (duplicateAt === null) return null;
+  return { code: 'DUPLICATE_KEY', message: `${duplicateAt} writes a key that an earlier operation writes` };
 }
 
 /**
  * Checks only a transaction's size: its nesting depth, and its numbers of steps and comparisons. These limits also
  * apply to read-only transactions.
  */
-export function checkTxnSize(txn: TxnOperation, operationsMax: number = TXN_OPERATIONS_MAX): TxnFlaw | null {
+export function checkTxnSize(
+  txn: TxnOperation,
+  maxOperations: number = MAX_TXN_OPERATIONS,
+): TxnRejection | null {
   const size = sizeOf(txn);
-  if (size.depth > TXN_DEPTH_MAX) {
-    const message = `transactions nested ${size.depth} deep; the most is ${TXN_DEPTH_MAX}`;
+  if (size.depth > MAX_TXN_DEPTH) {
+    const message = `transactions nested ${size.depth} deep; the limit is ${MAX_TXN_DEPTH}`;
     return { code: 'TOO_MANY_OPERATIONS', message };
   }
-  if (size.steps > operationsMax || size.compares > operationsMax) {
-    const message = `${size.steps} operations and ${size.compares} compares; the most of each is ${operationsMax}`;
+  if (size.steps > maxOperations || size.compares > maxOperations) {
+    const message = `${size.steps} operations and ${size.compares} compares; the limit for each is ${maxOperations}`;
     return { code: 'TOO_MANY_OPERATIONS', message };
   }
   return null;
 }
 
-interface Size {
+interface TxnSize {
   readonly steps: number;
   readonly compares: number;
   readonly depth: number;
 }
 
-function sizeOf(txn: TxnOperation): Size {
+function sizeOf(txn: TxnOperation): TxnSize {
   const [one, other] = [sizeOfSteps(txn.do), sizeOfSteps(txn.otherwise)];
   return {
     steps: Math.max(one.steps, other.steps),
@@ -82,10 +85,10 @@ function sizeOf(txn: TxnOperation): Size {
   };
 }
 
-function sizeOfSteps(list: readonly TxnStep[]): Size {
+function sizeOfSteps(list: readonly TxnStep[]): TxnSize {
   let [steps, compares, depth] = [0, 0, 0];
   for (const step of list) {
-    steps += stepsIn(step);
+    steps += countSteps(step);
     if (step.type !== 'txn') continue;
     const nested = sizeOf(step);
     steps += nested.steps;
@@ -95,80 +98,80 @@ function sizeOfSteps(list: readonly TxnStep[]): Size {
   return { steps, compares, depth };
 }
 
-function stepsIn(step: TxnStep): number {
-  const read = step.type === 'past' ? step.read : step;
+function countSteps(step: TxnStep): number {
+  const read = step.type === 'historical' ? step.read : step;
   return read.type === 'get' ? Math.max(1, read.keys.length) : 1;
 }
 
 /** All keys and ranges that a transaction may write, in any of its branches. */
-interface Writes {
+interface TxnWriteSet {
   readonly keys: readonly string[];
-  readonly ranges: readonly TextRange[];
+  readonly ranges: readonly Latin1Range[];
   /** The path, such as `do[1]`, of the first step that may write a key a second time; null if there is no such step. */
-  readonly again: string | null;
+  readonly duplicateAt: string | null;
 }
 
 /**
  * Collects the keys and ranges that a transaction may write, and detects duplicate writes. As in etcd, the two branches
  * may write the same key, but two steps of one branch may not.
  */
-function writesOf(txn: TxnOperation, place: string): Writes {
-  const branches = [writesOfSteps(txn.do, `${place}do`), writesOfSteps(txn.otherwise, `${place}otherwise`)];
+function writesOf(txn: TxnOperation, path: string): TxnWriteSet {
+  const branches = [writesOfSteps(txn.do, `${path}do`), writesOfSteps(txn.otherwise, `${path}otherwise`)];
   return {
     keys: branches.flatMap(({ keys }) => keys),
     ranges: branches.flatMap(({ ranges }) => ranges),
-    again: branches.find((branch) => branch.again !== null)?.again ?? null,
+    duplicateAt: branches.find((branch) => branch.duplicateAt !== null)?.duplicateAt ?? null,
   };
 }
 
-function writesOfSteps(steps: readonly TxnStep[], place: string): Writes {
+function writesOfSteps(steps: readonly TxnStep[], path: string): TxnWriteSet {
   const keys = new Set<string>();
-  const ranges: TextRange[] = [];
-  let again: string | null = null;
+  const ranges: Latin1Range[] = [];
+  let duplicateAt: string | null = null;
   for (const [number, step] of steps.entries()) {
-    const at = `${place}[${number}]`;
+    const at = `${path}[${number}]`;
     const writes = writesOfStep(step, at);
-    const isAgain =
-      writes.keys.some((key) => keys.has(key) || ranges.some((range) => isIn(key, range))) ||
-      writes.ranges.some((range) => [...keys].some((key) => isIn(key, range)));
-    again ??= writes.again ?? (isAgain ? at : null);
+    const isDuplicate =
+      writes.keys.some((key) => keys.has(key) || ranges.some((range) => isInRange(key, range))) ||
+      writes.ranges.some((range) => [...keys].some((key) => isInRange(key, range)));
+    duplicateAt ??= writes.duplicateAt ?? (isDuplicate ? at : null);
     for (const key of writes.keys) keys.add(key);
     ranges.push(...writes.ranges);
   }
-  return { keys: [...keys], ranges, again };
+  return { keys: [...keys], ranges, duplicateAt };
 }
 
-function writesOfStep(step: TxnStep, at: string): Writes {
+function writesOfStep(step: TxnStep, at: string): TxnWriteSet {
   if (step.type === 'txn') return writesOf(step, `${at}.`);
   const keys: string[] = [];
-  const ranges: TextRange[] = [];
+  const ranges: Latin1Range[] = [];
   for (const access of isRead(step) ? [] : accessesOf(step)) {
-    if (access.does === 'write') keys.push(textOf(access.key) + (access.isPrefix ? SOME_TICKET : ''));
+    if (access.does === 'write') keys.push(toLatin1(access.key) + (access.isPrefix ? UNKNOWN_SUFFIX : ''));
     if (access.does === 'delete') ranges.push(textRange(rangeOf(access)));
   }
-  return { keys, ranges, again: null };
+  return { keys, ranges, duplicateAt: null };
 }
 
 /**
- * A put with the `ticket` flag appends its revision to its key, but that revision is unknown until the put is applied.
- * The check for duplicate writes appends this character instead. It is not a byte value, so the result differs from
- * every ordinary key, but still falls within a range delete of the put's prefix. The state machine checks the real key
- * later.
+ * A put with the `sequential` flag appends its revision to its key, but that revision is unknown until the put is
+ * applied. The check for duplicate writes appends this character instead. It is not a byte value, so the result differs
+ * from every ordinary key, but still falls within a range delete of the put's prefix. The state machine checks the real
+ * key later.
  */
-const SOME_TICKET = '\u0100';
+const UNKNOWN_SUFFIX = '\u0100';
 
-interface TextRange {
+interface Latin1Range {
   readonly start: string;
   readonly end: string | null;
 }
 
-function textRange({ start, end }: KeyRange): TextRange {
-  const first = textOf(start);
+function textRange({ start, end }: KeyRange): Latin1Range {
+  const first = toLatin1(start);
   if (end === null) return { start: first, end: `${first}\0` };
-  return { start: first, end: end.length === 0 ? null : textOf(end) };
+  return { start: first, end: end.length === 0 ? null : toLatin1(end) };
 }
 
-function isIn(key: string, { start, end }: TextRange): boolean {
+function isInRange(key: string, { start, end }: Latin1Range): boolean {
   return key >= start && (end === null || key < end);
 }
 
@@ -177,7 +180,7 @@ function isIn(key: string, { start, end }: TextRange): boolean {
  * are passed to one call of `String.fromCharCode`, which is twenty times as fast as a loop. That call needs eight bytes
  * of memory per argument, so long keys use Node's `Buffer` instead if it is available.
  */
-export function textOf(key: Bytes): string {
+export function toLatin1(key: Bytes): string {
   if (key.length > 256 && typeof Buffer !== 'undefined') return Buffer.from(key).toString('latin1');
   return Reflect.apply(String.fromCharCode, null, key);
 }

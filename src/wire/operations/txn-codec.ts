@@ -21,7 +21,7 @@ import type {
   KeyRange,
   Operand,
   Operation,
-  PastQuery,
+  HistoricalQuery,
   ScanQuery,
   TxnOperation,
   TxnStep,
@@ -29,10 +29,10 @@ import type {
 import { isRead, isWrite } from '../../ops/index.ts';
 import type { ByteReader } from '../bytes/byte-reader.ts';
 import type { ByteWriter } from '../bytes/byte-writer.ts';
-import { checkKey, checkValue, refuse } from './decoded.ts';
-import type { Decoded, OperationLimits } from './decoded.ts';
+import { checkKey, checkValue, reject } from './decode-result.ts';
+import type { Decoded, OperationLimits } from './decode-result.ts';
 import { REVISION_BOUNDS } from './revision-bounds.ts';
-import type { TxnRoom } from './txn-room.ts';
+import type { TxnDecodeBudget } from './txn-decode-budget.ts';
 
 const FLAG_RANGE = 2;
 const FLAG_REVERSE = 4;
@@ -51,10 +51,10 @@ const OPERATOR = { '=': 1, '!=': 2, '<': 3, '>': 4 } as const satisfies Record<C
 const KIND_OPERATION = 1;
 const KIND_GET = 2;
 const KIND_SCAN = 3;
-const KIND_PAST = 4;
+const KIND_HISTORICAL = 4;
 const KIND_FILTERED = 5;
 
-export type Encode = (operation: Operation) => Uint8Array;
+export type OperationEncoder = (operation: Operation) => Uint8Array;
 
 export function writeCompare(writer: ByteWriter, { target, operator, operand }: Compare): void {
   writer.byte(OPERAND[operand.type]);
@@ -71,24 +71,24 @@ export function writeRange(writer: ByteWriter, { start, end }: KeyRange): void {
   if (end !== null) writer.key(end);
 }
 
-export function writeStep(writer: ByteWriter, step: TxnStep, encode: Encode): void {
-  if (step.type === 'past') return writePast(writer, step);
-  if (isRead(step)) return writeRead(writer, step);
+export function writeStep(writer: ByteWriter, step: TxnStep, encode: OperationEncoder): void {
+  if (step.type === 'historical') return writeHistoricalRead(writer, step);
+  if (isRead(step)) return writeGetOrScan(writer, step);
   writer.byte(KIND_OPERATION);
   writer.value(encode(step));
 }
 
-function writePast(writer: ByteWriter, { revision, read, filter }: PastQuery): void {
+function writeHistoricalRead(writer: ByteWriter, { revision, read, filter }: HistoricalQuery): void {
   if (filter !== undefined) {
     writer.byte(KIND_FILTERED);
     for (const bound of REVISION_BOUNDS) writer.uint53(filter[bound]);
   }
-  writer.byte(KIND_PAST);
+  writer.byte(KIND_HISTORICAL);
   writer.uint53(revision);
-  writeRead(writer, read);
+  writeGetOrScan(writer, read);
 }
 
-function writeRead(writer: ByteWriter, read: GetQuery | ScanQuery): void {
+function writeGetOrScan(writer: ByteWriter, read: GetQuery | ScanQuery): void {
   if (read.type === 'get') {
     writer.byte(KIND_GET);
     writer.length16(read.keys.length);
@@ -108,39 +108,39 @@ function writeRead(writer: ByteWriter, read: GetQuery | ScanQuery): void {
 }
 
 /** Decodes an operation in a transaction. */
-export type Decode = (bytes: Uint8Array) => Decoded<Operation>;
+export type OperationDecoder = (bytes: Uint8Array) => Decoded<Operation>;
 
 /** Decodes the body of a transaction. Stops at the first error, so a forged list length cannot cause a long loop. */
 export function decodeTxn(
   reader: ByteReader,
   limits: OperationLimits,
-  room: TxnRoom,
-  decode: Decode,
+  budget: TxnDecodeBudget,
+  decode: OperationDecoder,
 ): Decoded<TxnOperation> {
-  const tooDeep = room.enter();
+  const tooDeep = budget.enter();
   if (tooDeep !== null) return tooDeep;
-  const source = { reader, limits, room, decode };
+  const source = { reader, limits, budget, decode };
   const when = readList(source, readCompare);
   if (!when.ok) return when;
   const first = readList(source, readStep);
   if (!first.ok) return first;
   const otherwise = readList(source, readStep);
   if (!otherwise.ok) return otherwise;
-  room.leave();
+  budget.leave();
   return accept({ type: 'txn', when: when.value, do: first.value, otherwise: otherwise.value });
 }
 
-interface Source {
+interface TxnInput {
   readonly reader: ByteReader;
   readonly limits: OperationLimits;
-  readonly room: TxnRoom;
-  readonly decode: Decode;
+  readonly budget: TxnDecodeBudget;
+  readonly decode: OperationDecoder;
 }
 
-function readList<T>(source: Source, read: (source: Source) => Decoded<T>): Decoded<readonly T[]> {
+function readList<T>(source: TxnInput, read: (source: TxnInput) => Decoded<T>): Decoded<readonly T[]> {
   const items: T[] = [];
   const length = source.reader.uint16();
-  const tooMany = source.room.list(length);
+  const tooMany = source.budget.countItems(length);
   if (tooMany !== null) return tooMany;
   for (let number = 0; number < length; number += 1) {
     const item = read(source);
@@ -150,13 +150,13 @@ function readList<T>(source: Source, read: (source: Source) => Decoded<T>): Deco
   return accept(items);
 }
 
-function readCompare(source: Source): Decoded<Compare> {
+function readCompare(source: TxnInput): Decoded<Compare> {
   const { reader } = source;
   const what = nameOf(OPERAND, reader.byte());
   const operator = nameOf(OPERATOR, reader.byte());
   const flags = reader.byte();
   if (what === null || operator === null || (flags | FLAG_RANGE) !== FLAG_RANGE) {
-    return refuse('INVALID_ARGUMENT', 'a compare has an unknown field, operator or flag');
+    return reject('INVALID_ARGUMENT', 'a compare has an unknown field, operator or flag');
   }
   const target = readRange(source, (flags & FLAG_RANGE) !== 0);
   if (!target.ok) return target;
@@ -164,24 +164,24 @@ function readCompare(source: Source): Decoded<Compare> {
   return operand.ok ? accept({ target: target.value, operator, operand: operand.value }) : operand;
 }
 
-function readOperand({ reader, limits }: Source, type: Operand['type']): Decoded<Operand> {
+function readOperand({ reader, limits }: TxnInput, type: Operand['type']): Decoded<Operand> {
   if (type === 'lease') return accept({ type, lease: reader.int64() });
   if (type === 'value') {
     const value = reader.bytes32();
     return checkValue(value, limits) ?? accept({ type, value });
   }
   const number = reader.uint53();
-  return number < 0 ? refuse('INVALID_ARGUMENT', `${type} must be less than 2^53`) : accept({ type, number });
+  return number < 0 ? reject('INVALID_ARGUMENT', `${type} must be less than 2^53`) : accept({ type, number });
 }
 
-function readRange({ reader, limits }: Source, isRange: boolean): Decoded<KeyRange> {
+function readRange({ reader, limits }: TxnInput, isRange: boolean): Decoded<KeyRange> {
   const start = reader.bytes16();
   const end = isRange ? reader.bytes16() : null;
-  const flaw = checkKey(start, limits, isRange) ?? (end === null ? null : checkKey(end, limits, true));
-  return flaw ?? accept({ start, end });
+  const failure = checkKey(start, limits, isRange) ?? (end === null ? null : checkKey(end, limits, true));
+  return failure ?? accept({ start, end });
 }
 
-function readStep(source: Source): Decoded<TxnStep> {
+function readStep(source: TxnInput): Decoded<TxnStep> {
   const { reader, decode } = source;
   const kind = reader.byte();
   if (kind === KIND_OPERATION) {
@@ -190,20 +190,20 @@ function readStep(source: Source): Decoded<TxnStep> {
     const step = operation.value;
     return isWrite(step) || step.type === 'txn'
       ? accept(step)
-      : refuse('INVALID_ARGUMENT', `${step.type} is not allowed in a transaction`);
+      : reject('INVALID_ARGUMENT', `${step.type} is not allowed in a transaction`);
   }
   if (kind === KIND_FILTERED) return readFiltered(source);
-  return kind === KIND_PAST ? readPast(source) : readRead(source, kind);
+  return kind === KIND_HISTORICAL ? readHistorical(source) : readGetOrScan(source, kind);
 }
 
-function readPast(source: Source): Decoded<PastQuery> {
+function readHistorical(source: TxnInput): Decoded<HistoricalQuery> {
   const revision = source.reader.uint53();
-  if (revision < 0) return refuse('INVALID_ARGUMENT', 'the revision must be less than 2^53');
-  const read = readRead(source, source.reader.byte());
-  return read.ok ? accept({ type: 'past', revision, read: read.value }) : read;
+  if (revision < 0) return reject('INVALID_ARGUMENT', 'the revision must be less than 2^53');
+  const read = readGetOrScan(source, source.reader.byte());
+  return read.ok ? accept({ type: 'historical', revision, read: read.value }) : read;
 }
 
-function readFiltered(source: Source): Decoded<PastQuery> {
+function readFiltered(source: TxnInput): Decoded<HistoricalQuery> {
   const { reader } = source;
   const [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision] = [
     reader.uint53(),
@@ -213,35 +213,35 @@ function readFiltered(source: Source): Decoded<PastQuery> {
   ];
   const filter = { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision };
   if (REVISION_BOUNDS.some((bound) => filter[bound] < 0))
-    return refuse('INVALID_ARGUMENT', 'a revision bound must be less than 2^53');
-  if (reader.byte() !== KIND_PAST) {
-    return refuse('INVALID_ARGUMENT', 'a revision filter must precede a read at a revision (step kind 4)');
+    return reject('INVALID_ARGUMENT', 'a revision bound must be less than 2^53');
+  if (reader.byte() !== KIND_HISTORICAL) {
+    return reject('INVALID_ARGUMENT', 'a revision filter must precede a read at a revision (step kind 4)');
   }
-  const past = readPast(source);
-  return past.ok ? accept({ ...past.value, filter }) : past;
+  const historical = readHistorical(source);
+  return historical.ok ? accept({ ...historical.value, filter }) : historical;
 }
 
-function readRead(source: Source, kind: number): Decoded<GetQuery | ScanQuery> {
+function readGetOrScan(source: TxnInput, kind: number): Decoded<GetQuery | ScanQuery> {
   if (kind === KIND_SCAN) return readScan(source);
-  if (kind !== KIND_GET) return refuse('INVALID_ARGUMENT', `step kind ${kind} is not known here`);
+  if (kind !== KIND_GET) return reject('INVALID_ARGUMENT', `unknown step kind ${kind}`);
   const keys = readList(source, readKey);
   return keys.ok ? accept({ type: 'get', keys: keys.value }) : keys;
 }
 
-function readKey({ reader, limits }: Source): Decoded<Bytes> {
+function readKey({ reader, limits }: TxnInput): Decoded<Bytes> {
   const key = reader.bytes16();
   return checkKey(key, limits, false) ?? accept(key);
 }
 
-function readScan(source: Source): Decoded<ScanQuery> {
+function readScan(source: TxnInput): Decoded<ScanQuery> {
   const flags = source.reader.byte();
   if ((flags | FLAGS_SCAN) !== FLAGS_SCAN) {
-    return refuse('INVALID_ARGUMENT', 'a scan has unknown flags');
+    return reject('INVALID_ARGUMENT', 'a scan has unknown flags');
   }
   const range = readRange(source, (flags & FLAG_RANGE) !== 0);
   if (!range.ok) return range;
   const limit = source.reader.uint53();
-  if (limit < 0) return refuse('INVALID_ARGUMENT', 'the scan limit must be less than 2^53');
+  if (limit < 0) return reject('INVALID_ARGUMENT', 'the scan limit must be less than 2^53');
   return accept({
     type: 'scan',
     range: range.value,

@@ -6,7 +6,7 @@
  *                offset of generated ids; always and only the first row
  *   2 lease      id, time to live, deadline, 1 if it comes from a backup and else 0, owner
  *   3 session    secret id, public number, time to live, deadline, last acknowledged sequence number, owner
- *   4 answered   a stored reply: session id, sequence number, and as a value a frame (frame.ts) with the reply or nil
+ *   4 response   session id, sequence number, and as a value a frame (frame.ts) with the stored response or nil
  *   5 record     create revision, modification revision, version, lease, key, value
  *   6 put        revision, lease, key, value
  *   7 delete     revision, key
@@ -15,16 +15,16 @@
  * Keys and owners (client identities) have a 2-byte length prefix, and values a 4-byte length prefix. All other fields
  * are 8-byte big-endian numbers; ids and leases are signed.
  */
-import type { Caller } from '../../kv/contract/caller.ts';
-import type { KvRecord, Reply } from '../../kv/contract/operation.ts';
+import type { Principal } from '../../kv/contract/principal.ts';
+import type { KvRecord, OperationResponse } from '../../kv/contract/operation.ts';
 import type { StateRow } from '../../kv/contract/state-row.ts';
 import type { ByteReader } from '../bytes/byte-reader.ts';
-import { isCaller } from '../names/callers.ts';
+import { isPrincipal } from '../names/principals.ts';
 import { ChunkedBytes } from '../bytes/chunked-bytes.ts';
 import { QuorateError } from '../errors.ts';
 import { unpackFrame } from '../frames/frame.ts';
 import { nullable, type Shape } from '../frames/shape.ts';
-import { reply } from '../messages/shared-shapes.ts';
+import { response } from '../messages/shared-shapes.ts';
 import { lenientDecoder } from '../bytes/text-coders.ts';
 
 export const FORMAT = 3;
@@ -32,28 +32,28 @@ const FORMAT_BYTES = 1;
 export const LENGTH_BYTES = 4;
 
 /**
- * Maximum size of a snapshot row, in bytes. The limit must fit the largest reply that a session can store: 8 MiB of
+ * Maximum size of a snapshot row, in bytes. The limit must fit the largest response that a session can store: 8 MiB of
  * records, plus one byte for each requested key that does not exist (up to five million keys in a 16 MiB request).
  */
-export const ROW_BYTES_MAX = 32 << 20;
+export const MAX_ROW_BYTES = 32 << 20;
 /**
- * Maximum number of MessagePack list elements in a stored reply; enough for a get of five million keys. The limit
+ * Maximum number of MessagePack list elements in a stored response; enough for a get of five million keys. The limit
  * bounds memory use, because a decoded empty list takes about fifty times its encoded size.
  */
-const REPLY_ELEMENTS_MAX = 1 << 23;
+const MAX_RESPONSE_ELEMENTS = 1 << 23;
 
 export const KIND = {
   scalars: 1,
   lease: 2,
   session: 3,
-  answered: 4,
+  storedResponse: 4,
   record: 5,
   put: 6,
   delete: 7,
   fence: 8,
 } as const satisfies Record<StateRow['type'], number>;
 
-export const keptReply: Shape<Reply | null> = nullable<Reply>(reply);
+export const storedResponse: Shape<OperationResponse | null> = nullable<OperationResponse>(response);
 
 /**
  * Decodes snapshot rows from a stream that arrives in chunks of any size. Keys and values are views of the chunks.
@@ -96,7 +96,7 @@ export class StateRowReader {
       case 'row': {
         const row = decodeRow(piece);
         if ((row.type === 'scalars') === this.#hasScalars) {
-          throw corrupt('the scalars row must be first and occur only once');
+          throw corruptSnapshotError('the scalars row must be first and occur only once');
         }
         this.#hasScalars = true;
         this.#expect('length', LENGTH_BYTES);
@@ -118,15 +118,15 @@ function checkFormat(format: number): void {
 }
 
 function checkedLength(length: number): number {
-  if (length > 0 && length <= ROW_BYTES_MAX) return length;
-  throw corrupt(`invalid row length ${length}, expected 1 to ${ROW_BYTES_MAX} bytes`);
+  if (length > 0 && length <= MAX_ROW_BYTES) return length;
+  throw corruptSnapshotError(`invalid row length ${length}, expected 1 to ${MAX_ROW_BYTES} bytes`);
 }
 
 function decodeRow(reader: ByteReader): StateRow {
   const kind = reader.byte();
   const row = decodeFields(reader, kind);
-  if (reader.complete) return row;
-  throw corrupt(`a row of kind ${kind} is cut short, or something follows it`);
+  if (reader.isComplete) return row;
+  throw corruptSnapshotError(`a row of kind ${kind} is truncated or has trailing bytes`);
 }
 
 /**
@@ -138,95 +138,101 @@ function decodeFields(reader: ByteReader, kind: number): StateRow {
     case KIND.scalars:
       return {
         type: 'scalars',
-        appliedIndex: count(reader),
-        clusterTimeMs: count(reader),
-        revision: count(reader),
-        floor: count(reader),
-        origin: { revision: count(reader), idOffset: reader.int64() },
+        appliedIndex: readCount(reader),
+        clusterTimeMs: readCount(reader),
+        revision: readCount(reader),
+        compactRevision: readCount(reader),
+        origin: { revision: readCount(reader), idOffset: reader.int64() },
       };
     case KIND.lease:
       return {
         type: 'lease',
         id: reader.int64(),
-        ttlMs: count(reader),
-        deadlineMs: count(reader),
-        isInherited: flag(reader),
-        caller: caller(reader),
+        ttlMs: readCount(reader),
+        deadlineMs: readCount(reader),
+        isInherited: readFlag(reader),
+        principal: readPrincipal(reader),
       };
     case KIND.session:
       return {
         type: 'session',
         id: reader.int64(),
         number: reader.int64(),
-        ttlMs: count(reader),
-        deadlineMs: count(reader),
-        acknowledgedThrough: count(reader),
-        caller: caller(reader),
+        ttlMs: readCount(reader),
+        deadlineMs: readCount(reader),
+        acknowledgedThrough: readCount(reader),
+        principal: readPrincipal(reader),
       };
-    case KIND.answered:
+    case KIND.storedResponse:
       return {
-        type: 'answered',
+        type: 'storedResponse',
         session: reader.int64(),
-        sequence: count(reader),
-        reply: decodeReply(reader.bytes32()),
+        sequence: readCount(reader),
+        response: decodeResponse(reader.bytes32()),
       };
     case KIND.fence:
-      return { type: 'fence', prefix: reader.bytes16(), caller: caller(reader), line: reader.bytes32() };
+      return {
+        type: 'fence',
+        prefix: reader.bytes16(),
+        principal: readPrincipal(reader),
+        waitQueue: reader.bytes32(),
+      };
     case KIND.record:
       return { type: 'record', record: decodeRecord(reader) };
     case KIND.put:
       return {
         type: 'put',
-        revision: count(reader),
+        revision: readCount(reader),
         lease: reader.int64(),
         key: reader.bytes16(),
         value: reader.bytes32(),
       };
     case KIND.delete:
-      return { type: 'delete', revision: count(reader), key: reader.bytes16() };
+      return { type: 'delete', revision: readCount(reader), key: reader.bytes16() };
     default:
-      throw corrupt(`row kind ${kind} is not known here`);
+      throw corruptSnapshotError(`unknown row kind ${kind}`);
   }
 }
 
 function decodeRecord(reader: ByteReader): KvRecord {
   return {
-    createRevision: count(reader),
-    modRevision: count(reader),
-    version: count(reader),
+    createRevision: readCount(reader),
+    modRevision: readCount(reader),
+    version: readCount(reader),
     lease: reader.int64(),
     key: reader.bytes16(),
     value: reader.bytes32(),
   };
 }
 
-function decodeReply(frame: Uint8Array): Reply | null {
-  const limits = { frameBytesMax: frame.length, elementsMax: REPLY_ELEMENTS_MAX };
-  const decoded = unpackFrame(frame, keptReply, limits);
-  if (!decoded.ok) throw corrupt(`a stored reply is malformed: ${decoded.reason}`);
+function decodeResponse(frame: Uint8Array): OperationResponse | null {
+  const limits = { maxFrameBytes: frame.length, maxElements: MAX_RESPONSE_ELEMENTS };
+  const decoded = unpackFrame(frame, storedResponse, limits);
+  if (!decoded.ok) throw corruptSnapshotError(`a stored response is malformed: ${decoded.reason}`);
   const [only, ...others] = decoded.value;
-  if (only === undefined || others.length > 0) throw corrupt('expected one stored reply per request');
+  if (only === undefined || others.length > 0)
+    throw corruptSnapshotError('expected one stored response per request');
   return only;
 }
 
-function count(reader: ByteReader): number {
+function readCount(reader: ByteReader): number {
   const value = reader.uint53();
-  if (value < 0) throw corrupt('a number is 2^53 or larger');
+  if (value < 0) throw corruptSnapshotError('a number is 2^53 or larger');
   return value;
 }
 
-function flag(reader: ByteReader): boolean {
-  const value = count(reader);
-  if (value > 1) throw corrupt(`a flag is ${value}, expected 0 or 1`);
+function readFlag(reader: ByteReader): boolean {
+  const value = readCount(reader);
+  if (value > 1) throw corruptSnapshotError(`a flag is ${value}, expected 0 or 1`);
   return value === 1;
 }
 
-function caller(reader: ByteReader): Caller {
+function readPrincipal(reader: ByteReader): Principal {
   const text = lenientDecoder.decode(reader.bytes16());
-  if (isCaller(text)) return text;
-  throw corrupt('a row has an invalid caller name');
+  if (isPrincipal(text)) return text;
+  throw corruptSnapshotError('a row has an invalid principal name');
 }
 
-function corrupt(flaw: string): QuorateError {
-  return new QuorateError('CORRUPT', `a snapshot cannot be read: ${flaw}`);
+function corruptSnapshotError(reason: string): QuorateError {
+  return new QuorateError('CORRUPT', `a snapshot cannot be read: ${reason}`);
 }

@@ -13,25 +13,25 @@ import type { Bytes } from '../../kv/contract/operation.ts';
 import type { StateRow } from '../../kv/contract/state-row.ts';
 import { QuorateError } from '../errors.ts';
 import { packFrame } from '../frames/frame.ts';
-import { FORMAT, keptReply, KIND, LENGTH_BYTES, ROW_BYTES_MAX } from './state-codec.ts';
+import { FORMAT, storedResponse, KIND, LENGTH_BYTES, MAX_ROW_BYTES } from './state-codec.ts';
 import { setUint53, UINT53_BYTES } from '../bytes/uint53.ts';
 import { encoder } from '../bytes/text-coders.ts';
 
 /** Maximum size of a snapshot row without its value, in bytes. Its key and owner can each have up to 65,535 bytes. */
-const HEAD_BYTES_MAX = 2 * 2 ** 16 + 64;
-const NOTHING: Bytes = new Uint8Array(0);
+const MAX_HEAD_BYTES = 2 * 2 ** 16 + 64;
+const EMPTY_BYTES: Bytes = new Uint8Array(0);
 
 export class StateRowWriter {
   readonly #chunkBytes: number;
-  readonly #memory: Uint8Array;
+  readonly #buffer: Uint8Array;
   readonly #view: DataView;
   #filled = 0;
-  #restOfValue = NOTHING;
+  #restOfValue = EMPTY_BYTES;
 
   constructor(chunkBytes: number) {
     this.#chunkBytes = chunkBytes;
-    this.#memory = new Uint8Array(chunkBytes + HEAD_BYTES_MAX);
-    this.#view = new DataView(this.#memory.buffer);
+    this.#buffer = new Uint8Array(chunkBytes + MAX_HEAD_BYTES);
+    this.#view = new DataView(this.#buffer.buffer);
   }
 
   /** Whether the current chunk is full. If so, take `chunk` and call `next` before writing another row. */
@@ -41,119 +41,123 @@ export class StateRowWriter {
 
   /** The bytes written to the current chunk so far. The view is valid until `next` is called. */
   get chunk(): Uint8Array {
-    return this.#memory.subarray(0, Math.min(this.#filled, this.#chunkBytes));
+    return this.#buffer.subarray(0, Math.min(this.#filled, this.#chunkBytes));
   }
 
   /** Starts the next chunk with the bytes that did not fit in the full chunk. Call it only while `isFull`. */
   next(): void {
-    this.#memory.copyWithin(0, this.#chunkBytes, this.#filled);
+    this.#buffer.copyWithin(0, this.#chunkBytes, this.#filled);
     this.#filled -= this.#chunkBytes;
-    this.#fillWith(this.#restOfValue);
+    this.#appendValue(this.#restOfValue);
   }
 
   write(row: StateRow): void {
     // The stream begins with a format version byte. Write it before the `scalars` row, which is always the first row.
-    if (row.type === 'scalars') this.#byte(FORMAT);
+    if (row.type === 'scalars') this.#writeByte(FORMAT);
     const start = this.#filled;
     this.#filled += LENGTH_BYTES;
     const value = this.#writeHead(row);
     const length = this.#filled - start - LENGTH_BYTES + value.length;
-    if (length > ROW_BYTES_MAX) throw new QuorateError('INTERNAL', `a row of ${length} bytes in a snapshot`);
+    if (length > MAX_ROW_BYTES)
+      throw new QuorateError(
+        'INTERNAL',
+        `a snapshot row of ${length} bytes exceeds the limit of ${MAX_ROW_BYTES}`,
+      );
     this.#view.setUint32(start, length);
-    this.#fillWith(value);
+    this.#appendValue(value);
   }
 
   /** Writes all fields of the row except its trailing value, and returns that value for the caller to write. */
   #writeHead(row: StateRow): Bytes {
-    this.#byte(KIND[row.type]);
+    this.#writeByte(KIND[row.type]);
     switch (row.type) {
       case 'scalars':
-        this.#count(row.appliedIndex);
-        this.#count(row.clusterTimeMs);
-        this.#count(row.revision);
-        this.#count(row.floor);
-        this.#count(row.origin.revision);
-        this.#id(row.origin.idOffset);
-        return NOTHING;
+        this.#writeCount(row.appliedIndex);
+        this.#writeCount(row.clusterTimeMs);
+        this.#writeCount(row.revision);
+        this.#writeCount(row.compactRevision);
+        this.#writeCount(row.origin.revision);
+        this.#writeId(row.origin.idOffset);
+        return EMPTY_BYTES;
       case 'lease':
-        this.#id(row.id);
-        this.#count(row.ttlMs);
-        this.#count(row.deadlineMs);
-        this.#count(row.isInherited ? 1 : 0);
-        this.#caller(row.caller);
-        return NOTHING;
+        this.#writeId(row.id);
+        this.#writeCount(row.ttlMs);
+        this.#writeCount(row.deadlineMs);
+        this.#writeCount(row.isInherited ? 1 : 0);
+        this.#writePrincipal(row.principal);
+        return EMPTY_BYTES;
       case 'session':
-        this.#id(row.id);
-        this.#id(row.number);
-        this.#count(row.ttlMs);
-        this.#count(row.deadlineMs);
-        this.#count(row.acknowledgedThrough);
-        this.#caller(row.caller);
-        return NOTHING;
-      case 'answered':
-        this.#id(row.session);
-        this.#count(row.sequence);
-        return this.#valueHead(packFrame([row.reply], keptReply));
+        this.#writeId(row.id);
+        this.#writeId(row.number);
+        this.#writeCount(row.ttlMs);
+        this.#writeCount(row.deadlineMs);
+        this.#writeCount(row.acknowledgedThrough);
+        this.#writePrincipal(row.principal);
+        return EMPTY_BYTES;
+      case 'storedResponse':
+        this.#writeId(row.session);
+        this.#writeCount(row.sequence);
+        return this.#writeValueLength(packFrame([row.response], storedResponse));
       case 'fence':
-        this.#key(row.prefix);
-        this.#caller(row.caller);
-        return this.#valueHead(row.line);
+        this.#writeKey(row.prefix);
+        this.#writePrincipal(row.principal);
+        return this.#writeValueLength(row.waitQueue);
       case 'record':
-        this.#count(row.record.createRevision);
-        this.#count(row.record.modRevision);
-        this.#count(row.record.version);
-        this.#id(row.record.lease);
-        this.#key(row.record.key);
-        return this.#valueHead(row.record.value);
+        this.#writeCount(row.record.createRevision);
+        this.#writeCount(row.record.modRevision);
+        this.#writeCount(row.record.version);
+        this.#writeId(row.record.lease);
+        this.#writeKey(row.record.key);
+        return this.#writeValueLength(row.record.value);
       case 'put':
-        this.#count(row.revision);
-        this.#id(row.lease);
-        this.#key(row.key);
-        return this.#valueHead(row.value);
+        this.#writeCount(row.revision);
+        this.#writeId(row.lease);
+        this.#writeKey(row.key);
+        return this.#writeValueLength(row.value);
       case 'delete':
-        this.#count(row.revision);
-        this.#key(row.key);
-        return NOTHING;
+        this.#writeCount(row.revision);
+        this.#writeKey(row.key);
+        return EMPTY_BYTES;
     }
   }
 
-  #byte(byte: number): void {
-    this.#memory[this.#filled] = byte;
+  #writeByte(byte: number): void {
+    this.#buffer[this.#filled] = byte;
     this.#filled += 1;
   }
 
-  #count(value: number): void {
+  #writeCount(value: number): void {
     setUint53(this.#view, this.#filled, value);
     this.#filled += UINT53_BYTES;
   }
 
-  #id(id: bigint): void {
+  #writeId(id: bigint): void {
     this.#view.setBigInt64(this.#filled, id);
     this.#filled += 8;
   }
 
-  #key(key: Bytes): void {
+  #writeKey(key: Bytes): void {
     this.#view.setUint16(this.#filled, key.length);
-    this.#memory.set(key, this.#filled + 2);
+    this.#buffer.set(key, this.#filled + 2);
     this.#filled += 2 + key.length;
   }
 
-  #caller(caller: string): void {
-    this.#key(encoder.encode(caller));
+  #writePrincipal(principal: string): void {
+    this.#writeKey(encoder.encode(principal));
   }
 
-  #valueHead(value: Bytes): Bytes {
+  #writeValueLength(value: Bytes): Bytes {
     this.#view.setUint32(this.#filled, value.length);
     this.#filled += 4;
     return value;
   }
 
-  #fillWith(value: Bytes): void {
-    const room = Math.max(0, this.#chunkBytes - this.#filled);
-    const isWhole = value.length <= room;
-    const part = isWhole ? value : value.subarray(0, room);
-    this.#memory.set(part, this.#filled);
+  #appendValue(value: Bytes): void {
+    const freeBytes = Math.max(0, this.#chunkBytes - this.#filled);
+    const isWhole = value.length <= freeBytes;
+    const part = isWhole ? value : value.subarray(0, freeBytes);
+    this.#buffer.set(part, this.#filled);
     this.#filled += part.length;
-    this.#restOfValue = isWhole ? NOTHING : value.subarray(room);
+    this.#restOfValue = isWhole ? EMPTY_BYTES : value.subarray(freeBytes);
   }
 }

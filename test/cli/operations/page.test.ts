@@ -169,10 +169,10 @@ async function secure(operator: Operator): Promise<void> {
   expect(writer.failures).toEqual([]);
   expect(await db.count({ prefix: 'steady/' })).toBe(writer.acknowledged.size);
 
-  const refused = `curl --silent ${certificateOf('app')} https://${N1}:7400/v1/kv/secret`;
-  expect(await site.type(refused)).toContain('PERMISSION_DENIED');
-  await waitFor('the refusal in the audit trail', async () =>
-    (await operator.follow('Who did what')).includes('"caller":"cert:app"') ? true : undefined,
+  const rejected = `curl --silent ${certificateOf('app')} https://${N1}:7400/v1/kv/secret`;
+  expect(await site.type(rejected)).toContain('PERMISSION_DENIED');
+  await waitFor('the rejection in the audit trail', async () =>
+    (await operator.follow('Who did what')).includes('"principal":"cert:app"') ? true : undefined,
   );
 }
 
@@ -305,8 +305,8 @@ async function fingerprintOf(host: string): Promise<string> {
 function resolveEveryNameTo(addresses: readonly string[]): void {
   const records = addresses.map((address) => ({ address, family: 4 }));
   const lookup = vi.spyOn(dns, 'lookup').mockImplementation((...args: readonly unknown[]) => {
-    const answer = args.at(-1);
-    if (typeof answer === 'function') process.nextTick(answer, null, records);
+    const response = args.at(-1);
+    if (typeof response === 'function') process.nextTick(response, null, records);
   });
   onTestFinished(() => lookup.mockRestore());
 }

@@ -16,7 +16,7 @@ export function containerCapabilities(machine: Capability, fillDisk: Capability 
     delay: unable('no netem: many kernels are built without it; processes behind link proxies have delays'),
     halfOpen: able,
     cut: able,
-    loseReplies: able,
+    loseResponses: able,
     pause: able,
     resume: able,
     busyLoop: able,

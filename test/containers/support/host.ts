@@ -84,25 +84,25 @@ export class ContainerHost {
   async busyLoop(ms: number): Promise<void> {
     await writeFile(this.#busyFile, String(ms));
     await this.node.signal('SIGUSR2');
-    this.node.wasHarmed();
+    this.node.wasFaulted();
   }
 
   async fillDisk(leavingBytes: number): Promise<void> {
     await this.#disk.fill(leavingBytes);
-    this.node.wasHarmed();
+    this.node.wasFaulted();
   }
 
   async powerCut(): Promise<void> {
     const machine = this.#breakable();
     if (this.node.alive) await this.node.kill9();
     await this.#disk.forgetUnsynced(await machine.syncedSizes());
-    this.node.wasHarmed();
+    this.node.wasFaulted();
   }
 
   async wipe(): Promise<void> {
     if (this.node.alive) await this.node.kill9();
     await this.#disk.wipe();
-    this.node.wasHarmed();
+    this.node.wasFaulted();
   }
 
   async heal(): Promise<void> {

@@ -33,7 +33,7 @@ interface Life {
 }
 
 const READY = /"event":"ready"/u;
-const LOG_LINES_MAX = 4_000;
+const MAX_LOG_LINES = 4_000;
 /** With many clusters on one machine, nodes start slowly. If a node ends instead, that is reported at once. */
 const START_TIMEOUT_MS = 60_000;
 const STOP_TIMEOUT_S = 15;
@@ -41,7 +41,7 @@ const STOP_TIMEOUT_S = 15;
 export class NodeContainer {
   readonly #plan: NodeContainerPlan;
   readonly #log: string[] = [];
-  readonly #count = { starts: 0, kills: 0, pauses: 0, harmed: 0 };
+  readonly #count = { starts: 0, kills: 0, pauses: 0, faulted: 0 };
   #life: Life | null = null;
   #state: NodeProof['state'] = 'down';
   #exitCode: number | null = null;
@@ -116,8 +116,8 @@ export class NodeContainer {
     await this.#living().container.kill({ signal: name });
   }
 
-  wasHarmed(): void {
-    this.#count.harmed += 1;
+  wasFaulted(): void {
+    this.#count.faulted += 1;
   }
 
   async #begin(strategy: WaitStrategy): Promise<void> {
@@ -176,6 +176,6 @@ export class NodeContainer {
 
   #note(line: string): void {
     this.#log.push(line);
-    if (this.#log.length > LOG_LINES_MAX) this.#log.splice(0, LOG_LINES_MAX / 2);
+    if (this.#log.length > MAX_LOG_LINES) this.#log.splice(0, MAX_LOG_LINES / 2);
   }
 }

@@ -39,8 +39,8 @@ interface HeardFrom {
 }
 
 const TABLE = 'inet quorate';
-/** The name under which replies to clients are counted. */
-export const REPLIES = 'replies';
+/** The name under which responses to clients are counted. */
+export const RESPONSES = 'responses';
 /**
  * The burst that a throttled link allows, in addition to the one second that the kernel always allows: a few full
  * frames.
@@ -60,8 +60,8 @@ export class PacketFilter {
   }
 
   /** Replaces all rules at once. */
-  async hear(from: readonly HeardFrom[], repliesLost: boolean): Promise<void> {
-    await this.#pod.run('nft', ['-f', '-'], rulesOf(from, repliesLost));
+  async hear(from: readonly HeardFrom[], responsesLost: boolean): Promise<void> {
+    await this.#pod.run('nft', ['-f', '-'], rulesOf(from, responsesLost));
   }
 
   /** Returns the counters by the name of the peer. */
@@ -87,7 +87,7 @@ export class PacketFilter {
 
 /** Returns the rules as nft reads them. */
 function tableOf(peers: readonly string[]): string {
-  const counters = [...peers, REPLIES].flatMap((peer) => [
+  const counters = [...peers, RESPONSES].flatMap((peer) => [
     `add counter ${TABLE} passed_${peer}`,
     `add counter ${TABLE} stopped_${peer}`,
     `add counter ${TABLE} slowed_${peer}`,
@@ -100,13 +100,13 @@ function tableOf(peers: readonly string[]): string {
   ]);
 }
 
-function rulesOf(from: readonly HeardFrom[], repliesLost: boolean): string {
+function rulesOf(from: readonly HeardFrom[], responsesLost: boolean): string {
   return lines([
     `flush chain ${TABLE} hears`,
     `flush chain ${TABLE} answers`,
     ...from.flatMap(rulesFor),
-    ...(repliesLost
-      ? [`add rule ${TABLE} answers tcp sport ${CLIENT_PORT} counter name stopped_${REPLIES} drop`]
+    ...(responsesLost
+      ? [`add rule ${TABLE} answers tcp sport ${CLIENT_PORT} counter name stopped_${RESPONSES} drop`]
       : []),
   ]);
 }

@@ -1,7 +1,7 @@
 /** All packet filters of a cluster, with the condition and the counters of each link. */
 import type { Hears } from '../../../scripts/harness/shapes.mjs';
 import type { FaultNode, FlapTimes, Link, LinkProof } from '../../support/faults/vocabulary.ts';
-import { DROP, NOTHING_COUNTED, PacketFilter, PASS, REPLIES } from './packet-filter.ts';
+import { DROP, NOTHING_COUNTED, PacketFilter, PASS, RESPONSES } from './packet-filter.ts';
 import type { Condition } from './packet-filter.ts';
 import type { Pod } from './pod.ts';
 
@@ -16,7 +16,7 @@ interface Host {
   readonly halfOpen: Set<string>;
   /** The number of reset connections by peer. */
   readonly cuts: Map<string, number>;
-  repliesLost: boolean;
+  responsesLost: boolean;
 }
 
 export class PacketNetwork {
@@ -95,9 +95,9 @@ export class PacketNetwork {
     await Promise.all([this.#reset(one, other), this.#reset(other, one)]);
   }
 
-  async loseReplies(node: FaultNode): Promise<void> {
+  async loseResponses(node: FaultNode): Promise<void> {
     const host = this.#host(node);
-    host.repliesLost = true;
+    host.responsesLost = true;
     await this.#apply([host]);
   }
 
@@ -106,7 +106,7 @@ export class PacketNetwork {
     const hosts = [...this.#hosts.values()];
     for (const host of hosts) {
       host.conditions.clear();
-      host.repliesLost = false;
+      host.responsesLost = false;
       for (const id of host.halfOpen) await this.#reset(host, this.#host({ id }));
       host.halfOpen.clear();
     }
@@ -121,7 +121,7 @@ export class PacketNetwork {
         const bytes = counted.get(from.id) ?? NOTHING_COUNTED;
         proofs.push({ from: from.id, to: to.id, ...bytes, cuts: to.cuts.get(from.id) ?? 0 });
       }
-      proofs.push({ from: to.id, to: 'clients', ...(counted.get(REPLIES) ?? NOTHING_COUNTED), cuts: 0 });
+      proofs.push({ from: to.id, to: 'clients', ...(counted.get(RESPONSES) ?? NOTHING_COUNTED), cuts: 0 });
     }
     return proofs;
   }
@@ -145,7 +145,7 @@ export class PacketNetwork {
     const from = this.#peersOf(host).map(({ id, mac }) => {
       return { peer: id, mac, condition: host.conditions.get(id) ?? PASS };
     });
-    await host.filter.hear(from, host.repliesLost);
+    await host.filter.hear(from, host.responsesLost);
   }
 
   async #reset(host: Host, peer: Host): Promise<void> {
@@ -184,6 +184,6 @@ function hostOf(id: string, pod: Pod): Host {
     conditions: new Map(),
     halfOpen: new Set(),
     cuts: new Map(),
-    repliesLost: false,
+    responsesLost: false,
   };
 }

@@ -19,13 +19,13 @@ export async function startRunner(container: EngineContainer, script: string): P
   container.modem.demuxStream(stream, output, process.stderr);
   // 'close' follows an error, and fails the open requests.
   stream.on('error', () => {}).once('close', () => output.end());
-  const answers = createInterface({ input: output })[Symbol.asyncIterator]();
+  const responses = createInterface({ input: output })[Symbol.asyncIterator]();
   return async (program, args, input = '') => {
     stream.write(`${JSON.stringify({ program, args, input })}\n`);
-    // The answers come in the order of the requests.
-    const answer = await answers.next();
-    if (answer.done === true) throw new Error(`cannot run ${program}: the container has ended`);
-    const { ok, text } = JSON.parse(answer.value);
+    // The responses come in the order of the requests.
+    const response = await responses.next();
+    if (response.done === true) throw new Error(`cannot run ${program}: the container has ended`);
+    const { ok, text } = JSON.parse(response.value);
     if (ok !== true) throw new Error(`${program} ${args.join(' ')} failed in its container:\n${text}`);
     return String(text);
   };

@@ -1,11 +1,11 @@
-/** The answers in which Quorate may differ from etcd. Each has a row in docs/etcd.md, named by its first cell. */
+/** The responses in which Quorate may differ from etcd. Each has a row in docs/etcd.md, named by its first cell. */
 import type { Json } from '../../../src/etcd/protobuf/types.ts';
 import * as rpcs from '../../support/etcd/methods.ts';
-import { isRefusal } from '../support/comparison.ts';
+import { isRejection } from '../support/comparison.ts';
 import { type Fields, type Part, partsOf, writes } from './requests.ts';
 import type { Question } from './transports.ts';
 
-interface Refusal {
+interface Rejection {
   readonly row: string;
   readonly message: RegExp;
   readonly applies: (question: Question) => boolean;
@@ -26,7 +26,7 @@ const isOf =
     methods.includes(rpc);
 
 /** The requests that Quorate refuses. etcd does not get them: it would change its keys, or exit. */
-export const REFUSALS: readonly Refusal[] = [
+export const REJECTIONS: readonly Rejection[] = [
   {
     row: 'size of keys and values',
     message: /request is too large|larger than max/u,
@@ -88,7 +88,7 @@ export const REFUSALS: readonly Refusal[] = [
   { row: '`member add`', message: /^etcdserver: /u, applies: isOf(rpcs.MEMBER_ADD) },
   {
     row: 'alarms',
-    message: /begins when its cause does/u,
+    message: /cannot be activated by a client/u,
     applies: ({ rpc, request }) => rpc === rpcs.ALARM && request['action'] === 1,
   },
   {
@@ -99,16 +99,16 @@ export const REFUSALS: readonly Refusal[] = [
 ];
 
 /** Whether etcd must not get the request before Quorate has accepted it. */
-export function mayBeRefused(question: Question): boolean {
-  return REFUSALS.some(({ applies }) => applies(question));
+export function mayBeRejected(question: Question): boolean {
+  return REJECTIONS.some(({ applies }) => applies(question));
 }
 
-/** Returns the row that explains Quorate's answer without asking etcd; null if there is none. */
-export function listedRefusal(question: Question, answer: Json): string | null {
-  const { message, result } = Object(answer);
-  const reason = isRefusal(answer) ? message : result?.cancel_reason;
+/** Returns the row that explains Quorate's response without asking etcd; null if there is none. */
+export function listedRejection(question: Question, response: Json): string | null {
+  const { message, result } = Object(response);
+  const reason = isRejection(response) ? message : result?.cancel_reason;
   if (typeof reason !== 'string') return null;
-  return REFUSALS.find((each) => each.message.test(reason) && each.applies(question))?.row ?? null;
+  return REJECTIONS.find((each) => each.message.test(reason) && each.applies(question))?.row ?? null;
 }
 
 /** Whether a request is not sent, because Quorate accepts it and etcd would refuse it or change its store otherwise. */
@@ -128,7 +128,7 @@ export function isLeftOut(
 }
 
 /** The methods that describe the server. Only their errors are compared. */
-const OWN_ANSWERS = isOf(
+const OWN_RESPONSES = isOf(
   rpcs.STATUS,
   rpcs.MEMBER_LIST,
   rpcs.HASH,
@@ -138,21 +138,21 @@ const OWN_ANSWERS = isOf(
   rpcs.HEALTH,
 );
 
-/** Removes from an answer what may differ between the servers. */
-export function withoutListed(question: Question, answer: Json): Json {
+/** Removes from a response what may differ between the servers. */
+export function withoutListed(question: Question, response: Json): Json {
   const { rpc, request } = question;
-  if (isRefusal(answer)) {
+  if (isRejection(response)) {
     // "errors of locks and elections"
-    if (/^\/v3(?:lock|election)pb/u.test(rpc.path)) return Object(answer).message;
+    if (/^\/v3(?:lock|election)pb/u.test(rpc.path)) return Object(response).message;
     // "a transaction with several errors"
-    return rpc === rpcs.TXN && hasFlaws(question) && SEVERAL.test(JSON.stringify(answer))
-      ? 'refused'
-      : answer;
+    return rpc === rpcs.TXN && hasFlaws(question) && SEVERAL.test(JSON.stringify(response))
+      ? 'rejected'
+      : response;
   }
   const isChosenByServer = request[rpc === rpcs.GRANT ? 'ID' : 'lease'] === 0n;
-  if (OWN_ANSWERS(question) || (isChosenByServer && isOf(rpcs.LOCK, rpcs.CAMPAIGN)(question)))
+  if (OWN_RESPONSES(question) || (isChosenByServer && isOf(rpcs.LOCK, rpcs.CAMPAIGN)(question)))
     return 'answered';
-  const json = Object(answer);
+  const json = Object(response);
   if (rpc === rpcs.GRANT) {
     // "leases"
     return { ...json, TTL: Math.min(Number(json.TTL), 1e9), ID: isChosenByServer ? 'own' : json.ID };
@@ -162,7 +162,7 @@ export function withoutListed(question: Question, answer: Json): Json {
   // "the first response to a watch from a past revision"
   if (rpc === rpcs.WATCH && start > 0n && (json.result?.header?.revision ?? 0) >= start - 1n)
     return { ...json.result, header: 'at least the revision before the start' };
-  return answer;
+  return response;
 }
 
 const SEVERAL = /key not found|lease not found|required revision|duplicate key/u;

@@ -1,28 +1,28 @@
 /**
- * Sends generated requests to Quorate and to etcd, and compares the answers. Both stores must go through the same
+ * Sends generated requests to Quorate and to etcd, and compares the responses. Both stores must go through the same
  * revisions, so writes are sent one at a time. The reads between them are sent all at once, on the same connections.
  *
  *   epoch   open watches ─► rounds of writes and reads ─► compare the events ─► compaction, locks, maintenance
  */
 import { Random } from '../../../scripts/support/random.mjs';
 import { waitFor } from '../../../scripts/support/wait-for.mjs';
-import { BY_GRPC_PATH } from '../../../src/etcd/methods/table.ts';
+import { METHODS_BY_GRPC_PATH } from '../../../src/etcd/methods/table.ts';
 import type { Json } from '../../../src/etcd/protobuf/types.ts';
-import { Nothing } from '../../../src/etcd/schema/cluster.ts';
+import { EmptyMessage } from '../../../src/etcd/schema/cluster.ts';
 import { WatchCreateRequest } from '../../../src/etcd/schema/watch.ts';
 import * as rpcs from '../../support/etcd/methods.ts';
 import {
   comparable,
   type Comparison,
   type Difference,
-  isRefusal,
+  isRejection,
   readable,
   type Server,
 } from '../support/comparison.ts';
 import { bytes } from '../support/requests.ts';
-import { isLeftOut, listedRefusal, mayBeRefused, withoutListed } from './differences.ts';
+import { isLeftOut, listedRejection, mayBeRejected, withoutListed } from './differences.ts';
 import { exact, type Fields, IDS, Requests, writes } from './requests.ts';
-import { answerOf, type Question } from './transports.ts';
+import { responseOf, type Question } from './transports.ts';
 import { WatchLog } from './watch-log.ts';
 
 type Rpc = Question['rpc'];
@@ -31,7 +31,7 @@ const ROUNDS_PER_EPOCH = 20;
 const WRITES_PER_ROUND = 6;
 const READS_PER_ROUND = 30;
 const WATCHES_PER_EPOCH = 16;
-const DIFFERENCES_MAX = 5;
+const MAX_DIFFERENCES = 5;
 
 /** A method is drawn as often as it is listed. */
 const times = (count: number, rpc: Rpc): readonly Rpc[] => Array<Rpc>(count).fill(rpc);
@@ -54,9 +54,9 @@ const READS = [
   rpcs.LEASES,
   rpcs.LEADER,
 ];
-const USERS_AND_ROLES = [...BY_GRPC_PATH.keys()]
+const USERS_AND_ROLES = [...METHODS_BY_GRPC_PATH.keys()]
   .filter((path) => /Auth\/(?:User|Role|AuthEnable|AuthDisable)/u.test(path))
-  .map((path): Rpc => ({ path, gateway: '', request: Nothing, response: Nothing }));
+  .map((path): Rpc => ({ path, gateway: '', request: EmptyMessage, response: EmptyMessage }));
 const ONCE_PER_EPOCH = [
   rpcs.COMPACT,
   rpcs.COMPACT,
@@ -107,10 +107,10 @@ export class Fuzzer {
     return [...this.calls.values()].reduce((sum, count) => sum + count, 0);
   }
 
-  /** Runs epochs until there were `calls` calls, or `DIFFERENCES_MAX` differences. */
+  /** Runs epochs until there were `calls` calls, or `MAX_DIFFERENCES` differences. */
   async run(calls: number): Promise<void> {
     this.#requests.revision = await this.#both.level();
-    for (let epoch = 0; this.callCount < calls && this.differences.length < DIFFERENCES_MAX; epoch += 1) {
+    for (let epoch = 0; this.callCount < calls && this.differences.length < MAX_DIFFERENCES; epoch += 1) {
       await this.#watched(async () => {
         for (let round = 0; round < ROUNDS_PER_EPOCH; round += 1) await this.#round();
       });
@@ -150,20 +150,20 @@ export class Fuzzer {
     if (takesLock) await this.#tell(rpcs.DELETE, line);
     if (
       rpc === rpcs.OBSERVE &&
-      isRefusal(await this.#tell(rpcs.PUT, { key: Buffer.concat([line.key, bytes('1')]) }))
+      isRejection(await this.#tell(rpcs.PUT, { key: Buffer.concat([line.key, bytes('1')]) }))
     )
       return;
-    const answer = await this.#ask(question);
+    const response = await this.#ask(question);
     if (takesLock || rpc === rpcs.OBSERVE) await this.#tell(rpcs.DELETE, line);
-    if (takesLock || rpc === rpcs.GRANT) await this.#revokeUnequalLeases(question, answer);
+    if (takesLock || rpc === rpcs.GRANT) await this.#revokeUnequalLeases(question, response);
     // The key of such a lock is named after a lease that the server has chosen, so the histories differ.
     if (takesLock && question.request['lease'] === 0n)
       await this.#tell(rpcs.COMPACT, { revision: BigInt(this.#requests.revision) });
   }
 
   /** Revokes the leases whose id the server has chosen, and a new one that would expire or that Quorate has shortened. */
-  async #revokeUnequalLeases({ rpc, request }: Question, answer: Json): Promise<void> {
-    const ttl = Number(Object(answer).TTL);
+  async #revokeUnequalLeases({ rpc, request }: Question, response: Json): Promise<void> {
+    const ttl = Number(Object(response).TTL);
     const isUnequal = rpc === rpcs.GRANT && (ttl < 100_000 || ttl > 1e9);
     const revoke = async ({ grpc }: Server): Promise<void> => {
       for (const { ID } of (await grpc.call(rpcs.LEASES, {})).leases) {
@@ -181,32 +181,35 @@ export class Fuzzer {
   }
 
   async #ask(question: Question): Promise<Json> {
-    const answer = await this.#compare(question);
+    const response = await this.#compare(question);
     countIn(this.calls, question.rpc.path);
-    return answer;
+    return response;
   }
 
-  /** Returns the answer of Quorate. */
+  /** Returns the response of Quorate. */
   async #compare(question: Question): Promise<Json> {
-    const [answer, early] = await Promise.all([
-      answerOf(this.#quorate, question),
-      mayBeRefused(question) ? null : answerOf(this.#etcd, question),
+    const [response, early] = await Promise.all([
+      responseOf(this.#quorate, question),
+      mayBeRejected(question) ? null : responseOf(this.#etcd, question),
     ]);
-    this.#requests.revision = Math.max(this.#requests.revision, Number(Object(answer).header?.revision ?? 0));
-    if (question.rpc === rpcs.COMPACT && !isRefusal(answer))
+    this.#requests.revision = Math.max(
+      this.#requests.revision,
+      Number(Object(response).header?.revision ?? 0),
+    );
+    if (question.rpc === rpcs.COMPACT && !isRejection(response))
       this.#compacted = Number(question.request['revision']);
-    const row = listedRefusal(question, answer);
+    const row = listedRejection(question, response);
     if (row !== null) countIn(this.listed, row);
     // etcd 3.4 lacks this method.
     else if (question.rpc !== rpcs.AUTH_STATUS) {
       const { via, rpc, request } = question;
       this.#expectEqual(
         () => `${via} ${rpc.path} ${readable(shortened(exact(rpc.request).toJson(request)))}`,
-        comparable(withoutListed(question, early ?? (await answerOf(this.#etcd, question)))),
-        comparable(withoutListed(question, answer)),
+        comparable(withoutListed(question, early ?? (await responseOf(this.#etcd, question)))),
+        comparable(withoutListed(question, response)),
       );
     }
-    return answer;
+    return response;
   }
 
   #expectEqual(question: () => string, etcd: Json, quorate: Json): void {

@@ -1,6 +1,6 @@
 /** Generates well-formed requests from the tables of etcd's messages, with extreme values in every field. */
 import type { Random } from '../../../scripts/support/random.mjs';
-import { MessageType, type Row } from '../../../src/etcd/protobuf/message.ts';
+import { MessageType, type NamedField } from '../../../src/etcd/protobuf/message.ts';
 import * as types from '../../../src/etcd/protobuf/types.ts';
 import { bytes } from '../support/requests.ts';
 
@@ -9,7 +9,7 @@ export type Fields = Readonly<Record<string, Value | undefined>>;
 type Value = object | string | number | bigint | boolean;
 
 const SCALARS = new Set<unknown>([types.id64, types.uint64, types.bool, types.bytes, types.string]);
-const ENUM: types.Type<number> = { ...types.int64, toJson: (value) => value };
+const ENUM: types.FieldCodec<number> = { ...types.int64, toJson: (value) => value };
 const exactTypes = new Map<unknown, MessageType<Fields>>();
 
 /** Returns the type that encodes `Fields`. The node's own type cannot express large numbers or unknown enums. */
@@ -23,7 +23,7 @@ export function exact(type: MessageType<unknown>): MessageType<Fields> {
   return known;
 }
 
-function exactTypeOf({ type }: Row): Row['type'] {
+function exactTypeOf({ type }: NamedField): NamedField['type'] {
   if (type instanceof MessageType) return exact(type);
   if (type === types.int64) return types.id64;
   return SCALARS.has(type) ? type : ENUM;
@@ -73,7 +73,7 @@ export class Requests {
     return this.#random.below(count) === 0;
   }
 
-  #list(row: Row, depth: number): readonly Value[] {
+  #list(row: NamedField, depth: number): readonly Value[] {
     if (depth === 0 && this.#oneIn(200))
       return Array<Value>(this.#random.of([127, 128, 129])).fill(this.#short(row));
     const length = this.#random.below(depth === 0 ? 4 : depth < 12 ? 3 : 1);
@@ -81,14 +81,14 @@ export class Requests {
   }
 
   /** Returns a value that can be repeated without making the request too large. */
-  #short(row: Row): Value {
+  #short(row: NamedField): Value {
     for (;;) {
       const value = this.#value(row, 12);
       if (JSON.stringify(exactTypeOf(row).toJson(value)).length < 1_000) return value;
     }
   }
 
-  #value({ name, type }: Row, depth: number): Value {
+  #value({ name, type }: NamedField, depth: number): Value {
     if (type instanceof MessageType) return this.of(type, depth + 1);
     if (type === types.int64) return this.#number(name);
     if (type === types.id64) return this.#oneIn(name === 'lease' ? 4 : 1) ? this.#id() : 0n;

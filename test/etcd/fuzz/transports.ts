@@ -1,9 +1,9 @@
-/** Sends one request over gRPC or to the JSON gateway, and returns the answer or the error as JSON. */
+/** Sends one request over gRPC or to the JSON gateway, and returns the response or the error as JSON. */
 import { Agent, request as post } from 'node:http';
 
 import type { Json } from '../../../src/etcd/protobuf/types.ts';
 import type { Rpc } from '../../support/etcd/methods.ts';
-import { grpcAnswer, type Server } from '../support/comparison.ts';
+import { grpcResponse, type Server } from '../support/comparison.ts';
 import { exact, type Fields } from './requests.ts';
 
 export interface Question {
@@ -17,7 +17,7 @@ export interface Question {
 const agent = new Agent({ keepAlive: true, maxSockets: 8, timeout: 4_000 });
 
 /** A broken connection is returned as an error with the code -1, so that the report names the request. */
-export async function answerOf(server: Server, question: Question): Promise<Json> {
+export async function responseOf(server: Server, question: Question): Promise<Json> {
   try {
     return await send(server, question);
   } catch (error) {
@@ -29,13 +29,13 @@ async function send(server: Server, question: Question): Promise<Json> {
   const { rpc, via, request, following: more } = question;
   if (via === 'JSON') return await overJson(server, question);
   const exactRpc = { ...rpc, request: exact(rpc.request) };
-  if (more === undefined) return await grpcAnswer(server.grpc, exactRpc, request);
+  if (more === undefined) return await grpcResponse(server.grpc, exactRpc, request);
   const stream = server.grpc.open(exactRpc);
   for (const each of [request, ...more]) stream.send(each);
   stream.end();
-  for await (const answer of stream.answers) {
+  for await (const response of stream.responses) {
     stream.cancel();
-    return { result: rpc.response.toJson(Object(answer)) };
+    return { result: rpc.response.toJson(Object(response)) };
   }
   return { ...(await stream.status) };
 }

@@ -1,9 +1,9 @@
-/** Asks etcd and Quorate the same, and collects the differences between their answers. */
+/** Asks etcd and Quorate the same, and collects the differences between their responses. */
 import { Cluster } from '../../../scripts/harness/cluster.mjs';
-import type { Draft } from '../../../src/etcd/protobuf/message.ts';
+import type { PartialMessage } from '../../../src/etcd/protobuf/message.ts';
 import type { Json } from '../../../src/etcd/protobuf/types.ts';
 import { WatchCreateRequest } from '../../../src/etcd/schema/watch.ts';
-import { EtcdConnection, Refusal } from '../../support/etcd/connection.ts';
+import { EtcdConnection, Rejection } from '../../support/etcd/connection.ts';
 import { DELETE, PUT, type Rpc } from '../../support/etcd/methods.ts';
 import { EtcdProcess } from './etcd-process.ts';
 import { Transcript } from './transcript.ts';
@@ -55,12 +55,12 @@ export class Comparison implements AsyncDisposable {
   }
 
   /**
-   * Asks over gRPC and as JSON by turns, unless `via` chooses. Returns the answer of etcd. With `anyError`, two different
+   * Asks over gRPC and as JSON by turns, unless `via` chooses. Returns the response of etcd. With `anyError`, two different
    * errors are no difference.
    */
   async ask<Request, Response>(
     rpc: Rpc<Request, Response>,
-    request: Draft<Request>,
+    request: PartialMessage<Request>,
     { anyError = false, via }: { readonly anyError?: boolean; readonly via?: 'gRPC' | 'JSON' } = {},
   ): Promise<Json> {
     this.asked += 1;
@@ -69,11 +69,11 @@ export class Comparison implements AsyncDisposable {
     const [etcd = null, quorate = null] = await Promise.all(
       this.#servers.map(async ({ address, grpc }) =>
         transport === 'JSON'
-          ? await jsonAnswer(`http://${address}/v3${rpc.gateway}`, JSON.stringify(message))
-          : await grpcAnswer(grpc, rpc, request),
+          ? await jsonResponse(`http://${address}/v3${rpc.gateway}`, JSON.stringify(message))
+          : await grpcResponse(grpc, rpc, request),
       ),
     );
-    if (!(anyError && isRefusal(etcd) && isRefusal(quorate)))
+    if (!(anyError && isRejection(etcd) && isRejection(quorate)))
       this.#compare(`${transport} ${rpc.gateway} ${readable(message)}`, etcd, quorate);
     return etcd;
   }
@@ -83,15 +83,18 @@ export class Comparison implements AsyncDisposable {
     this.asked += 1;
     const [etcd = null, quorate = null] = await Promise.all(
       this.#servers.map(async ({ address }) => {
-        const answer = await jsonAnswer(`http://${address}${path}`, body);
-        return isRefusal(answer) ? { ...answer, error: '', message: '' } : answer;
+        const response = await jsonResponse(`http://${address}${path}`, body);
+        return isRejection(response) ? { ...response, error: '', message: '' } : response;
       }),
     );
     this.#compare(`${path} ${body}`, etcd, quorate);
   }
 
   /** Opens the watches in one stream, and compares what they report until `LAST_KEY` is deleted. */
-  async watch(watches: readonly Draft<WatchCreateRequest>[], during: () => Promise<void>): Promise<void> {
+  async watch(
+    watches: readonly PartialMessage<WatchCreateRequest>[],
+    during: () => Promise<void>,
+  ): Promise<void> {
     this.asked += watches.length;
     const transcripts = this.#servers.map(({ grpc }) => new Transcript(grpc, watches));
     await Promise.all(transcripts.map(async ({ opened }) => await opened));
@@ -135,27 +138,27 @@ async function putFiller(server: EtcdConnection): Promise<number> {
   return (await server.call(PUT, { key: FILLER })).header?.revision ?? 0;
 }
 
-export function isRefusal(answer: Json): answer is { readonly code: Json } {
-  return typeof answer === 'object' && answer !== null && 'code' in answer;
+export function isRejection(response: Json): response is { readonly code: Json } {
+  return typeof response === 'object' && response !== null && 'code' in response;
 }
 
-export async function grpcAnswer<Request, Response>(
+export async function grpcResponse<Request, Response>(
   server: EtcdConnection,
   rpc: Rpc<Request, Response>,
-  request: Draft<Request>,
+  request: PartialMessage<Request>,
 ): Promise<Json> {
   try {
-    const answer: unknown = await server.call(rpc, request);
+    const response: unknown = await server.call(rpc, request);
     // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- what was decoded can be written
-    return rpc.response.toJson(answer as Draft<Response>);
+    return rpc.response.toJson(response as PartialMessage<Response>);
   } catch (error) {
-    if (error instanceof Refusal) return { code: error.code, message: error.message };
+    if (error instanceof Rejection) return { code: error.code, message: error.message };
     throw error;
   }
 }
 
 /** Errors have the status of the response in `http`. */
-async function jsonAnswer(url: string, body: string): Promise<Json> {
+async function jsonResponse(url: string, body: string): Promise<Json> {
   const response = await fetch(url, { method: 'POST', body });
   const text = await response.text();
   if (!text.startsWith('{')) return { code: response.status, text: text.trim() };
@@ -194,9 +197,9 @@ export function readable(json: Json): string {
   const text = JSON.stringify(json, (name, value: unknown) =>
     BYTES.has(name) && typeof value === 'string' ? Buffer.from(value, 'base64').toString('latin1') : value,
   );
-  return text.length <= TEXT_MAX ? text : `${text.slice(0, TEXT_MAX)}…`;
+  return text.length <= MAX_TEXT ? text : `${text.slice(0, MAX_TEXT)}…`;
 }
 
-const TEXT_MAX = 1_000;
+const MAX_TEXT = 1_000;
 
 const BYTES = new Set(['key', 'range_end', 'value']);

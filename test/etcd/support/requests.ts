@@ -1,43 +1,53 @@
 /** Requests to etcd in short. Keys and values are Latin-1. */
-import type { Draft } from '../../../src/etcd/protobuf/message.ts';
+import type { PartialMessage } from '../../../src/etcd/protobuf/message.ts';
 import type { Compare, PutRequest, RangeRequest, RequestOp } from '../../../src/etcd/schema/kv.ts';
 
 export const bytes = (text: string): Buffer => Buffer.from(text, 'latin1');
 
-export function put(key: string, value = '', more: Draft<PutRequest> = {}): Draft<PutRequest> {
+export function put(
+  key: string,
+  value = '',
+  more: PartialMessage<PutRequest> = {},
+): PartialMessage<PutRequest> {
   return { key: bytes(key), value: bytes(value), ...more };
 }
 
-export function keys(key: string, end = '', more: Draft<RangeRequest> = {}): Draft<RangeRequest> {
+export function keys(
+  key: string,
+  end = '',
+  more: PartialMessage<RangeRequest> = {},
+): PartialMessage<RangeRequest> {
   return { key: bytes(key), range_end: bytes(end), ...more };
 }
 
 /** Operations of a transaction. */
 export const ops = {
-  put: (...args: Parameters<typeof put>): Draft<RequestOp> => ({ request_put: put(...args) }),
-  range: (...args: Parameters<typeof keys>): Draft<RequestOp> => ({ request_range: keys(...args) }),
-  delete: (key: string, end = '', prev_kv = false): Draft<RequestOp> => ({
+  put: (...args: Parameters<typeof put>): PartialMessage<RequestOp> => ({ request_put: put(...args) }),
+  range: (...args: Parameters<typeof keys>): PartialMessage<RequestOp> => ({ request_range: keys(...args) }),
+  delete: (key: string, end = '', prev_kv = false): PartialMessage<RequestOp> => ({
     request_delete_range: { key: bytes(key), range_end: bytes(end), prev_kv },
   }),
   /** A transaction that chooses by whether the key exists. */
   ifExists: (
     key: string,
-    success: Draft<RequestOp>[],
-    failure: Draft<RequestOp>[] = [],
-  ): Draft<RequestOp> => ({
+    success: PartialMessage<RequestOp>[],
+    failure: PartialMessage<RequestOp>[] = [],
+  ): PartialMessage<RequestOp> => ({
     request_txn: {
       compare: [{ target: 'CREATE', result: 'GREATER', key: bytes(key) }],
       success,
       failure,
     },
   }),
-  nested: (...success: Draft<RequestOp>[]): Draft<RequestOp> => ({ request_txn: { success } }),
-  puts: (count: number, prefix: string): Draft<RequestOp>[] =>
+  nested: (...success: PartialMessage<RequestOp>[]): PartialMessage<RequestOp> => ({
+    request_txn: { success },
+  }),
+  puts: (count: number, prefix: string): PartialMessage<RequestOp>[] =>
     Array.from({ length: count }, (_, number) => ops.put(`${prefix}${String(number).padStart(3, '0')}`)),
-  counts: (count: number): Draft<RequestOp>[] =>
-    Array<Draft<RequestOp>>(count).fill(ops.range('many/', 'many0', { count_only: true })),
+  counts: (count: number): PartialMessage<RequestOp>[] =>
+    Array<PartialMessage<RequestOp>>(count).fill(ops.range('many/', 'many0', { count_only: true })),
 };
 
-export function compares(count: number): Draft<Compare>[] {
+export function compares(count: number): PartialMessage<Compare>[] {
   return Array.from({ length: count }, () => ({ key: bytes('a'), target: 'VERSION' }));
 }

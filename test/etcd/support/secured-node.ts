@@ -10,7 +10,7 @@ import { expect } from 'vitest';
 
 import { Cluster } from '../../../scripts/harness/cluster.mjs';
 import { waitFor } from '../../../scripts/support/wait-for.mjs';
-import { lineFor } from '../../../src/server/access/tokens.ts';
+import { formatTokenLine } from '../../../src/server/access/tokens.ts';
 
 /** The fields of a message by their numbers. Numbers and lengths are below 128, so each takes one byte. */
 export interface Fields {
@@ -132,7 +132,10 @@ export class SecuredNode implements AsyncDisposable {
   }
 
   async setTokens(holders: readonly Holder[]): Promise<void> {
-    await this.#replace('access-tokens', holders.map((each) => lineFor(each, tokenOf(each))).join(''));
+    await this.#replace(
+      'access-tokens',
+      holders.map((each) => formatTokenLine(each, tokenOf(each))).join(''),
+    );
   }
 
   get #url(): string {
@@ -190,7 +193,7 @@ export class SecuredNode implements AsyncDisposable {
   async trailUntil(last: string): Promise<readonly unknown[]> {
     const lines = await waitFor(`a record with ${last}`, async () => {
       const complete = (await readFile(this.#fileOf('audit-file'), 'utf8')).split('\n').slice(0, -1);
-      const found = complete.filter((line) => !line.includes('"caller":"node"')).slice(this.#seen);
+      const found = complete.filter((line) => !line.includes('"principal":"node"')).slice(this.#seen);
       return found.some((line) => line.includes(last)) ? found : undefined;
     });
     this.#seen += lines.length;

@@ -1,5 +1,5 @@
 /** What the watches of one stream have reported, in a form that can be compared between servers. */
-import type { Draft } from '../../../src/etcd/protobuf/message.ts';
+import type { PartialMessage } from '../../../src/etcd/protobuf/message.ts';
 import { Event } from '../../../src/etcd/schema/kv.ts';
 import type { WatchCreateRequest, WatchResponse } from '../../../src/etcd/schema/watch.ts';
 import type { EtcdConnection, Stream } from '../../support/etcd/connection.ts';
@@ -8,7 +8,7 @@ import { WATCH } from '../../support/etcd/methods.ts';
 /** Every range that is watched has to contain this key. A watch is complete when it has reported its deletion. */
 export const LAST_KEY = 'z';
 
-const REFUSED = -1n;
+const REJECTED = -1n;
 
 export class Transcript {
   /** Resolves when every watch is created or refused. */
@@ -16,7 +16,7 @@ export class Transcript {
   /** Resolves with the reports of each watch, in the order of the requests. */
   readonly complete: Promise<readonly (readonly string[])[]>;
 
-  constructor(connection: EtcdConnection, watches: readonly Draft<WatchCreateRequest>[]) {
+  constructor(connection: EtcdConnection, watches: readonly PartialMessage<WatchCreateRequest>[]) {
     const stream = connection.open(WATCH);
     for (const create_request of watches) stream.send({ create_request });
     let isOpened: (() => void) | undefined;
@@ -29,20 +29,20 @@ export class Transcript {
 
 async function read(
   stream: Stream<unknown, WatchResponse>,
-  watches: readonly Draft<WatchCreateRequest>[],
+  watches: readonly PartialMessage<WatchCreateRequest>[],
   isOpened: () => void,
 ): Promise<readonly (readonly string[])[]> {
   const reports: string[][] = [];
   const placeOf = new Map<bigint, string[]>();
   let isIncomplete = watches.length;
-  for await (const { header, watch_id: id, events, ...rest } of stream.answers) {
+  for await (const { header, watch_id: id, events, ...rest } of stream.responses) {
     if (rest.created) {
       const own: string[] = [];
       reports.push(own);
-      if (id !== REFUSED) placeOf.set(id, own);
+      if (id !== REJECTED) placeOf.set(id, own);
       // Clients continue after this revision. So a watch of the past begins with the one before it, not with the present.
       const revision = watches[reports.length - 1]?.start_revision === undefined ? header?.revision : 'own';
-      own.push(JSON.stringify({ ...rest, isRefused: id === REFUSED, revision }));
+      own.push(JSON.stringify({ ...rest, isRejected: id === REJECTED, revision }));
       if (reports.length === watches.length) isOpened();
     } else if (events.length === 0) {
       // Newer versions of etcd give the reason in this case, too.

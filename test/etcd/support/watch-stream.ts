@@ -36,12 +36,12 @@ export class WatchStream implements Disposable {
 
 /** Returns what differs from an empty response, in one line, with revisions relative to `base`. */
 export function inWords(response: IWatchResponse, base: number): string {
-  const { header, watch_id: id, created, canceled, fragment, compact_revision: floor } = response;
+  const { header, watch_id: id, created, canceled, fragment, compact_revision: compactRevision } = response;
   const words = [`watch ${id} at ${Number(header.revision) - base}`];
   if (created) words.push('created');
   if (canceled) words.push('canceled');
   if (fragment) words.push('fragment');
-  if (floor !== '0') words.push(`compacted to ${Number(floor) - base}`);
+  if (compactRevision !== '0') words.push(`compacted to ${Number(compactRevision) - base}`);
   if (response.cancel_reason !== '') words.push(response.cancel_reason);
   return [...words, ...response.events.map((event) => eventInWords(event, base))].join(', ');
 }

@@ -6,7 +6,7 @@ import type { Reaction } from './model-node.ts';
 import { Run } from './run.ts';
 
 const NODES = ['a:1', 'b:1', 'c:1'];
-const REACTIONS: readonly Reaction[] = ['answer', 'refuse', 'doubt', 'overload', 'turn-away', 'ignore'];
+const REACTIONS: readonly Reaction[] = ['response', 'reject', 'doubt', 'overload', 'turn-away', 'ignore'];
 
 /** One event for the engine. Its numbers select one of the nodes or requests that exist at that moment. */
 const event = fc.oneof(
@@ -56,8 +56,8 @@ test('under any node and network faults, each request settles once in time, no w
       fc.array(event, { minLength: 20, maxLength: 120 }),
       fc.integer({ min: 1, max: 4 }),
       fc.nat(),
-      (events, inFlightMax, seed) => {
-        const run = new Run(NODES, inFlightMax, seed);
+      (events, maxInFlight, seed) => {
+        const run = new Run(NODES, maxInFlight, seed);
         for (const each of events) run.happen(each);
         run.finish();
         sent += run.sends;

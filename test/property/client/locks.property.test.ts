@@ -1,30 +1,30 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
-import { connect, QuorateError, type Db, type Hold } from '../../../src/client/index.ts';
-import { standing, traces } from '../../support/lines.ts';
+import { connect, QuorateError, type Db, type LockHandle } from '../../../src/client/index.ts';
+import { standing, traces } from '../../support/wait-queues.ts';
 import { StoreNode } from '../../unit/client/store-node.ts';
 import { runs } from '../../support/runs.ts';
 
-const LINE = '~lock/jobs#';
-const PLACES_MAX = 6;
+const WAIT_QUEUE = '~lock/jobs#';
+const MAX_PLACES = 6;
 
 /** `place` is the position in the queue. The first contender has the lock. */
 const step = fc.oneof(
   { weight: 4, arbitrary: fc.record({ type: fc.constant('comes' as const) }) },
-  { weight: 2, arbitrary: fc.record({ type: fc.constant('leaves' as const), place: fc.nat(PLACES_MAX) }) },
-  { weight: 1, arbitrary: fc.record({ type: fc.constant('dies' as const), place: fc.nat(PLACES_MAX) }) },
+  { weight: 2, arbitrary: fc.record({ type: fc.constant('leaves' as const), place: fc.nat(MAX_PLACES) }) },
+  { weight: 1, arbitrary: fc.record({ type: fc.constant('dies' as const), place: fc.nat(MAX_PLACES) }) },
 );
 type Step = typeof step extends fc.Arbitrary<infer Each> ? Each : never;
 
 interface Contender {
-  readonly ticket: string;
+  readonly sequentialKey: string;
   readonly stop: AbortController;
-  readonly lock: Promise<Hold | QuorateError>;
+  readonly lock: Promise<LockHandle | QuorateError>;
 }
 
 /** Contenders for one lock, in the order in which they came. */
-class Line {
+class WaitQueue {
   readonly #db: Db;
   readonly #store: StoreNode;
   readonly #contenders: Contender[] = [];
@@ -42,14 +42,14 @@ class Line {
   }
 
   async #come(): Promise<void> {
-    if (this.#contenders.length === PLACES_MAX) return;
+    if (this.#contenders.length === MAX_PLACES) return;
     const stop = new AbortController();
     const lock = this.#db.lock('jobs', { signal: stop.signal }).catch((error: unknown) => {
       if (QuorateError.is(error)) return error;
       throw error;
     });
-    const tickets = await standing(this.#db, LINE, this.#contenders.length + 1);
-    this.#contenders.push({ ticket: tickets.at(-1) ?? '', stop, lock });
+    const sequentialKeys = await standing(this.#db, WAIT_QUEUE, this.#contenders.length + 1);
+    this.#contenders.push({ sequentialKey: sequentialKeys.at(-1) ?? '', stop, lock });
   }
 
   async #go(place: number, how: 'leaves' | 'dies'): Promise<void> {
@@ -57,7 +57,7 @@ class Line {
     if (gone === undefined) return;
     if (how === 'dies') {
       // The contender's program has ended and its lease has expired, so it does not return.
-      const lease = (await this.#db.get(gone.ticket))?.lease ?? 0n;
+      const lease = (await this.#db.get(gone.sequentialKey))?.lease ?? 0n;
       gone.stop.abort();
       this.#store.apply({ type: 'leaseRevoke', id: lease });
     }
@@ -85,10 +85,10 @@ test('while clients request a lock, give up and die, the first in the queue hold
     fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 25 }), async (steps) => {
       await using store = await StoreNode.start();
       await using db = await connect(store.node.url);
-      const line = new Line(db, store);
-      for (const each of steps) await line.happens(each);
-      await line.leaveAll();
-      expect(line.tokens).toEqual([...new Set(line.tokens)].toSorted((a, b) => a - b));
+      const waitQueue = new WaitQueue(db, store);
+      for (const each of steps) await waitQueue.happens(each);
+      await waitQueue.leaveAll();
+      expect(waitQueue.tokens).toEqual([...new Set(waitQueue.tokens)].toSorted((a, b) => a - b));
       expect(await traces(db)).toEqual([]);
     }),
     { numRuns: runs(30) },

@@ -1,8 +1,8 @@
 import type { ClientMessage, ServerMessage, Topology } from '../../../src/wire/messages/client-protocol.ts';
-import { levelOf } from '../../../src/wire/messages/read-level.ts';
+import { readLevelName } from '../../../src/wire/messages/read-level.ts';
 
 /** How a node reacts to its oldest open request. */
-export type Reaction = 'answer' | 'refuse' | 'doubt' | 'overload' | 'turn-away' | 'ignore';
+export type Reaction = 'response' | 'reject' | 'doubt' | 'overload' | 'turn-away' | 'ignore';
 
 type RequestMessage = Extract<ClientMessage, { type: 'write' | 'read' }>;
 
@@ -32,18 +32,26 @@ export class ModelNode {
     this.open.clear();
   }
 
-  welcome(topology: Topology, inFlightMax: number): ServerMessage {
-    const limits = { keyBytesMax: 4_096, valueBytesMax: 1_048_576, requestBytesMax: 1_572_864, inFlightMax };
+  welcome(topology: Topology, maxInFlight: number): ServerMessage {
+    const limits = { maxKeyBytes: 4_096, maxValueBytes: 1_048_576, maxRequestBytes: 1_572_864, maxInFlight };
     return { type: 'welcome', protocol: 1, clusterId: 'c', nodeId: this.id, topology, limits };
   }
 }
 
-export function answerTo(request: RequestMessage): ServerMessage {
+export function responseTo(request: RequestMessage): ServerMessage {
   const { id } = request;
   if (request.type === 'write') {
-    return { type: 'written', id, term: 1, reply: { type: 'put', revision: 2, previous: null } };
+    return { type: 'writeResponse', id, term: 1, response: { type: 'put', revision: 2, previous: null } };
   }
   const keys = request.query.type === 'get' ? request.query.keys : [];
   const result = { type: 'get', records: keys.map(() => null) } as const;
-  return { type: 'answer', id, term: 1, revision: 2, level: levelOf(request.level), ageMs: 0, result };
+  return {
+    type: 'readResponse',
+    id,
+    term: 1,
+    revision: 2,
+    level: readLevelName(request.level),
+    ageMs: 0,
+    result,
+  };
 }

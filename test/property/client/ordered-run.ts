@@ -1,12 +1,12 @@
-import { Engine, type Output } from '../../../src/client/engine/engine.ts';
-import type { Settlement } from '../../../src/client/engine/state/request.ts';
+import { Engine, type EngineOutput } from '../../../src/client/engine/engine.ts';
+import type { RequestResult } from '../../../src/client/engine/state/request.ts';
 import type { Operation, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { EventQueue } from '../raft/event-queue.ts';
 import { Random } from '../raft/random.ts';
 import { StoreCluster, type StoreNode } from './store-cluster.ts';
-import type { Work } from '../../../src/client/engine/rules/work.ts';
+import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
 
 export type Event =
   | {
@@ -29,12 +29,12 @@ export type Event =
 interface Known {
   readonly key: string;
   readonly deadline: number;
-  settlement: Settlement | null;
+  settlement: RequestResult | null;
   /**
    * When a node last reported that the request had no effect. Requests that were already sent at that time may overtake
    * it.
    */
-  refusedAt: number;
+  rejectedAt: number;
   /** Whether the write waits for room in the session and lets others pass. */
   lenient: boolean;
   sentAt: number;
@@ -101,7 +101,7 @@ export class OrderedRun {
       case 'hold': {
         const hold = this.#engine.holdWrites();
         return this.#time.after(event.ms, () => {
-          this.#engine.letWritesGo(hold);
+          this.#engine.releaseWrites(hold);
           this.#drain();
         });
       }
@@ -131,7 +131,7 @@ export class OrderedRun {
       for (const earlier of ids.slice(at + 1)) {
         if (earlier > later) continue;
         const [one, two] = [this.#knownAs(earlier), this.#knownAs(later)];
-        const mayPass = one.lenient || two.sentAt <= one.refusedAt;
+        const mayPass = one.lenient || two.sentAt <= one.rejectedAt;
         must(mayPass, `write ${later} to ${one.key} took effect before ${earlier}`);
       }
     }
@@ -141,7 +141,7 @@ export class OrderedRun {
     const name = `key ${key}`;
     const id = this.#engine.submit(putOf(name, this.#ids.length, bytes), timeoutMs, this.#time.now);
     const deadline = this.#time.now + timeoutMs;
-    const never = { settlement: null, refusedAt: -1, lenient: false, sentAt: Infinity, appliedAt: -1 };
+    const never = { settlement: null, rejectedAt: -1, lenient: false, sentAt: Infinity, appliedAt: -1 };
     this.#known.set(id, { key: name, deadline, ...never });
     this.#ids.push(id);
   }
@@ -158,15 +158,15 @@ export class OrderedRun {
   }
 
   #hear(message: ServerMessage): void {
-    if (message.type !== 'failed' && message.type !== 'written') return;
+    if (message.type !== 'failed' && message.type !== 'writeResponse') return;
     const known = this.#known.get(message.id);
     if (known === undefined) return;
     if (message.type === 'failed') {
-      known.refusedAt = this.#time.now;
+      known.rejectedAt = this.#time.now;
       known.lenient ||= message.code === 'NO_SPACE';
-    } else if (message.reply.type === 'failure') {
-      known.refusedAt = this.#time.now;
-      known.lenient ||= message.reply.failure.code === 'TOO_MANY_UNACKNOWLEDGED';
+    } else if (message.response.type === 'failure') {
+      known.rejectedAt = this.#time.now;
+      known.lenient ||= message.response.failure.code === 'TOO_MANY_UNACKNOWLEDGED';
     }
   }
 
@@ -182,7 +182,7 @@ export class OrderedRun {
       const node = this.#cluster.nodes.find((each) => each.connection === connection);
       if (node !== undefined) this.#cluster.send(node, messages);
     }
-    for (const connection of output.hangUps) {
+    for (const connection of output.closes) {
       const node = this.#cluster.nodes.find((each) => each.connection === connection);
       if (node !== undefined) this.#hangUp(node);
     }
@@ -199,7 +199,7 @@ export class OrderedRun {
     });
   }
 
-  #dial({ dials }: Output): void {
+  #dial({ dials }: EngineOutput): void {
     for (const { connection, address } of dials) {
       this.#time.after(1, () => {
         const node = this.#cluster.nodes.find((each) => each.address === address);
@@ -219,10 +219,10 @@ export class OrderedRun {
     this.#drain();
   }
 
-  /** The engine only learns now that requests were refused without an answer. */
+  /** The engine only learns now that requests were refused without a response. */
   #hangUp(node: StoreNode): void {
     node.connection = null;
-    for (const known of this.#known.values()) if (known.refusedAt !== -1) known.refusedAt = this.#time.now;
+    for (const known of this.#known.values()) if (known.rejectedAt !== -1) known.rejectedAt = this.#time.now;
   }
 
   #node(index: number): StoreNode {
@@ -231,14 +231,17 @@ export class OrderedRun {
     return node;
   }
 
-  #settle(settlement: Settlement): void {
+  #settle(settlement: RequestResult): void {
     const known = this.#knownAs(settlement.id);
     must(known.settlement === null, `write ${settlement.id} was settled twice`);
     must(this.#time.now <= known.deadline + 0.001, `write ${settlement.id} was settled too late`);
     const isDone = known.appliedAt !== -1;
     if (!settlement.ok) {
       must(!isDone || settlement.error.outcome === 'unknown', `write ${settlement.id} is called not applied`);
-    } else if (settlement.answer.type === 'written' && settlement.answer.reply.type !== 'failure') {
+    } else if (
+      settlement.response.type === 'writeResponse' &&
+      settlement.response.response.type !== 'failure'
+    ) {
       must(isDone, `write ${settlement.id} is called done, and is not`);
     }
     known.settlement = settlement;
@@ -252,12 +255,12 @@ export class OrderedRun {
 }
 
 /** A put that returns the previous record. */
-function putOf(key: string, index: number, bytes: number): Work {
+function putOf(key: string, index: number, bytes: number): RequestPayload {
   const value = Buffer.from(`${index} ${'.'.repeat(bytes)}`);
   const put = { type: 'put', key: Buffer.from(key), value, conditions: [], returnPrevious: true } as const;
   return { kind: 'write', operation: encodeOperation(put) };
 }
 
-function must(holds: boolean, law: string): asserts holds {
-  if (!holds) throw new Error(law);
+function must(holds: boolean, invariant: string): asserts holds {
+  if (!holds) throw new Error(invariant);
 }

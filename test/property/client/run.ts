@@ -1,9 +1,9 @@
-import { Engine, type Output } from '../../../src/client/engine/engine.ts';
-import type { Settlement } from '../../../src/client/engine/state/request.ts';
+import { Engine, type EngineOutput } from '../../../src/client/engine/engine.ts';
+import type { RequestResult } from '../../../src/client/engine/state/request.ts';
 import type { ClientMessage, ServerMessage, Topology } from '../../../src/wire/messages/client-protocol.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import { answerTo, ModelNode, type Reaction } from './model-node.ts';
-import type { Work } from '../../../src/client/engine/rules/work.ts';
+import { responseTo, ModelNode, type Reaction } from './model-node.ts';
+import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
 
 export type Event =
   | { readonly type: 'submit'; readonly work: number; readonly timeoutMs: number }
@@ -16,7 +16,7 @@ export type Event =
   | { readonly type: 'down'; readonly node: number; readonly down: boolean }
   | { readonly type: 'abort'; readonly request: number };
 
-const WORKS: readonly Work[] = [
+const WORKS: readonly RequestPayload[] = [
   { kind: 'write', operation: new Uint8Array(8) },
   { kind: 'read', level: 'linearizable', minRevision: 0, query: { type: 'get', keys: [Uint8Array.of(1)] } },
   { kind: 'read', level: 'local', minRevision: 0, query: { type: 'get', keys: [Uint8Array.of(1)] } },
@@ -24,9 +24,9 @@ const WORKS: readonly Work[] = [
 
 /** What the model nodes know about a request. */
 interface Known {
-  readonly work: Work;
+  readonly work: RequestPayload;
   readonly deadline: number;
-  settlement: Settlement | null;
+  settlement: RequestResult | null;
   sends: number;
   /** The number of times that the request was sent without a node reporting that it had no effect. */
   unaccounted: number;
@@ -36,7 +36,7 @@ interface Known {
 export class Run {
   readonly #engine: Engine;
   readonly #nodes: readonly ModelNode[];
-  readonly #inFlightMax: number;
+  readonly #maxInFlight: number;
   readonly #known = new Map<number, Known>();
   readonly #ids: number[] = [];
   #now = 0;
@@ -47,7 +47,7 @@ export class Run {
   settled = 0;
   resends = 0;
 
-  constructor(addresses: readonly string[], inFlightMax: number, seed: number) {
+  constructor(addresses: readonly string[], maxInFlight: number, seed: number) {
     const options = {
       seeds: addresses,
       discover: true,
@@ -58,7 +58,7 @@ export class Run {
     };
     this.#engine = new Engine(options, randomOf(seed));
     this.#nodes = addresses.map((address, index) => new ModelNode(`n${index + 1}`, address));
-    this.#inFlightMax = inFlightMax;
+    this.#maxInFlight = maxInFlight;
   }
 
   happen(event: Event): void {
@@ -172,11 +172,11 @@ export class Run {
     switch (reaction) {
       case 'ignore':
         return;
-      case 'answer':
-        return this.#say(node, answerTo(request));
+      case 'response':
+        return this.#say(node, responseTo(request));
       case 'doubt':
         return this.#say(node, { ...failed, code: 'UNAVAILABLE', outcome: 'unknown' });
-      case 'refuse':
+      case 'reject':
         known.unaccounted -= 1;
         return this.#say(node, { ...failed, code: 'NO_QUORUM', outcome: 'not-applied' });
       case 'turn-away':
@@ -200,20 +200,21 @@ export class Run {
       must(node !== undefined, `sent on connection ${connection}, which is closed`);
       for (const message of messages) this.#receive(node, message);
     }
-    for (const connection of output.hangUps)
+    for (const connection of output.closes)
       this.#nodes.find((each) => each.connection === connection)?.reset();
-    this.#answerDials(output);
-    this.#answerAtOnce();
+    this.#respondToDials(output);
+    this.#respondAtOnce();
   }
 
-  /** The answers to what the engine sends by itself: pings, and the read of the revision after an outage. */
-  readonly #answers: (readonly [ModelNode, ServerMessage])[] = [];
+  /** The responses to what the engine sends by itself: pings, and the read of the revision after an outage. */
+  readonly #responses: (readonly [ModelNode, ServerMessage])[] = [];
 
-  #answerAtOnce(): void {
-    for (let next = this.#answers.pop(); next !== undefined; next = this.#answers.pop()) this.#say(...next);
+  #respondAtOnce(): void {
+    for (let next = this.#responses.pop(); next !== undefined; next = this.#responses.pop())
+      this.#say(...next);
   }
 
-  #answerDials({ dials }: Output): void {
+  #respondToDials({ dials }: EngineOutput): void {
     for (const { connection, address } of dials) {
       const node = this.#nodes.find((each) => each.address === address);
       must(node !== undefined, `dialled ${address}, which nobody named`);
@@ -235,9 +236,9 @@ export class Run {
         must(!node.welcomed, 'a second hello');
         if (node.silent) return;
         node.welcomed = true;
-        return this.#say(node, node.welcome(this.#topology(), this.#inFlightMax));
+        return this.#say(node, node.welcome(this.#topology(), this.#maxInFlight));
       case 'ping':
-        this.#answers.push([node, { type: 'pong', nonce: 1 }]);
+        this.#responses.push([node, { type: 'pong', nonce: 1 }]);
         return;
       case 'cancel':
         node.open.delete(message.id);
@@ -246,11 +247,11 @@ export class Run {
         return this.#take(node, message);
       case 'read':
         if (message.query.type !== 'get' || message.query.keys.length > 0) return this.#take(node, message);
-        this.#answers.push([node, answerTo(message)]);
+        this.#responses.push([node, responseTo(message)]);
         return;
       case 'watch':
       case 'credit':
-      case 'askProgress':
+      case 'requestProgress':
         return must(false, 'nobody watches here');
     }
   }
@@ -272,10 +273,10 @@ export class Run {
     this.sends += 1;
     if (known.sends > 1) this.resends += 1;
     node.open.set(message.id, message);
-    must(node.open.size <= this.#inFlightMax, `${node.id} has ${node.open.size} requests in flight`);
+    must(node.open.size <= this.#maxInFlight, `${node.id} has ${node.open.size} requests in flight`);
   }
 
-  #settle(settlement: Settlement): void {
+  #settle(settlement: RequestResult): void {
     const known = this.#knownAs(settlement.id);
     must(known.settlement === null, `request ${settlement.id} was settled twice`);
     must(this.#now <= known.deadline, `request ${settlement.id} was settled after its deadline`);
@@ -293,8 +294,8 @@ export class Run {
   }
 }
 
-function must(holds: boolean, law: string): asserts holds {
-  if (!holds) throw new Error(law);
+function must(holds: boolean, invariant: string): asserts holds {
+  if (!holds) throw new Error(invariant);
 }
 
 /** Park and Miller's generator: short, and with the same result on every machine. */

@@ -3,26 +3,26 @@ import { decodeAcknowledged } from '../../../src/wire/operations/acknowledged-op
 import type {
   ClientMessage,
   Operation,
-  Reply,
+  OperationResponse,
   ServerMessage,
   Topology,
 } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import type { ErrorCode } from '../../../src/wire/errors.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../src/wire/log/envelope.ts';
-import { isDeferrable } from '../../../src/wire/operations/write-priority.ts';
-import { levelOf } from '../../../src/wire/messages/read-level.ts';
+import { isSheddable } from '../../../src/wire/operations/write-priority.ts';
+import { readLevelName } from '../../../src/wire/messages/read-level.ts';
 import type { EventQueue } from '../raft/event-queue.ts';
 import type { Random } from '../raft/random.ts';
 
 type Write = Extract<ClientMessage, { type: 'write' }>;
 
-/** A session holds few replies, so that it is sometimes full. */
+/** A session holds few responses, so that it is sometimes full. */
 const SESSION_LIMITS = {
-  sessionsMax: 4,
-  unacknowledgedMax: 1_024,
-  sessionBytesMax: 4_096,
-  allBytesMax: 4_096,
+  maxSessions: 4,
+  maxUnacknowledged: 1_024,
+  maxSessionBytes: 4_096,
+  maxAllBytes: 4_096,
 };
 
 /** A write that waits for the log, with the callback for its result. */
@@ -94,7 +94,7 @@ export class StoreCluster {
     this.#commit(this.#random.between(0, this.#proposals.length));
     const lost = this.#proposals;
     this.#proposals = [];
-    for (const { write, tell } of lost) tell(refusal(write, 'NO_QUORUM', 'unknown'));
+    for (const { write, tell } of lost) tell(rejection(write, 'NO_QUORUM', 'unknown'));
     this.#term += 1;
     this.#leader = index === null ? null : (this.nodes[index]?.id ?? null);
     const [term, leader] = [this.#term, this.#leader];
@@ -159,10 +159,10 @@ export class StoreCluster {
     switch (message.type) {
       case 'hello': {
         const limits = {
-          keyBytesMax: 4_096,
-          valueBytesMax: 1_048_576,
-          requestBytesMax: 1_572_864,
-          inFlightMax: 256,
+          maxKeyBytes: 4_096,
+          maxValueBytes: 1_048_576,
+          maxRequestBytes: 1_572_864,
+          maxInFlight: 256,
         };
         const { topology } = node;
         return this.#say(node, {
@@ -179,19 +179,24 @@ export class StoreCluster {
       case 'read': {
         const keys = message.query.type === 'get' ? message.query.keys : [];
         const result = { type: 'get', records: keys.map(() => null) } as const;
-        const facts = { term: 1, revision: this.#machine.revision, level: levelOf(message.level), ageMs: 0 };
-        return this.#say(node, { type: 'answer', id: message.id, ...facts, result });
+        const facts = {
+          term: 1,
+          revision: this.#machine.revision,
+          level: readLevelName(message.level),
+          ageMs: 0,
+        };
+        return this.#say(node, { type: 'readResponse', id: message.id, ...facts, result });
       }
       case 'write':
-        return this.#take(node, message, (answer) => {
-          this.answered(answer);
-          this.#awake(node, () => this.#say(node, answer));
+        return this.#take(node, message, (response) => {
+          this.answered(response);
+          this.#awake(node, () => this.#say(node, response));
         });
       case 'cancel':
         return;
       case 'watch':
       case 'credit':
-      case 'askProgress':
+      case 'requestProgress':
         throw new Error('nobody watches here');
     }
   }
@@ -199,25 +204,26 @@ export class StoreCluster {
   /** A node that is not the leader forwards the write if it knows the leader. */
   #take(node: StoreNode, write: Write, tell: (message: ServerMessage) => void): void {
     const { leader } = node.topology;
-    if (leader === null || this.#leader === null) return tell(refusal(write, 'NO_QUORUM', 'not-applied'));
-    const grows = isDeferrable(write.operation);
-    if (grows && this.full) return tell(refusal(write, 'NO_SPACE', 'not-applied', 100));
-    if (grows && this.#random.chance(this.busy)) return tell(refusal(write, 'OVERLOADED', 'not-applied', 50));
+    if (leader === null || this.#leader === null) return tell(rejection(write, 'NO_QUORUM', 'not-applied'));
+    const grows = isSheddable(write.operation);
+    if (grows && this.full) return tell(rejection(write, 'NO_SPACE', 'not-applied', 100));
+    if (grows && this.#random.chance(this.busy))
+      return tell(rejection(write, 'OVERLOADED', 'not-applied', 50));
     this.#proposals.push({ write, tell });
     this.#time.after(this.roundTripMs / 2, () => this.#commit(1));
   }
 
   #commit(count: number): void {
     for (const { write, tell } of this.#proposals.splice(0, count)) {
-      const reply = this.#apply(write);
-      if (reply.type === 'sessionOpen') this.#session = reply.session;
-      tell({ type: 'written', id: write.id, term: 1, reply });
+      const response = this.#apply(write);
+      if (response.type === 'sessionOpen') this.#session = response.session;
+      tell({ type: 'writeResponse', id: write.id, term: 1, response });
     }
   }
 
-  #apply({ session, sequence, operation }: Write, own?: Operation): Reply {
+  #apply({ session, sequence, operation }: Write, own?: Operation): OperationResponse {
     const before = this.#machine.revision;
-    const encoded = { session, sequence, caller: 'node' as const, isConfined: false, operation };
+    const encoded = { session, sequence, principal: 'node' as const, isConfined: false, operation };
     const { requests } =
       own === undefined
         ? decodeEnvelope(encodeEnvelope(0, [encoded]))
@@ -227,23 +233,23 @@ export class StoreCluster {
                 session,
                 sequence,
                 acknowledgedThrough: 0,
-                caller: 'node' as const,
+                principal: 'node' as const,
                 isConfined: false,
                 operation: own,
               },
             ],
           };
-    const [reply] = this.#machine.apply(this.#machine.appliedIndex + 1, 0, requests);
-    if (reply === undefined) throw new Error('one request, one reply');
+    const [response] = this.#machine.apply(this.#machine.appliedIndex + 1, 0, requests);
+    if (response === undefined) throw new Error('one request, one response');
     if (this.#machine.revision > before) {
       const decoded = decodeAcknowledged(operation, DEFAULT_LIMITS);
       if (decoded.ok) this.applied(decoded.value.operation);
     }
-    return reply;
+    return response;
   }
 }
 
-function refusal(
+function rejection(
   { id }: Write,
   code: ErrorCode,
   outcome: 'not-applied' | 'unknown',

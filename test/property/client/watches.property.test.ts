@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
-import type { WatchNews } from '../../../src/client/engine/state/open-watch.ts';
+import type { WatchUpdate } from '../../../src/client/engine/state/open-watch.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { EngineBench, nodeAt } from '../../unit/client/engine-bench.ts';
 import { runs } from '../../support/runs.ts';
@@ -25,7 +25,7 @@ const step = fc.oneof(
   },
   { weight: 2, arbitrary: fc.record({ type: fc.constant('cut' as const), node: fc.nat(2) }) },
   { weight: 1, arbitrary: fc.record({ type: fc.constant('silence' as const), node: fc.nat(2) }) },
-  { weight: 1, arbitrary: fc.record({ type: fc.constant('refuse' as const), node: fc.nat(2) }) },
+  { weight: 1, arbitrary: fc.record({ type: fc.constant('reject' as const), node: fc.nat(2) }) },
   { weight: 1, arbitrary: fc.record({ type: fc.constant('goodbye' as const), node: fc.nat(2) }) },
 );
 type Step = typeof step extends fc.Arbitrary<infer Each> ? Each : never;
@@ -63,8 +63,8 @@ class Run {
       case 'apply':
         node.applied = Math.min(this.#last, node.applied + each.count);
         return;
-      case 'refuse':
-        return this.#say(address, () => node.refuse());
+      case 'reject':
+        return this.#say(address, () => node.reject());
       case 'goodbye':
         return this.#say(address, () => [{ type: 'goodbye' }]);
       case 'silence':
@@ -77,7 +77,7 @@ class Run {
   }
 
   /** Repairs all faults and waits long enough. */
-  finish(): readonly WatchNews[] {
+  finish(): readonly WatchUpdate[] {
     this.#silent.clear();
     for (const node of this.#nodes.values()) node.applied = this.#last;
     for (let round = 0; round < 40; round += 1) {
@@ -132,8 +132,8 @@ class Run {
           if (message.type === 'ping') this.#say(address, () => [{ type: 'pong', nonce: message.nonce }]);
           if (message.type !== 'watch' && message.type !== 'credit' && message.type !== 'cancel') continue;
           if (message.type === 'watch') this.attachments += 1;
-          const answers = this.#node(address).hear(message);
-          if (answers.length > 0) this.#say(address, () => answers);
+          const responses = this.#node(address).hear(message);
+          if (responses.length > 0) this.#say(address, () => responses);
         }
       }
     }

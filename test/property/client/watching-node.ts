@@ -71,7 +71,7 @@ export class WatchingNode {
   }
 
   /** The node temporarily cannot continue the watches. */
-  refuse(): readonly ServerMessage[] {
+  reject(): readonly ServerMessage[] {
     const ids = [...this.#watches.keys()];
     this.#watches.clear();
     const failed = { type: 'failed', code: 'NO_QUORUM', message: 'no', outcome: 'not-applied' } as const;

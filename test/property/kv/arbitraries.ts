@@ -20,9 +20,9 @@ import type {
 } from '../../../src/kv/contract/operation.ts';
 import type { PageLimits } from '../../../src/kv/contract/request.ts';
 import { RandomSource } from '../../../src/sim/kernel/random.ts';
-import { generatorsOn } from '../../../src/sim/model/operations.ts';
-import { Memory } from '../../../src/sim/workload/requests/memory.ts';
-import { sourceOf } from '../../../src/sim/workload/requests/writes.ts';
+import { generatorsFor } from '../../../src/sim/model/operations.ts';
+import { ClientKnowledge } from '../../../src/sim/workload/requests/client-knowledge.ts';
+import { createWriteSource } from '../../../src/sim/workload/requests/writes.ts';
 
 /**
  * Few different bytes, so that keys often collide. They include the smallest and the largest byte, and incomplete
@@ -74,8 +74,11 @@ export const LEASES = [1n, 2n, -3n] as const;
 const someLeases = fc.array(fc.constantFrom(...LEASES), { maxLength: 4 });
 
 /** Many keys are in these lines, so that tokens are sometimes valid. */
-const anyLine = keyByte.map((byte) => Uint8Array.of(byte));
-const anyFence: fc.Arbitrary<Fence> = fc.record({ line: anyLine, token: fc.integer({ min: 2, max: 12 }) });
+const anyWaitQueue = keyByte.map((byte) => Uint8Array.of(byte));
+const anyFence: fc.Arbitrary<Fence> = fc.record({
+  waitQueue: anyWaitQueue,
+  token: fc.integer({ min: 2, max: 12 }),
+});
 
 const anyFreeWrite: fc.Arbitrary<WriteOperation> = fc.oneof(
   {
@@ -106,11 +109,11 @@ const anyFreeWrite: fc.Arbitrary<WriteOperation> = fc.oneof(
     weight: 1,
     arbitrary: fc.record({
       type: fc.constant('put'),
-      key: anyLine,
+      key: anyWaitQueue,
       value: anyValue,
       conditions: fc.constant([]),
       returnPrevious: fc.constant(false),
-      ticket: fc.constant(true),
+      sequential: fc.constant(true),
     }),
   },
 );
@@ -119,9 +122,9 @@ const USES = ['registers', 'counters', 'set', 'txn'] as const;
 
 /** A write from the simulator's table of operations, so that a new operation is tested without a change here. */
 const anyWriteOfTable: fc.Arbitrary<WriteOperation> = fc
-  .tuple(fc.constantFrom(...USES.flatMap(generatorsOn)), fc.nat(), anyKey, anyValue)
+  .tuple(fc.constantFrom(...USES.flatMap(generatorsFor)), fc.nat(), anyKey, anyValue)
   .map(([{ draw }, seed, key, value]) => {
-    const source = sourceOf(new RandomSource(seed).stream('write'), new Memory(), () => '');
+    const source = createWriteSource(new RandomSource(seed).stream('write'), new ClientKnowledge(), () => '');
     return draw({ ...source, key: () => key, value: () => value });
   });
 
@@ -135,7 +138,7 @@ const anyWrite: fc.Arbitrary<WriteOperation> = fc.oneof(
 );
 
 const anyFenceOperation: fc.Arbitrary<FenceOperation> = fc.oneof(
-  fc.record({ type: fc.constant('fenceSet'), prefix: anyKey, line: anyLine }),
+  fc.record({ type: fc.constant('fenceSet'), prefix: anyKey, waitQueue: anyWaitQueue }),
   fc.record({ type: fc.constant('fenceRemove'), prefix: anyKey }),
 );
 
@@ -171,7 +174,7 @@ export const anyScan: fc.Arbitrary<ScanQuery> = fc.record({
 const anyRead: fc.Arbitrary<Read> = fc.oneof(
   anyGet,
   anyScan,
-  fc.record({ type: fc.constant('past'), revision: smallNumber, read: anyGet }),
+  fc.record({ type: fc.constant('historical'), revision: smallNumber, read: anyGet }),
 );
 
 function txnOf<Step>(step: fc.Arbitrary<Step>): fc.Arbitrary<Txn<Step>> {
@@ -220,6 +223,6 @@ export const anyOperation: fc.Arbitrary<DataOperation> = fc.oneof(
 );
 
 export const anyLimits: fc.Arbitrary<PageLimits> = fc.record({
-  pageRecordsMax: fc.integer({ min: 1, max: 8 }),
-  pageBytesMax: fc.integer({ min: 1, max: 120 }),
+  maxPageRecords: fc.integer({ min: 1, max: 8 }),
+  maxPageBytes: fc.integer({ min: 1, max: 120 }),
 });

@@ -25,17 +25,17 @@ function readFrom(
   wanted: (text: string) => boolean,
 ) {
   const revisionAt = (place: number) =>
-    changes.read(changes.find(place, 1, () => true).places, place + 1)[0]?.revision;
+    changes.read(changes.find(place, 1, () => true).positions, place + 1)[0]?.revision;
   const found: ReturnType<typeof plainChange>[] = [];
-  let place = changes.placeOf(from);
+  let place = changes.positionOf(from);
   for (let piece = 0; place < changes.end; piece += 1) {
-    const looksMax = pieces[piece % pieces.length] ?? 1;
-    const { places, next, isCut } = changes.find(place, looksMax, wanted);
-    found.push(...changes.read(places, next).map(plainChange));
+    const maxLooks = pieces[piece % pieces.length] ?? 1;
+    const { positions, next, isMidRevision } = changes.find(place, maxLooks, wanted);
+    found.push(...changes.read(positions, next).map(plainChange));
     expect(next).toBeGreaterThan(place);
-    expect(next).toBeLessThanOrEqual(place + looksMax);
-    expect(isCut).toBe(revisionAt(next - 1) === revisionAt(next));
-    if (isCut) expect(revisionAt(place)).toBe(revisionAt(next));
+    expect(next).toBeLessThanOrEqual(place + maxLooks);
+    expect(isMidRevision).toBe(revisionAt(next - 1) === revisionAt(next));
+    if (isMidRevision) expect(revisionAt(place)).toBe(revisionAt(next));
     place = next;
   }
   return found;

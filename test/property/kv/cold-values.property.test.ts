@@ -6,12 +6,12 @@ import { MemoryBlocks } from '../../../src/sim/disk/index.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { stateStream } from '../../support/state-stream.ts';
 import { runs } from '../../support/runs.ts';
-import { answersOf } from './all-answers.ts';
+import { responsesOf } from './all-responses.ts';
 import { anyTurns, LIMITS, RecordedLog } from './recorded-log.ts';
 
 function withMemory(budgetBytes: number, blockBytes: number): [StateMachine, MemoryBlocks] {
   const cold = new MemoryBlocks();
-  return [createStateMachine(LIMITS, { keySeed: 0, blockBytes, beyond: { budgetBytes, cold } }), cold];
+  return [createStateMachine(LIMITS, { keySeed: 0, blockBytes, spill: { budgetBytes, cold } }), cold];
 }
 
 function written(capture: StateCapture): Uint8Array {
@@ -40,7 +40,7 @@ test('the memory limit for values does not affect answers, digests or snapshots'
         expect(log.replay(machine, through).map(plainBytes)).toEqual(
           log.replay(roomy, through).map(plainBytes),
         );
-        expect([...answersOf(machine)].map(plainBytes)).toEqual([...answersOf(roomy)].map(plainBytes));
+        expect([...responsesOf(machine)].map(plainBytes)).toEqual([...responsesOf(roomy)].map(plainBytes));
         expect(written(machine.capture())).toEqual(written(roomy.capture()));
         machine.cleanUp(100);
       }

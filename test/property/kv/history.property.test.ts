@@ -5,7 +5,7 @@ import { createStateMachine } from '../../../src/kv/index.ts';
 import type {
   KvRecord,
   Operation,
-  PastResult,
+  HistoricalResult,
   Query,
   QueryResult,
   ScanQuery,
@@ -13,17 +13,17 @@ import type {
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { anyKey, anyLimits, anyOperation, anyScan } from './arbitraries.ts';
 import { Reference } from './reference.ts';
-import type { PageLimits, Request } from '../../../src/kv/contract/request.ts';
+import type { PageLimits, CommittedRequest } from '../../../src/kv/contract/request.ts';
 import { runs } from '../../support/runs.ts';
 
 const anyHistory = fc.array(anyOperation, { minLength: 10, maxLength: 60 });
 
-function requests(operations: readonly Operation[]): Request[] {
+function requests(operations: readonly Operation[]): CommittedRequest[] {
   return operations.map((operation) => ({
     session: 0n,
     sequence: 0,
     acknowledgedThrough: 0,
-    caller: 'node',
+    principal: 'node',
     operation,
   }));
 }
@@ -38,9 +38,14 @@ function played(operations: readonly Operation[], cleaned: (step: number) => num
   return machine;
 }
 
-function past(machine: StateMachine, revision: number, read: ScanQuery, limits: PageLimits): PastResult {
-  const result = machine.query({ type: 'past', revision, read }, limits);
-  if (result.type !== 'past') throw new Error(`a readable revision was answered with ${result.type}`);
+function historical(
+  machine: StateMachine,
+  revision: number,
+  read: ScanQuery,
+  limits: PageLimits,
+): HistoricalResult {
+  const result = machine.query({ type: 'historical', revision, read }, limits);
+  if (result.type !== 'historical') throw new Error(`a readable revision was answered with ${result.type}`);
   return result;
 }
 
@@ -49,8 +54,8 @@ function allPages(machine: StateMachine, revision: number, whole: ScanQuery, lim
   const found: KvRecord[] = [];
   let { range } = whole;
   for (let pages = 0; pages < 1_000; pages++) {
-    const { result, resume } = past(machine, revision, { ...whole, range }, limits);
-    if (result.type !== 'scan') throw new Error('not the answer to a scan');
+    const { result, resume } = historical(machine, revision, { ...whole, range }, limits);
+    if (result.type !== 'scan') throw new Error('not the response to a scan');
     found.push(...result.records.filter((record): record is KvRecord => record !== null));
     if (resume === null) return found;
     range = whole.reverse
@@ -60,7 +65,7 @@ function allPages(machine: StateMachine, revision: number, whole: ScanQuery, lim
   throw new Error('a scan without end');
 }
 
-test('every revision from the floor on remains readable and unchanged by later writes, compactions and cleanups', () => {
+test('every revision from the compact revision on remains readable and unchanged by later writes, compactions and cleanups', () => {
   fc.assert(
     fc.property(
       anyHistory,
@@ -77,9 +82,9 @@ test('every revision from the floor on remains readable and unchanged by later w
           revision <= model.state.revision;
           revision++
         ) {
-          const got = machine.query({ type: 'past', revision, read: { type: 'get', keys } }, limits);
+          const got = machine.query({ type: 'historical', revision, read: { type: 'get', keys } }, limits);
           const records = keys.map((key) => model.get(key, revision));
-          expect(got).toEqual({ type: 'past', result: { type: 'get', records }, resume: null });
+          expect(got).toEqual({ type: 'historical', result: { type: 'get', records }, resume: null });
           const whole = { ...scan, limit: 0, countOnly: false };
           const found = model.within(scan.range, revision);
           const within = scan.reverse ? found.toReversed() : found;
@@ -93,31 +98,31 @@ test('every revision from the floor on remains readable and unchanged by later w
   );
 });
 
-test('a revision below the floor or above the current one is refused with the valid range, and 0 is the current one', () => {
+test('a revision below the compact revision or above the current one is refused with the valid range, and 0 is the current one', () => {
   fc.assert(
     fc.property(anyHistory, fc.nat({ max: 70 }), anyScan, anyLimits, (operations, revision, read, limits) => {
       const machine = played(operations, () => 0);
-      const { floor } = machine.history;
-      const result = machine.query({ type: 'past', revision, read }, limits);
-      if (revision > 0 && revision < floor) {
-        expect(result).toEqual({ type: 'failure', failure: { code: 'COMPACTED', floor } });
+      const { compactRevision } = machine.history;
+      const result = machine.query({ type: 'historical', revision, read }, limits);
+      if (revision > 0 && revision < compactRevision) {
+        expect(result).toEqual({ type: 'failure', failure: { code: 'COMPACTED', compactRevision } });
       } else if (revision > machine.revision) {
         const failure = { code: 'FUTURE_REVISION', revision: machine.revision };
         expect(result).toEqual({ type: 'failure', failure });
-      } else expect(result.type).toBe('past');
+      } else expect(result.type).toBe('historical');
     }),
     { numRuns: runs(150) },
   );
 });
 
-test('replies and digests do not depend on when history is cleaned up, and the cleanup completes', () => {
+test('responses and digests do not depend on when history is cleaned up, and the cleanup completes', () => {
   fc.assert(
     fc.property(anyHistory, fc.array(fc.nat({ max: 5 }), { minLength: 1 }), (operations, budgets) => {
       const never = createStateMachine();
       const often = createStateMachine();
       for (const [step, operation] of operations.entries()) {
-        const replies = often.apply(step + 1, 0, requests([operation]));
-        expect(replies).toEqual(never.apply(step + 1, 0, requests([operation])));
+        const responses = often.apply(step + 1, 0, requests([operation]));
+        expect(responses).toEqual(never.apply(step + 1, 0, requests([operation])));
         often.cleanUp(budgets[step % budgets.length] ?? 0);
         expect(often.digest()).toBe(never.digest());
       }
@@ -136,13 +141,13 @@ test('replies and digests do not depend on when history is cleaned up, and the c
 });
 
 /** Reads in steps, and cleans up history after each of them. */
-function readSlowly(machine: StateMachine, query: Query, limits: PageLimits, eventsMax: number): QueryResult {
-  const work = machine.ask(query, limits);
+function readSlowly(machine: StateMachine, query: Query, limits: PageLimits, maxEvents: number): QueryResult {
+  const work = machine.queryInSteps(query, limits);
   if (!('next' in work)) return work;
   for (;;) {
     const { done, value } = work.next();
     if (done === true) return value;
-    machine.cleanUp(eventsMax);
+    machine.cleanUp(maxEvents);
   }
 }
 
@@ -167,12 +172,12 @@ function ended(operations: readonly Operation[]): StateMachine {
 test('a read in steps during cleanup returns the same as a read in one step', () => {
   const budget = fc.integer({ min: 1, max: 9 });
   fc.assert(
-    fc.property(anyHistory, anyScan, anyLimits, budget, (operations, read, limits, eventsMax) => {
-      const scan = { type: 'past', revision: 0, read } as const;
+    fc.property(anyHistory, anyScan, anyLimits, budget, (operations, read, limits, maxEvents) => {
+      const scan = { type: 'historical', revision: 0, read } as const;
       const compare = { target: read.range, operator: '>', operand: { type: 'version', number: 1 } } as const;
       for (const query of [scan, { type: 'txn', when: [compare], do: [scan], otherwise: [scan] }] as const) {
         const expected = ended(operations).query(query, limits);
-        expect(readSlowly(ended(operations), query, limits, eventsMax)).toEqual(expected);
+        expect(readSlowly(ended(operations), query, limits, maxEvents)).toEqual(expected);
       }
     }),
     { numRuns: runs(150) },

@@ -6,7 +6,7 @@ import { OrderedKeys } from '../../../src/kv/tables/ordered-keys.ts';
 import { runs } from '../../support/runs.ts';
 
 /** Small chunks, so that a few dozen keys split and merge them often. */
-const CHUNK_KEYS_MAX = 6;
+const MAX_CHUNK_KEYS = 6;
 
 const anyKey = fc.string({
   unit: fc.constantFrom('\0', 'a', 'b', '\x80', '\xff'),
@@ -24,14 +24,14 @@ type Step =
   | { readonly type: 'removeRange'; readonly range: TextRange }
   | { readonly type: 'read'; readonly range: TextRange; readonly max: number };
 
-const anyMax = fc.oneof(fc.nat(12), fc.constant(Number.POSITIVE_INFINITY));
+const maxAny = fc.oneof(fc.nat(12), fc.constant(Number.POSITIVE_INFINITY));
 const anyStep: fc.Arbitrary<Step> = fc.oneof(
   {
     weight: 6,
     arbitrary: fc.record({ type: fc.constant('toggle'), keys: fc.uniqueArray(anyKey, { maxLength: 12 }) }),
   },
   { weight: 1, arbitrary: fc.record({ type: fc.constant('removeRange'), range: anyRange }) },
-  { weight: 3, arbitrary: fc.record({ type: fc.constant('read'), range: anyRange, max: anyMax }) },
+  { weight: 3, arbitrary: fc.record({ type: fc.constant('read'), range: anyRange, max: maxAny }) },
 );
 
 function inside(range: TextRange, key: string): boolean {
@@ -41,13 +41,13 @@ function inside(range: TextRange, key: string): boolean {
 test('ordered keys behave like a sorted array, and the number of chunks stays small', () => {
   fc.assert(
     fc.property(fc.array(anyStep, { maxLength: 40 }), (steps) => {
-      const keys = new OrderedKeys(CHUNK_KEYS_MAX);
+      const keys = new OrderedKeys(MAX_CHUNK_KEYS);
       let naive: string[] = [];
       for (const step of steps) {
         naive = run(keys, naive, step);
         expect(keys.keys({ start: '', end: null }, Number.POSITIVE_INFINITY)).toEqual(naive);
         expect(keys.size).toBe(naive.length);
-        expect(keys.chunkCount).toBeLessThanOrEqual((4 * naive.length) / CHUNK_KEYS_MAX + 1);
+        expect(keys.chunkCount).toBeLessThanOrEqual((4 * naive.length) / MAX_CHUNK_KEYS + 1);
       }
     }),
     { numRuns: runs(500) },

@@ -1,18 +1,23 @@
 /** A state machine with its log, which can be replayed on other machines. */
 import * as fc from 'fast-check';
 
-import { createStateMachine, type Operation, type Reply, type SessionLimits } from '../../../src/kv/index.ts';
+import {
+  createStateMachine,
+  type Operation,
+  type OperationResponse,
+  type SessionLimits,
+} from '../../../src/kv/index.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { anyOperation, LEASES } from './arbitraries.ts';
 import { anyEntry, requestOf } from './session-steps.ts';
-import type { Request } from '../../../src/kv/contract/request.ts';
+import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
 
 /** Small limits, so that some sessions and some of their requests are refused. */
 export const LIMITS: SessionLimits = {
-  sessionsMax: 3,
-  unacknowledgedMax: 4,
-  sessionBytesMax: 1_100,
-  allBytesMax: 2_000,
+  maxSessions: 3,
+  maxUnacknowledged: 4,
+  maxSessionBytes: 1_100,
+  maxAllBytes: 2_000,
 };
 
 const TERM = 1;
@@ -22,7 +27,7 @@ export type Turn =
   | ({ readonly type: 'entry' } & (typeof anyEntry extends fc.Arbitrary<infer Entry> ? Entry : never))
   /** Compacts up to this number of revisions below the present. */
   | { readonly type: 'compact'; readonly back: number }
-  | { readonly type: 'cleanUp'; readonly eventsMax: number }
+  | { readonly type: 'cleanUp'; readonly maxEvents: number }
   /** Requests without a session. */
   | { readonly type: 'operations'; readonly operations: readonly Operation[] };
 
@@ -36,20 +41,20 @@ const anyTurn: fc.Arbitrary<Turn> = fc.oneof(
     }),
   },
   { weight: 2, arbitrary: fc.record({ type: fc.constant('compact'), back: fc.nat({ max: 12 }) }) },
-  { weight: 2, arbitrary: fc.record({ type: fc.constant('cleanUp'), eventsMax: fc.nat({ max: 20 }) }) },
+  { weight: 2, arbitrary: fc.record({ type: fc.constant('cleanUp'), maxEvents: fc.nat({ max: 20 }) }) },
 );
 export const anyTurns = fc.array(anyTurn, { maxLength: 25 });
 
 interface Logged {
   readonly clusterTimeMs: number;
-  readonly requests: readonly Request[];
-  /** The replies to the requests, and the digest after the entry. */
-  readonly replies: readonly Reply[];
+  readonly requests: readonly CommittedRequest[];
+  /** The responses to the requests, and the digest after the entry. */
+  readonly responses: readonly OperationResponse[];
   readonly digest: string;
 }
 
-function request(operation: Operation): Request {
-  return { session: 0n, sequence: 0, acknowledgedThrough: 0, caller: 'node', operation };
+function request(operation: Operation): CommittedRequest {
+  return { session: 0n, sequence: 0, acknowledgedThrough: 0, principal: 'node', operation };
 }
 
 export class RecordedLog {
@@ -65,7 +70,7 @@ export class RecordedLog {
 
   play(turn: Turn): void {
     if (turn.type === 'cleanUp') {
-      this.machine.cleanUp(turn.eventsMax);
+      this.machine.cleanUp(turn.maxEvents);
       return;
     }
     if (turn.type === 'compact') {
@@ -81,31 +86,32 @@ export class RecordedLog {
     this.#append(turn.steps.map((step) => requestOf(step, this.#opened)));
   }
 
-  #append(requests: readonly Request[]): void {
+  #append(requests: readonly CommittedRequest[]): void {
     const clusterTimeMs = this.#clusterTimeMs;
-    const replies = this.machine.apply(this.#entries.length + 1, clusterTimeMs, requests, TERM);
-    for (const reply of replies) if (reply.type === 'sessionOpen') this.#opened.push(reply.session);
-    this.#entries.push({ clusterTimeMs, requests, replies, digest: this.machine.digest() });
+    const responses = this.machine.apply(this.#entries.length + 1, clusterTimeMs, requests, TERM);
+    for (const response of responses)
+      if (response.type === 'sessionOpen') this.#opened.push(response.session);
+    this.#entries.push({ clusterTimeMs, requests, responses, digest: this.machine.digest() });
   }
 
-  /** Applies all entries that the machine lacks, up to and including `through`. Returns the replies and digests. */
+  /** Applies all entries that the machine lacks, up to and including `through`. Returns the responses and digests. */
   replay(machine: StateMachine, through = this.#entries.length): Said[] {
     return this.#entries.slice(machine.appliedIndex, through).map(({ clusterTimeMs, requests }) => {
-      const replies = machine.apply(machine.appliedIndex + 1, clusterTimeMs, requests, TERM);
-      return { replies, digest: machine.digest() };
+      const responses = machine.apply(machine.appliedIndex + 1, clusterTimeMs, requests, TERM);
+      return { responses, digest: machine.digest() };
     });
   }
 
-  /** Begins the next entry without any queries in between. The replies are added while it continues. */
-  beginNext(machine: StateMachine): readonly Reply[] {
+  /** Begins the next entry without any queries in between. The responses are added while it continues. */
+  beginNext(machine: StateMachine): readonly OperationResponse[] {
     const { clusterTimeMs, requests } = this.#entries[machine.appliedIndex] ?? NOTHING;
     return machine.begin(machine.appliedIndex + 1, clusterTimeMs, requests, TERM);
   }
 
-  /** Returns the replies and digests of the recorded machine after `index`. */
+  /** Returns the responses and digests of the recorded machine after `index`. */
   saidAfter(index: number): Said[] {
-    return this.#entries.slice(index).map(({ replies, digest }) => ({ replies, digest }));
+    return this.#entries.slice(index).map(({ responses, digest }) => ({ responses, digest }));
   }
 }
 
-type Said = Pick<Logged, 'replies' | 'digest'>;
+type Said = Pick<Logged, 'responses' | 'digest'>;

@@ -1,21 +1,21 @@
 /**
- * Runs the reference model (src/sim/model) beside a state machine under test. It adds no behaviour: it keeps the current
- * state, and computes from scratch the events and the digest that the state machine must have.
+ * Runs the reference model (src/sim/model) beside a state machine under test. It adds no behaviour: it keeps the
+ * current state, and computes from scratch the events and the digest that the state machine must have.
  */
 import type {
   Bytes,
   KeyRange,
   KvRecord,
   Operation,
-  Reply,
+  OperationResponse,
   Revision,
 } from '../../../src/kv/contract/operation.ts';
-import type { Request } from '../../../src/kv/contract/request.ts';
-import { ReplyBytes } from '../../../src/kv/digest/reply-bytes.ts';
+import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
+import { CanonicalEncoder } from '../../../src/kv/digest/canonical-encoder.ts';
 import { SetDigest } from '../../../src/kv/digest/set-digest.ts';
 import {
   FenceHasher,
-  hashCaller,
+  hashPrincipal,
   hashScalars,
   LeaseHasher,
   RecordHasher,
@@ -23,14 +23,14 @@ import {
 } from '../../../src/kv/digest/state-hash.ts';
 import { stepRequest } from '../../../src/sim/model/requests.ts';
 import { DEFAULT_CONTEXT } from '../../../src/sim/model/row.ts';
-import type { SessionLimits } from '../../../src/sim/model/row.ts';
-import { atTime, EMPTY, find, list, recordsAt, textBytes } from '../../../src/sim/model/state.ts';
-import type { Change, State } from '../../../src/sim/model/state.ts';
+import type { ModelSessionLimits } from '../../../src/sim/model/row.ts';
+import { advanceTime, EMPTY_STATE, find, list, recordsAt, textBytes } from '../../../src/sim/model/state.ts';
+import type { KeyChange, ModelState } from '../../../src/sim/model/state.ts';
 import { request } from '../../unit/kv/store.ts';
 
 export class Reference {
-  state: State = EMPTY;
-  readonly #limits: SessionLimits;
+  state: ModelState = EMPTY_STATE;
+  readonly #limits: ModelSessionLimits;
   #index = 0;
 
   constructor(limits = DEFAULT_CONTEXT.limits) {
@@ -38,7 +38,7 @@ export class Reference {
   }
 
   /** Applies a log entry with requests of a node, which have no session. */
-  apply(clusterTimeMs: number, operations: readonly Operation[]): Reply[] {
+  apply(clusterTimeMs: number, operations: readonly Operation[]): OperationResponse[] {
     return this.applyRequests(
       clusterTimeMs,
       operations.map((operation) => request(operation)),
@@ -46,18 +46,22 @@ export class Reference {
     );
   }
 
-  applyRequests(clusterTimeMs: number, requests: readonly Request[], term: number): Reply[] {
+  applyRequests(
+    clusterTimeMs: number,
+    requests: readonly CommittedRequest[],
+    term: number,
+  ): OperationResponse[] {
     this.#index += 1;
-    this.state = atTime(this.state, clusterTimeMs);
+    this.state = advanceTime(this.state, clusterTimeMs);
     return requests.map((each, ordinal) => {
-      const { state, reply } = stepRequest(this.state, each, {
+      const { state, response } = stepRequest(this.state, each, {
         index: this.#index,
         term,
         ordinal,
         limits: this.#limits,
       });
       this.state = state;
-      return reply;
+      return response;
     });
   }
 
@@ -70,8 +74,8 @@ export class Reference {
   }
 
   /** Returns all changes from this revision on, the oldest first. */
-  changesFrom(revision: Revision): readonly Change[] {
-    const changes: Change[] = [];
+  changesFrom(revision: Revision): readonly KeyChange[] {
+    const changes: KeyChange[] = [];
     for (
       let change = this.state.lastChange;
       change !== null && change.revision >= revision;
@@ -85,16 +89,16 @@ export class Reference {
   digest(): string {
     const { revision, clusterTimeMs, compactRevision, records, leases, fences } = this.state;
     const digest = new SetDigest();
-    const node = hashCaller('node');
+    const node = hashPrincipal('node');
     for (const record of records.values()) digest.add(new RecordHasher().hash(record));
     this.#addChanges(digest);
     for (const lease of leases.values())
       digest.add(new LeaseHasher().hash({ ...lease, isInherited: false }, node));
-    for (const [prefix, line] of fences)
-      digest.add(new FenceHasher().hash(textBytes(prefix), textBytes(line), node));
+    for (const [prefix, waitQueue] of fences)
+      digest.add(new FenceHasher().hash(textBytes(prefix), textBytes(waitQueue), node));
     this.#addSessions(digest);
     digest.add(hashScalars(revision, clusterTimeMs, compactRevision, { revision: 1, idOffset: 0n }));
-    return digest.print();
+    return digest.toHex();
   }
 
   #addChanges(digest: SetDigest): void {
@@ -115,16 +119,16 @@ export class Reference {
   #addSessions(digest: SetDigest): void {
     const hasher = new SessionHasher();
     for (const session of this.state.sessions.values()) {
-      digest.add(hasher.hash({ ...session, owner: { hash: hashCaller(session.principal) } }));
-      for (const { sequence, reply } of session.responses) {
-        digest.add(hasher.hashReply(session.id, sequence, encoded(reply)));
+      digest.add(hasher.hash({ ...session, owner: { hash: hashPrincipal(session.principal) } }));
+      for (const { sequence, response } of session.responses) {
+        digest.add(hasher.hashResponse(session.id, sequence, encoded(response)));
       }
     }
   }
 }
 
-export function encoded(reply: Reply | null): ReplyBytes {
-  const bytes = new ReplyBytes();
-  bytes.write(reply);
+export function encoded(response: OperationResponse | null): CanonicalEncoder {
+  const bytes = new CanonicalEncoder();
+  bytes.write(response);
   return bytes;
 }

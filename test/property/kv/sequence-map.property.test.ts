@@ -15,7 +15,7 @@ interface Item {
 const step = fc.record({
   does: fc.oneof(
     { weight: 40, arbitrary: fc.constantFrom('set', 'set', 'delete', 'get') },
-    { weight: 1, arbitrary: fc.constantFrom('letGo', 'deleteMost') },
+    { weight: 1, arbitrary: fc.constantFrom('shrink', 'deleteMost') },
   ),
   back: fc.oneof({ weight: 8, arbitrary: fc.nat(40) }, { weight: 1, arbitrary: fc.nat(3_000) }),
   chosen: fc.option(fc.maxSafeNat(), { freq: 12 }),
@@ -34,7 +34,7 @@ test('a SequenceMap returns the same as a Map after any operations, and iterates
           model.set(number, { step: at });
           next += 1;
         } else if (does === 'delete') expect(map.delete(number)).toBe(model.delete(number));
-        else if (does === 'letGo') map.letGo();
+        else if (does === 'shrink') map.shrink();
         else if (does === 'deleteMost') {
           for (const each of [...model.keys()].slice(3)) expect(map.delete(each)).toBe(model.delete(each));
         }

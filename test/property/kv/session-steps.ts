@@ -1,15 +1,15 @@
 /** Generates entries with requests inside and outside of sessions. Some of the sessions exist. */
 import * as fc from 'fast-check';
 
-import type { Caller, Operation } from '../../../src/kv/index.ts';
+import type { Principal, Operation } from '../../../src/kv/index.ts';
 import { anyOperation } from './arbitraries.ts';
-import type { Request } from '../../../src/kv/contract/request.ts';
+import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
 
 /** Selects one of the opened sessions by number, and sometimes none. */
 const which = fc.nat({ max: 7 });
 const sequence = fc.nat({ max: 8 });
 
-export type Step = { readonly caller: Caller } & (
+export type Step = { readonly principal: Principal } & (
   | {
       readonly type: 'write';
       readonly which: number;
@@ -23,8 +23,8 @@ export type Step = { readonly caller: Caller } & (
   | { readonly type: 'resolve'; readonly which: number; readonly sequence: number }
 );
 
-/** Callers with the same name are the most frequent. */
-const anyCaller = fc.constantFrom<Caller[]>(
+/** Principals with the same name are the most frequent. */
+const anyPrincipal = fc.constantFrom<Principal[]>(
   ...Array.from({ length: 8 }, () => 'token:a' as const),
   'token:b',
   'address:10.0.0.7',
@@ -34,7 +34,7 @@ const anyCaller = fc.constantFrom<Caller[]>(
 
 const anyStep: fc.Arbitrary<Step> = fc
   .tuple(
-    anyCaller,
+    anyPrincipal,
     fc.oneof(
       {
         weight: 8,
@@ -59,22 +59,29 @@ const anyStep: fc.Arbitrary<Step> = fc
       { weight: 2, arbitrary: fc.record({ type: fc.constant('resolve'), which, sequence }) },
     ),
   )
-  .map(([by, step]) => ({ ...step, caller: by }));
+  .map(([by, step]) => ({ ...step, principal: by }));
 export const anyEntry = fc.record({
   passedMs: fc.nat({ max: 20 }),
   steps: fc.array(anyStep, { maxLength: 6 }),
 });
 
 /** `opened`: the ids of all sessions so far. */
-export function requestOf(step: Step, opened: readonly bigint[]): Request {
-  const outside = { session: 0n, sequence: 0, acknowledgedThrough: 0, caller: step.caller };
+export function requestOf(step: Step, opened: readonly bigint[]): CommittedRequest {
+  const outside = { session: 0n, sequence: 0, acknowledgedThrough: 0, principal: step.principal };
   const id = 'which' in step ? (opened.at(-1 - step.which) ?? 3n) : 0n;
   switch (step.type) {
     case 'write': {
       const { sequence: number, through, operation } = step;
       // The data model supports only one owner of leases and fences.
-      const caller = /^(?:lease|fence)/u.test(operation.type) ? 'node' : step.caller;
-      return { ...outside, caller, session: id, sequence: number, acknowledgedThrough: through, operation };
+      const principal = /^(?:lease|fence)/u.test(operation.type) ? 'node' : step.principal;
+      return {
+        ...outside,
+        principal,
+        session: id,
+        sequence: number,
+        acknowledgedThrough: through,
+        operation,
+      };
     }
     case 'open':
       return { ...outside, operation: { type: 'sessionOpen', ttlMs: step.ttlMs, secret: step.secret } };

@@ -2,41 +2,41 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 import { createStateMachine, type SessionLimits } from '../../../src/kv/index.ts';
-import type { RoomRequest } from '../../../src/sim/model/row.ts';
-import type { Session, State } from '../../../src/sim/model/state.ts';
+import type { ResponseToStore } from '../../../src/sim/model/row.ts';
+import type { ModelSession, ModelState } from '../../../src/sim/model/state.ts';
 import { encoded, Reference } from './reference.ts';
 import { anyEntry, requestOf } from './session-steps.ts';
-import type { Request } from '../../../src/kv/contract/request.ts';
+import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
 import { runs } from '../../support/runs.ts';
 
 const LIMITS: SessionLimits = {
-  sessionsMax: 3,
-  unacknowledgedMax: 4,
-  sessionBytesMax: 1_100,
-  allBytesMax: 2_000,
+  maxSessions: 3,
+  maxUnacknowledged: 4,
+  maxSessionBytes: 1_100,
+  maxAllBytes: 2_000,
 };
 
 /** What a stored response costs in addition to its encoded bytes. */
 const CHARGE_BYTES = 256;
 
-function bytesOf(sessions: readonly Session[]): number {
+function bytesOf(sessions: readonly ModelSession[]): number {
   const responses = sessions.flatMap((session) => session.responses);
-  return responses.reduce((sum, { reply }) => sum + CHARGE_BYTES + encoded(reply).length, 0);
+  return responses.reduce((sum, { response }) => sum + CHARGE_BYTES + encoded(response).length, 0);
 }
 
 /** A session gets only its guaranteed share once its principal stores as many bytes as are free. */
-function hasRoom({ session, sequence, purpose }: RoomRequest, state: State): boolean {
-  const { sessionsMax, unacknowledgedMax, sessionBytesMax, allBytesMax } = LIMITS;
-  if (sequence > session.acknowledgedThrough + unacknowledgedMax) return false;
+function hasRoom({ session, sequence, purpose }: ResponseToStore, state: ModelState): boolean {
+  const { maxSessions, maxUnacknowledged, maxSessionBytes, maxAllBytes } = LIMITS;
+  if (sequence > session.acknowledgedThrough + maxUnacknowledged) return false;
   if (purpose === 'resolve') return true;
   const all = state.sessions.values();
   const ownBytes = bytesOf(all.filter(({ principal }) => principal === session.principal));
   return (
-    bytesOf([session]) < (ownBytes < allBytesMax - bytesOf(all) ? sessionBytesMax : allBytesMax / sessionsMax)
+    bytesOf([session]) < (ownBytes < maxAllBytes - bytesOf(all) ? maxSessionBytes : maxAllBytes / maxSessions)
   );
 }
 
-test('sessions give the same replies and digest as the reference model', () => {
+test('sessions give the same responses and digest as the reference model', () => {
   fc.assert(
     // Several steps between two comparisons of digests, because records that exist only in between are never
     // hashed.
@@ -45,15 +45,16 @@ test('sessions give the same replies and digest as the reference model', () => {
       fc.integer({ min: 1, max: 5 }),
       (entries, lookEvery) => {
         const machine = createStateMachine(LIMITS);
-        const model = new Reference({ maxSessions: LIMITS.sessionsMax, hasRoom });
+        const model = new Reference({ maxSessions: LIMITS.maxSessions, canStoreResponse: hasRoom });
         const opened: bigint[] = [];
         let timeMs = 0;
         for (const [i, { passedMs, steps }] of entries.entries()) {
           timeMs += passedMs;
           const requests = steps.map((step) => requestOf(step, opened));
-          const replies = machine.apply(i + 1, timeMs, requests, 1);
-          expect(replies).toEqual(model.applyRequests(timeMs, requests, 1));
-          for (const reply of replies) if (reply.type === 'sessionOpen') opened.push(reply.session);
+          const responses = machine.apply(i + 1, timeMs, requests, 1);
+          expect(responses).toEqual(model.applyRequests(timeMs, requests, 1));
+          for (const response of responses)
+            if (response.type === 'sessionOpen') opened.push(response.session);
           expect(machine.sessionCount).toBe(model.state.sessions.size);
           if (i % lookEvery === 0) expect(machine.digest()).toBe(model.digest());
           const due = model.state.sessions
@@ -78,25 +79,25 @@ test('requests that arrive repeatedly, late and out of order have the same effec
     fc.property(writes, fc.array(fc.nat(), { maxLength: 60 }), (amounts, again) => {
       const machine = createStateMachine();
       const [session] = machine.apply(1, 0, [
-        requestOf({ type: 'open', ttlMs: 100, secret: 0n, caller: 'token:a' }, []),
+        requestOf({ type: 'open', ttlMs: 100, secret: 0n, principal: 'token:a' }, []),
       ]);
       if (session?.type !== 'sessionOpen') throw new Error('no session');
-      const requests = amounts.map((amount, place): Request => {
+      const requests = amounts.map((amount, place): CommittedRequest => {
         const key = Uint8Array.of(0x6e);
         const operation = { type: 'increment', key, by: BigInt(amount) } as const;
         const head = { session: session.session, sequence: place + 1, acknowledgedThrough: 0 };
-        return { ...head, caller: 'node', operation };
+        return { ...head, principal: 'node', operation };
       });
       const arrived = [...again.map((place) => requests[place % requests.length]), ...requests];
       const sound = arrived.filter((request) => request !== undefined);
       const replies = machine.apply(2, 0, sound);
-      const answers = new Map(sound.map(({ sequence: number }, place) => [number, replies[place]]));
+      const responses = new Map(sound.map(({ sequence: number }, place) => [number, replies[place]]));
       for (const [place, { sequence: number }] of sound.entries()) {
-        expect(replies[place]).toEqual(answers.get(number));
+        expect(replies[place]).toEqual(responses.get(number));
       }
       expect(machine.revision).toBe(1 + amounts.length);
       const sum = amounts.reduce((total, amount) => total + amount, 0);
-      const values = replies.map((reply) => (reply.type === 'increment' ? reply.value : 0n));
+      const values = replies.map((response) => (response.type === 'increment' ? response.value : 0n));
       expect(values.toSorted((left, right) => Number(left - right)).at(-1)).toBe(BigInt(sum));
     }),
     { numRuns: runs(200) },

@@ -12,7 +12,7 @@ import { StateRowReader } from '../../../src/wire/snapshots/state-codec.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { stateStream } from '../../support/state-stream.ts';
 import { runs } from '../../support/runs.ts';
-import { answersOf } from './all-answers.ts';
+import { responsesOf } from './all-responses.ts';
 import { anyTurns, LIMITS, RecordedLog, type Turn } from './recorded-log.ts';
 
 /** `paces` contains the number of turns between two checks, and is repeated. */
@@ -60,8 +60,8 @@ test('a restored state equals the captured one, whatever was applied while it wa
 
       const then = createStateMachine(LIMITS);
       log.replay(then, capture.appliedIndex);
-      expect(capture).toMatchObject({ digest: then.digest(), floor: then.history.floor });
-      expect([...answersOf(machine)].map(plainBytes)).toEqual([...answersOf(then)].map(plainBytes));
+      expect(capture).toMatchObject({ digest: then.digest(), compactRevision: then.history.compactRevision });
+      expect([...responsesOf(machine)].map(plainBytes)).toEqual([...responsesOf(then)].map(plainBytes));
 
       // The restored state must also give equal answers afterwards, and the capture must not have changed the
       // original.
@@ -70,7 +70,9 @@ test('a restored state equals the captured one, whatever was applied while it wa
       expect(log.replay(machine).map(plainBytes)).toEqual(log.saidAfter(capture.appliedIndex));
       machine.cleanUp(Number.POSITIVE_INFINITY);
       log.machine.cleanUp(Number.POSITIVE_INFINITY);
-      expect([...answersOf(machine)].map(plainBytes)).toEqual([...answersOf(log.machine)].map(plainBytes));
+      expect([...responsesOf(machine)].map(plainBytes)).toEqual(
+        [...responsesOf(log.machine)].map(plainBytes),
+      );
       expect(machine.history.eventCount).toBe(log.machine.history.eventCount);
     }),
     { numRuns: runs(150) },

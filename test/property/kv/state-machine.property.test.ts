@@ -14,7 +14,7 @@ import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { anyKey, anyLimits, anyOperation, anyRange, anyScan, anyTimelessOperation } from './arbitraries.ts';
 import { Reference } from './reference.ts';
 import { pageOf } from '../../../src/sim/model/reads.ts';
-import type { PageLimits, Request } from '../../../src/kv/contract/request.ts';
+import type { PageLimits, CommittedRequest } from '../../../src/kv/contract/request.ts';
 import { runs } from '../../support/runs.ts';
 
 const anyEntry = fc.record({
@@ -25,12 +25,12 @@ const anyHistory = fc.array(anyEntry, { maxLength: 30 });
 
 const ALL: KeyRange = { start: new Uint8Array(0), end: new Uint8Array(0) };
 
-function requests(operations: readonly Operation[]): Request[] {
+function requests(operations: readonly Operation[]): CommittedRequest[] {
   return operations.map((operation) => ({
     session: 0n,
     sequence: 0,
     acknowledgedThrough: 0,
-    caller: 'node',
+    principal: 'node',
     operation,
   }));
 }
@@ -41,22 +41,22 @@ function scanned(
   limits: PageLimits,
 ): Extract<QueryResult, { type: 'scan' }> {
   const result = machine.query(query, limits);
-  if (result.type !== 'scan') throw new Error('not the answer to a scan');
+  if (result.type !== 'scan') throw new Error('not the response to a scan');
   return result;
 }
 
-test('any operations give the same replies, records and digest as the reference model', () => {
+test('any operations give the same responses, records and digest as the reference model', () => {
   fc.assert(
     fc.property(anyHistory, (entries) => {
       const machine = createStateMachine();
       const model = new Reference();
       for (const [i, { clusterTimeMs, operations }] of entries.entries()) {
-        const replies = machine.apply(i + 1, clusterTimeMs, requests(operations));
-        expect(replies).toEqual(model.apply(clusterTimeMs, operations));
+        const responses = machine.apply(i + 1, clusterTimeMs, requests(operations));
+        expect(responses).toEqual(model.apply(clusterTimeMs, operations));
         const { revision, records } = model.state;
         expect(machine).toMatchObject({ appliedIndex: i + 1, revision, keyCount: records.size });
         expect(machine.clusterTimeMs).toBe(model.state.clusterTimeMs);
-        expect(readAll(machine, ALL, false, { pageRecordsMax: 1_000, pageBytesMax: 1 << 20 })).toEqual(
+        expect(readAll(machine, ALL, false, { maxPageRecords: 1_000, maxPageBytes: 1 << 20 })).toEqual(
           model.within(ALL),
         );
         expect(machine.digest()).toBe(model.digest());
@@ -88,7 +88,7 @@ test('every read, with all options and page sizes, returns the same as filtering
           if (query.countOnly) {
             expect(result).toEqual({ type: 'scan', records: [], count, more: false });
           } else {
-            const size = { maxRecords: page.pageRecordsMax, maxBytes: page.pageBytesMax };
+            const size = { maxRecords: page.maxPageRecords, maxBytes: page.maxPageBytes };
             expect(result).toEqual(pageOf(model.within(query.range), query, size));
           }
         }
@@ -101,7 +101,7 @@ test('every read, with all options and page sizes, returns the same as filtering
 test('a get of any list of keys returns the same records as the model, regardless of the page limits', () => {
   fc.assert(
     fc.property(filled, fc.array(anyKey, { maxLength: 20 }), ({ machine, model }, keys) => {
-      const result = machine.query({ type: 'get', keys }, { pageRecordsMax: 1, pageBytesMax: 1 });
+      const result = machine.query({ type: 'get', keys }, { maxPageRecords: 1, maxPageBytes: 1 });
       expect(result).toEqual({ type: 'get', records: keys.map((each) => model.get(each)) });
     }),
     { numRuns: runs(200) },
@@ -137,7 +137,7 @@ function after(key: Bytes): Bytes {
   return Uint8Array.from([...key, 0]);
 }
 
-test('the same requests give the same replies and the same digest, however they are divided into entries', () => {
+test('the same requests give the same responses and the same digest, however they are divided into entries', () => {
   const cuts = fc.array(fc.nat({ max: 60 }), { maxLength: 12 });
   fc.assert(
     fc.property(
@@ -158,12 +158,12 @@ test('the same requests give the same replies and the same digest, however they 
  */
 function replay(operations: readonly Operation[], cuts: readonly number[]): readonly unknown[] {
   const machine = createStateMachine();
-  const replies: unknown[] = [];
+  const responses: unknown[] = [];
   let from = 0;
   for (const to of [...cuts, operations.length].toSorted((left, right) => left - right)) {
     const end = Math.min(to, operations.length);
-    replies.push(...machine.apply(machine.appliedIndex + 1, end, requests(operations.slice(from, end))));
+    responses.push(...machine.apply(machine.appliedIndex + 1, end, requests(operations.slice(from, end))));
     from = end;
   }
-  return [replies, machine.revision, machine.clusterTimeMs, machine.digest()];
+  return [responses, machine.revision, machine.clusterTimeMs, machine.digest()];
 }

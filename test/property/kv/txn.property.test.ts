@@ -6,14 +6,14 @@ import type { Operation, TxnStep } from '../../../src/kv/contract/operation.ts';
 import { checkTxn } from '../../../src/wire/operations/txn-check.ts';
 import { anyOperation, anyReadTxn, anyTxn } from './arbitraries.ts';
 import { Reference } from './reference.ts';
-import type { Request } from '../../../src/kv/contract/request.ts';
+import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
 import { runs } from '../../support/runs.ts';
 
-const PAGE = { pageRecordsMax: 1_000, pageBytesMax: 1 << 20 };
+const PAGE = { maxPageRecords: 1_000, maxPageBytes: 1 << 20 };
 const anyHistory = fc.array(anyOperation, { maxLength: 15 });
 
-function request(operation: Operation): Request {
-  return { session: 0n, sequence: 0, acknowledgedThrough: 0, caller: 'node', operation };
+function request(operation: Operation): CommittedRequest {
+  return { session: 0n, sequence: 0, acknowledgedThrough: 0, principal: 'node', operation };
 }
 
 test('a transaction creates one revision or none, and a failed one changes nothing', () => {
@@ -24,9 +24,9 @@ test('a transaction creates one revision or none, and a failed one changes nothi
       for (const txn of txns) {
         const { revision, history, appliedIndex } = machine;
         const digest = machine.digest();
-        const [reply] = machine.apply(appliedIndex + 1, 0, [request(txn)]);
+        const [response] = machine.apply(appliedIndex + 1, 0, [request(txn)]);
         expect([revision, revision + 1]).toContain(machine.revision);
-        if (reply?.type === 'failure' || machine.revision === revision) {
+        if (response?.type === 'failure' || machine.revision === revision) {
           expect(machine.revision).toBe(revision);
           expect(machine.history.eventCount).toBe(history.eventCount);
           expect(machine.digest()).toBe(digest);
@@ -45,19 +45,19 @@ test('a read-only transaction gives the same result whether it runs as a query o
       const model = new Reference();
       model.apply(0, before);
       const answer = machine.query(txn, PAGE);
-      const [reply] = machine.apply(2, 0, [request(txn)]);
+      const [response] = machine.apply(2, 0, [request(txn)]);
       const { revision } = machine;
-      expect([reply]).toEqual(model.apply(0, [txn]));
-      expect(reply).toEqual(answer.type === 'failure' ? { ...answer, revision } : answer);
+      expect([response]).toEqual(model.apply(0, [txn]));
+      expect(response).toEqual(answer.type === 'failure' ? { ...answer, revision } : answer);
     }),
     { numRuns: runs(200) },
   );
 });
 
-/** The key of a ticket is only known when the log is applied. */
-function takesTicket(step: TxnStep): boolean {
-  if (step.type === 'txn') return [...step.do, ...step.otherwise].some(takesTicket);
-  return step.type === 'put' && step.ticket === true;
+/** A sequential key is only known when the log is applied. */
+function hasSequentialPut(step: TxnStep): boolean {
+  if (step.type === 'txn') return [...step.do, ...step.otherwise].some(hasSequentialPut);
+  return step.type === 'put' && step.sequential === true;
 }
 
 test('a transaction that passes validation never fails with DUPLICATE_KEY when it is applied', () => {
@@ -66,10 +66,11 @@ test('a transaction that passes validation never fails with DUPLICATE_KEY when i
     fc.property(anyHistory, anyTxn, (before, txn) => {
       const machine = createStateMachine();
       machine.apply(1, 0, before.map(request));
-      if (checkTxn(txn) !== null || takesTicket(txn)) return;
+      if (checkTxn(txn) !== null || hasSequentialPut(txn)) return;
       passed += 1;
-      const [reply] = machine.apply(2, 0, [request(txn)]);
-      const failed = reply?.type === 'failure' && reply.failure.code === 'TXN_FAILED' ? reply.failure : null;
+      const [response] = machine.apply(2, 0, [request(txn)]);
+      const failed =
+        response?.type === 'failure' && response.failure.code === 'TXN_FAILED' ? response.failure : null;
       expect(failed?.cause.code).not.toBe('DUPLICATE_KEY');
     }),
     { numRuns: runs(300) },

@@ -1,18 +1,23 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
-import { createStateMachine, type Operation, type Reply, type StateMachine } from '../../../src/kv/index.ts';
+import {
+  createStateMachine,
+  type Operation,
+  type OperationResponse,
+  type StateMachine,
+} from '../../../src/kv/index.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { runs } from '../../support/runs.ts';
-import { answersOf, numbersOf } from './all-answers.ts';
+import { responsesOf, numbersOf } from './all-responses.ts';
 import { anyTurns, LIMITS, RecordedLog, type Turn } from './recorded-log.ts';
 
 /** One of these queries comes first after an interruption, and it must not see a partially applied operation. */
 const looks: readonly ((machine: StateMachine) => unknown)[] = [
   (machine) => machine.digest(),
-  (machine) => [...answersOf(machine)].map(plainBytes),
+  (machine) => [...responsesOf(machine)].map(plainBytes),
   (machine) => machine.leasesDue(Number.MAX_SAFE_INTEGER, 1_000),
-  ({ changes }) => changes.find(changes.front, 1_000, () => true).places,
+  ({ changes }) => changes.find(changes.front, 1_000, () => true).positions,
   (machine) => {
     const capture = machine.capture();
     const pages = [...capture.pages()].flat().map(plainBytes);
@@ -52,22 +57,22 @@ test('applying an entry in steps, with queries in between, gives the same result
       const log = new RecordedLog();
       for (const turn of turns) for (const each of longer(turn)) log.play(each);
       const [idle, busy] = [createStateMachine(LIMITS), createStateMachine(LIMITS)];
-      const said: (readonly Reply[])[] = [];
+      const said: (readonly OperationResponse[])[] = [];
       for (let index = 1; index <= log.machine.appliedIndex; index += 1) {
-        const replies = log.beginNext(idle);
-        said.push(replies);
+        const responses = log.beginNext(idle);
+        said.push(responses);
         const all = log.beginNext(busy);
         busy.advance(Number.POSITIVE_INFINITY);
         expect(busy.isUnfinished).toBe(false);
         const { steps: most, look: which } = plan[index % plan.length] ?? { steps: 0, look: 0 };
         expect(idle.advance(most)).toBeLessThanOrEqual(most);
         if (idle.isUnfinished) unfinished += 1;
-        if (replies.length === all.length) expect(numbersOf(idle)).toEqual(numbersOf(busy));
+        if (responses.length === all.length) expect(numbersOf(idle)).toEqual(numbersOf(busy));
         const look = looks[which];
         if (look !== undefined) expect(look(idle)).toEqual(look(busy));
       }
       expect(idle.digest()).toBe(busy.digest());
-      expect(plainBytes(said)).toEqual(plainBytes(log.saidAfter(0).map(({ replies }) => replies)));
+      expect(plainBytes(said)).toEqual(plainBytes(log.saidAfter(0).map(({ responses }) => responses)));
     }),
     { numRuns: runs(80) },
   );

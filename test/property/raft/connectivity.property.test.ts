@@ -6,7 +6,7 @@ import { runs } from '../../support/runs.ts';
 import { Disk } from './disk.ts';
 import { EventQueue } from './event-queue.ts';
 import { nodeId } from './ids.ts';
-import { Laws } from './laws.ts';
+import { Invariants } from './invariants.ts';
 import { optionsOf } from './mood.ts';
 import { Random } from './random.ts';
 import { SimulatedNode, type World } from './simulated-node.ts';
@@ -19,7 +19,7 @@ const E_MS = 600;
 class Planted implements World {
   readonly time = new EventQueue();
   readonly random: Random;
-  readonly laws: Laws;
+  readonly invariants: Invariants;
   readonly nodes: readonly SimulatedNode[];
   readonly trace: string[] = [];
   links: Links;
@@ -32,8 +32,8 @@ class Planted implements World {
     this.links = allLinks(ids);
     const membership: Membership = { voters: ids, outgoing: [], learners: [] };
     const disks = new Map(ids.map((id) => [id, new Disk(membership)]));
-    this.laws = new Laws(disks);
-    const options = { ...optionsOf(this.random), electionTimeoutMaxMs: E_MS, uncommittedBytesMax: 100_000 };
+    this.invariants = new Invariants(disks);
+    const options = { ...optionsOf(this.random), maxElectionTimeoutMs: E_MS, maxUncommittedBytes: 100_000 };
     this.nodes = Array.from(disks, ([id, disk]) => new SimulatedNode(this, { ...options, id }, disk));
     for (const node of this.nodes) node.start();
   }

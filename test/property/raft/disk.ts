@@ -4,17 +4,17 @@ import type {
   HardState,
   Membership,
   MembershipAt,
-  Position,
+  LogPosition,
   RaftStatus,
   TermRun,
-  Write,
+  LogWrite,
 } from '../../../src/raft/index.ts';
 
 /** The state after all entries up to `last`. Only that position matters in this test. */
 export interface Snapshot {
   /** The term of the node when it created the snapshot. */
   readonly term: number;
-  readonly last: Position;
+  readonly last: LogPosition;
   readonly membership: Membership;
 }
 
@@ -22,7 +22,7 @@ export interface Snapshot {
 export class Disk {
   hardState: HardState = { term: 0, votedFor: null };
   /** The log begins after this position, with this membership. */
-  base: Position = { index: 0, term: 0 };
+  base: LogPosition = { index: 0, term: 0 };
   #first: MembershipAt;
   entries: Entry[] = [];
   commitHint = 0;
@@ -38,7 +38,7 @@ export class Disk {
     return this.base.index + this.entries.length;
   }
 
-  perform(write: Write): void {
+  perform(write: LogWrite): void {
     if (write.hardState !== null) this.hardState = write.hardState;
     if (write.truncateFrom !== null) this.entries.length = write.truncateFrom - 1 - this.base.index;
     for (const entry of write.append) {
@@ -88,13 +88,13 @@ export class Disk {
     };
   }
 
-  #beginBehind(base: Position, first: MembershipAt, entries: readonly Entry[]): void {
+  #beginBehind(base: LogPosition, first: MembershipAt, entries: readonly Entry[]): void {
     this.base = base;
     this.#first = first;
     this.entries = [...entries];
   }
 
-  #positionAt(index: number): Position {
+  #positionAt(index: number): LogPosition {
     return { index, term: this.termAt(index) };
   }
 

@@ -7,8 +7,8 @@ export const HEARTBEAT_MS = 50;
 export interface Mood {
   readonly lossPercent: number;
   readonly repeatPercent: number;
-  readonly delayMaxMs: number;
-  readonly diskMaxMs: number;
+  readonly maxDelayMs: number;
+  readonly maxDiskMs: number;
   readonly faultEveryMs: number;
   readonly workEveryMs: number;
   readonly pauses: boolean;
@@ -23,8 +23,8 @@ export function moodOf(random: Random): Mood {
   return {
     lossPercent: calm ? 0 : random.pick([0, 0, 2, 10, 30]),
     repeatPercent: calm ? 0 : random.pick([0, 2, 10, 40]),
-    delayMaxMs: calm ? 3 : random.pick([3, 10, 40, 150]),
-    diskMaxMs: random.pick([1, 5, 20, 100]),
+    maxDelayMs: calm ? 3 : random.pick([3, 10, 40, 150]),
+    maxDiskMs: random.pick([1, 5, 20, 100]),
     faultEveryMs: calm ? 5_000 : random.pick([150, 400, 1_500]),
     workEveryMs: random.pick([10, 40, 150]),
     pauses: random.chance(50),
@@ -38,16 +38,16 @@ export function moodOf(random: Random): Mood {
 export function optionsOf(random: Random): Omit<RaftOptions, 'id'> {
   return {
     heartbeatMs: HEARTBEAT_MS,
-    electionTimeoutMinMs: 300,
-    electionTimeoutMaxMs: random.pick([400, 600, 600, 1_000]),
-    writesInFlightMax: random.pick([1, 2, 8]),
+    minElectionTimeoutMs: 300,
+    maxElectionTimeoutMs: random.pick([400, 600, 600, 1_000]),
+    maxWritesInFlight: random.pick([1, 2, 8]),
     readHedgeMs: random.pick([0, 5, 100]),
     commitDelayMs: random.pick([0, 3, 30]),
     windowMessages: random.pick([1, 2, 8, 64]),
     windowBytes: random.pick([1, 200, 100_000]),
-    appendBytesMax: random.pick([1, 100, 100_000]),
-    uncommittedBytesMax: random.pick([1, 30, 100_000]),
-    tailBytesMax: random.pick([0, 300, 100_000]),
+    maxAppendBytes: random.pick([1, 100, 100_000]),
+    maxUncommittedBytes: random.pick([1, 30, 100_000]),
+    maxTailBytes: random.pick([0, 300, 100_000]),
     random: random.uint32,
     checkInvariants: 'all',
   };

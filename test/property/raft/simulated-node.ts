@@ -1,34 +1,34 @@
 import {
   describeLeadership,
   describePosition,
-  describeSettled,
+  describeResult,
   describeWrite,
-  type Fetch,
-  type Input,
-  type Leadership,
+  type LogFetch,
+  type RaftInput,
+  type LeadershipStatus,
   type Message,
   type MemberId,
-  type Output,
+  type RaftOutput,
   Raft,
   type RaftOptions,
-  type Settled,
-  type Write,
+  type RaftResult,
+  type LogWrite,
 } from '../../../src/raft/index.ts';
 import { PauseDetector } from '../../../src/server/node/pause-detector.ts';
-import type { Observation } from '../../../src/sim/laws/model/law.ts';
+import type { Observation } from '../../../src/sim/invariants/model/invariant.ts';
 import type { Disk, Snapshot } from './disk.ts';
 import type { EventQueue } from './event-queue.ts';
-import { check, type Laws } from './laws.ts';
+import { check, type Invariants } from './invariants.ts';
 import type { Random } from './random.ts';
 
 export interface World {
   readonly time: EventQueue;
   readonly random: Random;
-  readonly laws: Laws;
+  readonly invariants: Invariants;
   /** Draws how long the disk takes for the next write or read of this node. */
   diskDelayMs(id: MemberId): number;
   carry(message: Message): void;
-  settle(node: SimulatedNode, settled: Settled): void;
+  settle(node: SimulatedNode, settled: RaftResult): void;
   /** Transfers the newest snapshot of `from` to `to`. Returns null if they are not connected. */
   transfer(from: MemberId, to: MemberId): { readonly snapshot: Snapshot; readonly tookMs: number } | null;
   note(line: () => string): void;
@@ -45,14 +45,14 @@ export class SimulatedNode {
   #raft: Raft | null = null;
   readonly #pauses = new PauseDetector();
   #incarnation = 0;
-  #writing: Write[] = [];
+  #writing: LogWrite[] = [];
   #appliedThrough = 0;
   #drainDue = false;
   #wakeAt = Infinity;
   #pausedUntil = 0;
   #fetchesSnapshot = false;
   installs = 0;
-  leadership: Leadership = { term: 0, leader: null, role: 'follower', isHandover: false };
+  leadership: LeadershipStatus = { term: 0, leader: null, role: 'follower', isTransfer: false };
 
   constructor(world: World, options: RaftOptions, disk: Disk) {
     this.#world = world;
@@ -86,7 +86,7 @@ export class SimulatedNode {
     this.#appliedThrough = this.disk.snapshot.last.index;
     const [recovered, entries] = [this.disk.recover(), [...this.disk.entries]];
     this.#world.observe({ type: 'started', node: this.id, recovered, entries });
-    this.leadership = { term: this.disk.hardState.term, leader: null, role: 'follower', isHandover: false };
+    this.leadership = { term: this.disk.hardState.term, leader: null, role: 'follower', isTransfer: false };
     this.#raft = Raft.restore(this.#options, recovered, this.#world.time.now, this.#appliedThrough);
     this.#drainSoon(0);
   }
@@ -137,7 +137,7 @@ export class SimulatedNode {
   #install(snapshot: Snapshot): void {
     const isNews = snapshot.last.index > this.disk.snapshot.last.index;
     if (!isNews || snapshot.term > (this.status()?.durableTerm ?? 0)) return;
-    this.#world.laws.installs(snapshot.last);
+    this.#world.invariants.installs(snapshot.last);
     this.#world.note(() => `${this.id} has fetched a snapshot up to ${describePosition(snapshot.last)}`);
     this.crash();
     this.disk.snapshot = snapshot;
@@ -145,14 +145,14 @@ export class SimulatedNode {
     this.start();
   }
 
-  step(input: Input): void {
+  step(input: RaftInput): void {
     this.#whenAwake(() => {
       this.#stepNow(input);
       this.#drainSoon(this.#world.random.chance(75) ? 0 : this.#world.random.between(1, 4));
     });
   }
 
-  #stepNow(input: Input): void {
+  #stepNow(input: RaftInput): void {
     const { now } = this.#world.time;
     const forMs = this.#pauses.takePauseMs(now);
     if (forMs > 0) this.#raft?.step({ type: 'paused', forMs }, now);
@@ -187,22 +187,22 @@ export class SimulatedNode {
 
   #drain(): void {
     if (this.#raft === null) return;
-    const { laws } = this.#world;
+    const { invariants } = this.#world;
     const output = this.#raft.drain(this.#world.time.now);
     this.#pauses.expectTurnAt(output.wakeAt);
     this.#persist(output);
     if (output.leadership !== null) this.#announce(output.leadership);
-    laws.committedMax = Math.max(laws.committedMax, this.#raft.status().committed);
+    invariants.maxCommitted = Math.max(invariants.maxCommitted, this.#raft.status().committed);
     for (const message of output.messages) {
-      laws.sends(message, this.disk);
+      invariants.sends(message, this.disk);
       this.#world.observe({ type: 'sent', node: this.id, message });
       this.#world.carry(message);
     }
     for (const fetch of output.fetches) this.#fetch(fetch);
-    for (const peer of output.forgetful)
+    for (const peer of output.regressedPeers)
       this.#world.note(() => `${this.id} finds that ${peer} has forgotten what it held`);
-    for (const settled of output.settled) {
-      this.#world.note(() => `${this.id} ${describeSettled(settled)}`);
+    for (const settled of output.results) {
+      this.#world.note(() => `${this.id} ${describeResult(settled)}`);
       this.#world.settle(this, settled);
     }
     if (output.snapshotFrom !== null) this.#fetchSnapshot(output.snapshotFrom);
@@ -226,17 +226,18 @@ export class SimulatedNode {
     check(wakeAt > now, `${this.id} wants to be woken at once`);
   }
 
-  #announce(leadership: Leadership): void {
+  #announce(leadership: LeadershipStatus): void {
     this.leadership = leadership;
     this.#world.note(() => `${this.id} ${describeLeadership(this.id, leadership)}`);
-    if (leadership.role === 'leader') this.#world.laws.leads(leadership.term, this.id, this.#incarnation);
+    if (leadership.role === 'leader')
+      this.#world.invariants.leads(leadership.term, this.id, this.#incarnation);
   }
 
-  #persist(output: Output): void {
+  #persist(output: RaftOutput): void {
     const write = output.persist;
     if (write === null) return;
     this.#world.note(() => `${this.id} ${describeWrite(write)}`);
-    this.#world.laws.writes(write, this.disk, this.#writing);
+    this.#world.invariants.writes(write, this.disk, this.#writing);
     this.#world.observe({ type: 'persist', node: this.id, write });
     this.#writing.push(write);
     if (this.#writing.length === 1) this.#writeNext();
@@ -255,23 +256,23 @@ export class SimulatedNode {
     });
   }
 
-  /** Reads the disk when the answer is created. By then the entries can be missing or be of another branch. */
-  #fetch({ fetch, from, to, bytesMax }: Fetch): void {
+  /** Reads the disk when the response is created. By then the entries can be missing or be of another branch. */
+  #fetch({ fetch, from, to, maxBytes }: LogFetch): void {
     this.#later(this.#world.diskDelayMs(this.id), () => {
       const entries = this.disk.read(from, to);
-      const few = bytesMax < 1_000 ? entries.slice(0, 2) : entries;
+      const few = maxBytes < 1_000 ? entries.slice(0, 2) : entries;
       this.step({ type: 'fetched', fetch, entries: few });
     });
   }
 
-  #apply(output: Output): void {
+  #apply(output: RaftOutput): void {
     for (const entry of output.apply) {
       check(entry.index === this.#appliedThrough + 1, `${this.id} applies ${entry.index} out of turn`);
       check(
         this.disk.termAt(entry.index) === entry.term,
         `${this.id} applies ${entry.index} before it is durable`,
       );
-      this.#world.laws.applies(entry);
+      this.#world.invariants.applies(entry);
       this.#world.observe({ type: 'applied', node: this.id, entry, digest: null });
       this.#appliedThrough = entry.index;
     }

@@ -3,13 +3,13 @@ import {
   type Membership,
   type Message,
   type MemberId,
-  type Settled,
+  type RaftResult,
 } from '../../../src/raft/index.ts';
-import type { Observation } from '../../../src/sim/laws/model/law.ts';
+import type { Observation } from '../../../src/sim/invariants/model/invariant.ts';
 import { Disk, type Snapshot } from './disk.ts';
 import { EventQueue } from './event-queue.ts';
 import { nodeId } from './ids.ts';
-import { check, Laws } from './laws.ts';
+import { check, Invariants } from './invariants.ts';
 import { type Mood, moodOf, optionsOf } from './mood.ts';
 import { Random } from './random.ts';
 import { SimulatedNode, type World } from './simulated-node.ts';
@@ -18,11 +18,11 @@ const FAULTS_MS = 5_000;
 const HEALING_MS = 5_000;
 /**
  * With membership changes, one node alone may be able to lead. After slow syncs it waits up to 5 election timeouts
- * (pace.ts).
+ * (disk-latency.ts).
  */
 const ALONE_MS = 5_000;
 /** So few that even the smallest window can send all of them to a node that has missed everything. */
-const PROPOSALS_MAX = 250;
+const MAX_PROPOSALS = 250;
 /** The number of nodes that are not members initially, if members change. */
 const OTHERS = 2;
 
@@ -59,7 +59,7 @@ export function simulate(seed: number, size: number, circumstances: Circumstance
 class Simulation implements World {
   readonly time = new EventQueue();
   readonly random: Random;
-  readonly laws: Laws;
+  readonly invariants: Invariants;
   readonly #mood: Mood;
   readonly #nodes = new Map<MemberId, SimulatedNode>();
   readonly #ids: readonly MemberId[];
@@ -67,7 +67,7 @@ class Simulation implements World {
   /** One-way links that lose all messages, as "from>to". */
   readonly #cut = new Set<string>();
   readonly #readsBegun = new Map<number, number>();
-  #slowDisk: MemberId | null = null;
+  #checkDiskLatency: MemberId | null = null;
   #healed = false;
   /** The term of the first leader with new work after the faults were repaired. */
   #healedTerm: number | null = null;
@@ -84,7 +84,7 @@ class Simulation implements World {
     this.#ids = Array.from({ length: size + others }, (_, i) => nodeId(`n${i + 1}`));
     const membership: Membership = { voters: this.#ids.slice(0, size), outgoing: [], learners: [] };
     const disks = new Map(this.#ids.map((id) => [id, new Disk(membership)]));
-    this.laws = new Laws(disks);
+    this.invariants = new Invariants(disks);
     const options = optionsOf(this.random);
     for (const [id, disk] of disks) this.#nodes.set(id, new SimulatedNode(this, { ...options, id }, disk));
   }
@@ -92,7 +92,7 @@ class Simulation implements World {
   run(): Summary {
     for (const node of this.#nodes.values()) node.start();
     this.#work();
-    this.#harm();
+    this.#scheduleFaults();
     if (this.#circumstances.snapshots === true) this.#compact();
     if (this.#circumstances.changes === true) this.#changeMembers();
     this.time.runUntil(FAULTS_MS);
@@ -101,12 +101,12 @@ class Simulation implements World {
     this.#checkLiveness();
     const nodes = [...this.#nodes.values()];
     return {
-      committed: this.laws.committed.length,
+      committed: this.invariants.committed.length,
       reads: this.#reads,
       terms: Math.max(...nodes.map((node) => node.leadership.term)),
       faults: this.#faults,
       installs: nodes.reduce((sum, node) => sum + node.installs, 0),
-      changes: this.laws.committed.filter(({ kind }) => kind === 'membership').length,
+      changes: this.invariants.committed.filter(({ kind }) => kind === 'membership').length,
     };
   }
 
@@ -124,25 +124,25 @@ class Simulation implements World {
 
   diskDelayMs(id: MemberId): number {
     if (this.#healed) return 1;
-    return this.#slowDisk === id
+    return this.#checkDiskLatency === id
       ? this.random.between(200, 2_500)
-      : this.random.between(0, this.#mood.diskMaxMs);
+      : this.random.between(0, this.#mood.maxDiskMs);
   }
 
   carry(message: Message): void {
     this.note(() => describeMessage(message));
     if (this.#healed) return this.#deliverAfter(this.random.between(1, 3), message);
-    const { lossPercent, repeatPercent, delayMaxMs } = this.#mood;
+    const { lossPercent, repeatPercent, maxDelayMs } = this.#mood;
     if (this.random.chance(lossPercent)) return;
-    this.#deliverAfter(this.random.between(0, delayMaxMs), message);
+    this.#deliverAfter(this.random.between(0, maxDelayMs), message);
     if (this.random.chance(repeatPercent)) this.#deliverAfter(this.random.between(0, 1_500), message);
   }
 
-  settle(_node: SimulatedNode, settled: Settled): void {
+  settle(_node: SimulatedNode, settled: RaftResult): void {
     if (settled.type !== 'readable') return;
     const begun = this.#readsBegun.get(settled.ref);
     check(begun !== undefined, 'a read is answered once');
-    this.laws.reads(settled.index, begun ?? 0);
+    this.invariants.reads(settled.index, begun ?? 0);
     this.#readsBegun.delete(settled.ref);
     this.#reads += 1;
   }
@@ -193,7 +193,7 @@ class Simulation implements World {
 
   #read(node: SimulatedNode): void {
     this.#ref += 1;
-    this.#readsBegun.set(this.#ref, this.laws.committedMax);
+    this.#readsBegun.set(this.#ref, this.invariants.maxCommitted);
     node.step({ type: 'read', ref: this.#ref });
   }
 
@@ -203,7 +203,7 @@ class Simulation implements World {
       const leading = running.filter((node) => node.leading);
       const choices = leading.length > 0 ? leading : running;
       if (choices.length > 0) {
-        if (this.random.chance(60) && this.#proposals < PROPOSALS_MAX) {
+        if (this.random.chance(60) && this.#proposals < MAX_PROPOSALS) {
           this.#propose(this.random.pick(choices), this.random.between(1, 4));
         }
         if (this.random.chance(60)) this.#read(this.random.pick(choices));
@@ -216,16 +216,16 @@ class Simulation implements World {
     });
   }
 
-  #harm(): void {
+  #scheduleFaults(): void {
     this.time.after(this.random.between(1, this.#mood.faultEveryMs), () => {
       if (this.#healed) return;
       this.#faults += 1;
-      this.#harmOnce();
-      this.#harm();
+      this.#injectFault();
+      this.#scheduleFaults();
     });
   }
 
-  #harmOnce(): void {
+  #injectFault(): void {
     const { random } = this;
     const leader = [...this.#nodes.values()].find((node) => node.leading);
     const node = leader !== undefined && random.chance(50) ? leader : this.#node(random.pick(this.#ids));
@@ -237,7 +237,7 @@ class Simulation implements World {
     if (kind === 5 && this.#mood.linkEvents) this.#hint();
     if (kind === 6) {
       this.#cut.clear();
-      this.#slowDisk = random.chance(50) ? node.id : null;
+      this.#checkDiskLatency = random.chance(50) ? node.id : null;
     }
   }
 
@@ -278,7 +278,7 @@ class Simulation implements World {
     this.note(() => 'everything is healed');
     this.#healed = true;
     this.#cut.clear();
-    this.#slowDisk = null;
+    this.#checkDiskLatency = null;
     for (const node of this.#nodes.values()) {
       node.start();
       for (const peer of this.#ids) if (peer !== node.id) node.step({ type: 'link', peer, up: true });
@@ -310,8 +310,8 @@ class Simulation implements World {
     check(leader !== undefined, 'nobody leads after healing');
     const length = leader?.disk.lastIndex ?? 0;
     check(
-      this.laws.committed.length === length,
-      `of ${length} entries ${this.laws.committed.length} are committed`,
+      this.invariants.committed.length === length,
+      `of ${length} entries ${this.invariants.committed.length} are committed`,
     );
     const { voters, outgoing, learners } = leader?.status()?.membership ?? NOBODY;
     check(outgoing.length === 0, 'members are changing without end');
@@ -330,7 +330,7 @@ class Simulation implements World {
     // Only a leader that is no longer a member may still hand over its leadership.
     const term = this.#circumstances.changes === true ? this.#healedTerm : leader?.leadership.term;
     check(
-      this.laws.committed.slice(-9).every((entry) => entry.term >= (term ?? 0)),
+      this.invariants.committed.slice(-9).every((entry) => entry.term >= (term ?? 0)),
       'new work is lost',
     );
   }

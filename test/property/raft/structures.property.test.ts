@@ -1,10 +1,9 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { Backlog } from '../../../src/raft/state/backlog.ts';
+import { UncommittedEntries } from '../../../src/raft/state/uncommitted-entries.ts';
 import { EntryTail, entryBytes } from '../../../src/raft/log/entry-tail.ts';
-import { Progress } from '../../../src/raft/state/progress.ts';
+import { InflightWindow, Progress } from '../../../src/raft/state/progress.ts';
 import { TermRuns } from '../../../src/raft/log/term-runs.ts';
-import { Window } from '../../../src/raft/state/window.ts';
 import { WriteQueue } from '../../../src/raft/log/write-queue.ts';
 import type { Entry } from '../../../src/raft/index.ts';
 import { runs } from '../../support/runs.ts';
@@ -147,7 +146,7 @@ test('a tail of entries keeps its order and its byte count correct after any pus
   const action = fc.oneof(
     fc.record({ push: fc.integer({ min: 0, max: 50 }) }),
     fc.record({ cut: fc.integer({ min: 1, max: 40 }) }),
-    fc.record({ evict: fc.integer({ min: 0, max: 40 }), bytesMax: fc.integer({ min: 0, max: 500 }) }),
+    fc.record({ evict: fc.integer({ min: 0, max: 40 }), maxBytes: fc.integer({ min: 0, max: 500 }) }),
   );
   fc.assert(
     fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
@@ -165,8 +164,8 @@ test('a tail of entries keeps its order and its byte count correct after any pus
           list = list.filter(({ index }) => index < each.cut);
           end = each.cut;
         } else if ('evict' in each) {
-          tail.evict(each.evict, each.bytesMax);
-          while (sizeOf(list) > each.bytesMax && (list[0]?.index ?? Infinity) <= each.evict) list.shift();
+          tail.evict(each.evict, each.maxBytes);
+          while (sizeOf(list) > each.maxBytes && (list[0]?.index ?? Infinity) <= each.evict) list.shift();
         }
         expect(tail.bytes).toBe(sizeOf(list));
         expect(tail.end).toBe(end);
@@ -198,13 +197,13 @@ test('the in-flight window is full at its limits but always admits one message, 
       fc.integer({ min: 1, max: 4 }),
       fc.integer({ min: 0, max: 90 }),
       fc.array(fc.integer({ min: 0, max: 60 })),
-      (countMax, bytesMax, sizes) => {
-        const window = new Window(countMax, bytesMax);
+      (maxCount, maxBytes, sizes) => {
+        const window = new InflightWindow(maxCount, maxBytes);
         let open: { last: number; size: number }[] = [];
         sizes.forEach((size, last) => {
           const bytes = open.reduce((sum, each) => sum + each.size, 0);
-          expect(window.full).toBe(open.length >= countMax || (open.length > 0 && bytes >= bytesMax));
-          if (window.full) {
+          expect(window.isFull).toBe(open.length >= maxCount || (open.length > 0 && bytes >= maxBytes));
+          if (window.isFull) {
             const match = open[0]?.last ?? 0;
             window.release(match);
             open = open.filter((each) => each.last > match);
@@ -233,9 +232,9 @@ test('the next index of a follower stays above its match index, and only outdate
       for (const each of events) {
         const before = { state: progress.state, next: progress.next };
         if ('sent' in each) {
-          if (progress.canSendEntries) progress.sent(progress.next - 1 + each.sent, each.sent);
+          if (progress.canSendEntries) progress.recordSent(progress.next - 1 + each.sent, each.sent);
         } else if ('accepted' in each) {
-          progress.accepted(Math.min(each.accepted, sent), 0);
+          progress.recordAccepted(Math.min(each.accepted, sent), 0);
           match = Math.max(match, Math.min(each.accepted, sent));
         } else if (each.rejected > sent) {
           continue; // A peer cannot refuse an index that was never sent.
@@ -243,7 +242,7 @@ test('the next index of a follower stays above its match index, and only outdate
           const open = { from: before.state === 'probe' ? before.next - 1 : match + 1, to: before.next - 1 };
           expect(each.rejected < open.from || each.rejected > open.to).toBe(true);
         } else {
-          progress.probe(Math.min(each.hint, each.rejected - 1) + 1);
+          progress.becomeProbe(Math.min(each.hint, each.rejected - 1) + 1);
           expect(progress.next).toBeLessThanOrEqual(before.next);
         }
         sent = Math.max(sent, progress.next - 1);
@@ -267,7 +266,7 @@ test('a backlog reports the number of waiting bytes and how long the oldest entr
         }),
       ),
       (steps) => {
-        const backlog = new Backlog();
+        const backlog = new UncommittedEntries();
         let open: { last: number; bytes: number; since: number }[] = [];
         let now = 0;
         steps.forEach(({ bytes, wait, commit }, last) => {
@@ -281,7 +280,7 @@ test('a backlog reports the number of waiting bytes and how long the oldest entr
           }
           expect(backlog.bytes).toBe(open.reduce((sum, each) => sum + each.bytes, 0));
           expect(backlog.oldestSince).toBe(open[0]?.since ?? null);
-          expect(backlog.admits(5, 10)).toBe(backlog.bytes === 0 || backlog.bytes <= 5);
+          expect(backlog.canAccept(5, 10)).toBe(backlog.bytes === 0 || backlog.bytes <= 5);
         });
       },
     ),

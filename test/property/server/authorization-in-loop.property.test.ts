@@ -1,7 +1,7 @@
 /**
- * Two nodes differ only in data that the rules hide from a caller. The caller sends both the same messages, and must get
- * the same answers and events. Unlike in authorization.property.test.ts, the real loop decides what is allowed, and the
- * test knows the meaning of each rule without the code that it tests.
+ * Two nodes differ only in data that the rules hide from a principal. The principal sends both the same messages, and
+ * must get the same responses and events. Unlike in authorization.property.test.ts, the real loop decides what is
+ * allowed, and the test knows the meaning of each rule without the code that it tests.
  */
 import { deepStrictEqual } from 'node:assert';
 import * as fc from 'fast-check';
@@ -10,7 +10,7 @@ import type { AnyQuery, Bytes, KvRecord, Operation } from '../../../src/kv/contr
 import { keyText } from '../../../src/kv/tables/key-text.ts';
 import { AccessRules } from '../../../src/server/authorization/access-rules.ts';
 import type { ClientMessage, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
-import { lineOf, ticketKey } from '../../../src/wire/keys/ticket-prefixes.ts';
+import { waitQueuePrefix, toSequentialKey } from '../../../src/wire/keys/wait-queue-keys.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { Bench } from '../../unit/server/loop-bench.ts';
 import { anyKey, anyOperation, anyRange, anyReadTxn, anyScan, LEASES } from '../kv/arbitraries.ts';
@@ -37,13 +37,13 @@ const FORMS: readonly Form[] = [
   { rights: 'queue a* read b*', readable: /^(?:~queue\/a|b)/u, writable: /^~queue\/a/u },
 ];
 
-const anyLine = fc
+const anyWaitQueue = fc
   .tuple(fc.constantFrom('lock', 'queue'), fc.constantFrom('a', 'ab', 'b'))
-  .map(([kind, name]) => lineOf(kind, name));
-/** Revision 1 is before all writes, so a later ticket never has this key. */
+  .map(([kind, name]) => waitQueuePrefix(kind, name));
+/** Revision 1 is before all writes, so a later sequential put never creates this key. */
 const anyStoredKey = fc.oneof(
   { weight: 3, arbitrary: anyKey },
-  { weight: 1, arbitrary: anyLine.map((line) => ticketKey(line, 1)) },
+  { weight: 1, arbitrary: anyWaitQueue.map((waitQueue) => toSequentialKey(waitQueue, 1)) },
 );
 const revision = fc.nat({ max: 12 });
 const anyGet = fc.record({ type: fc.constant('get'), keys: fc.array(anyStoredKey, { maxLength: 2 }) });
@@ -59,17 +59,17 @@ const anyQuery: fc.Arbitrary<AnyQuery> = fc.oneof(
   anyScan,
   anyReadTxn,
   fc.record({
-    type: fc.constant('past'),
+    type: fc.constant('historical'),
     revision,
     read: fc.oneof(anyGet, anyScan),
     filter: fc.option(anyFilter, { nil: undefined }),
   }),
-  fc.record({ type: fc.constant('fenceVerify'), line: anyLine, token: revision }),
+  fc.record({ type: fc.constant('fenceVerify'), waitQueue: anyWaitQueue, token: revision }),
   fc.record({ type: fc.constant('leaseInspect'), id: fc.constantFrom(...LEASES) }),
   fc.record({ type: fc.constantFrom('leaseList', 'sessionList'), after: fc.constant(null), limit: revision }),
 );
 
-function put(key: Bytes, value: Bytes, more: { lease?: bigint; ticket?: true } = {}): Operation {
+function put(key: Bytes, value: Bytes, more: { lease?: bigint; sequential?: true } = {}): Operation {
   return { type: 'put', key, value, conditions: [], returnPrevious: false, ...more };
 }
 
@@ -78,7 +78,7 @@ function write(id: number, operation: Operation, session = 0n): ClientMessage {
   return { type: 'write', id, timeoutMs: 5_000, session, sequence, operation: encodeOperation(operation) };
 }
 
-/** Makes a message. `session` belongs to the other caller, and its first reply contains all keys. */
+/** Makes a message. `session` belongs to the other principal, and its first response contains all keys. */
 type Ask = (id: number, session: bigint) => ClientMessage;
 
 const IN_SESSION: readonly Ask[] = [
@@ -94,7 +94,9 @@ const anyWatchedRange = fc.oneof(
 
 const anyAsk: fc.Arbitrary<Ask> = fc.oneof(
   { weight: 4, arbitrary: anyOperation.map<Ask>((operation) => (id) => write(id, operation)) },
-  anyLine.map<Ask>((line) => (id) => write(id, put(line, Uint8Array.of(), { ticket: true }))),
+  anyWaitQueue.map<Ask>(
+    (waitQueue) => (id) => write(id, put(waitQueue, Uint8Array.of(), { sequential: true })),
+  ),
   {
     weight: 5,
     arbitrary: anyQuery.map<Ask>((query) => (id) => ({
@@ -142,17 +144,18 @@ class Node {
     return this.#bench.toClient.splice(0);
   }
 
-  /** Returns the id of a new session of the other caller. */
+  /** Returns the id of a new session of the other principal. */
   sessionWithAllKeys(): bigint {
     const [opened] = this.send(OPS, (id) => write(id, { type: 'sessionOpen', ttlMs: 10_000 }));
-    if (opened?.type !== 'written' || opened.reply.type !== 'sessionOpen') expect.unreachable('it is open');
-    const { session } = opened.reply;
+    if (opened?.type !== 'writeResponse' || opened.response.type !== 'sessionOpen')
+      expect.unreachable('it is open');
+    const { session } = opened.response;
     this.send(OPS, (id) => write(id, { type: 'txn', when: [], do: [ALL], otherwise: [] }, session));
     return session;
   }
 
   records(): readonly KvRecord[] {
-    const result = this.#bench.machine.query(ALL, { pageRecordsMax: 1_000, pageBytesMax: 1 << 20 });
+    const result = this.#bench.machine.query(ALL, { maxPageRecords: 1_000, maxPageBytes: 1 << 20 });
     return result.type === 'scan' ? result.records : expect.unreachable('a scan returns records');
   }
 }
@@ -166,7 +169,10 @@ const ALL = {
   countOnly: false,
 } as const;
 
-/** Writes a key on each node, and returns the messages of each. A caller may learn whether a key that it can write exists. */
+/**
+ * Writes a key on each node, and returns the messages of each. A principal may learn whether a key that it can write
+ * exists.
+ */
 function putOnBoth(nodes: readonly Node[], form: Form, keys: readonly [Bytes, Bytes]): readonly unknown[] {
   const isAmong = (pattern: RegExp): boolean => keys.some((key) => pattern.test(keyText(key)));
   return nodes.map((node, at) => {
@@ -177,7 +183,7 @@ function putOnBoth(nodes: readonly Node[], form: Form, keys: readonly [Bytes, By
   });
 }
 
-test('a caller receives nothing that depends on keys it may not read, and changes only keys it may write', () => {
+test('a principal receives nothing that depends on keys it may not read, and changes only keys it may write', () => {
   const anyKeys = fc.tuple(anyStoredKey, anyStoredKey);
   const seen = new Set<string>();
   fc.assert(
@@ -197,7 +203,7 @@ test('a caller receives nothing that depends on keys it may not read, and change
           deepStrictEqual(one, other);
           deepStrictEqual(unwritable(), kept);
           for (const { type } of one) seen.add(type);
-          // Open watches of the caller get events for these writes.
+          // Open watches of the principal get events for these writes.
           const [first, second] = putOnBoth(nodes, form, keys);
           deepStrictEqual(first, second);
         }
@@ -205,5 +211,5 @@ test('a caller receives nothing that depends on keys it may not read, and change
     ),
     { numRuns: runs(100) },
   );
-  expect([...seen]).toEqual(expect.arrayContaining(['written', 'answer', 'events', 'failed']));
+  expect([...seen]).toEqual(expect.arrayContaining(['writeResponse', 'readResponse', 'events', 'failed']));
 });

@@ -1,17 +1,21 @@
 /**
- * Two stores differ only in data that the rules hide from a caller. All requests that the rules allow must return
- * the same from both, and keys that the caller may not write must not change (noninterference: Goguen and Meseguer
+ * Two stores differ only in data that the rules hide from a principal. All requests that the rules allow must return
+ * the same from both, and keys that the principal may not write must not change (noninterference: Goguen and Meseguer
  * 1982).
  */
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Caller } from '../../../src/kv/contract/caller.ts';
+import type { Principal } from '../../../src/kv/contract/principal.ts';
 import { createStateMachine } from '../../../src/kv/index.ts';
 import { textRange } from '../../../src/kv/tables/key-text.ts';
 import type { Bytes, KvRecord, Operation } from '../../../src/kv/contract/operation.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { AccessRules } from '../../../src/server/authorization/access-rules.ts';
-import { type Need, needsOf, needsOfQuery } from '../../../src/server/authorization/needs.ts';
+import {
+  type AccessRight,
+  requiredRights,
+  requiredRightsForQuery,
+} from '../../../src/server/authorization/required-rights.ts';
 import { anyKey, anyOperation, anyReadTxn, anyScan } from '../kv/arbitraries.ts';
 import { runs } from '../../support/runs.ts';
 
@@ -37,14 +41,14 @@ interface Put {
 }
 
 const anyPut: fc.Arbitrary<Put> = fc.record({ key: anyKey, value: fc.uint8Array({ maxLength: 3 }) });
-const LIMITS = { pageRecordsMax: 1_000, pageBytesMax: 1 << 20 };
+const LIMITS = { maxPageRecords: 1_000, maxPageBytes: 1 << 20 };
 
 class Store {
   readonly machine: StateMachine = createStateMachine();
 
-  do(caller: Caller, operation: Operation): unknown {
+  do(principal: Principal, operation: Operation): unknown {
     const head = { session: 0n, sequence: 0, acknowledgedThrough: 0 };
-    const request = { ...head, caller, isConfined: caller === APP, operation };
+    const request = { ...head, principal, isConfined: principal === APP, operation };
     return this.machine.apply(this.machine.appliedIndex + 1, 0, [request])[0];
   }
 
@@ -61,31 +65,31 @@ class Store {
 }
 
 interface Asked {
-  readonly needs: readonly Need[];
+  readonly needs: readonly AccessRight[];
   readonly ask: (store: Store) => unknown;
 }
 
 const anyRequest: fc.Arbitrary<Asked> = fc.oneof(
   anyOperation.map((operation) => ({
-    needs: needsOf(operation),
+    needs: requiredRights(operation),
     ask: (store: Store) => store.do(APP, operation),
   })),
   fc.oneof(anyScan, anyReadTxn).map((query) => ({
-    needs: needsOfQuery(query),
+    needs: requiredRightsForQuery(query),
     ask: (store: Store) => store.machine.query(query, LIMITS),
   })),
 );
 
-function isAllowed(rules: AccessRules, needs: readonly Need[]): boolean {
+function isAllowed(rules: AccessRules, needs: readonly AccessRight[]): boolean {
   const rights = rules.rightsOf(APP);
-  return rights === null || rights.refusalOf(needs) === null;
+  return rights === null || rights.check(needs) === null;
 }
 
 function may(rules: AccessRules, right: 'read' | 'write', key: Bytes): boolean {
   return isAllowed(rules, [{ right, keys: textRange({ start: key, end: null }) }]);
 }
 
-/** If the caller may write a key but not read it, it learns whether the key exists. So only the values differ. */
+/** If the principal may write a key but not read it, it learns whether the key exists. So only the values differ. */
 function putHidden(rules: AccessRules, [one, other]: readonly Store[], [a, b]: readonly [Put, Put]): void {
   if (may(rules, 'read', a.key) || may(rules, 'read', b.key)) return;
   const isKeyHidden = !may(rules, 'write', a.key) && !may(rules, 'write', b.key);
@@ -105,7 +109,7 @@ test('reads and writes affect only the ranges that the rules allow', () => {
         const stores = [new Store(), new Store()] as const;
         for (const store of stores) {
           for (const { key, value } of known) store.put(key, value);
-          // Grants a lease to another caller and one to this caller.
+          // Grants a lease to another principal and one to this principal.
           store.do(OTHER, { type: 'leaseGrant', id: LEASE_OF_OTHER, ttlMs: 1_000 });
           store.do(APP, { type: 'leaseGrant', id: 2n, ttlMs: 1_000 });
         }

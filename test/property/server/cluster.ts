@@ -22,7 +22,7 @@ const RUN_MS = FAULTS_MS + RECOVERY_MS + CALM_MS + REST_MS;
 
 export interface Summary {
   readonly answered: number;
-  readonly refused: number;
+  readonly rejected: number;
   readonly unknown: number;
   readonly faults: number;
   readonly terms: number;
@@ -42,7 +42,7 @@ class Cluster implements ClientWorld {
   readonly #servers: readonly SimulatedServer[];
   readonly #links: Links;
   readonly #trace: string[] | null;
-  readonly #diskMsMax: number;
+  readonly #maxDiskMs: number;
   readonly #workEveryMs: number;
   readonly #faultEveryMs: number;
   #clients: SimulatedClient[] = [];
@@ -56,7 +56,7 @@ class Cluster implements ClientWorld {
     this.voters = Array.from({ length: size }, (_, i) => asMemberId(`n${i + 1}`));
     this.#servers = this.voters.map((id) => new SimulatedServer(this, id));
     this.#links = new Links(this, this.random.pick([1, 3, 15, 40]), this.random.pick([0, 2, 20]));
-    this.#diskMsMax = this.random.pick([1, 5, 30]);
+    this.#maxDiskMs = this.random.pick([1, 5, 30]);
     this.#workEveryMs = this.random.pick([3, 10, 40]);
     this.#faultEveryMs = this.random.pick([150, 400, 1_000]);
   }
@@ -65,7 +65,7 @@ class Cluster implements ClientWorld {
     for (const server of this.#servers) server.start();
     this.#redial();
     this.#work();
-    this.#harm();
+    this.#scheduleFaults();
     this.time.runUntil(FAULTS_MS);
     this.#heal();
     this.time.runUntil(FAULTS_MS + RECOVERY_MS + CALM_MS);
@@ -86,7 +86,7 @@ class Cluster implements ClientWorld {
   }
 
   diskDelayMs(): number {
-    return this.#healed ? 1 : this.random.between(0, this.#diskMsMax);
+    return this.#healed ? 1 : this.random.between(0, this.#maxDiskMs);
   }
 
   carry(from: MemberId, to: MemberId, messages: readonly PeerMessage[]): void {
@@ -138,16 +138,16 @@ class Cluster implements ClientWorld {
     this.#clients = this.#clients.filter(({ closed }) => !closed);
   }
 
-  #harm(): void {
+  #scheduleFaults(): void {
     this.time.after(this.random.between(1, this.#faultEveryMs), () => {
       if (this.#healed) return;
       this.#faults += 1;
-      this.#harmOnce();
-      this.#harm();
+      this.#injectFault();
+      this.#scheduleFaults();
     });
   }
 
-  #harmOnce(): void {
+  #injectFault(): void {
     const { random } = this;
     const leader = this.#servers.find((server) => server.leading);
     const server = leader !== undefined && random.chance(50) ? leader : random.pick(this.#servers);
@@ -218,7 +218,7 @@ class Cluster implements ClientWorld {
     }))) {
       check(running !== null && running.machine.digest() === digest, `${id} has another state`);
       check(running.loop.openRequests === 0, `${id} has ${running.loop.openRequests} requests open at rest`);
-      check(running.loop.unanswered === 0, `${id} waits for ${running.loop.unanswered} answers at rest`);
+      check(running.loop.pendingCount === 0, `${id} waits for ${running.loop.pendingCount} answers at rest`);
       check(
         stamps.every((stamp, i) => stamp >= (stamps[i - 1] ?? 0)),
         `cluster time goes back in the log of ${id}`,
@@ -249,29 +249,29 @@ function brief(message: PeerMessage): string {
     case 'forward':
     case 'readIndex':
       return `${message.type} ${message.batch}`;
-    case 'readIndexReply':
-      return `readIndexReply ${message.batch} ${message.index}`;
+    case 'readIndexResponse':
+      return `readIndexResponse ${message.batch} ${message.index}`;
     case 'hello':
-    case 'refuse':
+    case 'reject':
     case 'initPoll':
-    case 'initAnswer':
+    case 'initResponse':
     case 'initAgreed':
     case 'genesis':
     case 'space':
     case 'ping':
     case 'piece':
     case 'arriving':
-    case 'snapshotWanted':
-    case 'placeWanted':
+    case 'snapshotRequest':
+    case 'joinRequest':
     case 'admitted':
     case 'durableWrites':
     case 'rememberedWrites':
     case 'stateDigest':
-    case 'youForgot':
+    case 'logRegression':
     case 'outline':
     case 'forked':
     case 'snapshot':
-    case 'partWanted':
+    case 'partRequest':
     case 'part':
       return message.type;
   }

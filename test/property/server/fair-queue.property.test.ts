@@ -16,13 +16,13 @@ const KIB = 1024;
 const TURN_BYTES = 64 * KIB;
 
 const OPTIONS: FairQueueOptions<Item> = {
-  callerOf: ({ owner }) => owner,
+  principalOf: ({ owner }) => owner,
   weightOf: () => 1,
   ownerOf: ({ owner }) => owner,
   bytesOf: ({ bytes }) => bytes,
-  goesAhead: ({ isAhead }) => isAhead,
-  isOver: ({ isOver }) => isOver,
-  goesWith: (item, before) => item.batch !== 0 && item.batch === before.batch,
+  hasPriority: ({ isAhead }) => isAhead,
+  isObsolete: ({ isOver }) => isOver,
+  staysWith: (item, before) => item.batch !== 0 && item.batch === before.batch,
 };
 
 interface Line {
@@ -80,7 +80,7 @@ function takeTurn(line: Line, roomBytes: number): readonly Item[] {
   line.creditBytes += TURN_BYTES;
   return takeWhile(line, (item) => {
     const isLate = leftBytes <= 0 || item.bytes > line.creditBytes;
-    if (isLate && (before === undefined || !OPTIONS.goesWith(item, before))) return false;
+    if (isLate && (before === undefined || !OPTIONS.staysWith(item, before))) return false;
     line.creditBytes -= item.bytes;
     leftBytes -= item.bytes;
     before = item;
@@ -157,8 +157,8 @@ class Comparison {
 }
 
 test.each([
-  ['of callers with a connection each', OPTIONS],
-  ['of connections of one caller', { ...OPTIONS, callerOf: () => 'one', weightOf: () => 3 }],
+  ['of principals with a connection each', OPTIONS],
+  ['of connections of one principal', { ...OPTIONS, principalOf: () => 'one', weightOf: () => 3 }],
 ])(
   'a short queue %s returns the same items in the same order as a simple one that searches all items',
   (_, options) => {

@@ -1,15 +1,15 @@
 import { isQueryResult } from '../../../src/kv/contract/query-kinds.ts';
-import type { QueryResult, Reply } from '../../../src/kv/contract/operation.ts';
+import type { QueryResult, OperationResponse } from '../../../src/kv/contract/operation.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 
-export type Answer = Extract<ServerMessage, { type: 'written' | 'answer' | 'failed' }>;
+export type ResponseMessage = Extract<ServerMessage, { type: 'writeResponse' | 'readResponse' | 'failed' }>;
 
 /** A client's request, and what was known to be committed when it was sent. */
 export interface Asked {
   readonly id: number;
   readonly kind: 'increment' | 'put' | 'get' | 'count' | 'local';
   readonly askedAt: number;
-  readonly floor: Certain;
+  readonly lowerBound: Certain;
   readonly minRevision: number;
 }
 
@@ -30,14 +30,14 @@ export function putKey(id: number): Uint8Array {
   return Uint8Array.of(PUTS_PREFIX, id >> 16, (id >> 8) & 255, id & 255);
 }
 
-/** Records all answers to clients and checks them against the invariants. */
+/** Records all responses to clients and checks them against the invariants. */
 export class Ledger {
   #certain: Certain = NOTHING;
   readonly #values = new Set<bigint>();
   readonly #puts = new Map<number, 'applied' | 'not-applied' | 'unknown'>();
   #increments = 0;
   #unknownIncrements = 0;
-  readonly counts = { answered: 0, refused: 0, unknown: 0 };
+  readonly counts = { answered: 0, rejected: 0, unknown: 0 };
 
   get certain(): Certain {
     return this.#certain;
@@ -48,21 +48,21 @@ export class Ledger {
     this.#failed(asked, 'unknown');
   }
 
-  answered(asked: Asked, answer: Answer): void {
-    switch (answer.type) {
+  answered(asked: Asked, response: ResponseMessage): void {
+    switch (response.type) {
       case 'failed':
-        return this.#failed(asked, answer.outcome);
-      case 'written':
+        return this.#failed(asked, response.outcome);
+      case 'writeResponse':
         this.counts.answered += 1;
-        return this.#written(asked, answer.reply);
-      case 'answer':
+        return this.#written(asked, response.response);
+      case 'readResponse':
         this.counts.answered += 1;
-        if (!isQueryResult(answer.result)) throw new Error('nobody asks for leases and fences');
-        return this.#read(asked, answer.revision, answer.result);
+        if (!isQueryResult(response.result)) throw new Error('nobody asks for leases and fences');
+        return this.#read(asked, response.revision, response.result);
     }
   }
 
-  /** Checks the final state of a node against the answers. */
+  /** Checks the final state of a node against the responses. */
   settles(counter: bigint, exists: (key: Uint8Array) => boolean): void {
     const acked = BigInt(this.#increments);
     const most = acked + BigInt(this.#unknownIncrements);
@@ -75,44 +75,50 @@ export class Ledger {
 
   #failed(asked: Asked, outcome: 'applied' | 'not-applied' | 'unknown'): void {
     check(outcome !== 'applied', 'nothing fails that was applied');
-    this.counts[outcome === 'unknown' ? 'unknown' : 'refused'] += 1;
+    this.counts[outcome === 'unknown' ? 'unknown' : 'rejected'] += 1;
     if (asked.kind === 'put') this.#puts.set(asked.id, outcome);
     if (asked.kind === 'increment' && outcome === 'unknown') this.#unknownIncrements += 1;
   }
 
-  #written(asked: Asked, reply: Reply): void {
+  #written(asked: Asked, response: OperationResponse): void {
     check(
-      reply.type === asked.kind,
-      `${asked.kind} ${asked.id} was answered by ${reply.type}, maybe another's`,
+      response.type === asked.kind,
+      `${asked.kind} ${asked.id} was answered by ${response.type}, maybe another's`,
     );
-    if (reply.type === 'increment') {
-      check(!this.#values.has(reply.value), `two increments were told ${reply.value}`);
-      check(reply.value > asked.floor.counter, `increment ${asked.id} was told a value of before it began`);
-      this.#values.add(reply.value);
+    if (response.type === 'increment') {
+      check(!this.#values.has(response.value), `two increments were told ${response.value}`);
+      check(
+        response.value > asked.lowerBound.counter,
+        `increment ${asked.id} was told a value of before it began`,
+      );
+      this.#values.add(response.value);
       this.#increments += 1;
-      this.#raise({ counter: reply.value });
+      this.#raise({ counter: response.value });
     } else {
       this.#puts.set(asked.id, 'applied');
       this.#raise({ puts: this.#certain.puts + 1 });
     }
-    this.#raise({ revision: reply.revision });
+    this.#raise({ revision: response.revision });
   }
 
   #read(asked: Asked, revision: number, result: QueryResult): void {
     check(revision >= asked.minRevision, `read ${asked.id} fell behind the revision it asked for`);
     if (asked.kind === 'local') return;
     check(
-      revision >= asked.floor.revision,
-      `read ${asked.id} saw revision ${revision}, after ${asked.floor.revision}`,
+      revision >= asked.lowerBound.revision,
+      `read ${asked.id} saw revision ${revision}, after ${asked.lowerBound.revision}`,
     );
     if (result.type === 'get') {
       const counter = counterIn(result);
-      check(counter >= asked.floor.counter, `read ${asked.id} saw ${counter}, after ${asked.floor.counter}`);
+      check(
+        counter >= asked.lowerBound.counter,
+        `read ${asked.id} saw ${counter}, after ${asked.lowerBound.counter}`,
+      );
       this.#raise({ counter });
     } else if (result.type === 'scan') {
       check(
-        result.count >= asked.floor.puts,
-        `read ${asked.id} saw ${result.count} of ${asked.floor.puts} puts`,
+        result.count >= asked.lowerBound.puts,
+        `read ${asked.id} saw ${result.count} of ${asked.lowerBound.puts} puts`,
       );
     }
     this.#raise({ revision });
@@ -133,6 +139,6 @@ export function counterIn(result: QueryResult): bigint {
   return value === undefined ? 0n : BigInt(Buffer.from(value).toString());
 }
 
-export function check(holds: boolean, law: string): asserts holds {
-  if (!holds) throw new Error(law);
+export function check(holds: boolean, invariant: string): asserts holds {
+  if (!holds) throw new Error(invariant);
 }

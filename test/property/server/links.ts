@@ -24,12 +24,12 @@ export class Links {
   readonly #world: World;
   readonly #links = new Map<string, Link>();
   readonly #cut = new Set<string>();
-  #delayMsMax: number;
+  #maxDelayMs: number;
   #lossPercent: number;
 
-  constructor(world: World, delayMsMax: number, lossPercent: number) {
+  constructor(world: World, maxDelayMs: number, lossPercent: number) {
     this.#world = world;
-    this.#delayMsMax = delayMsMax;
+    this.#maxDelayMs = maxDelayMs;
     this.#lossPercent = lossPercent;
   }
 
@@ -66,7 +66,7 @@ export class Links {
   /** Switches off all network faults. */
   calm(): void {
     this.mendAll();
-    this.#delayMsMax = 3;
+    this.#maxDelayMs = 3;
     this.#lossPercent = 0;
   }
 
@@ -104,7 +104,7 @@ export class Links {
 
   #arrive(link: Link, end: End, run: () => void): void {
     const { time, random } = this.#world;
-    end.lastArrival = Math.max(end.lastArrival, time.now + random.between(0, this.#delayMsMax));
+    end.lastArrival = Math.max(end.lastArrival, time.now + random.between(0, this.#maxDelayMs));
     time.after(end.lastArrival - time.now, () => {
       if (!link.broken || (link.trails && end.up)) run();
     });

@@ -31,7 +31,10 @@ test('a range index finds exactly the ranges that contain a key, after any inser
       for (const [item, { range, stays }] of all.entries()) if (!stays) index.remove(range, item);
       for (const key of keys) {
         const holding = [...all.entries()].filter(([, { range, stays }]) => stays && inRange(key, range));
-        const found = [...index.at(key), ...pagesOf(index, key, (item) => all[item]?.range ?? null)];
+        const found = [
+          ...index.exactMatches(key),
+          ...pagesOf(index, key, (item) => all[item]?.range ?? null),
+        ];
         expect(found.toSorted((a, b) => a - b)).toEqual(holding.map(([item]) => item));
         expect(index.has(key)).toBe(holding.length > 0);
       }

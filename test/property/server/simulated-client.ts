@@ -1,7 +1,15 @@
 import type { Operation } from '../../../src/kv/contract/operation.ts';
 import type { ClientMessage, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
-import { type Answer, type Asked, check, COUNTER_KEY, type Ledger, putKey, PUTS_PREFIX } from './ledger.ts';
+import {
+  type ResponseMessage,
+  type Asked,
+  check,
+  COUNTER_KEY,
+  type Ledger,
+  putKey,
+  PUTS_PREFIX,
+} from './ledger.ts';
 import type { SimulatedServer, World } from './simulated-server.ts';
 
 /** A request must be settled by its deadline, plus the time for the messages. */
@@ -36,8 +44,8 @@ export class SimulatedClient {
     this.#incarnation = server.incarnation;
     this.#arrival = world.time.now;
     this.#departure = world.time.now;
-    server.post({ type: 'clientOpened', connection: this.connection, caller: 'token:simulated' });
-    this.#say({ type: 'hello', protocolMin: 1, protocolMax: 1, client: 'simulated', clusterId: null });
+    server.post({ type: 'clientOpened', connection: this.connection, principal: 'token:simulated' });
+    this.#say({ type: 'hello', minProtocol: 1, maxProtocol: 1, client: 'simulated', clusterId: null });
   }
 
   get openCount(): number {
@@ -63,7 +71,7 @@ export class SimulatedClient {
     const kind = random.pick(['increment', 'increment', 'put', 'get', 'get', 'count', 'local'] as const);
     const waits = kind === 'local' && random.chance(30);
     const minRevision = waits ? ledger.certain.revision + random.between(0, 2) : 0;
-    const asked: Asked = { id, kind, askedAt: time.now, floor: ledger.certain, minRevision };
+    const asked: Asked = { id, kind, askedAt: time.now, lowerBound: ledger.certain, minRevision };
     this.#open.set(id, asked);
     const timeoutMs = time.now < this.#world.calmFrom ? random.pick([60, 600, 2_000]) : 2_000;
     this.#world.note(
@@ -81,23 +89,26 @@ export class SimulatedClient {
       if (this.closed) return;
       for (const message of messages) {
         if (message.type === 'goodbye') this.leaving = true;
-        if (message.type === 'written' || message.type === 'answer' || message.type === 'failed')
+        if (message.type === 'writeResponse' || message.type === 'readResponse' || message.type === 'failed')
           this.#answered(message);
       }
     });
   }
 
-  #answered(answer: Answer): void {
-    this.#world.note(() => `client ${this.connection} hears ${describe(answer)}`);
-    const asked = this.#open.get(answer.id);
+  #answered(response: ResponseMessage): void {
+    this.#world.note(() => `client ${this.connection} hears ${describe(response)}`);
+    const asked = this.#open.get(response.id);
     if (asked === undefined) {
-      check(this.#cancelled.delete(answer.id), `request ${answer.id} is answered, and nobody waits for it`);
+      check(
+        this.#cancelled.delete(response.id),
+        `request ${response.id} is answered, and nobody waits for it`,
+      );
       return;
     }
-    this.#open.delete(answer.id);
-    this.#world.ledger.answered(asked, answer);
+    this.#open.delete(response.id);
+    this.#world.ledger.answered(asked, response);
     const calm = asked.askedAt >= this.#world.calmFrom && asked.minRevision === 0;
-    check(!calm || answer.type !== 'failed', `request ${asked.id} failed though all is well`);
+    check(!calm || response.type !== 'failed', `request ${asked.id} failed though all is well`);
   }
 
   #cancel(asked: Asked): void {
@@ -161,6 +172,6 @@ function request({ id, kind, minRevision }: Asked, timeoutMs: number): ClientMes
   };
 }
 
-function describe(answer: Answer): string {
-  return JSON.stringify(answer, (_key, value: unknown) => (typeof value === 'bigint' ? `${value}` : value));
+function describe(response: ResponseMessage): string {
+  return JSON.stringify(response, (_key, value: unknown) => (typeof value === 'bigint' ? `${value}` : value));
 }

@@ -1,18 +1,18 @@
 import { createStateMachine } from '../../../src/kv/index.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
-import type { Write } from '../../../src/raft/contract/io.ts';
+import type { LogWrite } from '../../../src/raft/contract/io.ts';
 import { Raft } from '../../../src/raft/raft.ts';
 import type { MemberId } from '../../../src/raft/contract/types.ts';
-import { CORE_LIMITS } from '../../../src/server/contract/core-tuning.ts';
-import type { ConnectionId, LoopEvent, LoopPorts } from '../../../src/server/contract/loop-io.ts';
-import { Meters } from '../../../src/server/metrics/meters.ts';
+import { CORE_LIMITS } from '../../../src/server/config/core-tuning.ts';
+import type { ConnectionId, LoopEvent, LoopPorts } from '../../../src/server/loop/loop-io.ts';
+import { NodeMetrics } from '../../../src/server/metrics/node-metrics.ts';
 import { NodeLoop } from '../../../src/server/node/node-loop.ts';
 import { PauseDetector } from '../../../src/server/node/pause-detector.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { peekClusterTime } from '../../../src/wire/log/envelope.ts';
 import type { PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
-import { FIRST_LEVEL } from '../../../src/wire/versions.ts';
+import { INITIAL_FEATURE_LEVEL } from '../../../src/wire/versions.ts';
 import { Disk } from '../raft/disk.ts';
 import type { EventQueue } from '../raft/event-queue.ts';
 import type { Random } from '../raft/random.ts';
@@ -33,10 +33,10 @@ export interface World {
 }
 
 export const HEARTBEAT_MS = 50;
-const ELECTION_MS_MAX = 600;
+const MAX_ELECTION_MS = 600;
 /** A loop that requests this many immediate turns, without receiving or applying anything, is a busy loop. */
-const TURNS_AT_ONCE_MAX = 20;
-const LIMITS = { ...DEFAULT_LIMITS, requestBytesMax: 200, inFlightPerConnectionMax: 8 };
+const MAX_TURNS_AT_ONCE = 20;
+const LIMITS = { ...DEFAULT_LIMITS, maxRequestBytes: 200, maxInFlightPerConnection: 8 };
 
 interface Running {
   readonly loop: NodeLoop;
@@ -57,7 +57,7 @@ export class SimulatedServer {
   #turnDue = false;
   #wakeAt = Infinity;
   #turnsAtOnce = 0;
-  #writing: Write[] = [];
+  #writing: LogWrite[] = [];
   #toPeers = new Map<MemberId, PeerMessage[]>();
   #toClients = new Map<ConnectionId, ServerMessage[]>();
 
@@ -176,7 +176,7 @@ export class SimulatedServer {
     check(!Number.isNaN(wakeAt), `${this.id} does not know when to wake`);
     if (wakeAt <= now) {
       this.#turnsAtOnce += 1;
-      check(this.#turnsAtOnce < TURNS_AT_ONCE_MAX, `${this.id} spins`);
+      check(this.#turnsAtOnce < MAX_TURNS_AT_ONCE, `${this.id} spins`);
       return this.#turnSoon(0);
     }
     this.#turnsAtOnce = 0;
@@ -198,8 +198,8 @@ export class SimulatedServer {
 
   #ports(): LoopPorts {
     return {
-      members: () => {},
-      featureLevel: () => FIRST_LEVEL,
+      membersChanged: () => {},
+      featureLevel: () => INITIAL_FEATURE_LEVEL,
       persist: (write) => {
         this.#writing.push(write);
         this.#later(this.#world.diskDelayMs(), () => {
@@ -213,18 +213,18 @@ export class SimulatedServer {
           this.post({ type: 'fetched', fetch, entries: this.#disk.entries.slice(from - 1, to) });
         }),
       applied: () => {},
-      digested: () => {},
-      lacks: () => {
+      reportDigest: () => {},
+      needsSnapshot: () => {
         throw new Error('no log is compacted');
       },
-      toPeer: (peer, message) => queue(this.#toPeers, peer, message),
-      answerMemory: NEVER_FULL,
+      sendToPeer: (peer, message) => queue(this.#toPeers, peer, message),
+      responseMemory: NEVER_FULL,
       scheduler: newScheduler({ budgets: stepBudgets(2) }),
-      toClient: (connection, message) => queue(this.#toClients, connection, message),
+      sendToClient: (connection, message) => queue(this.#toClients, connection, message),
       closeClient: () => {
         throw new Error('no client misbehaves');
       },
-      roomBytes: () => Infinity,
+      usableDiskBytes: () => Infinity,
       stopped: () => this.#later(0, () => this.#world.stopped(this.id)),
     };
   }
@@ -234,14 +234,14 @@ export class SimulatedServer {
       {
         id: this.id,
         heartbeatMs: HEARTBEAT_MS,
-        electionTimeoutMinMs: 300,
-        electionTimeoutMaxMs: ELECTION_MS_MAX,
-        writesInFlightMax: 1,
+        minElectionTimeoutMs: 300,
+        maxElectionTimeoutMs: MAX_ELECTION_MS,
+        maxWritesInFlight: 1,
         windowMessages: 8,
         windowBytes: 4_096,
-        appendBytesMax: 1_024,
-        uncommittedBytesMax: 2_048,
-        tailBytesMax: 8_192,
+        maxAppendBytes: 1_024,
+        maxUncommittedBytes: 2_048,
+        maxTailBytes: 8_192,
         checkInvariants: 'cheap',
         random: this.#world.random.uint32,
       },
@@ -256,15 +256,15 @@ export class SimulatedServer {
       if (entry.kind === 'command') clusterTimeMs = Math.max(clusterTimeMs, peekClusterTime(entry.data));
     }
     return {
-      facts: { self: this.id, clusterId: 'c', client: '' },
-      meters: new Meters(),
+      identity: { self: this.id, clusterId: 'c', client: '' },
+      meters: new NodeMetrics(),
       limits: LIMITS,
       ...CORE_LIMITS,
       history: { keptMs: 60_000, keptRevisions: 20, keptBytes: Infinity },
       clusterTimeMs,
       restored: { index: 0, term: 0 },
       heartbeatMs: HEARTBEAT_MS,
-      electionTimeoutMaxMs: ELECTION_MS_MAX,
+      maxElectionTimeoutMs: MAX_ELECTION_MS,
     };
   }
 

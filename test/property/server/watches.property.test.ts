@@ -5,12 +5,12 @@ import { inRange, keyText, textRange } from '../../../src/kv/tables/key-text.ts'
 import type { DataOperation, KeyRange } from '../../../src/kv/contract/operation.ts';
 import type { WatchFilter } from '../../../src/wire/messages/client-protocol.ts';
 import { decodeWatchEvents } from '../../../src/wire/messages/watch-events.ts';
-import type { WatchEvent } from '../../../src/wire/messages/watch-events.ts';
+import type { WireWatchEvent } from '../../../src/wire/messages/watch-events.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { WatchBench } from '../../unit/server/watches/watcher.ts';
 import { anyKey, anyOperation, anyRange } from '../kv/arbitraries.ts';
 import { textBytes } from '../../../src/sim/model/state.ts';
-import type { Change } from '../../../src/sim/model/state.ts';
+import type { KeyChange } from '../../../src/sim/model/state.ts';
 import { Reference } from '../kv/reference.ts';
 import type { SchedulerOptions } from '../../../src/server/scheduling/scheduler.ts';
 import { runs } from '../../support/runs.ts';
@@ -21,11 +21,11 @@ import { runs } from '../../support/runs.ts';
  */
 const paces = [
   {
-    pieces: { LOOKS_PER_PIECE: 1, FOLLOWED_MAX: 1 },
+    pieces: { MAX_SCANNED_PER_CHUNK: 1, MAX_SYNCED_CHANGES: 1 },
     budgets: { notify: { maxUs: 0.05 }, catchUp: { maxUs: 0.05 } },
   },
   {
-    pieces: { LOOKS_PER_PIECE: 2, FOLLOWED_MAX: 3 },
+    pieces: { MAX_SCANNED_PER_CHUNK: 2, MAX_SYNCED_CHANGES: 3 },
     budgets: { notify: { maxUs: 5 }, catchUp: { maxUs: 5 } },
   },
   { pieces: {}, budgets: {} },
@@ -40,14 +40,14 @@ type Step =
   | { readonly do: 'apply'; readonly operations: readonly DataOperation[] }
   | { readonly do: 'watch'; readonly wanted: Wanted }
   | { readonly do: 'credit'; readonly watch: number; readonly bytes: number }
-  | { readonly do: 'askProgress'; readonly watch: number }
+  | { readonly do: 'requestProgress'; readonly watch: number }
   | { readonly do: 'rest'; readonly ms: number; readonly cleanUp: number };
 
 interface Wanted {
   readonly range: KeyRange;
   readonly filter: WatchFilter;
   readonly previous: boolean;
-  /** The start revision minus the floor. It can be higher than the current revision. */
+  /** The start revision minus the compact revision. It can be higher than the current revision. */
   readonly above: number;
   readonly progressMs: number;
   readonly creditBytes: number;
@@ -93,7 +93,7 @@ const anyStep: fc.Arbitrary<Step> = fc.oneof(
   },
   {
     weight: 2,
-    arbitrary: fc.record({ do: fc.constant('askProgress' as const), watch: fc.nat({ max: 9 }) }),
+    arbitrary: fc.record({ do: fc.constant('requestProgress' as const), watch: fc.nat({ max: 9 }) }),
   },
   {
     weight: 1,
@@ -110,7 +110,7 @@ class Watcher {
   readonly from: number;
   readonly #wanted: Wanted;
   readonly #model: Reference;
-  readonly #batches: { readonly revision: number; readonly events: WatchEvent[] }[] = [];
+  readonly #batches: { readonly revision: number; readonly events: WireWatchEvent[] }[] = [];
   #isOpen = false;
   #through = 0;
   hasEnded = false;
@@ -136,7 +136,7 @@ class Watcher {
       );
       return;
     }
-    const decoded = decodeWatchEvents(message.events, { frameBytesMax: 1 << 26 });
+    const decoded = decodeWatchEvents(message.events, { maxFrameBytes: 1 << 26 });
     if (!decoded.ok) throw new Error(decoded.reason);
     expect(message.revision).toBeGreaterThan(this.#through);
     const last = this.#isOpen ? this.#batches.at(-1) : undefined;
@@ -156,9 +156,9 @@ class Watcher {
     else expect(got).toEqual(expected.slice(0, this.#batches.length));
   }
 
-  #expected(): { readonly revision: number; readonly events: WatchEvent[] }[] {
+  #expected(): { readonly revision: number; readonly events: WireWatchEvent[] }[] {
     const range = textRange(this.#wanted.range);
-    const batches: { readonly revision: number; readonly events: WatchEvent[] }[] = [];
+    const batches: { readonly revision: number; readonly events: WireWatchEvent[] }[] = [];
     for (const event of this.#model.changesFrom(this.from)) {
       const isDeletion = event.after === null;
       if (!inRange(event.key, range)) continue;
@@ -170,7 +170,7 @@ class Watcher {
     return batches;
   }
 
-  #event({ revision, key, before, after }: Change): WatchEvent {
+  #event({ revision, key, before, after }: KeyChange): WireWatchEvent {
     const previous = this.#wanted.previous ? before : null;
     return after === null
       ? { type: 'delete', key: textBytes(key), revision, previous }
@@ -180,7 +180,7 @@ class Watcher {
 
 function play(steps: readonly Step[], budgets: SchedulerOptions['budgets']): void {
   // Small messages, so that revisions with more than one event need several.
-  const bench = new WatchBench({ pageBytesMax: 100 }, budgets);
+  const bench = new WatchBench({ maxPageBytes: 100 }, budgets);
   const model = new Reference();
   const watchers: Watcher[] = [];
   const hear = (): void => {
@@ -196,10 +196,10 @@ function play(steps: readonly Step[], budgets: SchedulerOptions['budgets']): voi
       watchers.push(new Watcher(step.wanted, from, model));
       bench.watch(watchers.length, { range, filter, previous, from, progressMs, creditBytes });
     } else if (step.do === 'credit') bench.watches.credit(1, step.watch + 1, step.bytes);
-    else if (step.do === 'askProgress') bench.watches.askProgress(1, step.watch + 1);
+    else if (step.do === 'requestProgress') bench.watches.requestProgress(1, step.watch + 1);
     else {
       bench.now += step.ms;
-      bench.store.machine.cleanUp(step.cleanUp, bench.watches.told);
+      bench.store.machine.cleanUp(step.cleanUp, bench.watches.firstUnsent);
       bench.turn();
     }
     hear();

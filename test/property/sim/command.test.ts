@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { run } from '../../../src/cli/program.ts';
+import { runCli } from '../../../src/cli/program.ts';
 import { fakeIo } from '../../unit/cli/fake-io.ts';
 
 const LONG = { timeout: 900_000 };
 
 async function sim(line: string) {
   const io = fakeIo();
-  const code = await run(['sim', ...line.split(' ')], io);
+  const code = await runCli(['sim', ...line.split(' ')], io);
   return { code, out: io.said.out(), err: io.said.err() };
 }
 

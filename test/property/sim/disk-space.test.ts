@@ -1,6 +1,6 @@
 /** Complete nodes that run out of disk space while clients write, and that must recover without an operator. */
 import { describe, expect, test } from 'vitest';
-import { grows } from '../../../src/server/space/growth.ts';
+import { mayGrowStore } from '../../../src/server/space/shortage-tracker.ts';
 import type { ClientOperation } from '../../../src/sim/linearizability/index.ts';
 import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
 import { DISK_RESERVE_BYTES } from '../../../src/sim/swarm/plan/heavy-load.ts';
@@ -20,7 +20,7 @@ const BACK_MS = 10_000;
  */
 function grew(asked: ClientOperation): boolean {
   if (asked.type !== 'write' || asked.outcome.type !== 'ok') return false;
-  return asked.outcome.output.type !== 'failure' && grows(asked.operation, () => true);
+  return asked.outcome.output.type !== 'failure' && mayGrowStore(asked.operation, () => true);
 }
 
 async function workingCluster(seed: number): Promise<LinkedCluster> {

@@ -1,7 +1,7 @@
 /** When a node that has lost its data is ready again, any other node may be stopped and emptied at that moment. */
 import { expect, test } from 'vitest';
-import { serves } from '../../../src/server/node/describe-node.ts';
-import { notReady } from '../../../src/server/status/readiness.ts';
+import { isCoreReady } from '../../../src/server/node/describe-node.ts';
+import { notReadyReason } from '../../../src/server/status/readiness.ts';
 import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
 import { LinkedCluster } from './connectivity/linked-cluster.ts';
 
@@ -12,7 +12,7 @@ const ROUND_TRIP_MS = 20;
 
 /** Either the `ready` line or `/readyz` is enough for an operator. */
 function saysReady({ running }: SimulatedNode): boolean {
-  return running !== null && (serves(running.core) || notReady(running.status(), null) === null);
+  return running !== null && (isCoreReady(running.core) || notReadyReason(running.status(), null) === null);
 }
 
 async function until(cluster: LinkedCluster, what: string, done: () => boolean): Promise<void> {

@@ -3,10 +3,15 @@ import { describe, expect, test } from 'vitest';
 import type { Damage } from '../../../src/sim/disk/damage.ts';
 import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
 import { LinkedCluster } from './connectivity/linked-cluster.ts';
-import type { ScrubPace } from '../../../src/server/contract/host.ts';
+import type { ScrubSchedule } from '../../../src/server/host/node-host.ts';
 
 /** Checks a small disk completely within a moment, and repeatedly. */
-const SCRUB_PACE: ScrubPace = { bytesPerSecond: 8 * 1024 * 1024, firstMs: 100, everyMs: 200, againMs: 200 };
+const SCRUB_PACE: ScrubSchedule = {
+  bytesPerSecond: 8 * 1024 * 1024,
+  initialDelayMs: 100,
+  intervalMs: 200,
+  retryIntervalMs: 200,
+};
 const WORKING_MS = 5_000;
 const FOUND_WITHIN_MS = 5_000;
 const REPLACED_WITHIN_MS = 20_000;

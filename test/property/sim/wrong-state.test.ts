@@ -3,7 +3,7 @@
  * affected, and the replica repairs itself.
  */
 import { describe, expect, test } from 'vitest';
-import type { Request } from '../../../src/kv/index.ts';
+import type { CommittedRequest } from '../../../src/kv/index.ts';
 import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
 import { LinkedCluster } from './connectivity/linked-cluster.ts';
 
@@ -14,7 +14,7 @@ const REPAIRED_WITHIN_MS = 10_000;
 /** A value that no client has written. */
 const ROT = 'rotten';
 
-function rotten(request: Request): Request {
+function rotten(request: CommittedRequest): CommittedRequest {
   const { operation } = request;
   if (operation.type !== 'put') return request;
   return { ...request, operation: { ...operation, value: Buffer.from(ROT) } };

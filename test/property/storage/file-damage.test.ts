@@ -6,7 +6,7 @@ import { openLogIn } from '../../unit/storage/fixtures.ts';
 import { commands, wholeLog } from '../../unit/storage/log-calls.ts';
 import { closedFolder, DAMAGES, damagedCopies, LAST } from './damaged-files.ts';
 
-/** Returns `same`, or the code of the refusal. Anything else is a wrong value or undetected data loss. */
+/** Returns `same`, or the code of the rejection. Anything else is a wrong value or undetected data loss. */
 async function outcome(folder: string): Promise<string> {
   try {
     const { directory, log } = await openLogIn(folder);

@@ -1,20 +1,20 @@
 import { tmpdir } from 'node:os';
 import { expect, test } from 'vitest';
 
-import { enterDirectory } from '../../../src/server/inspection/data-at-rest.ts';
-import { readLastCopy } from '../../../src/server/inspection/last-copy.ts';
-import { offline } from '../../../src/server/inspection/offline-state.ts';
+import { openOfflineDirectory } from '../../../src/server/inspection/offline-directory.ts';
+import { salvageState } from '../../../src/server/inspection/salvage.ts';
+import { offlineStateOptions } from '../../../src/server/inspection/offline-state.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { LAST, survivor } from '../../unit/server/inspection/survivor.ts';
 import { DAMAGES, damagedCopies, fingerprint } from './damaged-files.ts';
 
-/** Returns the state, or the code of the refusal. */
+/** Returns the state, or the code of the rejection. */
 async function rescued(folder: string): Promise<string> {
   try {
-    await using place = await enterDirectory(folder);
-    const { machine, committedIndex } = await readLastCopy(
+    await using place = await openOfflineDirectory(folder);
+    const { machine, committedIndex } = await salvageState(
       place,
-      offline(tmpdir()),
+      offlineStateOptions(tmpdir()),
       new AbortController().signal,
     );
     return `${machine.appliedIndex} ${machine.digest()}, ${committedIndex} committed`;

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { DurableState } from '../../../src/raft/contract/io.ts';
-import type { Position } from '../../../src/raft/contract/types.ts';
+import type { LogPosition } from '../../../src/raft/contract/types.ts';
 import type { LogStore } from '../../../src/storage/index.ts';
 import { encodeEntries } from '../../../src/wire/log/entry-codec.ts';
 import { crashCopy, type OpenedLog, openLogIn, temporaryFolder } from '../../unit/storage/fixtures.ts';
@@ -98,12 +98,12 @@ class Life {
   }
 
   /** Keeps two snapshots, and the log from the older one on. */
-  async #makeSnapshot(last: Position): Promise<void> {
+  async #makeSnapshot(last: LogPosition): Promise<void> {
     const { snapshots } = this.#open.directory;
     await makeSnapshot(snapshots, last, { drawn: this.#seq, chunks: 1 });
     this.#committed = last.index;
     const [newest, older] = snapshots.manifests;
-    await snapshots.keepOnly(new Set([newest?.id ?? '', older?.id ?? '']));
+    await snapshots.deleteAllExcept(new Set([newest?.id ?? '', older?.id ?? '']));
     if (older !== undefined) this.log.compact(older.last.index, () => {});
   }
 }
@@ -153,14 +153,14 @@ describe('a log on LevelDB', () => {
     const last = model.entries.length;
     const anyRange = fc.tuple(fc.integer({ min: 1, max: last }), fc.nat(last), fc.nat(6_000));
     await fc.assert(
-      fc.asyncProperty(anyRange, async ([from, more, bytesMax]) => {
+      fc.asyncProperty(anyRange, async ([from, more, maxBytes]) => {
         const to = Math.min(last, from + more);
-        const found = await readEntries(log, from, to, bytesMax);
+        const found = await readEntries(log, from, to, maxBytes);
         expect(found.length).toBeGreaterThan(0);
         const expected = model.entries.slice(from - 1, from - 1 + found.length);
         expect(Buffer.compare(encodeEntries(found), encodeEntries(expected))).toBe(0);
         const bytes = encodeEntries(found.slice(0, -1)).length;
-        expect(found.length === 1 || bytes < bytesMax).toBe(true);
+        expect(found.length === 1 || bytes < maxBytes).toBe(true);
         expect(found.at(-1)?.index).toBeLessThanOrEqual(to);
       }),
       {

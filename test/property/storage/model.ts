@@ -1,14 +1,14 @@
 import * as fc from 'fast-check';
 import type { Entry } from '../../../src/raft/contract/entry.ts';
-import type { Write } from '../../../src/raft/contract/io.ts';
-import type { HardState, LogIndex, Position } from '../../../src/raft/contract/types.ts';
+import type { LogWrite } from '../../../src/raft/contract/io.ts';
+import type { HardState, LogIndex, LogPosition } from '../../../src/raft/contract/types.ts';
 import type { LogStore } from '../../../src/storage/index.ts';
 import { nodeId, wholeLog } from '../../unit/storage/log-calls.ts';
 
 /** A simple model of the log: an array that each write replaces. */
 export interface Model {
   /** The position before the first entry. */
-  readonly base: Position;
+  readonly base: LogPosition;
   readonly entries: readonly Entry[];
   readonly hardState: HardState;
   /** The commit index at the time of the write. Entries up to it are never truncated. */
@@ -22,12 +22,12 @@ export const EMPTY: Model = {
   commitHint: 0,
 };
 
-export function lastOf(model: Model): Position {
+export function lastOf(model: Model): LogPosition {
   return positionAt(model, Infinity);
 }
 
 /** Returns the position at `index`, or the last one if the log is shorter. */
-export function positionAt({ base, entries }: Model, index: LogIndex): Position {
+export function positionAt({ base, entries }: Model, index: LogIndex): LogPosition {
   const { index: found, term } = entries.slice(0, Math.max(0, index - base.index)).at(-1) ?? base;
   return { index: found, term };
 }
@@ -45,7 +45,7 @@ export function behind(model: Model, base: LogIndex): Model {
 }
 
 /** Returns the model after a snapshot that does not match the log. */
-export function anew({ hardState }: Model, last: Position): Model {
+export function anew({ hardState }: Model, last: LogPosition): Model {
   const { term } = last;
   return {
     base: last,
@@ -73,7 +73,7 @@ export const anyStep: fc.Arbitrary<Step> = fc.record({
 });
 
 /** `committed` is the current commit index, if it is higher than the stored one. */
-export function writeFor(model: Model, step: Step, seq: number, committed = 0): Write {
+export function writeFor(model: Model, step: Step, seq: number, committed = 0): LogWrite {
   const last = lastOf(model).index;
   const commitHint = Math.max(model.commitHint, committed);
   const kept = Math.max(commitHint, last - step.cut);
@@ -88,7 +88,7 @@ export function writeFor(model: Model, step: Step, seq: number, committed = 0): 
   };
 }
 
-export function apply(model: Model, write: Write): Model {
+export function apply(model: Model, write: LogWrite): Model {
   const kept = model.entries.slice(0, (write.truncateFrom ?? Infinity) - 1 - model.base.index);
   return {
     base: model.base,

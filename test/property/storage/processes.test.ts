@@ -3,7 +3,7 @@ import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { apply, EMPTY, modelOf, stepAt, writeFor } from './model.ts';
 import { buildChild, startChild } from './child.ts';
-import { openFolder, openLogIn, refusal, temporaryFolder } from '../../unit/storage/fixtures.ts';
+import { openFolder, openLogIn, rejection, temporaryFolder } from '../../unit/storage/fixtures.ts';
 import { append, commands, written } from '../../unit/storage/log-calls.ts';
 
 describe('two processes', () => {
@@ -12,7 +12,7 @@ describe('two processes', () => {
     const folder = await temporaryFolder();
     const { directory } = await openLogIn(folder);
     expect(await startChild(program, 'open', folder).next()).toBe('DATA_LOCKED');
-    expect(await refusal(openFolder(folder))).toBe('DATA_LOCKED');
+    expect(await rejection(openFolder(folder))).toBe('DATA_LOCKED');
     await directory.close();
     expect(await startChild(program, 'open', folder).next()).toBe('open');
   });
@@ -24,8 +24,8 @@ describe('two processes', () => {
     await written(log, append(commands(1, 5, 1)));
     await rm(path.join(folder, 'log', 'LOCK'));
     expect(await startChild(program, 'open', folder).next()).toBe('open');
-    expect(await refusal(written(log, append(commands(6, 9, 1))))).toBe('DATA_LOCKED');
-    expect(await refusal(written(log, append(commands(6, 9, 1))))).toBe('DATA_LOCKED');
+    expect(await rejection(written(log, append(commands(6, 9, 1))))).toBe('DATA_LOCKED');
+    expect(await rejection(written(log, append(commands(6, 9, 1))))).toBe('DATA_LOCKED');
     await directory.close();
   });
 });

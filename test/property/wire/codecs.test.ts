@@ -7,7 +7,7 @@ import {
   encodeClientMessages,
   encodeServerMessages,
 } from '../../../src/wire/messages/client-codec.ts';
-import type { Result } from '../../../src/wire/frames/frame.ts';
+import type { DecodeResult } from '../../../src/wire/frames/frame.ts';
 import { decodePeerFrame, encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
 import { decodeWatchEvents, encodeWatchEvents } from '../../../src/wire/messages/watch-events.ts';
 import { clientMessage, serverMessage, watchEvent } from '../../support/arbitraries/client-messages.ts';
@@ -16,12 +16,12 @@ import { damaged, damages } from '../../support/damage.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { runs } from '../../support/runs.ts';
 
-const LIMITS = { frameBytesMax: 1024 * 1024 };
+const LIMITS = { maxFrameBytes: 1024 * 1024 };
 
 interface Codec<T> {
   readonly message: Arbitrary<T>;
   readonly encode: (messages: readonly T[]) => Uint8Array;
-  readonly decode: (frame: Uint8Array) => Result<T[]>;
+  readonly decode: (frame: Uint8Array) => DecodeResult<T[]>;
 }
 
 function codecSuite<T>(title: string, { message, encode, decode }: Codec<T>): void {

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeEntries, encodeEntries } from '../../../src/wire/log/entry-codec.ts';
-import { callerNamed } from '../../../src/wire/names/callers.ts';
+import { namedPrincipal } from '../../../src/wire/names/principals.ts';
 import {
   decodeEnvelope,
   encodeEnvelope,
@@ -17,7 +17,7 @@ import { runs } from '../../support/runs.ts';
 
 /** The length of an envelope without requests. */
 const HEADER_BYTES = 18;
-const LIMITS = { keyBytesMax: 4_096, valueBytesMax: 1_024 };
+const LIMITS = { maxKeyBytes: 4_096, maxValueBytes: 1_024 };
 
 describe('an operation', () => {
   it('is unchanged by encoding and decoding', () => {
@@ -55,8 +55,8 @@ describe('entries', () => {
 
   it('with damaged bytes are refused, or decode to entries that encode to exactly those bytes', () => {
     fc.assert(
-      fc.property(entries, damages, (list, harm) => {
-        const bytes = damaged(encodeEntries(list), harm);
+      fc.property(entries, damages, (list, fault) => {
+        const bytes = damaged(encodeEntries(list), fault);
         const decoded = decodeEntries(bytes);
         if (decoded !== null) expect(encodeEntries(decoded)).toEqual(bytes);
       }),
@@ -69,9 +69,9 @@ describe('an envelope', () => {
   const head = fc.record({
     session: fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),
     sequence: fc.maxSafeNat(),
-    caller: fc.oneof(
+    principal: fc.oneof(
       fc.constant('node' as const),
-      fc.string({ unit: 'binary', maxLength: 3 }).map((name) => callerNamed('cert', name)),
+      fc.string({ unit: 'binary', maxLength: 3 }).map((name) => namedPrincipal('cert', name)),
     ),
     isConfined: fc.boolean(),
   });
@@ -82,8 +82,8 @@ describe('an envelope', () => {
       fc.property(fc.maxSafeNat(), requests, (clusterTimeMs, list) => {
         const encoded = list.map(([rest, op]) => ({ ...rest, operation: encodeOperation(op) }));
         const data = encodeEnvelope(clusterTimeMs, encoded);
-        const bytesMax = encoded.reduce((sum, each) => sum + requestBytes(each), HEADER_BYTES);
-        expect(data.length).toBeLessThanOrEqual(bytesMax);
+        const maxBytes = encoded.reduce((sum, each) => sum + requestBytes(each), HEADER_BYTES);
+        expect(data.length).toBeLessThanOrEqual(maxBytes);
         expect(peekClusterTime(data)).toBe(clusterTimeMs);
         const expected = list.map(([rest, op]) => ({
           ...rest,

@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { expect, it } from 'vitest';
 import { packFrame, unpackFrame } from '../../support/any-frame.ts';
-import type { Wire } from '../../../src/wire/frames/wire.ts';
+import type { WireValue } from '../../../src/wire/frames/wire-value.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { runs } from '../../support/runs.ts';
 
@@ -13,7 +13,7 @@ const other = new Packr({
   moreTypes: false,
   int64AsType: 'bigint',
 });
-const LIMITS = { frameBytesMax: 1024 * 1024 };
+const LIMITS = { maxFrameBytes: 1024 * 1024 };
 
 const EDGES = [0, 32, 128, 256, 2 ** 15, 2 ** 16, 2 ** 31, 2 ** 32, 2 ** 53];
 const edge = fc
@@ -21,8 +21,8 @@ const edge = fc
   .map(([near, by, sign]) => (near + by) * sign + 0)
   .filter(Number.isSafeInteger);
 
-function text(unit: string, lengthMax: number): fc.Arbitrary<string> {
-  return fc.nat({ max: lengthMax }).map((length) => unit.repeat(length));
+function text(unit: string, maxLength: number): fc.Arbitrary<string> {
+  return fc.nat({ max: maxLength }).map((length) => unit.repeat(length));
 }
 
 const leaf = fc.oneof(
@@ -34,7 +34,7 @@ const leaf = fc.oneof(
   fc.constantFrom('a', 'ä', '€', '𝄞').chain((unit) => text(unit, 300)),
   fc.uint8Array({ maxLength: 300 }),
 );
-const { wire } = fc.letrec<{ wire: Wire }>((tie) => ({
+const { wire } = fc.letrec<{ wire: WireValue }>((tie) => ({
   wire: fc.oneof({ maxDepth: 4 }, leaf, fc.array(tie('wire'), { maxLength: 20 })),
 }));
 

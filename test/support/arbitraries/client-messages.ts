@@ -6,13 +6,13 @@ import type {
   ReadLevel,
   ServerMessage,
   Topology,
-  WantedLevel,
+  RequestedReadLevel,
 } from '../../../src/wire/messages/client-protocol.ts';
 import { ERROR_CODES, isErrorCode } from '../../../src/wire/errors.ts';
 import type { ErrorDetails, Outcome } from '../../../src/wire/errors.ts';
-import type { WatchEvent } from '../../../src/wire/messages/watch-events.ts';
+import type { WireWatchEvent } from '../../../src/wire/messages/watch-events.ts';
 import { keyRange, query } from './operations.ts';
-import { kvRecord, queryResult, reply } from './replies.ts';
+import { kvRecord, queryResult, response } from './responses.ts';
 import { bytes, count, int64, key, name, orNull } from './values.ts';
 
 export const errorCode = fc.constantFrom(...Object.keys(ERROR_CODES).filter(isErrorCode));
@@ -25,7 +25,7 @@ const details: Arbitrary<ErrorDetails> = fc.record(
     limit: count,
     actual: count,
     hint: name,
-    floor: count,
+    compactRevision: count,
     revision: count,
     at: name,
     ageMs: count,
@@ -43,7 +43,7 @@ const topology: Arbitrary<Topology> = fc.record({
 const requestId = fc.integer({ min: 1, max: 2 ** 32 - 1 });
 const timeoutMs = fc.integer({ min: 0, max: 2 ** 31 - 1 });
 const level = fc.constantFrom<ReadLevel>('linearizable', 'local', 'bounded');
-const wantedLevel: Arbitrary<WantedLevel> = fc.oneof(
+const wantedLevel: Arbitrary<RequestedReadLevel> = fc.oneof(
   fc.constantFrom('linearizable' as const, 'local' as const),
   fc.record({ maxStalenessMs: fc.integer({ min: 1, max: 2 ** 31 - 1 }) }),
 );
@@ -51,8 +51,8 @@ const wantedLevel: Arbitrary<WantedLevel> = fc.oneof(
 export const clientMessage: Arbitrary<ClientMessage> = fc.oneof(
   fc.record({
     type: fc.constant('hello' as const),
-    protocolMin: count,
-    protocolMax: count,
+    minProtocol: count,
+    maxProtocol: count,
     client: name,
     clusterId: orNull(name),
   }),
@@ -95,15 +95,15 @@ export const serverMessage: Arbitrary<ServerMessage> = fc.oneof(
     nodeId: name,
     topology,
     limits: fc.record({
-      keyBytesMax: count,
-      valueBytesMax: count,
-      requestBytesMax: count,
-      inFlightMax: count,
+      maxKeyBytes: count,
+      maxValueBytes: count,
+      maxRequestBytes: count,
+      maxInFlight: count,
     }),
   }),
-  fc.record({ type: fc.constant('written' as const), id: requestId, term: count, reply }),
+  fc.record({ type: fc.constant('writeResponse' as const), id: requestId, term: count, response }),
   fc.record({
-    type: fc.constant('answer' as const),
+    type: fc.constant('readResponse' as const),
     id: requestId,
     term: count,
     revision: count,
@@ -132,7 +132,7 @@ export const serverMessage: Arbitrary<ServerMessage> = fc.oneof(
   }),
 );
 
-export const watchEvent: Arbitrary<WatchEvent> = fc.oneof(
+export const watchEvent: Arbitrary<WireWatchEvent> = fc.oneof(
   fc.record({ type: fc.constant('put' as const), record: kvRecord, previous: orNull(kvRecord) }),
   fc.record({ type: fc.constant('delete' as const), key, revision: count, previous: orNull(kvRecord) }),
 );

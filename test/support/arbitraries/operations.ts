@@ -44,7 +44,7 @@ const read: Arbitrary<GetQuery | ScanQuery> = fc.oneof(
 
 const anyRead: Arbitrary<Read> = fc.oneof(
   read,
-  fc.record({ type: fc.constant('past' as const), revision: count, read }),
+  fc.record({ type: fc.constant('historical' as const), revision: count, read }),
 );
 
 const compare: Arbitrary<Compare> = fc.record({
@@ -92,9 +92,9 @@ const FIELDS: { readonly [T in keyof FieldTypes]: Arbitrary<FieldTypes[T] | unde
       int64.filter((id) => id !== 0n),
     ),
   ),
-  fence: orOmitted(fc.record({ line: key, token: count })),
+  fence: orOmitted(fc.record({ waitQueue: key, token: count })),
   returnPrevious: fc.boolean(),
-  ticket: orOmitted(fc.constant(true as const)),
+  sequential: orOmitted(fc.constant(true as const)),
   conditions: fc.oneof(fc.constant([]), fc.array(condition, { maxLength: 3 })),
   // `txnOf` generates transactions, because it limits their depth.
   compares: fc.constant([]),
@@ -107,7 +107,7 @@ const FIELDS: { readonly [T in keyof FieldTypes]: Arbitrary<FieldTypes[T] | unde
  */
 function withValidOptions(drawn: Operation): Operation {
   if (drawn.type === 'delete' && drawn.target.end !== null) return { ...drawn, conditions: [] };
-  if (drawn.type !== 'put' || drawn.ticket === undefined) return drawn;
+  if (drawn.type !== 'put' || drawn.sequential === undefined) return drawn;
   const { lease, value, ...rest } = drawn;
   const leased = typeof lease === 'bigint' ? { lease } : {};
   return {
@@ -119,7 +119,7 @@ function withValidOptions(drawn: Operation): Operation {
   };
 }
 
-const NO_LIMITS = { keyBytesMax: Infinity, valueBytesMax: Infinity };
+const NO_LIMITS = { maxKeyBytes: Infinity, maxValueBytes: Infinity };
 
 function described([type, spec]: readonly [string, OpSpec]): Arbitrary<Operation> {
   return (

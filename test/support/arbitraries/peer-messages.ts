@@ -9,7 +9,7 @@ import { RESOURCES } from '../../../src/wire/messages/peer-protocol.ts';
 import type { ForwardResult, PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
 import { errorCode, outcome } from './client-messages.ts';
 import { bytes, count, hexId, int64, name, orNull } from './values.ts';
-import type { Caller } from '../../../src/kv/contract/caller.ts';
+import type { Principal } from '../../../src/kv/contract/principal.ts';
 
 const nodeId: Arbitrary<MemberId> = fc
   .string({ unit: 'grapheme', minLength: 1, maxLength: 8 })
@@ -74,7 +74,7 @@ export const entries: Arbitrary<readonly Entry[]> = fc
 const raftMessage: Arbitrary<Message> = fc.oneof(
   fc.record({ type: fc.constant('preVote' as const), ...head, last: position }),
   fc.record({
-    type: fc.constant('preVoteReply' as const),
+    type: fc.constant('preVoteResponse' as const),
     ...head,
     granted: fc.boolean(),
     ahead: orNull(position),
@@ -85,7 +85,7 @@ const raftMessage: Arbitrary<Message> = fc.oneof(
     last: position,
     reason: fc.constantFrom('election' as const, 'transfer' as const),
   }),
-  fc.record({ type: fc.constant('voteReply' as const), ...head, granted: fc.boolean() }),
+  fc.record({ type: fc.constant('voteResponse' as const), ...head, granted: fc.boolean() }),
   fc.record({
     type: fc.constant('append' as const),
     ...head,
@@ -96,7 +96,7 @@ const raftMessage: Arbitrary<Message> = fc.oneof(
     sentAt: count,
   }),
   fc.record({
-    type: fc.constant('appendReply' as const),
+    type: fc.constant('appendResponse' as const),
     ...head,
     result: fc.oneof(
       fc.record({ accepted: fc.constant(true as const), match: count }),
@@ -107,7 +107,13 @@ const raftMessage: Arbitrary<Message> = fc.oneof(
   }),
   fc.record({ type: fc.constant('timeoutNow' as const), ...head, last: position }),
   fc.record({ type: fc.constant('pull' as const), ...head, after: position }),
-  fc.record({ type: fc.constant('pullReply' as const), ...head, asked: position, prev: position, entries }),
+  fc.record({
+    type: fc.constant('pullResponse' as const),
+    ...head,
+    after: position,
+    prev: position,
+    entries,
+  }),
   fc.record({
     type: fc.constant('installSnapshot' as const),
     ...head,
@@ -122,13 +128,13 @@ const forwardResult: Arbitrary<ForwardResult> = fc.oneof(
   fc.record({ accepted: fc.constant(false as const), code: errorCode, message: name, outcome }),
 );
 
-const caller = fc.constantFrom<Caller>('node', 'cert:app', 'token:ci', 'address:10.0.0.7');
+const principal = fc.constantFrom<Principal>('node', 'cert:app', 'token:ci', 'address:10.0.0.7');
 
 export const peerMessage: Arbitrary<PeerMessage> = fc.oneof(
   fc.record({
     type: fc.constant('hello' as const),
-    levelMin: count,
-    levelMax: count,
+    minLevel: count,
+    maxLevel: count,
     clusterName: name,
     clusterId: orNull(hexId),
     nodeId: name,
@@ -138,7 +144,7 @@ export const peerMessage: Arbitrary<PeerMessage> = fc.oneof(
     client: name,
     settings: fc.dictionary(fc.oneof(fc.constant('heartbeatMs'), name), name, { noNullPrototype: true }),
   }),
-  fc.record({ type: fc.constant('refuse' as const), code: errorCode, message: name }),
+  fc.record({ type: fc.constant('reject' as const), code: errorCode, message: name }),
   fc.record({
     type: fc.constant('genesis' as const),
     genesis: fc.record({
@@ -152,7 +158,7 @@ export const peerMessage: Arbitrary<PeerMessage> = fc.oneof(
     type: fc.constant('forward' as const),
     batch: count,
     requests: fc.array(
-      fc.record({ session: int64, sequence: count, caller, isConfined: fc.boolean(), operation: bytes }),
+      fc.record({ session: int64, sequence: count, principal, isConfined: fc.boolean(), operation: bytes }),
       {
         maxLength: 3,
       },
@@ -164,7 +170,7 @@ export const peerMessage: Arbitrary<PeerMessage> = fc.oneof(
     results: fc.array(forwardResult, { maxLength: 3 }),
   }),
   fc.record({ type: fc.constant('readIndex' as const), batch: count }),
-  fc.record({ type: fc.constant('readIndexReply' as const), batch: count, index: orNull(count) }),
+  fc.record({ type: fc.constant('readIndexResponse' as const), batch: count, index: orNull(count) }),
   fc.constant({ type: 'ping' as const }),
   fc.constant({ type: 'arriving' as const }),
   fc.record({ type: fc.constant('piece' as const), bytes, isLast: fc.boolean() }),

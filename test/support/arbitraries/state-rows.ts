@@ -1,9 +1,9 @@
 /** Generates the rows of a snapshot. */
 import * as fc from 'fast-check';
 import type { Arbitrary } from 'fast-check';
-import type { Caller } from '../../../src/kv/contract/caller.ts';
+import type { Principal } from '../../../src/kv/contract/principal.ts';
 import type { StateRow } from '../../../src/kv/contract/state-row.ts';
-import { kvRecord, reply } from './replies.ts';
+import { kvRecord, response } from './responses.ts';
 import { bytes, count, int64, key, orNull } from './values.ts';
 
 const scalars: Arbitrary<StateRow> = fc.record({
@@ -11,11 +11,11 @@ const scalars: Arbitrary<StateRow> = fc.record({
   appliedIndex: count,
   clusterTimeMs: count,
   revision: count,
-  floor: count,
+  compactRevision: count,
   origin: fc.record({ revision: count, idOffset: int64 }),
 });
 
-const caller = fc.constantFrom<Caller[]>('node', 'cert:app', 'address:10.0.0.7');
+const principal = fc.constantFrom<Principal[]>('node', 'cert:app', 'address:10.0.0.7');
 
 const otherRow: Arbitrary<StateRow> = fc.oneof(
   fc.record({
@@ -24,7 +24,7 @@ const otherRow: Arbitrary<StateRow> = fc.oneof(
     ttlMs: count,
     deadlineMs: count,
     isInherited: fc.boolean(),
-    caller,
+    principal,
   }),
   fc.record({
     type: fc.constant('session' as const),
@@ -33,15 +33,15 @@ const otherRow: Arbitrary<StateRow> = fc.oneof(
     ttlMs: count,
     deadlineMs: count,
     acknowledgedThrough: count,
-    caller,
+    principal,
   }),
   fc.record({
-    type: fc.constant('answered' as const),
+    type: fc.constant('storedResponse' as const),
     session: int64,
     sequence: count,
-    reply: orNull(reply),
+    response: orNull(response),
   }),
-  fc.record({ type: fc.constant('fence' as const), prefix: key, line: key, caller }),
+  fc.record({ type: fc.constant('fence' as const), prefix: key, waitQueue: key, principal }),
   fc.record({ type: fc.constant('record' as const), record: kvRecord }),
   fc.record({ type: fc.constant('put' as const), revision: count, key, value: bytes, lease: int64 }),
   fc.record({ type: fc.constant('delete' as const), revision: count, key }),

@@ -2,7 +2,7 @@
 import * as fc from 'fast-check';
 import type { Arbitrary } from 'fast-check';
 
-import type { Draft } from '../../../src/etcd/protobuf/message.ts';
+import type { PartialMessage } from '../../../src/etcd/protobuf/message.ts';
 import type {
   Compare,
   DeleteRangeRequest,
@@ -13,7 +13,10 @@ import type {
 } from '../../../src/etcd/schema/kv.ts';
 import { DELETE, PUT, RANGE, type Rpc, TXN } from './methods.ts';
 
-type Ask = <Request, Response>(rpc: Rpc<Request, Response>, request: Draft<Request>) => Promise<unknown>;
+type Ask = <Request, Response>(
+  rpc: Rpc<Request, Response>,
+  request: PartialMessage<Request>,
+) => Promise<unknown>;
 export type Question = (ask: Ask) => Promise<unknown>;
 
 const key = fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f', 'aa', 'b\0', '\xff').map(bytes);
@@ -32,17 +35,17 @@ function rarely<T>(value_: T): Arbitrary<T | undefined> {
 }
 
 interface Requests {
-  readonly range: Arbitrary<Draft<RangeRequest>>;
-  readonly put: Arbitrary<Draft<PutRequest>>;
-  readonly deletion: Arbitrary<Draft<DeleteRangeRequest>>;
-  readonly txn: Arbitrary<Draft<TxnRequest>>;
+  readonly range: Arbitrary<PartialMessage<RangeRequest>>;
+  readonly put: Arbitrary<PartialMessage<PutRequest>>;
+  readonly deletion: Arbitrary<PartialMessage<DeleteRangeRequest>>;
+  readonly txn: Arbitrary<PartialMessage<TxnRequest>>;
 }
 
 /** `revision` is the current one. Some of the requests use later ones. */
 export function anyRequests(revision: number): Requests {
   const someRevision = fc.integer({ min: revision, max: revision + 200 });
   const bound = fc.option(someRevision, { freq: 4, nil: 0 });
-  const range: Arbitrary<Draft<RangeRequest>> = fc.record({
+  const range: Arbitrary<PartialMessage<RangeRequest>> = fc.record({
     key: anyKey,
     range_end: end,
     limit: fc.constantFrom(0, 0, 1, 2, 3),
@@ -55,7 +58,7 @@ export function anyRequests(revision: number): Requests {
     min_mod_revision: bound,
     max_create_revision: bound,
   });
-  const put: Arbitrary<Draft<PutRequest>> = fc.record({
+  const put: Arbitrary<PartialMessage<PutRequest>> = fc.record({
     key: anyKey,
     value,
     lease,
@@ -63,25 +66,25 @@ export function anyRequests(revision: number): Requests {
     ignore_value: rarely(true),
     ignore_lease: rarely(true),
   });
-  const deletion: Arbitrary<Draft<DeleteRangeRequest>> = fc.record({
+  const deletion: Arbitrary<PartialMessage<DeleteRangeRequest>> = fc.record({
     key: anyKey,
     range_end: fc.oneof({ weight: 3, arbitrary: fc.constant(bytes('')) }, end),
     prev_kv: fc.boolean(),
   });
-  const compare: Arbitrary<Draft<Compare>> = fc.record({
+  const compare: Arbitrary<PartialMessage<Compare>> = fc.record({
     key: anyKey,
     range_end: fc.oneof({ weight: 3, arbitrary: fc.constant(bytes('')) }, end),
     result: fc.constantFrom('EQUAL', 'NOT_EQUAL', 'GREATER', 'LESS'),
     target: fc.constantFrom('VERSION', 'CREATE', 'MOD', 'VALUE', 'LEASE'),
   });
-  const txn = (depth: number): Arbitrary<Draft<TxnRequest>> => {
+  const txn = (depth: number): Arbitrary<PartialMessage<TxnRequest>> => {
     const simple = [
-      range.map((request_range): Draft<RequestOp> => ({ request_range })),
-      put.map((request_put): Draft<RequestOp> => ({ request_put })),
-      deletion.map((request_delete_range): Draft<RequestOp> => ({ request_delete_range })),
+      range.map((request_range): PartialMessage<RequestOp> => ({ request_range })),
+      put.map((request_put): PartialMessage<RequestOp> => ({ request_put })),
+      deletion.map((request_delete_range): PartialMessage<RequestOp> => ({ request_delete_range })),
     ];
     const nested =
-      depth > 1 ? [txn(depth - 1).map((request_txn): Draft<RequestOp> => ({ request_txn }))] : [];
+      depth > 1 ? [txn(depth - 1).map((request_txn): PartialMessage<RequestOp> => ({ request_txn }))] : [];
     const ops = fc.array(fc.oneof(...simple, ...nested), { maxLength: 4 });
     return fc.record({ compare: fc.array(compare, { maxLength: 1 }), success: ops, failure: ops });
   };

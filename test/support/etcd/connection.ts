@@ -1,11 +1,11 @@
 /** One gRPC connection to one node, without retries. Works with etcd and with Quorate. */
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2';
 
-import type { Draft } from '../../../src/etcd/protobuf/message.ts';
-import { messagesIn, PREFIX_BYTES, withPrefix } from '../../../src/etcd/grpc/framing.ts';
+import type { PartialMessage } from '../../../src/etcd/protobuf/message.ts';
+import { readMessages, PREFIX_BYTES, writeLengthPrefix } from '../../../src/etcd/grpc/framing.ts';
 import type { Rpc } from './methods.ts';
 
-const ANSWER_BYTES_MAX = 64 << 20;
+const MAX_RESPONSE_BYTES = 64 << 20;
 const WINDOW_BYTES = 4 << 20;
 
 export interface Status {
@@ -15,18 +15,18 @@ export interface Status {
 }
 
 export interface Stream<Request, Response> {
-  send(draft: Draft<Request>): void;
+  send(draft: PartialMessage<Request>): void;
   /** No more requests follow. */
   end(): void;
   cancel(): void;
-  /** The answers in order. They end with the call, whatever its status. */
-  readonly answers: AsyncIterable<Response>;
+  /** The responses in order. They end with the call, whatever its status. */
+  readonly responses: AsyncIterable<Response>;
   /** How the call ended. */
   readonly status: Promise<Status>;
 }
 
 /** The server has refused a call. */
-export class Refusal extends Error {
+export class Rejection extends Error {
   readonly code: number;
 
   constructor({ code, message }: Status) {
@@ -49,17 +49,20 @@ export class EtcdConnection implements Disposable {
     return !this.#session.closed && !this.#session.destroyed;
   }
 
-  /** Returns the answer to a single request. Throws `Refusal`, or the error of the connection. */
-  async call<Request, Response>(rpc: Rpc<Request, Response>, draft: Draft<Request>): Promise<Response> {
+  /** Returns the response to a single request. Throws `Rejection`, or the error of the connection. */
+  async call<Request, Response>(
+    rpc: Rpc<Request, Response>,
+    draft: PartialMessage<Request>,
+  ): Promise<Response> {
     const stream = this.open(rpc);
     stream.send(draft);
     stream.end();
-    const answers: Response[] = [];
-    for await (const answer of stream.answers) answers.push(answer);
+    const responses: Response[] = [];
+    for await (const response of stream.responses) responses.push(response);
     const status = await stream.status;
-    const [answer] = answers;
-    if (status.code !== 0 || answer === undefined) throw new Refusal(status);
-    return answer;
+    const [response] = responses;
+    if (status.code !== 0 || response === undefined) throw new Rejection(status);
+    return response;
   }
 
   open<Request, Response>(
@@ -85,10 +88,11 @@ export class EtcdConnection implements Disposable {
     // Reported where the status is awaited.
     status.catch(() => {});
     return {
-      send: (draft) => void stream.write(withPrefix(rpc.request.encode(draft, new Uint8Array(PREFIX_BYTES)))),
+      send: (draft) =>
+        void stream.write(writeLengthPrefix(rpc.request.encode(draft, new Uint8Array(PREFIX_BYTES)))),
       end: () => void stream.end(),
       cancel: () => stream.close(8),
-      answers: decoded(messagesIn(stream, ANSWER_BYTES_MAX), rpc),
+      responses: decoded(readMessages(stream, MAX_RESPONSE_BYTES), rpc),
       status,
     };
   }

@@ -30,7 +30,7 @@ export class FollowedRange implements Disposable {
       const stream = connection.open(WATCH);
       stream.send({ create_request: { key, range_end: end, start_revision: this.revision + 1 } });
       try {
-        for await (const response of stream.answers) this.#heard(response);
+        for await (const response of stream.responses) this.#heard(response);
       } catch {
         // The connection is lost, and the next one continues.
       }

@@ -110,7 +110,8 @@ export const OBSERVE = coordination(
   lock.LeaderResponse,
 );
 
-const { AlarmRequest, AlarmResponse, HeaderResponse, MemberIdRequest, MembersResponse, Nothing } = cluster;
+const { AlarmRequest, AlarmResponse, HeaderResponse, MemberIdRequest, MembersResponse, EmptyMessage } =
+  cluster;
 
 export const MEMBER_LIST = rpc(
   'Cluster/MemberList',
@@ -143,15 +144,20 @@ export const MEMBER_PROMOTE = rpc(
   MembersResponse,
 );
 
-export const STATUS = rpc('Maintenance/Status', '/maintenance/status', Nothing, cluster.StatusResponse);
+export const STATUS = rpc('Maintenance/Status', '/maintenance/status', EmptyMessage, cluster.StatusResponse);
 export const ALARM = rpc('Maintenance/Alarm', '/maintenance/alarm', AlarmRequest, AlarmResponse);
-export const DEFRAGMENT = rpc('Maintenance/Defragment', '/maintenance/defragment', Nothing, HeaderResponse);
-export const HASH = rpc('Maintenance/Hash', '/maintenance/hash', Nothing, cluster.HashResponse);
+export const DEFRAGMENT = rpc(
+  'Maintenance/Defragment',
+  '/maintenance/defragment',
+  EmptyMessage,
+  HeaderResponse,
+);
+export const HASH = rpc('Maintenance/Hash', '/maintenance/hash', EmptyMessage, cluster.HashResponse);
 export const HASH_KV = rpc('Maintenance/HashKV', '', cluster.HashKVRequest, cluster.HashKVResponse);
 export const SNAPSHOT = rpc(
   'Maintenance/Snapshot',
   '/maintenance/snapshot',
-  Nothing,
+  EmptyMessage,
   cluster.SnapshotResponse,
 );
 export const MOVE_LEADER = rpc(
@@ -167,7 +173,7 @@ export const AUTHENTICATE = rpc(
   auth.AuthenticateRequest,
   auth.AuthenticateResponse,
 );
-export const AUTH_STATUS = rpc('Auth/AuthStatus', '/auth/status', Nothing, auth.AuthStatusResponse);
+export const AUTH_STATUS = rpc('Auth/AuthStatus', '/auth/status', EmptyMessage, auth.AuthStatusResponse);
 export const HEALTH = coordination(
   '/grpc.health.v1.Health/Check',
   '',

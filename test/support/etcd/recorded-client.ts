@@ -2,11 +2,16 @@
  * A client of etcd's API that repeats nothing, and records what it did for the checkers of linearizability. etcd's
  * requests are recorded as the operations of Quorate that they stand for.
  */
-import type { KvRecord, Operation, Reply, StepResult } from '../../../src/kv/contract/operation.ts';
-import type { Draft } from '../../../src/etcd/protobuf/message.ts';
+import type {
+  KvRecord,
+  Operation,
+  OperationResponse,
+  StepResult,
+} from '../../../src/kv/contract/operation.ts';
+import type { PartialMessage } from '../../../src/etcd/protobuf/message.ts';
 import type { KeyValue, PutResponse, RangeResponse } from '../../../src/etcd/schema/kv.ts';
 import type { ClientOperation, Outcome } from '../../../src/sim/linearizability/index.ts';
-import { EtcdConnection, Refusal } from './connection.ts';
+import { EtcdConnection, Rejection } from './connection.ts';
 import { DELETE, PUT, RANGE, type Rpc, TXN } from './methods.ts';
 
 const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
@@ -30,7 +35,7 @@ export class RecordedClient implements Disposable {
       { type: 'put', key: bytes(key), value: bytes(value), conditions: [], returnPrevious: true },
       PUT,
       { key: bytes(key), value: bytes(value), prev_kv: true },
-      putReply,
+      putResponse,
     );
   }
 
@@ -72,7 +77,7 @@ export class RecordedClient implements Disposable {
         revision: header?.revision ?? 0,
         succeeded,
         results: responses.flatMap(({ response_put: done, response_range: read }): StepResult[] => [
-          ...(done === undefined ? [] : [putReply(done)]),
+          ...(done === undefined ? [] : [putResponse(done)]),
           ...(read === undefined ? [] : [getResult(read)]),
         ]),
       }),
@@ -81,10 +86,10 @@ export class RecordedClient implements Disposable {
 
   async get(key: string): Promise<void> {
     const call = this.#begin();
-    const outcome = await this.#outcomeOf(RANGE, { key: bytes(key) }, (answer) => ({
-      revision: answer.header?.revision ?? 0,
+    const outcome = await this.#outcomeOf(RANGE, { key: bytes(key) }, (response) => ({
+      revision: response.header?.revision ?? 0,
       level: 'linearizable' as const,
-      result: getResult(answer),
+      result: getResult(response),
     }));
     const query = { type: 'get', keys: [bytes(key)] } as const;
     const read = { type: 'read', query, level: 'linearizable', minRevision: 0, outcome } as const;
@@ -94,11 +99,11 @@ export class RecordedClient implements Disposable {
   async #write<Request, Response>(
     operation: Operation,
     rpc: Rpc<Request, Response>,
-    request: Draft<Request>,
-    replyOf: (response: Response) => Reply,
+    request: PartialMessage<Request>,
+    responseOf: (response: Response) => OperationResponse,
   ): Promise<void> {
     const call = this.#begin();
-    const outcome = await this.#outcomeOf(rpc, request, replyOf);
+    const outcome = await this.#outcomeOf(rpc, request, responseOf);
     this.history.push({ ...call, type: 'write', operation, outcome, returnMs: returnOf(outcome) });
   }
 
@@ -109,7 +114,7 @@ export class RecordedClient implements Disposable {
 
   async #outcomeOf<Request, Response, Output>(
     rpc: Rpc<Request, Response>,
-    request: Draft<Request>,
+    request: PartialMessage<Request>,
     outputOf: (response: Response) => Output,
   ): Promise<Outcome<Output>> {
     if (this.#connection?.isOpen !== true) this.#connection = new EtcdConnection(this.#anyNode());
@@ -117,8 +122,8 @@ export class RecordedClient implements Disposable {
       return { type: 'ok', output: outputOf(await this.#connection.call(rpc, request)) };
     } catch (error) {
       this[Symbol.dispose]();
-      // A refusal without these words says that the write has no effect.
-      const isSure = error instanceof Refusal && !error.message.includes('timed out');
+      // A rejection without these words says that the write has no effect.
+      const isSure = error instanceof Rejection && !error.message.includes('timed out');
       return { type: isSure ? 'failed' : 'unknown' };
     }
   }
@@ -133,7 +138,10 @@ function returnOf({ type }: Outcome<unknown>): number {
   return type === 'unknown' ? Infinity : performance.now();
 }
 
-function putReply({ header, prev_kv: previous }: PutResponse): Extract<Reply, { type: 'put' }> {
+function putResponse({
+  header,
+  prev_kv: previous,
+}: PutResponse): Extract<OperationResponse, { type: 'put' }> {
   return {
     type: 'put',
     revision: header?.revision ?? 0,

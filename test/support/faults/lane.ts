@@ -35,7 +35,7 @@ const SEGMENT_BYTES = 1_448;
  */
 const REPEAT_MS = 50;
 /** The fifth retransmission always arrives. That is after 1.5 s, when both sides have already closed the connection. */
-const REPEATS_MAX = 5;
+const MAX_REPEATS = 5;
 /** The size of a blocked connection attempt. */
 const SYN_BYTES = 40;
 
@@ -121,7 +121,7 @@ export class Lane {
   }
 
   /** Counts a connection attempt while the lane is closed. */
-  refusedAttempt(): void {
+  rejectedAttempt(): void {
     this.#counters.stoppedBytes += SYN_BYTES;
   }
 
@@ -134,7 +134,7 @@ export class Lane {
     let latestMs = 0;
     for (let at = 0; at < bytes; at += SEGMENT_BYTES) {
       let lateMs = 0;
-      for (let repeat = 0; repeat < REPEATS_MAX && this.#random() * 100 < percent; repeat += 1) {
+      for (let repeat = 0; repeat < MAX_REPEATS && this.#random() * 100 < percent; repeat += 1) {
         lateMs += REPEAT_MS * 2 ** repeat;
       }
       latestMs = Math.max(latestMs, lateMs);

@@ -23,7 +23,7 @@ export class LinkProxy {
     this.#server = server;
   }
 
-  /** Listens on its own port. `forth` is the direction to the target, and `back` the direction of the answers. */
+  /** Listens on its own port. `forth` is the direction to the target, and `back` the direction of the responses. */
   static async listen(target: ProxyTarget, forth: Lane, back: Lane, port = 0): Promise<LinkProxy> {
     const server = createServer({ noDelay: true, allowHalfOpen: true });
     const proxy = new LinkProxy(server);
@@ -84,7 +84,7 @@ class Connection {
     this.#dialler = dialler;
     this.#target = target;
     this.#lanes = lanes;
-    for (const lane of [lanes.forth, lanes.back]) if (lane.closed) lane.refusedAttempt();
+    for (const lane of [lanes.forth, lanes.back]) if (lane.closed) lane.rejectedAttempt();
     this.#forth = new Pipe(dialler, lanes.forth, () => this.reset());
     this.#ignore = [lanes.forth, lanes.back].map((lane) => lane.onChange(() => this.#laneChanged()));
     this.#watch(dialler);
@@ -123,7 +123,7 @@ class Connection {
     this.#back?.pump();
   }
 
-  /** The SYN and its answer must both arrive. */
+  /** The SYN and its response must both arrive. */
   #establish(): void {
     const { forth, back } = this.#lanes;
     if (!this.#open || this.#listener !== null || forth.closed || back.closed) return;

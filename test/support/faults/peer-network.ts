@@ -2,7 +2,7 @@
  * The network between the nodes of a process cluster. It has a lane for each direction of each pair, and a proxy for
  * each node that another one connects to. Of two nodes, the one with the smaller id opens the link
  * (src/transport/peers/handshake.ts), but a node that asks for its place connects to all others
- * (src/transport/peers/place-seeker.ts).
+ * (src/transport/peers/join-requester.ts).
  */
 import { DROP, HOLD, Lane, PASS } from './lane.ts';
 import type { Condition } from './lane.ts';
@@ -83,7 +83,7 @@ export class PeerNetwork {
     this.set(link, DROP);
   }
 
-  loseReplies(node: FaultNode): void {
+  loseResponses(node: FaultNode): void {
     this.lane(node.id, CLIENTS).become(DROP);
   }
 

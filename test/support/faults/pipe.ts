@@ -7,7 +7,7 @@ import type { Socket } from 'node:net';
 import type { Lane } from './lane.ts';
 
 /** Roughly what two kernels buffer between two processes. When it is full, the sender is not read. */
-const BUFFERED_BYTES_MAX = 4 * 1024 * 1024;
+const MAX_BUFFERED_BYTES = 4 * 1024 * 1024;
 
 interface Parcel {
   /** null represents the sender's FIN. */
@@ -75,7 +75,7 @@ export class Pipe {
       this.#parcels.shift();
       this.#deliver(parcel, this.#target);
     }
-    if (this.#bufferedBytes < BUFFERED_BYTES_MAX) this.#source.resume();
+    if (this.#bufferedBytes < MAX_BUFFERED_BYTES) this.#source.resume();
   }
 
   close(): void {
@@ -98,7 +98,7 @@ export class Pipe {
     }
     this.#bufferedBytes += bytes.length;
     this.#add(bytes, bytes.length);
-    if (this.#bufferedBytes >= BUFFERED_BYTES_MAX) this.#source.pause();
+    if (this.#bufferedBytes >= MAX_BUFFERED_BYTES) this.#source.pause();
   }
 
   #finish(): void {

@@ -24,7 +24,7 @@ export function processCapabilities(
     delay: able,
     halfOpen: able,
     cut: able,
-    loseReplies: able,
+    loseResponses: able,
     pause: able,
     resume: able,
     busyLoop: able,

@@ -51,8 +51,8 @@ export interface FaultableCluster extends AsyncDisposable {
   halfOpen(link: Link): Promise<void>;
   /** Resets the connections, possibly in the middle of a frame. New ones are allowed. */
   cut(link: Link): Promise<void>;
-  /** Clients' requests reach the node, but its replies are lost. */
-  loseReplies(node: FaultNode): Promise<void>;
+  /** Clients' requests reach the node, but its responses are lost. */
+  loseResponses(node: FaultNode): Promise<void>;
 
   /** Pauses the process with its sockets open (SIGSTOP, freezer). */
   pause(node: FaultNode): Promise<void>;
@@ -184,7 +184,7 @@ export interface NodeProof {
   readonly kills: number;
   readonly pauses: number;
   /** How often the node's clock was changed, its disk was broken or its data was removed. */
-  readonly harmed: number;
+  readonly faulted: number;
   /** The exit code of the last process, or null while it is running. */
   readonly exitCode: number | null;
 }

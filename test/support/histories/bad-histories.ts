@@ -1,7 +1,7 @@
 /** Pairs of a wrong history and the smallest change that makes it correct. */
 export interface BadHistory {
   /** The violated rule. */
-  readonly law: string;
+  readonly invariant: string;
   /** Which checkers find the error. The others accept the history, and correctly so for what they check. */
   readonly seenBy: SeenBy;
   readonly bad: string;

@@ -3,7 +3,7 @@ import type { BadHistory } from './bad-histories.ts';
 
 export const BAD_LEASES: readonly BadHistory[] = [
   {
-    law: 'all keys of a lease are deleted together',
+    invariant: 'all keys of a lease are deleted together',
     seenBy: 'both',
     bad: `
       a    [put x=1 on 7 @2] [put y=1 on 7 @3]
@@ -15,7 +15,7 @@ export const BAD_LEASES: readonly BadHistory[] = [
       log  grant 7; put x=1 on 7; put y=1 on 7; expire 7`,
   },
   {
-    law: 'a key does not outlive its lease, whose end another key has shown',
+    invariant: 'a key does not outlive its lease, whose end another key has shown',
     seenBy: 'both',
     bad: `
       a    [put x=1 on 7 @2] [put y=1 on 7 @3] [get x=none @4]
@@ -27,7 +27,7 @@ export const BAD_LEASES: readonly BadHistory[] = [
       log  grant 7; put x=1 on 7; put y=1 on 7; expire 7`,
   },
   {
-    law: 'what went with its lease does not come back',
+    invariant: 'what went with its lease does not come back',
     seenBy: 'both',
     bad: `
       a    [put x=1 on 7 @2] [get x=none @3]
@@ -39,7 +39,7 @@ export const BAD_LEASES: readonly BadHistory[] = [
       log  grant 7; put x=1 on 7; expire 7`,
   },
   {
-    law: 'nothing is hung on a lease that is gone',
+    invariant: 'nothing is hung on a lease that is gone',
     seenBy: 'both',
     bad: `
       a    [put x=1 on 7 @2] [get x=none @3] [put y=1 on 7 @4]
@@ -49,7 +49,7 @@ export const BAD_LEASES: readonly BadHistory[] = [
       log  grant 7; put x=1 on 7; expire 7; put y=1 on 7`,
   },
   {
-    law: 'a transaction hangs nothing on a lease that is gone',
+    invariant: 'a transaction hangs nothing on a lease that is gone',
     seenBy: 'both',
     bad: `
       a    [put x=1 on 7 @2] [get x=none @3] [txn do y=1 z=1 on 7 yes @4]
@@ -59,7 +59,7 @@ export const BAD_LEASES: readonly BadHistory[] = [
       log  grant 7; put x=1 on 7; expire 7; txn do y=1 z=1 on 7`,
   },
   {
-    law: 'the keys that a transaction hung on a lease go at once',
+    invariant: 'the keys that a transaction hung on a lease go at once',
     seenBy: 'both',
     bad: `
       a    [txn do x=1 y=1 on 7 yes @2]
@@ -71,7 +71,7 @@ export const BAD_LEASES: readonly BadHistory[] = [
       log  grant 7; txn do x=1 y=1 on 7; expire 7`,
   },
   {
-    law: 'a put without a lease takes the key from the one that it hung on',
+    invariant: 'a put without a lease takes the key from the one that it hung on',
     seenBy: 'both',
     bad: `
       a    [put x=1 on 7 @2] [put x=2 @3]
@@ -83,7 +83,7 @@ export const BAD_LEASES: readonly BadHistory[] = [
       log  grant 7; put x=1 on 7; put x=2; expire 7`,
   },
   {
-    law: 'a key goes with the lease that it was put with last, and with no other',
+    invariant: 'a key goes with the lease that it was put with last, and with no other',
     seenBy: 'both',
     bad: `
       a    [put x=1 on 7 @2] [put x=2 on 8 @3] [get x=none @4] [put y=1 on 8 @4]
@@ -93,7 +93,7 @@ export const BAD_LEASES: readonly BadHistory[] = [
       log  grant 7; grant 8; put x=1 on 7; put x=2 on 8; expire 7; put y=1 on 8`,
   },
   {
-    law: 'what was put again and kept its lease goes with it',
+    invariant: 'what was put again and kept its lease goes with it',
     seenBy: 'both',
     bad: `
       a    [put x=1 on 7 @2] [put y=1 on 7 @3] [put x=2 keep @4]
@@ -105,7 +105,7 @@ export const BAD_LEASES: readonly BadHistory[] = [
       log  grant 7; put x=1 on 7; put y=1 on 7; put x=2 keep; expire 7`,
   },
   {
-    law: 'a counter keeps its lease when it counts',
+    invariant: 'a counter keeps its lease when it counts',
     seenBy: 'both',
     bad: `
       a    [put n=1 on 7 @2] [inc n+1 =2 @3] [get n=2 @3]
@@ -115,7 +115,7 @@ export const BAD_LEASES: readonly BadHistory[] = [
       log  grant 7; put n=1 on 7; inc n+1`,
   },
   {
-    law: 'what is deleted leaves its lease, and what comes after hangs on none',
+    invariant: 'what is deleted leaves its lease, and what comes after hangs on none',
     seenBy: 'both',
     bad: `
       a    [put x=1 on 7 @2] [del x 1 @3] [put x=2 keep @4] [get x=2:l7 @4]
@@ -125,7 +125,7 @@ export const BAD_LEASES: readonly BadHistory[] = [
       log  grant 7; put x=1 on 7; del x; put x=2 keep`,
   },
   {
-    law: 'a lease is not refused while a key hangs on it',
+    invariant: 'a lease is not refused while a key hangs on it',
     seenBy: 'both',
     bad: `
       a    [put x=1 on 7 @2] [put y=1 on 7 ! gone @2] [get x=1:l7 @2]
@@ -135,7 +135,7 @@ export const BAD_LEASES: readonly BadHistory[] = [
       log  grant 7; put x=1 on 7; expire 7; put y=1 on 7`,
   },
   {
-    law: 'a lease that was refused is gone for good',
+    invariant: 'a lease that was refused is gone for good',
     seenBy: 'search',
     bad: `
       a    [put x=1 on 7 ! gone] [put x=1 on 7]`,
@@ -143,7 +143,7 @@ export const BAD_LEASES: readonly BadHistory[] = [
       a    [put x=1 on 7] [del x 1] [put x=1 on 7 ! gone]`,
   },
   {
-    law: 'a write that nobody heard of hangs nothing on a lease that is gone',
+    invariant: 'a write that nobody heard of hangs nothing on a lease that is gone',
     seenBy: 'search',
     bad: `
       a    [put x=1 on 7 …)
@@ -153,7 +153,7 @@ export const BAD_LEASES: readonly BadHistory[] = [
       b    [put y=1 on 7] [get y=1:l7] [get x=none] [get x=1:l7]`,
   },
   {
-    law: 'nothing hangs on a lease before it is granted',
+    invariant: 'nothing hangs on a lease before it is granted',
     seenBy: 'both',
     bad: `
       a    [put x=1 on 7 @2] [grant 7 @1]
@@ -164,7 +164,7 @@ export const BAD_LEASES: readonly BadHistory[] = [
       log  grant 7; put x=1 on 7`,
   },
   {
-    law: 'a lease takes all its keys with it when it is revoked',
+    invariant: 'a lease takes all its keys with it when it is revoked',
     seenBy: 'both',
     bad: `
       a    [grant 7 @1] [put x=1 on 7 @2] [put y=1 on 7 @3] [revoke 7 1 @4]
@@ -174,7 +174,7 @@ export const BAD_LEASES: readonly BadHistory[] = [
       log  grant 7; put x=1 on 7; put y=1 on 7; revoke 7`,
   },
   {
-    law: 'a revoke that nobody heard of takes the keys, or does nothing',
+    invariant: 'a revoke that nobody heard of takes the keys, or does nothing',
     seenBy: 'both',
     bad: `
       a    [put x=1 on 7 @2] [revoke 7 …)
@@ -186,7 +186,7 @@ export const BAD_LEASES: readonly BadHistory[] = [
       log  grant 7; put x=1 on 7; revoke 7; put x=1 on 7`,
   },
   {
-    law: 'a lease whose end was seen is not renewed',
+    invariant: 'a lease whose end was seen is not renewed',
     seenBy: 'both',
     bad: `
       a    [put x=1 on 7 @2] [get x=none @3] [renew 7 lives @3]
@@ -196,7 +196,7 @@ export const BAD_LEASES: readonly BadHistory[] = [
       log  grant 7; put x=1 on 7; expire 7; renew 7`,
   },
   {
-    law: 'an id is granted once while its lease lives',
+    invariant: 'an id is granted once while its lease lives',
     seenBy: 'both',
     bad: `
       a    [grant 7 @1] [put x=1 on 7 @2] [grant 7 @2] [get x=1:l7 @2]

@@ -3,7 +3,7 @@ import type { BadHistory } from './bad-histories.ts';
 
 export const BAD_LOGS: readonly BadHistory[] = [
   {
-    law: 'what was acknowledged is in the log',
+    invariant: 'what was acknowledged is in the log',
     seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 @3]
@@ -13,7 +13,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
       log  put x=1; put x=2`,
   },
   {
-    law: 'no revision is used twice',
+    invariant: 'no revision is used twice',
     seenBy: 'replay',
     bad: `
       a    [put x=1 @2]
@@ -25,7 +25,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
       log  put x=1; put y=1`,
   },
   {
-    law: 'revisions have no gaps',
+    invariant: 'revisions have no gaps',
     seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 @4]
@@ -35,7 +35,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
       log  put x=1; put x=2`,
   },
   {
-    law: 'what was asked for once is applied once',
+    invariant: 'what was asked for once is applied once',
     seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 @4]
@@ -45,7 +45,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
       log  put x=1; put x=2`,
   },
   {
-    law: 'what failed is not in the log',
+    invariant: 'what failed is not in the log',
     seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 failed]
@@ -55,7 +55,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
       log  put x=1; put x=2`,
   },
   {
-    law: 'nothing comes from nowhere',
+    invariant: 'nothing comes from nowhere',
     seenBy: 'replay',
     bad: `
       a    [put x=1 @2]
@@ -65,7 +65,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
       log  put x=1`,
   },
   {
-    law: 'the log keeps real time',
+    invariant: 'the log keeps real time',
     seenBy: 'replay',
     bad: `
       a    [put x=1 @3]
@@ -77,7 +77,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
       log  put x=2; put x=1`,
   },
   {
-    law: 'a read is not from before what had finished, even if the value is the same',
+    invariant: 'a read is not from before what had finished, even if the value is the same',
     seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put y=1 @3] [get x=1 @2]
@@ -87,7 +87,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
       log  put x=1; put y=1`,
   },
   {
-    law: 'an unheard write stands in the log once',
+    invariant: 'an unheard write stands in the log once',
     seenBy: 'replay',
     bad: `
       a    [put x=1 …)
@@ -97,7 +97,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
       log  put x=1`,
   },
   {
-    law: 'an unheard write stands behind what had finished when it was called',
+    invariant: 'an unheard write stands behind what had finished when it was called',
     seenBy: 'replay',
     bad: `
       a    [put x=1 @3]
@@ -109,7 +109,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
       log  put x=1; put y=1`,
   },
   {
-    law: 'a refusal is what the log says it was',
+    invariant: 'a rejection is what the log says it was',
     seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 if ver 1 ! 1 @2]
@@ -121,7 +121,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
       log  put x=1; put x=3; put x=2 if ver 1`,
   },
   {
-    law: 'a local read is true of the revision it states',
+    invariant: 'a local read is true of the revision it states',
     seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 @3]
@@ -133,7 +133,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
       log  put x=1; put x=2`,
   },
   {
-    law: 'a local read is old at worst, not from the future',
+    invariant: 'a local read is old at worst, not from the future',
     seenBy: 'replay',
     bad: `
       a                     [put x=1 @2]
@@ -145,7 +145,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
       log  put x=1`,
   },
   {
-    law: 'a read is of the level asked for',
+    invariant: 'a read is of the level asked for',
     seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [weak x=1 @2]
@@ -155,7 +155,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
       log  put x=1`,
   },
   {
-    law: 'a read keeps its least revision',
+    invariant: 'a read keeps its least revision',
     seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 @3] [min 3 local x=1 @2]
@@ -165,7 +165,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
       log  put x=1; put x=2`,
   },
   {
-    law: 'a read of the past is true of it',
+    invariant: 'a historical read is true of it',
     seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 @3] [as of 2 get x=2 @3]
@@ -175,7 +175,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
       log  put x=1; put x=2`,
   },
   {
-    law: 'the past below the floor is refused',
+    invariant: 'the past below the compact revision is refused',
     seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 @3] [compact 3 @3] [put y=1 @4] [as of 2 get x=1 @4]
@@ -185,7 +185,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
       log  put x=1; put x=2; compact 3; put y=1`,
   },
   {
-    law: 'the past is readable above the floor',
+    invariant: 'the past is readable above the compact revision',
     seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 @3] [compact 2 @3] [as of 2 get x ! compacted 2 @3]
@@ -195,7 +195,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
       log  put x=1; put x=2; compact 3`,
   },
   {
-    law: 'the future is refused only while it is the future',
+    invariant: 'the future is refused only while it is the future',
     seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [as of 2 get x ! future 2 @2]
@@ -205,7 +205,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
       log  put x=1`,
   },
   {
-    law: 'terms do not go back along the log',
+    invariant: 'terms do not go back along the log',
     seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 @3]
@@ -215,7 +215,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
       log  4/2 put x=1; 5/2 put x=2`,
   },
   {
-    law: 'an index is committed once',
+    invariant: 'an index is committed once',
     seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 @3]

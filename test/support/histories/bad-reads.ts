@@ -3,7 +3,7 @@ import type { BadHistory } from './bad-histories.ts';
 
 export const BAD_READS: readonly BadHistory[] = [
   {
-    law: 'a read sees what was put before it (stale read)',
+    invariant: 'a read sees what was put before it (stale read)',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [put x=2 @3]
@@ -15,7 +15,7 @@ export const BAD_READS: readonly BadHistory[] = [
       log  put x=1; put x=2`,
   },
   {
-    law: 'a client reads its own write',
+    invariant: 'a client reads its own write',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [get x=none @1]
@@ -25,7 +25,7 @@ export const BAD_READS: readonly BadHistory[] = [
       log  put x=1`,
   },
   {
-    law: 'an acknowledged write is not lost',
+    invariant: 'an acknowledged write is not lost',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2]
@@ -37,7 +37,7 @@ export const BAD_READS: readonly BadHistory[] = [
       log  put x=1`,
   },
   {
-    law: 'nothing is read before it was asked for',
+    invariant: 'nothing is read before it was asked for',
     seenBy: 'both',
     bad: `
       a    [get x=1 @2]
@@ -49,7 +49,7 @@ export const BAD_READS: readonly BadHistory[] = [
       log  put x=1`,
   },
   {
-    law: 'what is read, somebody wrote',
+    invariant: 'what is read, somebody wrote',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [get x=7 @2]
@@ -59,7 +59,7 @@ export const BAD_READS: readonly BadHistory[] = [
       log  put x=1`,
   },
   {
-    law: 'reads do not go back in time while a write is open',
+    invariant: 'reads do not go back in time while a write is open',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [put x=2 @3                    ]
@@ -71,7 +71,7 @@ export const BAD_READS: readonly BadHistory[] = [
       log  put x=1; put x=2`,
   },
   {
-    law: 'once two writes have finished, all readers agree on which was last',
+    invariant: 'once two writes have finished, all readers agree on which was last',
     seenBy: 'search',
     bad: `
       a    [put x=1]
@@ -85,7 +85,7 @@ export const BAD_READS: readonly BadHistory[] = [
       d              [get x=2]`,
   },
   {
-    law: 'what failed is never read (aborted read)',
+    invariant: 'what failed is never read (aborted read)',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [put x=2 failed]
@@ -97,7 +97,7 @@ export const BAD_READS: readonly BadHistory[] = [
       log  put x=1`,
   },
   {
-    law: 'what is deleted is gone',
+    invariant: 'what is deleted is gone',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [del x 1 @3] [get x=1 @3]
@@ -107,7 +107,7 @@ export const BAD_READS: readonly BadHistory[] = [
       log  put x=1; del x`,
   },
   {
-    law: 'what was not deleted is there',
+    invariant: 'what was not deleted is there',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [del y 0 @2] [get x=none @2]
@@ -117,7 +117,7 @@ export const BAD_READS: readonly BadHistory[] = [
       log  put x=1; del y`,
   },
   {
-    law: 'one record is deleted once',
+    invariant: 'one record is deleted once',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [del x 1 @3]
@@ -129,7 +129,7 @@ export const BAD_READS: readonly BadHistory[] = [
       log  put x=1; del x; del x`,
   },
   {
-    law: 'a delete counts what it deleted',
+    invariant: 'a delete counts what it deleted',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [del x 0 @2]
@@ -139,7 +139,7 @@ export const BAD_READS: readonly BadHistory[] = [
       log  put x=1; del x`,
   },
   {
-    law: 'a read shows the record that stands there, not one of equal value',
+    invariant: 'a read shows the record that stands there, not one of equal value',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [put x=1 @3] [get x=1:r2 @3]
@@ -149,7 +149,7 @@ export const BAD_READS: readonly BadHistory[] = [
       log  put x=1; put x=1`,
   },
   {
-    law: 'a record that nobody touched keeps its revision',
+    invariant: 'a record that nobody touched keeps its revision',
     seenBy: 'search',
     bad: `
       a    [put x=1]
@@ -159,7 +159,7 @@ export const BAD_READS: readonly BadHistory[] = [
       b              [get x=1:r5] [get x=1:r5]`,
   },
   {
-    law: 'version counts the puts (skipped)',
+    invariant: 'version counts the puts (skipped)',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [put x=2 @3] [get x=2:v3 @3]
@@ -169,7 +169,7 @@ export const BAD_READS: readonly BadHistory[] = [
       log  put x=1; put x=2`,
   },
   {
-    law: 'a delete ends the life: version starts again',
+    invariant: 'a delete ends the life: version starts again',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [del x 1 @3] [put x=2 @4] [get x=2:v2 @4]
@@ -179,7 +179,7 @@ export const BAD_READS: readonly BadHistory[] = [
       log  put x=1; del x; put x=2`,
   },
   {
-    law: 'a record keeps the revision of its creation',
+    invariant: 'a record keeps the revision of its creation',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [put x=2 @3] [get x=2:c3 @3]
@@ -189,7 +189,7 @@ export const BAD_READS: readonly BadHistory[] = [
       log  put x=1; put x=2`,
   },
   {
-    law: 'the first put of a record creates it',
+    invariant: 'the first put of a record creates it',
     seenBy: 'both',
     bad: `
       a    [put x=1 …)
@@ -201,7 +201,7 @@ export const BAD_READS: readonly BadHistory[] = [
       log  put x=1`,
   },
   {
-    law: 'a new life has a new creation',
+    invariant: 'a new life has a new creation',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [del x 1 @3] [put x=2 @4] [get x=2:c2 @4]

@@ -3,7 +3,7 @@ import type { BadHistory } from './bad-histories.ts';
 
 export const BAD_SNAPSHOTS: readonly BadHistory[] = [
   {
-    law: 'getMany is one snapshot (fractured read)',
+    invariant: 'getMany is one snapshot (fractured read)',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [put y=1 @3]
@@ -15,7 +15,7 @@ export const BAD_SNAPSHOTS: readonly BadHistory[] = [
       log  put x=1; put y=1`,
   },
   {
-    law: 'two snapshots agree on the order of two writes (long fork)',
+    invariant: 'two snapshots agree on the order of two writes (long fork)',
     seenBy: 'search',
     bad: `
       a    [put x=1                         ]
@@ -29,7 +29,7 @@ export const BAD_SNAPSHOTS: readonly BadHistory[] = [
       d         [get x=none y=none]`,
   },
   {
-    law: 'reads of single keys keep the order of writes to several (strict serializability)',
+    invariant: 'reads of single keys keep the order of writes to several (strict serializability)',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [put y=1 @3]
@@ -41,7 +41,7 @@ export const BAD_SNAPSHOTS: readonly BadHistory[] = [
       log  put x=1; put y=1`,
   },
   {
-    law: 'a scan shows no key that is not there (phantom)',
+    invariant: 'a scan shows no key that is not there (phantom)',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [scan a..z w=0 x=1 @2]
@@ -51,7 +51,7 @@ export const BAD_SNAPSHOTS: readonly BadHistory[] = [
       log  put x=1`,
   },
   {
-    law: 'a scan of nothing shows nothing',
+    invariant: 'a scan of nothing shows nothing',
     seenBy: 'search',
     bad: `
       a    [scan a..z w=0]`,
@@ -59,7 +59,7 @@ export const BAD_SNAPSHOTS: readonly BadHistory[] = [
       a    [scan a..z]`,
   },
   {
-    law: 'a scan goes by the order of keys',
+    invariant: 'a scan goes by the order of keys',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [put y=2 @3] [scan a..z y=2 x=1 @3]
@@ -69,7 +69,7 @@ export const BAD_SNAPSHOTS: readonly BadHistory[] = [
       log  put x=1; put y=2`,
   },
   {
-    law: 'a range ends before its end',
+    invariant: 'a range ends before its end',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [put y=2 @3] [scan a..y x=1 y=2 @3]
@@ -79,7 +79,7 @@ export const BAD_SNAPSHOTS: readonly BadHistory[] = [
       log  put x=1; put y=2`,
   },
   {
-    law: 'a scan keeps its limit',
+    invariant: 'a scan keeps its limit',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [put y=2 @3] [scan a..z limit 1 x=1 y=2 @3]
@@ -89,7 +89,7 @@ export const BAD_SNAPSHOTS: readonly BadHistory[] = [
       log  put x=1; put y=2`,
   },
   {
-    law: 'a page says whether the range goes on',
+    invariant: 'a page says whether the range goes on',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [put y=2 @3] [scan a..z limit 1 x=1 @3]
@@ -99,7 +99,7 @@ export const BAD_SNAPSHOTS: readonly BadHistory[] = [
       log  put x=1; put y=2`,
   },
   {
-    law: 'a count counts what is there',
+    invariant: 'a count counts what is there',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [put y=2 @3] [count a..z 1 @3]
@@ -109,7 +109,7 @@ export const BAD_SNAPSHOTS: readonly BadHistory[] = [
       log  put x=1; put y=2`,
   },
   {
-    law: 'a range delete leaves nothing behind',
+    invariant: 'a range delete leaves nothing behind',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [put y=2 @3] [del a..z 2 @4] [get y=2 @4]
@@ -119,7 +119,7 @@ export const BAD_SNAPSHOTS: readonly BadHistory[] = [
       log  put x=1; put y=2; del a..z`,
   },
   {
-    law: 'a range delete is seen whole or not at all (split)',
+    invariant: 'a range delete is seen whole or not at all (split)',
     seenBy: 'search',
     bad: `
       a    [put x=1] [put y=2] [del a..z 2                  ]
@@ -129,7 +129,7 @@ export const BAD_SNAPSHOTS: readonly BadHistory[] = [
       b                        [get x=1 y=2]`,
   },
   {
-    law: 'a range delete spares what is outside',
+    invariant: 'a range delete spares what is outside',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [put y=2 @3] [del a..y 1 @4] [get y=none @4]

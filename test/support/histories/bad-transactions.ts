@@ -3,7 +3,7 @@ import type { BadHistory } from './bad-histories.ts';
 
 export const BAD_TRANSACTIONS: readonly BadHistory[] = [
   {
-    law: 'a transaction is seen whole',
+    invariant: 'a transaction is seen whole',
     seenBy: 'both',
     bad: `
       a    [txn do x=1 y=1 yes @2]
@@ -15,7 +15,7 @@ export const BAD_TRANSACTIONS: readonly BadHistory[] = [
       log  txn do x=1 y=1`,
   },
   {
-    law: 'a transaction of unknown outcome is seen whole too',
+    invariant: 'a transaction of unknown outcome is seen whole too',
     seenBy: 'both',
     bad: `
       a    [txn do x=1 y=1 …)
@@ -27,7 +27,7 @@ export const BAD_TRANSACTIONS: readonly BadHistory[] = [
       log  txn do x=1 y=1`,
   },
   {
-    law: 'what a transaction compared was so',
+    invariant: 'what a transaction compared was so',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2]
@@ -39,7 +39,7 @@ export const BAD_TRANSACTIONS: readonly BadHistory[] = [
       log  put x=1; txn if x=2 do y=1`,
   },
   {
-    law: 'a transaction whose compares held is done',
+    invariant: 'a transaction whose compares held is done',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2]
@@ -51,7 +51,7 @@ export const BAD_TRANSACTIONS: readonly BadHistory[] = [
       log  put x=1; txn if x=1 if y=none do y=1`,
   },
   {
-    law: 'of two swaps of one state one fails (lost update)',
+    invariant: 'of two swaps of one state one fails (lost update)',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2]  [txn if x=1 do x=2 y=2 yes @3]
@@ -63,7 +63,7 @@ export const BAD_TRANSACTIONS: readonly BadHistory[] = [
       log  put x=1; txn if x=1 do x=2 y=2; txn if x=1 do x=3 y=3`,
   },
   {
-    law: 'two transactions do not each miss what the other wrote (write skew)',
+    invariant: 'two transactions do not each miss what the other wrote (write skew)',
     seenBy: 'both',
     bad: `
       a    [txn if x=none do y=1 yes @2]
@@ -75,7 +75,7 @@ export const BAD_TRANSACTIONS: readonly BadHistory[] = [
       log  txn if x=none do y=1; txn if y=none do x=1`,
   },
   {
-    law: 'a transaction that did not succeed did nothing',
+    invariant: 'a transaction that did not succeed did nothing',
     seenBy: 'both',
     bad: `
       a    [txn if x=1 do y=1 no @1]
@@ -87,7 +87,7 @@ export const BAD_TRANSACTIONS: readonly BadHistory[] = [
       log  txn if x=1 do y=1`,
   },
   {
-    law: 'transactions keep real time (strict serializability)',
+    invariant: 'transactions keep real time (strict serializability)',
     seenBy: 'both',
     bad: `
       a    [txn do x=1 y=1 yes @2]

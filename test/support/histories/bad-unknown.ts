@@ -1,9 +1,9 @@
-/** Wrong histories of operations without an answer. These take effect at most once, at any time after the call. */
+/** Wrong histories of operations without a response. These take effect at most once, at any time after the call. */
 import type { BadHistory } from './bad-histories.ts';
 
 export const BAD_UNKNOWN: readonly BadHistory[] = [
   {
-    law: 'what was seen once does not vanish',
+    invariant: 'what was seen once does not vanish',
     seenBy: 'both',
     bad: `
       a    [put x=1 @2] [put x=2 …)
@@ -15,7 +15,7 @@ export const BAD_UNKNOWN: readonly BadHistory[] = [
       log  put x=1; put x=2`,
   },
   {
-    law: 'an unheard put happens at most once',
+    invariant: 'an unheard put happens at most once',
     seenBy: 'both',
     bad: `
       a    [put x=1 …)
@@ -27,7 +27,7 @@ export const BAD_UNKNOWN: readonly BadHistory[] = [
       log  put x=1; put x=2`,
   },
   {
-    law: 'an unheard put happens after its call',
+    invariant: 'an unheard put happens after its call',
     seenBy: 'both',
     bad: `
       a                     [put x=1 …)
@@ -39,7 +39,7 @@ export const BAD_UNKNOWN: readonly BadHistory[] = [
       log  put x=1`,
   },
   {
-    law: 'an unheard put keeps to its condition',
+    invariant: 'an unheard put keeps to its condition',
     seenBy: 'search',
     bad: `
       a    [put x=1] [put x=2 if absent …)
@@ -49,7 +49,7 @@ export const BAD_UNKNOWN: readonly BadHistory[] = [
       b                                    [get x=2]`,
   },
   {
-    law: 'an unheard increment adds once',
+    invariant: 'an unheard increment adds once',
     seenBy: 'search',
     bad: `
       a    [inc x+1 …)
@@ -59,7 +59,7 @@ export const BAD_UNKNOWN: readonly BadHistory[] = [
       b                [inc x+1 =2] [inc x+1 =3]`,
   },
   {
-    law: 'of two unheard puts if absent, one can have happened',
+    invariant: 'of two unheard puts if absent, one can have happened',
     seenBy: 'search',
     bad: `
       a    [put x=1 if absent …)
@@ -71,7 +71,7 @@ export const BAD_UNKNOWN: readonly BadHistory[] = [
       c                          [get x=1] [get x=2]`,
   },
   {
-    law: 'an unheard delete deletes once',
+    invariant: 'an unheard delete deletes once',
     seenBy: 'search',
     bad: `
       a    [put x=1] [del x …)
@@ -81,7 +81,7 @@ export const BAD_UNKNOWN: readonly BadHistory[] = [
       b                        [get x=1] [put x=2] [get x=none]`,
   },
   {
-    law: 'an unheard put counts in the version, even if overwritten unseen',
+    invariant: 'an unheard put counts in the version, even if overwritten unseen',
     seenBy: 'search',
     bad: `
       a    [put x=1] [put x=2 …)
@@ -91,7 +91,7 @@ export const BAD_UNKNOWN: readonly BadHistory[] = [
       b                           [put x=3] [get x=3:v3]`,
   },
   {
-    law: 'an unheard range delete takes all of it',
+    invariant: 'an unheard range delete takes all of it',
     seenBy: 'search',
     bad: `
       a    [put x=1] [put y=1] [del a..z …)

@@ -13,12 +13,13 @@ function canGoOn<Input, Output, State>(
   left: readonly TimedCall<Input, Output>[],
   state: State,
 ): boolean {
-  if (left.every((call) => call.heard === null)) return true;
+  if (left.every((call) => call.response === null)) return true;
   const firstReturnMs = Math.min(...left.map((call) => call.returnMs));
   return left.some((call) => {
     if (call.callMs > firstReturnMs) return false;
-    const { input, heard } = call;
-    const after = heard === null ? model.unheard(state, input) : model.answered(state, input, heard.output);
+    const { input, response } = call;
+    const after =
+      response === null ? model.stepUnknown(state, input) : model.step(state, input, response.output);
     if (after === null) return false;
     const others = left.filter((other) => other !== call);
     return canGoOn(model, others, after);

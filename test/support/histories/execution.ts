@@ -10,9 +10,15 @@ import * as fc from 'fast-check';
 
 import { createStateMachine } from '../../../src/kv/index.ts';
 import type { StateMachine } from '../../../src/kv/index.ts';
-import type { Condition, Operation, PutOperation, Query, Reply } from '../../../src/kv/contract/operation.ts';
+import type {
+  Condition,
+  Operation,
+  PutOperation,
+  Query,
+  OperationResponse,
+} from '../../../src/kv/contract/operation.ts';
 import type { ClientOperation, CommittedEntry, Interval } from '../../../src/sim/linearizability/index.ts';
-import type { Request } from '../../../src/kv/contract/request.ts';
+import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
 
 export interface Execution {
   readonly history: readonly ClientOperation[];
@@ -29,7 +35,7 @@ type Step =
   | { readonly type: 'local'; readonly query: Query; readonly catchUp: number; readonly interval: Stretch }
   | { readonly type: 'leasesEnd'; readonly ids: readonly bigint[] };
 
-/** `unheard` is applied and `lost` is not. The client gets no answer for either. */
+/** `unheard` is applied and `lost` is not. The client gets no response for either. */
 type Fate = 'ok' | 'unheard' | 'lost' | 'failed';
 
 /** How many positions before its own the operation was called, and how many after it returned. */
@@ -40,7 +46,7 @@ interface Stretch {
 
 /** Each log entry takes a millisecond, so a lease can end as soon as it exists. */
 const LEASE_MS = 1;
-const PAGE = { pageRecordsMax: 2, pageBytesMax: 1_000 };
+const PAGE = { maxPageRecords: 2, maxPageBytes: 1_000 };
 const MOMENT_MS = 10;
 const TERM = 1;
 
@@ -67,8 +73,8 @@ const scan = fc.record({
   countOnly: fc.boolean(),
 });
 const get = fc.record({ type: fc.constant('get'), keys: fc.array(key, { minLength: 1, maxLength: 2 }) });
-const past = fc.record({
-  type: fc.constant('past'),
+const historical = fc.record({
+  type: fc.constant('historical'),
   revision: fc.integer({ min: 1, max: 12 }),
   read: fc.oneof(get, scan),
 });
@@ -113,30 +119,30 @@ const leasedWrite = fc.oneof(
   leasedTxn,
   deletion,
 );
-const LINE = bytes('b');
-const ticket = fc.constant<PutOperation>({
+const WAIT_QUEUE = bytes('b');
+const sequentialPut = fc.constant<PutOperation>({
   type: 'put',
-  key: LINE,
+  key: WAIT_QUEUE,
   value: bytes('1'),
   conditions: [],
   returnPrevious: false,
-  ticket: true,
+  sequential: true,
 });
-const fence = fc.record({ line: fc.constant(LINE), token: fc.integer({ min: 2, max: 6 }) });
+const fence = fc.record({ waitQueue: fc.constant(WAIT_QUEUE), token: fc.integer({ min: 2, max: 6 }) });
 const fencedStep = fc
   .tuple(fc.oneof(singleKeyWrite, deletion), fence)
   .map(([plain, each]) => ({ ...plain, fence: each }));
 const fencedWrite: fc.Arbitrary<Operation> = fc.oneof(
-  ticket,
+  sequentialPut,
   { weight: 3, arbitrary: fencedStep },
   fc
-    .tuple(fc.oneof(fencedStep, ticket), fc.oneof(fencedStep, singleKeyWrite, scan))
+    .tuple(fc.oneof(fencedStep, sequentialPut), fc.oneof(fencedStep, singleKeyWrite, scan))
     .map(([first, second]) => ({ type: 'txn' as const, when: [], do: [first, second], otherwise: [] })),
 );
 const fenceOperation: fc.Arbitrary<Operation> = fc.oneof(
   fc
     .constantFrom('a', 'c')
-    .map((prefix) => ({ type: 'fenceSet', prefix: bytes(prefix), line: LINE }) as const),
+    .map((prefix) => ({ type: 'fenceSet', prefix: bytes(prefix), waitQueue: WAIT_QUEUE }) as const),
   fc.constantFrom('a', 'c').map((prefix) => ({ type: 'fenceRemove', prefix: bytes(prefix) }) as const),
 );
 const leaseId = fc.constantFrom(...LEASES);
@@ -149,7 +155,7 @@ const leasesEnd = fc
   .constantFrom(LEASES.slice(0, 1), LEASES.slice(1), LEASES)
   .map((ids): Step => ({ type: 'leasesEnd', ids }));
 const singleGet = key.map((only) => ({ type: 'get', keys: [only] }) as const);
-const anyQuery = fc.oneof({ weight: 3, arbitrary: get }, { weight: 2, arbitrary: scan }, past);
+const anyQuery = fc.oneof({ weight: 3, arbitrary: get }, { weight: 2, arbitrary: scan }, historical);
 
 const interval = fc.record({ before: fc.nat({ max: 4 }), after: fc.nat({ max: 4 }) });
 const anyFate = fc.oneof(
@@ -157,7 +163,7 @@ const anyFate = fc.oneof(
   { weight: 2, arbitrary: fc.constantFrom('unheard', 'lost', 'failed') },
 );
 
-/** A client without an answer to its ticket does not know the ticket's key. */
+/** A client without a response to its sequential put does not know the key. */
 const fenceFate = fc.constantFrom<Fate>('ok', 'ok', 'ok', 'ok', 'failed');
 
 function steps(
@@ -176,52 +182,52 @@ function steps(
 }
 
 /** Uses all operations. */
-export function anyExecution(stepsMax: number): fc.Arbitrary<Execution> {
-  return fc.array(steps(anyWrite, anyQuery), { maxLength: stepsMax }).map((program) => execute(program));
+export function anyExecution(maxSteps: number): fc.Arbitrary<Execution> {
+  return fc.array(steps(anyWrite, anyQuery), { maxLength: maxSteps }).map((program) => execute(program));
 }
 
 /** Uses one key per operation, so that there are many partitions. */
-export function singleKeyExecution(stepsMax: number): fc.Arbitrary<Execution> {
+export function singleKeyExecution(maxSteps: number): fc.Arbitrary<Execution> {
   return fc
-    .array(steps(singleKeyWrite, singleGet), { maxLength: stepsMax })
+    .array(steps(singleKeyWrite, singleGet), { maxLength: maxSteps })
     .map((program) => execute(program));
 }
 
 /** Does the same without unknown results. */
-export function heardExecution(stepsMax: number): fc.Arbitrary<Execution> {
+export function heardExecution(maxSteps: number): fc.Arbitrary<Execution> {
   return fc
-    .array(steps(singleKeyWrite, singleGet, fc.constant('ok')), { maxLength: stepsMax })
+    .array(steps(singleKeyWrite, singleGet, fc.constant('ok')), { maxLength: maxSteps })
     .map((program) => execute(program));
 }
 
 /** Uses keys with leases, and leases that end. */
-export function leasedExecution(stepsMax: number): fc.Arbitrary<Execution> {
+export function leasedExecution(maxSteps: number): fc.Arbitrary<Execution> {
   // A lease that has ended does not come back.
   const step = fc.oneof({ weight: 9, arbitrary: steps(leasedWrite, fc.oneof(get, scan)) }, leasesEnd);
-  return fc.array(step, { maxLength: stepsMax }).map((program) => execute(program, LEASES));
+  return fc.array(step, { maxLength: maxSteps }).map((program) => execute(program, LEASES));
 }
 
-/** Uses tickets of the line `b`, writes with their tokens, and prefixes that require them. */
-export function fencedExecution(stepsMax: number): fc.Arbitrary<Execution> {
+/** Uses sequential keys of the wait queue `b`, writes with their tokens, and prefixes that require them. */
+export function fencedExecution(maxSteps: number): fc.Arbitrary<Execution> {
   const writes = fc.oneof({ weight: 4, arbitrary: fencedWrite }, singleKeyWrite, deletion, fenceOperation);
   return fc
-    .array(steps(writes, fc.oneof(get, scan), fenceFate), { maxLength: stepsMax })
+    .array(steps(writes, fc.oneof(get, scan), fenceFate), { maxLength: maxSteps })
     .map((program) => execute(program));
 }
 
 /** Adds and removes fences, with some unknown results. */
-export function unheardFenceExecution(stepsMax: number): fc.Arbitrary<Execution> {
+export function unheardFenceExecution(maxSteps: number): fc.Arbitrary<Execution> {
   const operation = fc.oneof({ weight: 6, arbitrary: fenceOperation }, fencedStep, singleKeyWrite);
   const fate = fc.constantFrom<Fate>('ok', 'ok', 'unheard', 'lost');
   const step = fc.record({ type: fc.constant('write'), operation, fate, interval });
-  return fc.array(step, { maxLength: stepsMax }).map((program) => execute(program));
+  return fc.array(step, { maxLength: maxSteps }).map((program) => execute(program));
 }
 
 /** Also records what clients do with leases, because nothing else grants them. */
-export function recordedLeaseExecution(stepsMax: number): fc.Arbitrary<Execution> {
+export function recordedLeaseExecution(maxSteps: number): fc.Arbitrary<Execution> {
   const writes = fc.oneof({ weight: 2, arbitrary: leasedWrite }, leaseWrite);
   const step = fc.oneof({ weight: 6, arbitrary: steps(writes, fc.oneof(get, scan)) }, leasesEnd);
-  return fc.array(step, { maxLength: stepsMax }).map((program) => execute(program));
+  return fc.array(step, { maxLength: maxSteps }).map((program) => execute(program));
 }
 
 function execute(program: readonly Step[], leases: readonly bigint[] = []): Execution {
@@ -255,19 +261,19 @@ function write(
   fate: Fate,
 ): ClientOperation {
   const applied = fate === 'ok' || fate === 'unheard';
-  const reply = applied ? apply(machine, log, operation) : null;
+  const response = applied ? apply(machine, log, operation) : null;
   const call = { ...own, type: 'write', operation } as const;
   if (fate === 'failed') return { ...call, outcome: { type: 'failed' } };
-  if (fate !== 'ok' || reply === null) return { ...call, outcome: { type: 'unknown' } };
-  return { ...call, outcome: { type: 'ok', output: reply } };
+  if (fate !== 'ok' || response === null) return { ...call, outcome: { type: 'unknown' } };
+  return { ...call, outcome: { type: 'ok', output: response } };
 }
 
-function apply(machine: StateMachine, log: CommittedEntry[], operation: Operation): Reply | null {
-  const request: Request = {
+function apply(machine: StateMachine, log: CommittedEntry[], operation: Operation): OperationResponse | null {
+  const request: CommittedRequest = {
     session: 0n,
     sequence: 0,
     acknowledgedThrough: 0,
-    caller: 'node',
+    principal: 'node',
     operation,
   };
   const entry = { index: log.length + 1, term: TERM, clusterTimeMs: log.length, requests: [request] };

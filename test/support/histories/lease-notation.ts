@@ -1,5 +1,5 @@
 /** The notation for operations on leases and their keys; notation.ts describes the grammar. */
-import type { LeaseOperation, PutOperation, Reply } from '../../../src/kv/contract/operation.ts';
+import type { LeaseOperation, PutOperation, OperationResponse } from '../../../src/kv/contract/operation.ts';
 import type { Words } from './words.ts';
 
 export const LEASE_VERBS: readonly string[] = ['grant', 'renew', 'revoke', 'expire'];
@@ -26,11 +26,11 @@ export function leaseStep(verb: string, words: Words): LeaseOperation {
   }
 }
 
-export function leaseReply(
+export function leaseResponse(
   operation: Exclude<LeaseOperation, { type: 'leaseExpire' }>,
   words: Words,
   revision: number,
-): Reply {
+): OperationResponse {
   const { type } = operation;
   if (type === 'leaseGrant') return { type, revision, lease: operation.id, ttlMs: TTL_MS };
   if (type === 'leaseRevoke') return { type, revision, deleted: words.number() };

@@ -17,8 +17,8 @@ type AckedWrite = WriteOperation & { readonly outcome: { readonly type: 'ok' } }
 
 /** Each function gets two numbers for its choices. It returns null if the history has nothing that it can change. */
 const MUTATIONS = {
-  /** A read gets the answer of another read of the same keys. */
-  answerOfAnother(execution: Execution, first: number, second: number): Execution | null {
+  /** A read gets the response of another read of the same keys. */
+  readResponseOfAnother(execution: Execution, first: number, second: number): Execution | null {
     const read = choose(answeredReads(execution), first);
     const other = choose(read === null ? [] : sameReads(execution, read), second);
     if (read === null || other === null) return null;
@@ -34,8 +34,8 @@ const MUTATIONS = {
     return replaced(execution, { ...read, outcome: { type: 'ok', output } });
   },
 
-  /** Swaps the answers of two reads of the same keys. */
-  answersSwapped(execution: Execution, first: number, second: number): Execution | null {
+  /** Swaps the responses of two reads of the same keys. */
+  responsesSwapped(execution: Execution, first: number, second: number): Execution | null {
     const read = choose(answeredReads(execution), first);
     const other = choose(read === null ? [] : sameReads(execution, read), second);
     if (read === null || other === null) return null;
@@ -45,12 +45,12 @@ const MUTATIONS = {
     });
   },
 
-  /** A record is missing from a read's answer. */
+  /** A record is missing from a read's response. */
   oneGone(execution: Execution, first: number, second: number): Execution | null {
     return reshown(execution, first, second, () => null);
   },
 
-  /** A record in a read's answer has another lease, or one instead of none. */
+  /** A record in a read's response has another lease, or one instead of none. */
   otherLease(execution: Execution, first: number, second: number): Execution | null {
     return reshown(execution, first, second, (record) => ({
       ...record,
@@ -58,8 +58,8 @@ const MUTATIONS = {
     }));
   },
 
-  /** A write gets the answer of another write of the same type. */
-  replyOfAnother(execution: Execution, first: number, second: number): Execution | null {
+  /** A write gets the response of another write of the same type. */
+  writeResponseOfAnother(execution: Execution, first: number, second: number): Execution | null {
     const write = choose(ackedWrites(execution), first);
     const kin = ackedWrites(execution).filter(({ operation }) => operation.type === write?.operation.type);
     const other = choose(
@@ -105,7 +105,7 @@ const MUTATIONS = {
     };
   },
 
-  /** An operation begins after all others have ended, so its answer is stale. */
+  /** An operation begins after all others have ended, so its response is stale. */
   late(execution: Execution, first: number): Execution | null {
     const operation = choose(execution.history, first);
     if (operation === null || operation.returnMs === Infinity) return null;
@@ -143,7 +143,7 @@ function ackedWrites({ history }: Execution): AckedWrite[] {
   );
 }
 
-/** Replaces one of the records in a read's answer. */
+/** Replaces one of the records in a read's response. */
 function reshown(
   execution: Execution,
   first: number,

@@ -20,7 +20,7 @@
  *   fence a by b @1   free a yes @1       writes under `a` need a token of line `b`; `free a no`: no fence
  *   inc a+1 ! fenced 2 @3                 refused, because token 2 is valid; `none`: no token is
  *   put x=1 failed                        known to have no effect
- *   compact 3 @5                          floor 3
+ *   compact 3 @5                          compact revision 3
  *
  * Omitted details (no @, no :v) are UNSTATED. The entries of a log have one request each, indices from 1 and term 1;
  * `7/2 put x=1` is at index 7 in term 2. The TTL of a lease is 1 ms, the time of one entry, and `expire 7` ends it.
@@ -73,7 +73,7 @@ function parseLog(text: string): CommittedEntry[] {
       session: 0n,
       sequence: 0,
       acknowledgedThrough: 0,
-      caller: 'node' as const,
+      principal: 'node' as const,
       operation,
     };
     return {

@@ -10,14 +10,14 @@ import type {
   PutOperation,
   Query,
   QueryResult,
-  Reply,
+  OperationResponse,
   ScanQuery,
   TxnOperation,
 } from '../../../src/kv/contract/operation.ts';
 import type { ClientOperation, Interval, Outcome } from '../../../src/sim/linearizability/index.ts';
 import { UNSTATED } from '../../../src/sim/linearizability/index.ts';
-import { FENCE_VERBS, fenceReply, fenceStep } from './fence-notation.ts';
-import { LEASE_VERBS, leaseReply, leaseStep, leaseWanted } from './lease-notation.ts';
+import { FENCE_VERBS, fenceResponse, fenceStep } from './fence-notation.ts';
+import { LEASE_VERBS, leaseResponse, leaseStep, leaseWanted } from './lease-notation.ts';
 import { Words } from './words.ts';
 
 const WRITES = new Set(['put', 'del', 'inc', 'compact', 'txn', ...LEASE_VERBS, ...FENCE_VERBS]);
@@ -33,13 +33,14 @@ export function parseOperation(interval: Interval, text: string, ended: boolean)
   };
   if (WRITES.has(words.peek())) {
     const operation = write(words);
-    return { ...interval, type: 'write', operation, outcome: outcome(() => reply(operation, words, at)) };
+    return { ...interval, type: 'write', operation, outcome: outcome(() => response(operation, words, at)) };
   }
   const minRevision = words.takeIf('min') ? words.number() : 0;
-  const past = words.takeIf('as') ? words.skip('of').number() : null;
+  const historical = words.takeIf('as') ? words.skip('of').number() : null;
   const verb = words.take();
   const present = query(verb, words);
-  const asked: Query = past === null ? present : { type: 'past', revision: past, read: present };
+  const asked: Query =
+    historical === null ? present : { type: 'historical', revision: historical, read: present };
   const level = verb === 'local' ? 'local' : 'linearizable';
   const stated = verb === 'local' || verb === 'weak' ? 'local' : 'linearizable';
   return {
@@ -110,7 +111,7 @@ function conditions(words: Words): Condition[] {
   return found;
 }
 
-function reply(operation: Operation, words: Words, revision: number): Reply {
+function response(operation: Operation, words: Words, revision: number): OperationResponse {
   if (words.takeIf('!')) return { type: 'failure', revision, failure: failure(operation, words) };
   const { type } = operation;
   if (type === 'put') {
@@ -123,10 +124,10 @@ function reply(operation: Operation, words: Words, revision: number): Reply {
     return { type, revision, deleted, previous: previous.filter((found) => found !== null) };
   }
   if (type === 'increment') return { type, revision, value: BigInt(words.take().replace('=', '')) };
-  if (type === 'compact') return { type, revision, floor: operation.revision };
+  if (type === 'compact') return { type, revision, compactRevision: operation.revision };
   if (type === 'leaseGrant' || type === 'leaseRenew' || type === 'leaseRevoke')
-    return leaseReply(operation, words, revision);
-  if (type === 'fenceSet' || type === 'fenceRemove') return fenceReply(operation, words, revision);
+    return leaseResponse(operation, words, revision);
+  if (type === 'fenceSet' || type === 'fenceRemove') return fenceResponse(operation, words, revision);
   if (type !== 'txn') throw new Error(`no drawing of ${type}`);
   if (words.takeIf('no')) return { type, revision, succeeded: false, results: [] };
   words.skip('yes');
@@ -137,7 +138,7 @@ function reply(operation: Operation, words: Words, revision: number): Reply {
 function failure(operation: Operation, words: Words): Failure {
   if (words.takeIf('text')) return { code: 'NOT_A_COUNTER' };
   if (words.takeIf('full')) return { code: 'COUNTER_OVERFLOW', value: BigInt(words.take()) };
-  if (words.takeIf('compacted')) return { code: 'COMPACTED', floor: words.number() };
+  if (words.takeIf('compacted')) return { code: 'COMPACTED', compactRevision: words.number() };
   if (words.takeIf('future')) return { code: 'FUTURE_REVISION', revision: words.number() };
   if (words.takeIf('gone')) return noLease(operation);
   if (words.takeIf('fenced'))
@@ -145,14 +146,15 @@ function failure(operation: Operation, words: Words): Failure {
   if (operation.type === 'put') return { code: 'CONFLICT', current: record(operation.key, words.take()) };
   if (operation.type === 'delete')
     return { code: 'CONFLICT', current: record(operation.target.start, words.take()) };
-  throw new Error(`a refusal that ${operation.type} does not know`);
+  throw new Error(`a rejection that ${operation.type} does not know`);
 }
 
 /** All puts of a transaction have the same lease, so the first one fails. */
 function noLease(operation: Operation): Failure {
   if (operation.type === 'leaseRevoke') return { code: 'LEASE_NOT_FOUND', lease: operation.id };
   const put = operation.type === 'txn' ? operation.do[0] : operation;
-  if (put?.type !== 'put' || typeof put.lease !== 'bigint') throw new Error('a refusal that names no lease');
+  if (put?.type !== 'put' || typeof put.lease !== 'bigint')
+    throw new Error('a rejection that names no lease');
   const cause = { code: 'LEASE_NOT_FOUND', lease: put.lease } as const;
   return operation.type === 'txn' ? { code: 'TXN_FAILED', at: 'do[0]', cause } : cause;
 }
@@ -171,12 +173,12 @@ function query(verb: string, words: Words): GetQuery | ScanQuery {
 }
 
 function result(asked: Query, words: Words): QueryResult {
-  if (words.rest().includes('!')) return { type: 'failure', failure: pastFailure(words) };
+  if (words.rest().includes('!')) return { type: 'failure', failure: historicalFailure(words) };
   switch (asked.type) {
-    case 'past': {
+    case 'historical': {
       const shown = result(asked.read, words);
       if (shown.type !== 'get' && shown.type !== 'scan') throw new Error('the past of a past');
-      return { type: 'past', result: shown, resume: null };
+      return { type: 'historical', result: shown, resume: null };
     }
     case 'txn':
       throw new Error('no drawing of a transaction');
@@ -194,10 +196,10 @@ function result(asked: Query, words: Words): QueryResult {
   }
 }
 
-function pastFailure(words: Words): Failure {
+function historicalFailure(words: Words): Failure {
   while (!words.takeIf('!')) words.take();
   const code = words.take();
-  if (code === 'compacted') return { code: 'COMPACTED', floor: words.number() };
+  if (code === 'compacted') return { code: 'COMPACTED', compactRevision: words.number() };
   return { code: 'FUTURE_REVISION', revision: words.number() };
 }
 

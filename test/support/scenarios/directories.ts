@@ -16,7 +16,7 @@ const BACK_WITHIN_MS = 10_000;
 const SNAPSHOTS_OFTEN = ['--snapshot-log-bytes', '65536'];
 const INTERRUPTIONS = 5;
 
-const usual = { nodes: 3, operationsMin: 40 } as const;
+const usual = { nodes: 3, minOperations: 40 } as const;
 const needs = ['kill9', 'restart'] as const;
 /** Writes 64 KiB of log quickly. */
 const load = { valueBytes: 8_000 };
@@ -32,7 +32,7 @@ export const lyingDisk: Scenario = {
     await stage.cluster.lieAboutSync(follower);
     await stage.pass(500);
     await stage.cluster.powerCut(follower);
-    stage.proveHarm(2);
+    stage.proveFaults(2);
     const sinceMs = stage.now;
     await stage.cluster.restart(follower);
     stage.measureMs('it served again after', stage.now - sinceMs, { atMost: BACK_WITHIN_MS });
@@ -45,7 +45,7 @@ export const tornWrite: Scenario = {
   name: 'the last write of a killed follower is torn',
   promise: 'it starts, and fetches the lost write from the others',
   needs,
-  play: (stage) => harmed(stage, { harm: tearLog }),
+  play: (stage) => damageAndRestart(stage, { damage: tearLog }),
 };
 
 export const spoiltLog: Scenario = {
@@ -54,7 +54,7 @@ export const spoiltLog: Scenario = {
   name: 'a bit flips in the log of a follower',
   promise: 'it detects the damage, takes no part until it has recovered, and needs no operator',
   needs,
-  play: (stage) => harmed(stage, { harm: flipInLog, says: 'RECOVERING' }),
+  play: (stage) => damageAndRestart(stage, { damage: flipInLog, says: 'RECOVERING' }),
 };
 
 export const spoiltSnapshot: Scenario = {
@@ -66,7 +66,7 @@ export const spoiltSnapshot: Scenario = {
   load,
   async play(stage) {
     const follower = await snapshotting(stage);
-    await harmed(stage, { follower, harm: flipInSnapshot, says: 'an older one is used' });
+    await damageAndRestart(stage, { follower, damage: flipInSnapshot, says: 'an older one is used' });
   },
 };
 
@@ -77,7 +77,7 @@ export const spoiltVote: Scenario = {
   promise:
     'it never uses the record, and takes no part until the others no longer count its earlier votes and acknowledgements',
   needs,
-  play: (stage) => harmed(stage, { harm: flipInVote, says: 'the record of term and vote' }),
+  play: (stage) => damageAndRestart(stage, { damage: flipInVote, says: 'the record of term and vote' }),
 };
 
 export const directoryDeleted: Scenario = {
@@ -91,7 +91,7 @@ export const directoryDeleted: Scenario = {
     const [follower] = stage.some((await stage.roles()).followers, 1);
     const node = cluster.node(follower.id);
     await cluster.wipe(follower);
-    stage.proveHarm(1);
+    stage.proveFaults(1);
     const sinceMs = stage.now;
     await node.start();
     stage.measureMs('it served again after', stage.now - sinceMs, { atMost: BACK_WITHIN_MS });
@@ -113,9 +113,9 @@ export const olderCopy: Scenario = {
     await cp(node.dataDir, copy, { recursive: true });
     await cluster.restart(follower);
     await stage.pass(1_000);
-    await harmed(stage, {
+    await damageAndRestart(stage, {
       follower: node,
-      async harm(dataDir) {
+      async damage(dataDir) {
         await rm(dataDir, { recursive: true });
         await rename(copy, dataDir);
       },
@@ -168,23 +168,26 @@ export const compactionUnderReads: Scenario = {
   },
 };
 
-interface Harm {
+interface DirectoryDamage {
   /** @default the first one */
   readonly follower?: LocalNode;
-  readonly harm: (dataDir: string) => Promise<void>;
+  readonly damage: (dataDir: string) => Promise<void>;
   /** A text that the node logs when it starts. */
   readonly says?: string;
 }
 
 /** Kills the node, damages its files and starts it again. It must recover by itself, without delaying the clients. */
-async function harmed(stage: Stage, { follower, harm, says: sentence }: Harm): Promise<void> {
+async function damageAndRestart(
+  stage: Stage,
+  { follower, damage, says: sentence }: DirectoryDamage,
+): Promise<void> {
   const [first] = stage.some((await stage.roles()).followers, 1);
   const node = follower ?? processesOf(stage).node(first.id);
   const sinceMs = stage.now;
   await node.kill9();
-  await harm(node.dataDir);
-  node.wasHarmed();
-  stage.proveHarm(1);
+  await damage(node.dataDir);
+  node.wasFaulted();
+  stage.proveFaults(1);
   const startedMs = stage.now;
   await node.start();
   stage.measureMs('it served again after', stage.now - startedMs, { atMost: BACK_WITHIN_MS });

@@ -10,7 +10,7 @@ import type { Scenario } from './scenario.ts';
 import type { Stage } from './stage.ts';
 
 /** The most that invalid data may increase a node's memory. */
-const GROWTH_BYTES_MAX = 64 * MIB;
+const MAX_GROWTH_BYTES = 64 * MIB;
 const ROUNDS = 6;
 const APART_MS = 50;
 
@@ -20,19 +20,19 @@ export const tooMuch: Scenario = {
   promise: 'refused with an error code, and other requests take no longer than E',
   nodes: 3,
   needs: [],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const db = await stage.cluster.connect({ timeoutMs: 5_000 });
     const sinceMs = stage.now;
-    const refusals: string[] = [];
+    const rejections: string[] = [];
     for (let round = 0; round < ROUNDS; round += 1) {
-      refusals.push(await codeOf(db.put('large/value', new Uint8Array(2 * MIB))));
-      refusals.push(await codeOf(db.put('k'.repeat(8_192), 'x')));
+      rejections.push(await codeOf(db.put('large/value', new Uint8Array(2 * MIB))));
+      rejections.push(await codeOf(db.put('k'.repeat(8_192), 'x')));
       await stage.pass(200);
     }
     stage.prove('both limits were met', () =>
       ['VALUE_TOO_LARGE', 'KEY_TOO_LARGE'].every(
-        (code) => refusals.filter((each) => each === code).length === ROUNDS,
+        (code) => rejections.filter((each) => each === code).length === ROUNDS,
       ),
     );
     stage.measureMs('longest gap', stage.gapSince(sinceMs), { atMost: E_MS });
@@ -46,7 +46,7 @@ export const nonsense: Scenario = {
   promise: 'each ends only its own connection; no process ends, and none grows by more than 64 MiB',
   nodes: 3,
   needs: [],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const cluster = processesOf(stage);
     const { leader } = await stage.roles();
@@ -65,11 +65,11 @@ export const nonsense: Scenario = {
       }
     }
     const ended = await Promise.all(attacks);
-    const refused = ended.filter(Boolean).length;
-    stage.prove('every attack was ended', () => refused === attacks.length);
+    const rejected = ended.filter(Boolean).length;
+    stage.prove('every attack was ended', () => rejected === attacks.length);
     stage.prove('nobody was started again', (before, after) => starts(before) === starts(after));
     stage.measure('MiB grown', ((await residentBytes(pid)) - bytesBefore) / MIB, {
-      atMost: GROWTH_BYTES_MAX / MIB,
+      atMost: MAX_GROWTH_BYTES / MIB,
     });
     // The attacker runs in this process, and so do the proxies between the nodes. So an election does not have to be
     // the nodes' fault.
@@ -84,7 +84,7 @@ export const atOnce: Scenario = {
   promise: 'no violation; service within 30 s of the repair',
   nodes: 5,
   needs: ['kill9', 'restart', 'pause', 'clockJump', 'lose', 'oneWay'],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const { cluster } = stage;
     const { leader, followers } = await stage.roles();
@@ -98,7 +98,7 @@ export const atOnce: Scenario = {
     await cluster.pause(leader);
     stage.provePauses(1);
     await cluster.clockJump(a, 3_600_000);
-    stage.proveHarm(1);
+    stage.proveFaults(1);
     await stage.pass(1_200);
     await cluster.restart(d, { ready: false });
     await stage.pass(1_000);

@@ -102,8 +102,9 @@ export class LeaderTrace {
    */
   #noTermBack(node: string, before: Sighting['status'], now: Sighting['status']): void {
     const restarted = now.uptimeMs < before.uptimeMs;
-    const floor = restarted ? this.#newestLedBy(node) : before.term;
-    if (now.term < floor) this.#complaints.add(`${node} went back from term ${floor} to ${now.term}`);
+    const lowerBound = restarted ? this.#newestLedBy(node) : before.term;
+    if (now.term < lowerBound)
+      this.#complaints.add(`${node} went back from term ${lowerBound} to ${now.term}`);
   }
 
   #newestLedBy(node: string): number {

@@ -17,9 +17,9 @@ import type { Stage } from './stage.ts';
 
 /** A lease ends at most one failover and one second late (docs/guarantees.md). */
 export const FAILOVER_MS: number = 2 * E_MS;
-export const LATE_MS_MAX: number = FAILOVER_MS + 1_000;
+export const MAX_LATE_MS: number = FAILOVER_MS + 1_000;
 const TTLS_MS = [300, 800, 1_500] as const;
-const RENEWALS_MAX = 5;
+const MAX_RENEWALS = 5;
 const LOOK_EVERY_MS = 30;
 const CALL_MS = 3_000;
 /** A lease that still exists after this time is considered endless. */
@@ -37,7 +37,7 @@ interface Held {
 export interface AuditOptions {
   readonly holders: number;
   /**
-   * How much later than its TTL a lease may end, as a share of the TTL, in addition to `LATE_MS_MAX`. @default 0
+   * How much later than its TTL a lease may end, as a share of the TTL, in addition to `MAX_LATE_MS`. @default 0
    */
   readonly lateShare?: number;
 }
@@ -84,11 +84,11 @@ export class LeaseAudit {
   }
 
   /** Waits until all holders have seen their last lease end, and records the measurements. */
-  async end(endsMin: number): Promise<void> {
+  async end(minEnds: number): Promise<void> {
     this.#open = false;
     await Promise.all(this.#holding);
-    this.#stage.measure('leases that ended', this.#ends, { atLeast: endsMin });
-    this.#stage.measureMs('latest end, after its time', this.#latestMs, { atMost: LATE_MS_MAX });
+    this.#stage.measure('leases that ended', this.#ends, { atLeast: minEnds });
+    this.#stage.measureMs('latest end, after its time', this.#latestMs, { atMost: MAX_LATE_MS });
   }
 
   async #hold(place: number): Promise<void> {
@@ -99,7 +99,7 @@ export class LeaseAudit {
       const held = await this.#take(client, TTLS_MS[round % TTLS_MS.length] ?? 0);
       if (held === null) continue;
       let alive = true;
-      for (let renewals = round % RENEWALS_MAX; renewals > 0 && alive && this.#open; renewals -= 1) {
+      for (let renewals = round % MAX_RENEWALS; renewals > 0 && alive && this.#open; renewals -= 1) {
         await this.#stage.pass(held.ttlMs / 3);
         alive = await this.#renew(held);
       }
@@ -123,8 +123,8 @@ export class LeaseAudit {
     const held = { id, ttlMs, keys, livesUntilMs, renewedByMs: this.#stage.now };
     for (const key of keys) {
       const heard = await client.ask({ type: 'write', operation: putWith(id, key) });
-      if (heard.type !== 'written') return null;
-      if (heard.reply.type === 'put') continue;
+      if (heard.type !== 'writeResponse') return null;
+      if (heard.response.type === 'put') continue;
       this.#isGone(held, 'a put was refused');
       return null;
     }
@@ -165,7 +165,7 @@ export class LeaseAudit {
     const failovers = this.#failoversMs.filter(
       (at) => at > held.renewedByMs - FAILOVER_MS && at < nowMs,
     ).length;
-    // `LATE_MS_MAX` includes one failover. During each further one the lease cannot end either.
+    // `MAX_LATE_MS` includes one failover. During each further one the lease cannot end either.
     const lateMs = nowMs - dueMs - Math.max(0, failovers - 1) * FAILOVER_MS;
     this.#latestMs = Math.max(this.#latestMs, lateMs);
   }
@@ -182,7 +182,7 @@ export function putWith(lease: bigint, name: string): PutOperation {
   return { type: 'put', key, value: key, conditions: [], returnPrevious: false, lease };
 }
 
-async function told<Answer>(call: () => Promise<Answer>): Promise<Answer | QuorateError> {
+async function told<Response>(call: () => Promise<Response>): Promise<Response | QuorateError> {
   try {
     return await call();
   } catch (error) {

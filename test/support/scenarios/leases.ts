@@ -1,6 +1,6 @@
 /** Rows about leases, which must end neither early nor late when leaders fail or clocks are wrong. */
 import type { FaultNode } from '../faults/vocabulary.ts';
-import { LATE_MS_MAX, LeaseAudit, putWith } from './lease-audit.ts';
+import { MAX_LATE_MS, LeaseAudit, putWith } from './lease-audit.ts';
 import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
 import type { Stage } from './stage.ts';
@@ -22,7 +22,7 @@ export const clockDrifts: Scenario = {
   promise: 'no lease ends early; late by at most half its time, a failover and 1 s; no change of leader',
   nodes: 3,
   needs: ['clockDrift'],
-  operationsMin: 100,
+  minOperations: 100,
   async play(stage) {
     const { leader, followers } = await stage.roles();
     const [follower] = stage.some(followers, 1);
@@ -34,7 +34,7 @@ export const clockDrifts: Scenario = {
       await audit.end(16);
       await stage.cluster.clockDrift(node, 0);
     }
-    stage.proveHarm(4);
+    stage.proveFaults(4);
     stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: 0 });
   },
 };
@@ -46,7 +46,7 @@ export const leasesAcrossFailover: Scenario = {
     'none ends early, and all within a failover and 1 s of their time; the one that is kept alive is not lost',
   nodes: 3,
   needs: ['kill9', 'restart'],
-  operationsMin: 100,
+  minOperations: 100,
   async play(stage) {
     const db = await stage.cluster.connect({ timeoutMs: 3_000 });
     const kept = await db.lease({ ttlMs: 2 * TTL_MS });
@@ -77,7 +77,7 @@ export const leasesUnderAll: Scenario = {
   promise: 'none ends early, and all within their time, the failovers in it and 1 s',
   nodes: 3,
   needs: ['kill9', 'restart', 'pause', 'resume', 'clockJump'],
-  operationsMin: 200,
+  minOperations: 200,
   async play(stage) {
     const audit = await LeaseAudit.begin(stage, { holders: 12 });
     const { cluster } = stage;
@@ -95,7 +95,7 @@ export const leasesUnderAll: Scenario = {
     await audit.end(24);
     stage.proveKills(2);
     stage.provePauses(2);
-    stage.proveHarm(2);
+    stage.proveFaults(2);
   },
 };
 
@@ -127,7 +127,7 @@ export const leasesTogether: Scenario = {
   promise: 'no write waits longer than E, and all are gone within a failover and 1 s',
   nodes: 3,
   needs: [],
-  operationsMin: 100,
+  minOperations: 100,
   watched: false,
   async play(stage) {
     const db = await stage.cluster.connect({ timeoutMs: 5_000 });
@@ -155,7 +155,7 @@ export const leasesTogether: Scenario = {
     const sinceMs = endMs - 100;
     await stage.pass(endMs - stage.now);
     while (await someLease(db)) await stage.pass(20);
-    stage.measureMs('all gone after', stage.now - endMs, { atMost: LATE_MS_MAX });
+    stage.measureMs('all gone after', stage.now - endMs, { atMost: MAX_LATE_MS });
     stage.measureMs('longest gap', stage.gapSince(sinceMs), { atMost: E_MS });
     stage.require('keys after', await keysOfCrowd(db), { atMost: 0 });
   },

@@ -10,7 +10,7 @@ const REPLAYS = 6;
 const CUTS = 10;
 const LOSSY_SECONDS = 6;
 /**
- * Ten heartbeats without an answer (src/transport/peers/link-tuning.ts), and the same time again until the status shows it.
+ * Ten heartbeats without a response (src/transport/peers/link-tuning.ts), and the same time again until the status shows it.
  */
 const SILENCE_MS = 1_000;
 
@@ -20,7 +20,7 @@ export const flapping: Scenario = {
   promise: 'at least 90 % of the seconds have acknowledged writes',
   nodes: 3,
   needs: ['flap'],
-  operationsMin: 120,
+  minOperations: 120,
   async play(stage) {
     const { leader, followers } = await stage.roles();
     const [follower] = stage.some(followers, 1);
@@ -38,7 +38,7 @@ export const lossy: Scenario = {
   promise: 'no violation; at least 20 % of the throughput; at most one election',
   nodes: 3,
   needs: ['lose'],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const usual = await throughput(stage);
     const sinceMs = stage.now;
@@ -58,7 +58,7 @@ export const slow: Scenario = {
   promise: 'no violation; a write takes at most a few round trips; no election after the first seconds',
   nodes: 3,
   needs: ['delay'],
-  operationsMin: 30,
+  minOperations: 30,
   async play(stage) {
     for (const each of linksAmong(stage.cluster.nodes)) await stage.cluster.delay(each, 100, 50);
     stage.proveSlowed();
@@ -78,7 +78,7 @@ export const narrow: Scenario = {
   needs: ['throttle'],
   // Enough bytes to make the links the bottleneck.
   load: { valueBytes: 8_000 },
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const sinceMs = stage.now;
     for (const each of linksAmong(stage.cluster.nodes)) await stage.cluster.throttle(each, 125_000);
@@ -92,10 +92,10 @@ export const narrow: Scenario = {
 export const late: Scenario = {
   row: 24,
   name: `frames of ${REPLAYS} given-up connections arrive late, after their successors`,
-  promise: 'nothing is applied twice or out of order, and late replies are ignored',
+  promise: 'nothing is applied twice or out of order, and late responses are ignored',
   nodes: 3,
   needs: ['isolate'],
-  operationsMin: 80,
+  minOperations: 80,
   async play(stage) {
     const { nodes } = stage.cluster;
     for (let replay = 0; replay < REPLAYS; replay += 1) {
@@ -118,7 +118,7 @@ export const cutMidFrame: Scenario = {
   promise: 'nothing is applied partially, and each link is connected again within E',
   nodes: 3,
   needs: ['throttle', 'cut'],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const { leader, followers } = await stage.roles();
     const [follower] = stage.some(followers, 1);
@@ -142,7 +142,7 @@ export const halfOpen: Scenario = {
   promise: 'both nodes close it after ten heartbeats, and are connected again within E of the repair',
   nodes: 3,
   needs: ['halfOpen'],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const { leader, followers } = await stage.roles();
     const [follower] = stage.some(followers, 1);

@@ -12,7 +12,7 @@ import { connect, QuorateError } from 'quorate';
 const [url = '', name = '', guarded = '', ttlMs = ''] = process.argv.slice(2);
 const db = await connect(url, { discover: false });
 const lease = await db.lease({ ttlMs: Number(ttlMs) });
-const tickets = `~lock/${name}#`;
+const waitQueue = `~lock/${name}#`;
 let token = 0;
 say({ lease: String(lease.id) });
 
@@ -20,7 +20,7 @@ for await (const line of createInterface({ input: process.stdin })) {
   const [word, value = ''] = line.split(' ');
   if (word === 'lock') {
     // Does the same as db.lock, but without waiting.
-    token = (await db.put(tickets, tickets, { ticket: true, lease })).revision;
+    token = (await db.put(waitQueue, waitQueue, { sequential: true, lease })).revision;
     say({ token });
   } else say({ code: await written(value) });
 }
@@ -37,7 +37,7 @@ async function written(value) {
   }
 }
 
-/** @param {object} answer */
-function say(answer) {
-  process.stdout.write(`${JSON.stringify(answer)}\n`);
+/** @param {object} response */
+function say(response) {
+  process.stdout.write(`${JSON.stringify(response)}\n`);
 }

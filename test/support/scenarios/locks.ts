@@ -5,15 +5,15 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
 import type { Operation } from '../../../src/kv/contract/operation.ts';
-import { lineOf } from '../../../src/wire/keys/ticket-prefixes.ts';
+import { waitQueuePrefix } from '../../../src/wire/keys/wait-queue-keys.ts';
 import type { Heard } from './recorder.ts';
-import { LATE_MS_MAX, putWith } from './lease-audit.ts';
+import { MAX_LATE_MS, putWith } from './lease-audit.ts';
 import type { Scenario } from './scenario.ts';
 import type { Stage } from './stage.ts';
 
 const PROGRAM = fileURLToPath(new URL('lock-holder.mjs', import.meta.url));
 const LOCK = 'one';
-const LINE = lineOf('lock', LOCK);
+const WAIT_QUEUE = waitQueuePrefix('lock', LOCK);
 const GUARDED = 'guarded/one';
 const TTL_MS = 1_000;
 const CALL_MS = 3_000;
@@ -24,7 +24,7 @@ export const holderPaused: Scenario = {
   promise: 'another holds the lock after a failover and 1 s at most, and the store refuses the stale token',
   nodes: 3,
   needs: [],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const client = stage.client({ name: 'second', timeoutMs: CALL_MS, sessions: true });
     const db = await stage.cluster.connect({ timeoutMs: CALL_MS });
@@ -36,15 +36,15 @@ export const holderPaused: Scenario = {
     first.pause();
     const pausedMs = stage.now;
     const { id: lease } = await db.leases.grant({ ttlMs: 60_000 });
-    const token = revisionOf(await client.ask({ type: 'write', operation: ticket(lease) }));
+    const token = revisionOf(await client.ask({ type: 'write', operation: sequentialPut(lease) }));
     if (token === null || token <= stale) throw new Error(`token ${token} is not above ${stale}`);
     const write = guardedPut(token, 'second');
     while (revisionOf(await client.ask({ type: 'write', operation: write })) === null) await stage.pass(20);
-    stage.measureMs('another has it after', stage.now - pausedMs, { atMost: TTL_MS + LATE_MS_MAX });
+    stage.measureMs('another has it after', stage.now - pausedMs, { atMost: TTL_MS + MAX_LATE_MS });
 
     first.resume();
-    const refusal = await first.write(stale, 'stale');
-    if (refusal !== 'FENCED') stage.complain(`a stale token was answered with ${refusal ?? 'a write'}`);
+    const rejection = await first.write(stale, 'stale');
+    if (rejection !== 'FENCED') stage.complain(`a stale token was answered with ${rejection ?? 'a write'}`);
     const entry = await db.get(GUARDED);
     if (entry?.text() !== 'second') stage.complain(`guarded holds ${entry?.text() ?? 'nothing'}`);
     await client.close();
@@ -52,17 +52,17 @@ export const holderPaused: Scenario = {
   },
 };
 
-/** Creates a ticket for the lock. The client with the oldest existing ticket holds the lock. */
-function ticket(lease: bigint): Operation {
-  return { ...putWith(lease, Buffer.from(LINE).toString()), ticket: true };
+/** Creates a sequential key for the lock. The client with the oldest existing sequential key holds the lock. */
+function sequentialPut(lease: bigint): Operation {
+  return { ...putWith(lease, Buffer.from(WAIT_QUEUE).toString()), sequential: true };
 }
 
 function revisionOf(heard: Heard): number | null {
-  return heard.type === 'written' && heard.reply.type === 'put' ? heard.reply.revision : null;
+  return heard.type === 'writeResponse' && heard.response.type === 'put' ? heard.response.revision : null;
 }
 
 function guardedPut(token: number, value: string): Operation {
-  const fence = { line: LINE, token };
+  const fence = { waitQueue: WAIT_QUEUE, token };
   const put = { type: 'put', key: Buffer.from(GUARDED), value: Buffer.from(value) } as const;
   return { ...put, conditions: [], returnPrevious: false, fence };
 }
@@ -71,35 +71,35 @@ function guardedPut(token: number, value: string): Operation {
 class Holder implements AsyncDisposable {
   readonly #stage: Stage;
   readonly #child: ChildProcessWithoutNullStreams;
-  readonly #answers: AsyncIterator<string>;
+  readonly #responses: AsyncIterator<string>;
   #lease = 0n;
 
   private constructor(stage: Stage, child: ChildProcessWithoutNullStreams) {
     this.#stage = stage;
     this.#child = child;
-    this.#answers = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+    this.#responses = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   }
 
   static async start(stage: Stage): Promise<Holder> {
     const url = `quorate://${stage.cluster.nodes.map(({ client }) => client).join(',')}`;
     const child = spawn(process.execPath, [PROGRAM, url, LOCK, GUARDED, String(TTL_MS)]);
     const holder = new Holder(stage, child);
-    holder.#lease = BigInt(String((await holder.#answer())['lease']));
+    holder.#lease = BigInt(String((await holder.#response())['lease']));
     return holder;
   }
 
   /** Acquires the lock and returns its token. */
   async lock(): Promise<number> {
-    this.#stage.unheard('first', { type: 'write', operation: ticket(this.#lease) });
+    this.#stage.unheard('first', { type: 'write', operation: sequentialPut(this.#lease) });
     this.#child.stdin.write('lock\n');
-    return Number((await this.#answer())['token']);
+    return Number((await this.#response())['token']);
   }
 
   /** Returns the error code if the write was refused, otherwise null. */
   async write(token: number, value: string): Promise<string | null> {
     this.#stage.unheard('first', { type: 'write', operation: guardedPut(token, value) });
     this.#child.stdin.write(`write ${value}\n`);
-    const { code } = await this.#answer();
+    const { code } = await this.#response();
     return typeof code === 'string' ? code : null;
   }
 
@@ -111,8 +111,8 @@ class Holder implements AsyncDisposable {
     this.#child.kill('SIGCONT');
   }
 
-  async #answer(): Promise<Readonly<Record<string, unknown>>> {
-    const next = await this.#answers.next();
+  async #response(): Promise<Readonly<Record<string, unknown>>> {
+    const next = await this.#responses.next();
     if (next.done === true) throw new Error('the holder of the lock ended');
     return JSON.parse(next.value);
   }

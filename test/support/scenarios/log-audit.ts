@@ -14,7 +14,7 @@ import { openDataDirectory } from '../../../src/storage/index.ts';
 import type { LogStore } from '../../../src/storage/index.ts';
 import { decodeEnvelope } from '../../../src/wire/log/envelope.ts';
 
-const READ_BYTES_MAX = 8 * 1024 * 1024;
+const MAX_READ_BYTES = 8 * 1024 * 1024;
 
 export interface StoredLog {
   readonly node: string;
@@ -62,7 +62,7 @@ async function allEntries(log: LogStore): Promise<readonly Entry[]> {
 
 async function readSome(log: LogStore, from: number, to: number): Promise<readonly Entry[]> {
   return await new Promise((resolve, reject) => {
-    log.read(from, to, READ_BYTES_MAX, (error, entries) => {
+    log.read(from, to, MAX_READ_BYTES, (error, entries) => {
       if (error === null) resolve(entries);
       else reject(error);
     });

@@ -42,7 +42,7 @@ export const lorises: Scenario = {
   promise: 'the place of each is free again after 6 s at most, and neither peers nor clients notice',
   nodes: 3,
   needs: [],
-  operationsMin: 60,
+  minOperations: 60,
   secured: true,
   async play(stage) {
     const cluster = processesOf(stage);

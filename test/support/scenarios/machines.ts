@@ -17,7 +17,7 @@ export const clocksJump: Scenario = {
   promise: 'no effect at all: no change of leader, no write waits longer than E, no lease ends early or late',
   nodes: 3,
   needs: ['clockJump'],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const { nodes } = stage.cluster;
     const sinceMs = stage.now;
@@ -29,7 +29,7 @@ export const clocksJump: Scenario = {
       await stage.cluster.clockJump(node, round === 0 || round === 3 ? HOUR_MS : -HOUR_MS);
       await stage.pass(100);
     }
-    stage.proveHarm(STROBES);
+    stage.proveFaults(STROBES);
     stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: 0 });
     stage.measureMs('longest gap', stage.gapSince(sinceMs), { atMost: E_MS });
     await audit.end(6);
@@ -42,7 +42,7 @@ export const suspended: Scenario = {
   promise: 'no stale read: reads confirm a quorum, and trust no clock; no lease ends early or late',
   nodes: 3,
   needs: ['pause', 'resume', 'clockJump'],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const { leader } = await stage.roles();
     const audit = await LeaseAudit.begin(stage, { holders: 6 });
@@ -52,7 +52,7 @@ export const suspended: Scenario = {
     await stage.cluster.pause(leader);
     await stage.cluster.clockJump(leader, HOUR_MS);
     stage.provePauses(1);
-    stage.proveHarm(1);
+    stage.proveFaults(1);
     stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
     await stage.pass(2_000 - (stage.now - sinceMs));
     await stage.cluster.resume(leader);
@@ -70,7 +70,7 @@ export const disksFill: Scenario = {
     'another leads for a leader that is short; before a disk is full, puts are refused, deletes go on; puts are back within 10 s of space',
   nodes: 3,
   needs: ['fillDisk'],
-  operationsMin: 60,
+  minOperations: 60,
   args: ['--disk-reserve-bytes', String(128 * MIB)],
   async play(stage) {
     const { leader, followers } = await stage.roles();
@@ -81,7 +81,7 @@ export const disksFill: Scenario = {
     stage.measureMs('longest gap', stage.gapSince(sinceMs), { atMost: E_MS });
 
     for (const node of followers) await stage.cluster.fillDisk(node, 64 * MIB);
-    stage.proveHarm(3);
+    stage.proveFaults(3);
     await waitFor('puts are refused', () => stage.recorded.find(({ code }) => code === 'NO_SPACE'));
     const fullMs = stage.now;
     await stage.pass(3_000);
@@ -113,13 +113,13 @@ export const syncFails: Scenario = {
   promise: 'the process ends with its exit code and syncs nothing again; served within 3 E',
   nodes: 3,
   needs: ['failSync', 'restart'],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const { leader } = await stage.roles();
     const sinceMs = stage.now;
     await stage.cluster.failSync(leader);
     await stage.untilDown(leader);
-    stage.proveHarm(1);
+    stage.proveFaults(1);
     stage.prove(`${leader.id} ended with ${EXIT_UNHEALTHY}`, (_, { nodes }) =>
       nodes.some(({ id, exitCode }) => id === leader.id && exitCode === EXIT_UNHEALTHY),
     );
@@ -134,11 +134,11 @@ export const syncStalls: Scenario = {
   promise: 'never two leaders; the others take over within 3 E',
   nodes: 3,
   needs: ['stallSync'],
-  operationsMin: 40,
+  minOperations: 40,
   async play(stage) {
     const { leader } = await stage.roles();
     await stage.cluster.stallSync(leader, 3_000);
-    stage.proveHarm(1);
+    stage.proveFaults(1);
     await stage.pass(100);
     const sinceMs = stage.now;
     stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
@@ -154,14 +154,14 @@ export const slowFollower: Scenario = {
   promise: 'nobody waits for it: 99 of 100 writes take at most half as long again; no change of leader',
   nodes: 3,
   needs: ['stallSync'],
-  operationsMin: 100,
+  minOperations: 100,
   async play(stage) {
     const [follower] = stage.some((await stage.roles()).followers, 1);
     const soundMs = stage.now;
     await stage.pass(4_000);
     const sinceMs = stage.now;
     await stage.cluster.stallSync(follower, 100);
-    stage.proveHarm(1);
+    stage.proveFaults(1);
     await stage.pass(4_000);
     const before = slowestWrites(stage.recorded, soundMs, sinceMs);
     const meanwhile = slowestWrites(stage.recorded, sinceMs, stage.now);
@@ -187,11 +187,11 @@ export const powerCutAll: Scenario = {
   promise: 'no acknowledged write lost',
   nodes: 3,
   needs: ['powerCut', 'restart'],
-  operationsMin: 40,
+  minOperations: 40,
   async play(stage) {
     const { nodes } = stage.cluster;
     await Promise.all(nodes.map((node) => stage.cluster.powerCut(node)));
-    stage.proveHarm(nodes.length);
+    stage.proveFaults(nodes.length);
     const sinceMs = stage.now;
     await Promise.all(nodes.map((node) => stage.cluster.restart(node)));
     stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: 10_000 });
@@ -215,7 +215,7 @@ export const powerCutAfterLies: Scenario = {
     await stage.servedAfter(stage.now);
     await stage.pass(500);
     await Promise.all(nodes.map((node) => cluster.powerCut(node)));
-    stage.proveHarm(nodes.length);
+    stage.proveFaults(nodes.length);
     await Promise.all(nodes.map((node) => cluster.restart(node, { ready: false })));
     const recovering = await waitFor(
       'all nodes serve, or most of them miss what they acknowledged',

@@ -25,11 +25,11 @@ const SLOWER = 1.2;
  * For a connection that does not read, a node keeps the data of one turn (8 MiB). The rest allows for uncollected
  * garbage.
  */
-const KEPT_MIB_MAX = 32;
+const MAX_KEPT_MIB = 32;
 
 const CONNECTIONS = 10_000;
 const WATCHES_EACH = 10;
-const KIB_EACH_MAX = 50;
+const MAX_KIB_EACH = 50;
 const TOLD = 200;
 
 export const stalledWatcher: Scenario = {
@@ -39,7 +39,7 @@ export const stalledWatcher: Scenario = {
     'other watches receive events as fast as before, and the node needs no more memory than the others',
   nodes: 3,
   needs: [],
-  operationsMin: 60,
+  minOperations: 60,
   load: { valueBytes: VALUE_BYTES },
   async play(stage) {
     const { followers } = await stage.roles();
@@ -63,7 +63,7 @@ export const stalledWatcher: Scenario = {
     await stage.pass(DEAF_MS);
     await waitFor(
       'enough to be written',
-      () => (unreadMib() > 4 * KEPT_MIB_MAX ? true : undefined),
+      () => (unreadMib() > 4 * MAX_KEPT_MIB ? true : undefined),
       PATIENCE_MS,
     );
     const { isOpen } = client;
@@ -71,7 +71,7 @@ export const stalledWatcher: Scenario = {
     const after = await Promise.all([memoryOf(stage, watched), memoryOf(stage, other)]);
     stage.measure('MiB that it did not read', unreadMib());
     stage.measure('MiB grown beyond the other node', after[0] - before[0] - (after[1] - before[1]), {
-      atMost: KEPT_MIB_MAX,
+      atMost: MAX_KEPT_MIB,
     });
 
     const calm = percentile(hearingMs(stage, heardAt, calmMs, deafMs), 0.99);
@@ -84,12 +84,12 @@ export const stalledWatcher: Scenario = {
 export const idleCrowd: Scenario = {
   row: 56,
   name: `${CONNECTIONS} idle connections with ${CONNECTIONS * WATCHES_EACH} watches on one node`,
-  promise: `at most ${KIB_EACH_MAX} KiB each; heartbeats on time, no write waits longer than E; each hears what is its own`,
+  promise: `at most ${MAX_KIB_EACH} KiB each; heartbeats on time, no write waits longer than E; each hears what is its own`,
   nodes: 3,
   needs: [],
-  operationsMin: 60,
-  secondsMax: 400,
-  args: ['--connections-max', String(CONNECTIONS + 100)],
+  minOperations: 60,
+  maxSeconds: 400,
+  args: ['--max-connections', String(CONNECTIONS + 100)],
   async play(stage) {
     const { followers } = await stage.roles();
     const [crowded] = stage.some(followers, 1);
@@ -100,7 +100,7 @@ export const idleCrowd: Scenario = {
     const sinceMs = stage.now;
     await stage.pass(6_000);
     const grownMib = (await memoryOf(stage, crowded)) - before;
-    stage.measure('KiB a connection', (grownMib * 1_024) / CONNECTIONS, { atMost: KIB_EACH_MAX });
+    stage.measure('KiB a connection', (grownMib * 1_024) / CONNECTIONS, { atMost: MAX_KIB_EACH });
 
     const told = await tellSome(stage);
     await stage.pass(1_000);
@@ -129,8 +129,9 @@ async function tellSome(stage: Stage): Promise<ReadonlyMap<string, number>> {
     const key = Crowd.key((count * 37) % CONNECTIONS, count % WATCHES_EACH);
     const put = { type: 'put', key: Buffer.from(key), value: Buffer.from('x') } as const;
     const operation = { ...put, conditions: [], returnPrevious: false };
-    const answer = await client.ask({ type: 'write', operation });
-    if (answer.type === 'written' && answer.reply.type === 'put') told.set(key, answer.reply.revision);
+    const response = await client.ask({ type: 'write', operation });
+    if (response.type === 'writeResponse' && response.response.type === 'put')
+      told.set(key, response.response.revision);
   }
   await client.close();
   return told;

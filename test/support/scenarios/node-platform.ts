@@ -1,22 +1,27 @@
 /** Provides sockets for the SDK's internal driver, because the recorder needs the nodes' complete answers. */
 import { WebSocket } from 'ws';
 
-import { platformWith } from '../../../src/client/requests/platform.ts';
-import type { Platform, Credentials, Socket, SocketEvents } from '../../../src/client/requests/platform.ts';
+import { createBasePlatform } from '../../../src/client/requests/platform.ts';
+import type {
+  Platform,
+  ClientCredentials,
+  ClientSocket,
+  SocketEvents,
+} from '../../../src/client/requests/platform.ts';
 import { readTlsFolder } from '../../../src/client/tls-folder.ts';
 
 const HANDSHAKE_MS = 1_000;
 
 export const nodePlatform: Platform = {
-  ...platformWith({ performance, setTimeout, clearTimeout }),
+  ...createBasePlatform({ performance, setTimeout, clearTimeout }),
   endOfTurn: (run) => setImmediate(run),
   openSocket: (url, subprotocol, events, line = null) => new TestSocket(url, subprotocol, events, line),
 };
 
-class TestSocket implements Socket {
+class TestSocket implements ClientSocket {
   readonly #socket: WebSocket;
 
-  constructor(url: string, subprotocol: string, events: SocketEvents, line: Credentials | null) {
+  constructor(url: string, subprotocol: string, events: SocketEvents, line: ClientCredentials | null) {
     const { ca, cert, key } = typeof line?.tls === 'string' ? readTlsFolder(line.tls) : {};
     const socket = new WebSocket(url, [subprotocol], {
       ca,

@@ -13,7 +13,7 @@ import type { FaultNode } from '../faults/vocabulary.ts';
 import type { Scenario } from './scenario.ts';
 import type { Stage } from './stage.ts';
 
-const REFUSED_WITHIN_MS = 5_000;
+const REJECTED_WITHIN_MS = 5_000;
 
 export const directoryTwice: Scenario = {
   row: 45,
@@ -21,14 +21,14 @@ export const directoryTwice: Scenario = {
   promise: 'it ends with DATA_LOCKED, and the first one continues',
   nodes: 3,
   needs: ['kill9'],
-  operationsMin: 30,
+  minOperations: 30,
   async play(stage) {
     const cluster = processesOf(stage);
     const { leader } = await stage.roles();
     const sinceMs = stage.now;
     const second = await cluster.backend.launchBeside(leader, { data: cluster.node(leader.id).dataDir });
     const { code } = await second.exit;
-    stage.measureMs('it ended after', stage.now - sinceMs, { atMost: REFUSED_WITHIN_MS });
+    stage.measureMs('it ended after', stage.now - sinceMs, { atMost: REJECTED_WITHIN_MS });
     stage.prove('it said DATA_LOCKED', () => second.log.some((line) => line.includes('DATA_LOCKED')));
     if (code === 0) stage.complain('it ended as if all were well');
     stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: 0 });
@@ -42,7 +42,7 @@ export const nodeTwice: Scenario = {
   promise: 'the others report it, and no acknowledged write is lost',
   nodes: 3,
   needs: ['stop', 'restart'],
-  operationsMin: 30,
+  minOperations: 30,
   async play(stage) {
     const cluster = processesOf(stage);
     // The node with the smallest id connects to the others, so both it and its copy will do that.
@@ -70,7 +70,7 @@ export const wrongCluster: Scenario = {
   promise: 'refused with WRONG_CLUSTER before any Raft message; the others continue',
   nodes: 3,
   needs: ['wipe', 'kill9'],
-  operationsMin: 30,
+  minOperations: 30,
   async play(stage) {
     const cluster = processesOf(stage);
     const { followers } = await stage.roles();
@@ -87,24 +87,24 @@ export const wrongCluster: Scenario = {
   },
 };
 
-export const settingsDiffer: Scenario = {
+export const settingMismatches: Scenario = {
   row: 48,
   name: 'a node restarted with another election timeout',
   promise: 'it serves, and every node reports the different setting',
   nodes: 3,
   needs: ['stop', 'restart'],
-  operationsMin: 30,
+  minOperations: 30,
   async play(stage) {
     const cluster = processesOf(stage);
     const { leader, followers } = await stage.roles();
     const [follower] = stage.some(followers, 1);
     await cluster.stop(follower);
-    await cluster.node(follower.id).startWith(['--election-timeout-max-ms', '700']);
+    await cluster.node(follower.id).startWith(['--max-election-timeout-ms', '700']);
     await waitFor('the leader names the setting', async () => {
-      const { settingsDiffer: named } = await cluster.status(leader);
-      return named.some((each) => each.includes('electionTimeoutMaxMs')) ? true : undefined;
+      const { settingMismatches: named } = await cluster.status(leader);
+      return named.some((each) => each.includes('maxElectionTimeoutMs')) ? true : undefined;
     });
-    const { settingsDiffer: named } = await cluster.status(leader);
+    const { settingMismatches: named } = await cluster.status(leader);
     stage.prove(`${leader.id} says so`, () => named.length > 0);
     await stage.servedAfter(stage.now);
     await cluster.stop(follower);

@@ -14,7 +14,7 @@ export const leaderIsolated: Scenario = {
     'it acknowledges nothing and steps down within 2 E; the others serve within 2 E, and all nodes within 2 E of the repair',
   nodes: 3,
   needs: ['isolate'],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const { leader, followers } = await stage.roles();
     const sinceMs = stage.now;
@@ -24,7 +24,7 @@ export const leaderIsolated: Scenario = {
     stage.measureMs('another led after', await stage.ledByAnother(sinceMs, leader), { atMost: 2 * E_MS });
     stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: 2 * E_MS });
     stage.measureMs('stepped down after', await stage.steppedDown(sinceMs, leader), { atMost: 2 * E_MS });
-    await minorityRefuses(stage, [leader], cutMs);
+    await minorityRejects(stage, [leader], cutMs);
     await healed(stage);
   },
 };
@@ -35,7 +35,7 @@ export const leaderInMinority: Scenario = {
   promise: 'the minority refuses reads and writes in time and never hangs; the majority serves within 2 E',
   nodes: 5,
   needs: ['partition'],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const { leader, followers } = await stage.roles();
     const [companion, ...majority] = stage.some(followers, 4);
@@ -45,7 +45,7 @@ export const leaderInMinority: Scenario = {
     const cutMs = stage.now;
     stage.proveApart(minority, majority);
     stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: 2 * E_MS });
-    await minorityRefuses(stage, minority, cutMs);
+    await minorityRejects(stage, minority, cutMs);
     await healed(stage);
   },
 };
@@ -56,14 +56,14 @@ export const noMajority: Scenario = {
   promise: 'no acknowledgements; service within 2 E of the repair',
   nodes: 5,
   needs: ['partition'],
-  operationsMin: 40,
+  minOperations: 40,
   async play(stage) {
     const { leader, followers } = await stage.roles();
     const [b, c, d, e] = stage.some(followers, 4);
     await stage.cluster.partition([leader, b], [c, d], [e]);
     const cutMs = stage.now;
     stage.proveApart([leader, b], [c, d, e]);
-    await minorityRefuses(stage, stage.cluster.nodes, cutMs);
+    await minorityRejects(stage, stage.cluster.nodes, cutMs);
     await healed(stage);
   },
 };
@@ -74,7 +74,7 @@ export const leaderDeaf: Scenario = {
   promise: 'it steps down within 2 E (CheckQuorum), and another leads',
   nodes: 3,
   needs: ['oneWay'],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const { leader, followers } = await stage.roles();
     const sinceMs = stage.now;
@@ -83,7 +83,7 @@ export const leaderDeaf: Scenario = {
     stage.proveStopped(followers, [leader]);
     stage.measureMs('stepped down after', await stage.steppedDown(sinceMs, leader), { atMost: 2 * E_MS });
     stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
-    await minorityRefuses(stage, [leader], cutMs);
+    await minorityRejects(stage, [leader], cutMs);
     await healed(stage);
   },
 };
@@ -94,7 +94,7 @@ export const leaderMute: Scenario = {
   promise: 'another leads within 3 E, and the two never serve at once',
   nodes: 3,
   needs: ['oneWay'],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const { leader, followers } = await stage.roles();
     const sinceMs = stage.now;
@@ -103,7 +103,7 @@ export const leaderMute: Scenario = {
     stage.proveStopped([leader], followers);
     stage.measureMs('another led after', await stage.ledByAnother(sinceMs, leader), { atMost: 3 * E_MS });
     stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
-    await minorityRefuses(stage, [leader], cutMs);
+    await minorityRejects(stage, [leader], cutMs);
     await healed(stage);
   },
 };
@@ -114,7 +114,7 @@ export const bridged: Scenario = {
   promise: 'one stable leader: at most one change, and writes continue within 5 E',
   nodes: 5,
   needs: ['bridge'],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const { followers } = await stage.roles();
     const [bridge] = stage.some(followers, 1);
@@ -125,7 +125,7 @@ export const bridged: Scenario = {
     const sinceMs = stage.now;
     await stage.cluster.bridge(bridge);
     stage.proveApart([a, b], [c, d]);
-    await stable(stage, sinceMs, { servedWithinMs: 5 * E_MS, changesMax: 1 });
+    await stable(stage, sinceMs, { servedWithinMs: 5 * E_MS, maxChanges: 1 });
     await healed(stage);
   },
 };
@@ -136,14 +136,14 @@ export const inRing: Scenario = {
   promise: 'no violation, and a stable leader within 5 E',
   nodes: 5,
   needs: ['ring'],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const [a, b, c, d, e] = stage.some(stage.cluster.nodes, 5);
     const sinceMs = stage.now;
     await stage.cluster.ring();
     stage.proveApart([a], [c, d]);
     stage.proveApart([b], [d, e]);
-    await stable(stage, sinceMs, { servedWithinMs: 5 * E_MS, changesMax: 2 });
+    await stable(stage, sinceMs, { servedWithinMs: 5 * E_MS, maxChanges: 2 });
     await healed(stage);
   },
 };
@@ -154,7 +154,7 @@ export const quorumLost: Scenario = {
   promise: 'C steps down, and A leads and serves within 4 E',
   nodes: 5,
   needs: ['partition'],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const { leader, followers } = await stage.roles();
     const [a, ...rest] = stage.some(followers, 4);
@@ -162,7 +162,7 @@ export const quorumLost: Scenario = {
     await stage.cluster.partition(...[leader, ...rest].map((node) => [a, node]));
     stage.proveApart([leader], rest);
     stage.measureMs('A led after', await stage.ledBy(sinceMs, a), { atMost: 4 * E_MS });
-    await stable(stage, sinceMs, { servedWithinMs: 4 * E_MS, changesMax: 2 });
+    await stable(stage, sinceMs, { servedWithinMs: 4 * E_MS, maxChanges: 2 });
     await healed(stage);
   },
 };
@@ -173,7 +173,7 @@ export const constrainedElection: Scenario = {
   promise: 'A fetches the missing entries, and leads and serves within 4 E',
   nodes: 5,
   needs: ['partition'],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const { leader, followers } = await stage.roles();
     const [a, ...rest] = stage.some(followers, 4);
@@ -186,7 +186,7 @@ export const constrainedElection: Scenario = {
     await stage.cluster.partition(...rest.map((node) => [a, node]));
     stage.proveApart([leader], rest);
     stage.measureMs('A led after', await stage.ledBy(sinceMs, a), { atMost: 4 * E_MS });
-    await stable(stage, sinceMs, { servedWithinMs: 4 * E_MS, changesMax: 2 });
+    await stable(stage, sinceMs, { servedWithinMs: 4 * E_MS, maxChanges: 2 });
     await healed(stage);
   },
 };
@@ -197,14 +197,14 @@ export const chained: Scenario = {
   promise: 'at most one change of leader, and writes continue',
   nodes: 3,
   needs: ['chain'],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const { leader, followers } = await stage.roles();
     const [a, c] = stage.some(followers, 2);
     const sinceMs = stage.now;
     await stage.cluster.chain(leader, a, c);
     stage.proveApart([leader], [c]);
-    await stable(stage, sinceMs, { servedWithinMs: 2 * E_MS, changesMax: 1 });
+    await stable(stage, sinceMs, { servedWithinMs: 2 * E_MS, maxChanges: 1 });
     await healed(stage);
   },
 };
@@ -215,7 +215,7 @@ export const rejoined: Scenario = {
   promise: 'no change of leader (PreVote)',
   nodes: 3,
   needs: ['isolate'],
-  operationsMin: 80,
+  minOperations: 80,
   async play(stage) {
     const { leader, followers } = await stage.roles();
     const [follower] = stage.some(followers, 1);
@@ -231,9 +231,9 @@ export const rejoined: Scenario = {
 
 /** When the partition has had time to take effect, requests to the disconnected nodes are refused. */
 /** From the last change of the links on. Before that, a node may still have been connected with a majority. */
-async function minorityRefuses(stage: Stage, nodes: readonly FaultNode[], cutMs: number): Promise<void> {
+async function minorityRejects(stage: Stage, nodes: readonly FaultNode[], cutMs: number): Promise<void> {
   await stage.pass(CUT_MS - (stage.now - cutMs));
-  await stage.requireRefusals(nodes, cutMs, stage.now);
+  await stage.requireRejections(nodes, cutMs, stage.now);
 }
 
 /** After the network is repaired, the clients of every node must be served within 2 E. */
@@ -246,19 +246,19 @@ async function healed(stage: Stage): Promise<void> {
 
 interface Stability {
   readonly servedWithinMs: number;
-  readonly changesMax: number;
+  readonly maxChanges: number;
 }
 
 /** Service must resume in time, and then the leader must not change until the end of the partition. */
 async function stable(
   stage: Stage,
   sinceMs: number,
-  { servedWithinMs, changesMax }: Stability,
+  { servedWithinMs, maxChanges }: Stability,
 ): Promise<void> {
   stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: servedWithinMs });
   const settledMs = stage.now + E_MS;
   await stage.pass(E_MS + CUT_MS);
-  stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: changesMax });
+  stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: maxChanges });
   stage.measure('changes once settled', stage.trace.termsLedAfter(settledMs), { atMost: 0 });
   stage.measureMs('longest gap once settled', stage.gapSince(settledMs), { atMost: 2 * E_MS });
 }

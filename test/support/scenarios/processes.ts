@@ -13,7 +13,7 @@ export const followerKilled: Scenario = {
   promise: 'no write takes longer than E',
   nodes: 3,
   needs: ['kill9', 'restart'],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const { followers } = await stage.roles();
     const [follower] = stage.some(followers, 1);
@@ -34,7 +34,7 @@ export const leaderKilled: Scenario = {
   promise: 'no acknowledged write lost; served again within 3 E',
   nodes: 3,
   needs: ['kill9', 'restart'],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const { leader } = await stage.roles();
     const sinceMs = stage.now;
@@ -53,7 +53,7 @@ export const allKilled: Scenario = {
   promise: 'no acknowledged write lost; ready within 5 s of the last start',
   nodes: 3,
   needs: ['kill9', 'restart'],
-  operationsMin: 40,
+  minOperations: 40,
   async play(stage) {
     const { nodes } = stage.cluster;
     await Promise.all(nodes.map((node) => stage.cluster.kill9(node)));
@@ -71,7 +71,7 @@ export const crashedAtEachSync: Scenario = {
   promise: 'every restart succeeds, and no acknowledged write is lost',
   nodes: 3,
   needs: ['crashAtSync', 'restart'],
-  operationsMin: 80,
+  minOperations: 80,
   async play(stage) {
     const { nodes } = stage.cluster;
     for (let point = 1; point <= CRASH_POINTS; point += 1) {
@@ -96,7 +96,7 @@ export const crashLoop: Scenario = {
   promise: 'at most one new term per crash, and no interruption longer than 3 E',
   nodes: 3,
   needs: ['kill9', 'restart'],
-  operationsMin: 120,
+  minOperations: 120,
   async play(stage) {
     const { leader } = await stage.roles();
     const termBefore = (await stage.cluster.status(leader)).term;
@@ -119,7 +119,7 @@ export const rollingRestart: Scenario = {
   promise: 'no call of a client with a session fails, and no write takes longer than 500 ms',
   nodes: 3,
   needs: ['stop', 'restart'],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const sinceMs = stage.now;
     const before = stage.recorded.length;
@@ -146,7 +146,7 @@ export const leaderPaused: Scenario = {
   promise: 'the old leader serves no stale read and ends no lease; another node leads within 2 E',
   nodes: 3,
   needs: ['pause', 'resume'],
-  operationsMin: 60,
+  minOperations: 60,
   play: async (stage) => await pauseLeaders(stage, [1_000, 5_000]),
 };
 
@@ -156,8 +156,8 @@ export const leaderPausedLong: Scenario = {
   promise: 'the same',
   nodes: 3,
   needs: ['pause', 'resume'],
-  operationsMin: 600,
-  secondsMax: 300,
+  minOperations: 600,
+  maxSeconds: 300,
   play: async (stage) => await pauseLeaders(stage, [60_000]),
 };
 
@@ -184,7 +184,7 @@ export const majorityPaused: Scenario = {
   promise: 'no acknowledgements without a majority; service within 2 E of the resume',
   nodes: 3,
   needs: ['pause', 'resume'],
-  operationsMin: 40,
+  minOperations: 40,
   async play(stage) {
     const { followers } = await stage.roles();
     await Promise.all(followers.map((node) => stage.cluster.pause(node)));
@@ -206,12 +206,12 @@ export const leaderBusy: Scenario = {
     'no stale read, because it confirms its quorum before it answers again; another node leads within 2 E',
   nodes: 3,
   needs: ['busyLoop'],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const { leader } = await stage.roles();
     const sinceMs = stage.now;
     await stage.cluster.busyLoop(leader, 2_000);
-    stage.proveHarm(1);
+    stage.proveFaults(1);
     stage.measureMs('another led after', await stage.ledByAnother(sinceMs, leader), { atMost: 2 * E_MS });
     stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
     await stage.pass(3_000 - (stage.now - sinceMs));

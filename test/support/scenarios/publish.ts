@@ -39,7 +39,7 @@ function page(published: Published): readonly string[] {
     ...CLUSTERS.map((kind) => summary(kind, published)),
     `- ${waiting.length} rows are not tested yet`,
     '',
-    'After every scenario, two linearizability checkers check all answers to clients. Every acknowledged write must be in the',
+    'After every scenario, two linearizability checkers check all responses to clients. Every acknowledged write must be in the',
     'logs of the stopped nodes exactly once, the digests must be equal, and no term may have two leaders. In runs since',
     '19 December 2026, three watches must also have received each change once, completely and in order. A run without the',
     'intended fault, or with too few operations, counts as failed. E is the election timeout of 600 ms. Times are in',

@@ -1,9 +1,14 @@
 /**
  * The history of a run, with one clock. Each operation is added before it is sent, with an unknown result, and is
- * updated when its answer arrives. So a recorder that ends early has not lost any operation that may have taken effect.
+ * updated when its response arrives. So a recorder that ends early has not lost any operation that may have taken effect.
  */
-import type { Operation, Query, Reply, Revision } from '../../../src/kv/contract/operation.ts';
-import type { Answer, ClientOperation, History, Outcome } from '../../../src/sim/linearizability/index.ts';
+import type { Operation, Query, OperationResponse, Revision } from '../../../src/kv/contract/operation.ts';
+import type {
+  ReadResponse,
+  ClientOperation,
+  History,
+  Outcome,
+} from '../../../src/sim/linearizability/index.ts';
 
 export type Asked =
   | { readonly type: 'write'; readonly operation: Operation }
@@ -19,15 +24,15 @@ export interface Recorded {
   readonly operation: ClientOperation;
   /** The node to which the request was restricted, or null if the client chose the node. */
   readonly pinnedTo: string | null;
-  /** When an answer or error arrived, or null. */
+  /** When a response or error arrived, or null. */
   readonly settledMs: number | null;
-  /** The error's code; null for an answer, or if nothing has arrived. */
+  /** The error's code; null for a response, or if nothing has arrived. */
   readonly code: string | null;
 }
 
 export type Heard =
-  | { readonly type: 'written'; readonly reply: Reply }
-  | { readonly type: 'answer'; readonly answer: Answer }
+  | { readonly type: 'writeResponse'; readonly response: OperationResponse }
+  | { readonly type: 'readResponse'; readonly response: ReadResponse }
   | { readonly type: 'error'; readonly code: string; readonly applied: 'no' | 'unknown' };
 
 export class Recorder {
@@ -77,12 +82,12 @@ function settled(operation: ClientOperation, heard: Heard, now: number): ClientO
     const harmless = heard.applied === 'no' || operation.type === 'read';
     return harmless ? { ...operation, returnMs: now, outcome: { type: 'failed' } } : operation;
   }
-  if (operation.type === 'write' && heard.type === 'written') {
-    const outcome: Outcome<Reply> = { type: 'ok', output: heard.reply };
+  if (operation.type === 'write' && heard.type === 'writeResponse') {
+    const outcome: Outcome<OperationResponse> = { type: 'ok', output: heard.response };
     return { ...operation, returnMs: now, outcome };
   }
-  if (operation.type === 'read' && heard.type === 'answer') {
-    const outcome: Outcome<Answer> = { type: 'ok', output: heard.answer };
+  if (operation.type === 'read' && heard.type === 'readResponse') {
+    const outcome: Outcome<ReadResponse> = { type: 'ok', output: heard.response };
     return { ...operation, returnMs: now, outcome };
   }
   throw new Error(`a ${operation.type} was answered by ${heard.type}`);

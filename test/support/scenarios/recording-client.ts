@@ -3,9 +3,9 @@
  * another name, because that operation may still take effect.
  */
 import { isQueryResult } from '../../../src/kv/contract/query-kinds.ts';
-import { Driver } from '../../../src/client/requests/driver.ts';
-import type { Answer } from '../../../src/client/engine/state/request.ts';
-import { sequenceOf } from '../../../src/client/requests/resolve.ts';
+import { EngineDriver } from '../../../src/client/requests/driver.ts';
+import type { ResponseMessage } from '../../../src/client/engine/state/request.ts';
+import { parseWriteId } from '../../../src/client/requests/resolve.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import type { FaultNode } from '../faults/vocabulary.ts';
@@ -33,7 +33,7 @@ const RESOLVE_PATIENCE_MS = 50_000;
 
 export class RecordingClient {
   readonly #options: RecordingClientOptions;
-  readonly #driver: Driver;
+  readonly #driver: EngineDriver;
   readonly #recorder: Recorder;
   #lives = 0;
 
@@ -51,7 +51,7 @@ export class RecordingClient {
       clientName: name,
       retry: true,
     };
-    this.#driver = new Driver(nodePlatform, engine, tls === undefined ? null : { tls, token: null });
+    this.#driver = new EngineDriver(nodePlatform, engine, tls === undefined ? null : { tls, token: null });
   }
 
   async ask(asked: Asked): Promise<Heard> {
@@ -88,7 +88,7 @@ export class RecordingClient {
   }
 
   async #resolve(operation: string): Promise<Heard> {
-    const { session, sequence } = sequenceOf(operation);
+    const { session, sequence } = parseWriteId(operation);
     const work = {
       kind: 'repeat',
       operation: encodeOperation({ type: 'resolve', session, sequence }),
@@ -96,12 +96,13 @@ export class RecordingClient {
     const untilMs = performance.now() + RESOLVE_PATIENCE_MS;
     for (;;) {
       try {
-        const answer = await this.#driver.call(work, { timeoutMs: RESOLVE_PATIENCE_MS, signal: undefined });
-        if (answer.type !== 'written' || answer.reply.type !== 'resolve') return heardFrom(answer);
+        const response = await this.#driver.call(work, { timeoutMs: RESOLVE_PATIENCE_MS, signal: undefined });
+        if (response.type !== 'writeResponse' || response.response.type !== 'resolve')
+          return heardFrom(response);
         this.#driver.resolved(session, sequence);
-        const { resolution } = answer.reply;
+        const { resolution } = response.response;
         if (resolution.type === 'never') return { type: 'error', code: 'RESOLVED_NEVER', applied: 'no' };
-        return { type: 'written', reply: resolution.reply };
+        return { type: 'writeResponse', response: resolution.response };
       } catch (error) {
         if (!QuorateError.is(error)) throw error;
         const applied = 'unknown';
@@ -111,20 +112,20 @@ export class RecordingClient {
   }
 }
 
-function heardFrom(answer: Answer): Heard {
-  switch (answer.type) {
-    case 'written':
-      if (answer.reply.type === 'failure' && FORGOTTEN.has(answer.reply.failure.code)) {
-        return { type: 'error', code: answer.reply.failure.code, applied: 'unknown' };
+function heardFrom(response: ResponseMessage): Heard {
+  switch (response.type) {
+    case 'writeResponse':
+      if (response.response.type === 'failure' && FORGOTTEN.has(response.response.failure.code)) {
+        return { type: 'error', code: response.response.failure.code, applied: 'unknown' };
       }
-      return { type: 'written', reply: answer.reply };
-    case 'answer':
-      if (!isQueryResult(answer.result)) throw new Error('nobody asked for leases and fences');
+      return { type: 'writeResponse', response: response.response };
+    case 'readResponse':
+      if (!isQueryResult(response.result)) throw new Error('nobody asked for leases and fences');
       return {
-        type: 'answer',
-        answer: { revision: answer.revision, level: answer.level, result: answer.result },
+        type: 'readResponse',
+        response: { revision: response.revision, level: response.level, result: response.result },
       };
-    case 'greeted':
+    case 'connected':
       throw new Error('nobody asked for a greeting');
   }
 }

@@ -2,9 +2,9 @@
 import { faultsIn, type Measure, type Report } from './scenario.ts';
 
 export function reportLines(report: Report): string {
-  const { scenario, operations, acknowledged, refused, unknown, seconds } = report;
+  const { scenario, operations, acknowledged, rejected, unknown, seconds } = report;
   const head = `row ${scenario.row}, ${scenario.name}: ${verdictOf(report)} in ${seconds.toFixed(1)} s`;
-  const counts = `  ${operations} operations: ${acknowledged} answered, ${refused} refused, ${unknown} unknown`;
+  const counts = `  ${operations} operations: ${acknowledged} answered, ${rejected} refused, ${unknown} unknown`;
   const service = `  longest gap ${Math.round(report.longestGapMs)} ms, ${report.leaderChanges} leader changes; the machine was ${Math.round(report.machineLateMs)} ms late at worst`;
   const measures = report.measures.map((measure) => `  ${measureText(measure)}`);
   const complaints = faultsIn(report).map((complaint) => `  ✗ ${complaint}`);

@@ -152,19 +152,19 @@ function describeRun({ scenario, stage, recorder, trace, lateness, complaints, s
   const operations = recorder.recorded.length;
   const outcomes = recorder.recorded.map(({ operation }) => operation.outcome.type);
   const count = (type: string): number => outcomes.filter((each) => each === type).length;
-  const few = operations < scenario.operationsMin;
+  const few = operations < scenario.minOperations;
   const acknowledged = recorder.recorded
     .filter(isAcknowledgedWrite)
     .map(({ operation }) => operation.returnMs);
   const served = acknowledged.length === 0 ? undefined : Math.min(...acknowledged);
   const endedAt = acknowledged.length === 0 ? 0 : Math.max(...acknowledged);
-  const tooFew = few ? [`${operations} operations, and the floor is ${scenario.operationsMin}`] : [];
+  const tooFew = few ? [`${operations} operations, and the floor is ${scenario.minOperations}`] : [];
   return {
     type: 'played',
     scenario,
     operations,
     acknowledged: count('ok'),
-    refused: count('failed'),
+    rejected: count('failed'),
     unknown: count('unknown'),
     longestGapMs: served === undefined ? 0 : longestGapMs(recorder.recorded, served, endedAt),
     leaderChanges: Math.max(0, trace.termsLedAfter(0) - 1),

@@ -17,8 +17,8 @@ export function testScenario(
   start: StartCluster,
   { onReport, ...options }: ScenarioTest = {},
 ): void {
-  const { row, name, promise, secondsMax } = scenario;
-  const limit = secondsMax === undefined ? {} : { timeout: secondsMax * 1_000 };
+  const { row, name, promise, maxSeconds } = scenario;
+  const limit = maxSeconds === undefined ? {} : { timeout: maxSeconds * 1_000 };
   testOverTrials(`row ${row}, ${name}: ${promise}`, { ...options, ...limit }, async (bound, context) => {
     const report = await runScenario(scenario, start);
     if (report.type === 'skipped') return context.skip(report.why);

@@ -12,9 +12,9 @@ export interface Scenario {
   readonly nodes: 3 | 5;
   readonly needs: readonly FaultName[];
   /** A run with fewer operations misses a bound on throughput. */
-  readonly operationsMin: number;
+  readonly minOperations: number;
   /** The time limit of a run, if the default is too short. */
-  readonly secondsMax?: number;
+  readonly maxSeconds?: number;
   readonly load?: Partial<WorkloadOptions>;
   /**
    * Whether watches run and are checked during the scenario. The check takes time in proportion to keys times
@@ -57,7 +57,7 @@ export interface Report {
   readonly scenario: Scenario;
   readonly operations: number;
   readonly acknowledged: number;
-  readonly refused: number;
+  readonly rejected: number;
   readonly unknown: number;
   /** The longest time without an acknowledged write, between the first and the last one. */
   readonly longestGapMs: number;

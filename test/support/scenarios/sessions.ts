@@ -1,8 +1,8 @@
 /**
- * Exactly once: clients use sessions while replies are lost and leaders are killed. They must find out the result of
+ * Exactly once: clients use sessions while responses are lost and leaders are killed. They must find out the result of
  * every write.
  */
-import { ReplyThief } from '../faults/reply-thief.ts';
+import { ResponseThief } from '../faults/response-thief.ts';
 import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
 import type { Stage } from './stage.ts';
@@ -26,18 +26,18 @@ const SECONDS_BESIDE = 60;
 
 /** Clients increment counters in sessions, at least `increments` times in total. */
 export function exactlyOnce(increments: number): Scenario {
-  const secondsMax = Math.ceil(increments * SECONDS_EACH);
+  const maxSeconds = Math.ceil(increments * SECONDS_EACH);
   return {
     row: 63,
-    name: `${increments} increments while ${LOST_PERCENT} % of the replies are lost and the leader is killed every 5 s`,
+    name: `${increments} increments while ${LOST_PERCENT} % of the responses are lost and the leader is killed every 5 s`,
     promise: 'each takes effect once, and none has an unknown result',
     nodes: 3,
     needs: ['kill9', 'restart'],
-    operationsMin: increments,
-    secondsMax: secondsMax + SECONDS_BESIDE,
+    minOperations: increments,
+    maxSeconds: maxSeconds + SECONDS_BESIDE,
     load: { roaming: 1 },
     async play(stage) {
-      await using thief = await ReplyThief.before(stage.cluster.nodes, LOST_PERCENT);
+      await using thief = await ResponseThief.before(stage.cluster.nodes, LOST_PERCENT);
       let ended = false;
       const account = { taken: 0, applied: 0, unknown: 0 };
       const killing = killLeaders(stage, () => ended);
@@ -49,14 +49,14 @@ export function exactlyOnce(increments: number): Scenario {
           sessions: true,
           resolves: true,
         });
-        const untilMs = stage.now + secondsMax * 1_000;
+        const untilMs = stage.now + maxSeconds * 1_000;
         while (account.taken < increments && stage.now < untilMs) {
           account.taken += 1;
           const heard = await client.ask({
             type: 'write',
             operation: { type: 'increment', key: KEY, by: 1n },
           });
-          if (heard.type === 'written') account.applied += 1;
+          if (heard.type === 'writeResponse') account.applied += 1;
           else if (heard.type === 'error' && heard.applied === 'unknown') account.unknown += 1;
           else account.taken -= 1;
         }
@@ -66,11 +66,11 @@ export function exactlyOnce(increments: number): Scenario {
       ended = true;
       const kills = await killing;
       stage.proveKills(kills);
-      stage.prove('replies were lost', () => thief.taken >= increments / 10);
+      stage.prove('responses were lost', () => thief.taken >= increments / 10);
       stage.prove('leaders were killed', () => kills > 0);
       stage.measure('increments', account.applied, { atLeast: increments });
       stage.require('left unknown', account.unknown, { atMost: 0 });
-      stage.measure('replies lost', thief.taken);
+      stage.measure('responses lost', thief.taken);
       stage.require('counter', await counterOf(stage), {
         atLeast: account.applied,
         atMost: account.applied,

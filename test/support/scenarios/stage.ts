@@ -61,7 +61,7 @@ export class Stage {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** Returns an additional client whose operations are checked with all others. The caller must close it. */
+  /** Returns an additional client whose operations are checked with all others. The principal must close it. */
   client(options: Omit<RecordingClientOptions, 'nodes' | 'pinnedTo'>): RecordingClient {
     return new RecordingClient({ ...options, nodes: this.cluster.nodes, pinnedTo: null }, this.#recorder);
   }
@@ -263,12 +263,12 @@ export class Stage {
   }
 
   /** Requires faults of clocks, disks or event loops. */
-  proveHarm(count: number): void {
-    this.#proveCount('harmed', count);
+  proveFaults(count: number): void {
+    this.#proveCount('faulted', count);
   }
 
   /** Requires that operations that used only these nodes between the two moments were refused in time. */
-  async requireRefusals(nodes: readonly FaultNode[], fromMs: number, toMs: number): Promise<void> {
+  async requireRejections(nodes: readonly FaultNode[], fromMs: number, toMs: number): Promise<void> {
     const ids = new Set(nodes.map(({ id }) => id));
     const opened = (): readonly Recorded[] =>
       this.recorded.filter(
@@ -280,7 +280,7 @@ export class Stage {
       );
     const isAnySettled = (): true | undefined =>
       opened().some(({ settledMs }) => settledMs !== null) || undefined;
-    await waitFor('an answer to a client of the minority', isAnySettled, PATIENCE_MS);
+    await waitFor('a response to a client of the minority', isAnySettled, PATIENCE_MS);
     const open = opened();
     // Operations that were in progress at the first moment may have been committed before it.
     const served = open
@@ -294,7 +294,7 @@ export class Stage {
     this.measureMs('the minority answered within', latestMs, { atMost: this.#timeoutMs + DEADLINE_SLACK_MS });
   }
 
-  #proveCount(counter: 'kills' | 'pauses' | 'harmed', count: number): void {
+  #proveCount(counter: 'kills' | 'pauses' | 'faulted', count: number): void {
     const sum = (proof: Proof): number => proof.nodes.reduce((total, node) => total + node[counter], 0);
     this.prove(`${counter}: ${count}`, (before, after) => sum(after) - sum(before) >= count);
   }

@@ -25,15 +25,15 @@ export const wrongState: Scenario = {
     'it learns that from the others, serves no clients until it has the right state, and needs no operator',
   nodes: 3,
   needs: ['kill9'],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const [follower] = stage.some((await stage.roles()).followers, 1);
     const node = processesOf(stage).node(follower.id);
     const sinceMs = stage.now;
     // The signal for wrong-state.mjs.
     node.signal('SIGPWR');
-    node.wasHarmed();
-    stage.proveHarm(1);
+    node.wasFaulted();
+    stage.proveFaults(1);
     await waitFor('it notices', () => node.log.find((line) => line.includes(NOTICED)));
     stage.measureMs('it noticed after', stage.now - sinceMs, { atMost: 5_000 });
     await waitFor('it serves again', async () => {
@@ -52,7 +52,7 @@ export const restored: Scenario = {
     'no write acknowledged before is missing; no revision is used twice, and requests for old ones fail with a reason',
   nodes: 3,
   needs: ['kill9'],
-  operationsMin: 60,
+  minOperations: 60,
   async play(stage) {
     const client = stage.client({ name: 'saved', timeoutMs: 5_000 });
     for (let place = 0; place < KEYS; place += 1) {
@@ -70,9 +70,9 @@ export const restored: Scenario = {
         const right = found.filter((record, place) => record?.text() === `value ${place}`);
         stage.require('acknowledged puts that are there', right.length, { atLeast: KEYS });
         const old = await newestRevision(stage);
-        const refused = await db.get(key(0), { atRevision: old }).catch((error: unknown) => error);
-        if (!QuorateError.is(refused) || refused.code !== 'COMPACTED')
-          stage.complain(`revision ${old} of the old cluster is answered: ${String(refused)}`);
+        const rejected = await db.get(key(0), { atRevision: old }).catch((error: unknown) => error);
+        if (!QuorateError.is(rejected) || rejected.code !== 'COMPACTED')
+          stage.complain(`revision ${old} of the old cluster is answered: ${String(rejected)}`);
         const { revision } = await db.put(key(0), 'new');
         if (revision <= (await newestRevision(stage))) stage.complain(`revision ${revision} comes twice`);
       });

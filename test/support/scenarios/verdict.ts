@@ -2,12 +2,12 @@
  * Compares the acknowledged operations with the logs of the stopped nodes, and checks the history's linearizability.
  */
 import type { Operation, TxnStep } from '../../../src/kv/contract/operation.ts';
-import { judge } from '../../../src/sim/linearizability/index.ts';
+import { checkLinearizability } from '../../../src/sim/linearizability/index.ts';
 import type { CommittedLog, History } from '../../../src/sim/linearizability/index.ts';
-import { isOfNode } from '../../../src/sim/linearizability/replay/node-writes.ts';
+import { isNodeWrite } from '../../../src/sim/linearizability/replay/match-writes.ts';
 import { stepRequest } from '../../../src/sim/model/requests.ts';
 import { DEFAULT_CONTEXT } from '../../../src/sim/model/row.ts';
-import { atTime, EMPTY } from '../../../src/sim/model/state.ts';
+import { advanceTime, EMPTY_STATE } from '../../../src/sim/model/state.ts';
 
 /** Returns one sentence for each violation. If there is none, the history is correct. */
 export function judgeHistory(history: History, log: CommittedLog): readonly string[] {
@@ -15,7 +15,7 @@ export function judgeHistory(history: History, log: CommittedLog): readonly stri
 }
 
 function linearizability(history: History, log: CommittedLog): readonly string[] {
-  const { verdict, report } = judge(history, log);
+  const { verdict, report } = checkLinearizability(history, log);
   return verdict === 'legal' ? [] : [`not linearizable (${verdict}): ${report}`];
 }
 
@@ -47,9 +47,9 @@ function durability(history: History, log: CommittedLog): readonly string[] {
 
 /** Follows the log's own rule: repeated writes of a session do not count. */
 function doneIn(log: CommittedLog): readonly Operation[] {
-  let state = EMPTY;
+  let state = EMPTY_STATE;
   return log.flatMap(({ requests, clusterTimeMs, index, term }) => {
-    state = atTime(state, clusterTimeMs);
+    state = advanceTime(state, clusterTimeMs);
     return requests.flatMap((request, ordinal) => {
       const done = stepRequest(state, request, { ...DEFAULT_CONTEXT, index, term, ordinal });
       ({ state } = done);
@@ -60,7 +60,7 @@ function doneIn(log: CommittedLog): readonly Operation[] {
 
 /** lease-audit.ts checks operations on leases. */
 function isOfRecordedClients(operation: Operation): boolean {
-  return !operation.type.startsWith('lease') && !isOfNode(operation);
+  return !operation.type.startsWith('lease') && !isNodeWrite(operation);
 }
 
 function tally(operations: readonly Operation[]): Map<string, number> {

@@ -3,7 +3,7 @@
  * node serves it.
  */
 import type { CommittedLog } from '../../../src/sim/linearizability/index.ts';
-import { revisionsOf } from '../../../src/sim/laws/service/watches.ts';
+import { replayRevisions } from '../../../src/sim/invariants/service/watches.ts';
 import { SESSION_LIMITS } from '../../../src/kv/sessions/session-table.ts';
 import type { Database } from '../cluster.ts';
 import type { FaultableCluster, FaultNode } from '../faults/vocabulary.ts';
@@ -51,7 +51,7 @@ export class Watchers {
   complaints(log: CommittedLog): readonly string[] {
     if (this.#all.length === 0) return [];
     const timed = log.map((entry) => ({ ...entry, atMs: 0 }));
-    const made = revisionsOf(timed, SESSION_LIMITS).map((each) => ({
+    const made = replayRevisions(timed, SESSION_LIMITS).map((each) => ({
       ...each,
       events: each.events.map(shortened),
     }));

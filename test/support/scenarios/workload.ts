@@ -147,11 +147,11 @@ class Script {
   }
 }
 
-/** The revision of the key's record, according to the answer. */
+/** The revision of the key's record, according to the response. */
 function revisionIn(heard: Heard): number | null {
-  if (heard.type === 'written' && heard.reply.type === 'put') return heard.reply.revision;
-  if (heard.type !== 'answer' || heard.answer.result.type !== 'get') return null;
-  return heard.answer.result.records[0]?.modRevision ?? null;
+  if (heard.type === 'writeResponse' && heard.response.type === 'put') return heard.response.revision;
+  if (heard.type !== 'readResponse' || heard.response.result.type !== 'get') return null;
+  return heard.response.result.records[0]?.modRevision ?? null;
 }
 
 function write(operation: Operation): Asked {

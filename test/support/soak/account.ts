@@ -14,7 +14,7 @@ export interface Account {
   readonly seconds: number;
   readonly operations: number;
   readonly answered: number;
-  readonly refused: number;
+  readonly rejected: number;
   readonly unknown: number;
   readonly leaderChanges: number;
   readonly longestGapMs: number;
@@ -40,7 +40,7 @@ export function accountOf(
     seconds: report.seconds,
     operations: report.operations,
     answered: report.acknowledged,
-    refused: report.refused,
+    rejected: report.rejected,
     unknown: report.unknown,
     leaderChanges: report.leaderChanges,
     longestGapMs: Math.round(report.longestGapMs),

@@ -6,7 +6,7 @@ import { link } from '../faults/vocabulary.ts';
 const HOUR_MS = 3_600_000;
 
 /** The counter that proves the fault. `down`: the affected node is down at the end of the round. */
-export type Trace = 'stopped' | 'slowed' | 'cuts' | 'kills' | 'pauses' | 'harmed' | 'down';
+export type Trace = 'stopped' | 'slowed' | 'cuts' | 'kills' | 'pauses' | 'faulted' | 'down';
 
 export interface Made {
   readonly cluster: FaultableCluster;
@@ -96,7 +96,9 @@ export const FAULTS = {
     ({ cluster, order }) => everyLink(order, (each) => cluster.cut(each)),
     'cuts',
   ),
-  'replies lost': links(['loseReplies'], NOTHING, ({ cluster, order }) => cluster.loseReplies(at(order, 0))),
+  'responses lost': links(['loseResponses'], NOTHING, ({ cluster, order }) =>
+    cluster.loseResponses(at(order, 0)),
+  ),
 
   'kill -9': machine(
     ['kill9'],
@@ -120,13 +122,13 @@ export const FAULTS = {
   ),
   'a busy loop': machine(
     ['busyLoop'],
-    'harmed',
+    'faulted',
     (random) => random.between(200, 2_500),
     first((cluster, node, ms) => cluster.busyLoop(node, ms)),
   ),
   'a clock that jumps': machine(
     ['clockJump'],
-    'harmed',
+    'faulted',
     (random) => random.between(-HOUR_MS, HOUR_MS),
     first((cluster, node, ms) => cluster.clockJump(node, ms)),
   ),
@@ -153,20 +155,20 @@ export const FAULTS = {
   ),
   'a slow disk': machine(
     ['stallSync'],
-    'harmed',
+    'faulted',
     (random) => random.between(20, 2_000),
     first((cluster, node, ms) => cluster.stallSync(node, ms)),
   ),
   'a full disk': machine(
     ['fillDisk'],
-    'harmed',
+    'faulted',
     NOTHING,
     first((cluster, node) => cluster.fillDisk(node)),
     one,
   ),
   'a power cut': machine(
     ['powerCut'],
-    'harmed',
+    'faulted',
     ANY,
     toSome((cluster, node) => cluster.powerCut(node)),
     all,
@@ -194,7 +196,7 @@ export function traceIn({ links: counted, nodes }: Proof, trace: Trace): number 
       return nodes.filter(({ state }) => state === 'down').length;
     case 'kills':
     case 'pauses':
-    case 'harmed':
+    case 'faulted':
       return sum(nodes.map((node) => node[trace]));
   }
 }

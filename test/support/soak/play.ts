@@ -23,7 +23,7 @@ export interface SoakScenario {
 /** A third of the matrix's rate, so that the history of a minute can be checked in seconds. */
 const LOAD = { rate: 6, roaming: 2, valueBytes: 500 };
 /** A minute of rounds has several hundred, even with long interruptions. */
-const OPERATIONS_MIN = 100;
+const MIN_OPERATIONS = 100;
 
 export function soakScenario(plan: SoakPlan): SoakScenario {
   const counts = new Map<FaultKind, Counted>();
@@ -34,7 +34,7 @@ export function soakScenario(plan: SoakPlan): SoakScenario {
     promise: 'no acknowledged write lost, no stale read, one leader a term; served again after each round',
     nodes: plan.nodes,
     needs: [],
-    operationsMin: OPERATIONS_MIN,
+    minOperations: MIN_OPERATIONS,
     load: LOAD,
     async play(stage) {
       const sinceMs = stage.now;

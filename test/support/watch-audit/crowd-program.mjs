@@ -29,7 +29,7 @@ const HOW = /** @type {const} */ ({
   progressMs: 5_000,
   creditBytes: 1024 * 1024,
 });
-const LIMITS = { frameBytesMax: 64 * 1024 * 1024 };
+const LIMITS = { maxFrameBytes: 64 * 1024 * 1024 };
 const DIALS_AT_A_TIME = 50;
 const RETRY_MS = 500;
 
@@ -56,11 +56,11 @@ function join() {
   const due = Array.from({ length: watchesEach }, () => from);
   const socket = new WebSocket(`ws://${address}`, CLIENT_SUBPROTOCOL, { perMessageDeflate: false });
   socket.on('open', () => {
-    const { min: protocolMin, max: protocolMax } = CLIENT_PROTOCOL;
+    const { min: minProtocol, max: maxProtocol } = CLIENT_PROTOCOL;
     const watches = Array.from({ length: watchesEach }, (_, watch) => watchOf(connection, watch, from));
     socket.send(
       encodeClientMessages([
-        { type: 'hello', protocolMin, protocolMax, client: 'crowd', clusterId: null },
+        { type: 'hello', minProtocol, maxProtocol, client: 'crowd', clusterId: null },
         ...watches,
       ]),
     );

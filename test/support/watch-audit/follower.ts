@@ -1,33 +1,33 @@
-/** A watch with the SDK that records its events for the checker (src/sim/laws/service/watches.ts). */
+/** A watch with the SDK that records its events for the checker (src/sim/invariants/service/watches.ts). */
 import { waitFor } from '../../../scripts/support/wait-for.mjs';
 import { QuorateError } from '../../../src/client/index.ts';
 import type { Entry, WatchBatch } from '../../../src/client/index.ts';
 import type { KvRecord } from '../../../src/kv/contract/operation.ts';
-import type { WatchSight, WatchStory } from '../../../src/sim/laws/service/watches.ts';
-import { wordsOf } from '../../../src/sim/laws/service/watches.ts';
+import type { WatchNotification, WatchHistory } from '../../../src/sim/invariants/service/watches.ts';
+import { formatEvents } from '../../../src/sim/invariants/service/watches.ts';
 import { prefixRange } from '../../../src/wire/keys/ranges.ts';
-import type { WatchEvent } from '../../../src/wire/messages/watch-events.ts';
+import type { WireWatchEvent } from '../../../src/wire/messages/watch-events.ts';
 import type { Database } from '../cluster.ts';
 import { shortened } from './shortened.ts';
 
 export interface Interest {
   readonly prefix: string;
   readonly from: number;
-  readonly filter?: WatchStory['filter'];
+  readonly filter?: WatchHistory['filter'];
   readonly previous?: boolean;
 }
 
 const PROGRESS_MS = 200;
 
-export class Follower implements WatchStory {
+export class Follower implements WatchHistory {
   readonly watcher: string;
-  readonly range: WatchStory['range'];
-  readonly filter: WatchStory['filter'];
+  readonly range: WatchHistory['range'];
+  readonly filter: WatchHistory['filter'];
   readonly previous: boolean;
-  readonly sights: WatchSight[] = [];
+  readonly notifications: WatchNotification[] = [];
   /** How often the watch had to restart because the history was trimmed. */
   restarts = 0;
-  /** Called when the events of a revision arrive, so that callers can measure the delay. */
+  /** Called when the events of a revision arrive, so that principals can measure the delay. */
   onBatch: (revision: number) => void = () => {};
   readonly #prefix: string;
   readonly #over: Promise<void>;
@@ -88,7 +88,7 @@ export class Follower implements WatchStory {
   }
 
   #begin(db: Database, from: number): ReturnType<Database['watch']> {
-    this.sights.push({ type: 'from', revision: from });
+    this.notifications.push({ type: 'from', revision: from });
     const { filter, previous } = this;
     return db.watch({ prefix: this.#prefix }, { from, filter, previous, progress: PROGRESS_MS });
   }
@@ -104,7 +104,7 @@ export class Follower implements WatchStory {
       } catch (error) {
         if (!QuorateError.is(error) || error.code !== 'COMPACTED') throw error;
         this.restarts += 1;
-        this.#watch = this.#begin(db, error.details.floor ?? 0);
+        this.#watch = this.#begin(db, error.details.compactRevision ?? 0);
       }
     }
   }
@@ -112,16 +112,16 @@ export class Follower implements WatchStory {
   #told(batch: WatchBatch): void {
     const { revision } = batch;
     this.#through = Math.max(this.#through, revision);
-    if (batch.type === 'progress') this.sights.push({ type: 'through', revision });
+    if (batch.type === 'progress') this.notifications.push({ type: 'through', revision });
     else {
       const events = batch.events.map((event) => shortened(wireEvent(event, revision)));
-      this.sights.push({ type: 'batch', revision, events: wordsOf(events, this.previous) });
+      this.notifications.push({ type: 'batch', revision, events: formatEvents(events, this.previous) });
       this.onBatch(revision);
     }
   }
 }
 
-function wireEvent(event: WatchBatch['events'][number], revision: number): WatchEvent {
+function wireEvent(event: WatchBatch['events'][number], revision: number): WireWatchEvent {
   const previous = event.previous === undefined ? null : recordOf(event.previous);
   if (event.type === 'put') return { type: 'put', record: recordOf(event.entry), previous };
   return { type: 'delete', key: Buffer.from(event.key), revision, previous };

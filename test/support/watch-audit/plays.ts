@@ -20,7 +20,7 @@ const LARGE_BYTES = 64 * 1024;
 const PATIENCE_MS = 240_000;
 const LANES = 8;
 /** The most keys that are written while many connections watch. */
-const TOLD_MAX = 1_000;
+const MAX_TOLD = 1_000;
 
 /** Two watches of each kind. */
 function followers(db: Database, from: number): readonly Follower[] {
@@ -125,7 +125,7 @@ export async function crowded(cluster: Cluster, connections: number, watchesEach
   const acknowledgedAt = new Map<number, number>();
   const all = connections * watchesEach;
   // Takes every seventh key. No size is a multiple of seven, so all chosen keys are different.
-  const keys = Array.from({ length: Math.min(TOLD_MAX, all) }, (_, count) => {
+  const keys = Array.from({ length: Math.min(MAX_TOLD, all) }, (_, count) => {
     const place = (count * 7) % all;
     return Crowd.key(place % connections, Math.floor(place / connections));
   });

@@ -2,11 +2,11 @@
 import { createHash } from 'node:crypto';
 
 import type { KvRecord } from '../../../src/kv/contract/operation.ts';
-import type { WatchEvent } from '../../../src/wire/messages/watch-events.ts';
+import type { WireWatchEvent } from '../../../src/wire/messages/watch-events.ts';
 
-const VALUE_BYTES_MAX = 64;
+const MAX_VALUE_BYTES = 64;
 
-export function shortened(event: WatchEvent): WatchEvent {
+export function shortened(event: WireWatchEvent): WireWatchEvent {
   const previous = shortRecord(event.previous);
   return event.type === 'delete'
     ? { ...event, previous }
@@ -14,6 +14,6 @@ export function shortened(event: WatchEvent): WatchEvent {
 }
 
 function shortRecord<Kept extends KvRecord | null>(record: Kept): Kept {
-  if (record === null || record.value.length <= VALUE_BYTES_MAX) return record;
+  if (record === null || record.value.length <= MAX_VALUE_BYTES) return record;
   return { ...record, value: createHash('sha256').update(record.value).digest() };
 }

@@ -1,19 +1,19 @@
 /**
  * Writers that know their own effects. Each has its own keys and writes sequentially in a session, so each write takes
- * effect once and its answer contains the revision. Together they know what each revision has changed, without asking
+ * effect once and its response contains the revision. Together they know what each revision has changed, without asking
  * the nodes that serve the watches.
  */
 import type { KvRecord } from '../../../src/kv/contract/operation.ts';
-import type { Made } from '../../../src/sim/laws/service/watches.ts';
-import { NODE_RECORDS } from '../../../src/wire/keys/node-records.ts';
-import type { WatchEvent } from '../../../src/wire/messages/watch-events.ts';
+import type { RevisionEvents } from '../../../src/sim/invariants/service/watches.ts';
+import { NODE_RECORD_PREFIXES } from '../../../src/wire/keys/node-records.ts';
+import type { WireWatchEvent } from '../../../src/wire/messages/watch-events.ts';
 import type { Database } from '../cluster.ts';
 import { shortened } from './shortened.ts';
 
 export interface Writing {
   readonly lanes: number;
   readonly valueBytes: number;
-  /** The pause between an answer and the next write. */
+  /** The pause between a response and the next write. */
   readonly pauseMs?: number;
 }
 
@@ -24,7 +24,7 @@ const KEYS_PER_LANE = 8;
 const PATIENCE_MS = 60_000;
 
 export class Writers {
-  readonly #made: Made[] = [];
+  readonly #made: RevisionEvents[] = [];
   readonly #lanes: Promise<unknown>;
   readonly #db: Database;
   #isOver = false;
@@ -48,7 +48,7 @@ export class Writers {
   }
 
   /** Returns what the writers have changed, by revision. @throws if another client has written in the meantime */
-  async stop(): Promise<readonly Made[]> {
+  async stop(): Promise<readonly RevisionEvents[]> {
     this.#isOver = true;
     await this.#lanes;
     const made = this.#made.toSorted((a, b) => a.revision - b.revision);
@@ -66,7 +66,7 @@ export class Writers {
 /** A new leader records the failover. */
 async function revisionsOfNodes(db: Database): Promise<ReadonlySet<number>> {
   const revisions = new Set<number>();
-  for (const prefix of NODE_RECORDS)
+  for (const prefix of NODE_RECORD_PREFIXES)
     for await (const { modRevision } of db.scan({ prefix })) revisions.add(modRevision);
   return revisions;
 }
@@ -83,7 +83,7 @@ class Lane {
     this.#valueBytes = valueBytes;
   }
 
-  async write(db: Database): Promise<Made> {
+  async write(db: Database): Promise<RevisionEvents> {
     this.#count += 1;
     const steps = this.#next();
     const { revision } = await db.txn({ do: steps }, { timeoutMs: PATIENCE_MS });
@@ -108,7 +108,7 @@ class Lane {
     return { put: key, value: new Uint8Array(Buffer.from(`${this.#count} `.padEnd(this.#valueBytes, key))) };
   }
 
-  #did(step: Step, revision: number): WatchEvent {
+  #did(step: Step, revision: number): WireWatchEvent {
     const name = 'put' in step ? step.put : step.delete;
     const previous = this.#records.get(name) ?? null;
     const key = Buffer.from(name);

@@ -9,13 +9,13 @@ import type { TLSSocket } from 'node:tls';
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
-import { run } from '../../../src/cli/program.ts';
+import { runCli } from '../../../src/cli/program.ts';
 import {
   ED25519_AUTHORITY,
-  type ForeignAuthority,
+  type ExternalAuthority,
   P384_AUTHORITY,
   RSA_AUTHORITY,
-} from '../../support/foreign-authorities.ts';
+} from '../../support/external-authorities.ts';
 import { TestAuthority } from '../../support/test-authority.ts';
 import { fakeIo } from './fake-io.ts';
 
@@ -29,11 +29,11 @@ const PEERS = ['--peers', 'n1=127.0.0.1:7401'];
 
 async function certs(output: string, ...args: readonly string[]): Promise<string> {
   const io = fakeIo();
-  const code = await run(['certs', '--output', output, ...args], io);
+  const code = await runCli(['certs', '--output', output, ...args], io);
   return code === 0 ? io.said.out() : io.said.err();
 }
 
-async function withAuthority(name: string, { cert, key }: ForeignAuthority): Promise<string> {
+async function withAuthority(name: string, { cert, key }: ExternalAuthority): Promise<string> {
   const output = path.join(folder, name);
   await mkdir(output);
   await writeFile(path.join(output, 'ca.crt'), cert);

@@ -1,17 +1,17 @@
 import { describe, expect, test } from 'vitest';
-import { diagnose, refusesWrites, unhealthy } from '../../../src/health/diagnose.ts';
-import { reportOf } from '../../../src/cli/cluster/status.ts';
+import { diagnose, writeRejectionReason, unhealthyReason } from '../../../src/health/diagnose.ts';
+import { buildReport } from '../../../src/cli/cluster/status.ts';
 import type { ClusterReport } from '../../../src/health/report.ts';
-import type { KnownStatus } from '../../../src/health/status.ts';
+import type { ParsedStatus } from '../../../src/health/status.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
-import { showStatus } from '../../../src/cli/cluster/status-table.ts';
+import { printStatus } from '../../../src/cli/cluster/status-table.ts';
 import { knownStatus } from '../../support/known-status.ts';
 import { fakeIo } from './fake-io.ts';
 
 const MIB = 1_024 * 1_024;
 
 /** The report of three healthy nodes with n1 as the leader, with the given changes for each. */
-function report(...states: readonly Partial<KnownStatus>[]): ClusterReport {
+function report(...states: readonly Partial<ParsedStatus>[]): ClusterReport {
   const nodes = ['n1', 'n2', 'n3'].map((id, place) => {
     const values = { memoryBytes: 3 * MIB, coldBytes: 0 };
     const status = knownStatus(id, {
@@ -29,12 +29,12 @@ function report(...states: readonly Partial<KnownStatus>[]): ClusterReport {
 /** Returns the table as it is shown on a terminal. */
 async function table(columns: number, of: ClusterReport): Promise<readonly string[]> {
   const io = fakeIo({ columns });
-  await showStatus(new Output(io.stdout, { format: 'table', color: false, lines: true }), of, []);
+  await printStatus(new Output(io.stdout, { format: 'table', color: false, lines: true }), of, []);
   return io.said.out().trimEnd().split('\n');
 }
 
 /** The member list of a node that knows only its own address. */
-function membersFor(self: string): KnownStatus['members'] {
+function membersFor(self: string): ParsedStatus['members'] {
   return ['n1', 'n2', 'n3'].map((id) => ({
     id,
     client: id === self ? `at-${id}:1` : '',
@@ -51,14 +51,14 @@ function heard(
   leader: string | null = 'n1',
 ): ClusterReport {
   const { nodes } = report(...['n1', 'n2', 'n3'].map((id) => ({ members: membersFor(id), leader })));
-  const refused = silent.map((client) => ({ client, status: null, error: 'ECONNREFUSED' }));
-  return reportOf([...nodes.filter(({ id }) => up.includes(id)), ...refused], new Map());
+  const rejected = silent.map((client) => ({ client, status: null, error: 'ECONNREFUSED' }));
+  return buildReport([...nodes.filter(({ id }) => up.includes(id)), ...rejected], new Map());
 }
 
 /** Returns a column of the table with its heading. */
-async function column(place: number, ...states: readonly Partial<KnownStatus>[]): Promise<unknown> {
+async function column(place: number, ...states: readonly Partial<ParsedStatus>[]): Promise<unknown> {
   const io = fakeIo();
-  await showStatus(
+  await printStatus(
     new Output(io.stdout, { format: 'table', color: false, lines: true }),
     report(...states),
     [],
@@ -82,30 +82,30 @@ describe('the status of a cluster', () => {
 
   test('shows damage that a node has found on its disk', () => {
     const damaged = ['the log at index 5', 'snapshot 9-0000000a'];
-    expect(unhealthy(report({}, { integrity: { undecided: null, damaged } }))).toBe(
+    expect(unhealthyReason(report({}, { integrity: { undecided: null, damaged } }))).toBe(
       'n2 is replacing damaged data: the log at index 5, snapshot 9-0000000a. Check whether the disk is failing',
     );
   });
 
   test('is healthy only if no disk is short of space, and shows when writes are refused', () => {
-    expect(unhealthy(report())).toBeNull();
+    expect(unhealthyReason(report())).toBeNull();
     const short = { shortOfSpace: ['n2', 'n3'], freeBytes: 120 * MIB };
-    expect(unhealthy(report({}, short))).toBe(
+    expect(unhealthyReason(report({}, short))).toBe(
       'the disk of n2 has 120 MiB left, less than its reserve of 256 MiB',
     );
-    expect(unhealthy(report({ refusesGrowth: true }, short, short))).toContain(
+    expect(unhealthyReason(report({ rejectsGrowth: true }, short, short))).toContain(
       'writes that grow the store are refused: disks are full, n2 (120 MiB left), n3 (120 MiB left)',
     );
   });
 
   test('is not healthy while two processes run with the same node id', () => {
-    expect(unhealthy(report({ contested: ['n3'] }, { contested: ['n3'] }))).toBe(
+    expect(unhealthyReason(report({ duplicateIds: ['n3'] }, { duplicateIds: ['n3'] }))).toBe(
       'two processes run as n3, one of them with a copy of its data: stop one of them',
     );
   });
 
   test('is not healthy while a member is down, whatever its address is', () => {
-    expect(unhealthy(heard(['n1', 'n2'], []))).toContain('n3 is not reachable');
+    expect(unhealthyReason(heard(['n1', 'n2'], []))).toContain('n3 is not reachable');
     expect(heard(['n1', 'n2'], ['a:1']).nodes[2]).toMatchObject({ id: 'n3', client: 'a:1' });
     expect(heard(['n1'], ['a:1', 'b:1']).nodes[2]).toMatchObject({
       id: 'n3',
@@ -116,18 +116,18 @@ describe('the status of a cluster', () => {
 
   test('is not healthy while the replacement of a lost data directory is still a learner', () => {
     const members = membersFor('n1').map((member) => Object.assign(member, { linked: member.id !== 'n3' }));
-    expect(unhealthy(report({ members }))).toBe('n1 leads, but n3 is not connected to it as a voter');
+    expect(unhealthyReason(report({ members }))).toBe('n1 leads, but n3 is not connected to it as a voter');
   });
 
   test('is not healthy while a running member does not know that its vote is committed', () => {
     const members = membersFor('n1');
-    expect(unhealthy(report({ members }, {}, { hasVote: false }))).toBe(
+    expect(unhealthyReason(report({ members }, {}, { hasVote: false }))).toBe(
       'n3 is fetching its data from the others: it has no vote yet, so keep the other nodes running',
     );
   });
 
   test('is healthy if all members answer, even if other endpoints do not', () => {
-    expect(unhealthy(heard(['n1', 'n2', 'n3'], ['a:1']))).toBeNull();
+    expect(unhealthyReason(heard(['n1', 'n2', 'n3'], ['a:1']))).toBeNull();
   });
 
   test('stays healthy while a learner is unreachable, and does not show the learner as dead', async () => {
@@ -142,8 +142,8 @@ describe('the status of a cluster', () => {
     const left = { id: 'n5', client: '', peer: '', role: 'voter', linked: false };
     const { nodes } = report({ members }, { members: [...members, left] }, { members });
     const silent = { client: 'at-n4:1', status: null, error: 'ECONNREFUSED' };
-    const joining = reportOf([...nodes, silent], new Map());
-    expect(unhealthy(joining)).toBeNull();
+    const joining = buildReport([...nodes, silent], new Map());
+    expect(unhealthyReason(joining)).toBeNull();
     expect((await table(200, joining)).slice(4)).toEqual([
       expect.stringMatching(/^n4 {4}learner {3}- .* at-n4:1$/u),
       'n4: ECONNREFUSED',
@@ -151,26 +151,30 @@ describe('the status of a cluster', () => {
   });
 
   test('is not healthy while a node knows no leader or a different one', () => {
-    expect(unhealthy(report({}, {}, { leader: null }))).toBe('n1 leads, but n3 has no leader');
-    expect(unhealthy(report({}, { leader: 'n2' }))).toBe('n1 leads, but n2 follows n2');
+    expect(unhealthyReason(report({}, {}, { leader: null }))).toBe('n1 leads, but n3 has no leader');
+    expect(unhealthyReason(report({}, { leader: 'n2' }))).toBe('n1 leads, but n2 follows n2');
   });
 
   test('says why writes are refused: a full disk or no leader', () => {
-    expect(refusesWrites(report({}, { leader: null }))).toBeNull();
-    const full = { shortOfSpace: ['n1'], freeBytes: 2 * MIB, refusesGrowth: true };
-    expect(refusesWrites(report(full))).toContain(
+    expect(writeRejectionReason(report({}, { leader: null }))).toBeNull();
+    const full = { shortOfSpace: ['n1'], freeBytes: 2 * MIB, rejectsGrowth: true };
+    expect(writeRejectionReason(report(full))).toContain(
       'writes that grow the store are refused: disks are full, n1 (2 MiB left)',
     );
     const lonely = heard(['n2'], [], null);
-    expect(refusesWrites(lonely)).toMatch(/^there is no leader/u);
-    expect(unhealthy(lonely)).toMatch(/^there is no leader.*; n1 is not reachable.*; n3 is not reachable/u);
+    expect(writeRejectionReason(lonely)).toMatch(/^there is no leader/u);
+    expect(unhealthyReason(lonely)).toMatch(
+      /^there is no leader.*; n1 is not reachable.*; n3 is not reachable/u,
+    );
   });
 
   test('shows a leader that exists but cannot be reached from here', () => {
     const outside = heard(['n2'], []);
-    expect(unhealthy(outside)).toMatch(/^n1 is not reachable from here.*; n3 is not reachable from here/u);
+    expect(unhealthyReason(outside)).toMatch(
+      /^n1 is not reachable from here.*; n3 is not reachable from here/u,
+    );
     expect(diagnose(outside).leader).toBe('n1');
-    expect(refusesWrites(outside)).toBeNull();
+    expect(writeRejectionReason(outside)).toBeNull();
   });
 
   test('keeps addresses and reasons complete on a narrow terminal, and omits less important columns', async () => {
@@ -188,6 +192,6 @@ describe('the status of a cluster', () => {
 
   test('is not healthy while nodes have different states at one index and no state has a majority', () => {
     const undecided = 'the nodes have different states at index 7 (n1, n2), and none has a majority';
-    expect(unhealthy(report({ integrity: { undecided, damaged: [] } }))).toBe(undecided);
+    expect(unhealthyReason(report({ integrity: { undecided, damaged: [] } }))).toBe(undecided);
   });
 });

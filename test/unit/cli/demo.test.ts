@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Command } from 'commander';
 import { describe, expect, test, vi } from 'vitest';
-import { closeFolder, openFolder, readMarker } from '../../../src/cli/demo/folder.ts';
-import { assertPortsFree, planNodes, portIsFree } from '../../../src/cli/demo/ports.ts';
-import { restarted, SHELL_COMMANDS } from '../../../src/cli/demo/shell-program.ts';
-import { splitWords } from '../../../src/cli/demo/words.ts';
-import { run } from '../../../src/cli/program.ts';
+import { closeFolder, openFolder, readMarker } from '../../../src/cli/demo/data-folder.ts';
+import { assertPortsFree, assignPorts, isPortFree } from '../../../src/cli/demo/ports.ts';
+import { restartNode, SHELL_COMMANDS } from '../../../src/cli/demo/shell-program.ts';
+import { splitWords } from '../../../src/cli/demo/shell.ts';
+import { runCli } from '../../../src/cli/program.ts';
 import { fakeIo } from './fake-io.ts';
-import { addKeyCommands } from '../../../src/cli/data/commands.ts';
+import { addDataCommands } from '../../../src/cli/data/commands.ts';
 
 describe('a line in the shell', () => {
   test.each([
@@ -43,17 +43,17 @@ describe('a line in the shell', () => {
 
 test('the demo shell knows every key command, and demo --help lists all commands of the shell', async () => {
   const program = new Command();
-  addKeyCommands(program, async () => {});
+  addDataCommands(program, async () => {});
   expect(SHELL_COMMANDS).toEqual(expect.arrayContaining(program.commands.map((each) => each.name())));
   const io = fakeIo();
-  await run(['demo', '--help'], io);
+  await runCli(['demo', '--help'], io);
   const [, named = ''] = /In the shell: ([^.]*)\./u.exec(io.said.out()) ?? [];
   expect(named.split(/,\s+/u).map((each) => each.split(' ')[0])).toEqual(SHELL_COMMANDS);
 });
 
 describe('ports', () => {
   test('start at --port and increase by 10 for each node, and the peer port follows the client port', () => {
-    expect(planNodes(3, 7400)).toEqual([
+    expect(assignPorts(3, 7400)).toEqual([
       { id: 'n1', clientPort: 7400, peerPort: 7401 },
       { id: 'n2', clientPort: 7410, peerPort: 7411 },
       { id: 'n3', clientPort: 7420, peerPort: 7421 },
@@ -63,7 +63,7 @@ describe('ports', () => {
   test('that are in use cause an error that names their purpose and suggests a --port that is free', async () => {
     const taken = new Set([7411, 7500, 7621]);
     const isFree = (port: number): Promise<boolean> => Promise.resolve(!taken.has(port));
-    await expect(assertPortsFree(planNodes(3, 7400), isFree)).rejects.toMatchObject({
+    await expect(assertPortsFree(assignPorts(3, 7400), isFree)).rejects.toMatchObject({
       code: 'ADDRESS_IN_USE',
       message: 'another process uses port 7411 (for peers of n2)',
       details: { hint: 'all ports for quorate demo --port 7700 are free' },
@@ -78,11 +78,11 @@ describe('ports', () => {
       });
       const address = server.address();
       const port = typeof address === 'object' && address !== null ? address.port : 0;
-      expect(await portIsFree(port), host).toBe(false);
+      expect(await isPortFree(port), host).toBe(false);
       await new Promise((resolve) => {
         server.close(resolve);
       });
-      expect(await portIsFree(port), host).toBe(true);
+      expect(await isPortFree(port), host).toBe(true);
     }
   });
 });
@@ -130,9 +130,9 @@ const never = (): Promise<void> => new Promise(() => {});
 
 test('restart waits a limited time for the node to be ready, and says why if it is not', async () => {
   const node = { id: 'n1', alive: false, stop: () => Promise.resolve() };
-  const wait = { withoutMajorityMs: 5, mostMs: 20 };
+  const wait = { withoutMajorityMs: 5, maxMs: 20 };
   const text = async (hasMajority: boolean, restart: () => Promise<void>): Promise<string> =>
-    await restarted({ hasMajority, restart }, node, wait);
+    await restartNode({ hasMajority, restart }, node, wait);
   expect(await text(true, () => Promise.resolve())).toBe('n1 is running again');
   expect(await text(false, never)).toBe('n1 is running and waits for a majority');
   expect(await text(true, never)).toBe('n1 is running, but not ready yet; run doctor to see why');

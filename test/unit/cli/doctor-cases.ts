@@ -1,24 +1,24 @@
-import { reportOf } from '../../../src/cli/cluster/status.ts';
+import { buildReport } from '../../../src/cli/cluster/status.ts';
 import type { ClusterReport } from '../../../src/health/report.ts';
-import type { KnownStatus } from '../../../src/health/status.ts';
+import type { ParsedStatus } from '../../../src/health/status.ts';
 import { knownStatus } from '../../support/known-status.ts';
 
 export const IDS = ['n1', 'n2', 'n3'];
 export const HOUR_MS = 3_600_000;
 const GIB = 1_024 ** 3;
 /** The period in which the nodes answered, by the clock of the command. */
-const ASKED = { fromMs: 1_000_000, untilMs: 1_000_010 };
+const REQUEST_TIME = { fromMs: 1_000_000, untilMs: 1_000_010 };
 
 export type Change = Readonly<Record<string, unknown>>;
 
-function memberOf(id: string): KnownStatus['members'][number] {
+function memberOf(id: string): ParsedStatus['members'][number] {
   const host = `10.0.0.${id.slice(1)}`;
   return { id, peer: `${host}:7401`, client: `${host}:7400`, linked: true, role: 'voter' };
 }
 
 /** What a healthy node of these tests reports beyond `knownStatus`. */
 function healthy(ids: readonly string[]): Change {
-  const wakes = { count: 100, medianMs: 1, slowestMs: 20 };
+  const timerDelays = { count: 100, medianMs: 1, slowestMs: 20 };
   return {
     version: '1.2.0',
     cluster: 'prod',
@@ -30,35 +30,40 @@ function healthy(ids: readonly string[]): Change {
     freeBytes: 80 * GIB,
     reserveBytes: GIB / 4,
     members: ids.map(memberOf),
-    recent: { syncs: { count: 100, medianMs: 2, slowestMs: 90 }, wakes },
+    recent: { syncs: { count: 100, medianMs: 2, slowestMs: 90 }, timerDelays },
     tables: tablesWith({}),
     settings: { heartbeatMs: '50' },
     insecure: false,
     uptimeMs: HOUR_MS,
     backupMsAgo: HOUR_MS,
     certificateValidMs: 31 * 24 * HOUR_MS,
-    wallClock: { nowMs: 1_000_005, setByMs: 0 },
+    wallClock: { nowMs: 1_000_005, adjustedByMs: 0 },
   };
 }
 
-const UNUSED = { count: 1, max: 10_000, largest: { caller: 'cert:app', count: 1 } };
+const UNUSED = { count: 1, max: 10_000, largest: { principal: 'cert:app', count: 1 } };
 
 /** The shared tables of the state, which are almost empty except for these. */
 export function tablesWith(tables: Change): Change {
-  return { sessions: UNUSED, leases: UNUSED, fences: UNUSED, fencedOff: null, ...tables };
+  return { sessions: UNUSED, leases: UNUSED, fences: UNUSED, lastFencedWrite: null, ...tables };
 }
 
 export const GONE = 'ECONNREFUSED';
 
 /** The report of healthy nodes with these changes. A text is the reason for a missing answer. */
 export function clusterOf(changes: Readonly<Record<string, Change | string>> = {}, ids = IDS): ClusterReport {
-  const answers = ids.map((id) => {
+  const responses = ids.map((id) => {
     const change = changes[id] ?? {};
     const { client } = memberOf(id);
     if (typeof change === 'string') return { client, status: null, error: change };
-    return { client, status: knownStatus(id, { ...healthy(ids), ...change }), error: null, asked: ASKED };
+    return {
+      client,
+      status: knownStatus(id, { ...healthy(ids), ...change }),
+      error: null,
+      requestTime: REQUEST_TIME,
+    };
   });
-  return reportOf(answers, new Map(ids.map((id) => [memberOf(id).client, id])));
+  return buildReport(responses, new Map(ids.map((id) => [memberOf(id).client, id])));
 }
 
 /** The members of the cluster with their roles. */

@@ -1,5 +1,5 @@
 import { CAUSES } from '../../../src/health/causes.ts';
-import { duration } from '../../../src/health/figures.ts';
+import { formatDuration } from '../../../src/health/format.ts';
 import { THRESHOLD_TABLE } from '../../../src/health/thresholds.ts';
 import { markdownTable } from '../../support/markdown-table.ts';
 
@@ -13,7 +13,7 @@ export function doctorPage(): string {
   ]);
   const thresholds = Object.values(THRESHOLD_TABLE).map(({ what, value, unit, why }) => [
     what,
-    unit === 'ms' ? duration(value) : `${value} ${unit}`,
+    unit === 'ms' ? formatDuration(value) : `${value} ${unit}`,
     why,
   ]);
   return [

@@ -1,9 +1,15 @@
 import { describe, expect, test } from 'vitest';
-import { NO_ANSWER } from '../../../src/health/report.ts';
+import { NO_RESPONSE } from '../../../src/health/report.ts';
 import type { ClusterReport } from '../../../src/health/report.ts';
-import { CAUSES, type Cause, type Finding, isAlarm, worstFirst } from '../../../src/health/causes.ts';
+import {
+  CAUSES,
+  type FindingCause,
+  type Finding,
+  needsAction,
+  sortBySeverity,
+} from '../../../src/health/causes.ts';
 import { diagnose } from '../../../src/health/diagnose.ts';
-import { confirmedDiagnosis, showDiagnosis } from '../../../src/cli/doctor/doctor.ts';
+import { pollUntilConfirmed, printDiagnosis } from '../../../src/cli/doctor/doctor.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
 import {
   type Change,
@@ -29,7 +35,7 @@ function all(change: Change): Case {
 
 function recent(syncMs: number, lateMs: number, count = 100): Change {
   const times = (medianMs: number) => ({ count, medianMs, slowestMs: 4 * medianMs });
-  return { recent: { syncs: times(syncMs), wakes: times(lateMs) } };
+  return { recent: { syncs: times(syncMs), timerDelays: times(lateMs) } };
 }
 
 function rules(digest: string, fault: string | null = null): Change {
@@ -61,15 +67,15 @@ function merged(one: Case, other: Change): Case {
 }
 
 function on(day: string): Change {
-  return { wallClock: { nowMs: Date.parse(day), setByMs: 0 } };
+  return { wallClock: { nowMs: Date.parse(day), adjustedByMs: 0 } };
 }
 
-function usedBy(caller: string, count: number): Change {
-  return { count, max: 10_000, largest: { caller, count } };
+function usedBy(principal: string, count: number): Change {
+  return { count, max: 10_000, largest: { principal, count } };
 }
 
-function fencedOff(msAgo: number): Change {
-  return { prefix: 'jobs/', caller: 'address:10.0.0.7', msAgo };
+function lastFencedWrite(msAgo: number): Change {
+  return { prefix: 'jobs/', principal: 'address:10.0.0.7', msAgo };
 }
 
 function rejects(code: string): Change {
@@ -85,7 +91,7 @@ const LOST = withoutLinksTo('n3');
 const ALONE = { ...withoutLinksTo('n2', 'n3'), role: 'follower', leader: null };
 const EMPTY = { phase: 'starting', awaitsInit: true, clusterId: null, role: 'follower', leader: null };
 const SHORT = { shortOfSpace: ['n2'] };
-const FILLED = { shortOfMemory: ['n2'], heap: { survivedBytes: 200 * MIB, limitBytes: 256 * MIB } };
+const FILLED = { shortOfMemory: ['n2'], heap: { liveBytes: 200 * MIB, limitBytes: 256 * MIB } };
 
 describe('the doctor reports each problem, and nothing for a similar healthy cluster', () => {
   test.each<[string, Case, readonly string[], Case]>([
@@ -99,7 +105,12 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     ],
     ['nobody leads', all({ role: 'follower', leader: null }), ['no-leader'], { n2: { role: 'candidate' } }],
     ['a node that ended', { n1: LOST, n2: LOST, n3: GONE }, ['quorum-at-risk n3', 'node-gone n3'], {}],
-    ['a node that hangs', { n1: LOST, n2: LOST, n3: NO_ANSWER }, ['quorum-at-risk n3', 'node-silent n3'], {}],
+    [
+      'a node that hangs',
+      { n1: LOST, n2: LOST, n3: NO_RESPONSE },
+      ['quorum-at-risk n3', 'node-silent n3'],
+      {},
+    ],
     ['a node out of our reach', { n3: GONE }, ['node-out-of-reach n3'], {}],
     [
       'voters out of our reach, beside a learner',
@@ -154,13 +165,13 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     ],
     [
       'full disks out of our reach',
-      { n1: { shortOfSpace: ['n2', 'n3'], refusesGrowth: true }, n2: GONE, n3: GONE },
+      { n1: { shortOfSpace: ['n2', 'n3'], rejectsGrowth: true }, n2: GONE, n3: GONE },
       ['disk-full n2 n3', 'node-out-of-reach n2', 'node-out-of-reach n3'],
       {},
     ],
     [
       'a setting that differs out of our reach',
-      { n1: { settingsDiffer: ['keyBytesMax is 1024 on n1 and 4096 on n3'] }, n3: GONE },
+      { n1: { settingMismatches: ['maxKeyBytes is 1024 on n1 and 4096 on n3'] }, n3: GONE },
       ['settings-differ', 'node-out-of-reach n3'],
       {},
     ],
@@ -206,7 +217,7 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     ],
     [
       'two processes as one node',
-      { n1: { contested: ['n3'] }, n2: { contested: ['n3'] } },
+      { n1: { duplicateIds: ['n3'] }, n2: { duplicateIds: ['n3'] } },
       ['node-contested n3'],
       {},
     ],
@@ -246,9 +257,9 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
       ['certificate-ended n3', 'quorum-at-risk n3'],
       {},
     ],
-    ['full disks', { n1: { ...SHORT, refusesGrowth: true }, n2: SHORT }, ['disk-full n2'], {}],
+    ['full disks', { n1: { ...SHORT, rejectsGrowth: true }, n2: SHORT }, ['disk-full n2'], {}],
     ['little memory', { n2: FILLED }, ['memory-short n2'], {}],
-    ['full memory', { n1: { ...FILLED, refusesGrowth: true }, n2: FILLED }, ['memory-full n2'], {}],
+    ['full memory', { n1: { ...FILLED, rejectsGrowth: true }, n2: FILLED }, ['memory-full n2'], {}],
     [
       'a disk that fills up',
       { n2: { freeBytes: 511 * MIB } },
@@ -268,32 +279,32 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
       {},
     ],
     [
-      'a caller with all that it may have',
+      'a principal with all that it may have',
       all({ tables: tablesWith({ sessions: usedBy('token:ci', 5_000) }) }),
-      ['caller-crowds'],
+      ['quota-reached'],
       all({ tables: tablesWith({ sessions: usedBy('token:ci', 4_999) }) }),
     ],
     [
-      'a table that many callers fill',
+      'a table that many principals fill',
       all({ tables: tablesWith({ leases: { ...usedBy('token:ci', 3), count: 9_001 } }) }),
-      ['caller-crowds'],
+      ['quota-reached'],
       all({ tables: tablesWith({ leases: { ...usedBy('token:ci', 3), count: 9_000 } }) }),
     ],
     [
       'writes that a fence keeps out',
-      all({ tables: tablesWith({ fencedOff: fencedOff(59_999) }) }),
+      all({ tables: tablesWith({ lastFencedWrite: lastFencedWrite(59_999) }) }),
       ['writes-fenced'],
-      all({ tables: tablesWith({ fencedOff: fencedOff(60_000) }) }),
+      all({ tables: tablesWith({ lastFencedWrite: lastFencedWrite(60_000) }) }),
     ],
     [
       'a clock ahead',
-      { n2: { wallClock: { nowMs: 1_005_015, setByMs: 5_010 } } },
+      { n2: { wallClock: { nowMs: 1_005_015, adjustedByMs: 5_010 } } },
       ['clock-off n2'],
-      { n2: { wallClock: { nowMs: 1_005_014, setByMs: 5_009 } } },
+      { n2: { wallClock: { nowMs: 1_005_014, adjustedByMs: 5_009 } } },
     ],
     [
       'a clock behind',
-      { n3: { wallClock: { nowMs: 0, setByMs: 0 } } },
+      { n3: { wallClock: { nowMs: 0, adjustedByMs: 0 } } },
       ['clock-off n3'],
       { n3: { wallClock: null } },
     ],
@@ -312,8 +323,8 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     ],
     [
       'access rules with a mistake',
-      { n1: rules('a'), n2: rules('a', 'rules:3:1: "x" is no caller'), n3: rules('a') },
-      ['rules-refused n2'],
+      { n1: rules('a'), n2: rules('a', 'rules:3:1: "x" is no principal'), n3: rules('a') },
+      ['rules-invalid n2'],
       {},
     ],
     ['an unfinished upgrade', { n3: { version: '1.10.0' } }, ['versions-differ n1 n2'], {}],
@@ -354,7 +365,7 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
 
   test('a cluster of two nodes gets a warning, because the loss of one disk loses the majority', () => {
     expect(causesIn({}, ['n1', 'n2'])).toEqual(['two-nodes']);
-    expect(isAlarm({ cause: 'two-nodes' })).toBe(true);
+    expect(needsAction({ cause: 'two-nodes' })).toBe(true);
     expect(causesIn({}, ['n1'])).toEqual(['one-node']);
     expect(causesIn({})).toEqual([]);
   });
@@ -402,7 +413,7 @@ test('no overdue backup is reported while a node that may have made one is down'
 });
 
 test('an old Node.js is only a note, so it does not change the exit code', () => {
-  expect(isAlarm({ cause: 'nodejs-outdated' })).toBe(false);
+  expect(needsAction({ cause: 'nodejs-outdated' })).toBe(false);
 });
 
 test('missing information from an older node causes no finding', () => {
@@ -427,17 +438,17 @@ test('the finding for a stopped node contains the command that starts it, with a
   expect(risk?.command).toBe(gone?.command);
 });
 
-function remedyFor(caller: string): string | undefined {
-  const tables = tablesWith({ sessions: usedBy(caller, 5_000) });
+function remedyFor(principal: string): string | undefined {
+  const tables = tablesWith({ sessions: usedBy(principal, 5_000) });
   return examine(clusterOf(all({ tables })))[0]?.command;
 }
 
-test('the suggested command that closes the sessions of a caller quotes the name of the caller for the shell', () => {
+test('the suggested command that closes the sessions of a principal quotes the name of the principal for the shell', () => {
   expect(remedyFor('token:ci')).toBe(
-    'quorate session close --caller token:ci   # as this caller, ends all of them',
+    'quorate session close --principal token:ci   # as this principal, ends all of them',
   );
   expect(remedyFor("cert:$(x)'")).toBe(
-    String.raw`quorate session close --caller 'cert:$(x)'\'''   # as this caller, ends all of them`,
+    String.raw`quorate session close --principal 'cert:$(x)'\'''   # as this principal, ends all of them`,
   );
 });
 
@@ -453,7 +464,7 @@ async function diagnosed(...looks: readonly ClusterReport[]) {
     pauses.push(ms);
     return Promise.resolve();
   };
-  const { findings } = await confirmedDiagnosis(look, pause);
+  const { findings } = await pollUntilConfirmed(look, pause);
   return { causes: findings.map(({ cause }) => cause), pauses, looks: next };
 }
 
@@ -491,7 +502,7 @@ async function printed(format: 'table' | 'json' | 'raw', changes: Case): Promise
   const io = fakeIo();
   const report = clusterOf(changes);
   const out = new Output(io.stdout, { format, color: false, lines: true });
-  await showDiagnosis(out, { report, ...diagnose(report) });
+  await printDiagnosis(out, { report, ...diagnose(report) });
   return io.said.out();
 }
 
@@ -520,10 +531,10 @@ describe('the output of the doctor', () => {
 });
 
 test('findings are sorted in the order of the CAUSES table, with the alarms first', () => {
-  const causes = Object.keys(CAUSES).filter((each): each is Cause => each in CAUSES);
+  const causes = Object.keys(CAUSES).filter((each): each is FindingCause => each in CAUSES);
   const findings = causes.map((cause) => ({ cause, nodes: [], what: '', command: '' }));
-  expect(worstFirst(findings.toReversed())).toEqual(findings);
-  expect(findings.map(isAlarm).lastIndexOf(true)).toBeLessThan(findings.map(isAlarm).indexOf(false));
+  expect(sortBySeverity(findings.toReversed())).toEqual(findings);
+  expect(findings.map(needsAction).lastIndexOf(true)).toBeLessThan(findings.map(needsAction).indexOf(false));
 });
 
 test('docs/doctor.md has every cause and threshold: after a change, run this file with -u', async () => {

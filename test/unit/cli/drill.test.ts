@@ -1,29 +1,33 @@
 import { expect, test } from 'vitest';
 import type { ClusterReport } from '../../../src/health/report.ts';
-import type { KnownStatus } from '../../../src/health/status.ts';
-import { felt, gapBefore } from '../../../src/cli/drill/client-impact.ts';
-import type { Call } from '../../../src/cli/drill/client-impact.ts';
-import { reliability } from '../../../src/cli/drill/failovers.ts';
+import type { ParsedStatus } from '../../../src/health/status.ts';
+import { measureClientImpact, longestGapBefore } from '../../../src/cli/drill/client-impact.ts';
+import type { ProbeCall } from '../../../src/cli/drill/client-impact.ts';
+import { computeReliability } from '../../../src/cli/drill/failovers.ts';
 import type { FailoverRecord } from '../../../src/cli/drill/failovers.ts';
-import { leaderToStrike, unfitForDrill } from '../../../src/cli/drill/preconditions.ts';
-import { summed } from '../../../src/cli/drill/records.ts';
+import { requireLeaderForDrill, drillRejectionReason } from '../../../src/cli/drill/run-drill.ts';
+import { summarizeDrills } from '../../../src/cli/drill/records.ts';
 import type { DrillRecord } from '../../../src/cli/drill/records.ts';
-import { agoOf, showReport } from '../../../src/cli/drill/show.ts';
+import { formatCoarseDuration, printReport } from '../../../src/cli/drill/print-results.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
 import { knownStatus } from '../../support/known-status.ts';
 import { fakeIo } from './fake-io.ts';
 
-/** Calls that each began 10 ms before their answer. */
-function answered(...endedAt: readonly number[]): readonly Call[] {
+/** Calls that each began 10 ms before their response. */
+function answered(...endedAt: readonly number[]): readonly ProbeCall[] {
   return endedAt.map((at) => ({ begunAt: at - 10, endedAt: at, failure: null }));
 }
 
-const failed = (begunAt: number, endedAt: number, failure: string): Call => ({ begunAt, endedAt, failure });
+const failed = (begunAt: number, endedAt: number, failure: string): ProbeCall => ({
+  begunAt,
+  endedAt,
+  failure,
+});
 
-test('the interruption is measured from the last answer before the fault to the first one after it', () => {
-  // A call that had to wait is recorded when its answer arrives, so the calls may be in another order.
+test('the interruption is measured from the last response before the fault to the first one after it', () => {
+  // A call that had to wait is recorded when its response arrives, so the calls may be in another order.
   const calls = [...answered(100, 125, 150, 700, 725), { begunAt: 160, endedAt: 710, failure: null }];
-  expect(felt(calls, 155)).toEqual({
+  expect(measureClientImpact(calls, 155)).toEqual({
     answered: 3,
     failed: {},
     gapMs: 550,
@@ -32,8 +36,11 @@ test('the interruption is measured from the last answer before the fault to the 
   });
 });
 
-test('an answer to an earlier call right after the fault does not end the interruption', () => {
-  expect(felt(answered(100, 125, 131, 600, 625), 130)).toMatchObject({ gapMs: 469, firstMs: 470 });
+test('a response to an earlier call right after the fault does not end the interruption', () => {
+  expect(measureClientImpact(answered(100, 125, 131, 600, 625), 130)).toMatchObject({
+    gapMs: 469,
+    firstMs: 470,
+  });
 });
 
 test('failed calls are counted by their error code, and do not end the interruption', () => {
@@ -43,25 +50,25 @@ test('failed calls are counted by their error code, and do not end the interrupt
     failed(210, 310, 'NO_QUORUM'),
     failed(220, 800, 'TIMEOUT'),
   ];
-  expect(felt(calls, 150)).toMatchObject({
+  expect(measureClientImpact(calls, 150)).toMatchObject({
     answered: 1,
     failed: { NO_QUORUM: 2, TIMEOUT: 1 },
     gapMs: 800,
   });
 });
 
-test('if a cluster never answers again, the interruption lasts until the last caller gives up', () => {
-  expect(felt([...answered(100), failed(200, 5_200, 'TIMEOUT')], 150)).toMatchObject({
+test('if a cluster never answers again, the interruption lasts until the last principal gives up', () => {
+  expect(measureClientImpact([...answered(100), failed(200, 5_200, 'TIMEOUT')], 150)).toMatchObject({
     answered: 0,
     gapMs: 5_100,
     firstMs: null,
   });
-  expect(felt([], 150)).toMatchObject({ answered: 0, gapMs: 0, firstMs: null });
+  expect(measureClientImpact([], 150)).toMatchObject({ answered: 0, gapMs: 0, firstMs: null });
 });
 
 test('the normal latency is measured before the fault', () => {
-  expect(gapBefore(answered(100, 125, 165, 190, 900), 200)).toBe(40);
-  expect(gapBefore([], 200)).toBe(0);
+  expect(longestGapBefore(answered(100, 125, 165, 190, 900), 200)).toBe(40);
+  expect(longestGapBefore([], 200)).toBe(0);
 });
 
 function record(at: string, rtoMs: number | null, lostWrites = 0): DrillRecord {
@@ -91,7 +98,7 @@ test('the report contains the median and the worst recovery time, and the time s
     record('2026-12-03T12:00:00.000Z', 400),
     record('2026-12-20T12:00:00.000Z', null),
   ];
-  expect(summed(records, now)).toEqual({
+  expect(summarizeDrills(records, now)).toEqual({
     count: 4,
     measured: 3,
     medianRtoMs: 400,
@@ -100,13 +107,13 @@ test('the report contains the median and the worst recovery time, and the time s
     failedCalls: 12,
     lastAgoMs: 2 * 86_400_000,
   });
-  expect(summed(records.slice(0, 2), now).medianRtoMs, 'between the two in the middle').toBe(600);
-  expect(summed([record('2026-12-22T12:00:01.000Z', null)], now)).toMatchObject({
+  expect(summarizeDrills(records.slice(0, 2), now).medianRtoMs, 'between the two in the middle').toBe(600);
+  expect(summarizeDrills([record('2026-12-22T12:00:01.000Z', null)], now)).toMatchObject({
     medianRtoMs: null,
     worstRtoMs: null,
     lastAgoMs: 0,
   });
-  expect(summed([], now)).toMatchObject({ count: 0, lastAgoMs: null });
+  expect(summarizeDrills([], now)).toMatchObject({ count: 0, lastAgoMs: null });
 });
 
 function failover(at: string, servedMs: number): FailoverRecord {
@@ -116,14 +123,14 @@ function failover(at: string, servedMs: number): FailoverRecord {
 test('MTBF, MTTR and availability are calculated over the time since the first failover', () => {
   const now = Date.parse('2026-12-22T12:00:10.000Z');
   const records = [failover('2026-12-22T12:00:00.000Z', 1_500), failover('2026-12-22T12:00:05.000Z', 500)];
-  expect(reliability(records, now)).toEqual({
+  expect(computeReliability(records, now)).toEqual({
     count: 2,
     periodMs: 10_000,
     mtbfMs: 4_000,
     mttrMs: 1_000,
     availability: 0.8,
   });
-  expect(reliability([], now)).toMatchObject({ count: 0, availability: null });
+  expect(computeReliability([], now)).toMatchObject({ count: 0, availability: null });
 });
 
 test.each(['table', 'raw'] as const)(
@@ -133,7 +140,7 @@ test.each(['table', 'raw'] as const)(
     const evil = { ...record('2026-12-01 (\u001b[31m)', null), node: 'n1\u001b[2J' };
     const lost = { ...failover('2026-12-01 (\u001b[31m)', 10), from: 'n1\u001b[2J' };
     const past = { drills: [evil], failovers: [lost] };
-    await showReport(new Output(io.stdout, { format, color: false, lines: true }), past, 0);
+    await printReport(new Output(io.stdout, { format, color: false, lines: true }), past, 0);
     expect(io.said.out()).not.toContain('\u001b');
   },
 );
@@ -146,16 +153,16 @@ test.each([
   [47 * 3_600_000, '47 hours'],
   [95 * 86_400_000, '95 days'],
 ])('%i ms are printed as %s', (ms, words) => {
-  expect(agoOf(ms)).toBe(words);
+  expect(formatCoarseDuration(ms)).toBe(words);
 });
 
-function status(id: string, but: Partial<KnownStatus>): KnownStatus {
+function status(id: string, but: Partial<ParsedStatus>): ParsedStatus {
   return knownStatus(id, { term: 3, commitIndex: 9_000, appliedIndex: 9_000, ...but });
 }
 
 function cluster(
   count: number,
-  but: Readonly<Record<string, Partial<KnownStatus> | null>> = {},
+  but: Readonly<Record<string, Partial<ParsedStatus> | null>> = {},
 ): ClusterReport {
   const nodes = Array.from({ length: count }, (_, index) => {
     const id = `n${index + 1}`;
@@ -182,15 +189,15 @@ test.each<[string, ClusterReport, RegExp | null]>([
     /the disk of n3 has .* less than its reserve/,
   ],
 ])(
-  'a drill is allowed only on a healthy cluster, and a refusal gives the reason: %s',
+  'a drill is allowed only on a healthy cluster, and a rejection gives the reason: %s',
   (_which, report, words) => {
-    const why = unfitForDrill(report);
+    const why = drillRejectionReason(report);
     if (words === null) {
       expect(why).toBeNull();
-      expect(leaderToStrike(report).id).toBe('n1');
+      expect(requireLeaderForDrill(report).id).toBe('n1');
     } else {
       expect(why).toMatch(words);
-      expect(() => leaderToStrike(report)).toThrow(words);
+      expect(() => requireLeaderForDrill(report)).toThrow(words);
     }
   },
 );

@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
 import { connect } from '../../../src/client/index.ts';
-import { run } from '../../../src/cli/program.ts';
+import { runCli } from '../../../src/cli/program.ts';
 import { StoreNode } from '../client/store-node.ts';
 import { fakeIo } from './fake-io.ts';
 
-test('a write with --fence succeeds with the ticket of the lock holder, and exits with 4 with another ticket', async () => {
+test('a write with --fence succeeds with the sequential key of the lock holder, and exits with 4 with another key', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   await using lock = await db.lock('jobs');
-  const quorate = async (ticket: string, ...line: readonly string[]): Promise<number> =>
-    await run([...line, '--fence', ticket], fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } }));
+  const quorate = async (sequentialKey: string, ...line: readonly string[]): Promise<number> =>
+    await runCli([...line, '--fence', sequentialKey], fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } }));
   const [held = '', other = ''] = [lock.token, lock.token - 1].map(
     (token) => `~lock/jobs#${String(token).padStart(16, '0')}`,
   );
@@ -31,26 +31,28 @@ test('txn accepts a fence in the same text form as --fence', async () => {
   const txn = async (fence: unknown): Promise<string> => {
     const input = JSON.stringify({ do: [{ put: 'a', value: 'x', fence }] });
     const io = fakeIo({ input, env: { QUORATE_ENDPOINTS: store.node.url } });
-    return `${await run(['txn'], io)} ${io.said.err()}`;
+    return `${await runCli(['txn'], io)} ${io.said.err()}`;
   };
-  const ticket = `~lock/jobs#${String(lock.token).padStart(16, '0')}`;
-  expect(await txn(ticket)).toBe('0 ');
+  const sequentialKey = `~lock/jobs#${String(lock.token).padStart(16, '0')}`;
+  expect(await txn(sequentialKey)).toBe('0 ');
   expect(await txn({ lock: 'jobs', token: lock.token })).toBe('0 ');
   expect(await txn('~lock/jobs#0000000000000001')).toMatch(/^4 error\[FENCED\]/);
   // This is the value if $QUORATE_FENCE is not set.
-  expect(await txn('')).toMatch(/^2 error\[INVALID_ARGUMENT\]: fence is "": it must be the key of a ticket/);
+  expect(await txn('')).toMatch(
+    /^2 error\[INVALID_ARGUMENT\]: fence is "": it must be the sequential key of a lock/,
+  );
 });
 
 test('a fence on a prefix can be set, listed and removed, and a write that it refuses exits with 4', async () => {
   await using store = await StoreNode.start();
   const quorate = async (line: string): Promise<string> => {
     const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });
-    const code = await run(line.split(' '), io);
+    const code = await runCli(line.split(' '), io);
     return `${code} ${io.said.out()}${io.said.err()}`;
   };
   expect(await quorate('fence set jobs/ nightly#1')).toBe('0 jobs/\n');
   expect(await quorate('fence list -o json')).toBe(
-    '0 {"prefix":"jobs/","line":"~lock/nightly%231#","caller":"node"}\n',
+    '0 {"prefix":"jobs/","waitQueue":"~lock/nightly%231#","principal":"node"}\n',
   );
   expect(await quorate('fence list -o raw')).toBe('0 jobs/\t~lock/nightly%231#\n');
   expect(await quorate('put jobs/1 x')).toMatch(/^4 error\[FENCED\]: .*no program holds the lock/);

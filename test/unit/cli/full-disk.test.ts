@@ -1,12 +1,12 @@
 import { open, readdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { openFolder } from '../../../src/cli/demo/folder.ts';
-import { run } from '../../../src/cli/program.ts';
-import { writeAll } from '../../../src/cli/snapshot/new-file.ts';
-import { backupOfState } from '../../../src/server/backups/backup-of-state.ts';
-import { makeNewCluster } from '../../../src/server/backups/new-cluster.ts';
-import { superfluousFailed } from '../../../src/storage/contract/refusals.ts';
+import { openFolder } from '../../../src/cli/demo/data-folder.ts';
+import { runCli } from '../../../src/cli/program.ts';
+import { writeAll } from '../../../src/cli/snapshot/atomic-save.ts';
+import { encodeStateAsBackup } from '../../../src/server/backups/backup-of-state.ts';
+import { restoreNewCluster } from '../../../src/server/backups/new-cluster.ts';
+import { nonessentialWriteError } from '../../../src/storage/contract/errors.ts';
 import { SnapshotFiles } from '../../../src/storage/snapshots/snapshot-files.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { survivor } from '../server/inspection/survivor.ts';
@@ -46,10 +46,10 @@ test.each([
     const failure = new QuorateError(code, 'no space left on device', {
       details: { hint: 'Check the disk, then start the node again.' },
     });
-    vi.mocked(makeNewCluster).mockRejectedValueOnce(failure);
+    vi.mocked(restoreNewCluster).mockRejectedValueOnce(failure);
     const io = fakeIo();
     const line = 'snapshot restore f --output full --peers n1=127.0.0.1:7401';
-    expect(await run(line.split(' '), io)).toBe(exitCode);
+    expect(await runCli(line.split(' '), io)).toBe(exitCode);
     expect(io.said.err()).toBe(
       `error[${code}]: no space left on device\nhint: use an --output on a disk with more space; the incomplete output was removed\n`,
     );
@@ -58,20 +58,20 @@ test.each([
 
 function diskIsFull(): never {
   const cause = Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
-  throw superfluousFailed('it could not be written', cause);
+  throw nonessentialWriteError('it could not be written', cause);
 }
 
 test('snapshot save and restore retry without temporary files if the disk fills up, and succeed', async () => {
   const data = await survivor();
   const folder = await temporaryFolder();
   const saved = path.join(folder, 'saved');
-  vi.mocked(backupOfState).mockImplementationOnce(diskIsFull);
-  expect(await run(['snapshot', 'save', saved, '--data', data], fakeIo())).toBe(0);
+  vi.mocked(encodeStateAsBackup).mockImplementationOnce(diskIsFull);
+  expect(await runCli(['snapshot', 'save', saved, '--data', data], fakeIo())).toBe(0);
   expect(await readdir(folder)).toEqual(['saved']);
 
   vi.spyOn(SnapshotFiles.prototype, 'begin').mockImplementationOnce(diskIsFull);
   const output = path.join(folder, 'restored');
   const line = ['snapshot', 'restore', saved, '--output', output, '--peers', 'n1=127.0.0.1:7401'];
-  expect(await run(line, fakeIo())).toBe(0);
+  expect(await runCli(line, fakeIo())).toBe(0);
   expect(await readdir(output)).toEqual(['n1']);
 });

@@ -2,9 +2,9 @@ import { readdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
-import { outputFor } from '../../../src/cli/command/client-session.ts';
-import { saveAs } from '../../../src/cli/snapshot/new-file.ts';
-import { NewPlace } from '../../../src/server/backups/staging-folder.ts';
+import { createOutput } from '../../../src/cli/command/client-flags.ts';
+import { saveAtomically } from '../../../src/cli/snapshot/atomic-save.ts';
+import { StagingFolder } from '../../../src/server/backups/staging-folder.ts';
 import { temporaryFolder } from '../storage/fixtures.ts';
 import { fakeIo } from './fake-io.ts';
 
@@ -17,7 +17,7 @@ test('an incomplete snapshot file is deleted if the process exits while saving i
   const folder = await temporaryFolder();
   const before = process.listeners('exit');
   const left: (readonly string[])[] = [];
-  const saving = saveAs(outputFor(fakeIo(), 'raw'), path.join(folder, 'saved'), async (beside) => {
+  const saving = saveAtomically(createOutput(fakeIo(), 'raw'), path.join(folder, 'saved'), async (beside) => {
     await writeFile(beside, 'a part');
     left.push(await readdir(folder));
     endProcess(before);
@@ -33,7 +33,7 @@ test('an incompletely restored directory is deleted if the process exits during 
   const folder = await temporaryFolder();
   const before = process.listeners('exit');
   {
-    await using place = await NewPlace.make(folder);
+    await using place = await StagingFolder.create(folder);
     await writeFile(path.join(place.folder, 'n1'), 'a part');
     endProcess(before);
     expect(await readdir(folder)).toEqual([]);

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { run } from '../../../src/cli/program.ts';
+import { runCli } from '../../../src/cli/program.ts';
 import { StoreNode } from '../client/store-node.ts';
 import { fakeIo } from './fake-io.ts';
 import { ignoreStalls } from '../../support/ignore-stalls.ts';
 
 async function quorate(store: StoreNode, line: string) {
   const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });
-  const code = await run(line.split(' '), io);
+  const code = await runCli(line.split(' '), io);
   return { code, out: io.said.out(), err: io.said.err() };
 }
 
@@ -17,7 +17,7 @@ test('the keys of a lease are printed as get prints them, even if they are not U
   const put = { type: 'put', conditions: [], returnPrevious: false, value: key, lease: 7n } as const;
   store.apply({ ...put, key: Buffer.from('a\tb') });
   store.apply({ ...put, key });
-  expect((await quorate(store, 'lease show 7 -o table')).out).toMatch(/ WHICH\n7 .* a\\tb b64:Y\+k=\n$/);
+  expect((await quorate(store, 'lease show 7 -o table')).out).toMatch(/ KEY NAMES\n7 .* a\\tb b64:Y\+k=\n$/);
   const { keys } = JSON.parse((await quorate(store, 'lease show 7 -o json')).out);
   expect(keys).toEqual(['a\tb', { b64: 'Y+k=' }]);
 });
@@ -47,7 +47,7 @@ test('keep-alive continues after a failed renewal, because an outage ends no lea
   await quorate(store, 'lease grant 150ms --id 7');
   const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });
   let answered = 0;
-  store.answers = ({ type }) => {
+  store.responses = ({ type }) => {
     if (type !== 'leaseRenew') return true;
     if (io.said.err() === '') return false;
     answered += 1;
@@ -55,17 +55,17 @@ test('keep-alive continues after a failed renewal, because an outage ends no lea
     if (answered === 2) process.emit('SIGINT', 'SIGINT');
     return true;
   };
-  expect(await run(['lease', 'keep-alive', '7', '--timeout', '1s'], io)).toBe(0);
+  expect(await runCli(['lease', 'keep-alive', '7', '--timeout', '1s'], io)).toBe(0);
   expect(io.said.err()).toMatch(/^not renewed yet, trying again: n1 did not answer within .*\n$/);
   expect(io.said.out()).toMatch(/^150\n/);
 });
 
-test("if one of a caller's leases ends in the meantime, the others are still renewed", async () => {
+test("if one of a principal's leases ends in the meantime, the others are still renewed", async () => {
   await using store = await StoreNode.start();
   for (const id of [7, 8, 9]) await quorate(store, `lease grant 10s --id ${id}`);
   store.beforeWrite = (operation) => {
     if (operation.type === 'leaseRevoke' && operation.id === 7n) store.apply({ type: 'leaseRevoke', id: 8n });
   };
-  expect(await quorate(store, 'lease revoke --caller node')).toEqual({ code: 0, out: '2\n', err: '' });
+  expect(await quorate(store, 'lease revoke --principal node')).toEqual({ code: 0, out: '2\n', err: '' });
   expect(await quorate(store, 'lease list')).toMatchObject({ code: 0, out: '' });
 });

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
-import { loggerFor } from '../../../src/cli/start/logger.ts';
+import { createLogger } from '../../../src/cli/start/logger.ts';
 
 test('a log that is not read keeps a limited number of lines, and later says how many it dropped', async () => {
   const server = createServer().listen(0, '127.0.0.1');
@@ -13,7 +13,7 @@ test('a log that is not read keeps a limited number of lines, and later says how
   const stream = connect(Object(server.address()).port, '127.0.0.1');
   onTestFinished(() => void (stream.end(), server.close()));
   await once(stream, 'connect');
-  const log = loggerFor({ id: 'n1', logLevel: 'info' }, stream);
+  const log = createLogger({ id: 'n1', logLevel: 'info' }, stream);
   const written = 400;
   for (let line = 0; line < written; line += 1) log.info({}, 'x'.repeat(64 * 1024));
   expect(stream.writableLength).toBeLessThan(5 * 1024 * 1024);

@@ -11,20 +11,22 @@ interface Member {
   readonly linked?: boolean;
 }
 
-/** A node that reports itself as the leader. The test determines its answers to membership changes. */
+/** A node that reports itself as the leader. The test determines its responses to membership changes. */
 class Leader {
   readonly #server = createServer((request, response) => {
     if (request.method !== 'POST') return void response.end(JSON.stringify(this.#status()));
     this.asked += 1;
-    const refusal = this.hears(this.asked);
-    response.statusCode = refusal === null ? 200 : 409;
-    response.end(JSON.stringify(refusal === null ? { hasChanged: true } : { code: refusal, message: 'no' }));
+    const rejection = this.hears(this.asked);
+    response.statusCode = rejection === null ? 200 : 409;
+    response.end(
+      JSON.stringify(rejection === null ? { hasChanged: true } : { code: rejection, message: 'no' }),
+    );
   });
   readonly id: string;
   client = '';
   members: readonly Member[] = [];
   asked = 0;
-  /** Returns the code of a refusal, or null. */
+  /** Returns the code of a rejection, or null. */
   hears: (time: number) => string | null = () => null;
 
   private constructor(id: string) {
@@ -69,8 +71,8 @@ async function change(
 ): Promise<string> {
   const io = fakeIo();
   const out = new Output(io.stdout, { format: 'raw', color: false, lines: true });
-  const say = (line: string): void => void notes.push(line);
-  await changeMembers(out, { endpoints: `quorate://${client}` }, timeoutMs, { type, id }, say);
+  const printNotice = (line: string): void => void notes.push(line);
+  await changeMembers(out, { endpoints: `quorate://${client}` }, timeoutMs, { type, id }, printNotice);
   return io.said.out();
 }
 

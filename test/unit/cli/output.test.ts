@@ -1,16 +1,16 @@
 import stringWidth from 'string-width';
 import { describe, expect, test } from 'vitest';
-import { cellOf, jsonOf } from '../../../src/cli/terminal/bytes-text.ts';
+import { bytesToCell, bytesToJson } from '../../../src/cli/terminal/bytes-text.ts';
 import { EXIT, exitCodeOf } from '../../../src/cli/terminal/exit-codes.ts';
-import { describeFailure } from '../../../src/cli/terminal/failure.ts';
+import { formatError } from '../../../src/cli/terminal/format-error.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
-import type { OutputFormat, Shown } from '../../../src/cli/terminal/output.ts';
-import { columnWidths, tableLine } from '../../../src/cli/terminal/table.ts';
+import type { OutputFormat, OutputRow } from '../../../src/cli/terminal/output.ts';
+import { columnWidths, formatTableRow } from '../../../src/cli/terminal/table.ts';
 import { ERROR_CODES, QuorateError } from '../../../src/wire/errors.ts';
 import type { ErrorCode } from '../../../src/wire/errors.ts';
 import { fakeIo } from './fake-io.ts';
 
-function row(key: string, value: string): Shown {
+function row(key: string, value: string): OutputRow {
   return { json: { key, value }, raw: `${key}\t${value}`, cells: [key, value] };
 }
 
@@ -27,15 +27,19 @@ async function shown(
 describe('a table', () => {
   test('is aligned by the visible width, also with wide and combining characters', async () => {
     const text = await shown('table', (out) =>
-      out.many(['KEY', 'VALUE'], [row('日本', 'a'), row('e\u0301', 'b'), row('plain', 'c')]),
+      out.printMany(['KEY', 'VALUE'], [row('日本', 'a'), row('e\u0301', 'b'), row('plain', 'c')]),
     );
     expect(text).toBe('KEY    VALUE\n日本   a\ne\u0301      b\nplain  c\n');
   });
 
   test('fits the terminal: the widest column is shortened first, with an ellipsis', async () => {
-    const text = await shown('table', (out) => out.many(['KEY', 'VALUE'], [row('short', 'x'.repeat(100))]), {
-      columns: 30,
-    });
+    const text = await shown(
+      'table',
+      (out) => out.printMany(['KEY', 'VALUE'], [row('short', 'x'.repeat(100))]),
+      {
+        columns: 30,
+      },
+    );
     const lines = text.trimEnd().split('\n');
     expect(lines[1]).toBe(`short  ${'x'.repeat(22)}…`);
     expect(Math.max(...lines.map((line) => stringWidth(line)))).toBe(30);
@@ -45,21 +49,25 @@ describe('a table', () => {
     'gives %s the same width as a terminal does',
     (character) => {
       const places = character === 'é' ? 1 : 2;
-      const line = tableLine([character, 'b'], columnWidths([['four', 'b']]));
+      const line = formatTableRow([character, 'b'], columnWidths([['four', 'b']]));
       expect(line).toBe(`${character}${' '.repeat(4 - places + 2)}b`);
-      expect(tableLine([character.repeat(20)], [12], 12)).toBe(`${character.repeat(places === 2 ? 5 : 11)}…`);
+      expect(formatTableRow([character.repeat(20)], [12], 12)).toBe(
+        `${character.repeat(places === 2 ? 5 : 11)}…`,
+      );
     },
   );
 
   test('never gets too narrow to read', () => {
     const widths = columnWidths([['x'.repeat(50), 'y'.repeat(50)]], 10);
     expect(widths).toEqual([12, 12]);
-    expect(tableLine(['x'.repeat(50), 'y'], widths, 10)).toBe(`${'x'.repeat(11)}…  y`);
+    expect(formatTableRow(['x'.repeat(50), 'y'], widths, 10)).toBe(`${'x'.repeat(11)}…  y`);
   });
 
   test('with hundreds of rows has one header and the same column widths throughout', async () => {
     const rows = Array.from({ length: 450 }, (_, index) => row(`k${index}`, `v${index}`));
-    const lines = (await shown('table', (out) => out.many(['KEY', 'VALUE'], rows))).trimEnd().split('\n');
+    const lines = (await shown('table', (out) => out.printMany(['KEY', 'VALUE'], rows)))
+      .trimEnd()
+      .split('\n');
     expect(lines).toHaveLength(451);
     expect(lines.filter((line) => line.startsWith('KEY'))).toHaveLength(1);
     expect(new Set(lines.slice(1).map((line) => line.indexOf('v')))).toEqual(new Set([6]));
@@ -71,7 +79,7 @@ describe('a table', () => {
       ...row(`k${index}`, ''),
       cells: [`k${index}`, index === 7 ? long : 'short', '1'],
     }));
-    const text = await shown('table', (out) => out.many(['KEY', 'VALUE', 'REVISION'], rows));
+    const text = await shown('table', (out) => out.printMany(['KEY', 'VALUE', 'REVISION'], rows));
     expect(text).toContain(`${long}  1\n`);
     expect(text.length).toBeLessThan(long.length + 250 * 120);
   });
@@ -80,28 +88,30 @@ describe('a table', () => {
     const cells = ['a\u001b[2Jb', 'c\u202ed'];
     const evil = { json: null, raw: '', cells };
     const clean = 'a\\x1b[2Jb  c\\u{202e}d\n';
-    expect(await shown('table', (out) => out.one(evil))).toBe(clean);
-    expect(await shown('table', (out) => out.many(['A', 'B'], [evil]))).toContain(clean);
+    expect(await shown('table', (out) => out.printOne(evil))).toBe(clean);
+    expect(await shown('table', (out) => out.printMany(['A', 'B'], [evil]))).toContain(clean);
   });
 
   test('stored data cannot move the cursor or change colours', () => {
-    expect(cellOf(Buffer.from('a\u001b[31mb\n\tc\u202ed\u0000'))).toBe('a\\x1b[31mb\\n\\tc\\u{202e}d\\x00');
-    expect(cellOf(Uint8Array.of(0xff, 0xfe))).toBe('b64://4=');
+    expect(bytesToCell(Buffer.from('a\u001b[31mb\n\tc\u202ed\u0000'))).toBe(
+      'a\\x1b[31mb\\n\\tc\\u{202e}d\\x00',
+    );
+    expect(bytesToCell(Uint8Array.of(0xff, 0xfe))).toBe('b64://4=');
   });
 });
 
 test('JSON has one object per line, and bytes that are not UTF-8 are base64', async () => {
-  expect(await shown('json', (out) => out.many([], [row('a', '1'), row('b', '2')]))).toBe(
+  expect(await shown('json', (out) => out.printMany([], [row('a', '1'), row('b', '2')]))).toBe(
     '{"key":"a","value":"1"}\n{"key":"b","value":"2"}\n',
   );
-  expect(jsonOf(Uint8Array.of(0xff))).toEqual({ b64: '/w==' });
-  expect(jsonOf(Buffer.from('\ufeffbom'))).toBe('\ufeffbom');
+  expect(bytesToJson(Uint8Array.of(0xff))).toEqual({ b64: '/w==' });
+  expect(bytesToJson(Buffer.from('\ufeffbom'))).toBe('\ufeffbom');
 });
 
 test('a raw value is printed exactly as stored, with an additional line break on a terminal', async () => {
   const value = { json: {}, raw: Buffer.from('no newline'), cells: [] };
-  expect(await shown('raw', (out) => out.one(value))).toBe('no newline');
-  expect(await shown('raw', (out) => out.one(value), { lines: true })).toBe('no newline\n');
+  expect(await shown('raw', (out) => out.printOne(value))).toBe('no newline');
+  expect(await shown('raw', (out) => out.printOne(value), { lines: true })).toBe('no newline\n');
 });
 
 describe('a failure', () => {
@@ -109,10 +119,10 @@ describe('a failure', () => {
     const error = new QuorateError('CONFLICT', 'the key is at revision 7', {
       details: { currentRevision: 7 },
     });
-    expect(describeFailure(error, false)).toBe(
+    expect(formatError(error, false)).toBe(
       'error[CONFLICT]: the key is at revision 7\nhint: read the key again and retry if the change still applies\n',
     );
-    expect(JSON.parse(describeFailure(error, true))).toEqual({
+    expect(JSON.parse(formatError(error, true))).toEqual({
       code: 'CONFLICT',
       message: 'the key is at revision 7',
       outcome: 'not-applied',
@@ -125,14 +135,14 @@ describe('a failure', () => {
     const error = new QuorateError('UNAVAILABLE', 'it says \u001b]0;x\u0007\nand more', {
       details: { hint: 'type \u202ethis' },
     });
-    expect(describeFailure(error, false)).toBe(
+    expect(formatError(error, false)).toBe(
       'error[UNAVAILABLE]: it says \\x1b]0;x\\x07\nand more\nhint: type \\u{202e}this\n',
     );
   });
 
   test('says if the result is unknown', () => {
-    const error = new QuorateError('TIMEOUT', 'no answer within 3 s', { outcome: 'unknown' });
-    expect(describeFailure(error, false)).toContain('it is unknown whether this took effect');
+    const error = new QuorateError('TIMEOUT', 'no response within 3 s', { outcome: 'unknown' });
+    expect(formatError(error, false)).toContain('it is unknown whether this took effect');
   });
 
   test.each([

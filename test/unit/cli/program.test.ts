@@ -2,15 +2,15 @@ import { closeSync, openSync } from 'node:fs';
 import { PassThrough } from 'node:stream';
 import { describe, expect, test, vi } from 'vitest';
 import { Command } from 'commander';
-import { applyVariables, flag } from '../../../src/cli/command/flags.ts';
-import { buildProgram, run } from '../../../src/cli/program.ts';
+import { applyEnvVariables, envFlag } from '../../../src/cli/command/flags.ts';
+import { buildProgram, runCli } from '../../../src/cli/program.ts';
 import { found, record, ScriptedNode } from '../client/scripted-node.ts';
 import { StoreNode } from '../client/store-node.ts';
 import { fakeIo } from './fake-io.ts';
 
 async function quorate(line: string, options: Parameters<typeof fakeIo>[0] = {}) {
   const io = fakeIo(options);
-  const code = await run(line === '' ? [] : line.split(' '), io);
+  const code = await runCli(line === '' ? [] : line.split(' '), io);
   return { code, out: io.said.out(), err: io.said.err() };
 }
 
@@ -186,8 +186,8 @@ describe('settings of a node', () => {
   test('the help of start contains every flag with its variable', async () => {
     const { code, out } = await quorate('start --help');
     expect(code).toBe(0);
-    expect(out).toContain('--election-timeout-min-ms');
-    expect(out.replaceAll(/\s+/g, ' ')).toContain('[QUORATE_ELECTION_TIMEOUT_MIN_MS]');
+    expect(out).toContain('--min-election-timeout-ms');
+    expect(out.replaceAll(/\s+/g, ' ')).toContain('[QUORATE_MIN_ELECTION_TIMEOUT_MS]');
     expect(out).not.toContain('die-with-parent');
     expect(out.replaceAll(/\s+/g, ' ')).toContain(
       'Keep it when the node moves to another machine or has lost its data',
@@ -221,7 +221,7 @@ test('put without a value reads standard input to its end, and says so', async (
   await using store = await StoreNode.start();
   const stdin = new PassThrough();
   const io = { ...fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } }), stdin };
-  const ended = run(['put', 'a'], io);
+  const ended = runCli(['put', 'a'], io);
   await vi.waitFor(() => expect(io.said.err()).toBe('still waiting for the end of standard input\n'), 10_000);
   expect(store.revision).toBe(1);
   stdin.end('x');
@@ -232,7 +232,7 @@ test('put without a value reads standard input to its end, and says so', async (
 test('a whole line in quotes is not a command, and the hint contains the correct form', async () => {
   await using store = await StoreNode.start();
   const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });
-  expect(await run(['lock', 'a', '--', 'echo hi'], io)).toBe(2);
+  expect(await runCli(['lock', 'a', '--', 'echo hi'], io)).toBe(2);
   expect(io.said.err()).toContain("spawn echo hi ENOENT\nhint: for a shell command use sh -c '…'");
 });
 
@@ -241,7 +241,7 @@ test('a directory is refused as a value', async () => {
   const directory = openSync('.', 'r');
   const stdin = Object.assign(new PassThrough().end(), { fd: directory });
   const io = { ...fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } }), stdin };
-  expect(await run(['put', 'a'], io)).toBe(2);
+  expect(await runCli(['put', 'a'], io)).toBe(2);
   closeSync(directory);
   expect(io.said.err()).toContain('standard input is a directory');
   expect(store.revision).toBe(1);
@@ -252,8 +252,8 @@ test('a flag such as --no-shell can be set by an environment variable such as QU
     ['yes', false],
     ['no', true],
   ] as const) {
-    const command = new Command().addOption(flag('--no-shell', ''));
-    applyVariables(command, { QUORATE_NO_SHELL: text });
+    const command = new Command().addOption(envFlag('--no-shell', ''));
+    applyEnvVariables(command, { QUORATE_NO_SHELL: text });
     expect(command.opts()).toEqual({ shell });
   }
 });
@@ -261,18 +261,18 @@ test('a flag such as --no-shell can be set by an environment variable such as QU
 test('a flag overrides the environment variable of a flag that conflicts with it', async () => {
   await using store = await StoreNode.start();
   for (const key of ['a', 'b', 'c']) store.put(key, key);
-  const say = async (line: string, env: Record<string, string>): Promise<string> => {
+  const runWithEnv = async (line: string, env: Record<string, string>): Promise<string> => {
     const { code, out, err } = await quorate(line, { env: { QUORATE_ENDPOINTS: store.node.url, ...env } });
     return `${code} ${out}${err}`;
   };
-  expect(await say('get a --level local', { QUORATE_MAX_STALENESS: '500ms' })).toBe('0 a');
-  expect(await say('get a --max-staleness 500ms', { QUORATE_LEVEL: 'local' })).toBe('0 a');
+  expect(await runWithEnv('get a --level local', { QUORATE_MAX_STALENESS: '500ms' })).toBe('0 a');
+  expect(await runWithEnv('get a --max-staleness 500ms', { QUORATE_LEVEL: 'local' })).toBe('0 a');
   expect(store.node.reads.map(({ level }) => level)).toEqual(['local', { maxStalenessMs: 500 }]);
-  expect(await say('scan --count', { QUORATE_LIMIT: '2' })).toBe('0 3\n');
-  expect(await say('scan --limit 1', { QUORATE_COUNT: 'yes' })).toBe('0 a\ta\n');
+  expect(await runWithEnv('scan --count', { QUORATE_LIMIT: '2' })).toBe('0 3\n');
+  expect(await runWithEnv('scan --limit 1', { QUORATE_COUNT: 'yes' })).toBe('0 a\ta\n');
 });
 
-test('--timeout covers connecting and the answer together', async () => {
+test('--timeout covers connecting and the response together', async () => {
   const timeoutMs = 60_000;
   const lateMs = 200;
   const left: number[] = [];

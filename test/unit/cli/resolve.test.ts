@@ -1,19 +1,19 @@
 import { expect, test } from 'vitest';
-import { run } from '../../../src/cli/program.ts';
+import { runCli } from '../../../src/cli/program.ts';
 import { StoreNode } from '../client/store-node.ts';
 import { fakeIo } from './fake-io.ts';
 
 async function quorate(store: StoreNode, line: string) {
   const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });
-  const code = await run(line.split(' '), io);
+  const code = await runCli(line.split(' '), io);
   return { code, out: io.said.out(), err: io.said.err() };
 }
 
-/** Runs a command whose answer is lost. Returns the operation that its hint names. */
+/** Runs a command whose response is lost. Returns the operation that its hint names. */
 async function unheard(store: StoreNode, line: string): Promise<string> {
-  store.answers = ({ type }) => type !== 'put';
+  store.responses = ({ type }) => type !== 'put';
   const lost = await quorate(store, `${line} --timeout 800ms`);
-  store.answers = () => true;
+  store.responses = () => true;
   expect(lost.code).toBe(6);
   expect(lost.err).toContain('it is unknown whether this took effect');
   return /quorate resolve (\d+\/\d+)/.exec(lost.err)?.[1] ?? '';
@@ -29,26 +29,26 @@ test('a write with an unknown result prints a resolve command, which reports the
 
 test('the suggested resolve command contains the --endpoints of the original command line', async () => {
   await using store = await StoreNode.start();
-  store.answers = ({ type }) => type !== 'put';
+  store.responses = ({ type }) => type !== 'put';
   for (const flag of [`--endpoints ${store.node.url}`, `--endpoints=${store.node.url}`]) {
     const io = fakeIo();
-    expect(await run(`put a 1 --timeout 800ms ${flag}`.split(' '), io)).toBe(6);
+    expect(await runCli(`put a 1 --timeout 800ms ${flag}`.split(' '), io)).toBe(6);
     expect(io.said.err()).toMatch(
       new RegExp(`quorate resolve \\d+/\\d+ --endpoints ${store.node.url} to learn whether`, 'u'),
     );
   }
 });
 
-test('a write that is interrupted by Ctrl-C before its answer prints a resolve command that reports its result', async () => {
+test('a write that is interrupted by Ctrl-C before its response prints a resolve command that reports its result', async () => {
   await using store = await StoreNode.start();
   const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });
   const sent = new Promise<void>((resolve) => {
-    store.answers = ({ type }) => {
+    store.responses = ({ type }) => {
       if (type === 'put') resolve();
       return type !== 'put';
     };
   });
-  const running = run(['put', 'a', '1'], io);
+  const running = runCli(['put', 'a', '1'], io);
   await sent;
   process.emit('SIGINT', 'SIGINT');
   expect(await running).toBe(130);
@@ -60,9 +60,9 @@ test('resolve exits with 4 for a write that was not applied, and gives the reaso
   await using store = await StoreNode.start();
   await quorate(store, 'put a 1');
   const operation = await unheard(store, 'put a 2 --if-absent');
-  const refused = await quorate(store, `resolve ${operation}`);
-  expect(refused).toMatchObject({ code: 4, out: '' });
-  expect(refused.err).toContain('never will: the condition does not hold');
+  const rejected = await quorate(store, `resolve ${operation}`);
+  expect(rejected).toMatchObject({ code: 4, out: '' });
+  expect(rejected.err).toContain('never will: the condition does not hold');
   const [session] = operation.split('/');
   const never = await quorate(store, `resolve ${session}/7`);
   expect(never).toMatchObject({ code: 4, out: '' });

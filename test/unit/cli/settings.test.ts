@@ -2,18 +2,18 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { bindBoth } from '../../../src/server/node/listeners.ts';
+import { bindPorts } from '../../../src/server/node/listeners.ts';
 import { explainSettings, readSettingsFile, resolveSettings } from '../../../src/server/config/resolve.ts';
 import type { SettingsInput } from '../../../src/server/config/sources.ts';
-import { nearest } from '../../../src/server/config/spelling.ts';
-import { flagOf, variableOf } from '../../../src/server/config/names.ts';
+import { closestSpelling } from '../../../src/server/config/spelling.ts';
+import { toFlagName, toEnvName } from '../../../src/server/config/names.ts';
 import { SETTINGS } from '../../../src/server/config/table.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 
 const PEERS = 'n2=127.0.0.1:7411,n1=127.0.0.1:7401,n3=127.0.0.1:7421';
 const ENOUGH = { id: 'n1', data: './n1', cluster: 'test', peers: PEERS };
 
-function refusal(input: SettingsInput): QuorateError {
+function rejection(input: SettingsInput): QuorateError {
   try {
     resolveSettings(input);
   } catch (error) {
@@ -23,8 +23,8 @@ function refusal(input: SettingsInput): QuorateError {
   throw new Error('it was accepted');
 }
 
-function refused(flags: Record<string, unknown>): string {
-  const error = refusal({ flags: { ...ENOUGH, ...flags } });
+function rejected(flags: Record<string, unknown>): string {
+  const error = rejection({ flags: { ...ENOUGH, ...flags } });
   expect(error.code).toBe('CONFIG_INVALID');
   return `${error.message}${error.details.hint === undefined ? '' : ` | ${error.details.hint}`}`;
 }
@@ -50,19 +50,19 @@ test('a node with only the required settings has the documented defaults', () =>
     auditFile: null,
     auditWrites: [],
     heartbeatMs: 50,
-    electionTimeoutMinMs: 300,
-    electionTimeoutMaxMs: 600,
+    minElectionTimeoutMs: 300,
+    maxElectionTimeoutMs: 600,
     limits: {
-      keyBytesMax: 4_096,
-      valueBytesMax: 1_048_576,
-      requestBytesMax: 1_572_864,
-      pageRecordsMax: 1_000,
-      pageBytesMax: 1_048_576,
-      connectionsMax: 10_000,
-      inFlightPerConnectionMax: 1_024,
-      watchesPerConnectionMax: 1_024,
+      maxKeyBytes: 4_096,
+      maxValueBytes: 1_048_576,
+      maxRequestBytes: 1_572_864,
+      maxPageRecords: 1_000,
+      maxPageBytes: 1_048_576,
+      maxConnections: 10_000,
+      maxInFlightPerConnection: 1_024,
+      maxWatchesPerConnection: 1_024,
       clientMemoryBytes: 805_306_368,
-      callerWeights: new Map(),
+      principalWeights: new Map(),
     },
     diskReserveBytes: 268_435_456,
     memoryBytes: Infinity,
@@ -123,10 +123,10 @@ describe('the source of a setting', () => {
   test.each([
     [' token:fleet=10, address:2001:DB8::7=4,cert:a=b=2 '],
     [{ 'token:fleet': 10, 'address:2001:db8:0:0::/64': 4, 'cert:a=b': 2 }],
-  ])('callers and their weights are given as text or as an object: %j', (callerWeights) => {
-    const content = { ...ENOUGH, callerWeights };
+  ])('principals and their weights are given as text or as an object: %j', (principalWeights) => {
+    const content = { ...ENOUGH, principalWeights };
     const { settings } = resolveSettings({ file: { path: 'n1.json', content } });
-    expect([...(settings.limits.callerWeights ?? [])]).toEqual([
+    expect([...(settings.limits.principalWeights ?? [])]).toEqual([
       ['token:fleet', 10],
       ['address:2001:db8:0:0::/64', 4],
       ['cert:a=b', 2],
@@ -142,15 +142,15 @@ describe('the source of a setting', () => {
   });
 
   test('each key has one flag and one variable, and all are different', () => {
-    expect(new Set(SETTINGS.map(({ key }) => flagOf(key))).size).toBe(SETTINGS.length);
-    expect(variableOf('inFlightPerConnectionMax')).toBe('QUORATE_IN_FLIGHT_PER_CONNECTION_MAX');
+    expect(new Set(SETTINGS.map(({ key }) => toFlagName(key))).size).toBe(SETTINGS.length);
+    expect(toEnvName('maxInFlightPerConnection')).toBe('QUORATE_MAX_IN_FLIGHT_PER_CONNECTION');
   });
 });
 
 describe('a misspelt setting', () => {
   test('in a file is refused, and the hint suggests the intended key', () => {
     const file = { path: 'n1.json', content: { ...ENOUGH, hartbeatMs: 20 } };
-    expect(refusal({ file })).toMatchObject({
+    expect(rejection({ file })).toMatchObject({
       code: 'CONFIG_INVALID',
       message: '"hartbeatMs" in n1.json is not a setting',
       details: { hint: 'did you mean "heartbeatMs"?' },
@@ -158,24 +158,24 @@ describe('a misspelt setting', () => {
   });
 
   test('in an environment variable is refused, and the hint suggests the intended variable', () => {
-    expect(refusal({ flags: ENOUGH, env: { QUORATE_HEARTBEET_MS: '20' } })).toMatchObject({
+    expect(rejection({ flags: ENOUGH, env: { QUORATE_HEARTBEET_MS: '20' } })).toMatchObject({
       message: 'QUORATE_HEARTBEET_MS is not a setting',
       details: { hint: 'did you mean QUORATE_HEARTBEAT_MS?' },
     });
   });
 
   test('in a flag is refused, and the hint suggests the intended flag', () => {
-    expect(refused({ logLevl: 'info' })).toBe('--log-levl is not a setting | did you mean --log-level?');
+    expect(rejected({ logLevl: 'info' })).toBe('--log-levl is not a setting | did you mean --log-level?');
   });
 
   test('that resembles no known key is refused, and the hint names the command that lists all settings', () => {
     const file = { path: 'n1.json', content: { ...ENOUGH, colour: 'blue' } };
-    expect(refusal({ file }).details.hint).toBe('quorate config print lists every setting');
+    expect(rejection({ file }).details.hint).toBe('quorate config print lists every setting');
   });
 
   test('such as __proto__ or constructor is refused like any other unknown key', () => {
     const content: unknown = JSON.parse('{"__proto__": {}, "constructor": 1}');
-    expect(refusal({ file: { path: 'n1.json', content } }).message).toContain('is not a setting');
+    expect(rejection({ file: { path: 'n1.json', content } }).message).toContain('is not a setting');
   });
 
   test('is not reported for the variables that Kubernetes creates for a service named quorate', () => {
@@ -191,11 +191,11 @@ describe('a misspelt setting', () => {
   test.each([
     ['cleint', 'client'],
     ['peer', 'peer'],
-    ['electionTimeoutMin', 'electionTimeoutMinMs'],
+    ['minElectionTimeout', 'minElectionTimeoutMs'],
     ['xyzzy', null],
   ])('such as %s gets the suggestion %s', (word, meant) => {
     expect(
-      nearest(
+      closestSpelling(
         word,
         SETTINGS.map(({ key }) => key),
       ),
@@ -211,16 +211,16 @@ describe('an invalid value is reported with its key, its source and the allowed 
     ],
     [{ heartbeatMs: '50.5' }, 'allowed: a whole number'],
     [{ heartbeatMs: '0x40' }, 'allowed: a whole number'],
-    [{ valueBytesMax: '9MiB' }, 'allowed: a whole number from 1 to 8388608 bytes'],
+    [{ maxValueBytes: '9MiB' }, 'allowed: a whole number from 1 to 8388608 bytes'],
     [{ id: 'n 1' }, 'id is "n 1" (from --id); allowed: letters, digits'],
     [{ id: '../n1' }, 'allowed: letters, digits'],
     [
-      { callerWeights: 'fleet=10' },
-      'callerWeights is "fleet=10" (from --caller-weights); allowed: callers as',
+      { principalWeights: 'fleet=10' },
+      'principalWeights is "fleet=10" (from --principal-weights); allowed: principals as',
     ],
-    [{ callerWeights: 'token:fleet=1.5' }, 'each with a number from 1 to 1000'],
-    [{ callerWeights: 'token:fleet' }, 'each with a number from 1 to 1000'],
-    [{ callerWeights: 'address:10.0.0.0/8=2' }, 'allowed: callers as'],
+    [{ principalWeights: 'token:fleet=1.5' }, 'each with a number from 1 to 1000'],
+    [{ principalWeights: 'token:fleet' }, 'each with a number from 1 to 1000'],
+    [{ principalWeights: 'address:10.0.0.0/8=2' }, 'allowed: principals as'],
     [{ logLevel: 'loud' }, 'allowed: one of silent, error, warn, info, debug, trace'],
     [{ client: '127.0.0.1' }, 'allowed: HOST:PORT'],
     [{ client: '127.0.0.300:7400' }, 'allowed: HOST:PORT'],
@@ -230,7 +230,7 @@ describe('an invalid value is reported with its key, its source and the allowed 
     [{ allowedOrigins: 'https://a.example/path' }, 'an origin as browsers send it'],
     [{ data: '' }, 'allowed: the path of a folder'],
   ])('%j', (flags, sentence) => {
-    expect(refused(flags)).toContain(sentence);
+    expect(rejected(flags)).toContain(sentence);
   });
 
   test('a member may be repeated with the same address', () => {
@@ -260,11 +260,11 @@ describe('an invalid value is reported with its key, its source and the allowed 
       'peers does not name this node: id is "n1", peers has n2 | add n1=HOST:7401 to peers',
     ],
   ])('peers %j', (peers, sentence) => {
-    expect(refused({ peers })).toContain(sentence);
+    expect(rejected({ peers })).toContain(sentence);
   });
 
   test.each(['id', 'data', 'cluster', 'peers'])('a missing %s is refused with a hint', (key) => {
-    expect(refused({ [key]: undefined })).toMatch(new RegExp(`^${key} is not set\\..*\\| give --${key} `));
+    expect(rejected({ [key]: undefined })).toMatch(new RegExp(`^${key} is not set\\..*\\| give --${key} `));
   });
 
   test('the trailing slash that a shell adds to a folder is removed, so that printed paths can be extended', () => {
@@ -276,38 +276,38 @@ describe('an invalid value is reported with its key, its source and the allowed 
 
   test('values can be text with a unit', () => {
     const { settings } = resolveSettings({
-      flags: { ...ENOUGH, electionTimeoutMaxMs: '2s', valueBytesMax: '64KiB', heartbeatMs: '40ms' },
+      flags: { ...ENOUGH, maxElectionTimeoutMs: '2s', maxValueBytes: '64KiB', heartbeatMs: '40ms' },
     });
-    expect(settings).toMatchObject({ electionTimeoutMaxMs: 2_000, heartbeatMs: 40 });
-    expect(settings.limits.valueBytesMax).toBe(65_536);
+    expect(settings).toMatchObject({ maxElectionTimeoutMs: 2_000, heartbeatMs: 40 });
+    expect(settings.limits.maxValueBytes).toBe(65_536);
   });
 });
 
 describe('inconsistent settings are refused', () => {
   test('if the election timeout is shorter than three heartbeats', () => {
-    expect(refused({ heartbeatMs: '200' })).toContain('allowed: 3 heartbeats (600) or more');
+    expect(rejected({ heartbeatMs: '200' })).toContain('allowed: 3 heartbeats (600) or more');
   });
 
   test('if the range of election timeouts is narrower than one heartbeat', () => {
-    expect(refused({ electionTimeoutMaxMs: '320' })).toContain(
+    expect(rejected({ maxElectionTimeoutMs: '320' })).toContain(
       'allowed: that plus a heartbeat (350) or more',
     );
   });
 
   test('if the largest request does not fit in the memory for clients', () => {
-    expect(refused({ clientMemoryBytes: '1MiB' })).toContain(
-      'requestBytesMax is 1572864; allowed: 699050 or less',
+    expect(rejected({ clientMemoryBytes: '1MiB' })).toContain(
+      'maxRequestBytes is 1572864; allowed: 699050 or less',
     );
   });
 
   test('if the largest key and value do not fit in a request', () => {
-    expect(refused({ valueBytesMax: '2MiB' })).toContain(
-      'requestBytesMax is 1572864; allowed: 2101760 or more',
+    expect(rejected({ maxValueBytes: '2MiB' })).toContain(
+      'maxRequestBytes is 1572864; allowed: 2101760 or more',
     );
   });
 
   test('if clients and peers have the same address and port', () => {
-    expect(refused({ client: '127.0.0.1:7401' })).toContain('client and peer are both 127.0.0.1:7401');
+    expect(rejected({ client: '127.0.0.1:7401' })).toContain('client and peer are both 127.0.0.1:7401');
   });
 });
 
@@ -315,21 +315,21 @@ describe('without TLS, only loopback addresses are allowed, unless insecure is s
   test('listening on 0.0.0.0 is refused even if a program sets that address after the settings were validated', async () => {
     const { settings } = resolveSettings({ flags: ENOUGH });
     const open = { ...settings, clientListen: { host: '0.0.0.0', port: 0 } };
-    const nobody = { onClient: () => {}, onPeer: () => {}, onHttp: () => {}, mayRead: () => false };
-    await expect(bindBoth(open, nobody)).rejects.toMatchObject({ code: 'CONFIG_INVALID' });
+    const nobody = { onClient: () => {}, onPeer: () => {}, onHttp: () => {}, isOriginAllowed: () => false };
+    await expect(bindPorts(open, nobody)).rejects.toMatchObject({ code: 'CONFIG_INVALID' });
   });
 
   test.each(['0.0.0.0:7400', '[::]:7400', '10.0.0.1:7400', 'node.example:7400', '128.0.0.1:7400'])(
     'clients on %s are refused with a hint',
     (client) => {
-      expect(refused({ client })).toMatch(
+      expect(rejected({ client })).toMatch(
         /^client is .*, which other machines can reach, and there is no TLS \| .*--insecure/,
       );
     },
   );
 
   test('peers at a network address are refused too', () => {
-    expect(refused({ peers: 'n1=10.0.0.1:7401' })).toMatch(/^peer is 10\.0\.0\.1:7401/);
+    expect(rejected({ peers: 'n1=10.0.0.1:7401' })).toMatch(/^peer is 10\.0\.0\.1:7401/);
   });
 
   test.each(['127.0.0.1:7400', '127.1.2.3:7400', '[::1]:7400', 'localhost:7400'])(
@@ -368,7 +368,7 @@ test('a configuration file that cannot be read or is not a JSON object is refuse
       message: expect.stringContaining(`${file} is not JSON: `),
     });
     await writeFile(file, '["n1"]');
-    expect(refusal({ file: await readSettingsFile(file) }).message).toContain(
+    expect(rejection({ file: await readSettingsFile(file) }).message).toContain(
       'is not a JSON object of settings',
     );
   } finally {

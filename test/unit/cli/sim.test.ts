@@ -1,12 +1,12 @@
 import { describe, expect, test, vi } from 'vitest';
-import { run } from '../../../src/cli/program.ts';
-import { drawPlan, HARM_KINDS, minimise, runPlan } from '../../../src/sim/index.ts';
-import { breachText, replayCommand } from '../../../src/cli/sim/breach-report.ts';
+import { runCli } from '../../../src/cli/program.ts';
+import { drawPlan, FAULT_KINDS, minimise, runPlan } from '../../../src/sim/index.ts';
+import { formatViolation, replayCommand } from '../../../src/cli/sim/violation-report.ts';
 import { fakeIo } from './fake-io.ts';
 
 async function sim(line: string) {
   const io = fakeIo();
-  const code = await run(['sim', ...line.split(' ')], io);
+  const code = await runCli(['sim', ...line.split(' ')], io);
   return { code, out: io.said.out(), err: io.said.err() };
 }
 
@@ -32,7 +32,7 @@ describe('invalid arguments are a usage error that contains the valid ones', () 
 
   test('the error for an unknown fault lists all known faults', async () => {
     const { err } = await sim('--faults nothing');
-    for (const kind of HARM_KINDS) expect(err).toContain(kind.replaceAll(' ', '-'));
+    for (const kind of FAULT_KINDS) expect(err).toContain(kind.replaceAll(' ', '-'));
   });
 });
 
@@ -43,7 +43,7 @@ function stoppedAndBroken(): Promise<never> {
 
 test('a violated invariant determines the exit code, also if the simulation is interrupted', async () => {
   vi.mocked(runPlan).mockImplementationOnce(stoppedAndBroken).mockImplementationOnce(stoppedAndBroken);
-  vi.mocked(minimise).mockResolvedValueOnce({ places: [], runs: 1 });
+  vi.mocked(minimise).mockResolvedValueOnce({ indexes: [], runs: 1 });
   const { code, out } = await sim('--seed 7 --seeds 2 --minutes 0.2');
   expect(out).toContain('seed 7 broke: two leaders');
   expect(code).toBe(1);
@@ -59,22 +59,25 @@ test('the replay command for a violation contains the seed, the original flags a
 
 test('a violation is printed with its invariant, a table of its faults, its history, and the command that repeats it', () => {
   const plan = { ...drawPlan(1, { size: 3 }), faults: [] };
-  const fault = { atMs: 1_500, forMs: 20, harm: { kind: 'sleep', whom: 1 } } as const;
-  const breach = {
+  const fault = { atMs: 1_500, forMs: 20, spec: { kind: 'sleep', target: 1 } } as const;
+  const violation = {
     seed: 1,
-    law: 'election safety',
+    invariant: 'election safety',
     message: 'election safety is broken by n2 at 1.0 ms: two leaders',
-    plan: { ...plan, faults: [fault, fault, { ...fault, harm: { kind: 'sleep', whom: 'leader' } } as const] },
-    places: [0, 2],
+    plan: {
+      ...plan,
+      faults: [fault, fault, { ...fault, spec: { kind: 'sleep', target: 'leader' } } as const],
+    },
+    faultIndexes: [0, 2],
     runs: 4,
     replay: 'quorate sim --seed 1 --only 0,2',
-    story: ['[      1.0] n2 leads'],
+    trace: ['[      1.0] n2 leads'],
   };
-  expect(breachText(breach)).toBe(`seed 1 broke: election safety
+  expect(formatViolation(violation)).toBe(`seed 1 broke: election safety
   election safety is broken by n2 at 1.0 ms: two leaders
 
 2 of 3 faults are enough (3 nodes; found in 4 runs)
-  #  FROM     FOR      FAULT  WHOM    PARTICULARS
+  #  FROM     FOR      FAULT  TARGET  DETAILS
   0  1.500 s  0.020 s  sleep  n2
   2  1.500 s  0.020 s  sleep  leader
 

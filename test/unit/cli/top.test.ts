@@ -1,17 +1,21 @@
 import stringWidth from 'string-width';
 import { describe, expect, test } from 'vitest';
-import { countersIn, ratesBetween } from '../../../src/cli/top/counters.ts';
-import { frameOf } from '../../../src/cli/top/frame.ts';
-import { figuresOf, type Look } from '../../../src/cli/top/look.ts';
-import { Screen } from '../../../src/cli/top/screen.ts';
-import { expose, type Family, histogramSamples } from '../../../src/server/metrics/exposition.ts';
+import { parseCounters, ratesBetween } from '../../../src/cli/top/counters.ts';
+import { renderFrame } from '../../../src/cli/top/frame.ts';
+import { computeClusterStats, type ClusterSample } from '../../../src/cli/top/cluster-stats.ts';
+import { Screen } from '../../../src/cli/top/top.ts';
+import {
+  formatMetrics,
+  type MetricFamily,
+  histogramSamples,
+} from '../../../src/server/metrics/exposition.ts';
 import { Histogram } from '../../../src/server/metrics/histogram.ts';
 import { type Change, clusterOf, GONE, IDS, partsOf } from './doctor-cases.ts';
 import { fakeIo } from './fake-io.ts';
 
 const MIB = 1_024 ** 2;
 
-function gauge(name: string, value: number): Family {
+function gauge(name: string, value: number): MetricFamily {
   return { name, type: 'gauge', help: 'H.', samples: [{ value }] };
 }
 
@@ -27,7 +31,7 @@ function metrics(readsMs: readonly number[], writesMs: readonly number[], busySe
     ...histogramSamples(reads, { kind: 'read' }),
     ...histogramSamples(writes, { kind: 'write' }),
   ];
-  return expose([
+  return formatMetrics([
     { name: 'quorate_request_seconds', type: 'histogram', help: 'H.', samples },
     gauge('process_resident_memory_bytes', 90 * MIB),
     gauge('nodejs_event_loop_busy_seconds_total', busySeconds),
@@ -38,9 +42,9 @@ const NOTHING = metrics([], []);
 
 describe('the request rates and latencies of a node between two samples', () => {
   test('are calculated from the difference of its counters and the local clock', () => {
-    const before = countersIn(metrics([9_000], [9_000], 10), 1_000);
+    const before = parseCounters(metrics([9_000], [9_000], 10), 1_000);
     const reads = [9_000, ...Array.from({ length: 97 }, () => 1)];
-    const now = countersIn(metrics(reads, [9_000, 4, 4, 80], 11), 3_000);
+    const now = parseCounters(metrics(reads, [9_000, 4, 4, 80], 11), 3_000);
     expect(ratesBetween(before, now)).toEqual({
       readsPerSecond: 49,
       writesPerSecond: 2,
@@ -51,9 +55,9 @@ describe('the request rates and latencies of a node between two samples', () => 
   });
 
   test('have no percentiles without requests, and are counted from zero after the node restarts', () => {
-    const before = countersIn(metrics([1, 1, 1], []), 0);
+    const before = parseCounters(metrics([1, 1, 1], []), 0);
     expect(ratesBetween(before, before)).toMatchObject({ p50Ms: null, p99Ms: null });
-    expect(ratesBetween(before, countersIn(metrics([2], []), 1_000))).toMatchObject({
+    expect(ratesBetween(before, parseCounters(metrics([2], []), 1_000))).toMatchObject({
       readsPerSecond: 1,
       p50Ms: 2,
     });
@@ -64,20 +68,20 @@ function look(
   changes: Readonly<Record<string, Change | string>>,
   told: Readonly<Record<string, string>>,
   at: number,
-): Look {
-  const counters = new Map(Object.entries(told).map(([id, text]) => [id, countersIn(text, at)]));
+): ClusterSample {
+  const counters = new Map(Object.entries(told).map(([id, text]) => [id, parseCounters(text, at)]));
   return { report: clusterOf(changes), counters };
 }
 
 const CHANGES = [
-  { leader: 'n1', term: 4, msAgo: 5_000, withoutMs: 31 },
-  { leader: 'n2', term: 1, msAgo: 90_000, withoutMs: 0 },
+  { leader: 'n1', term: 4, msAgo: 5_000, leaderlessMs: 31 },
+  { leader: 'n2', term: 1, msAgo: 90_000, leaderlessMs: 0 },
 ];
-const FIGURES = figuresOf(
+const FIGURES = computeClusterStats(
   look(
     {
       n1: { leaderChanges: CHANGES },
-      n2: { appliedIndex: 69_990, leaderChanges: [{ ...CHANGES[0], withoutMs: 12 }] },
+      n2: { appliedIndex: 69_990, leaderChanges: [{ ...CHANGES[0], leaderlessMs: 12 }] },
       n3: GONE,
     },
     { n1: metrics([1, 1], [1, 80]), n2: metrics([1], []) },
@@ -88,7 +92,7 @@ const FIGURES = figuresOf(
 
 describe('a frame', () => {
   test('has a line for each node, one for the total, the findings, and the recent leaders', () => {
-    expect(frameOf(FIGURES, { color: false, width: 120 })).toEqual([
+    expect(renderFrame(FIGURES, { color: false, width: 120 })).toEqual([
       'prod  2 of 3 nodes up, n1 leads term 4, revision 50000, 3 keys',
       '',
       'NODE  STATE     LAG  READS/S  WRITES/S  P50 MS  P99 MS  SYNC MS  BUSY  MEMORY  CLIENT',
@@ -109,7 +113,7 @@ describe('a frame', () => {
   test('counts the voters, and shows which nodes are learners', () => {
     const parts = partsOf({ n1: 'voter', n2: 'voter', n3: 'voter', n4: 'learner' });
     const report = clusterOf({ n1: parts, n4: GONE }, [...IDS, 'n4']);
-    const [head, , , ...rows] = frameOf(figuresOf({ report, counters: new Map() }, null), {
+    const [head, , , ...rows] = renderFrame(computeClusterStats({ report, counters: new Map() }, null), {
       color: false,
       width: 120,
     });
@@ -118,7 +122,7 @@ describe('a frame', () => {
   });
 
   test.each([40, 50, 60, 80])('has a table that fits into %i columns', (width) => {
-    const table = frameOf(FIGURES, { color: true, width }).slice(2, 7);
+    const table = renderFrame(FIGURES, { color: true, width }).slice(2, 7);
     expect(Math.max(...table.map((line) => stringWidth(line)))).toBeLessThanOrEqual(width);
     expect(table[0]).toContain('STATE');
   });

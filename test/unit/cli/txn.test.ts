@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { run } from '../../../src/cli/program.ts';
+import { runCli } from '../../../src/cli/program.ts';
 import { StoreNode } from '../client/store-node.ts';
 import { fakeIo } from './fake-io.ts';
 
 async function quorate(store: StoreNode, line: string, input: string | Buffer = '') {
   const io = fakeIo({ input, env: { QUORATE_ENDPOINTS: store.node.url } });
-  const code = await run(line.split(' '), io);
+  const code = await runCli(line.split(' '), io);
   return { code, out: io.said.out(), err: io.said.err() };
 }
 
@@ -63,9 +63,9 @@ test('txn exits with 4 if a comparison fails and there is no otherwise branch, a
     ['[]', 'INVALID_ARGUMENT'],
     ['nothing', 'INVALID_ARGUMENT'],
   ] as const) {
-    const refused = await quorate(store, 'txn', input);
-    expect(refused).toMatchObject({ code: 2, out: '' });
-    expect(refused.err).toContain(`error[${code}]`);
+    const rejected = await quorate(store, 'txn', input);
+    expect(rejected).toMatchObject({ code: 2, out: '' });
+    expect(rejected.err).toContain(`error[${code}]`);
   }
   expect((await quorate(store, 'txn', '[{"put":"a","value":"x"}]')).err).toContain(
     'a transaction is an object, not a list',
@@ -81,9 +81,9 @@ test('txn refuses input that is not UTF-8 or contains invalid base64', async () 
   expect(notText.err).toContain('the transaction is not UTF-8\nhint: write other bytes as {"b64"');
   const codes = [notText.code];
   for (const b64 of ['/w', '/x==', '/w==/w==', '_w==', 5]) {
-    const refused = await quorate(store, 'txn', JSON.stringify({ do: [{ put: 'a', value: { b64 } }] }));
-    expect(refused.err).toContain(`{"b64":${JSON.stringify(b64)}} must be {"b64": "…"} with valid base64`);
-    codes.push(refused.code);
+    const rejected = await quorate(store, 'txn', JSON.stringify({ do: [{ put: 'a', value: { b64 } }] }));
+    expect(rejected.err).toContain(`{"b64":${JSON.stringify(b64)}} must be {"b64": "…"} with valid base64`);
+    codes.push(rejected.code);
   }
   expect(new Set(codes)).toEqual(new Set([2]));
   expect(store.revision).toBe(1);
@@ -108,7 +108,7 @@ test('get, scan and --count can read an earlier revision until it is compacted',
   expect(await quorate(store, 'get a --revision 2 -o raw')).toEqual({ code: 0, out: 'one', err: '' });
   expect((await quorate(store, 'scan --revision 3 -o raw')).out).toBe('a\ttwo\n');
   expect((await quorate(store, 'scan --revision 3 --count')).out).toBe('1\n');
-  expect((await quorate(store, 'compact 3 -o json')).out).toBe('{"floor":3,"revision":4}\n');
+  expect((await quorate(store, 'compact 3 -o json')).out).toBe('{"compactRevision":3,"revision":4}\n');
   const gone = await quorate(store, 'get a --revision 2');
   expect(gone.err).toMatch(/^error\[COMPACTED\]: history begins at revision 3\nhint: /);
   expect(gone.code).toBe(1);

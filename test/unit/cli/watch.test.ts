@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { run } from '../../../src/cli/program.ts';
+import { runCli } from '../../../src/cli/program.ts';
 import { StoreNode } from '../client/store-node.ts';
 import { fakeIo } from './fake-io.ts';
 
 async function quorate(store: StoreNode, line: string) {
   const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });
-  const code = await run(line.split(' '), io);
+  const code = await runCli(line.split(' '), io);
   return { code, out: io.said.out(), err: io.said.err() };
 }
 

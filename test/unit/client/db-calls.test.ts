@@ -3,16 +3,16 @@ import { expect, test } from 'vitest';
 import { connect, json, type Db } from '../../../src/client/index.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { decodeAcknowledged } from '../../../src/wire/operations/acknowledged-operation.ts';
-import type { Operation, Reply } from '../../../src/wire/messages/client-protocol.ts';
+import type { Operation, OperationResponse } from '../../../src/wire/messages/client-protocol.ts';
 import { found, LIMITS, record, ScriptedNode, type WriteMessage } from './scripted-node.ts';
 
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 const bytes = (value: string): Uint8Array => new TextEncoder().encode(value);
 
-/** A node that applies nothing. The test sets the answer to each write. */
-async function nodeReplying(reply: Reply): Promise<ScriptedNode> {
+/** A node that applies nothing. The test sets the response to each write. */
+async function nodeReplying(response: OperationResponse): Promise<ScriptedNode> {
   return await ScriptedNode.start({
-    write: (message, to) => to.say({ type: 'written', id: message.id, term: 3, reply }),
+    write: (message, to) => to.say({ type: 'writeResponse', id: message.id, term: 3, response }),
   });
 }
 
@@ -54,8 +54,8 @@ test('a failed condition rejects with CONFLICT and the current revision', async 
 });
 
 test('delete takes a key, a prefix or a range', async () => {
-  const reply = { type: 'delete', revision: 4, deleted: 1, previous: [record('a', 'x')] } as const;
-  await using node = await nodeReplying(reply);
+  const response = { type: 'delete', revision: 4, deleted: 1, previous: [record('a', 'x')] } as const;
+  await using node = await nodeReplying(response);
   await using db = await connect(node.url);
   const result = await db.delete('a', { returnPrevious: true });
   expect(result).toMatchObject({ deleted: 1, revision: 4 });

@@ -3,7 +3,7 @@ import { createServer, type Server } from 'node:net';
 
 import { expect, test } from 'vitest';
 
-import { connectOn } from '../../../src/client/connect.ts';
+import { connectWithPlatform } from '../../../src/client/connect.ts';
 import { connect } from '../../../src/client/index.ts';
 import type { Platform } from '../../../src/client/requests/platform.ts';
 import { nodePlatform } from '../../support/scenarios/node-platform.ts';
@@ -74,7 +74,7 @@ test('if a browser forbids the WebSocket, connect fails with UNAVAILABLE and the
       throw new DOMException('An insecure WebSocket connection may not be initiated.', 'SecurityError');
     },
   };
-  await expect(connectOn(page, 'quorate://a:7400', { timeoutMs: 50 })).rejects.toMatchObject({
+  await expect(connectWithPlatform(page, 'quorate://a:7400', { timeoutMs: 50 })).rejects.toMatchObject({
     code: 'UNAVAILABLE',
     message: expect.stringContaining('a:7400: cannot open a WebSocket: An insecure WebSocket'),
   });
@@ -82,6 +82,7 @@ test('if a browser forbids the WebSocket, connect fails with UNAVAILABLE and the
 
 function portOf(server: Server): number {
   const address = server.address();
-  if (address === null || typeof address === 'string') throw new Error('a bound TCP port has an address');
+  if (address === null || typeof address === 'string')
+    throw new Error('the listener is bound but has no TCP address');
   return address.port;
 }

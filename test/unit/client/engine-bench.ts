@@ -6,45 +6,45 @@ import type {
 } from '../../../src/wire/messages/client-protocol.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { OPS } from '../../../src/ops/index.ts';
-import type { Dial } from '../../../src/client/engine/connections.ts';
+import type { DialRequest } from '../../../src/client/engine/connections.ts';
 import { Engine, type EngineOptions } from '../../../src/client/engine/engine.ts';
-import type { WatchNews, WatchTerms } from '../../../src/client/engine/state/open-watch.ts';
-import type { Settlement } from '../../../src/client/engine/state/request.ts';
+import type { WatchUpdate, WatchParams } from '../../../src/client/engine/state/open-watch.ts';
+import type { RequestResult } from '../../../src/client/engine/state/request.ts';
 import { LIMITS } from './scripted-node.ts';
-import type { Work } from '../../../src/client/engine/rules/work.ts';
+import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
 
 export interface BenchOptions extends Partial<EngineOptions> {
   readonly random?: () => number;
 }
 
 /** The engine only uses the kind of an operation, so its content does not matter. */
-export const WRITE: Work = {
+export const WRITE: RequestPayload = {
   kind: 'write',
   operation: Uint8Array.of(1, OPS.put.tag, 0, 0, 0, 0, 0, 0, 0, 0),
 };
-export const WRITE_OF_B: Work = {
+export const WRITE_OF_B: RequestPayload = {
   kind: 'write',
   operation: Uint8Array.of(1, OPS.put.tag, 0, 0, 0, 1, 98, 0, 0, 0, 0),
 };
-export const DELETE: Work = { kind: 'write', operation: Uint8Array.of(1, OPS.delete.tag) };
-export const RENEWAL: Work = { kind: 'repeat', operation: Uint8Array.of(1, OPS.leaseRenew.tag) };
-export const READ: Work = readAt('linearizable');
-export const LOCAL_READ: Work = readAt('local');
+export const DELETE: RequestPayload = { kind: 'write', operation: Uint8Array.of(1, OPS.delete.tag) };
+export const RENEWAL: RequestPayload = { kind: 'repeat', operation: Uint8Array.of(1, OPS.leaseRenew.tag) };
+export const READ: RequestPayload = readAt('linearizable');
+export const LOCAL_READ: RequestPayload = readAt('local');
 
-function readAt(level: 'linearizable' | 'local'): Work {
+function readAt(level: 'linearizable' | 'local'): RequestPayload {
   return { kind: 'read', level, minRevision: 0, query: { type: 'get', keys: [Uint8Array.of(1)] } };
 }
 
 /** The engine with a manual clock, and nodes whose messages come from the test. */
 export class EngineBench {
   readonly engine: Engine;
-  readonly settled = new Map<number, Settlement>();
+  readonly settled = new Map<number, RequestResult>();
   /** The events of all watches, in order. */
-  readonly news: WatchNews[] = [];
+  readonly news: WatchUpdate[] = [];
   /** The latest connection attempt by address. */
   readonly connections = new Map<string, number>();
-  readonly dials: Dial[] = [];
-  readonly hangUps: number[] = [];
+  readonly dials: DialRequest[] = [];
+  readonly closes: number[] = [];
   readonly warnings: QuorateError[] = [];
   now = 0;
   wakeAt = 0;
@@ -69,20 +69,20 @@ export class EngineBench {
   /** The client is connected with three nodes, and n1 at a:1 is the leader. */
   static threeNodes(options: BenchOptions = {}, limits = LIMITS): EngineBench {
     const bench = new EngineBench(options);
-    bench.submit({ kind: 'greeting' });
+    bench.submit({ kind: 'connect' });
     for (const address of ['a:1', 'b:1', 'c:1']) bench.welcomeWith(address, limits);
     bench.forgetSent();
     return bench;
   }
 
-  submit(work: Work, timeoutMs = 5_000): number {
+  submit(work: RequestPayload, timeoutMs = 5_000): number {
     const id = this.engine.submit(work, timeoutMs, this.now);
     this.drain();
     return id;
   }
 
   /** Starts a watch, by default of all keys that begin with `a`. */
-  watch(terms: Partial<WatchTerms> = {}, timeoutMs = 5_000): number {
+  watch(terms: Partial<WatchParams> = {}, timeoutMs = 5_000): number {
     const range = { start: Uint8Array.of(97), end: Uint8Array.of(98) };
     const usual = { range, from: 1, filter: 'all', previous: false, progressMs: 5_000 } as const;
     const id = this.engine.watch({ ...usual, ...terms }, timeoutMs, this.now);
@@ -94,7 +94,7 @@ export class EngineBench {
     const output = this.engine.drain(this.now);
     for (const dial of output.dials) this.connections.set(dial.address, dial.connection);
     this.dials.push(...output.dials);
-    this.hangUps.push(...output.hangUps);
+    this.closes.push(...output.closes);
     for (const { connection, messages } of output.frames) {
       const frames = this.#sent.get(connection) ?? [];
       frames.push([...messages]);
@@ -147,7 +147,7 @@ export class EngineBench {
     if (id === undefined) throw new Error(`expected one read, but ${address} got: ${sent.join()}`);
     const result = { type: 'get', records: [] } as const;
     this.say(address, {
-      type: 'answer',
+      type: 'readResponse',
       id: Number(id),
       term: 1,
       revision,
@@ -243,5 +243,5 @@ export function answered(
   revision = 1,
 ): ServerMessage {
   const result = { type: 'get', records: [null] } as const;
-  return { type: 'answer', id, term: 1, revision, level, ageMs: 0, result };
+  return { type: 'readResponse', id, term: 1, revision, level, ageMs: 0, result };
 }

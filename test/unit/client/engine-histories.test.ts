@@ -1,7 +1,7 @@
 /** A client works with one cluster and one history. */
 import { describe, expect, test } from 'vitest';
 
-import { REVISION_READ_MS, SEEDS_MS } from '../../../src/client/engine/rules/timing.ts';
+import { REVISION_READ_MS, SEED_WAIT_MS } from '../../../src/client/engine/rules/timing.ts';
 import { answered, EngineBench, LOCAL_READ, READ, RENEWAL, topology, WRITE } from './engine-bench.ts';
 import { failed, written } from './scripted-node.ts';
 
@@ -15,7 +15,7 @@ describe('a client whose addresses lead to two clusters', () => {
     ['c:1', 'a:1', 'b:1'],
   ])('sends nothing and names both, if they answer in the order %s, %s, %s', (...order) => {
     const bench = new EngineBench();
-    const calls = [bench.submit({ kind: 'greeting' }), bench.submit(WRITE), bench.submit(LOCAL_READ)];
+    const calls = [bench.submit({ kind: 'connect' }), bench.submit(WRITE), bench.submit(LOCAL_READ)];
     for (const address of order) bench.welcome(address, address === 'c:1' ? OLD : {});
     calls.push(bench.submit(READ));
     expect(calls.map((id) => bench.result(id))).toEqual(Array(4).fill('WRONG_CLUSTER not-applied'));
@@ -49,7 +49,7 @@ describe('a client whose addresses lead to two clusters', () => {
     const bench = new EngineBench({ seeds: ['a:1', 'c:1'], discover: false });
     const write = bench.submit(WRITE, 60_000);
     bench.welcome('a:1');
-    bench.passAlive(SEEDS_MS, ['a:1']);
+    bench.passAlive(SEED_WAIT_MS, ['a:1']);
     bench.welcome('c:1', OLD);
     bench.passAlive(6_000, ['a:1']);
     bench.welcome('c:1', OLD);
@@ -73,7 +73,7 @@ describe('a client whose addresses lead to two clusters', () => {
     const bench = new EngineBench({ seeds: ['a:1', 'c:1'], discover: false });
     const read = bench.submit(READ, 2_000);
     bench.welcome('c:1', OLD);
-    bench.passAlive(SEEDS_MS, ['c:1']);
+    bench.passAlive(SEED_WAIT_MS, ['c:1']);
     bench.say('c:1', failed(read, 'NO_QUORUM'));
     bench.welcome('a:1');
     bench.passAlive(2_000, ['c:1']);
@@ -83,16 +83,16 @@ describe('a client whose addresses lead to two clusters', () => {
 
 test.each([
   ['refuses the connection', 5_000, 0],
-  ['is silent', 5_000, SEEDS_MS],
+  ['is silent', 5_000, SEED_WAIT_MS],
   ['is silent', 200, 50],
 ])('if a node %s, a first call with a timeout of %d ms waits %d ms for it', (how, timeoutMs, waitMs) => {
   const bench = new EngineBench({ seeds: ['a:1', 'b:1'], discover: false });
-  const greeting = bench.submit({ kind: 'greeting' }, timeoutMs);
+  const connect = bench.submit({ kind: 'connect' }, timeoutMs);
   bench.welcome('a:1');
-  expect(bench.result(greeting)).toBeUndefined();
+  expect(bench.result(connect)).toBeUndefined();
   if (how !== 'is silent') bench.cut('b:1');
   bench.pass(waitMs);
-  expect(bench.result(greeting)).toBe('ok');
+  expect(bench.result(connect)).toBe('ok');
 });
 
 function at50(): EngineBench {
@@ -119,7 +119,7 @@ describe('a client that has seen revision 50', () => {
       'HISTORY_FORKED not-applied',
     ]);
     expect(bench.news).toMatchObject([{ type: 'ended', error: { code: 'HISTORY_FORKED' } }]);
-    expect(bench.hangUps).toHaveLength(3);
+    expect(bench.closes).toHaveLength(3);
   });
 
   test('does not report a write with a lower one as done', () => {
@@ -143,7 +143,7 @@ describe('a client that has seen revision 50', () => {
     }
   });
 
-  test('asks again if the cluster has no answer for a long time', () => {
+  test('asks again if the cluster has no response for a long time', () => {
     const bench = at50();
     reconnect(bench);
     const write = bench.submit(WRITE, 60_000);
@@ -182,15 +182,15 @@ describe('a client that has seen revision 50', () => {
       .flat()
       .find((message) => message.type === 'read');
     const result = { type: 'get', records: [] } as const;
-    const answer = {
-      type: 'answer',
+    const response = {
+      type: 'readResponse',
       term: 1,
       revision: 70,
       level: 'linearizable',
       ageMs: 0,
       result,
     } as const;
-    bench.say('a:1', { ...answer, id: read?.id ?? 0 });
+    bench.say('a:1', { ...response, id: read?.id ?? 0 });
     expect(bench.news.at(-1)?.type).toBe(last);
   });
 });

@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from 'vitest';
 
-import { OpenRequests } from '../../../src/client/engine/state/open-requests.ts';
-import { DISCOVERED_MS, SEEDS_MS, OUTDATED_MS } from '../../../src/client/engine/rules/timing.ts';
+import { PendingRequests } from '../../../src/client/engine/state/pending-requests.ts';
+import { DISCOVERY_DELAY_MS, SEED_WAIT_MS, OUTDATED_MS } from '../../../src/client/engine/rules/timing.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
@@ -15,13 +15,13 @@ test('an idle connection is pinged, and a silent node is abandoned within five s
   bench.passAlive(4_500, OTHERS);
   const pings = bench.framesTo('a:1').flat();
   expect(pings).toEqual([{ type: 'ping', nonce: 1 }]);
-  expect(bench.hangUps).toEqual([bench.dials[0]?.connection]);
+  expect(bench.closes).toEqual([bench.dials[0]?.connection]);
 });
 
 test('a node that answers its pings is kept, however long there is no other traffic', () => {
   const bench = EngineBench.threeNodes();
   bench.passAlive(60_000);
-  expect(bench.hangUps).toEqual([]);
+  expect(bench.closes).toEqual([]);
 });
 
 test('a client also sends pings to a node that sends data all the time, because the node would otherwise close the connection', () => {
@@ -50,8 +50,8 @@ test('a large write that is still being sent is not sent to a second node, which
   const value = new Uint8Array(1_000_000);
   const put = { type: 'put', key: Uint8Array.of(1), value, conditions: [], returnPrevious: false } as const;
   const id = bench.submit({ kind: 'write', operation: encodeOperation(put) });
-  const reply = { type: 'sessionOpen', revision: 1, session: 9n } as const;
-  bench.say('a:1', { type: 'written', id: id + 1, term: 1, reply });
+  const response = { type: 'sessionOpen', revision: 1, session: 9n } as const;
+  bench.say('a:1', { type: 'writeResponse', id: id + 1, term: 1, response });
   expect(bench.sentTo('a:1')).toContain(`write ${id}`);
   // At 5 Mbit/s the node has nothing to answer before this time.
   bench.passAlive(1_600, ['b:1', 'c:1']);
@@ -70,8 +70,8 @@ function uploading(...values: readonly number[]): { readonly bench: EngineBench;
   });
   bench.drain();
   bench.now += 1;
-  const reply = { type: 'sessionOpen', revision: 1, session: 9n } as const;
-  bench.say('a:1', { type: 'written', id: (ids.at(-1) ?? 0) + 1, term: 1, reply });
+  const response = { type: 'sessionOpen', revision: 1, session: 9n } as const;
+  bench.say('a:1', { type: 'writeResponse', id: (ids.at(-1) ?? 0) + 1, term: 1, response });
   expect(bench.sentTo('a:1')).toContain(`write ${ids[0]}`);
   return { bench, ids };
 }
@@ -83,18 +83,18 @@ test('large writes on a slow line are sent once each, although their node cannot
     bench.passAlive(1_600, OTHERS);
     bench.say('a:1', ...ids.slice(at, at + 2).map((id) => written(id)));
   }
-  expect([...bench.sentTo('b:1'), ...bench.sentTo('c:1'), ...bench.hangUps]).toEqual([]);
+  expect([...bench.sentTo('b:1'), ...bench.sentTo('c:1'), ...bench.closes]).toEqual([]);
   expect(ids.map((id) => bench.result(id))).toEqual(ids.map(() => 'ok'));
 });
 
 test('a connection stays open if an upload takes longer than a node may be silent', () => {
   const { bench, ids } = uploading(1_000_000);
   bench.passAlive(8_000, OTHERS);
-  expect(bench.hangUps).toEqual([]);
+  expect(bench.closes).toEqual([]);
   bench.say('a:1', ...ids.map((id) => written(id)));
   // A node that hangs after that is no longer excused by an upload.
   bench.passAlive(5_000, OTHERS);
-  expect(bench.hangUps).toEqual([bench.dials[0]?.connection]);
+  expect(bench.closes).toEqual([bench.dials[0]?.connection]);
 });
 
 test('if a node hangs while a new client uploads its first megabytes, the client disconnects within five seconds', () => {
@@ -102,7 +102,7 @@ test('if a node hangs while a new client uploads its first megabytes, the client
   bench.passAlive(2_600, OTHERS);
   expect([...bench.sentTo('b:1'), ...bench.sentTo('c:1')]).not.toEqual([]);
   bench.passAlive(2_400, OTHERS);
-  expect(bench.hangUps).toEqual([bench.dials[0]?.connection]);
+  expect(bench.closes).toEqual([bench.dials[0]?.connection]);
 });
 
 test('on a fast line, a node that hangs during an upload is detected as fast as any other', () => {
@@ -128,13 +128,13 @@ test('a leader that was avoided for its silence gets requests again as soon as i
 
 test('no request is sent to the only node while it is silent, so at the deadline it is certain that nothing was applied', () => {
   const bench = new EngineBench({ seeds: ['a:1'], discover: false });
-  bench.submit({ kind: 'greeting' });
+  bench.submit({ kind: 'connect' });
   bench.welcome('a:1');
   bench.pass(2_100);
   const write = bench.submit(WRITE, 500);
   bench.pass(500);
   expect(bench.result(write)).toBe('UNAVAILABLE not-applied');
-  expect(bench.error(write).message).toMatch(/no answer from n1/);
+  expect(bench.error(write).message).toMatch(/no response from n1/);
 });
 
 test('a read that a running node does not answer is sent to another node well before its deadline', () => {
@@ -150,19 +150,19 @@ test('a read that a running node does not answer is sent to another node well be
   expect(bench.result(read)).toBe('ok');
 });
 
-test('if a read was sent to a second node, a late answer from the first is used and the second request is cancelled', () => {
+test('if a read was sent to a second node, a late response from the first is used and the second request is cancelled', () => {
   const bench = EngineBench.threeNodes();
   const read = bench.submit(READ);
   bench.passAlive(1_100, OTHERS);
   expect(bench.sentTo('b:1')).toEqual([`read ${read}`]);
-  // The line is busy with the answer to the first request, and a third one would only increase the load.
+  // The line is busy with the response to the first request, and a third one would only increase the load.
   bench.passAlive(1_100, ['c:1']);
   expect(bench.sentTo('c:1')).toEqual([]);
   bench.say('a:1', answered(read));
   expect(bench.result(read)).toBe('ok');
   expect(bench.sentTo('b:1')).toEqual([`cancel ${read}`]);
   bench.say('b:1', answered(read));
-  expect(bench.hangUps).toEqual([]);
+  expect(bench.closes).toEqual([]);
 });
 
 test('a write that a responsive leader does not answer is sent again only when another node becomes the leader', () => {
@@ -184,7 +184,7 @@ test('the client does not scan all waiting requests each time that the timer of 
     bench.submit({ kind: 'repeat', operation: new Uint8Array(10) }, 60_000);
     bench.passAlive(1);
   }
-  const looks = vi.spyOn(OpenRequests.prototype, 'all');
+  const looks = vi.spyOn(PendingRequests.prototype, 'all');
   bench.passAlive(30_000);
   expect(looks.mock.calls.length).toBeLessThan(10);
   looks.mockRestore();
@@ -192,7 +192,7 @@ test('the client does not scan all waiting requests each time that the timer of 
 
 test('with only one node, an unanswered read is neither cancelled nor sent again', () => {
   const bench = new EngineBench({ seeds: ['a:1'], discover: false });
-  bench.submit({ kind: 'greeting' });
+  bench.submit({ kind: 'connect' });
   bench.welcome('a:1');
   bench.forgetSent();
   const read = bench.submit(READ, 3_000);
@@ -208,10 +208,10 @@ test('a pause of the client is not mistaken for a silence of the nodes', () => {
   // This process is paused, and the pongs wait in its sockets.
   bench.now += 30_000;
   bench.drain();
-  expect(bench.hangUps).toEqual([]);
+  expect(bench.closes).toEqual([]);
   for (const address of ['a:1', ...OTHERS]) bench.say(address, { type: 'pong', nonce: 1 });
   bench.passAlive(2_000);
-  expect(bench.hangUps).toEqual([]);
+  expect(bench.closes).toEqual([]);
   expect(bench.result(write)).toBeUndefined();
 });
 
@@ -221,10 +221,10 @@ test('if the timer of the client fires late, a silent node gets a little more ti
   bench.pass(4_499);
   bench.now += 100;
   bench.drain();
-  expect(bench.hangUps).toEqual([]);
+  expect(bench.closes).toEqual([]);
   for (const address of OTHERS) bench.say(address, { type: 'pong', nonce: 1 });
   bench.pass(100);
-  expect(bench.hangUps).toEqual([bench.dials[0]?.connection]);
+  expect(bench.closes).toEqual([bench.dials[0]?.connection]);
 });
 
 test('a busy node that accepts a connection late is not connected to again, which would increase its load', () => {
@@ -239,7 +239,7 @@ test('a busy node that accepts a connection late is not connected to again, whic
   expect(bench.sentTo('a:1')).toEqual([`read ${read}`]);
 });
 
-test('after a client is paused past the deadlines, a read whose answer has arrived succeeds and the others time out', () => {
+test('after a client is paused past the deadlines, a read whose response has arrived succeeds and the others time out', () => {
   const bench = EngineBench.threeNodes();
   const [read, another] = [bench.submit(READ, 1_000), bench.submit(READ, 1_000)];
   const unsent = bench.engine.submit(WRITE, 1_000, bench.now);
@@ -257,7 +257,7 @@ test('after a client is paused past the deadlines, a read whose answer has arriv
 
 test('an unreachable endpoint is tried repeatedly, at most a second apart', () => {
   const bench = new EngineBench({ seeds: ['a:1'], discover: false, random: () => 0.999 });
-  bench.submit({ kind: 'greeting' }, 60_000);
+  bench.submit({ kind: 'connect' }, 60_000);
   const at: number[] = [];
   for (let attempt = 0; attempt < 10; attempt += 1) {
     bench.cut('a:1', 'ECONNREFUSED');
@@ -273,17 +273,17 @@ test('an unreachable endpoint is tried repeatedly, at most a second apart', () =
 
 test('an endpoint that accepts the connection but sends no hello is abandoned after ten seconds', () => {
   const bench = new EngineBench({ seeds: ['a:1'], discover: false });
-  bench.submit({ kind: 'greeting' });
+  bench.submit({ kind: 'connect' });
   bench.engine.opened(1);
   bench.pass(9_999);
-  expect(bench.hangUps).toEqual([]);
+  expect(bench.closes).toEqual([]);
   bench.pass(1);
-  expect(bench.hangUps).toEqual([1]);
+  expect(bench.closes).toEqual([1]);
 });
 
 test('the reconnect delay is reset after a connection that worked, and grows after one that closed at once', () => {
   const bench = new EngineBench({ seeds: ['a:1'], discover: false, random: () => 0.999 });
-  bench.submit({ kind: 'greeting' }, 60_000);
+  bench.submit({ kind: 'connect' }, 60_000);
   const redialAfter = (livedMs: number): number => {
     bench.welcome('a:1');
     bench.passAlive(livedMs, ['a:1']);
@@ -298,12 +298,12 @@ test('the reconnect delay is reset after a connection that worked, and grows aft
 
 test('a node of another cluster than the first is disconnected, and the next hello to it names the expected cluster', () => {
   const bench = new EngineBench({ seeds: ['a:1', 'b:1'], discover: false });
-  const greeting = bench.submit({ kind: 'greeting' });
+  const connect = bench.submit({ kind: 'connect' });
   bench.welcome('a:1');
-  bench.passAlive(SEEDS_MS, ['a:1']);
+  bench.passAlive(SEED_WAIT_MS, ['a:1']);
   bench.welcome('b:1', { clusterId: 'c2' });
-  expect(bench.result(greeting)).toBe('ok');
-  expect(bench.hangUps).toEqual([bench.connection('b:1')]);
+  expect(bench.result(connect)).toBe('ok');
+  expect(bench.closes).toEqual([bench.connection('b:1')]);
   bench.passAlive(6_000, ['a:1']);
   bench.engine.opened(bench.connection('b:1'));
   bench.drain();
@@ -312,12 +312,12 @@ test('a node of another cluster than the first is disconnected, and the next hel
 
 test('if all endpoints refuse permanently, the call fails at once with WRONG_CLUSTER', () => {
   const bench = new EngineBench({ seeds: ['a:1', 'b:1'], discover: false, clusterId: 'mine' });
-  const [greeting, write] = [bench.submit({ kind: 'greeting' }), bench.submit(WRITE)];
+  const [connect, write] = [bench.submit({ kind: 'connect' }), bench.submit(WRITE)];
   bench.welcome('a:1', { clusterId: 'theirs' });
-  expect(bench.result(greeting)).toBeUndefined();
+  expect(bench.result(connect)).toBeUndefined();
   bench.engine.opened(bench.connection('b:1'));
   bench.say('b:1', failed(0, 'WRONG_CLUSTER'));
-  expect([greeting, write].map((id) => bench.result(id))).toEqual(Array(2).fill('WRONG_CLUSTER not-applied'));
+  expect([connect, write].map((id) => bench.result(id))).toEqual(Array(2).fill('WRONG_CLUSTER not-applied'));
 });
 
 test('if one endpoint is in the wrong cluster and one is down, the call fails with UNAVAILABLE and names both causes', () => {
@@ -332,9 +332,9 @@ test('if one endpoint is in the wrong cluster and one is down, the call fails wi
 
 test('if another cluster has replaced the expected one, calls fail with WRONG_CLUSTER although old members are down', () => {
   const bench = new EngineBench({ seeds: ['a:1'] });
-  bench.submit({ kind: 'greeting' });
+  bench.submit({ kind: 'connect' });
   bench.welcome('a:1');
-  bench.pass(DISCOVERED_MS);
+  bench.pass(DISCOVERY_DELAY_MS);
   for (const address of ['b:1', 'c:1', 'a:1']) bench.cut(address);
   const write = bench.submit(WRITE, 1_000);
   bench.pass(100);
@@ -345,7 +345,7 @@ test('if another cluster has replaced the expected one, calls fail with WRONG_CL
 
 test('a malformed frame closes its connection, and the endpoint is tried again soon', () => {
   const bench = new EngineBench({ seeds: ['a:1'], discover: false });
-  bench.submit({ kind: 'greeting' });
+  bench.submit({ kind: 'connect' });
   bench.welcome('a:1');
   const read = bench.submit(READ);
   bench.engine.drop(bench.connection('a:1'), new QuorateError('FRAME_INVALID', 'not MessagePack'), bench.now);
@@ -367,7 +367,7 @@ test('a node that reconnects and reports in its hello that it is the leader gets
 
 test('if a starting node refuses a connection with retryAfterMs, the client reconnects only after that time', () => {
   const bench = new EngineBench({ seeds: ['a:1'], discover: false });
-  bench.submit({ kind: 'greeting' }, 60_000);
+  bench.submit({ kind: 'connect' }, 60_000);
   bench.engine.opened(bench.connection('a:1'));
   bench.say('a:1', {
     type: 'failed',
@@ -400,7 +400,7 @@ describe('a leader that has been replaced', () => {
   test('loses its open requests to the new leader if it is silent, and writes keep their sequence numbers and order', () => {
     const bench = EngineBench.threeNodes({ sessions: true });
     const first = bench.submit({ kind: 'write', operation: putOf(1) });
-    bench.say('a:1', { type: 'written', id: first + 1, term: 1, reply: session });
+    bench.say('a:1', { type: 'writeResponse', id: first + 1, term: 1, response: session });
     const second = bench.submit({ kind: 'write', operation: putOf(2) });
     const read = bench.submit(READ);
     const before = bench

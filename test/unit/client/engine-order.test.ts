@@ -4,14 +4,14 @@ import { decodeAcknowledged } from '../../../src/wire/operations/acknowledged-op
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
-import { KeyOrder } from '../../../src/client/engine/queues/key-order.ts';
+import { KeyWriteOrder } from '../../../src/client/engine/queues/key-write-order.ts';
 import { EngineBench, newLeader } from './engine-bench.ts';
 import { failed, written } from './scripted-node.ts';
-import type { Work } from '../../../src/client/engine/rules/work.ts';
+import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
 
 const ALL = ['a:1', 'b:1', 'c:1'] as const;
 
-function put(key: string, value: string): Work {
+function put(key: string, value: string): RequestPayload {
   const [keyBytes, valueBytes] = [Buffer.from(key), Buffer.from(value)];
   const plain = { conditions: [], returnPrevious: false };
   return {
@@ -37,10 +37,10 @@ function withSession(random: () => number = () => 0.5): EngineBench {
   const bench = EngineBench.threeNodes({ sessions: true, random });
   const first = bench.submit(put('first', ''));
   const opened: ServerMessage = {
-    type: 'written',
+    type: 'writeResponse',
     id: first + 1,
     term: 1,
-    reply: { type: 'sessionOpen', revision: 1, session: 9n },
+    response: { type: 'sessionOpen', revision: 1, session: 9n },
   };
   bench.say('a:1', opened);
   bench.say('a:1', written(first));
@@ -48,10 +48,10 @@ function withSession(random: () => number = () => 0.5): EngineBench {
   return bench;
 }
 
-/** Refuses the request because there is no room for its reply. */
+/** Refuses the request because there is no room for its response. */
 function crowded(id: number): ServerMessage {
   const failure = { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough: 1 } as const;
-  return { type: 'written', id, term: 1, reply: { type: 'failure', revision: 2, failure } };
+  return { type: 'writeResponse', id, term: 1, response: { type: 'failure', revision: 2, failure } };
 }
 
 test('if two writes to a key are interrupted, the later one is repeated after the earlier one is done', () => {
@@ -137,7 +137,7 @@ test('a thousand writes that wait behind a refused one are not checked again whe
   bench.say('a:1', failed(one, 'OVERLOADED'));
   for (let count = 0; count < 1_000; count += 1) bench.engine.submit(put('a', '2'), 5_000, bench.now);
   bench.drain();
-  const looks = vi.spyOn(KeyOrder.prototype, 'holds');
+  const looks = vi.spyOn(KeyWriteOrder.prototype, 'mustWait');
   for (let count = 0; count < 10; count += 1) bench.say('a:1', written(bench.submit(put('b', '1'))));
   expect(looks.mock.calls.length).toBeLessThan(50);
   looks.mockRestore();
@@ -163,7 +163,7 @@ test('if the client cannot reach the leader, writes to a key go through one foll
   expect(putsTo(bench, 'b:1')).toEqual(['a=2', 'a=3', 'a=4']);
 });
 
-test('if a write is refused for lack of reply space and a later one to its key is interrupted, only the later is resent', () => {
+test('if a write is refused for lack of response space and a later one to its key is interrupted, only the later is resent', () => {
   const bench = withSession();
   const one = bench.submit(put('a', '1'));
   bench.submit(put('a', '2'));

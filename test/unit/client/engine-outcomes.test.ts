@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 
-import { WaitingRoom } from '../../../src/client/engine/queues/waiting-room.ts';
+import { SendQueues } from '../../../src/client/engine/queues/send-queues.ts';
 import {
   answered,
   EngineBench,
@@ -81,13 +81,13 @@ test('a write that an overloaded leader refuses is sent to the same leader after
   const bench = EngineBench.threeNodes({ random: () => 0 });
   const write = bench.submit(WRITE);
   bench.forgetSent();
-  const refusal = {
+  const rejection = {
     code: 'OVERLOADED',
     message: '',
     outcome: 'not-applied',
     details: { retryAfterMs: 300 },
   } as const;
-  bench.say('a:1', { type: 'failed', id: write, ...refusal });
+  bench.say('a:1', { type: 'failed', id: write, ...rejection });
   bench.pass(299);
   expect(sentAnywhere(bench)).toEqual([]);
   bench.pass(1);
@@ -151,8 +151,8 @@ test('a TIMEOUT from a node ends a call, because the time of the caller is up as
 
 test('a read that finds no free connection for its retry fails with a message that says how long it waited', () => {
   const bench = new EngineBench();
-  bench.submit({ kind: 'greeting' });
-  for (const address of ALL) bench.welcomeWith(address, { inFlightMax: 1 });
+  bench.submit({ kind: 'connect' });
+  for (const address of ALL) bench.welcomeWith(address, { maxInFlight: 1 });
   const read = bench.submit(LOCAL_READ, 2_000);
   for (const _ of ['b:1', 'c:1']) bench.submit(LOCAL_READ, 60_000);
   expect(bench.sentTo('a:1')).toEqual([`read ${read}`]);
@@ -205,7 +205,7 @@ test('without any node, a call fails with UNAVAILABLE, the error of each endpoin
   bench.pass(1_000);
   expect(bench.result(write)).toBe('UNAVAILABLE not-applied');
   expect(bench.error(write).message).toMatch(
-    /a:1: connect ECONNREFUSED; b:1: no answer yet; c:1: no answer yet/,
+    /a:1: connect ECONNREFUSED; b:1: no response yet; c:1: no response yet/,
   );
 });
 
@@ -234,7 +234,7 @@ test('closing settles all requests, and only writes in progress have an unknown 
   bench.drain();
   expect(bench.result(write)).toBe('CLOSED unknown');
   expect(bench.result(read)).toBe('CLOSED not-applied');
-  expect(bench.hangUps).toHaveLength(3);
+  expect(bench.closes).toHaveLength(3);
   expect(bench.result(bench.submit(WRITE))).toBe('CLOSED not-applied');
   expect(bench.wakeAt).toBe(Number.POSITIVE_INFINITY);
 });
@@ -279,7 +279,7 @@ test('retries stay within their budget: requests beyond it wait and do not fail'
 test('requests that wait for the retry budget cause no work, however many there are', () => {
   const bench = EngineBench.threeNodes();
   const ids = Array.from({ length: 2_000 }, () => bench.engine.submit(READ, 60_000, bench.now));
-  const refuse = (): void => {
+  const reject = (): void => {
     for (const address of ALL) {
       const asked = bench.sentTo(address).map((each) => Number(each.split(' ')[1]));
       bench.say(address, ...asked.map((id) => failed(id, 'NO_QUORUM')));
@@ -287,42 +287,42 @@ test('requests that wait for the retry budget cause no work, however many there 
   };
   bench.drain();
   for (let ms = 0; ms < 5_000; ms += 10) {
-    refuse();
+    reject();
     bench.passAlive(10);
   }
-  const queued = vi.spyOn(WaitingRoom.prototype, 'enqueue');
+  const queued = vi.spyOn(SendQueues.prototype, 'enqueue');
   for (let ms = 0; ms < 1_000; ms += 10) {
-    refuse();
+    reject();
     bench.passAlive(10);
   }
-  // One call for each retry in that second, and one more after its refusal.
+  // One call for each retry in that second, and one more after its rejection.
   expect(queued.mock.calls.length).toBeLessThan(50);
   queued.mockRestore();
   expect(ids.map((id) => bench.result(id)).filter((result) => result !== undefined)).toEqual([]);
 });
 
-test('an answer of the wrong type closes the connection, because its other messages are unreliable too', () => {
+test('a response of the wrong type closes the connection, because its other messages are unreliable too', () => {
   const bench = EngineBench.threeNodes();
   const read = bench.submit(READ);
   bench.forgetSent();
   bench.say('a:1', written(read));
-  expect(bench.hangUps).toEqual([bench.connection('a:1')]);
+  expect(bench.closes).toEqual([bench.connection('a:1')]);
   expect(bench.sentTo('b:1')).toEqual([`read ${read}`]);
 });
 
-test('an answer that arrives after its request was abandoned is ignored', () => {
+test('a response that arrives after its request was abandoned is ignored', () => {
   const bench = EngineBench.threeNodes();
   const read = bench.submit(LOCAL_READ, 100);
   bench.passAlive(100);
   expect(bench.result(read)).toBe('TIMEOUT not-applied');
   bench.say('a:1', answered(read, 'local'), failed(read, 'TIMEOUT'));
-  expect(bench.hangUps).toEqual([]);
+  expect(bench.closes).toEqual([]);
 });
 
 test('a node that sends messages before its hello is disconnected', () => {
   const bench = new EngineBench({ seeds: ['a:1'], discover: false });
-  bench.submit({ kind: 'greeting' });
+  bench.submit({ kind: 'connect' });
   bench.engine.opened(bench.connection('a:1'));
   bench.say('a:1', { type: 'topology', topology: topology(1, 'n1') });
-  expect(bench.hangUps).toEqual([1]);
+  expect(bench.closes).toEqual([1]);
 });

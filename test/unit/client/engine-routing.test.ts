@@ -12,8 +12,8 @@ import {
   WRITE,
 } from './engine-bench.ts';
 import { failed, LIMITS, written } from './scripted-node.ts';
-import { LINK_BYTES_MAX, WAITING_MAX } from '../../../src/client/engine/rules/timing.ts';
-import { bytesOf } from '../../../src/client/engine/rules/work.ts';
+import { MAX_LINK_BYTES, MAX_WAITING } from '../../../src/client/engine/rules/timing.ts';
+import { maxPayloadBytes } from '../../../src/client/engine/rules/request-payload.ts';
 
 test('requests that are submitted together are sent in one frame, in their order', () => {
   const bench = EngineBench.threeNodes();
@@ -81,7 +81,7 @@ test('without a connection to the leader, any node gets the request and forwards
 
 test('the client connects to reported members, and disconnects from removed ones when they are idle', () => {
   const bench = new EngineBench({ seeds: ['a:1'] });
-  bench.submit({ kind: 'greeting' });
+  bench.submit({ kind: 'connect' });
   bench.welcome('a:1', { topology: topology(1, 'n4', ['a:1', 'd:1']) });
   bench.pass(250);
   bench.welcome('d:1', { topology: topology(1, 'n4', ['a:1', 'd:1']) });
@@ -89,17 +89,17 @@ test('the client connects to reported members, and disconnects from removed ones
   expect(bench.sentTo('d:1')).toEqual([`write ${write}`]);
 
   bench.say('a:1', { type: 'topology', topology: topology(2, 'n1', ['a:1'], 9) });
-  expect(bench.hangUps).toEqual([]);
+  expect(bench.closes).toEqual([]);
   bench.say('d:1', written(write));
   expect(bench.result(write)).toBe('ok');
-  expect(bench.hangUps).toEqual([bench.connection('d:1')]);
+  expect(bench.closes).toEqual([bench.connection('d:1')]);
   bench.passAlive(5_000, ['a:1']);
   expect(bench.dials.map(({ address }) => address)).toEqual(['a:1', 'd:1']);
 });
 
 test('a member list of an older log entry changes no connection, whatever the term of its sender', () => {
   const bench = new EngineBench({ seeds: ['a:1'] });
-  bench.submit({ kind: 'greeting' });
+  bench.submit({ kind: 'connect' });
   bench.welcome('a:1', { topology: topology(1, 'n4', ['a:1', 'd:1', 'e:1'], 9) });
   bench.pass(250);
   bench.welcome('d:1', { topology: topology(1, 'n4', ['a:1', 'd:1', 'e:1'], 9) });
@@ -108,13 +108,13 @@ test('a member list of an older log entry changes no connection, whatever the te
   const write = bench.submit(WRITE);
   expect(bench.sentTo('d:1')).toEqual([`write ${write}`]);
   bench.say('d:1', written(write));
-  expect(bench.hangUps).toEqual([]);
+  expect(bench.closes).toEqual([]);
   expect(bench.dials.map(({ address }) => address)).toEqual(['a:1', 'd:1', 'e:1']);
 });
 
 test('the connection to a removed node is kept until a member is connected', () => {
   const bench = new EngineBench({ seeds: ['a:1'] });
-  bench.submit({ kind: 'greeting' });
+  bench.submit({ kind: 'connect' });
   bench.welcome('a:1', { topology: topology(1, 'n4', ['d:1']) });
   bench.pass(250);
   bench.welcome('d:1', { topology: topology(1, 'n4', ['d:1']) });
@@ -123,15 +123,15 @@ test('the connection to a removed node is kept until a member is connected', () 
   const write = bench.submit(WRITE);
   expect(bench.sentTo('d:1')).toEqual([`write ${write}`]);
   bench.say('d:1', written(write));
-  expect(bench.hangUps).toEqual([]);
+  expect(bench.closes).toEqual([]);
   bench.pass(250);
   bench.welcome('e:1', { topology: topology(1, 'n5', ['e:1'], 9) });
-  expect(bench.hangUps).toEqual([bench.connection('d:1')]);
+  expect(bench.closes).toEqual([bench.connection('d:1')]);
 });
 
 test('the client keeps its connections if a restarted node reports members without their addresses', () => {
   const bench = new EngineBench({ seeds: ['a:1'] });
-  bench.submit({ kind: 'greeting' });
+  bench.submit({ kind: 'connect' });
   bench.welcome('a:1', { topology: topology(1, 'n2') });
   bench.pass(250);
   for (const address of ['b:1', 'c:1']) bench.welcome(address, { topology: topology(1, 'n2') });
@@ -142,12 +142,12 @@ test('the client keeps its connections if a restarted node reports members witho
   bench.forgetSent();
   const write = bench.submit(WRITE);
   expect(bench.sentTo('b:1')).toEqual([`write ${write}`]);
-  expect(bench.hangUps).toEqual([]);
+  expect(bench.closes).toEqual([]);
 });
 
 test('the client connects to discovered members only after 250 ms, so a short-lived program never does', () => {
   const bench = new EngineBench({ seeds: ['a:1'] });
-  bench.submit({ kind: 'greeting' });
+  bench.submit({ kind: 'connect' });
   bench.welcome('a:1', { topology: topology(1, 'n4', ['a:1', 'd:1']) });
   bench.pass(249);
   expect(bench.dials.map(({ address }) => address)).toEqual(['a:1']);
@@ -157,7 +157,7 @@ test('the client connects to discovered members only after 250 ms, so a short-li
 
 test('with discover: false, only the given endpoints are used', () => {
   const bench = new EngineBench({ seeds: ['b:1'], discover: false });
-  bench.submit({ kind: 'greeting' });
+  bench.submit({ kind: 'connect' });
   bench.welcome('b:1');
   const write = bench.submit(WRITE);
   expect(bench.sentTo('b:1')).toEqual([`write ${write}`]);
@@ -166,7 +166,7 @@ test('with discover: false, only the given endpoints are used', () => {
 
 test('a member with an unusable address is not connected to', () => {
   const bench = new EngineBench({ seeds: ['a:1'] });
-  bench.submit({ kind: 'greeting' });
+  bench.submit({ kind: 'connect' });
   const members = ['', '0.0.0.0:7400', '[::]:7400', 'no address', 'host:0'].map((client) => ({
     id: 'x',
     client,
@@ -177,10 +177,10 @@ test('a member with an unusable address is not connected to', () => {
 
 test('two addresses of one node need only one connection, and the second is used when the first breaks', () => {
   const bench = new EngineBench({ seeds: ['a:1', 'alias:1'], discover: false });
-  bench.submit({ kind: 'greeting' });
+  bench.submit({ kind: 'connect' });
   bench.welcome('a:1');
   bench.welcome('alias:1', { nodeId: 'n1' });
-  expect(bench.hangUps).toEqual([bench.connection('alias:1')]);
+  expect(bench.closes).toEqual([bench.connection('alias:1')]);
   bench.passAlive(3_000, ['a:1']);
   expect(bench.dials).toHaveLength(2);
   bench.cut('a:1');
@@ -215,10 +215,10 @@ test('a stopping node gets no new requests, answers the open ones, and is then d
   const after = bench.submit(WRITE);
   expect(bench.sentTo('a:1')).toEqual([`write ${before}`]);
   expect(bench.sentTo('b:1')).toEqual([`write ${after}`]);
-  expect(bench.hangUps).toEqual([]);
+  expect(bench.closes).toEqual([]);
   bench.say('a:1', written(before));
   expect(bench.result(before)).toBe('ok');
-  expect(bench.hangUps).toEqual([bench.connection('a:1')]);
+  expect(bench.closes).toEqual([bench.connection('a:1')]);
 });
 
 test('requests that a stopping node refuses are sent to another node in the same turn', () => {
@@ -230,8 +230,8 @@ test('requests that a stopping node refuses are sent to another node in the same
 
 test('no node gets more open requests than it allows, and waiting ones keep their deadline', () => {
   const bench = new EngineBench({ seeds: ['a:1'], discover: false });
-  bench.submit({ kind: 'greeting' });
-  bench.welcomeWith('a:1', { inFlightMax: 2 });
+  bench.submit({ kind: 'connect' });
+  bench.welcomeWith('a:1', { maxInFlight: 2 });
   const [first, second, third, fourth] = [WRITE, WRITE, WRITE, WRITE].map((work) =>
     bench.submit(work, 1_000),
   );
@@ -245,8 +245,8 @@ test('no node gets more open requests than it allows, and waiting ones keep thei
 
 test('writes that wait for a busy leader do not delay local reads', () => {
   const bench = new EngineBench();
-  bench.submit({ kind: 'greeting' });
-  for (const address of ['a:1', 'b:1', 'c:1']) bench.welcomeWith(address, { inFlightMax: 1 });
+  bench.submit({ kind: 'connect' });
+  for (const address of ['a:1', 'b:1', 'c:1']) bench.welcomeWith(address, { maxInFlight: 1 });
   bench.forgetSent();
   const [sent, waiting, read] = [bench.submit(WRITE), bench.submit(WRITE), bench.submit(LOCAL_READ)];
   expect(bench.sentTo('a:1')).toEqual([`write ${sent}`]);
@@ -255,7 +255,7 @@ test('writes that wait for a busy leader do not delay local reads', () => {
   expect(bench.result(waiting)).toBeUndefined();
 });
 
-test('the client limits the unanswered bytes on a connection, more strictly until the first answer has arrived', () => {
+test('the client limits the unanswered bytes on a connection, more strictly until the first response has arrived', () => {
   const bench = EngineBench.threeNodes();
   const large = { kind: 'write', operation: new Uint8Array(1024 * 1024) } as const;
   const [first] = Array.from({ length: 20 }, () => bench.engine.submit(large, 5_000, bench.now));
@@ -277,7 +277,7 @@ test('a full request queue refuses a request at once with OVERLOADED and retryAf
 
 test('a request that exceeds the limit of the node is refused without sending it', () => {
   const bench = EngineBench.threeNodes();
-  const work = { kind: 'write', operation: new Uint8Array(LIMITS.requestBytesMax + 1) } as const;
+  const work = { kind: 'write', operation: new Uint8Array(LIMITS.maxRequestBytes + 1) } as const;
   const id = bench.submit(work);
   expect(bench.result(id)).toBe('REQUEST_TOO_LARGE not-applied');
   expect(bench.sentTo('a:1')).toEqual([]);
@@ -291,12 +291,12 @@ test('a full request queue still accepts deletions and renewals, and sends the r
   const renew = bench.engine.submit(RENEWAL, 5_000, bench.now);
   bench.drain();
   expect([free, renew].map((id) => bench.result(id))).toEqual([undefined, undefined]);
-  for (const address of ['a:1', 'b:1', 'c:1']) bench.welcomeWith(address, { inFlightMax: 10 });
+  for (const address of ['a:1', 'b:1', 'c:1']) bench.welcomeWith(address, { maxInFlight: 10 });
   expect(bench.sentTo('a:1').slice(0, 2)).toEqual([`write ${renew}`, `write ${first}`]);
 });
 
 test('renewals are sent even if slow requests have used up the in-flight limit of the connection', () => {
-  const bench = EngineBench.threeNodes({}, { ...LIMITS, inFlightMax: 2 });
+  const bench = EngineBench.threeNodes({}, { ...LIMITS, maxInFlight: 2 });
   for (const work of [READ, READ, READ]) bench.submit(work);
   bench.forgetSent();
   const renewals = [RENEWAL, RENEWAL, RENEWAL].map((work) => bench.submit(work));
@@ -305,9 +305,12 @@ test('renewals are sent even if slow requests have used up the in-flight limit o
 
 const EMPTY = { kind: 'write', operation: new Uint8Array(0) } as const;
 
-test('a renewal is sent at once while large writes are waiting for their answers', () => {
+test('a renewal is sent at once while large writes are waiting for their responses', () => {
   const bench = onQuickLine();
-  const large = { kind: 'write', operation: new Uint8Array(LINK_BYTES_MAX / 8 - bytesOf(EMPTY)) } as const;
+  const large = {
+    kind: 'write',
+    operation: new Uint8Array(MAX_LINK_BYTES / 8 - maxPayloadBytes(EMPTY)),
+  } as const;
   for (let count = 0; count < 20; count += 1) bench.submit(large);
   const renewal = bench.submit(RENEWAL);
   expect(bench.sentTo('a:1').at(-1)).toBe(`write ${renewal}`);
@@ -315,10 +318,10 @@ test('a renewal is sent at once while large writes are waiting for their answers
 
 test('a request queue that is too full even for deletions still accepts a renewal', () => {
   const bench = new EngineBench();
-  while (bench.engine.openRequests < 2 * WAITING_MAX) bench.engine.submit(DELETE, 5_000, bench.now);
-  const [refused, renewal] = [DELETE, RENEWAL].map((work) => bench.engine.submit(work, 5_000, bench.now));
+  while (bench.engine.openRequests < 2 * MAX_WAITING) bench.engine.submit(DELETE, 5_000, bench.now);
+  const [rejected, renewal] = [DELETE, RENEWAL].map((work) => bench.engine.submit(work, 5_000, bench.now));
   bench.drain();
-  expect(bench.result(refused ?? 0)).toBe('OVERLOADED not-applied');
+  expect(bench.result(rejected ?? 0)).toBe('OVERLOADED not-applied');
   expect(bench.result(renewal ?? 0)).toBeUndefined();
 });
 
@@ -330,10 +333,10 @@ test('holdWrites delays later writes but not reads, and a second hold does not d
   const second = bench.engine.holdWrites();
   const two = bench.submit(WRITE);
   expect(bench.sentTo('a:1')).toEqual([`read ${read}`]);
-  bench.engine.letWritesGo(first);
+  bench.engine.releaseWrites(first);
   bench.drain();
   expect(bench.sentTo('a:1')).toEqual([`write ${one}`]);
-  bench.engine.letWritesGo(second);
+  bench.engine.releaseWrites(second);
   bench.drain();
   expect(bench.sentTo('a:1')).toEqual([`write ${two}`]);
 });

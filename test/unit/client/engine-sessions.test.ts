@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { Reply, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
+import type { OperationResponse, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { decodeAcknowledged } from '../../../src/wire/operations/acknowledged-operation.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
-import { SESSION_AGAIN_MS, WINDOW_MAX } from '../../../src/client/engine/rules/timing.ts';
+import { SESSION_RETRY_MS, MAX_WINDOW } from '../../../src/client/engine/rules/timing.ts';
 import { EngineBench, newLeader, READ } from './engine-bench.ts';
 import { LIMITS } from './scripted-node.ts';
 
@@ -25,14 +25,14 @@ function writesTo(bench: EngineBench, address: string): string[] {
       if (message.type !== 'write') return [];
       const decoded = decodeAcknowledged(message.operation, DEFAULT_LIMITS);
       if (!decoded.ok) throw new Error(decoded.message);
-      const { back, operation } = decoded.value;
-      const said = back === null ? '' : ` back ${back}`;
+      const { ackDistance, operation } = decoded.value;
+      const said = ackDistance === null ? '' : ` back ${ackDistance}`;
       return [`${message.id} ${message.session}/${message.sequence}${said} ${operation.type}`];
     });
 }
 
-function written(id: number, reply: Reply): ServerMessage {
-  return { type: 'written', id, term: 1, reply };
+function written(id: number, response: OperationResponse): ServerMessage {
+  return { type: 'writeResponse', id, term: 1, response };
 }
 
 function opened(id: number, session = 9n): ServerMessage {
@@ -70,11 +70,11 @@ describe('a session', () => {
   });
 
   it('limits the number of open writes: further writes wait, and reads are still sent', () => {
-    const bench = withSession({ ...LIMITS, inFlightMax: 2 * WINDOW_MAX });
-    for (let count = 0; count < WINDOW_MAX + 500; count += 1)
+    const bench = withSession({ ...LIMITS, maxInFlight: 2 * MAX_WINDOW });
+    for (let count = 0; count < MAX_WINDOW + 500; count += 1)
       bench.engine.submit(INCREMENT, 5_000, bench.now);
     bench.drain();
-    expect(writesTo(bench, 'a:1')).toHaveLength(WINDOW_MAX);
+    expect(writesTo(bench, 'a:1')).toHaveLength(MAX_WINDOW);
     bench.submit(READ);
     expect(bench.sentTo('a:1')).toHaveLength(1);
   });
@@ -84,7 +84,7 @@ describe('a session', () => {
     const unknown = bench.submit(INCREMENT, 400);
     bench.pass(400);
     expect(bench.result(unknown)).toBe('TIMEOUT unknown');
-    for (let count = 1; count < WINDOW_MAX; count += 1) bench.say('a:1', counted(bench.submit(INCREMENT)));
+    for (let count = 1; count < MAX_WINDOW; count += 1) bench.say('a:1', counted(bench.submit(INCREMENT)));
     bench.engine.holdWrites();
     bench.engine.abort(bench.submit(INCREMENT), new Error('never mind'));
     bench.drain();
@@ -95,7 +95,7 @@ describe('a session', () => {
     expect(writesTo(bench, 'a:1')).toEqual([]);
   });
 
-  it('tells the cluster with each write which earlier replies it can delete', () => {
+  it('tells the cluster with each write which earlier responses it can delete', () => {
     const bench = withSession();
     const [second, third] = [bench.submit(INCREMENT), bench.submit(INCREMENT)];
     expect(writesTo(bench, 'a:1')).toEqual([
@@ -145,9 +145,9 @@ describe('a session', () => {
   });
 });
 
-describe('a client that is refused a session because its caller has too many', () => {
-  const quota = { caller: 'token:ci', own: 5_000, free: 5_000, limit: 10_000 } as const;
-  const refused = (id: number): ServerMessage =>
+describe('a client that is refused a session because its principal has too many', () => {
+  const quota = { principal: 'token:ci', own: 5_000, free: 5_000, limit: 10_000 } as const;
+  const rejected = (id: number): ServerMessage =>
     written(id, { type: 'failure', revision: 2, failure: { code: 'TOO_MANY_SESSIONS', ...quota } });
 
   /**
@@ -158,18 +158,18 @@ describe('a client that is refused a session because its caller has too many', (
     const bench = EngineBench.threeNodes({ sessions: true });
     const first = bench.submit(INCREMENT);
     expect(writesTo(bench, 'a:1')).toEqual([`${first + 1} 0/0 sessionOpen`]);
-    bench.say('a:1', refused(first + 1));
+    bench.say('a:1', rejected(first + 1));
     return { bench, first };
   }
 
-  it('sends its writes without a session, and shows the refusal in its status', () => {
+  it('sends its writes without a session, and shows the rejection in its status', () => {
     const { bench, first } = withoutSession();
     const second = bench.submit(INCREMENT);
     expect(writesTo(bench, 'a:1')).toEqual([`${first} 0/0 increment`, `${second} 0/0 increment`]);
     bench.say('a:1', counted(first));
     expect(bench.result(first)).toBe('ok');
     expect(bench.engine.status().session).toMatchObject({
-      state: 'refused',
+      state: 'rejected',
       failure: { code: 'TOO_MANY_SESSIONS' },
     });
   });
@@ -182,10 +182,10 @@ describe('a client that is refused a session because its caller has too many', (
     expect(bench.error(first).details.operation).toBeUndefined();
   });
 
-  it('asks for a session again with a later write, which does not wait for the answer, and then uses the session', () => {
+  it('asks for a session again with a later write, which does not wait for the response, and then uses the session', () => {
     const { bench, first } = withoutSession();
     bench.say('a:1', counted(first));
-    bench.passAlive(SESSION_AGAIN_MS - 1);
+    bench.passAlive(SESSION_RETRY_MS - 1);
     bench.forgetSent();
     const before = bench.submit(INCREMENT);
     expect(writesTo(bench, 'a:1')).toEqual([`${before} 0/0 increment`]);
@@ -270,7 +270,7 @@ describe('a write in a session', () => {
     expect([...writesTo(bench, 'b:1'), ...writesTo(bench, 'c:1')]).toContain(`${id} 9/2 back 1 increment`);
   });
 
-  it('that times out with an unknown result reports its id, and its reply is not acknowledged until it is resolved', () => {
+  it('that times out with an unknown result reports its id, and its response is not acknowledged until it is resolved', () => {
     const bench = withSession();
     const id = bench.submit(INCREMENT, 400);
     bench.pass(400);
@@ -288,7 +288,7 @@ describe('a write in a session', () => {
     const bench = withSession();
     const id = bench.submit(INCREMENT, 2_000);
     bench.cut('a:1');
-    const refused = {
+    const rejected = {
       type: 'failed',
       id,
       code: 'NO_QUORUM',
@@ -298,8 +298,8 @@ describe('a write in a session', () => {
     } as const;
     for (let turn = 0; turn < 20; turn += 1) {
       bench.passAlive(100, ['b:1', 'c:1']);
-      bench.say('b:1', refused);
-      bench.say('c:1', refused);
+      bench.say('b:1', rejected);
+      bench.say('c:1', rejected);
     }
     bench.passAlive(200, ['b:1', 'c:1']);
     expect(bench.result(id)).toBe('NO_QUORUM unknown');
@@ -316,7 +316,7 @@ describe('a write in a session', () => {
     expect(writesTo(bench, 'a:1')).toEqual([`${id} 10/1 increment`]);
   });
 
-  it('that was sent twice keeps its sequence number if refused for lack of reply space, as the first copy may arrive', () => {
+  it('that was sent twice keeps its sequence number if refused for lack of response space, as the first copy may arrive', () => {
     const bench = withSession();
     const id = bench.submit(INCREMENT);
     bench.cut('a:1');
@@ -339,7 +339,7 @@ describe('a write in a session', () => {
     const id = bench.submit(INCREMENT, 600_000);
     const details = { retryAfterMs: 60_000 };
     bench.say('a:1', { type: 'failed', id, code, message: 'not now', outcome: 'not-applied', details });
-    for (let count = 0; count <= WINDOW_MAX; count += 1) {
+    for (let count = 0; count <= MAX_WINDOW; count += 1) {
       const other = bench.submit(incrementOf(2));
       bench.say('a:1', counted(other));
       expect(bench.result(other)).toBe('ok');
@@ -348,7 +348,7 @@ describe('a write in a session', () => {
     bench.passAlive(61_000);
     const again = ['a:1', 'b:1', 'c:1'].flatMap((address) => writesTo(bench, address));
     expect(again.filter((write) => write.endsWith('increment'))).toEqual([
-      `${id} 9/${WINDOW_MAX + 4} back 1 increment`,
+      `${id} 9/${MAX_WINDOW + 4} back 1 increment`,
     ]);
   });
 
@@ -373,9 +373,9 @@ describe('a write in a session', () => {
   });
 
   it('still gets a sequence number while hundreds of writes that were refused for disk space wait for a retry', () => {
-    const bench = withSession({ ...LIMITS, inFlightMax: 2 * WINDOW_MAX });
+    const bench = withSession({ ...LIMITS, maxInFlight: 2 * MAX_WINDOW });
     const full = { type: 'failed', code: 'NO_SPACE', message: 'full', outcome: 'not-applied' } as const;
-    for (let count = 0; count < 2 * WINDOW_MAX; count += 1) bench.engine.submit(INCREMENT, 60_000, bench.now);
+    for (let count = 0; count < 2 * MAX_WINDOW; count += 1) bench.engine.submit(INCREMENT, 60_000, bench.now);
     bench.drain();
     for (let turn = 0; turn < 30; turn += 1) {
       for (const address of ['a:1', 'b:1', 'c:1']) {
@@ -399,7 +399,7 @@ describe('a write in a session', () => {
     // The engine passes on the state machine's error, and the SDK turns it into an error with the outcome `unknown`.
     expect(settlement).toMatchObject({
       ok: true,
-      answer: { reply: { failure: { code: 'SESSION_EXPIRED' } } },
+      response: { response: { failure: { code: 'SESSION_EXPIRED' } } },
     });
   });
 
@@ -420,7 +420,7 @@ describe('a write in a session', () => {
     expect(writesTo(bench, 'a:1')[0]).toMatch(/9\/1002 back 2 increment$/);
   });
 
-  it('that is refused for lack of reply space is repeated, and gives up the replies to earlier unknown writes', () => {
+  it('that is refused for lack of response space is repeated, and gives up the responses to earlier unknown writes', () => {
     const bench = withSession();
     const unknown = bench.submit(INCREMENT, 400);
     bench.pass(400);
@@ -433,19 +433,19 @@ describe('a write in a session', () => {
     expect(writesTo(bench, 'a:1')).toEqual([`${id} 9/4 back 1 increment`]);
   });
 
-  it('that is refused twice for lack of reply space is repeated alone, and acknowledges all earlier replies', () => {
+  it('that is refused twice for lack of response space is repeated alone, and acknowledges all earlier responses', () => {
     const bench = withSession();
     const [a = 0, b = 0, c = 0, d = 0] = [1, 2, 3, 4].map(() => bench.submit(INCREMENT));
     bench.forgetSent();
     const failure = { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough: 1 } as const;
-    const refused = (id: number): ServerMessage => written(id, { type: 'failure', revision: 2, failure });
-    bench.say('a:1', refused(a), refused(b), counted(c), refused(d));
+    const rejected = (id: number): ServerMessage => written(id, { type: 'failure', revision: 2, failure });
+    bench.say('a:1', rejected(a), rejected(b), counted(c), rejected(d));
     expect(writesTo(bench, 'a:1')).toEqual([
       `${a} 9/6 back 1 increment`,
       `${b} 9/7 back 2 increment`,
       `${d} 9/8 back 3 increment`,
     ]);
-    bench.say('a:1', counted(a), refused(b), refused(d));
+    bench.say('a:1', counted(a), rejected(b), rejected(d));
     expect(writesTo(bench, 'a:1')).toEqual([`${b} 9/9 back 1 increment`]);
     bench.say('a:1', counted(b));
     expect(writesTo(bench, 'a:1')).toEqual([`${d} 9/10 back 1 increment`]);
@@ -455,7 +455,7 @@ describe('a write in a session', () => {
 it('while no session can be opened, the caller gets the error of the nodes, and nothing was applied', () => {
   const bench = EngineBench.threeNodes({ sessions: true });
   const id = bench.submit(INCREMENT, 1_000);
-  const refused = {
+  const rejected = {
     type: 'failed',
     id: id + 1,
     code: 'NO_QUORUM',
@@ -465,7 +465,7 @@ it('while no session can be opened, the caller gets the error of the nodes, and 
   } as const;
   for (let turn = 0; turn < 11; turn += 1) {
     bench.passAlive(100);
-    for (const address of ['a:1', 'b:1', 'c:1']) bench.say(address, refused);
+    for (const address of ['a:1', 'b:1', 'c:1']) bench.say(address, rejected);
   }
   expect(bench.result(id)).toBe('NO_QUORUM not-applied');
 });

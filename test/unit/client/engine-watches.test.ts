@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import type { WatchNews } from '../../../src/client/engine/state/open-watch.ts';
+import type { WatchUpdate } from '../../../src/client/engine/state/open-watch.ts';
 import type { ClientMessage, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { encodeWatchEvents } from '../../../src/wire/messages/watch-events.ts';
 import { EngineBench, newLeader, topology } from './engine-bench.ts';
@@ -28,7 +28,7 @@ function changes(id: number, revision: number, { more = false, size = 1 } = {}):
   return { type: 'events', ids: [id], revision, more, events: encodeWatchEvents([put]) };
 }
 
-function told(news: readonly WatchNews[]): readonly string[] {
+function told(news: readonly WatchUpdate[]): readonly string[] {
   return news.map((each) => (each.type === 'ended' ? each.error.code : `${each.type} ${each.revision}`));
 }
 
@@ -115,7 +115,7 @@ test('a node whose events are still arriving is not suspected of having lost the
   bench.say(address, { type: 'progress', id: message.id, revision: 0 });
   const others = ADDRESSES.filter((each) => each !== address);
   for (let count = 0; count < 50; count += 1) {
-    bench.engine.stirred(bench.connection(address), bench.now);
+    bench.engine.onBytes(bench.connection(address), bench.now);
     bench.passAlive(100, others);
   }
   expect(ADDRESSES.flatMap((each) => bench.sentTo(each))).toEqual([]);
@@ -152,12 +152,12 @@ test('a watch whose history was compacted ends with COMPACTED, its own revision 
   const bench = EngineBench.threeNodes();
   bench.watch({ from: 7 });
   const { address, message } = asked(bench);
-  const compacted = { ...failed(message.id, 'COMPACTED'), details: { floor: 90 } };
+  const compacted = { ...failed(message.id, 'COMPACTED'), details: { compactRevision: 90 } };
   bench.say(address, compacted);
   expect(told(bench.news)).toEqual(['COMPACTED']);
   const [ended] = bench.news;
   if (ended?.type !== 'ended') throw new Error('it has not ended');
-  expect(ended.error.details).toEqual({ floor: 90 });
+  expect(ended.error.details).toEqual({ compactRevision: 90 });
   expect(ended.error.message).toMatch(/revision 7.*snapshot/u);
 });
 
@@ -232,7 +232,7 @@ test('a node that repeats a revision is disconnected, and the caller gets the re
   bench.watch();
   const { address, message } = asked(bench);
   bench.say(address, changes(message.id, 3), changes(message.id, 3));
-  expect(bench.hangUps).toEqual([bench.connection(address)]);
+  expect(bench.closes).toEqual([bench.connection(address)]);
   expect(told(bench.news)).toEqual(['changes 3']);
   expect(asked(bench).message.from).toBe(4);
 });
@@ -246,7 +246,7 @@ test('a closed watch is cancelled, and events in transit are ignored', () => {
   expect(bench.sentTo(address)).toEqual([`cancel ${message.id}`]);
   bench.say(address, changes(message.id, 3), failed(message.id, 'NO_QUORUM'));
   expect(bench.news).toEqual([]);
-  expect(bench.hangUps).toEqual([]);
+  expect(bench.closes).toEqual([]);
 });
 
 test('closing the client ends its watches with an error', () => {

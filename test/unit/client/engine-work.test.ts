@@ -6,7 +6,7 @@ import { failed, LIMITS } from './scripted-node.ts';
 
 const NODES = ['a:1', 'b:1', 'c:1'];
 const MANY = 4_000;
-const ROOMY = { ...LIMITS, inFlightMax: 2 * MANY };
+const ROOMY = { ...LIMITS, maxInFlight: 2 * MANY };
 
 const looks = vi.hoisted(() => ({ count: 0 }));
 vi.mock(import('../../../src/client/engine/state/request.ts'), async (importOriginal) => {
@@ -31,7 +31,7 @@ function idsSentTo(bench: EngineBench, address: string): number[] {
 }
 
 /** Refuses every request that is sent. */
-function refuseAll(bench: EngineBench): void {
+function rejectAll(bench: EngineBench): void {
   for (const address of NODES) {
     const ids = idsSentTo(bench, address);
     if (ids.length > 0) bench.say(address, ...ids.map((id) => failed(id, 'OVERLOADED')));
@@ -55,7 +55,7 @@ test('repeating the requests whose retry delay is over does not make the client 
   const bench = EngineBench.threeNodes({ random }, ROOMY);
   for (let count = 0; count < MANY; count += 1) bench.engine.submit(READ, 60_000, bench.now);
   bench.drain();
-  refuseAll(bench);
+  rejectAll(bench);
   bench.pass(1);
   // Within 40 ms all requests are repeated, a hundred in each of these calls.
   expect(looksDuring(() => bench.pass(1))).toBeLessThan(100 * 100);
@@ -70,7 +70,7 @@ test('repeating a refused write does not make the client scan the writes to othe
     bench.engine.submit({ kind: 'write', operation }, 60_000, bench.now);
   }
   bench.drain();
-  refuseAll(bench);
+  rejectAll(bench);
   expect(looksDuring(() => bench.passAlive(100))).toBeLessThan(200_000);
   expect(idsSentTo(bench, 'a:1').length).toBeGreaterThan(100);
 });

@@ -1,26 +1,26 @@
 import { expect, test } from 'vitest';
 
-import { connect, QuorateError, type Db, type Grant } from '../../../src/client/index.ts';
+import { connect, QuorateError, type Db, type LockToken } from '../../../src/client/index.ts';
 import type { PutOperation } from '../../../src/kv/contract/operation.ts';
-import { lineOf } from '../../../src/wire/keys/ticket-prefixes.ts';
+import { waitQueuePrefix } from '../../../src/wire/keys/wait-queue-keys.ts';
 import { StoreNode } from './store-node.ts';
 
-const TICKET: PutOperation = {
+const SEQUENTIAL_PUT: PutOperation = {
   type: 'put',
-  key: lineOf('lock', 'jobs'),
+  key: waitQueuePrefix('lock', 'jobs'),
   value: new Uint8Array(0),
   conditions: [],
   returnPrevious: false,
-  ticket: true,
+  sequential: true,
 };
 
 /** One client has the lock `jobs` with token 2, and another one waits with token 3. */
-async function withHolder(use: (db: Db, held: Grant, waits: Grant) => Promise<void>): Promise<void> {
+async function withHolder(use: (db: Db, held: LockToken, waits: LockToken) => Promise<void>): Promise<void> {
   await using store = await StoreNode.start();
-  store.apply(TICKET);
-  store.apply(TICKET);
+  store.apply(SEQUENTIAL_PUT);
+  store.apply(SEQUENTIAL_PUT);
   await using db = await connect(store.node.url);
-  await use(db, { lock: 'jobs', token: 2 }, { line: '~lock/jobs#', token: 3 });
+  await use(db, { lock: 'jobs', token: 2 }, { waitQueue: '~lock/jobs#', token: 3 });
 }
 
 async function told(call: Promise<unknown>): Promise<unknown> {
@@ -34,9 +34,9 @@ async function told(call: Promise<unknown>): Promise<unknown> {
   }
 }
 
-test('every kind of write accepts a fence, and the refusal names the current holder', async () => {
+test('every kind of write accepts a fence, and the rejection names the current holder', async () => {
   await withHolder(async (db, held, waits) => {
-    const writes = (fence: Grant): Promise<unknown>[] => [
+    const writes = (fence: LockToken): Promise<unknown>[] => [
       told(db.put('a', 'x', { fence })),
       told(db.increment('n', 1n, { fence })),
       told(db.delete('a', { fence })),
@@ -72,15 +72,15 @@ test('under a fenced prefix, writes without the token are refused until the fenc
   await withHolder(async (db, held) => {
     await db.fences.set('jobs/', { lock: 'jobs' });
     await db.fences.set('k/', { election: 'k' });
-    await db.fences.set('l/', { line: 'm' });
+    await db.fences.set('l/', { waitQueue: 'm' });
     expect(await told(db.put('jobs/1', 'x'))).toEqual(['FENCED', 2]);
     expect(await told(db.put('jobs/1', 'x', { fence: held }))).toBe('done');
     const listed: unknown[] = [];
     for await (const fence of db.fences.list()) listed.push(fence);
     expect(listed).toMatchObject([
-      { prefix: 'jobs/', line: '~lock/jobs#' },
-      { prefix: 'k/', line: '~election/k#' },
-      { prefix: 'l/', line: 'm' },
+      { prefix: 'jobs/', waitQueue: '~lock/jobs#' },
+      { prefix: 'k/', waitQueue: '~election/k#' },
+      { prefix: 'l/', waitQueue: 'm' },
     ]);
     expect([await db.fences.remove('jobs/'), await db.fences.remove('jobs/')]).toEqual([true, false]);
     expect(await told(db.put('jobs/1', 'x'))).toBe('done');
@@ -91,16 +91,20 @@ test('a repeated request that removes a fence does not remove a newer one', asyn
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   await db.fences.set('jobs/', { lock: 'jobs' });
-  store.answers = ({ type }) => {
+  store.responses = ({ type }) => {
     if (type !== 'fenceRemove') return true;
-    store.answers = () => true;
-    store.apply({ type: 'fenceSet', prefix: Buffer.from('jobs/'), line: lineOf('lock', 'others') });
+    store.responses = () => true;
+    store.apply({
+      type: 'fenceSet',
+      prefix: Buffer.from('jobs/'),
+      waitQueue: waitQueuePrefix('lock', 'others'),
+    });
     store.node.conversations.at(-1)?.cut();
     return false;
   };
   expect(await db.fences.remove('jobs/')).toBe(true);
   const left: string[] = [];
-  for await (const { line } of db.fences.list()) left.push(line);
+  for await (const { waitQueue } of db.fences.list()) left.push(waitQueue);
   expect(left).toEqual(['~lock/others#']);
 });
 

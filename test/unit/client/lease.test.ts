@@ -7,7 +7,7 @@ type Renewal = 'renewed' | QuorateError;
 const NO_QUORUM = new QuorateError('NO_QUORUM', 'nobody leads');
 const GONE = new QuorateError('LEASE_NOT_FOUND', 'it is gone');
 
-/** A manual clock, and a cluster whose answers come from the test. */
+/** A manual clock, and a cluster whose responses come from the test. */
 class Cluster {
   time = 0;
   /** How far the time of day is ahead of the monotonic clock. */
@@ -16,13 +16,13 @@ class Cluster {
   revoked = 0;
   ended = 0;
   word: Renewal = 'renewed';
-  /** The delay of the answers. */
-  answerMs = 0;
+  /** The delay of the responses. */
+  responseMs = 0;
   #timer: { readonly at: number; readonly run: () => void } | null = null;
 
   hold(ttlMs: number, askedAt = 0): Lease {
     return new Lease(
-      { id: 5n, ttlMs, askedAt: [askedAt, askedAt] },
+      { id: 5n, ttlMs, sentAt: [askedAt, askedAt] },
       {
         now: () => [this.time, this.time + this.wallAheadMs],
         schedule: (delayMs, run) => {
@@ -35,7 +35,7 @@ class Cluster {
         renew: async (_, { timeoutMs }) => {
           expect(timeoutMs).toBeLessThanOrEqual(2 ** 31 - 1);
           this.renewals.push(this.time);
-          this.time += this.answerMs;
+          this.time += this.responseMs;
           if (this.word !== 'renewed') throw this.word;
         },
         revoke: async () => {
@@ -91,11 +91,11 @@ test('a failed renewal is repeated, and if none succeeds within the TTL the leas
 
 test('the TTL begins when a renewal is sent, not when it is answered', async () => {
   const cluster = new Cluster();
-  cluster.answerMs = 700;
+  cluster.responseMs = 700;
   const lease = cluster.hold(3_000);
   await cluster.pass(1_000);
   cluster.word = NO_QUORUM;
-  cluster.answerMs = 0;
+  cluster.responseMs = 0;
   await cluster.pass(2_290);
   expect(lease.lost.aborted).toBe(false);
   await cluster.pass(50);
@@ -105,10 +105,10 @@ test('the TTL begins when a renewal is sent, not when it is answered', async () 
 test('if a renewal is answered late but within the TTL, the lease is kept and the next renewal is sent at once', async () => {
   const cluster = new Cluster();
   // The possible duration of a failover.
-  cluster.answerMs = 2_200;
+  cluster.responseMs = 2_200;
   const lease = cluster.hold(3_000);
   await cluster.pass(3_200);
-  cluster.answerMs = 0;
+  cluster.responseMs = 0;
   await cluster.pass(1_000);
   expect([cluster.renewals.slice(0, 2), lease.lost.aborted]).toEqual([[1_000, 3_201], false]);
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { connectOn } from '../../../src/client/connect.ts';
+import { connectWithPlatform } from '../../../src/client/connect.ts';
 import { connect, json, type Db } from '../../../src/client/index.ts';
 import { nodePlatform } from '../../support/scenarios/node-platform.ts';
 import { StoreNode } from './store-node.ts';
@@ -19,10 +19,10 @@ test('a cache contains the existing keys and all later writes, and knows its rev
     expect(cache.get('c/a')?.text()).toBe('c/a');
     expect(cache.get('c/none')).toBeUndefined();
     const { revision } = await db.put('c/a', 'new');
-    await cache.holds(revision);
+    await cache.waitFor(revision);
     expect([cache.get('c/a')?.text(), cache.revision, cache.size]).toEqual(['new', revision, 5]);
     const deleted = await db.delete('c/b');
-    await cache.holds(deleted.revision);
+    await cache.waitFor(deleted.revision);
     // The keys are in the order of the store, which differs from that of strings in JavaScript.
     const keys: string[] = [];
     for await (const { key } of db.scan({ prefix: 'c/' })) keys.push(key);
@@ -45,7 +45,7 @@ test('while a cache lacks a write, its reported age reaches back to before that 
     expect(completeAt()).toBeLessThan(writtenAt);
     store.tellsWatches = true;
     await db.put('b', 'heard');
-    await cache.holds(revision);
+    await cache.waitFor(revision);
     while (completeAt() < writtenAt) await db.get('a');
     expect(cache.get('a')?.text()).toBe('unheard');
   });
@@ -55,12 +55,12 @@ test('the age of a cache counts from when its freshness check was sent, not from
   await withStore(async (db, store) => {
     await using cache = await db.cache({ prefix: '' }, { confirmMs: 100 });
     store.tellsWatches = false;
-    const answer = await new Promise<() => void>((resolve) => {
-      store.answersRead = resolve;
+    const response = await new Promise<() => void>((resolve) => {
+      store.responsesRead = resolve;
     });
     await db.put('a', 'unheard');
     const writtenAt = performance.now();
-    answer();
+    response();
     // Answered after the first request on the same connection.
     await db.put('b', 'unheard');
     expect(performance.now() - cache.ageMs).toBeLessThan(writtenAt);
@@ -72,7 +72,7 @@ test('the time that the machine sleeps counts towards the age of a cache, and a 
   await using store = await StoreNode.start();
   let aheadMs = 0;
   const platform = { ...nodePlatform, wallNow: () => Date.now() + aheadMs };
-  await using db = await connectOn(platform, store.node.url, {});
+  await using db = await connectWithPlatform(platform, store.node.url, {});
   await using cache = await db.cache({ prefix: '' });
   aheadMs = 600_000;
   expect(cache.ageMs).toBeGreaterThanOrEqual(600_000);
@@ -83,11 +83,11 @@ test('the time that the machine sleeps counts towards the age of a cache, and a 
 test('waiting for a revision that does not arrive ends with the timeout or the signal', async () => {
   await withStore(async (db) => {
     await using cache = await db.cache({ prefix: '' });
-    await expect(cache.holds(99, { timeoutMs: 20 })).rejects.toMatchObject({ code: 'TIMEOUT' });
+    await expect(cache.waitFor(99, { timeoutMs: 20 })).rejects.toMatchObject({ code: 'TIMEOUT' });
     const signal = AbortSignal.abort('why');
-    await expect(cache.holds(99, { signal })).rejects.toMatchObject({ code: 'ABORTED', cause: 'why' });
+    await expect(cache.waitFor(99, { signal })).rejects.toMatchObject({ code: 'ABORTED', cause: 'why' });
     // Simulates a program without types that passes a wrong value as the revision.
-    await expect(cache.holds(JSON.parse('"5"'))).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
+    await expect(cache.waitFor(JSON.parse('"5"'))).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
   });
 });
 
@@ -95,14 +95,14 @@ test('filling a cache uses its own timeoutMs, not the one of the connection', as
   ignoreStalls();
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url, { timeoutMs: 1_000 });
-  const answers: (() => void)[] = [];
-  store.answersRead = (answer) => void answers.push(answer);
+  const responses: (() => void)[] = [];
+  store.responsesRead = (response) => void responses.push(response);
   const filling = db.cache({ prefix: '' }, { timeoutMs: 5_000 });
   // This request begins later. When it times out, the connection's timeout has also passed for the cache, which has a
   // longer one.
   await expect(db.get('a')).rejects.toMatchObject({ code: 'TIMEOUT' });
-  store.answersRead = (answer) => answer();
-  for (const answer of answers) answer();
+  store.responsesRead = (response) => response();
+  for (const response of responses) response();
   await using cache = await filling;
   expect(cache.size).toBe(0);
 });
@@ -145,9 +145,9 @@ test('a cache throws INVALID_ARGUMENT for keys outside its range, and CLOSED aft
     cache.close();
     expect(await changes).toEqual({ done: true, value: undefined });
     expect(() => cache.get('b')).toThrow(expect.objectContaining({ code: 'CLOSED' }));
-    await expect(cache.holds(99)).rejects.toMatchObject({ code: 'CLOSED' });
+    await expect(cache.waitFor(99)).rejects.toMatchObject({ code: 'CLOSED' });
     const other = await db.cache({ prefix: '' });
-    const waiting = expect(other.holds(99)).rejects.toMatchObject({ code: 'CLOSED' });
+    const waiting = expect(other.waitFor(99)).rejects.toMatchObject({ code: 'CLOSED' });
     await db.close();
     await waiting;
   });
@@ -164,7 +164,7 @@ test('if the history was removed, a cache fills itself again and returns the old
     store.put('b', '2');
     store.apply({ type: 'compact', revision: store.revision });
     expect(cache.get('a')?.text()).toBe('1');
-    await cache.holds(store.revision);
+    await cache.waitFor(store.revision);
     expect([...cache].map((entry) => `${entry.key}=${entry.text()}`)).toEqual(['a=2', 'b=2']);
   });
 });

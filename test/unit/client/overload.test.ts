@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { connect } from '../../../src/client/index.ts';
-import { WAITING_MAX } from '../../../src/client/engine/rules/timing.ts';
+import { MAX_WAITING } from '../../../src/client/engine/rules/timing.ts';
 import { answered, EngineBench, READ, WRITE } from './engine-bench.ts';
 import { failed, ScriptedNode, written } from './scripted-node.ts';
 
@@ -40,8 +40,8 @@ test('requests beyond the capacity of the cluster are refused at once, and the o
 
 test('of many unanswered reads, only as many as the retry budget allows move to other nodes, and none is lost', () => {
   const bench = new EngineBench();
-  bench.submit({ kind: 'greeting' });
-  for (const address of ['a:1', 'b:1', 'c:1']) bench.welcomeWith(address, { inFlightMax: 4_000 });
+  bench.submit({ kind: 'connect' });
+  for (const address of ['a:1', 'b:1', 'c:1']) bench.welcomeWith(address, { maxInFlight: 4_000 });
   const ids = Array.from({ length: 1_000 }, () => bench.engine.submit(READ, 3_000, bench.now));
   bench.drain();
   bench.forgetSent();
@@ -67,13 +67,13 @@ test('a short outage of the cluster is not an overload, so requests wait until i
 test('2,000 writes that are each refused once with OVERLOADED are all repeated and succeed', () => {
   const bench = EngineBench.threeNodes();
   const ids = Array.from({ length: 2_000 }, () => bench.engine.submit(WRITE, 5_000, bench.now));
-  const refused = new Set<number>();
+  const rejected = new Set<number>();
   bench.drain();
   for (let ms = 0; ms < 2_000; ms += 10) {
     for (const each of bench.sentTo('a:1')) {
       const id = Number(each.split(' ')[1]);
-      bench.say('a:1', refused.has(id) ? written(id) : failed(id, 'OVERLOADED'));
-      refused.add(id);
+      bench.say('a:1', rejected.has(id) ? written(id) : failed(id, 'OVERLOADED'));
+      rejected.add(id);
     }
     bench.passAlive(10);
   }
@@ -91,12 +91,13 @@ test('a program that exceeds the limit of waiting requests is refused at once, b
     },
     decode: String,
   });
-  const puts = Array.from({ length: WAITING_MAX + 100 }, () => counting.put('a', '1'));
+  const puts = Array.from({ length: MAX_WAITING + 100 }, () => counting.put('a', '1'));
   const gets = [db.get('a'), db.read('a').then(() => undefined)];
-  const refusal = { code: 'OVERLOADED', outcome: 'not-applied', retryable: true };
-  for (const call of [...puts.slice(WAITING_MAX), ...gets]) await expect(call).rejects.toMatchObject(refusal);
-  expect(made).toBe(WAITING_MAX);
-  const waiting = Promise.allSettled(puts.slice(0, WAITING_MAX));
+  const rejection = { code: 'OVERLOADED', outcome: 'not-applied', retryable: true };
+  for (const call of [...puts.slice(MAX_WAITING), ...gets])
+    await expect(call).rejects.toMatchObject(rejection);
+  expect(made).toBe(MAX_WAITING);
+  const waiting = Promise.allSettled(puts.slice(0, MAX_WAITING));
   await db.close();
   expect((await waiting).every(({ status }) => status === 'rejected')).toBe(true);
 });

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { connect, type Db, type Entry } from '../../../src/client/index.ts';
 import type { KvRecord } from '../../../src/wire/messages/client-protocol.ts';
 import { failed, record, ScriptedNode, type ReadMessage } from './scripted-node.ts';
-import { levelOf } from '../../../src/wire/messages/read-level.ts';
+import { readLevelName } from '../../../src/wire/messages/read-level.ts';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
 const PAGE = 2;
@@ -18,14 +18,14 @@ async function pagingNode(): Promise<ScriptedNode> {
       revision += 1;
       const page = { type: 'scan', ...pageFor(message) } as const;
       const resume = page.more ? (page.records.at(-1)?.key ?? null) : null;
-      const isPast = message.query.type === 'past';
-      const result = isPast ? ({ type: 'past', result: page, resume } as const) : page;
+      const isPast = message.query.type === 'historical';
+      const result = isPast ? ({ type: 'historical', result: page, resume } as const) : page;
       to.say({
-        type: 'answer',
+        type: 'readResponse',
         id: message.id,
         term: 1,
         revision,
-        level: levelOf(message.level),
+        level: readLevelName(message.level),
         ageMs: 0,
         result,
       });
@@ -38,7 +38,7 @@ function pageFor(message: ReadMessage): {
   readonly more: boolean;
   readonly count: number;
 } {
-  const query = message.query.type === 'past' ? message.query.read : message.query;
+  const query = message.query.type === 'historical' ? message.query.read : message.query;
   if (query.type !== 'scan') throw new Error('not a scan');
   const start = text(query.range.start);
   const end = query.range.end === null || query.range.end.length === 0 ? '\uffff' : text(query.range.end);
@@ -107,7 +107,7 @@ test('the first page determines the revision of all others, and a node that is b
   await scanning(async (db, node) => {
     await keysOf(db.scan({ prefix: '' }, { level: 'local', minRevision: 5 }));
     expect(node.reads.map(({ minRevision }) => minRevision)).toEqual([5, 11, 11, 11]);
-    const asked = node.reads.map(({ query }) => (query.type === 'past' ? query.revision : null));
+    const asked = node.reads.map(({ query }) => (query.type === 'historical' ? query.revision : null));
     expect(asked).toEqual([null, 11, 11, 11]);
   });
 });
@@ -131,7 +131,7 @@ test('leaving the loop early cancels the page that was requested in advance', as
       }
       const result = { type: 'scan', ...pageFor(message) } as const;
       to.say({
-        type: 'answer',
+        type: 'readResponse',
         id: message.id,
         term: 1,
         revision: 5,
@@ -159,7 +159,7 @@ test('if a prefetched page fails, the scan returns the entries of the current pa
       if (pages > 1) return to.say(failed(message.id, 'INTERNAL'));
       const result = { type: 'scan', ...pageFor(message) } as const;
       to.say({
-        type: 'answer',
+        type: 'readResponse',
         id: message.id,
         term: 1,
         revision: 5,

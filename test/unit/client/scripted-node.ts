@@ -12,21 +12,24 @@ import type {
   ServerMessage,
   Topology,
 } from '../../../src/wire/messages/client-protocol.ts';
-import { typeOf } from '../../../src/wire/operations/header.ts';
+import { peekOperationType } from '../../../src/wire/operations/header.ts';
 import { CLIENT_SUBPROTOCOL } from '../../../src/wire/versions.ts';
-import { levelOf } from '../../../src/wire/messages/read-level.ts';
+import { readLevelName } from '../../../src/wire/messages/read-level.ts';
 
 export type Hello = Extract<ClientMessage, { type: 'hello' }>;
 export type WriteMessage = Extract<ClientMessage, { type: 'write' }>;
 export type ReadMessage = Extract<ClientMessage, { type: 'read' }>;
 /** All messages about watches; `cancel` is also used for requests. */
-export type WatchMessage = Extract<ClientMessage, { type: 'watch' | 'credit' | 'askProgress' | 'cancel' }>;
+export type WatchMessage = Extract<
+  ClientMessage,
+  { type: 'watch' | 'credit' | 'requestProgress' | 'cancel' }
+>;
 
 export const LIMITS: ClientLimits = {
-  keyBytesMax: 4_096,
-  valueBytesMax: 1_048_576,
-  requestBytesMax: 1_572_864,
-  inFlightMax: 256,
+  maxKeyBytes: 4_096,
+  maxValueBytes: 1_048_576,
+  maxRequestBytes: 1_572_864,
+  maxInFlight: 256,
 };
 
 /** The node's reactions to messages. Messages without a reaction stay unanswered. */
@@ -161,7 +164,7 @@ export class ScriptedNode implements AsyncDisposable {
     socket.on('error', () => {});
     socket.on('message', (data) => {
       if (!(data instanceof Uint8Array)) throw new Error('not one buffer');
-      const decoded = decodeClientFrame(data, { frameBytesMax: 2_097_152 });
+      const decoded = decodeClientFrame(data, { maxFrameBytes: 2_097_152 });
       if (!decoded.ok) throw new Error(`the SDK sent what is no frame: ${decoded.reason}`);
       const told = decoded.value.filter((message) => !this.#keepsSession(message, conversation));
       if (told.length > 0) conversation.frames.push(told);
@@ -176,12 +179,12 @@ export class ScriptedNode implements AsyncDisposable {
   /** By default, sessions are opened, renewed and closed without a script. */
   #keepsSession(message: ClientMessage, to: Conversation): boolean {
     if (message.type !== 'write' || this.script.sessions === false) return false;
-    const kind = typeOf(message.operation);
-    const facts = { type: 'written' as const, id: message.id, term: 1 };
+    const kind = peekOperationType(message.operation);
+    const facts = { type: 'writeResponse' as const, id: message.id, term: 1 };
     if (kind === 'sessionOpen') {
-      to.say({ ...facts, reply: { type: 'sessionOpen', revision: 1, session: 77n } });
+      to.say({ ...facts, response: { type: 'sessionOpen', revision: 1, session: 77n } });
     } else if (kind === 'sessionRenew') {
-      to.say({ ...facts, reply: { type: 'sessionRenew', revision: 1, ttlsMs: [60_000] } });
+      to.say({ ...facts, response: { type: 'sessionRenew', revision: 1, ttlsMs: [60_000] } });
     }
     return kind === 'sessionOpen' || kind === 'sessionRenew' || kind === 'sessionClose';
   }
@@ -201,7 +204,7 @@ export class ScriptedNode implements AsyncDisposable {
         return;
       case 'watch':
       case 'credit':
-      case 'askProgress':
+      case 'requestProgress':
       case 'cancel':
         return this.script.watch?.(message, to);
     }
@@ -233,16 +236,16 @@ function addressInfo(address: AddressInfo | string | null): AddressInfo {
 }
 
 export function written(id: number, revision = 2): ServerMessage {
-  return { type: 'written', id, term: 1, reply: { type: 'put', revision, previous: null } };
+  return { type: 'writeResponse', id, term: 1, response: { type: 'put', revision, previous: null } };
 }
 
 export function found(message: ReadMessage, records: readonly (KvRecord | null)[]): ServerMessage {
   return {
-    type: 'answer',
+    type: 'readResponse',
     id: message.id,
     term: 1,
     revision: 7,
-    level: levelOf(message.level),
+    level: readLevelName(message.level),
     ageMs: message.level === 'local' ? -1 : 0,
     result: { type: 'get', records },
   };

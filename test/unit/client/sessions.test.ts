@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { connectOn } from '../../../src/client/connect.ts';
+import { connectWithPlatform } from '../../../src/client/connect.ts';
 import { connect, QuorateError } from '../../../src/client/index.ts';
 import type { Operation } from '../../../src/kv/contract/operation.ts';
 import { fromFailure } from '../../../src/wire/failures.ts';
@@ -17,23 +17,23 @@ async function failureOf(call: Promise<unknown>): Promise<QuorateError> {
 }
 
 /**
- * Sends a write whose answer is lost, and aborts it after it was applied. A time limit could end the call before
- * the write is sent. From then on, all answers to such writes are lost.
+ * Sends a write whose response is lost, and aborts it after it was applied. A time limit could end the call before
+ * the write is sent. From then on, all responses to such writes are lost.
  */
 async function unheardOf(
   store: StoreNode,
   type: Operation['type'],
   ask: (limits: { readonly signal: AbortSignal }) => Promise<unknown>,
 ): Promise<QuorateError> {
-  const caller = new AbortController();
-  store.answers = (done) => {
-    if (done.type === type) queueMicrotask(() => caller.abort());
+  const controller = new AbortController();
+  store.responses = (done) => {
+    if (done.type === type) queueMicrotask(() => controller.abort());
     return done.type !== type;
   };
-  return await failureOf(ask({ signal: caller.signal }));
+  return await failureOf(ask({ signal: controller.signal }));
 }
 
-test('resolve reports an unanswered write as applied with its reply, or as not applied if it never arrived', async () => {
+test('resolve reports an unanswered write as applied with its response, or as not applied if it never arrived', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   await db.increment('n');
@@ -44,7 +44,7 @@ test('resolve reports an unanswered write as applied with its reply, or as not a
   const [session, sequence] = (unheard.details.operation ?? '').split('/');
   const never = `${session}/${Number(sequence) + 1}`;
   expect(await db.resolve(never)).toEqual({ outcome: 'not-applied', error: undefined });
-  store.answers = () => true;
+  store.responses = () => true;
   expect(await failureOf(db.increment('n'))).toMatchObject({
     code: 'RESOLVED_NEVER',
     outcome: 'not-applied',
@@ -52,7 +52,7 @@ test('resolve reports an unanswered write as applied with its reply, or as not a
   expect((await db.get('n'))?.text()).toBe('6');
 });
 
-test('resolve returns the reason for a refusal whose answer was lost, and rejects arguments without a write id', async () => {
+test('resolve returns the reason for a rejection whose response was lost, and rejects arguments without a write id', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   await db.put('a', '1');
@@ -74,7 +74,7 @@ test('a write that was sent twice to an expired session has an unknown result', 
   expect(store.node.writes.filter((write) => write.sequence === Number(sequence))).toHaveLength(1);
   store.apply({ type: 'sessionClose', id: BigInt(session) });
   expect(await failureOf(db.resolve(unheard))).toMatchObject({ code: 'SESSION_EXPIRED', outcome: 'unknown' });
-  store.answers = () => true;
+  store.responses = () => true;
   // The next write was sent only once, so it is repeated in a new session automatically.
   expect(await db.increment('n')).toMatchObject({ value: 3n });
 });
@@ -83,9 +83,9 @@ test('resolving a write of an expired session fails with an explanation and the 
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   await db.increment('n');
-  store.answers = ({ type }) => {
+  store.responses = ({ type }) => {
     if (type !== 'increment') return true;
-    store.answers = () => true;
+    store.responses = () => true;
     store.apply({ type: 'sessionClose', id: store.node.writes.at(-1)?.session ?? 0n });
     store.node.conversations.at(-1)?.cut();
     return false;
@@ -166,7 +166,7 @@ test('a lease whose grant is answered after its TTL has passed is revoked and gr
   await using store = await StoreNode.start();
   let lateMs = 0;
   const platform = { ...nodePlatform, now: () => performance.now() + lateMs };
-  await using db = await connectOn(platform, store.node.url, {});
+  await using db = await connectWithPlatform(platform, store.node.url, {});
   const done: string[] = [];
   store.beforeWrite = ({ type }) => {
     done.push(type);
@@ -180,7 +180,7 @@ test('after the machine has slept, a listener hears that the lease is lost witho
   await using store = await StoreNode.start();
   let sleptMs = 0;
   const platform = { ...nodePlatform, wallNow: () => Date.now() + sleptMs };
-  await using db = await connectOn(platform, store.node.url, {});
+  await using db = await connectWithPlatform(platform, store.node.url, {});
   // The first renewal is due long after the timeout of this test.
   const { lost } = await db.lease({ ttlMs: 600_000 });
   sleptMs = 600_000;
@@ -207,8 +207,8 @@ test('resolve reports a transaction with a failed comparison as applied only if 
   await db.put('a', '1');
   const put = { put: 'b', value: '2' } as const;
   const whenAbsent = { when: [{ key: 'a', version: 0 }], do: [put] } as const;
-  const refused = await unheardOf(store, 'txn', (limits) => db.txn(whenAbsent, limits));
-  expect(await db.resolve(refused)).toMatchObject({ outcome: 'not-applied', error: { code: 'CONFLICT' } });
+  const rejected = await unheardOf(store, 'txn', (limits) => db.txn(whenAbsent, limits));
+  expect(await db.resolve(rejected)).toMatchObject({ outcome: 'not-applied', error: { code: 'CONFLICT' } });
   const otherwise = await unheardOf(store, 'txn', (limits) =>
     db.txn({ ...whenAbsent, otherwise: [put] }, limits),
   );
@@ -234,7 +234,7 @@ test('an aborted leases.grant leaves its lease for resolve to find, and an abort
   );
   await revoked;
   expect(await db.leases.get(8n)).toBeUndefined();
-  // No lease is left, and the cluster keeps no answer for it.
+  // No lease is left, and the cluster keeps no response for it.
   expect(await failureOf(db.resolve(kept))).toMatchObject({ code: 'SEQUENCE_ACKNOWLEDGED' });
 });
 

@@ -70,14 +70,14 @@ test('frames to Quorate nodes have a mask of zeros and no compression', async ()
   expect(first?.subarray(2, 6)).toEqual(Buffer.alloc(4));
 });
 
-test('a node whose large answer is still arriving is not considered silent, and no other node is asked', async () => {
+test('a node whose large response is still arriving is not considered silent, and no other node is asked', async () => {
   ignoreStalls();
   let line: Socket | null = null;
   const slowly: Script = {
     read: (message) => {
-      const answer = encodeServerMessages([found(message, [record('a', 'x'.repeat(100))])]);
+      const response = encodeServerMessages([found(message, [record('a', 'x'.repeat(100))])]);
       // RFC 6455 §5.2: binary and final, a length of 16 bits.
-      const frame = Buffer.from([0x82, 126, answer.length >> 8, answer.length & 0xff, ...answer]);
+      const frame = Buffer.from([0x82, 126, response.length >> 8, response.length & 0xff, ...response]);
       // Longer than a second in total.
       const pieces = Array.from({ length: 9 }, (_, at) =>
         frame.subarray(at * 20, at === 8 ? undefined : (at + 1) * 20),
@@ -126,7 +126,7 @@ test('if the leader hangs with open sockets, reads are answered by other nodes b
 });
 
 testOverTrials(
-  'a call to a slow node times out, and the late answer does not affect the next call',
+  'a call to a slow node times out, and the late response does not affect the next call',
   {},
   async (bound) => {
     let late: (() => void) | undefined;
@@ -167,10 +167,10 @@ test.each([
   expect(node.conversations).toHaveLength(2);
 });
 
-test('an answer of the wrong type fails with FRAME_INVALID, and with retry: false a refusal is returned unchanged', async () => {
+test('a response of the wrong type fails with FRAME_INVALID, and with retry: false a rejection is returned unchanged', async () => {
   await using node = await ScriptedNode.start({
     write: ({ id }, to) =>
-      to.say({ type: 'written', id, term: 1, reply: { type: 'increment', revision: 2, value: 1n } }),
+      to.say({ type: 'writeResponse', id, term: 1, response: { type: 'increment', revision: 2, value: 1n } }),
     read: ({ id }, to) => to.say(failed(id, 'SHUTTING_DOWN')),
   });
   await using db = await connect(node.url, { retry: false });
@@ -229,12 +229,12 @@ test('a node of another cluster is refused with WRONG_CLUSTER long before the de
   await expect(connect(node.url, { clusterId: 'mine', timeoutMs: 60_000 })).rejects.toMatchObject({
     code: 'WRONG_CLUSTER',
   });
-  expect(node.hellos[0]).toMatchObject({ clusterId: 'mine', protocolMin: 1, protocolMax: 1 });
+  expect(node.hellos[0]).toMatchObject({ clusterId: 'mine', minProtocol: 1, maxProtocol: 1 });
 });
 
 test('a node without a common protocol version causes a specific error', async () => {
-  const refusal: ServerMessage = failed(0, 'PROTOCOL_MISMATCH');
-  await using node = await ScriptedNode.start({ hello: (_, to) => to.say(refusal) });
+  const rejection: ServerMessage = failed(0, 'PROTOCOL_MISMATCH');
+  await using node = await ScriptedNode.start({ hello: (_, to) => to.say(rejection) });
   await expect(connect(node.url, { timeoutMs: 60_000 })).rejects.toMatchObject({ code: 'PROTOCOL_MISMATCH' });
 });
 

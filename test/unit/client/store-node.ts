@@ -1,16 +1,16 @@
 import { createStateMachine } from '../../../src/kv/index.ts';
 import type { AnyQuery, Operation } from '../../../src/kv/contract/operation.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
-import { LeaderView } from '../../../src/server/contract/leader-view.ts';
+import { LeaderView } from '../../../src/server/loop/leader-view.ts';
 import { checkQuery, checkRequest } from '../../../src/server/authorization/request-checks.ts';
 import { Watches } from '../../../src/server/watches/watches.ts';
-import { ownRequest } from '../../../src/server/writes/write-batches.ts';
+import { toInternalRequest } from '../../../src/server/writes/write-batches.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { decodeEnvelope, encodeEnvelope, type EncodedRequest } from '../../../src/wire/log/envelope.ts';
 import { decodeAcknowledged } from '../../../src/wire/operations/acknowledged-operation.ts';
-import { levelOf } from '../../../src/wire/messages/read-level.ts';
-import { FIRST_LEVEL } from '../../../src/wire/versions.ts';
+import { readLevelName } from '../../../src/wire/messages/read-level.ts';
+import { INITIAL_FEATURE_LEVEL } from '../../../src/wire/versions.ts';
 import { failed, ScriptedNode, type WatchMessage } from './scripted-node.ts';
 import { NEVER_FULL } from '../../support/client-memory.ts';
 import { newScheduler } from '../../support/scheduler.ts';
@@ -28,9 +28,9 @@ export class StoreNode implements AsyncDisposable {
     view: new LeaderView(asMemberId('n1'), 0),
     machine: this.#machine,
     ports: {
-      answerMemory: NEVER_FULL,
+      responseMemory: NEVER_FULL,
       scheduler: this.#scheduler,
-      toClient: (connection, message) => {
+      sendToClient: (connection, message) => {
         if (message.type !== 'changes') this.node.conversations[connection]?.say(message);
       },
     },
@@ -41,10 +41,10 @@ export class StoreNode implements AsyncDisposable {
   beforeWrite: (operation: Operation) => void = () => {};
   /** With false, watches receive no events, but all other requests are served. */
   tellsWatches = true;
-  /** Called when a read is to be answered. The answer has the state from when the request arrived. */
-  answersRead: (answer: () => void) => void = (answer) => answer();
-  /** Returns whether the client gets an answer. */
-  answers: (operation: Operation) => boolean = () => true;
+  /** Called when a read is to be answered. The response has the state from when the request arrived. */
+  responsesRead: (response: () => void) => void = (response) => response();
+  /** Returns whether the client gets a response. */
+  responses: (operation: Operation) => boolean = () => true;
 
   private constructor(node: ScriptedNode) {
     this.node = node;
@@ -55,25 +55,29 @@ export class StoreNode implements AsyncDisposable {
     store.node.script = {
       read: ({ id, level, query }, to) => {
         store.asked.push(query);
-        const refusal = checkQuery(query, DEFAULT_LIMITS);
-        if (refusal !== null) return to.say(failed(id, refusal.code));
-        const result = store.#machine.query(query, { pageRecordsMax: 2, pageBytesMax: 1_000 });
-        const facts = { term: 1, revision: store.revision, level: levelOf(level), ageMs: 0 };
-        store.answersRead(() => to.say({ type: 'answer', id, ...facts, result }));
+        const rejection = checkQuery(query, DEFAULT_LIMITS);
+        if (rejection !== null) return to.say(failed(id, rejection.code));
+        const result = store.#machine.query(query, { maxPageRecords: 2, maxPageBytes: 1_000 });
+        const facts = { term: 1, revision: store.revision, level: readLevelName(level), ageMs: 0 };
+        store.responsesRead(() => to.say({ type: 'readResponse', id, ...facts, result }));
       },
       watch: (message, to) => store.#watch(store.node.conversations.indexOf(to), message),
       sessions: false,
       write: ({ id, session, sequence, operation }, to) => {
         const decoded = decodeAcknowledged(operation, DEFAULT_LIMITS);
         if (!decoded.ok) throw new Error(decoded.message);
-        const refusal = checkRequest({ session, sequence, operation }, DEFAULT_LIMITS, FIRST_LEVEL);
-        if (refusal !== null) return to.say(failed(id, refusal.code));
+        const rejection = checkRequest(
+          { session, sequence, operation },
+          DEFAULT_LIMITS,
+          INITIAL_FEATURE_LEVEL,
+        );
+        if (rejection !== null) return to.say(failed(id, rejection.code));
         if (!decoded.value.operation.type.startsWith('session')) store.beforeWrite(decoded.value.operation);
-        const answer = store.#applied(
-          { session, sequence, caller: 'node', isConfined: false, operation },
+        const response = store.#applied(
+          { session, sequence, principal: 'node', isConfined: false, operation },
           id,
         );
-        if (store.answers(decoded.value.operation)) to.say(answer);
+        if (store.responses(decoded.value.operation)) to.say(response);
       },
     };
     return store;
@@ -85,12 +89,12 @@ export class StoreNode implements AsyncDisposable {
 
   /** Applies an operation of another client. */
   apply(operation: Operation, id = 1): ServerMessage {
-    return this.#applied(ownRequest(operation), id);
+    return this.#applied(toInternalRequest(operation), id);
   }
 
   #watch(connection: number, message: WatchMessage): void {
     if (message.type === 'watch')
-      this.#watches.open({ connection, caller: 'address:127.0.0.1' }, message, null, 0);
+      this.#watches.open({ connection, principal: 'address:127.0.0.1' }, message, null, 0);
     if (message.type === 'credit') this.#watches.credit(connection, message.id, message.bytes);
     if (message.type === 'cancel') this.#watches.cancel(connection, message.id);
     this.#turn();
@@ -106,10 +110,10 @@ export class StoreNode implements AsyncDisposable {
   #applied(request: EncodedRequest, id: number): ServerMessage {
     const index = this.#machine.appliedIndex + 1;
     const { requests } = decodeEnvelope(encodeEnvelope(0, [request]));
-    const [reply] = this.#machine.apply(index, 0, requests);
-    if (reply === undefined) throw new Error('one request, one reply');
+    const [response] = this.#machine.apply(index, 0, requests);
+    if (response === undefined) throw new Error('one request, one response');
     this.#turn();
-    return { type: 'written', id, term: 1, reply };
+    return { type: 'writeResponse', id, term: 1, response };
   }
 
   put(key: string, value: string): void {

@@ -6,9 +6,9 @@ import { pathToFileURL } from 'node:url';
 import { expect, test } from 'vitest';
 
 import { connect } from '../../../src/client/index.ts';
-import { Meters } from '../../../src/server/metrics/meters.ts';
+import { NodeMetrics } from '../../../src/server/metrics/node-metrics.ts';
 import { readText } from '../../tidy/repository.ts';
-import { WAITING_MAX } from '../../../src/client/engine/rules/timing.ts';
+import { MAX_WAITING } from '../../../src/client/engine/rules/timing.ts';
 import { ScriptedNode } from './scripted-node.ts';
 import { StoreNode } from './store-node.ts';
 
@@ -43,15 +43,15 @@ test('the example of docs/sdk.md creates a span for each call and an exception f
 
 test('a node publishes answered and refused requests on its diagnostics channel only while there is a subscriber', () => {
   const requests = channel('quorate.test.request');
-  const meters = new Meters(() => 0, requests);
+  const meters = new NodeMetrics(() => 0, requests);
   const heard: unknown[] = [];
   const hear = (message: unknown): void => void heard.push(message);
-  meters.answered('read', 1);
+  meters.recordResponse('read', 1);
   requests.subscribe(hear);
-  meters.answered('write', 2);
-  meters.refused('NO_QUORUM');
+  meters.recordResponse('write', 2);
+  meters.recordRejection('NO_QUORUM');
   requests.unsubscribe(hear);
-  meters.answered('read', 3);
+  meters.recordResponse('read', 3);
   expect(heard).toEqual([{ kind: 'write', ms: 2 }, { code: 'NO_QUORUM' }]);
 });
 
@@ -61,7 +61,7 @@ test('calls that the client refuses under overload are reported, each with its o
   const failed: unknown[] = [];
   const calls = channel('tracing:quorate.call:error');
   const hear = (message: unknown): void => void failed.push(message);
-  const puts = Array.from({ length: WAITING_MAX }, () => db.put('a', '1'));
+  const puts = Array.from({ length: MAX_WAITING }, () => db.put('a', '1'));
   calls.subscribe(hear);
   try {
     for (const call of [db.put('a', '1'), db.get('a')])

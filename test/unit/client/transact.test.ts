@@ -131,7 +131,7 @@ test('all reads in one transact call see the same revision, also concurrent ones
       return [a?.text(), await tx.get('c')];
     });
     expect(seen).toEqual(['1', undefined]);
-    expect(store.asked.map((query) => (query.type === 'past' ? query.revision : 'present'))).toEqual([
+    expect(store.asked.map((query) => (query.type === 'historical' ? query.revision : 'present'))).toEqual([
       'present',
       3,
       3,
@@ -139,15 +139,15 @@ test('all reads in one transact call see the same revision, also concurrent ones
   });
 });
 
-test('transact gives up on repeated conflicts after attemptsMax or timeoutMs, and writes nothing', async () => {
+test('transact gives up on repeated conflicts after maxAttempts or timeoutMs, and writes nothing', async () => {
   ignoreStalls();
   await withStore(async (db, store) => {
     let writes = 0;
     store.beforeWrite = () => store.put('a', String((writes += 1)));
-    const stubborn = db.transact(async (tx) => await move(tx, 'a', 'b', 1), { attemptsMax: 3 });
+    const stubborn = db.transact(async (tx) => await move(tx, 'a', 'b', 1), { maxAttempts: 3 });
     await expect(stubborn).rejects.toMatchObject({ code: 'CONFLICT', outcome: 'not-applied' });
     expect(writes).toBe(3);
-    const hasty = db.transact(async (tx) => await move(tx, 'a', 'b', 1), { timeoutMs: 60, attemptsMax: 1e6 });
+    const hasty = db.transact(async (tx) => await move(tx, 'a', 'b', 1), { timeoutMs: 60, maxAttempts: 1e6 });
     await expect(hasty).rejects.toMatchObject({ code: expect.stringMatching(/TIMEOUT/) });
     expect(await db.get('b')).toBeUndefined();
   });
@@ -201,7 +201,7 @@ test('a commit with an unknown result is not repeated, whatever the function has
   await withStore(async (db, store) => {
     store.put('a', '1');
     let commits = 0;
-    store.answers = ({ type }) => type !== 'txn';
+    store.responses = ({ type }) => type !== 'txn';
     store.beforeWrite = ({ type }) => {
       if (type === 'txn') commits += 1;
     };

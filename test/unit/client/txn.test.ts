@@ -110,20 +110,20 @@ test('a read-only transaction is sent as a read, and a failed one names the step
 
 test('an invalid transaction is refused and changes nothing', async () => {
   await withStore(async (db, store) => {
-    const refused = async (txn: unknown, code: string): Promise<void> => {
+    const rejected = async (txn: unknown, code: string): Promise<void> => {
       // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- as a program without types may call it
       await expect(db.txn(txn as { do: TxnStep[] })).rejects.toMatchObject({ code, outcome: 'not-applied' });
     };
     const put = { put: 'a', value: 'x' };
-    await refused({ do: [put, put] }, 'DUPLICATE_KEY');
-    await refused({ do: Array.from({ length: 129 }, () => ({ get: 'a' })) }, 'TOO_MANY_OPERATIONS');
-    await refused({ wenn: [], do: [put] }, 'INVALID_ARGUMENT');
-    await refused({ do: [{ ...put, ifRevison: 3 }] }, 'INVALID_ARGUMENT');
-    await refused({ do: [{ ...put, get: 'a' }] }, 'INVALID_ARGUMENT');
-    await refused({ when: [{ key: 'a' }], do: [put] }, 'INVALID_ARGUMENT');
-    await refused({ when: [{ key: 'a', value: 'x', version: 1 }], do: [put] }, 'INVALID_ARGUMENT');
-    await refused({ when: [{ key: 'a', prefix: 'b', version: 1 }], do: [put] }, 'INVALID_ARGUMENT');
-    await refused({ when: [{ key: 'a', version: 1, operator: '==' }], do: [put] }, 'INVALID_ARGUMENT');
+    await rejected({ do: [put, put] }, 'DUPLICATE_KEY');
+    await rejected({ do: Array.from({ length: 129 }, () => ({ get: 'a' })) }, 'TOO_MANY_OPERATIONS');
+    await rejected({ wenn: [], do: [put] }, 'INVALID_ARGUMENT');
+    await rejected({ do: [{ ...put, ifRevison: 3 }] }, 'INVALID_ARGUMENT');
+    await rejected({ do: [{ ...put, get: 'a' }] }, 'INVALID_ARGUMENT');
+    await rejected({ when: [{ key: 'a' }], do: [put] }, 'INVALID_ARGUMENT');
+    await rejected({ when: [{ key: 'a', value: 'x', version: 1 }], do: [put] }, 'INVALID_ARGUMENT');
+    await rejected({ when: [{ key: 'a', prefix: 'b', version: 1 }], do: [put] }, 'INVALID_ARGUMENT');
+    await rejected({ when: [{ key: 'a', version: 1, operator: '==' }], do: [put] }, 'INVALID_ARGUMENT');
     expect(store.revision).toBe(1);
   });
 });
@@ -145,10 +145,10 @@ test('earlier revisions can be read, and the error for a future or compacted one
       code: 'FUTURE_REVISION',
       details: { revision: 6 },
     });
-    expect(await db.compact(4)).toEqual({ floor: 4, revision: 6 });
+    expect(await db.compact(4)).toEqual({ compactRevision: 4, revision: 6 });
     await expect(db.count({ prefix: '' }, { atRevision: 3 })).rejects.toMatchObject({
       code: 'COMPACTED',
-      details: { floor: 4 },
+      details: { compactRevision: 4 },
     });
     await expect(db.compact(3)).rejects.toMatchObject({ code: 'COMPACTED' });
     await expect(db.get('a', { atRevision: 0 })).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
@@ -170,17 +170,17 @@ test('all pages of a scan have the revision of the first one, whatever is writte
   });
 });
 
-test('results that are too large for one answer are refused completely: reads, deletions and transactions', async () => {
+test('results that are too large for one response are refused completely: reads, deletions and transactions', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   await db.put('large', new Uint8Array(1 << 20));
   const often = Array.from({ length: 8 }, () => 'large');
-  const refusal = { code: 'RESULT_TOO_LARGE', outcome: 'not-applied', details: { limit: 8 << 20 } };
-  await expect(db.getMany(often)).rejects.toMatchObject(refusal);
-  await expect(db.getMany(often, { atRevision: 2 })).rejects.toMatchObject(refusal);
+  const rejection = { code: 'RESULT_TOO_LARGE', outcome: 'not-applied', details: { limit: 8 << 20 } };
+  await expect(db.getMany(often)).rejects.toMatchObject(rejection);
+  await expect(db.getMany(often, { atRevision: 2 })).rejects.toMatchObject(rejection);
   const gets = often.map((key) => ({ get: key }));
-  await expect(db.txn({ do: gets })).rejects.toMatchObject({ ...refusal, details: { at: 'do[7]' } });
-  await expect(db.txn({ do: [{ put: 'a', value: '1' }, ...gets] })).rejects.toMatchObject(refusal);
+  await expect(db.txn({ do: gets })).rejects.toMatchObject({ ...rejection, details: { at: 'do[7]' } });
+  await expect(db.txn({ do: [{ put: 'a', value: '1' }, ...gets] })).rejects.toMatchObject(rejection);
   expect(await db.get('a')).toBeUndefined();
 });
 

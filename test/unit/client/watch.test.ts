@@ -34,7 +34,7 @@ test('a watch without the from option gets all writes after the call, even in th
     const writes = Promise.all([db.put('a', 'after'), db.delete('a')]);
     expect(await take(watch, 2)).toEqual(['3: a=after', '4: -a']);
     await writes;
-    expect(await watch.begun()).toBe(3);
+    expect(await watch.started()).toBe(3);
   });
 });
 
@@ -94,7 +94,7 @@ test('a watch that has begun its snapshot does not time out if the node is slow 
   await using db = await connect(store.node.url, { timeoutMs: 1_000 });
   await db.put('a', 'old');
   const watch = db.watch('a', { from: 'snapshot' });
-  await watch.begun();
+  await watch.started();
   const { watch: serve } = store.node.script;
   const held: (() => void)[] = [];
   store.node.script = {
@@ -178,14 +178,14 @@ test('a watch that is closed before it is iterated is cancelled on its node', as
   });
 });
 
-test('if the history was removed, the loop fails with the floor and an instruction for starting again', async () => {
+test('if the history was removed, the loop fails with the compact revision and an instruction for starting again', async () => {
   await withStore(async (db) => {
     for (const value of ['1', '2', '3']) await db.put('a', value);
     await db.compact(4);
     await expect(take(db.watch('a', { from: 2 }), 1)).rejects.toMatchObject({
       code: 'COMPACTED',
       message: expect.stringContaining('snapshot'),
-      details: { floor: 4 },
+      details: { compactRevision: 4 },
     });
   });
 });
@@ -269,7 +269,7 @@ test('no write overtakes one that waits for the start of a watch', async () => {
   await withStore(async (db) => {
     const watch = db.watch('x');
     const first = db.put('a', 'first');
-    await watch.begun();
+    await watch.started();
     await Promise.all([first, db.put('a', 'second')]);
     expect((await db.get('a'))?.text()).toBe('second');
     watch.close();

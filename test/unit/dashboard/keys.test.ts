@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { keysPath, keysView, readKeys, valuePath, valueView } from '../../../src/dashboard/views/keys.ts';
-import { textIn } from '../../../src/dashboard/views/tree.ts';
+import { keysPath, keysView, parseKeyPage, valuePath, valueView } from '../../../src/dashboard/views/keys.ts';
+import { textContentOf } from '../../../src/dashboard/views/virtual-dom.ts';
 
 test('the key list is a local read without values, and keys with any bytes are escaped in URLs', () => {
   expect(keysPath('a/../b&c')).toBe('v1/kv/?level=local&keysOnly&limit=50&prefix=a%2F..%2Fb%26c');
-  const { keys } = readKeys({ records: [{ key: '..' }, { key: { b64: '/wE=' } }] });
+  const { keys } = parseKeyPage({ records: [{ key: '..' }, { key: { b64: '/wE=' } }] });
   expect(keys.map(({ name, escaped }) => [name, valuePath(escaped)])).toEqual([
     ['..', 'v1/kv/?level=local&limit=1&prefix=..'],
     ['ff 01', 'v1/kv/?level=local&limit=1&prefix=%ff%01'],
@@ -13,7 +13,7 @@ test('the key list is a local read without values, and keys with any bytes are e
 
 function shown(value: unknown): string {
   const records = [{ key: 'k', value, modRevision: 7, version: 2 }];
-  return valueView({ records }, 'n2', 'k').map(textIn).join('\n');
+  return valueView({ records }, 'n2', 'k').map(textContentOf).join('\n');
 }
 
 test('a value is shown as text, a long one only with its beginning, and binary data as bytes', () => {
@@ -22,11 +22,13 @@ test('a value is shown as text, a long one only with its beginning, and binary d
   expect(shown({ b64: btoa('x'.repeat(9_000)) })).toContain('truncated (8 KiB in total)');
   expect(shown({ b64: '/w==' })).toContain('ff');
   for (const records of [[], [{ key: 'k2', value: 'of the next key' }]])
-    expect(valueView({ records }, 'n2', 'k').map(textIn)).toEqual(['The key does not exist any more.']);
+    expect(valueView({ records }, 'n2', 'k').map(textContentOf)).toEqual([
+      'The key does not exist any more.',
+    ]);
 });
 
 test('the key list says so if no key matches, or if more than 50 do', () => {
-  expect(keysView({ keys: [], hasMore: false }, 'n1').map(textIn)).toEqual(['n1 has no such key.']);
-  const [, more] = keysView({ keys: readKeys({ records: [{ key: 'a' }] }).keys, hasMore: true }, 'n1');
-  expect(more === undefined ? '' : textIn(more)).toContain('more than 50');
+  expect(keysView({ keys: [], hasMore: false }, 'n1').map(textContentOf)).toEqual(['n1 has no such key.']);
+  const [, more] = keysView({ keys: parseKeyPage({ records: [{ key: 'a' }] }).keys, hasMore: true }, 'n1');
+  expect(more === undefined ? '' : textContentOf(more)).toContain('more than 50');
 });

@@ -1,6 +1,6 @@
-/** The answers of the nodes of a three-node cluster to `/v1/status`, as the page reads them. */
-import { Cluster } from '../../../src/dashboard/data/cluster.ts';
-import type { KnownStatus } from '../../../src/health/status.ts';
+/** The responses of the nodes of a three-node cluster to `/v1/status`, as the page reads them. */
+import { ClusterTracker } from '../../../src/dashboard/data/cluster.ts';
+import type { ParsedStatus } from '../../../src/health/status.ts';
 import { knownStatus } from '../../support/known-status.ts';
 
 const IDS = ['n1', 'n2', 'n3'];
@@ -11,9 +11,9 @@ const IDS = ['n1', 'n2', 'n3'];
  */
 export function reportOf(
   id: string,
-  change: Partial<KnownStatus> = {},
+  change: Partial<ParsedStatus> = {},
   without: readonly string[] = [],
-): KnownStatus {
+): ParsedStatus {
   const members = IDS.map((each) => {
     const linked = !without.includes(each);
     return { id: each, peer: `${each}.example:7401`, client: linked ? `${each}.example:7400` : '', linked };
@@ -28,13 +28,13 @@ export function reportOf(
 }
 
 /** The cluster as seen by a page from n1. null means that the node does not answer. */
-export function clusterOf(...said: readonly (KnownStatus | null)[]): Cluster {
-  const cluster = new Cluster();
-  cluster.heardHome(reportOf('n1'), 0);
+export function clusterOf(...said: readonly (ParsedStatus | null)[]): ClusterTracker {
+  const cluster = new ClusterTracker();
+  cluster.recordHomeStatus(reportOf('n1'), 0);
   said.forEach((report, place) => {
     const id = IDS[place] ?? '';
-    if (report === null) cluster.missed(id, 'silent', 1_000);
-    else cluster.heard(id, report, 1_000);
+    if (report === null) cluster.recordFailure(id, 'silent', 1_000);
+    else cluster.recordStatus(id, report, 1_000);
   });
   return cluster;
 }

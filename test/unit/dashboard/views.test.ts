@@ -1,13 +1,19 @@
 import { expect, test } from 'vitest';
 import { linksView, nodesView } from '../../../src/dashboard/views/nodes-view.ts';
 import { minutesShown, timelineOf } from '../../../src/dashboard/views/timeline-view.ts';
-import { textIn } from '../../../src/dashboard/views/tree.ts';
-import { bytes, duration, list, milliseconds, roundUp } from '../../../src/dashboard/data/format.ts';
+import { textContentOf } from '../../../src/dashboard/views/virtual-dom.ts';
+import {
+  formatBytes,
+  formatDuration,
+  formatList,
+  formatMilliseconds,
+  roundUp,
+} from '../../../src/dashboard/data/format.ts';
 import { clusterOf, reportOf } from './reports.ts';
 
 test('a stopped node is shown as such, without its old figures', () => {
   const { members } = clusterOf(reportOf('n1', {}, ['n3']), reportOf('n2', {}, ['n3']), null);
-  const text = nodesView(members, 'n1', 13_000).map(textIn).join(' ').replaceAll(/\s+/gu, ' ');
+  const text = nodesView(members, 'n1', 13_000).map(textContentOf).join(' ').replaceAll(/\s+/gu, ' ');
   expect(text).toContain('n1 Leader');
   expect(text).toContain('n3 Down for 12 s – – – – – – n3.example:7400');
 });
@@ -15,7 +21,7 @@ test('a stopped node is shown as such, without its old figures', () => {
 test('a new node is shown as a learner, and never as stopped', () => {
   const { members } = clusterOf(reportOf('n1', {}, ['n3']), reportOf('n2', {}, ['n3']), null);
   const learning = members.map((each) => (each.id === 'n3' ? { ...each, role: 'learner' } : each));
-  const text = nodesView(learning, 'n1', 13_000).map(textIn).join(' ').replaceAll(/\s+/gu, ' ');
+  const text = nodesView(learning, 'n1', 13_000).map(textContentOf).join(' ').replaceAll(/\s+/gu, ' ');
   expect(text).toContain('n3 Learner –');
   expect(text).not.toContain('Down');
 });
@@ -23,7 +29,7 @@ test('a new node is shown as a learner, and never as stopped', () => {
 test('the table of links explains its symbols in words, and shows nothing for nodes that do not answer', () => {
   const { members } = clusterOf(reportOf('n1', {}, ['n3']), reportOf('n2', {}, ['n3']), null);
   const rows = linksView(members)
-    .map(textIn)
+    .map(textContentOf)
     .join(' ')
     .split(/(?=n\d {2}|n\d · )/u);
   expect(rows.join('')).toContain('✕ not connected');
@@ -38,7 +44,7 @@ test('the timeline spans one to five minutes depending on the age of the cluster
 });
 
 test('numbers are formatted for people', () => {
-  expect([0, 59_999, 60_000, 252_000, 7_200_000, 90_000_000].map(duration)).toEqual([
+  expect([0, 59_999, 60_000, 252_000, 7_200_000, 90_000_000].map(formatDuration)).toEqual([
     '0 s',
     '59 s',
     '1 min',
@@ -46,8 +52,13 @@ test('numbers are formatted for people', () => {
     '2 h',
     '1 d 1 h',
   ]);
-  expect([1, 999, 1_000, 2_500].map(milliseconds)).toEqual(['1 ms', '999 ms', '1 s', '2.5 s']);
-  expect([0, 1_023, 1_536, 80 * 2 ** 30].map(bytes)).toEqual(['0 B', '1023 B', '1 KiB', '80 GiB']);
-  expect([[], ['a'], ['a', 'b'], ['a', 'b', 'c']].map(list)).toEqual(['', 'a', 'a and b', 'a, b and c']);
+  expect([1, 999, 1_000, 2_500].map(formatMilliseconds)).toEqual(['1 ms', '999 ms', '1 s', '2.5 s']);
+  expect([0, 1_023, 1_536, 80 * 2 ** 30].map(formatBytes)).toEqual(['0 B', '1023 B', '1 KiB', '80 GiB']);
+  expect([[], ['a'], ['a', 'b'], ['a', 'b', 'c']].map(formatList)).toEqual([
+    '',
+    'a',
+    'a and b',
+    'a, b and c',
+  ]);
   expect([0, 10, 11, 21, 51, 1_200].map(roundUp)).toEqual([10, 10, 20, 50, 100, 2_000]);
 });

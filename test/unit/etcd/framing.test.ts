@@ -4,10 +4,10 @@ import { setImmediate } from 'node:timers/promises';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
-import { messagesIn, PREFIX_BYTES, withPrefix } from '../../../src/etcd/grpc/framing.ts';
+import { readMessages, PREFIX_BYTES, writeLengthPrefix } from '../../../src/etcd/grpc/framing.ts';
 
 function framed(message: Uint8Array): Uint8Array {
-  return withPrefix(Buffer.concat([new Uint8Array(PREFIX_BYTES), message]));
+  return writeLengthPrefix(Buffer.concat([new Uint8Array(PREFIX_BYTES), message]));
 }
 
 /** Cuts the data after every `size` bytes. */
@@ -20,7 +20,7 @@ test('messages arrive whole, wherever the connection divides them', async () => 
     fc.asyncProperty(fc.array(fc.uint8Array()), fc.integer({ min: 1, max: 60 }), async (messages, size) => {
       const stream = Readable.from(chunksOf(Buffer.concat(messages.map(framed)), size));
       const received: Uint8Array[] = [];
-      for await (const message of messagesIn(stream, 1_000)) received.push(message);
+      for await (const message of readMessages(stream, 1_000)) received.push(message);
       expect(received.map((each) => [...each])).toEqual(messages.map((each) => [...each]));
     }),
   );
@@ -28,7 +28,7 @@ test('messages arrive whole, wherever the connection divides them', async () => 
 
 test('a stream fails with "too many requests" if its client sends far more data than the server has read', async () => {
   const stream = new PassThrough();
-  const messages = messagesIn(stream, 1_000);
+  const messages = readMessages(stream, 1_000);
   stream.write(new Uint8Array(PREFIX_BYTES));
   await messages.next();
   stream.write(new Uint8Array(17 * 1024 * 1024));

@@ -2,10 +2,10 @@ import { Readable } from 'node:stream';
 
 import { expect, test } from 'vitest';
 
-import { sortedInSteps } from '../../../src/etcd/calls/kv/long-lists.ts';
-import { jsonMessagesIn } from '../../../src/etcd/gateway/json-messages.ts';
+import { sortInSteps } from '../../../src/etcd/calls/kv/long-lists.ts';
+import { readJsonMessages } from '../../../src/etcd/gateway/json-messages.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
-import { encodeInSteps, isLong, stringifyInSteps } from '../../../src/etcd/protobuf/long-message.ts';
+import { encodeInSteps, isLargeMessage, stringifyInSteps } from '../../../src/etcd/protobuf/large-message.ts';
 import { TooManyFields } from '../../../src/etcd/protobuf/wire.ts';
 import { TxnRequest, TxnResponse } from '../../../src/etcd/schema/kv.ts';
 import { MeasuredWork } from '../../../src/server/scheduling/measured-work.ts';
@@ -30,7 +30,10 @@ const LONG = {
 test('a long response that is encoded in steps has the same bytes as one that is encoded at once', async () => {
   let steps = 0;
   const pause = async (): Promise<void> => void (steps += 1);
-  expect([isLong(LONG), isLong({ responses: [{ response_put: {} }] })]).toEqual([true, false]);
+  expect([isLargeMessage(LONG), isLargeMessage({ responses: [{ response_put: {} }] })]).toEqual([
+    true,
+    false,
+  ]);
   const bytes = Buffer.concat(await encodeInSteps(TxnResponse, LONG, pause));
   expect(bytes.equals(TxnResponse.encode(LONG))).toBe(true);
   expect(steps).toBeGreaterThan(15);
@@ -45,10 +48,10 @@ function compare(one: { version: number }, other: { version: number }): number {
 test('a long list is sorted in steps, and equal items keep their order', async () => {
   let steps = 0;
   const link = new NodeLink({
-    connect: (adapter) => clientPort().open({ caller: 'node', protocol: 'etcd' }, adapter),
+    connect: (adapter) => clientPort().open({ principal: 'node', protocol: 'etcd' }, adapter),
     turn: async () => void (steps += 1),
   });
-  expect(await sortedInSteps(small, compare, { link })).toEqual(small.toSorted(compare));
+  expect(await sortInSteps(small, compare, { link })).toEqual(small.toSorted(compare));
   expect(steps).toBeGreaterThan(20);
 });
 
@@ -60,7 +63,7 @@ test('a transaction that is nested a thousand times is refused', () => {
 
 function messagesIn(text: string): AsyncGenerator {
   const body = Readable.from([Buffer.from(text)]);
-  return jsonMessagesIn(body, { bytesMax: 1_000_000, held: () => {}, turn: async () => {} });
+  return readJsonMessages(body, { maxBytes: 1_000_000, setHeldBytes: () => {}, turn: async () => {} });
 }
 
 test.each([
@@ -82,9 +85,9 @@ test('long integers in JSON stay exact, wherever the connection divides them', a
   for (let at = 0; at < body.length; at += 1) {
     const chunks = Readable.from([body.subarray(0, at), body.subarray(at)]);
     const parsed: unknown[] = [];
-    for await (const json of jsonMessagesIn(chunks, {
-      bytesMax: 1_000,
-      held: () => {},
+    for await (const json of readJsonMessages(chunks, {
+      maxBytes: 1_000,
+      setHeldBytes: () => {},
       turn: async () => {},
     }))
       parsed.push(json);
@@ -96,7 +99,7 @@ test('JSON with long integers but no commas is refused before it is complete', a
   await expect(messagesIn(`[${'1234567890123456 '.repeat(3)}`).next()).rejects.toThrow('expected a comma');
 });
 
-test('when the time budget of an event loop turn is used up, waiting callers are served in rotation', async () => {
+test('when the time budget of an event loop turn is used up, waiting principals are served in rotation', async () => {
   let [now, turn] = [0, 0];
   const endOfTurn = (task: () => void): (() => void) => {
     const immediate = setImmediate(() => {
@@ -111,10 +114,10 @@ test('when the time budget of an event loop turn is used up, waiting callers are
   });
   const { wait } = new MeasuredWork(io, { now: () => now });
   const done: string[] = [];
-  const work = async (caller: string): Promise<void> => {
-    await wait(`token:${caller}`);
+  const work = async (principal: string): Promise<void> => {
+    await wait(`token:${principal}`);
     now += 4;
-    done.push(`${caller} in turn ${turn}`);
+    done.push(`${principal} in turn ${turn}`);
   };
   await work('a');
   await work('a');
@@ -124,13 +127,13 @@ test('when the time budget of an event loop turn is used up, waiting callers are
     'a in turn 0',
     'a in turn 1',
     'b in turn 1',
-    // Two callers are active now, so the budget is smaller.
+    // Two principals are active now, so the budget is smaller.
     'a in turn 2',
     'a in turn 3',
   ]);
 });
 
-test('a caller with a lasting backlog is paused while another caller is served, and resumes after the pause', async () => {
+test('a principal with a lasting backlog is paused while another principal is served, and resumes after the pause', async () => {
   const clock = new ManualClock();
   const { io } = newScheduler({
     clock: {
@@ -141,15 +144,15 @@ test('a caller with a lasting backlog is paused while another caller is served, 
   });
   const { pauses } = io;
   const { wait } = new MeasuredWork(io, clock);
-  io.arrived('token:bulk');
-  io.arrived('token:other');
-  io.flushed();
+  io.recordArrival('token:bulk');
+  io.recordArrival('token:other');
+  io.onFlushed();
   let done = 0;
   const work = async (): Promise<void> => {
     await wait('token:bulk');
     clock.advance(2);
     done += 1;
-    io.arrived('token:other');
+    io.recordArrival('token:other');
   };
   await work();
   const bulk = Promise.all(Array.from({ length: 39 }, work));

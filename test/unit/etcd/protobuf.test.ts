@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 
-import { field, many, maybe, message } from '../../../src/etcd/protobuf/message.ts';
+import { field, repeated, optional, message } from '../../../src/etcd/protobuf/message.ts';
 import {
   bool,
   bytes,
@@ -11,7 +11,7 @@ import {
   uint32,
   uint64,
 } from '../../../src/etcd/protobuf/types.ts';
-import { FIELDS_MAX, MalformedMessage, TooManyFields } from '../../../src/etcd/protobuf/wire.ts';
+import { MAX_FIELDS, MalformedMessage, TooManyFields } from '../../../src/etcd/protobuf/wire.ts';
 
 const Inner = message({ id: field(1, id64) });
 const Sample = message({
@@ -23,10 +23,10 @@ const Sample = message({
   data: field(6, bytes),
   text: field(7, string),
   color: field(8, enumOf(['RED', 'GREEN', 'BLUE'])),
-  inner: maybe(9, Inner),
-  choice: maybe(10, int64),
-  numbers: many(11, int64),
-  inners: many(12, Inner),
+  inner: optional(9, Inner),
+  choice: optional(10, int64),
+  numbers: repeated(11, int64),
+  inners: repeated(12, Inner),
   far_away: field(64, bool),
 });
 
@@ -130,8 +130,8 @@ describe('a message', () => {
     ['unknown fields', '980201'],
     ['packed numbers', '5a0101'],
   ])('is refused if it has too many %s', (_what, one) => {
-    expect(() => Sample.decode(data(one.repeat(FIELDS_MAX / 2)))).not.toThrow();
-    expect(() => Sample.decode(data(one.repeat(FIELDS_MAX + 1)))).toThrow(TooManyFields);
+    expect(() => Sample.decode(data(one.repeat(MAX_FIELDS / 2)))).not.toThrow();
+    expect(() => Sample.decode(data(one.repeat(MAX_FIELDS + 1)))).toThrow(TooManyFields);
   });
 });
 

@@ -12,21 +12,21 @@ function unused(): never {
 
 test('the header of a range has the revision of its records, although keys change between its pages', async () => {
   const store = new Store();
-  for (const key of ['k1', 'k2', 'k3']) store.reply(put(key, 'old'));
+  for (const key of ['k1', 'k2', 'k3']) store.response(put(key, 'old'));
   const { revision } = store.machine;
   const client = machineClient({
     term: 1,
     revision: () => store.machine.revision,
-    query: (query) => store.machine.query(query, { pageRecordsMax: 1, pageBytesMax: 1_000 }),
-    apply: (operation) => store.reply(operation),
+    query: (query) => store.machine.query(query, { maxPageRecords: 1, maxPageBytes: 1_000 }),
+    apply: (operation) => store.response(operation),
   });
   const link = new NodeLink({
-    connect: (adapter) => clientPort().open({ caller: 'node', protocol: 'etcd' }, adapter),
+    connect: (adapter) => clientPort().open({ principal: 'node', protocol: 'etcd' }, adapter),
     turn: async () => {},
   });
   link.read = async (request) => {
     const response = await client.read(request);
-    store.reply(put('k3', 'new'));
+    store.response(put('k3', 'new'));
     return response;
   };
   const identity = { clusterId: 1n, memberId: 1n };
@@ -34,7 +34,7 @@ test('the header of a range has the revision of its records, although keys chang
     identity: () => identity,
     cluster: unused,
     term: unused,
-    memberNumber: unused,
+    memberIdOf: unused,
     needsCredentials: false,
   };
   const { signal } = new AbortController();

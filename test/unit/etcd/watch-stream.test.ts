@@ -3,10 +3,10 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 
 import { watch } from '../../../src/etcd/calls/watch.ts';
-import type { Call } from '../../../src/etcd/contract/call.ts';
+import type { CallContext } from '../../../src/etcd/contract/call-context.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { WatchRequest } from '../../../src/etcd/schema/watch.ts';
-import { Deferred } from '../../../src/server/contract/deferred.ts';
+import { Deferred } from '../../../src/server/host/deferred.ts';
 import { clientPort } from '../../support/client-port.ts';
 
 async function* requestAndFailure(): AsyncGenerator<WatchRequest> {
@@ -18,7 +18,7 @@ async function* requestAndFailure(): AsyncGenerator<WatchRequest> {
 test('a watch request that is still pending when its stream ends creates no watch', async () => {
   const answered = new Deferred<void>();
   const link = new NodeLink({
-    connect: (adapter) => clientPort().open({ caller: 'node', protocol: 'etcd' }, adapter),
+    connect: (adapter) => clientPort().open({ principal: 'node', protocol: 'etcd' }, adapter),
     turn: async () => {},
   });
   // The node answers the reads of the current revision only after the stream has ended.
@@ -42,12 +42,12 @@ function unused(): never {
   return expect.unreachable();
 }
 
-function callOver(link: NodeLink): Call {
+function callOver(link: NodeLink): CallContext {
   const node = {
     identity: unused,
     cluster: unused,
     term: unused,
-    memberNumber: unused,
+    memberIdOf: unused,
     needsCredentials: false,
   };
   return {

@@ -7,7 +7,7 @@ import type {
   Outcome,
   WriteOperation,
 } from '../../../src/sim/linearizability/index.ts';
-import type { Reply } from '../../../src/kv/contract/operation.ts';
+import type { OperationResponse } from '../../../src/kv/contract/operation.ts';
 import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { auditLogs } from '../../support/scenarios/log-audit.ts';
@@ -18,7 +18,10 @@ const KEY = new TextEncoder().encode('k');
 /** Put number `n` of one key, at revision n + 1, as seen by the client and in the log. */
 function put(
   n: number,
-  outcome: Outcome<Reply> = { type: 'ok', output: { type: 'put', revision: n + 1, previous: null } },
+  outcome: Outcome<OperationResponse> = {
+    type: 'ok',
+    output: { type: 'put', revision: n + 1, previous: null },
+  },
 ): WriteOperation {
   const returnMs = outcome.type === 'unknown' ? Infinity : n * 10 + 5;
   return {
@@ -47,7 +50,7 @@ function log(...puts: readonly number[]): CommittedLog {
         session: 0n,
         sequence: 0,
         acknowledgedThrough: 0,
-        caller: 'node' as const,
+        principal: 'node' as const,
         isConfined: false,
         operation: operation(n),
       },
@@ -109,7 +112,7 @@ function command(index: number, term: number): Entry {
   const request = {
     session: 0n,
     sequence: 0,
-    caller: 'node' as const,
+    principal: 'node' as const,
     isConfined: false,
     operation: encodeOperation(operation(1)),
   };

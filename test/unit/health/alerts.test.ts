@@ -1,7 +1,7 @@
 /** Prometheus cannot call `diagnose`, so these tests keep its rules in step with the findings. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { type Cause, CAUSES } from '../../../src/health/causes.ts';
+import { type FindingCause, CAUSES } from '../../../src/health/causes.ts';
 import { threshold } from '../../../src/health/thresholds.ts';
 
 const DAY_MS = 86_400_000;
@@ -13,9 +13,9 @@ const ALERTS = new Map(
 );
 
 /** The findings that explain each alert. An alert without any needs a history, which the statuses do not have. */
-const EXPLAINED_BY: Readonly<Record<string, readonly Cause[]>> = {
+const EXPLAINED_BY: Readonly<Record<string, readonly FindingCause[]>> = {
   NoLeader: ['no-quorum', 'no-leader', 'not-founded', 'peers-differ'],
-  WritesRefused: ['disk-full', 'memory-full'],
+  WritesRejected: ['disk-full', 'memory-full'],
   HistoryForked: ['history-forked'],
   StatesDiffer: ['state-undecided', 'node-contested'],
   NodeDown: ['node-gone', 'node-silent', 'node-out-of-reach'],

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { compactionDue } from '../../../src/kv/index.ts';
+import { dueCompactRevision } from '../../../src/kv/index.ts';
 import { RevisionTimes } from '../../../src/kv/history/revision-times.ts';
 import { compact, put, Store } from './store.ts';
 
@@ -19,22 +19,22 @@ test.each([
   ['whichever keeps less: by number', { keptMs: 90_000, keptRevisions: 50 }, 52],
 ])('the retention limits determine the revision to compact to: %s', (_what, kept, due) => {
   const store = afterSeconds(100);
-  expect(compactionDue(store.machine.history, kept)).toBe(due);
+  expect(dueCompactRevision(store.machine.history, kept)).toBe(due);
 });
 
 test('no compaction is due after the due one was applied, or in an empty store', () => {
   const store = afterSeconds(100);
   const kept = { keptMs: 40_000, keptRevisions: 200 };
-  store.runAt(100_000, compact(compactionDue(store.machine.history, kept) ?? 0));
-  expect(compactionDue(store.machine.history, kept)).toBe(null);
-  expect(compactionDue(new Store().machine.history, kept)).toBe(null);
+  store.runAt(100_000, compact(dueCompactRevision(store.machine.history, kept) ?? 0));
+  expect(dueCompactRevision(store.machine.history, kept)).toBe(null);
+  expect(dueCompactRevision(new Store().machine.history, kept)).toBe(null);
 });
 
 test('the revision at a given time is still found precisely after weeks without writes', () => {
   const times = new RevisionTimes();
   const weeksMs = 14 * 24 * 60 * 60 * 1_000;
-  for (let ms = 0; ms < weeksMs; ms += 10_000) times.passed(ms, 7);
-  for (let second = 0; second < 100; second += 1) times.passed(weeksMs + second * 1_000, 8 + second);
+  for (let ms = 0; ms < weeksMs; ms += 10_000) times.record(ms, 7);
+  for (let second = 0; second < 100; second += 1) times.record(weeksMs + second * 1_000, 8 + second);
   expect(times.revisionAt(weeksMs - 1)).toBe(7);
   expect(times.revisionAt(weeksMs + 65_000)).toBeGreaterThanOrEqual(8 + 50);
 });

@@ -43,12 +43,16 @@ test.each(TABLE)(
     for (const operation of [put('a', 'new', { conditions }), remove(one('a'), { conditions })]) {
       const store = twiceWritten();
       const before = store.get('a');
-      const reply = store.reply(operation);
+      const response = store.response(operation);
       if (onPresent) {
-        expect(reply).toMatchObject({ type: operation.type, revision: 4 });
+        expect(response).toMatchObject({ type: operation.type, revision: 4 });
         continue;
       }
-      expect(reply).toEqual({ type: 'failure', revision: 3, failure: { code: 'CONFLICT', current: before } });
+      expect(response).toEqual({
+        type: 'failure',
+        revision: 3,
+        failure: { code: 'CONFLICT', current: before },
+      });
       expect(store.get('a')).toEqual(before);
     }
   },
@@ -58,9 +62,9 @@ test.each(TABLE)(
   'a put or delete of a missing key succeeds only if its conditions hold: %s (case %#)',
   (_what, conditions, _onPresent, onAbsent) => {
     const conflict = { type: 'failure', revision: 3, failure: { code: 'CONFLICT', current: null } };
-    const written = twiceWritten().reply(put('b', 'new', { conditions }));
+    const written = twiceWritten().response(put('b', 'new', { conditions }));
     expect(written).toEqual(onAbsent ? { type: 'put', revision: 4, previous: null } : conflict);
-    const removed = twiceWritten().reply(remove(one('b'), { conditions }));
+    const removed = twiceWritten().response(remove(one('b'), { conditions }));
     expect(removed).toEqual(onAbsent ? { type: 'delete', revision: 3, deleted: 0, previous: [] } : conflict);
   },
 );
@@ -68,8 +72,8 @@ test.each(TABLE)(
 test('a condition on a range always fails, because conditions apply to one record', () => {
   const store = twiceWritten();
   for (const type of ['present', 'absent'] as const) {
-    const reply = store.reply(remove(ALL, { conditions: [{ type }] }));
-    expect(reply).toEqual({ type: 'failure', revision: 3, failure: { code: 'CONFLICT', current: null } });
+    const response = store.response(remove(ALL, { conditions: [{ type }] }));
+    expect(response).toEqual({ type: 'failure', revision: 3, failure: { code: 'CONFLICT', current: null } });
   }
   expect(store.machine.keyCount).toBe(1);
 });
@@ -77,15 +81,15 @@ test('a condition on a range always fails, because conditions apply to one recor
 test('previous records are returned only on request', () => {
   const store = twiceWritten();
   const before = store.get('a');
-  expect(store.reply(put('a', 'third', { returnPrevious: true }))).toEqual({
+  expect(store.response(put('a', 'third', { returnPrevious: true }))).toEqual({
     type: 'put',
     revision: 4,
     previous: before,
   });
-  expect(store.reply(put('b', 'x', { returnPrevious: true }))).toMatchObject({ previous: null });
-  expect(store.reply(put('b', 'y'))).toMatchObject({ previous: null });
-  const removed = store.reply(remove(ALL, { returnPrevious: true }));
-  if (removed.type !== 'delete') throw new Error('not the answer to a delete');
+  expect(store.response(put('b', 'x', { returnPrevious: true }))).toMatchObject({ previous: null });
+  expect(store.response(put('b', 'y'))).toMatchObject({ previous: null });
+  const removed = store.response(remove(ALL, { returnPrevious: true }));
+  if (removed.type !== 'delete') throw new Error('not the response to a delete');
   expect(removed.deleted).toBe(2);
   expect(removed.previous.map(({ key, value }) => [text(key), text(value)])).toEqual([
     ['a', 'third'],

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 
-import { parseCounter, printCounter } from '../../../src/kv/records/counter.ts';
+import { parseCounter, formatCounter } from '../../../src/kv/records/counter.ts';
 import { bytes, increment, put, Store, text } from './store.ts';
 
 const MAX = 2n ** 63n - 1n;
@@ -8,8 +8,8 @@ const MIN = -(2n ** 63n);
 
 test('a missing key counts as 0, and the sum is stored as decimal digits', () => {
   const store = new Store();
-  const replies = store.run(increment('hits', 5n), increment('hits', -7n), increment('hits', 2n));
-  expect(replies).toEqual([
+  const responses = store.run(increment('hits', 5n), increment('hits', -7n), increment('hits', 2n));
+  expect(responses).toEqual([
     { type: 'increment', revision: 2, value: 5n },
     { type: 'increment', revision: 3, value: -2n },
     { type: 'increment', revision: 4, value: 0n },
@@ -19,16 +19,16 @@ test('a missing key counts as 0, and the sum is stored as decimal digits', () =>
 
 test('an increment by 0 creates a missing counter and leaves an existing counter unchanged', () => {
   const store = new Store();
-  expect(store.reply(increment('n', 0n))).toEqual({ type: 'increment', revision: 2, value: 0n });
+  expect(store.response(increment('n', 0n))).toEqual({ type: 'increment', revision: 2, value: 0n });
   const before = store.get('n');
-  expect(store.reply(increment('n', 0n))).toEqual({ type: 'increment', revision: 2, value: 0n });
+  expect(store.response(increment('n', 0n))).toEqual({ type: 'increment', revision: 2, value: 0n });
   expect(store.get('n')).toEqual(before);
 });
 
 test('a put of decimal digits creates a counter', () => {
   const store = new Store();
   store.run(put('n', MIN.toString()));
-  expect(store.reply(increment('n', MAX))).toMatchObject({ value: -1n });
+  expect(store.response(increment('n', MAX))).toMatchObject({ value: -1n });
 });
 
 test.each([
@@ -37,13 +37,13 @@ test.each([
   [1n, MAX],
   [-1n, MIN],
 ])(
-  'the sum of %s and %s exceeds 64 bits: nothing is written, and the answer contains the current value',
+  'the sum of %s and %s exceeds 64 bits: nothing is written, and the response contains the current value',
   (value, by) => {
     const store = new Store();
     store.run(put('n', value.toString()));
     const before = store.get('n');
     const failure = { code: 'COUNTER_OVERFLOW', value };
-    expect(store.reply(increment('n', by))).toEqual({ type: 'failure', revision: 2, failure });
+    expect(store.response(increment('n', by))).toEqual({ type: 'failure', revision: 2, failure });
     expect(store.get('n')).toEqual(before);
   },
 );
@@ -79,7 +79,7 @@ describe('each number has only one valid representation', () => {
   test.each([...others, ...tooLarge])('%j is not a counter, and an increment does not change it', (value) => {
     const store = new Store();
     store.run(put('n', value));
-    expect(store.reply(increment('n', 1n))).toEqual({
+    expect(store.response(increment('n', 1n))).toEqual({
       type: 'failure',
       revision: 2,
       failure: { code: 'NOT_A_COUNTER' },
@@ -88,6 +88,6 @@ describe('each number has only one valid representation', () => {
   });
 
   test.each([0n, 1n, -1n, 10n, MAX, MIN])('%s is unchanged by printing and parsing', (counter) => {
-    expect(parseCounter(printCounter(counter))).toBe(counter);
+    expect(parseCounter(formatCounter(counter))).toBe(counter);
   });
 });

@@ -4,7 +4,7 @@ import { Murmur128 } from '../../../src/kv/digest/murmur128.ts';
 import type { KvRecord, Operation } from '../../../src/kv/contract/operation.ts';
 import { SetDigest } from '../../../src/kv/digest/set-digest.ts';
 import { hashScalars, RecordHasher } from '../../../src/kv/digest/state-hash.ts';
-import { State, type Tables } from '../../../src/kv/state/state.ts';
+import { KvState, type KvTables } from '../../../src/kv/state/state.ts';
 import { ALL, bytes, compact, increment, one, put, remove, Store } from './store.ts';
 
 const FOUNDED = { revision: 1, idOffset: 0n };
@@ -34,7 +34,7 @@ test('the hash of bytes does not depend on their position in a block or on the b
   const print = (key: Uint8Array, value: Uint8Array): string => {
     const digest = new SetDigest();
     digest.add(hasher.hash({ ...RECORD, key, value }));
-    return digest.print();
+    return digest.toHex();
   };
   for (let from = 0; from < 20; from++) {
     const [key, value] = [block.subarray(from, from + 5), block.subarray(from + 5, from + 5 + from)];
@@ -147,13 +147,13 @@ test('replaced, incremented and deleted records do not affect the digest after t
   );
   store.run(remove(one('a')), remove(one('b')), remove(ALL));
   expect(store.machine.revision).toBe(10);
-  expect(store.machine.digest()).not.toBe(empty.print());
+  expect(store.machine.digest()).not.toBe(empty.toHex());
   store.run(compact(10));
-  expect(store.machine.digest()).toBe(empty.print());
+  expect(store.machine.digest()).toBe(empty.toHex());
 });
 
 /** The compiler requires an entry for each new table. */
-const TOUCHED: Readonly<Record<keyof Tables, (tables: Tables) => void>> = {
+const TOUCHED: Readonly<Record<keyof KvTables, (tables: KvTables) => void>> = {
   records: ({ records }) => records.digest.add(LANES),
   history: ({ history }) => history.events.total.add(LANES),
   leases: ({ leases }) => leases.digest.add(LANES),
@@ -163,7 +163,7 @@ const TOUCHED: Readonly<Record<keyof Tables, (tables: Tables) => void>> = {
 const LANES = { a: 1, b: 2, c: 3, d: 4 };
 
 test.each(Object.entries(TOUCHED))('the digest includes the table of %s', (_, touch) => {
-  const state = new State();
+  const state = new KvState();
   const before = state.digest();
   touch(state.tables);
   expect(state.digest()).not.toBe(before);

@@ -1,19 +1,24 @@
 import { describe, expect, test } from 'vitest';
 
-import { createStateMachine, type Operation, type Reply, StateRestorer } from '../../../src/kv/index.ts';
+import {
+  createStateMachine,
+  type Operation,
+  type OperationResponse,
+  StateRestorer,
+} from '../../../src/kv/index.ts';
 import type { Fence, PutOperation, WriteOperation } from '../../../src/kv/contract/operation.ts';
 import { between, bytes, increment, one, PAGE, put, remove, Store, text } from './store.ts';
 
-const LINE = '~lock/a#';
+const WAIT_QUEUE = '~lock/a#';
 
-const ticket = (lease?: bigint): PutOperation => {
-  const plain = { type: 'put', key: bytes(LINE), value: bytes('') } as const;
-  const rest = { conditions: [], returnPrevious: false, ticket: true } as const;
+const sequentialPut = (lease?: bigint): PutOperation => {
+  const plain = { type: 'put', key: bytes(WAIT_QUEUE), value: bytes('') } as const;
+  const rest = { conditions: [], returnPrevious: false, sequential: true } as const;
   return lease === undefined ? { ...plain, ...rest } : { ...plain, ...rest, lease };
 };
 
-const fenced = (operation: WriteOperation, token: number, line = LINE): WriteOperation => {
-  const fence: Fence = { line: bytes(line), token };
+const fenced = (operation: WriteOperation, token: number, waitQueue = WAIT_QUEUE): WriteOperation => {
+  const fence: Fence = { waitQueue: bytes(waitQueue), token };
   return { ...operation, fence };
 };
 const write = (key: string): WriteOperation => {
@@ -32,29 +37,29 @@ const txn = (...steps: readonly WriteOperation[]): Operation => ({
   do: steps,
   otherwise: [],
 });
-const fence = (prefix: string, line = LINE): Operation => ({
+const fence = (prefix: string, waitQueue = WAIT_QUEUE): Operation => ({
   type: 'fenceSet',
   prefix: bytes(prefix),
-  line: bytes(line),
+  waitQueue: bytes(waitQueue),
 });
 
-/** Returns the code of a failure with the current token, or the type of the reply. */
-function told(reply: Reply): string {
-  if (reply.type !== 'failure') return reply.type;
-  const { failure } = reply;
-  if (failure.code === 'TXN_FAILED') return `${failure.at} ${told({ ...reply, failure: failure.cause })}`;
+/** Returns the code of a failure with the current token, or the type of the response. */
+function told(response: OperationResponse): string {
+  if (response.type !== 'failure') return response.type;
+  const { failure } = response;
+  if (failure.code === 'TXN_FAILED') return `${failure.at} ${told({ ...response, failure: failure.cause })}`;
   return failure.code === 'FENCED' ? `FENCED ${failure.current}` : failure.code;
 }
 
 /** Token 2 is valid, and `jobs/` requires it. `jobs/free/` requires a token of `b`, which no client has. */
 function guarded(): Store {
   const store = new Store();
-  store.run(ticket(), put('jobs/1', ''), fence('jobs/'), fence('jobs/free/', '~lock/b#'));
+  store.run(sequentialPut(), put('jobs/1', ''), fence('jobs/'), fence('jobs/free/', '~lock/b#'));
   return store;
 }
 
 function verify(store: Store, token: number): unknown {
-  return store.machine.query({ type: 'fenceVerify', line: bytes(LINE), token }, PAGE);
+  return store.machine.query({ type: 'fenceVerify', waitQueue: bytes(WAIT_QUEUE), token }, PAGE);
 }
 
 const digestOf = (...operations: readonly Operation[]): string => {
@@ -63,41 +68,43 @@ const digestOf = (...operations: readonly Operation[]): string => {
   return store.machine.digest();
 };
 
-describe('a ticket (a key that queues for a lock)', () => {
-  test('has its create revision at the end of its key, so tickets sort in log order', () => {
+describe('a sequential key (a key that queues for a lock)', () => {
+  test('has its create revision at the end of its key, so sequential keys sort in log order', () => {
     const store = new Store();
-    expect(store.reply(ticket())).toMatchObject({ type: 'put', revision: 2 });
+    expect(store.response(sequentialPut())).toMatchObject({ type: 'put', revision: 2 });
     store.run(put('other', ''));
-    expect(store.reply(ticket())).toMatchObject({ type: 'put', revision: 4 });
-    expect(store.keys(between(LINE, '~lock/b'))).toEqual([
+    expect(store.response(sequentialPut())).toMatchObject({ type: 'put', revision: 4 });
+    expect(store.keys(between(WAIT_QUEUE, '~lock/b'))).toEqual([
       '~lock/a#0000000000000002',
       '~lock/a#0000000000000004',
     ]);
     expect(store.get('~lock/a#0000000000000004')).toMatchObject({ createRevision: 4, version: 1 });
   });
 
-  test('gets the revision of its transaction, and a second ticket for the same lock fails the transaction', () => {
+  test('gets the revision of its transaction, and a second sequential key for the same lock fails the transaction', () => {
     const store = new Store();
     store.run(put('a', ''));
-    expect(store.reply(txn(write('b'), ticket()))).toMatchObject({ type: 'txn', revision: 3 });
+    expect(store.response(txn(write('b'), sequentialPut()))).toMatchObject({ type: 'txn', revision: 3 });
     expect(store.get('~lock/a#0000000000000003')).toMatchObject({ createRevision: 3 });
-    expect(told(store.reply(txn(ticket(), ticket())))).toBe('do[1] DUPLICATE_KEY');
-    expect(told(store.reply(txn(ticket(), erase(LINE, '~lock/b'))))).toBe('do[1] DUPLICATE_KEY');
+    expect(told(store.response(txn(sequentialPut(), sequentialPut())))).toBe('do[1] DUPLICATE_KEY');
+    expect(told(store.response(txn(sequentialPut(), erase(WAIT_QUEUE, '~lock/b'))))).toBe(
+      'do[1] DUPLICATE_KEY',
+    );
   });
 
   test('is refused with CONFLICT if its key already exists', () => {
     const store = new Store();
     store.run(put('~lock/a#0000000000000003', 'mine'));
-    expect(told(store.reply(ticket()))).toBe('CONFLICT');
+    expect(told(store.response(sequentialPut()))).toBe('CONFLICT');
     expect(store.machine.revision).toBe(2);
   });
 });
 
 describe('the fencing token of a lock', () => {
-  /** Returns a store in which the tokens 2 and 3 wait in a line. */
+  /** Returns a store in which the tokens 2 and 3 wait in a wait queue. */
   function queue(): Store {
     const store = new Store();
-    store.run(ticket(), ticket());
+    store.run(sequentialPut(), sequentialPut());
     return store;
   }
 
@@ -107,40 +114,40 @@ describe('the fencing token of a lock', () => {
     ['range delete', erase('a', 'z')],
     ['increment', count],
     ['increment by 0', { ...count, by: 0n } as const],
-    ['ticket', { ...ticket(), key: bytes('other#') }],
+    ['sequential key', { ...sequentialPut(), key: bytes('other#') }],
   ])('lets a %s succeed only if the token is the current one', (_, operation) => {
     const store = queue();
-    expect(told(store.reply(fenced(operation, 3)))).toBe('FENCED 2');
-    expect(told(store.reply(fenced(operation, 1)))).toBe('FENCED 2');
-    expect(told(store.reply(fenced(operation, 2, '~lock/b#')))).toBe('FENCED null');
+    expect(told(store.response(fenced(operation, 3)))).toBe('FENCED 2');
+    expect(told(store.response(fenced(operation, 1)))).toBe('FENCED 2');
+    expect(told(store.response(fenced(operation, 2, '~lock/b#')))).toBe('FENCED null');
     expect(store.machine.revision).toBe(3);
-    expect(told(store.reply(fenced(operation, 2)))).toBe(operation.type);
+    expect(told(store.response(fenced(operation, 2)))).toBe(operation.type);
   });
 
-  test('is no longer accepted after its ticket is deleted, and the token of the next ticket is accepted instead', () => {
+  test('is no longer accepted after its sequential key is deleted, and the token of the next sequential key is accepted instead', () => {
     const store = queue();
     store.run(remove(one('~lock/a#0000000000000002')));
-    expect(told(store.reply(fenced(count, 2)))).toBe('FENCED 3');
-    expect(told(store.reply(fenced(count, 3)))).toBe('increment');
+    expect(told(store.response(fenced(count, 2)))).toBe('FENCED 3');
+    expect(told(store.response(fenced(count, 3)))).toBe('increment');
     store.run(remove(one('~lock/a#0000000000000003')));
-    expect(told(store.reply(fenced(count, 3)))).toBe('FENCED null');
+    expect(told(store.response(fenced(count, 3)))).toBe('FENCED null');
   });
 
   test('is checked in every step of a transaction, after the changes of the steps before', () => {
     const store = queue();
     const leave = erase('~lock/a#0000000000000002');
-    expect(told(store.reply(txn(write('a'), fenced(write('b'), 3))))).toBe('do[1] FENCED 2');
-    expect(told(store.reply(txn(leave, fenced(write('b'), 2))))).toBe('do[1] FENCED 3');
+    expect(told(store.response(txn(write('a'), fenced(write('b'), 3))))).toBe('do[1] FENCED 2');
+    expect(told(store.response(txn(leave, fenced(write('b'), 2))))).toBe('do[1] FENCED 3');
     expect(store.get('a')).toBeNull();
-    expect(told(store.reply(txn(fenced(write('b'), 2), leave)))).toBe('txn');
+    expect(told(store.response(txn(fenced(write('b'), 2), leave)))).toBe('txn');
   });
 
   test('is no longer accepted after the lease of the lock holder is revoked', () => {
     const store = new Store();
-    store.run({ type: 'leaseGrant', id: 5n, ttlMs: 100 }, ticket(5n), ticket());
-    expect(told(store.reply(fenced(count, 2)))).toBe('increment');
+    store.run({ type: 'leaseGrant', id: 5n, ttlMs: 100 }, sequentialPut(5n), sequentialPut());
+    expect(told(store.response(fenced(count, 2)))).toBe('increment');
     store.run({ type: 'leaseRevoke', id: 5n });
-    expect(told(store.reply(fenced(count, 2)))).toBe('FENCED 3');
+    expect(told(store.response(fenced(count, 2)))).toBe('FENCED 3');
   });
 
   test('can be verified with a query, which also returns the current token', () => {
@@ -166,18 +173,20 @@ describe('a prefix that requires a fencing token', () => {
     ['range delete under the longer one', erase('jobs/free/1', 'jobs/free/2'), 'FENCED null'],
   ])('refuses a write without a token only if it touches the prefix: %s', (_, operation, expected) => {
     const store = guarded();
-    expect(told(store.reply(operation))).toBe(expected);
-    expect(told(store.reply(txn(operation)))).toBe(expected === operation.type ? 'txn' : `do[0] ${expected}`);
+    expect(told(store.response(operation))).toBe(expected);
+    expect(told(store.response(txn(operation)))).toBe(
+      expected === operation.type ? 'txn' : `do[0] ${expected}`,
+    );
   });
 
   test('accepts only the token of the lock that it was set for', () => {
     const store = guarded();
-    store.run({ ...ticket(), key: bytes('~lock/c#') });
-    expect(told(store.reply(fenced(write('jobs/1'), 4, '~lock/c#')))).toBe('FENCED 2');
-    expect(told(store.reply(fenced(write('jobs/1'), 2)))).toBe('put');
-    expect(told(store.reply(fenced(erase('jobs/a', 'jobs/b'), 2)))).toBe('delete');
+    store.run({ ...sequentialPut(), key: bytes('~lock/c#') });
+    expect(told(store.response(fenced(write('jobs/1'), 4, '~lock/c#')))).toBe('FENCED 2');
+    expect(told(store.response(fenced(write('jobs/1'), 2)))).toBe('put');
+    expect(told(store.response(fenced(erase('jobs/a', 'jobs/b'), 2)))).toBe('delete');
     // The keys under `jobs/free/` belong to another lock.
-    expect(told(store.reply(fenced(erase('jobs/', 'jobs0'), 2)))).toBe('FENCED null');
+    expect(told(store.response(fenced(erase('jobs/', 'jobs0'), 2)))).toBe('FENCED null');
   });
 
   test('does not prevent the deletion of keys whose lease ends', () => {
@@ -198,10 +207,10 @@ describe('a prefix that requires a fencing token', () => {
   test('accepts writes without a token after its fence is removed, while a longer prefix stays fenced', () => {
     const store = guarded();
     const lift: Operation = { type: 'fenceRemove', prefix: bytes('jobs/') };
-    expect(store.reply(lift)).toEqual({ type: 'fenceRemove', revision: 3, removed: true });
-    expect(store.reply(lift)).toMatchObject({ removed: false });
-    expect(told(store.reply(write('jobs/1')))).toBe('put');
-    expect(told(store.reply(write('jobs/free/1')))).toBe('FENCED null');
+    expect(store.response(lift)).toEqual({ type: 'fenceRemove', revision: 3, removed: true });
+    expect(store.response(lift)).toMatchObject({ removed: false });
+    expect(told(store.response(write('jobs/1')))).toBe('put');
+    expect(told(store.response(write('jobs/free/1')))).toBe('FENCED null');
   });
 
   test('survives a snapshot', () => {
@@ -213,14 +222,14 @@ describe('a prefix that requires a fencing token', () => {
     capture.release();
     const again = new Store(restorer.finish());
     expect(again.machine.digest()).toBe(capture.digest);
-    expect(told(again.reply(write('jobs/1')))).toBe('FENCED 2');
+    expect(told(again.response(write('jobs/1')))).toBe('FENCED 2');
   });
 
   test('is listed with the other fenced prefixes in pages', () => {
     const store = new Store();
     for (let i = 0; i < 512; i += 1) store.run(fence(`p${String(i).padStart(4, '0')}`));
     const list = (after: string | null): string[] => {
-      const limits = { ...PAGE, pageRecordsMax: 300 };
+      const limits = { ...PAGE, maxPageRecords: 300 };
       const page = store.machine.query(
         { type: 'fenceList', after: after === null ? null : bytes(after) },
         limits,

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 
-import { withEnd } from '../../../src/kv/history/history.ts';
+import { unwrapEventNumber } from '../../../src/kv/history/history.ts';
 import { ALL, between, bytes, compact, increment, one, put, remove, SCAN, Store, text } from './store.ts';
 
 /** Revisions 2 to 6: a = 1, b = 1, a = 2, b deleted, c = 1. */
@@ -12,10 +12,11 @@ function history(): Store {
 
 /** Returns the state like `a=2 c=1`, or the reason why it cannot be read. */
 function stateAt(store: Store, revision: number): string {
-  const answer = store.past(revision, { ...SCAN, range: ALL });
-  if (answer.type === 'failure') return answer.failure.code;
-  if (answer.type !== 'past' || answer.result.type !== 'scan') throw new Error('not the answer to a scan');
-  return answer.result.records.map(({ key, value }) => `${text(key)}=${text(value)}`).join(' ');
+  const response = store.historical(revision, { ...SCAN, range: ALL });
+  if (response.type === 'failure') return response.failure.code;
+  if (response.type !== 'historical' || response.result.type !== 'scan')
+    throw new Error('not the response to a scan');
+  return response.result.records.map(({ key, value }) => `${text(key)}=${text(value)}`).join(' ');
 }
 
 test('a read at an earlier revision returns the state at that revision, and the empty store at revision 1', () => {
@@ -41,10 +42,15 @@ test.each([
   ['the present', 6, 'COMPACTED', 'a=2 c=1', 'FUTURE_REVISION'],
 ])(
   'after a compaction to the revision of %s, that revision can be read and the one before it cannot',
-  (_what, floor, below, at, above) => {
+  (_what, compactRevision, below, at, above) => {
     const store = history();
-    expect(store.reply(compact(floor))).toEqual({ type: 'compact', revision: 6, floor });
-    const read = (): string[] => [floor - 1, floor, floor + 1].map((revision) => stateAt(store, revision));
+    expect(store.response(compact(compactRevision))).toEqual({
+      type: 'compact',
+      revision: 6,
+      compactRevision,
+    });
+    const read = (): string[] =>
+      [compactRevision - 1, compactRevision, compactRevision + 1].map((revision) => stateAt(store, revision));
     expect(read()).toEqual([below, at, above]);
     store.machine.cleanUp(Number.POSITIVE_INFINITY);
     expect(read()).toEqual([below, at, above]);
@@ -54,17 +60,17 @@ test.each([
 test('a compaction to an already compacted or a future revision is refused, and no compaction creates a revision', () => {
   const store = history();
   const [first, again, lower, future] = store.run(compact(4), compact(4), compact(2), compact(8));
-  expect(first).toEqual({ type: 'compact', revision: 6, floor: 4 });
-  const refused = { type: 'failure', revision: 6, failure: { code: 'COMPACTED', floor: 4 } };
-  expect([again, lower]).toEqual([refused, refused]);
+  expect(first).toEqual({ type: 'compact', revision: 6, compactRevision: 4 });
+  const rejected = { type: 'failure', revision: 6, failure: { code: 'COMPACTED', compactRevision: 4 } };
+  expect([again, lower]).toEqual([rejected, rejected]);
   expect(future).toMatchObject({ failure: { code: 'FUTURE_REVISION', revision: 6 } });
-  expect(store.machine.history).toMatchObject({ floor: 4, revision: 6 });
+  expect(store.machine.history).toMatchObject({ compactRevision: 4, revision: 6 });
 });
 
 test('when the whole history is removed, the current state can still be read, and nothing else is kept', () => {
   const store = history();
   const present = stateAt(store, 6);
-  expect(store.reply(compact(7))).toEqual({ type: 'compact', revision: 6, floor: 7 });
+  expect(store.response(compact(7))).toEqual({ type: 'compact', revision: 6, compactRevision: 7 });
   store.machine.cleanUp(Number.POSITIVE_INFINITY);
   expect(store.machine.history.eventCount).toBe(0);
   expect([5, 6, 7].map((revision) => stateAt(store, revision))).toEqual([
@@ -79,8 +85,8 @@ test('when the whole history is removed, the current state can still be read, an
 test('a cleanup removes at most the requested number of events, and keeps those from the compaction revision on', () => {
   const store = history();
   store.run(compact(5));
-  const counts = [2, 2, 2].map((eventsMax) => store.machine.cleanUp(eventsMax));
-  // Revisions 2, 3 and 4 are removed. Revision 5, the deletion at the floor, and 6 stay.
+  const counts = [2, 2, 2].map((maxEvents) => store.machine.cleanUp(maxEvents));
+  // Revisions 2, 3 and 4 are removed. Revision 5, the deletion at the compact revision, and 6 stay.
   expect(counts).toEqual([2, 1, 0]);
   expect(store.machine.history.eventCount).toBe(2);
 });
@@ -128,16 +134,20 @@ test('a scan at an earlier revision examines a limited number of keys per page, 
   store.run(put('z', 'then'));
   const { revision } = store.machine;
   store.run(...Array.from({ length: 20 }, (_, i) => put(`k${String(i).padStart(2, '0')}`, 'later')));
-  const limits = { pageRecordsMax: 2, pageBytesMax: 1 << 20 };
-  const first = store.past(revision, { ...SCAN, range: ALL }, limits);
+  const limits = { maxPageRecords: 2, maxPageBytes: 1 << 20 };
+  const first = store.historical(revision, { ...SCAN, range: ALL }, limits);
   expect(first).toEqual({
-    type: 'past',
+    type: 'historical',
     result: { type: 'scan', records: [], count: 0, more: true },
     resume: bytes('k07'),
   });
-  const last = store.past(revision, { ...SCAN, range: between('k15\0', '') }, limits);
+  const last = store.historical(revision, { ...SCAN, range: between('k15\0', '') }, limits);
   expect(last).toMatchObject({ result: { count: 1, more: false }, resume: null });
-  const counted = store.past(revision, { ...SCAN, range: between('k15\0', ''), countOnly: true }, limits);
+  const counted = store.historical(
+    revision,
+    { ...SCAN, range: between('k15\0', ''), countOnly: true },
+    limits,
+  );
   expect(counted).toMatchObject({ result: { records: [], count: 1 }, resume: null });
 });
 
@@ -151,13 +161,18 @@ test.each([false, true])(
       store.run(put('z', 'now'), compact(store.machine.revision));
     }
     while (swept.machine.cleanUp(1_000) > 0);
-    const { floor } = dusty.machine.history;
-    for (const pageRecordsMax of [1, 2, 3]) {
-      const limits = { pageRecordsMax, pageBytesMax: 1 << 20 };
+    const { compactRevision } = dusty.machine.history;
+    for (const maxPageRecords of [1, 2, 3]) {
+      const limits = { maxPageRecords, maxPageBytes: 1 << 20 };
       const query = { ...SCAN, range: ALL, limit: 1, reverse };
-      expect(dusty.past(floor, query, limits)).toEqual(swept.past(floor, query, limits));
+      expect(dusty.historical(compactRevision, query, limits)).toEqual(
+        swept.historical(compactRevision, query, limits),
+      );
       const resume = reverse ? bytes('e') : bytes('a');
-      expect(dusty.past(floor, query, limits)).toMatchObject({ result: { count: 1, more: true }, resume });
+      expect(dusty.historical(compactRevision, query, limits)).toMatchObject({
+        result: { count: 1, more: true },
+        resume,
+      });
     }
   },
 );
@@ -185,7 +200,7 @@ test('the full number of a history event is recovered from its low 31 bits, even
   const ends = 2 ** 31;
   for (const front of [1, ends - 2, ends, 5 * ends - 1]) {
     for (const event of [front, front + 1, front + 3, front + ends - 1]) {
-      expect(withEnd(event % ends, front)).toBe(event);
+      expect(unwrapEventNumber(event % ends, front)).toBe(event);
     }
   }
 });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 
-import { createStateMachine, type Operation, type Reply } from '../../../src/kv/index.ts';
+import { createStateMachine, type Operation, type OperationResponse } from '../../../src/kv/index.ts';
 import type { LeaseResult, PutOperation, TxnOperation } from '../../../src/kv/contract/operation.ts';
 import { ALL, bytes, increment, one, PAGE, put, remove, request, Store, text } from './store.ts';
 
@@ -14,19 +14,19 @@ class Leases extends Store {
     this.at(0, { type: 'leaseGrant', id: 5n, ttlMs: TTL_MS });
   }
 
-  at(atMs: number, operation: Operation, term = TERM): Reply {
+  at(atMs: number, operation: Operation, term = TERM): OperationResponse {
     const { machine } = this;
-    const [reply] = machine.apply(machine.appliedIndex + 1, atMs, [request(operation)], term);
-    if (reply === undefined) throw new Error('an operation without a reply');
-    return reply;
+    const [response] = machine.apply(machine.appliedIndex + 1, atMs, [request(operation)], term);
+    if (response === undefined) throw new Error('an operation without a response');
+    return response;
   }
 
-  put(key: string, lease: PutOperation['lease'] = 5n): Reply {
+  put(key: string, lease: PutOperation['lease'] = 5n): OperationResponse {
     return this.at(0, hanging(key, lease));
   }
 
   /** Puts a key without a lease. */
-  free(key: string): Reply {
+  free(key: string): OperationResponse {
     return this.at(0, hanging(key, undefined));
   }
 
@@ -55,8 +55,8 @@ function hanging(key: string, lease: PutOperation['lease']): PutOperation {
 
 const expireOf = (ids: readonly bigint[], term = TERM): Operation => ({ type: 'leaseExpire', ids, term });
 
-function codeOf(reply: Reply): string {
-  return reply.type === 'failure' ? reply.failure.code : reply.type;
+function codeOf(response: OperationResponse): string {
+  return response.type === 'failure' ? response.failure.code : response.type;
 }
 
 describe('a lease', () => {
@@ -83,7 +83,7 @@ describe('a lease', () => {
       deleted: 3,
     });
     expect(store.keys(ALL)).toEqual(['free']);
-    const before = store.past(5, { type: 'get', keys: [bytes('a')] });
+    const before = store.historical(5, { type: 'get', keys: [bytes('a')] });
     expect(before).toMatchObject({ result: { records: [{ lease: 5n }] } });
     expect(codeOf(store.at(0, { type: 'leaseRevoke', id: 5n }))).toBe('LEASE_NOT_FOUND');
     expect(store.machine.leaseCount).toBe(0);
@@ -138,8 +138,8 @@ describe('a lease', () => {
     store.put('b');
     store.put('a');
     store.runAt(400);
-    const lease = { id: 5n, caller: 'node', ttlMs: TTL_MS, remainingMs: 600, keyCount: 2 };
-    const inspected = store.machine.query({ type: 'leaseInspect', id: 5n }, { ...PAGE, pageRecordsMax: 1 });
+    const lease = { id: 5n, principal: 'node', ttlMs: TTL_MS, remainingMs: 600, keyCount: 2 };
+    const inspected = store.machine.query({ type: 'leaseInspect', id: 5n }, { ...PAGE, maxPageRecords: 1 });
     expect(inspected).toEqual({ type: 'leaseInspect', lease, keys: [bytes('a')] });
     store.runAt(5_000);
     expect(store.list(null, 0)).toMatchObject({ leases: [{ remainingMs: 0 }], more: false });
@@ -215,12 +215,12 @@ describe('a key', () => {
       hanging('d', 5n),
       hanging('e', 6n),
     ];
-    expect(store.reply({ type: 'txn', when: [], do: steps, otherwise: [] })).toMatchObject({
+    expect(store.response({ type: 'txn', when: [], do: steps, otherwise: [] })).toMatchObject({
       failure: { code: 'TXN_FAILED', at: 'do[4]', cause: { code: 'LEASE_NOT_FOUND', lease: 6n } },
     });
     expect(store.keysOf(5n)).toEqual(['a', 'b']);
     expect(store.machine.digest()).toBe(digest);
-    expect(store.reply({ type: 'txn', when: [], do: steps.slice(0, 4), otherwise: [] })).toMatchObject({
+    expect(store.response({ type: 'txn', when: [], do: steps.slice(0, 4), otherwise: [] })).toMatchObject({
       revision: 5,
     });
     expect(store.keysOf(5n)).toEqual(['c', 'd']);
@@ -231,9 +231,9 @@ test('inspecting a lease returns its first keys in sorted order, for any page si
   const store = new Leases();
   const keys = Array.from({ length: 100 }, (_, place) => String((place * 37) % 100).padStart(2, '0'));
   for (const key of keys) store.put(key);
-  for (const pageRecordsMax of [1, 7, 50, 99, 100, 1_000]) {
-    const result = store.machine.query({ type: 'leaseInspect', id: 5n }, { ...PAGE, pageRecordsMax });
-    expect(result).toMatchObject({ keys: keys.toSorted().slice(0, pageRecordsMax).map(bytes) });
+  for (const maxPageRecords of [1, 7, 50, 99, 100, 1_000]) {
+    const result = store.machine.query({ type: 'leaseInspect', id: 5n }, { ...PAGE, maxPageRecords });
+    expect(result).toMatchObject({ keys: keys.toSorted().slice(0, maxPageRecords).map(bytes) });
   }
 });
 
@@ -249,8 +249,8 @@ test('the keys of a revoked lease are deleted in key order, and the work is spre
   expect(machine.isUnfinished).toBe(true);
   machine.advance(keys.length);
   expect(machine.isUnfinished).toBe(false);
-  const { places, next } = machine.changes.find(end, 1_000, () => true);
-  expect(machine.changes.read(places, next).map((change) => change.text)).toEqual(keys.toSorted());
+  const { positions, next } = machine.changes.find(end, 1_000, () => true);
+  expect(machine.changes.read(positions, next).map((change) => change.text)).toEqual(keys.toSorted());
 });
 
 describe('leases that expire at the same time', () => {

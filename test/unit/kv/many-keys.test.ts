@@ -11,12 +11,12 @@ function shuffled(count: number): readonly string[] {
 test('20,000 keys that were put in mixed order are scanned in sorted order, and can be deleted and put again', () => {
   const store = new Store();
   store.run(...shuffled(20_000).map((key) => put(key, key)));
-  const read = store.scan(between('004000', '016000'), {}, { pageRecordsMax: 50_000, pageBytesMax: 1 << 30 });
+  const read = store.scan(between('004000', '016000'), {}, { maxPageRecords: 50_000, maxPageBytes: 1 << 30 });
   expect(read.records.map(({ key }) => Number(Buffer.from(key).toString()))).toEqual(
     Array.from({ length: 12_000 }, (_, i) => 4_000 + i),
   );
   expect(read.records.every(({ key, value }) => Buffer.compare(key, value) === 0)).toBe(true);
-  expect(store.reply(remove(between('000100', '019900')))).toMatchObject({ deleted: 19_800 });
+  expect(store.response(remove(between('000100', '019900')))).toMatchObject({ deleted: 19_800 });
   expect(store.scan(ALL, { countOnly: true }).count).toBe(200);
   store.run(...shuffled(20_000).map((key) => put(key, 'again')));
   expect(store.machine.keyCount).toBe(20_000);
@@ -25,8 +25,8 @@ test('20,000 keys that were put in mixed order are scanned in sorted order, and 
 test('the key index throws if an existing key is inserted or a missing key is removed', () => {
   const keys = new OrderedKeys();
   keys.insert('a');
-  expect(() => keys.insert('a')).toThrow('a key appears once');
-  expect(() => keys.remove('b')).toThrow('a key that disappears was there');
+  expect(() => keys.insert('a')).toThrow('a key to insert must not be in the ordered key set already');
+  expect(() => keys.remove('b')).toThrow('a key to remove must be in the ordered key set');
   expect(keys.size).toBe(1);
 });
 

@@ -5,7 +5,7 @@ import { codeOf, Sessions } from './session-store.ts';
 import { ALL, bytes, one, put, remove, Store } from './store.ts';
 
 const BEGINNING = { revision: 31e12, clusterId: '0123456789abcdef'.repeat(2) };
-const PAGE = { pageRecordsMax: 10, pageBytesMax: 1_000 };
+const PAGE = { maxPageRecords: 10, maxPageBytes: 1_000 };
 
 /** Revisions 2 to 6: a = 1, b = 1, a = 2, b deleted, c with lease 7. */
 function store(): Store {
@@ -35,7 +35,7 @@ test('a cluster restored from a backup has the same records, and begins at the g
   const begun = new Store(copyOf(old.machine));
   expect(begun.scan(ALL)).toEqual(before);
   expect(begun.machine.revision).toBe(BEGINNING.revision);
-  expect(begun.reply(put('new', '1'))).toMatchObject({ revision: BEGINNING.revision + 1 });
+  expect(begun.response(put('new', '1'))).toMatchObject({ revision: BEGINNING.revision + 1 });
   expect(copyOf(begun.machine).digest(), 'once it has a history again').toBe(begun.machine.digest());
 });
 
@@ -45,14 +45,14 @@ test('a cluster restored from a backup can be read from its first revision on, a
   const begun = new Store(copyOf(machine));
   const { revision } = begun.machine;
   const read = { type: 'get', keys: [bytes('a')] } as const;
-  for (const past of [4, revision - 1]) {
-    expect(begun.past(past, read)).toEqual({
+  for (const historical of [4, revision - 1]) {
+    expect(begun.historical(historical, read)).toEqual({
       type: 'failure',
-      failure: { code: 'COMPACTED', floor: revision },
+      failure: { code: 'COMPACTED', compactRevision: revision },
     });
   }
   begun.run(put('a', '3'));
-  expect(begun.past(revision, read)).toMatchObject({ result: { records: [{ modRevision: 4 }] } });
+  expect(begun.historical(revision, read)).toMatchObject({ result: { records: [{ modRevision: 4 }] } });
 });
 
 test('in a cluster restored from a backup, a lease gets its whole TTL again, and revoking it deletes its keys', () => {
@@ -96,9 +96,9 @@ test('a lease from a backup cannot be renewed and takes no keys, also after a sn
     [new Store(copyOf(once.machine)), 3_000],
     [twice, 0],
   ] as const) {
-    expect(begun.reply({ type: 'leaseRenew', ids: [7n, 8n] })).toMatchObject({ ttlsMs: [0, ttlMs] });
-    expect(codeOf(begun.reply(putWith(7n, 'd')))).toBe('LEASE_NOT_FOUND');
-    expect(codeOf(begun.reply({ type: 'leaseGrant', id: 7n, ttlMs: 1_000 }))).toBe('LEASE_EXISTS');
+    expect(begun.response({ type: 'leaseRenew', ids: [7n, 8n] })).toMatchObject({ ttlsMs: [0, ttlMs] });
+    expect(codeOf(begun.response(putWith(7n, 'd')))).toBe('LEASE_NOT_FOUND');
+    expect(codeOf(begun.response({ type: 'leaseGrant', id: 7n, ttlMs: 1_000 }))).toBe('LEASE_EXISTS');
     expect(begun.machine.keyCount).toBe(2);
   }
 });
@@ -106,9 +106,9 @@ test('a lease from a backup cannot be renewed and takes no keys, also after a sn
 test('a key survives its lease from a backup if it is put again with a new lease', () => {
   const begun = restored(store());
   begun.run({ type: 'leaseGrant', id: 8n, ttlMs: 60_000 }, putWith(8n, 'c'));
-  expect(begun.reply({ type: 'leaseRevoke', id: 7n })).toMatchObject({ deleted: 0 });
+  expect(begun.response({ type: 'leaseRevoke', id: 7n })).toMatchObject({ deleted: 0 });
   begun.run({ type: 'leaseGrant', id: 7n, ttlMs: 1_000 });
-  expect(begun.reply({ type: 'leaseRenew', ids: [7n] }), 'a new lease with that id').toMatchObject({
+  expect(begun.response({ type: 'leaseRenew', ids: [7n] }), 'a new lease with that id').toMatchObject({
     ttlsMs: [1_000],
   });
 });
@@ -118,8 +118,8 @@ test('the old cluster and each restore of one backup generate different ids, all
   const clusterIds = ['f'.repeat(32), BEGINNING.clusterId, 'fedcba9876543210'.repeat(2)];
   const clusters = [old, ...clusterIds.map((clusterId) => restored(old, { ...BEGINNING, clusterId }))];
   const ids = clusters.flatMap((cluster) => {
-    const lease = cluster.reply({ type: 'leaseGrant', id: 0n, ttlMs: 1_000 });
-    const session = cluster.reply({ type: 'sessionOpen', ttlMs: 1_000, secret: 0n });
+    const lease = cluster.response({ type: 'leaseGrant', id: 0n, ttlMs: 1_000 });
+    const session = cluster.response({ type: 'sessionOpen', ttlMs: 1_000, secret: 0n });
     return [
       lease.type === 'leaseGrant' ? lease.lease : 0n,
       session.type === 'sessionOpen' ? session.session : 0n,
@@ -130,32 +130,32 @@ test('the old cluster and each restore of one backup generate different ids, all
 });
 
 test('a cluster restored from a backup keeps its fences, and accepts only the tokens that it has issued', () => {
-  const line = bytes('~lock/a#');
+  const waitQueue = bytes('~lock/a#');
   const plain = { value: bytes(''), conditions: [], returnPrevious: false } as const;
-  const ticket = { type: 'put', key: line, ...plain, ticket: true } as const;
+  const sequentialPut = { type: 'put', key: waitQueue, ...plain, sequential: true } as const;
   const old = new Store();
-  old.run(ticket, ticket, { type: 'fenceSet', prefix: bytes('jobs/'), line });
+  old.run(sequentialPut, sequentialPut, { type: 'fenceSet', prefix: bytes('jobs/'), waitQueue });
   const begun = restored(old);
   const fenced = (token: number) =>
-    ({ type: 'put', key: bytes('jobs/1'), ...plain, fence: { line, token } }) as const;
+    ({ type: 'put', key: bytes('jobs/1'), ...plain, fence: { waitQueue, token } }) as const;
   const verify = ({ machine }: Store, token: number) =>
-    machine.query({ type: 'fenceVerify', line, token }, PAGE);
-  const refused = { failure: { code: 'FENCED', current: null } };
-  expect(begun.reply(put('jobs/1', ''))).toMatchObject(refused);
-  const { revision } = begun.reply(ticket);
+    machine.query({ type: 'fenceVerify', waitQueue, token }, PAGE);
+  const rejected = { failure: { code: 'FENCED', current: null } };
+  expect(begun.response(put('jobs/1', ''))).toMatchObject(rejected);
+  const { revision } = begun.response(sequentialPut);
   expect(revision).toBe(BEGINNING.revision + 1);
   // The holder of the backup, and then its successor, who was waiting when the backup was taken.
   for (const token of [2, 3]) {
-    expect(begun.reply(fenced(token))).toMatchObject(refused);
-    expect(begun.reply({ type: 'txn', when: [], do: [fenced(token)], otherwise: [] })).toMatchObject({
+    expect(begun.response(fenced(token))).toMatchObject(rejected);
+    expect(begun.response({ type: 'txn', when: [], do: [fenced(token)], otherwise: [] })).toMatchObject({
       type: 'failure',
     });
     expect(verify(begun, token)).toMatchObject({ holds: false, current: null });
-    expect(begun.reply(fenced(revision)), 'the new ticket waits').toMatchObject(refused);
+    expect(begun.response(fenced(revision)), 'the new sequential key waits').toMatchObject(rejected);
     begun.run(remove(one(`~lock/a#000000000000000${token}`)));
   }
-  expect(begun.reply(fenced(2))).toMatchObject({ failure: { code: 'FENCED', current: revision } });
-  expect(begun.reply(fenced(revision))).toMatchObject({ type: 'put' });
+  expect(begun.response(fenced(2))).toMatchObject({ failure: { code: 'FENCED', current: revision } });
+  expect(begun.response(fenced(revision))).toMatchObject({ type: 'put' });
   expect(verify(new Store(copyOf(begun.machine)), revision)).toMatchObject({ holds: true });
   expect(verify(restored(begun, { ...BEGINNING, revision: 32e12 }), revision)).toMatchObject({
     holds: false,

@@ -31,7 +31,7 @@ test('a get of many keys returns a result for each in the requested order, and n
   const store = storeOf('a', 'b');
   const keys = [bytes('b'), bytes('nothing'), bytes('a'), bytes('b')];
   const result = store.machine.query({ type: 'get', keys }, PAGE);
-  if (result.type !== 'get') throw new Error('not the answer to a get');
+  if (result.type !== 'get') throw new Error('not the response to a get');
   expect(result.records.map((record) => record && text(record.value))).toEqual([
     'value of b',
     null,
@@ -81,7 +81,7 @@ test('keysOnly omits only the values, and countOnly returns only the count of th
   const full = store.scan(ALL).records;
   expect(records).toEqual(full.map((record): KvRecord => ({ ...record, value: new Uint8Array(0) })));
   const counted = { type: 'scan', records: [], count: 3, more: false };
-  expect(store.scan(ALL, { countOnly: true, limit: 1 }, { pageRecordsMax: 1, pageBytesMax: 1 })).toEqual(
+  expect(store.scan(ALL, { countOnly: true, limit: 1 }, { maxPageRecords: 1, maxPageBytes: 1 })).toEqual(
     counted,
   );
   expect(store.scan(one('b'), { countOnly: true }).count).toBe(1);
@@ -91,11 +91,11 @@ test('a page ends at a number of records or of bytes, and reports whether more f
   const store = new Store();
   store.run(...['a', 'b', 'c', 'd'].map((key) => put(key, 'ninebytes')));
   const page = (
-    pageRecordsMax: number,
-    pageBytesMax: number,
+    maxPageRecords: number,
+    maxPageBytes: number,
     keysOnly = false,
   ): readonly [number, boolean] => {
-    const { records, more } = store.scan(ALL, { keysOnly }, { pageRecordsMax, pageBytesMax });
+    const { records, more } = store.scan(ALL, { keysOnly }, { maxPageRecords, maxPageBytes });
     return [records.length, more];
   };
   expect(page(3, 1_000)).toEqual([3, true]);
@@ -109,7 +109,7 @@ test('a page ends at a number of records or of bytes, and reports whether more f
 
 test('a record that is larger than a page gets its own page, so that every scan completes', () => {
   const store = storeOf('a', 'b');
-  const limits = { pageRecordsMax: 10, pageBytesMax: 1 };
+  const limits = { maxPageRecords: 10, maxPageBytes: 1 };
   expect(store.scan(ALL, {}, limits)).toMatchObject({ count: 1, more: true });
   expect(store.scan(between('a\0', ''), {}, limits)).toMatchObject({ count: 1, more: false });
 });

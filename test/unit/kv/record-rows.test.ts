@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 
 import { ALL_IN_MEMORY } from '../../../src/kv/rows/cold-blocks.ts';
 import type { KvRecord } from '../../../src/kv/contract/operation.ts';
-import { RecordRows, type Row } from '../../../src/kv/rows/record-rows.ts';
+import { RecordRows, type RowNumber } from '../../../src/kv/rows/record-rows.ts';
 import { ValueBlocks } from '../../../src/kv/rows/value-blocks.ts';
-import { ValuePacking } from '../../../src/kv/rows/value-packing.ts';
+import { ValueDefragmenter } from '../../../src/kv/rows/value-defragmenter.ts';
 import { bytes } from './store.ts';
 
 const key = bytes('key');
@@ -37,18 +37,18 @@ test('the value of a released row can no longer be read, and the next allocation
   rows.write(rows.allocate(''), record(2), HASH, 0);
   rows.releaseValue(row);
   rows.release(row);
-  expect(() => rows.value(row)).toThrow('a value stands in a block');
+  expect(() => rows.value(row)).toThrow('the block number of a value must refer to an allocated block');
   expect(rows.allocate('')).toBe(row);
 });
 
 test('empty pages of rows are released except for one, and rows that are allocated afterwards keep their data', () => {
   const rows = rowsInMemory();
-  const put = (i: number): Row => {
+  const put = (i: number): RowNumber => {
     const row = rows.allocate(`key ${i}`);
     rows.write(row, record(i), HASH, 0);
     return row;
   };
-  const remove = (row: Row): void => {
+  const remove = (row: RowNumber): void => {
     rows.releaseValue(row);
     rows.release(row);
   };
@@ -87,7 +87,7 @@ test('a search for values to move out of sparse blocks that finds none is repeat
   const blockBytes = 1_024;
   const values = new CountedBlocks({ ...ALL_IN_MEMORY, blockBytes });
   const rows = new RecordRows(values);
-  const packing = new ValuePacking(values, [rows]);
+  const packing = new ValueDefragmenter(values, [rows]);
   const part = new Uint8Array(blockBytes / 8);
   const fillBlock = (own: () => void): void => {
     own();
@@ -99,7 +99,7 @@ test('a search for values to move out of sparse blocks that finds none is repeat
   // These values have no owner.
   for (const _ of HUNDRED) fillBlock(() => values.add(part));
   for (const small of HUNDRED) rows.write(rows.allocate(''), small, HASH, 0);
-  expect(values.isWasteful).toBe(true);
+  expect(values.isFragmented).toBe(true);
   for (let turn = 0; turn < 50; turn += 1) packing.advance(1_000);
   expect(values.looks).toBeLessThan(10_000);
 

@@ -24,12 +24,13 @@ function found(
   revision = 0,
 ): string {
   const read = { ...SCAN, range: ALL, ...scan };
-  const answer = store.machine.query(
-    { type: 'past', revision, read, filter: { ...NO_BOUND, ...bounds } },
+  const response = store.machine.query(
+    { type: 'historical', revision, read, filter: { ...NO_BOUND, ...bounds } },
     PAGE,
   );
-  if (answer.type !== 'past' || answer.result.type !== 'scan') throw new Error('not the answer to a scan');
-  const { records, count } = answer.result;
+  if (response.type !== 'historical' || response.result.type !== 'scan')
+    throw new Error('not the response to a scan');
+  const { records, count } = response.result;
   return read.countOnly ? String(count) : records.map((record) => text(record.key)).join('');
 }
 
@@ -54,17 +55,17 @@ test('a scan at an earlier revision filters by the revisions that the records ha
 test('a get returns null for a record that does not pass its revision filter', () => {
   const read = { type: 'get', keys: [bytes('a'), bytes('b'), bytes('c')] } as const;
   const filter = { ...NO_BOUND, minModRevision: 4 };
-  const answer = filled().machine.query({ type: 'past', revision: 0, read, filter }, PAGE);
-  expect(answer).toMatchObject({ result: { records: [{ version: 2 }, null, null] } });
+  const response = filled().machine.query({ type: 'historical', revision: 0, read, filter }, PAGE);
+  expect(response).toMatchObject({ result: { records: [{ version: 2 }, null, null] } });
 });
 
 test('a filtered scan examines a limited number of keys per page, and returns where to continue', () => {
   const store = new Store();
   for (let at = 10; at < 40; at += 1) store.run(put(`k${at}`, ''));
-  const limits = { ...PAGE, pageRecordsMax: 3 };
+  const limits = { ...PAGE, maxPageRecords: 3 };
   const filter = { ...NO_BOUND, minModRevision: 31 };
   const first = store.machine.query(
-    { type: 'past', revision: 0, read: { ...SCAN, range: ALL }, filter },
+    { type: 'historical', revision: 0, read: { ...SCAN, range: ALL }, filter },
     limits,
   );
   expect(first).toMatchObject({ result: { records: [], count: 0, more: true }, resume: bytes('k21') });
@@ -84,10 +85,14 @@ test('a filtered scan in a transaction sees the writes of the earlier steps', ()
   const txn: TxnOperation = {
     type: 'txn',
     when: [],
-    do: [{ type: 'past', revision: 0, read, filter }, write, { type: 'past', revision: 0, read, filter }],
+    do: [
+      { type: 'historical', revision: 0, read, filter },
+      write,
+      { type: 'historical', revision: 0, read, filter },
+    ],
     otherwise: [],
   };
-  expect(store.reply(txn)).toMatchObject({
+  expect(store.response(txn)).toMatchObject({
     results: [
       { result: { count: 0 } },
       { type: 'put' },

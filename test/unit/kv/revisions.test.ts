@@ -1,29 +1,29 @@
 import { expect, test } from 'vitest';
 
-import { State } from '../../../src/kv/state/state.ts';
+import { KvState } from '../../../src/kv/state/state.ts';
 import { ALL, between, increment, one, put, remove, Store } from './store.ts';
 
 test('an empty store is at revision 1, and its first write creates revision 2', () => {
   const store = new Store();
   expect(store.machine.revision).toBe(1);
-  expect(store.reply(put('a', 'x'))).toEqual({ type: 'put', revision: 2, previous: null });
+  expect(store.response(put('a', 'x'))).toEqual({ type: 'put', revision: 2, previous: null });
   expect(store.machine.revision).toBe(2);
 });
 
 test('each operation that changes something creates one revision, also for a range of many keys', () => {
   const store = new Store();
-  const replies = store.run(
+  const responses = store.run(
     put('a', '1'),
     put('b', '1'),
     put('c', '1'),
     remove(between('a', 'c')),
     put('d', '1'),
   );
-  expect(replies.map((reply) => reply.revision)).toEqual([2, 3, 4, 5, 6]);
+  expect(responses.map((response) => response.revision)).toEqual([2, 3, 4, 5, 6]);
 });
 
 test('an operation with several changes creates one revision for all of them', () => {
-  const state = new State();
+  const state = new KvState();
   const revisions = [0, 1].map((ordinal) => {
     state.beginOperation(ordinal);
     return [state.revisionOfChange(), state.revisionOfChange()];
@@ -38,7 +38,7 @@ test('an operation without changes creates no revision, and returns the current 
   const store = new Store();
   store.run(put('n', '7'), put('t', 'text'));
   const digest = store.machine.digest();
-  const replies = store.run(
+  const responses = store.run(
     remove(one('absent')),
     remove(between('x', 'z')),
     remove(between('t', 'n')),
@@ -48,7 +48,7 @@ test('an operation without changes creates no revision, and returns the current 
     increment('t', 1n),
     increment('n', 2n ** 63n - 1n),
   );
-  expect(replies.map((reply) => reply.revision)).toEqual(replies.map(() => 3));
+  expect(responses.map((response) => response.revision)).toEqual(responses.map(() => 3));
   expect(store.machine.revision).toBe(3);
   expect(store.machine.digest()).toBe(digest);
 });

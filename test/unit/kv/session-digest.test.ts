@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
 
 import { SessionDigest } from '../../../src/kv/sessions/session-digest.ts';
-import type { ReplyFields, SessionMember } from '../../../src/kv/sessions/session-digest.ts';
-import { hashCaller } from '../../../src/kv/digest/state-hash.ts';
+import type { HashedResponse, HashedSession } from '../../../src/kv/sessions/session-digest.ts';
+import { hashPrincipal } from '../../../src/kv/digest/state-hash.ts';
 
-const REPLIES = 5_000;
-const NEW = { hash: null, isOpen: false };
-const owner = { hash: hashCaller('token:ci') };
+const RESPONSES = 5_000;
+const NEW = { hash: null, isDirty: false };
+const owner = { hash: hashPrincipal('token:ci') };
 
-test('the session digest is the same whether it is computed after each reply or once after thousands', () => {
+test('the session digest is the same whether it is computed after each response or once after thousands', () => {
   const often = new SessionDigest();
   const seldom = new SessionDigest();
   for (const digest of [often, seldom]) {
@@ -21,62 +21,62 @@ test('the session digest is the same whether it is computed after each reply or 
       owner,
       ...NEW,
     };
-    const kept: ReplyFields[] = [];
-    digest.changed(session);
-    for (let sequence = 1; sequence <= REPLIES; sequence += 1) {
-      const reply: ReplyFields = { session: 7n, sequence, reply: null, bytes: 300, ...NEW };
-      kept.push(reply);
-      digest.kept(reply);
+    const kept: HashedResponse[] = [];
+    digest.markDirty(session);
+    for (let sequence = 1; sequence <= RESPONSES; sequence += 1) {
+      const response: HashedResponse = { session: 7n, sequence, response: null, bytes: 300, ...NEW };
+      kept.push(response);
+      digest.addResponse(response);
       if (sequence % 3 === 0) {
         const old = kept.shift();
-        if (old !== undefined) digest.forgotten(old);
+        if (old !== undefined) digest.removeResponse(old);
         session.acknowledgedThrough += 1;
-        digest.changed(session);
+        digest.markDirty(session);
       }
-      if (digest === often) digest.value.print();
+      if (digest === often) digest.value.toHex();
     }
   }
-  expect(seldom.value.print()).toBe(often.value.print());
+  expect(seldom.value.toHex()).toBe(often.value.toHex());
 });
 
-test('removed replies leave no trace in the session digest, whether or not they were already hashed', () => {
-  const empty = new SessionDigest().value.print();
+test('removed responses leave no trace in the session digest, whether or not they were already hashed', () => {
+  const empty = new SessionDigest().value.toHex();
   const digest = new SessionDigest();
   const times = { ttlMs: 1_000, deadlineMs: 1_000 };
-  const session: SessionMember = { id: 7n, number: 7n, ...times, acknowledgedThrough: 0, owner, ...NEW };
+  const session: HashedSession = { id: 7n, number: 7n, ...times, acknowledgedThrough: 0, owner, ...NEW };
   const [seen, unseen] = [1, 2].map(
-    (sequence): ReplyFields => ({ session: 7n, sequence, reply: null, bytes: 300, ...NEW }),
+    (sequence): HashedResponse => ({ session: 7n, sequence, response: null, bytes: 300, ...NEW }),
   );
-  if (seen === undefined || unseen === undefined) throw new Error('two replies');
-  digest.changed(session);
-  digest.kept(seen);
-  expect(digest.value.print()).not.toBe(empty);
-  digest.kept(unseen);
-  digest.forgotten(unseen);
-  digest.forgotten(seen);
-  digest.closed(session);
-  expect(digest.value.print()).toBe(empty);
+  if (seen === undefined || unseen === undefined) throw new Error('two responses');
+  digest.markDirty(session);
+  digest.addResponse(seen);
+  expect(digest.value.toHex()).not.toBe(empty);
+  digest.addResponse(unseen);
+  digest.removeResponse(unseen);
+  digest.removeResponse(seen);
+  digest.removeSession(session);
+  expect(digest.value.toHex()).toBe(empty);
 });
 
-test('a reply is hashed only when the digest is needed or the unhashed replies become large', () => {
+test('a response is hashed only when the digest is needed or the unhashed responses become large', () => {
   let hashed = 0;
-  const replyOf = (sequence: number, bytes: number): ReplyFields => ({
+  const responseOf = (sequence: number, bytes: number): HashedResponse => ({
     session: 7n,
     sequence,
     bytes,
     ...NEW,
-    get reply() {
+    get response() {
       hashed += 1;
       return null;
     },
   });
   const digest = new SessionDigest();
-  digest.kept(replyOf(1, 300));
+  digest.addResponse(responseOf(1, 300));
   expect(hashed).toBe(0);
-  digest.kept(replyOf(2, 2 << 20));
+  digest.addResponse(responseOf(2, 2 << 20));
   expect(hashed).toBe(2);
-  digest.kept(replyOf(3, 300));
+  digest.addResponse(responseOf(3, 300));
   expect(hashed).toBe(2);
-  digest.value.print();
+  digest.value.toHex();
   expect(hashed).toBe(3);
 });

@@ -1,13 +1,13 @@
 import {
-  type Caller,
+  type Principal,
   createStateMachine,
   type Operation,
-  type Reply,
+  type OperationResponse,
   type SessionLimits,
 } from '../../../src/kv/index.ts';
 import { SESSION_LIMITS } from '../../../src/kv/sessions/session-table.ts';
 import { request, Store } from './store.ts';
-import type { Request } from '../../../src/kv/contract/request.ts';
+import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
 
 interface Place {
   readonly acknowledgedThrough?: number;
@@ -16,7 +16,7 @@ interface Place {
 
 export const TERM = 4;
 export const TTL_MS = 1_000;
-export const CALLER: Caller = 'token:ci';
+export const PRINCIPAL: Principal = 'token:ci';
 export const open = { type: 'sessionOpen', ttlMs: TTL_MS } as const satisfies Operation;
 
 /** A store with one session at cluster time 0. */
@@ -29,42 +29,42 @@ export class Sessions {
     this.id = this.open(0);
   }
 
-  open(atMs: number, caller: Caller = CALLER): bigint {
-    const reply = this.#apply([{ ...request(open), caller }], atMs, TERM);
-    if (reply.type !== 'sessionOpen') throw new Error('no session');
-    return reply.session;
+  open(atMs: number, principal: Principal = PRINCIPAL): bigint {
+    const response = this.#apply([{ ...request(open), principal }], atMs, TERM);
+    if (response.type !== 'sessionOpen') throw new Error('no session');
+    return response.session;
   }
 
-  outside(operation: Operation, atMs = 0, term = TERM): Reply {
+  outside(operation: Operation, atMs = 0, term = TERM): OperationResponse {
     return this.#apply([request(operation)], atMs, term);
   }
 
-  /** Returns the session as used by another caller than the node itself. */
+  /** Returns the session as used by another principal than the node itself. */
   as(
-    caller: Caller,
+    principal: Principal,
     operation: Operation,
-    place: Partial<Pick<Request, 'session' | 'sequence' | 'acknowledgedThrough'>> = {},
-  ): Reply {
-    return this.#apply([{ ...request(operation), ...place, caller }], 0, TERM);
+    place: Partial<Pick<CommittedRequest, 'session' | 'sequence' | 'acknowledgedThrough'>> = {},
+  ): OperationResponse {
+    return this.#apply([{ ...request(operation), ...place, principal }], 0, TERM);
   }
 
-  write(sequence: number, operation: Operation, place: Place = {}, session = this.id): Reply {
+  write(sequence: number, operation: Operation, place: Place = {}, session = this.id): OperationResponse {
     const { acknowledgedThrough = 0, atMs = 0 } = place;
     return this.#apply([{ ...request(operation), session, sequence, acknowledgedThrough }], atMs, TERM);
   }
 
-  resolve(sequence: number, session = this.id): Reply {
+  resolve(sequence: number, session = this.id): OperationResponse {
     return this.outside({ type: 'resolve', session, sequence });
   }
 
-  #apply(requests: Parameters<Store['machine']['apply']>[2], atMs: number, term: number): Reply {
+  #apply(requests: Parameters<Store['machine']['apply']>[2], atMs: number, term: number): OperationResponse {
     const { machine } = this.store;
-    const [reply] = machine.apply(machine.appliedIndex + 1, atMs, requests, term);
-    if (reply === undefined) throw new Error('a request without a reply');
-    return reply;
+    const [response] = machine.apply(machine.appliedIndex + 1, atMs, requests, term);
+    if (response === undefined) throw new Error('a request without a response');
+    return response;
   }
 }
 
-export function codeOf(reply: Reply): string {
-  return reply.type === 'failure' ? reply.failure.code : reply.type;
+export function codeOf(response: OperationResponse): string {
+  return response.type === 'failure' ? response.failure.code : response.type;
 }

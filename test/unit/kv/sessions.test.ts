@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest';
 
-import type { Operation, Reply } from '../../../src/kv/index.ts';
+import type { Operation, OperationResponse } from '../../../src/kv/index.ts';
 import { codeOf, open, Sessions, TERM, TTL_MS } from './session-store.ts';
 import { ALL, between, bytes, increment, put, remove, request, Store } from './store.ts';
 
-const expire = (sessions: Sessions, atMs: number, term = TERM): Reply =>
+const expire = (sessions: Sessions, atMs: number, term = TERM): OperationResponse =>
   sessions.outside({ type: 'sessionExpire', ids: [sessions.id], term: TERM }, atMs, term);
 
 describe('a retried request', () => {
-  test('gets its original reply, and changes nothing', () => {
+  test('gets its original response, and changes nothing', () => {
     const sessions = new Sessions();
     const first = sessions.write(1, increment('n', 5n));
     const [digest, revision] = [sessions.store.machine.digest(), sessions.store.machine.revision];
@@ -21,13 +21,13 @@ describe('a retried request', () => {
     expect(sessions.store.machine.history.eventCount).toBe(2);
   });
 
-  test('gets its original refusal, even if it would succeed now', () => {
+  test('gets its original rejection, even if it would succeed now', () => {
     const sessions = new Sessions();
     sessions.store.run(put('a', '1'));
-    const refused = sessions.write(1, put('a', '2', { conditions: [{ type: 'absent' }] }));
+    const rejected = sessions.write(1, put('a', '2', { conditions: [{ type: 'absent' }] }));
     sessions.store.run(remove(ALL));
-    expect(codeOf(refused)).toBe('CONFLICT');
-    expect(sessions.write(1, put('a', '2', { conditions: [{ type: 'absent' }] }))).toEqual(refused);
+    expect(codeOf(rejected)).toBe('CONFLICT');
+    expect(sessions.write(1, put('a', '2', { conditions: [{ type: 'absent' }] }))).toEqual(rejected);
     expect(sessions.store.get('a')).toBeNull();
   });
 
@@ -37,10 +37,10 @@ describe('a retried request', () => {
     for (const session of [sessions.id, other, sessions.id, other, 0n, 0n]) {
       sessions.write(1, increment('n', 1n), {}, session);
     }
-    expect(sessions.store.reply(increment('n', 0n))).toMatchObject({ value: 4n });
+    expect(sessions.store.response(increment('n', 0n))).toMatchObject({ value: 4n });
   });
 
-  test('gets its original reply even if a lower sequence number was applied in between', () => {
+  test('gets its original response even if a lower sequence number was applied in between', () => {
     const sessions = new Sessions();
     const third = sessions.write(3, put('a', '3'));
     expect(codeOf(sessions.write(1, put('a', '1')))).toBe('put');
@@ -48,7 +48,7 @@ describe('a retried request', () => {
     expect(sessions.store.get('a')).toMatchObject({ version: 2 });
   });
 
-  test('gets a reply whose value is a copy, not a view of a larger buffer', () => {
+  test('gets a response whose value is a copy, not a view of a larger buffer', () => {
     const sessions = new Sessions();
     const block = Buffer.alloc(1 << 16);
     const value = new Uint8Array(block.buffer, block.byteOffset + 8, 3).fill(7);
@@ -61,7 +61,7 @@ describe('a retried request', () => {
     expect(again.previous.value.buffer.byteLength).toBe(3);
   });
 
-  test('gets all records of its reply in one buffer, because a buffer per record would be slow', () => {
+  test('gets all records of its response in one buffer, because a buffer per record would be slow', () => {
     const sessions = new Sessions();
     for (const key of ['a', 'b', 'c']) sessions.store.run(put(key, key.repeat(3)));
     const first = sessions.write(1, remove(ALL, { returnPrevious: true }));
@@ -72,14 +72,14 @@ describe('a retried request', () => {
     expect([...pieces].map(({ byteLength }) => byteLength)).toEqual([3 * 4]);
   });
 
-  test('is refused and not applied after its reply was acknowledged', () => {
+  test('is refused and not applied after its response was acknowledged', () => {
     const sessions = new Sessions();
     sessions.write(1, increment('n', 1n));
     sessions.write(2, increment('n', 1n), { acknowledgedThrough: 1 });
     const again = sessions.write(1, increment('n', 1n));
     expect(again).toMatchObject({ failure: { code: 'SEQUENCE_ACKNOWLEDGED', acknowledgedThrough: 1 } });
     expect(codeOf(sessions.write(0, increment('n', 1n)))).toBe('SEQUENCE_ACKNOWLEDGED');
-    expect(sessions.store.reply(increment('n', 0n))).toMatchObject({ value: 2n });
+    expect(sessions.store.response(increment('n', 0n))).toMatchObject({ value: 2n });
   });
 
   test('is still refused as acknowledged after a later request has carried a lower acknowledgement', () => {
@@ -89,7 +89,7 @@ describe('a retried request', () => {
     expect(codeOf(sessions.write(2, increment('n', 1n)))).toBe('SEQUENCE_ACKNOWLEDGED');
   });
 
-  test('gets its original reply even if it claims to acknowledge its own sequence number', () => {
+  test('gets its original response even if it claims to acknowledge its own sequence number', () => {
     const sessions = new Sessions();
     const first = sessions.write(1, increment('n', 1n), { acknowledgedThrough: 9 });
     expect(sessions.write(1, increment('n', 1n), { acknowledgedThrough: 9 })).toEqual(first);
@@ -97,12 +97,12 @@ describe('a retried request', () => {
 });
 
 describe('resolving a request (asking for its outcome)', () => {
-  test('returns its original reply or refusal if it was applied', () => {
+  test('returns its original response or rejection if it was applied', () => {
     const sessions = new Sessions();
-    const reply = sessions.write(1, increment('n', 3n));
-    const refused = sessions.write(2, put('n', '', { conditions: [{ type: 'absent' }] }));
-    expect(sessions.resolve(1)).toMatchObject({ resolution: { type: 'applied', reply } });
-    expect(sessions.resolve(2)).toMatchObject({ resolution: { type: 'applied', reply: refused } });
+    const response = sessions.write(1, increment('n', 3n));
+    const rejected = sessions.write(2, put('n', '', { conditions: [{ type: 'absent' }] }));
+    expect(sessions.resolve(1)).toMatchObject({ resolution: { type: 'applied', response } });
+    expect(sessions.resolve(2)).toMatchObject({ resolution: { type: 'applied', response: rejected } });
   });
 
   test('ensures that a request that was not applied is never applied, however often it is retried', () => {
@@ -126,8 +126,8 @@ describe('resolving a request (asking for its outcome)', () => {
 describe('a session', () => {
   test('gets an id that is derived from its log position', () => {
     const { machine } = new Store();
-    const replies = machine.apply(1, 0, [request(open), request(open)]);
-    expect(replies).toMatchObject([{ session: 1n << 20n }, { session: (1n << 20n) + 1n }]);
+    const responses = machine.apply(1, 0, [request(open), request(open)]);
+    expect(responses).toMatchObject([{ session: 1n << 20n }, { session: (1n << 20n) + 1n }]);
     expect(machine.sessionCount).toBe(2);
   });
 
@@ -187,7 +187,7 @@ describe('a session', () => {
     expect(codeOf(sessions.write(1, open, {}, 99n))).toBe('sessionOpen');
   });
 
-  test('keeps the complete reply of a transaction', () => {
+  test('keeps the complete response of a transaction', () => {
     const sessions = new Sessions();
     const steps = [
       { type: 'put', key: bytes('a'), value: bytes('1'), conditions: [], returnPrevious: true },
@@ -195,8 +195,8 @@ describe('a session', () => {
       { type: 'scan', range: between('a', 'z'), limit: 0, reverse: false, keysOnly: false, countOnly: false },
     ] as const;
     const txn: Operation = { type: 'txn', when: [], do: steps, otherwise: [] };
-    const reply = sessions.write(1, txn);
-    expect(codeOf(reply)).toBe('txn');
-    expect(sessions.write(1, txn)).toEqual(reply);
+    const response = sessions.write(1, txn);
+    expect(codeOf(response)).toBe('txn');
+    expect(sessions.write(1, txn)).toEqual(response);
   });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 
-import { compactionDue } from '../../../src/kv/history/compaction.ts';
+import { dueCompactRevision } from '../../../src/kv/history/compaction.ts';
 import {
   type Operation,
   type StateCapture,
@@ -42,7 +42,7 @@ function line(row: StateRow): string {
     case 'scalars':
     case 'lease':
     case 'session':
-    case 'answered':
+    case 'storedResponse':
     case 'fence':
       return row.type;
   }
@@ -100,7 +100,7 @@ describe('a capture of the state for a snapshot', () => {
       given.push(...page.map(line));
       freed.push(store.machine.cleanUp(99));
     }
-    // Of the events at the time of the capture, 4 are below its floor and not needed.
+    // Of the events at the time of the capture, 4 are below its compact revision and not needed.
     expect(freed.filter((count) => count > 0)).toEqual([4, 1]);
     expect(given).toEqual(['scalars', 'a=2', '6 c=1']);
     capture.release();
@@ -127,29 +127,29 @@ describe('a capture of the state for a snapshot', () => {
   test('throws if another capture is open, if it is read twice, or if it is read after its release', () => {
     const { machine } = history();
     const capture = machine.capture();
-    expect(() => machine.capture()).toThrow('one snapshot is made at a time');
+    expect(() => machine.capture()).toThrow('only one snapshot may pin the history at a time');
     const pages = capture.pages();
     pages.next();
-    expect(() => [...capture.pages()]).toThrow('given once');
+    expect(() => [...capture.pages()]).toThrow('may be read only once');
     capture.release();
-    expect(() => pages.next()).toThrow('before it is released');
+    expect(() => pages.next()).toThrow('must not be read after its release');
     const next = machine.capture();
     // Releasing the first capture again does not affect the second one.
     capture.release();
-    expect(() => machine.capture()).toThrow('one snapshot is made at a time');
+    expect(() => machine.capture()).toThrow('only one snapshot may pin the history at a time');
     next.release();
   });
 
   test.each([
     ['a history of one key', 20_000, () => increment('n', 1n), 4],
     ['keys that were not there', 4_000, (i: number) => put(`k${i}`, ''), 4_000 / 128],
-  ])('advances in small steps through %s', (_, count, operationOf, stepsMin) => {
+  ])('advances in small steps through %s', (_, count, operationOf, minSteps) => {
     const store = new Store();
     store.run(...Array.from({ length: count }, (_each, i) => operationOf(i)), compact(2));
     const [, ...steps] = store.machine.capture().pages();
     const firstRow = steps.findIndex((page) => page.length > 0);
     expect(steps[firstRow]?.[0]).toMatchObject({ type: 'put', revision: 2 });
-    expect(firstRow).toBeGreaterThanOrEqual(stepsMin);
+    expect(firstRow).toBeGreaterThanOrEqual(minSteps);
     expect(Math.max(...steps.map((page) => page.length))).toBe(128);
   });
 });
@@ -189,7 +189,7 @@ describe('a state that was captured while thousands of rows changed', () => {
       0,
       ids.map(() => request({ type: 'sessionOpen', ttlMs: 1_000 })),
     );
-    const sessions = opened.map((reply) => (reply.type === 'sessionOpen' ? reply.session : 0n));
+    const sessions = opened.map((response) => (response.type === 'sessionOpen' ? response.session : 0n));
     const capture = machine.capture();
     machine.apply(3, 500, [
       ...ids.filter(isThird).map((id) => request({ type: 'leaseRevoke', id })),
@@ -211,7 +211,7 @@ describe('a state that was captured while thousands of rows changed', () => {
 });
 
 describe('a state restored from a snapshot', () => {
-  test('answers a retried request with the original reply, and refuses one that was already acknowledged', () => {
+  test('answers a retried request with the original response, and refuses one that was already acknowledged', () => {
     const sessions = new Sessions();
     sessions.write(1, increment('n', 1n));
     sessions.write(2, increment('n', 1n), { acknowledgedThrough: 1 });
@@ -247,12 +247,12 @@ describe('a state restored from a snapshot', () => {
     const kept = { keptMs: 60_000, keptRevisions: 1_000_000 };
     for (let second = 0; second <= 100; second++) store.runAt(second * 1_000, put('k', String(second)));
     const back = new Store(restored(rowsOf(store.machine.capture())));
-    expect(compactionDue(store.machine.history, kept)).toBe(41);
-    expect(compactionDue(back.machine.history, kept)).toBeNull();
+    expect(dueCompactRevision(store.machine.history, kept)).toBe(41);
+    expect(dueCompactRevision(back.machine.history, kept)).toBeNull();
     for (let second = 101; second <= 160; second++) back.runAt(second * 1_000, put('k', String(second)));
-    expect(compactionDue(back.machine.history, kept)).toBeNull();
+    expect(dueCompactRevision(back.machine.history, kept)).toBeNull();
     back.runAt(161_000);
-    expect(compactionDue(back.machine.history, kept)).toBe(102);
+    expect(dueCompactRevision(back.machine.history, kept)).toBe(102);
   });
 });
 
@@ -262,24 +262,36 @@ describe('restoring a snapshot fails on invalid rows:', () => {
     appliedIndex: 1,
     clusterTimeMs: 0,
     revision: 3,
-    floor: 0,
+    compactRevision: 0,
     origin: { revision: 1, idOffset: 0n },
   } as const;
   const sound: readonly StateRow[] = [scalars, written(2, 'a'), written(3, 'b')];
 
   test.each<[string, readonly StateRow[], string]>([
-    ['none at all', [], 'a state has scalars'],
-    ['history that ends before the present', sound.slice(0, 2), 'history goes on to the present'],
-    ['history out of order', [scalars, written(3, 'b'), written(2, 'a')], 'history is told in its order'],
-    ['a deletion of what is not there', [...sound, gone(4, 'c')], 'every ordered key has a record'],
+    ['none at all', [], 'a snapshot must have a scalars row'],
     [
-      'a reply without its session',
-      [scalars, { type: 'answered', session: 7n, sequence: 1, reply: null }],
-      'a reply is kept by a session',
+      'history that ends before the present',
+      sound.slice(0, 2),
+      'the history of a snapshot must end at its revision',
     ],
-  ])('%s', (_, rows, law) => {
+    [
+      'history out of order',
+      [scalars, written(3, 'b'), written(2, 'a')],
+      'the history rows of a snapshot must be in revision order',
+    ],
+    [
+      'a deletion of what is not there',
+      [...sound, gone(4, 'c')],
+      'every key in the ordered key set must have a record',
+    ],
+    [
+      'a response without its session',
+      [scalars, { type: 'storedResponse', session: 7n, sequence: 1, response: null }],
+      'a stored response in a snapshot must follow the row of its session',
+    ],
+  ])('%s', (_, rows, invariant) => {
     expect(restored(sound).revision).toBe(3);
-    expect(() => restored(rows)).toThrow(law);
+    expect(() => restored(rows)).toThrow(invariant);
   });
 });
 
@@ -297,7 +309,7 @@ test('reads at earlier revisions return the same results before and after a snap
     countOnly: false,
   } as const;
   for (const revision of [3, 4, 5, 6, 7]) {
-    expect(back.past(revision, scan)).toEqual(store.past(revision, scan));
+    expect(back.historical(revision, scan)).toEqual(store.historical(revision, scan));
   }
-  expect(back.past(4, scan)).toMatchObject({ result: { count: 2 } });
+  expect(back.historical(4, scan)).toMatchObject({ result: { count: 2 } });
 });

@@ -1,18 +1,23 @@
-import { createStateMachine, type KvRecord, type Operation, type Reply } from '../../../src/kv/index.ts';
+import {
+  createStateMachine,
+  type KvRecord,
+  type Operation,
+  type OperationResponse,
+} from '../../../src/kv/index.ts';
 import type {
   Condition,
   KeyRange,
-  PastQuery,
+  HistoricalQuery,
   QueryResult,
   ScanQuery,
 } from '../../../src/kv/contract/operation.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
-import type { PageLimits, Request } from '../../../src/kv/contract/request.ts';
+import type { PageLimits, CommittedRequest } from '../../../src/kv/contract/request.ts';
 
 export const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'latin1'));
 export const text = (value: Uint8Array): string => Buffer.from(value).toString('latin1');
 
-export const PAGE: PageLimits = { pageRecordsMax: 1_000, pageBytesMax: 1 << 20 };
+export const PAGE: PageLimits = { maxPageRecords: 1_000, maxPageBytes: 1 << 20 };
 
 export interface WriteOptions {
   readonly conditions?: readonly Condition[];
@@ -44,11 +49,11 @@ export const between = (start: string, end: string): KeyRange => ({ start: bytes
 /** Every key: an empty end means "to the last key". */
 export const ALL = between('', '');
 
-export const request = (operation: Operation): Request => ({
+export const request = (operation: Operation): CommittedRequest => ({
   session: 0n,
   sequence: 0,
   acknowledgedThrough: 0,
-  caller: 'node',
+  principal: 'node',
   operation,
 });
 
@@ -60,23 +65,23 @@ export class Store {
     this.machine = machine;
   }
 
-  run(...operations: readonly Operation[]): Reply[] {
+  run(...operations: readonly Operation[]): OperationResponse[] {
     return this.runAt(0, ...operations);
   }
 
-  runAt(clusterTimeMs: number, ...operations: readonly Operation[]): Reply[] {
+  runAt(clusterTimeMs: number, ...operations: readonly Operation[]): OperationResponse[] {
     return this.machine.apply(this.machine.appliedIndex + 1, clusterTimeMs, operations.map(request));
   }
 
-  reply(operation: Operation): Reply {
-    const [reply] = this.run(operation);
-    if (reply === undefined) throw new Error('an operation without a reply');
-    return reply;
+  response(operation: Operation): OperationResponse {
+    const [response] = this.run(operation);
+    if (response === undefined) throw new Error('an operation without a response');
+    return response;
   }
 
   get(key: string): KvRecord | null {
     const result = this.machine.query({ type: 'get', keys: [bytes(key)] }, PAGE);
-    if (result.type !== 'get') throw new Error('not the answer to a get');
+    if (result.type !== 'get') throw new Error('not the response to a get');
     return result.records[0] ?? null;
   }
 
@@ -87,13 +92,13 @@ export class Store {
   ): Extract<QueryResult, { type: 'scan' }> {
     const query: ScanQuery = { ...SCAN, range, ...options };
     const result = this.machine.query(query, limits);
-    if (result.type !== 'scan') throw new Error('not the answer to a scan');
+    if (result.type !== 'scan') throw new Error('not the response to a scan');
     return result;
   }
 
   /** Reads an earlier revision. Returns failures unchanged. */
-  past(revision: number, read: PastQuery['read'], limits = PAGE): QueryResult {
-    return this.machine.query({ type: 'past', revision, read }, limits);
+  historical(revision: number, read: HistoricalQuery['read'], limits = PAGE): QueryResult {
+    return this.machine.query({ type: 'historical', revision, read }, limits);
   }
 
   keys(range: KeyRange, options: Partial<ScanQuery> = {}): string[] {

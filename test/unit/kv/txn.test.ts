@@ -1,6 +1,12 @@
 import { describe, expect, test } from 'vitest';
 
-import type { Compare, KeyRange, Operand, Reply, TxnOperation } from '../../../src/kv/contract/operation.ts';
+import type {
+  Compare,
+  KeyRange,
+  Operand,
+  OperationResponse,
+  TxnOperation,
+} from '../../../src/kv/contract/operation.ts';
 import { ALL, between, bytes, compact, increment, one, put, remove, SCAN, Store, text } from './store.ts';
 
 type Parts = Partial<Omit<TxnOperation, 'type'>>;
@@ -41,9 +47,10 @@ function contents(store: Store): string {
     .join(' ');
 }
 
-function failedAt(reply: Reply): string {
-  if (reply.type !== 'failure' || reply.failure.code !== 'TXN_FAILED') throw new Error('it did not fail');
-  return `${reply.failure.at}: ${reply.failure.cause.code}`;
+function failedAt(response: OperationResponse): string {
+  if (response.type !== 'failure' || response.failure.code !== 'TXN_FAILED')
+    throw new Error('it did not fail');
+  return `${response.failure.at}: ${response.failure.cause.code}`;
 }
 
 describe('a comparison', () => {
@@ -69,26 +76,26 @@ describe('a comparison', () => {
   ];
 
   test.each(cases)('of %s determines the branch', (_what, compare, holds) => {
-    const reply = filled().reply(
+    const response = filled().response(
       txn({ when: [compare], do: [set('c', 'yes')], otherwise: [set('c', 'no')] }),
     );
-    expect(reply).toMatchObject({ type: 'txn', succeeded: holds, revision: 5 });
+    expect(response).toMatchObject({ type: 'txn', succeeded: holds, revision: 5 });
   });
 
   test('that fails makes the transaction take the other branch, and a transaction without comparisons succeeds', () => {
     const compares = [compared(one('a'), '=', value('1')), compared(one('b'), '=', value('1'))];
-    expect(filled().reply(txn({ when: compares }))).toMatchObject({ succeeded: false });
-    expect(filled().reply(txn({}))).toMatchObject({ succeeded: true });
+    expect(filled().response(txn({ when: compares }))).toMatchObject({ succeeded: false });
+    expect(filled().response(txn({}))).toMatchObject({ succeeded: true });
   });
 });
 
 test('all changes of a transaction have the same revision, and each step sees the changes of the earlier steps', () => {
   const store = filled();
-  const reply = store.reply(
+  const response = store.response(
     txn({ do: [get('c'), set('c', '41'), get('c'), add('n', 2n), drop(one('a')), { ...SCAN, range: ALL }] }),
   );
-  if (reply.type !== 'txn') throw new Error('it failed');
-  const [before, , after, sum, gone, all] = reply.results;
+  if (response.type !== 'txn') throw new Error('it failed');
+  const [before, , after, sum, gone, all] = response.results;
   expect(before).toEqual({ type: 'get', records: [null] });
   expect(after).toMatchObject({ records: [{ value: bytes('41'), modRevision: 5 }] });
   expect(sum).toEqual({ type: 'increment', revision: 5, value: 2n });
@@ -119,19 +126,19 @@ test.each([
     store.run(put('word', 'x'), put('big', '9223372036854775807'), compact(3), put('d', '4'));
     const before = { contents: contents(store), digest: store.machine.digest() };
     const steps = [set('a', 'again'), drop(one('d')), add('n', 1n), write(step)];
-    const reply = store.reply(txn({ do: [set('c', '1'), txn({ do: steps })] }));
-    expect(failedAt(reply)).toBe(`do[1].do[3]: ${code}`);
-    expect(reply.type === 'failure' && reply.revision).toBe(7);
+    const response = store.response(txn({ do: [set('c', '1'), txn({ do: steps })] }));
+    expect(failedAt(response)).toBe(`do[1].do[3]: ${code}`);
+    expect(response.type === 'failure' && response.revision).toBe(7);
     expect({ contents: contents(store), digest: store.machine.digest() }).toEqual(before);
-    expect(store.reply(put('z', ''))).toMatchObject({ revision: 8 });
+    expect(store.response(put('z', ''))).toMatchObject({ revision: 8 });
   },
 );
 
 test('a read of a compacted revision undoes the whole transaction', () => {
   const store = filled();
   store.run(compact(3));
-  const read = { type: 'past', revision: 2, read: { type: 'get', keys: [bytes('a')] } } as const;
-  expect(failedAt(store.reply(txn({ do: [set('a', 'x'), read] })))).toBe('do[1]: COMPACTED');
+  const read = { type: 'historical', revision: 2, read: { type: 'get', keys: [bytes('a')] } } as const;
+  expect(failedAt(store.response(txn({ do: [set('a', 'x'), read] })))).toBe('do[1]: COMPACTED');
   expect(contents(store)).toBe('a=1@2 b=2@4');
 });
 
@@ -156,32 +163,34 @@ test.each([
   'a transaction that writes one key twice fails with DUPLICATE_KEY when it is applied: %s',
   (_what, steps, verdict) => {
     const store = filled();
-    expect(failedAt(store.reply(txn({ do: [...steps] })))).toBe(verdict);
+    expect(failedAt(store.response(txn({ do: [...steps] })))).toBe(verdict);
     expect(store.machine.revision).toBe(4);
   },
 );
 
 test('deleting a key twice is the same as deleting it once', () => {
   const store = filled();
-  const reply = store.reply(txn({ do: [drop(one('a')), drop(ALL), drop(ALL)] }));
-  expect(reply).toMatchObject({ results: [{ deleted: 1 }, { deleted: 1 }, { deleted: 0 }] });
+  const response = store.response(txn({ do: [drop(one('a')), drop(ALL), drop(ALL)] }));
+  expect(response).toMatchObject({ results: [{ deleted: 1 }, { deleted: 1 }, { deleted: 0 }] });
 });
 
 test('a read at an earlier revision sees either all changes of a transaction or none', () => {
   const store = filled();
   store.run(txn({ do: [set('a', '9'), drop(one('b'))] }), put('b', 'later'));
   const read = { type: 'get', keys: [bytes('a'), bytes('b')] } as const;
-  expect(store.past(4, read)).toMatchObject({ result: { records: [{ value: bytes('1') }, { version: 2 }] } });
-  expect(store.past(5, read)).toMatchObject({ result: { records: [{ value: bytes('9') }, null] } });
+  expect(store.historical(4, read)).toMatchObject({
+    result: { records: [{ value: bytes('1') }, { version: 2 }] },
+  });
+  expect(store.historical(5, read)).toMatchObject({ result: { records: [{ value: bytes('9') }, null] } });
 });
 
 test('a transaction that recreates a deleted key and then fails leaves the history of that key intact', () => {
   const store = filled();
   store.run(remove(one('a')), put('word', 'x'));
-  expect(failedAt(store.reply(txn({ do: [set('a', 'again'), add('word', 1n)] })))).toBe(
+  expect(failedAt(store.response(txn({ do: [set('a', 'again'), add('word', 1n)] })))).toBe(
     'do[1]: NOT_A_COUNTER',
   );
   const read = { type: 'get', keys: [bytes('a')] } as const;
-  expect(store.past(4, read)).toMatchObject({ result: { records: [{ value: bytes('1') }] } });
+  expect(store.historical(4, read)).toMatchObject({ result: { records: [{ value: bytes('1') }] } });
   expect(store.get('a')).toBe(null);
 });

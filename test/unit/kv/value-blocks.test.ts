@@ -19,7 +19,7 @@ class FullBlocks extends MemoryBlocks {
 }
 
 function storeWith(cold: MemoryBlocks, budgetBytes = 8 * KIB): Store {
-  const memory = { keySeed: 0, blockBytes: KIB, beyond: { budgetBytes, cold } };
+  const memory = { keySeed: 0, blockBytes: KIB, spill: { budgetBytes, cold } };
   return new Store(createStateMachine(undefined, memory));
 }
 
@@ -31,7 +31,7 @@ function fill(store: Store, count: number, from = 0): void {
 }
 
 function expectAll(store: Store, count: number): void {
-  const { records } = store.scan(ALL, {}, { pageRecordsMax: count, pageBytesMax: 1 << 30 });
+  const { records } = store.scan(ALL, {}, { maxPageRecords: count, maxPageBytes: 1 << 30 });
   expect(records.map(({ value }) => Buffer.from(value).toString())).toEqual(
     Array.from({ length: count }, (_, place) => valueOf(place)),
   );
@@ -53,7 +53,7 @@ test('comparing versions in a transaction reads no values from disk', () => {
   const { coldReads } = store.machine.values;
   const compare = { target: ALL, operator: '>', operand: { type: 'version', number: 0 } } as const;
   const txn = { type: 'txn', when: [compare], do: [], otherwise: [] } as const;
-  expect(store.reply(txn)).toMatchObject({ succeeded: true });
+  expect(store.response(txn)).toMatchObject({ succeeded: true });
   expect(store.machine.values.coldReads).toBe(coldReads);
 });
 
@@ -68,7 +68,7 @@ test('a write that returns no value reads no value from disk', () => {
   ];
   expect(store.run(...done).map(({ type }) => type)).toEqual(['delete', 'delete', 'put']);
   expect(store.machine.values.coldReads).toBe(coldReads);
-  const conflict = store.reply(put(keyOf(4), '', { conditions: [{ type: 'absent' }] }));
+  const conflict = store.response(put(keyOf(4), '', { conditions: [{ type: 'absent' }] }));
   const current = { value: bytes(valueOf(4)) };
   expect(conflict).toMatchObject({ failure: { code: 'CONFLICT', current } });
 });
@@ -80,9 +80,9 @@ test('a keys-only scan, a count and a scan that filters out all records read no 
   store.run(remove(ALL));
   const { coldReads } = store.machine.values;
   const read = { ...SCAN, range: ALL };
-  const limits = { pageRecordsMax: 1_000, pageBytesMax: 1 << 20 };
+  const limits = { maxPageRecords: 1_000, maxPageBytes: 1 << 20 };
   for (const asked of [{ keysOnly: true }, { countOnly: true }]) {
-    const found = store.past(revision, { ...read, ...asked }, limits);
+    const found = store.historical(revision, { ...read, ...asked }, limits);
     expect(found).toMatchObject({ result: { count: 1_000 } });
   }
   const filter = {
@@ -91,7 +91,7 @@ test('a keys-only scan, a count and a scan that filters out all records read no 
     minCreateRevision: revision + 1,
     maxCreateRevision: 0,
   };
-  const filtered = store.machine.query({ type: 'past', revision, read, filter }, limits);
+  const filtered = store.machine.query({ type: 'historical', revision, read, filter }, limits);
   expect(filtered).toMatchObject({ result: { count: 0 } });
   expect(store.machine.values.coldReads).toBe(coldReads);
 });
@@ -129,8 +129,8 @@ test('a value that many refused writes return is loaded back into memory instead
   const store = storeWith(new MemoryBlocks());
   fill(store, 1_000);
   const { coldReads } = store.machine.values;
-  const refused = put(keyOf(3), '', { conditions: [{ type: 'absent' }] });
-  store.run(...Array.from({ length: 100 }, () => refused));
+  const rejected = put(keyOf(3), '', { conditions: [{ type: 'absent' }] });
+  store.run(...Array.from({ length: 100 }, () => rejected));
   expect(store.machine.values.coldReads - coldReads).toBeLessThanOrEqual(8);
 });
 
@@ -164,8 +164,8 @@ test('a small value in the history does not keep the compacted large values of i
   // The remaining data is 800 values of 3 bytes. The old ones had 300 KiB beside them.
   expect(memoryBytes + coldBytes).toBeLessThan(10 * KIB);
   const keys = Array.from({ length: 400 }, (_, key) => bytes(keyOf(key)));
-  const past = store.past(revision, { type: 'get', keys });
-  expect(past).toMatchObject({ result: { records: keys.map(() => ({ value: bytes('old') })) } });
+  const historical = store.historical(revision, { type: 'get', keys });
+  expect(historical).toMatchObject({ result: { records: keys.map(() => ({ value: bytes('old') })) } });
 });
 
 test('no values are left on disk after all keys are deleted and the history is compacted', () => {

@@ -2,17 +2,17 @@ import {
   describeEntry,
   describeLeadership,
   describePosition,
-  describeSettled,
+  describeResult,
   describeWrite,
   type Entry,
-  type Fetch,
-  type Input,
+  type LogFetch,
+  type RaftInput,
   type Membership,
   type Message,
-  type Output,
+  type RaftOutput,
   Raft,
   type RaftOptions,
-  type Write,
+  type LogWrite,
 } from '../../../src/raft/index.ts';
 import { PauseDetector } from '../../../src/server/node/pause-detector.ts';
 import { Disk } from '../../property/raft/disk.ts';
@@ -36,11 +36,11 @@ export class BenchNode {
   readonly #options: Partial<RaftOptions>;
   #raft: Raft | null = null;
   readonly #pauses = new PauseDetector();
-  #writes: Write[] = [];
+  #writes: LogWrite[] = [];
   /** Inputs that arrived while the process was paused; null while it runs. */
-  #held: Input[] | null = null;
+  #held: RaftInput[] | null = null;
   /** Reads that the disk has not answered; null if it answers at once. */
-  #fetches: Fetch[] | null = null;
+  #fetches: LogFetch[] | null = null;
   diskStalled = false;
   wakeAt = Infinity;
   applied: readonly string[] = [];
@@ -70,14 +70,14 @@ export class BenchNode {
     const options: RaftOptions = {
       id: nodeId(this.name),
       heartbeatMs: 50,
-      electionTimeoutMinMs: 300,
-      electionTimeoutMaxMs: 600,
-      writesInFlightMax: 8,
+      minElectionTimeoutMs: 300,
+      maxElectionTimeoutMs: 600,
+      maxWritesInFlight: 8,
       windowMessages: 8,
       windowBytes: 100_000,
-      appendBytesMax: 10_000,
-      uncommittedBytesMax: 10_000,
-      tailBytesMax: 10_000,
+      maxAppendBytes: 10_000,
+      maxUncommittedBytes: 10_000,
+      maxTailBytes: 10_000,
       random: () => Math.ceil(draw * 2 ** 32),
       checkInvariants: 'all',
       ...this.#options,
@@ -110,7 +110,7 @@ export class BenchNode {
   }
 
   /** Passes the inputs to the core, and drains it once. */
-  step(...inputs: readonly Input[]): void {
+  step(...inputs: readonly RaftInput[]): void {
     if (this.#held !== null) {
       this.#held.push(...inputs);
       return;
@@ -150,10 +150,10 @@ export class BenchNode {
     this.#fetches = [];
   }
 
-  answerFetches(): void {
+  respondToFetches(): void {
     const fetches = this.#fetches ?? [];
     this.#fetches = null;
-    for (const fetch of fetches) this.#answer(fetch);
+    for (const fetch of fetches) this.#response(fetch);
   }
 
   #drain(): void {
@@ -161,19 +161,19 @@ export class BenchNode {
     this.wakeAt = output.wakeAt;
     this.#pauses.expectTurnAt(output.wakeAt);
     if (output.leadership !== null) this.#tell(describeLeadership(nodeId(this.name), output.leadership));
-    for (const settled of output.settled) this.#tell(describeSettled(settled));
-    for (const peer of output.forgetful) this.#tell(`finds that ${peer} has forgotten what it held`);
+    for (const settled of output.results) this.#tell(describeResult(settled));
+    for (const peer of output.regressedPeers) this.#tell(`finds that ${peer} has lost acknowledged entries`);
     if (output.snapshotFrom !== null) this.#tell(`is to fetch a snapshot from ${output.snapshotFrom}`);
     if (output.persist !== null) this.#writes.push(output.persist);
     this.#bench.carry(output.messages);
     this.#apply(output);
     for (const fetch of output.fetches) {
-      if (this.#fetches === null) this.#answer(fetch);
+      if (this.#fetches === null) this.#response(fetch);
       else this.#fetches.push(fetch);
     }
   }
 
-  #apply(output: Output): void {
+  #apply(output: RaftOutput): void {
     const lines = output.apply.map(tellEntry);
     for (const line of lines) this.#tell(`applies ${line}`);
     this.applied = [...this.applied, ...lines];
@@ -181,9 +181,9 @@ export class BenchNode {
     if (last !== undefined) this.step({ type: 'applied', through: last.index });
   }
 
-  #answer({ fetch, from, to, bytesMax }: Fetch): void {
+  #response({ fetch, from, to, maxBytes }: LogFetch): void {
     const entries: Entry[] = [];
-    for (let size = 0; from + entries.length <= to && size < bytesMax; ) {
+    for (let size = 0; from + entries.length <= to && size < maxBytes; ) {
       const [entry] = this.disk.read(from + entries.length, to);
       if (entry === undefined) break;
       entries.push(entry);

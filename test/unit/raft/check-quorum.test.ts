@@ -171,7 +171,7 @@ test('a leader that resumes after a long pause steps down before it sends or acc
   `);
 });
 
-test('an answer that arrives late counts for the quorum check from the time when its append was sent', () => {
+test('a response that arrives late counts for the quorum check from the time when its append was sent', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(350);
   cluster.hold(({ to }) => to === 'A');
@@ -180,10 +180,10 @@ test('an answer that arrives late counts for the quorum check from the time when
   cluster.story();
   cluster.run(490);
   if (late !== undefined) cluster.deliver(late);
-  cluster.say('the answer was given to an append of 400, so it holds until 1000 and no longer');
+  cluster.say('the response was given to an append of 400, so it holds until 1000 and no longer');
   cluster.run(60);
   expect(cluster.story()).toMatchInlineSnapshot(`
-    "— the answer was given to an append of 400, so it holds until 1000 and no longer
+    "— the response was given to an append of 400, so it holds until 1000 and no longer
      1000 A follows no leader in term 1"
   `);
 });
@@ -200,7 +200,7 @@ test('a follower with a slow disk counts as reachable, also while every append c
 });
 
 test('a follower on a slow link counts as reachable while it processes old appends one after the other', () => {
-  const cluster = new Cluster('AB', { windowMessages: 64, appendBytesMax: 1 }).start();
+  const cluster = new Cluster('AB', { windowMessages: 64, maxAppendBytes: 1 }).start();
   cluster.run(350);
   cluster.hold(({ to }) => to === 'B');
   cluster.propose('A', ...Array.from({ length: 40 }, () => 'x'));
@@ -215,7 +215,7 @@ test('a follower on a slow link counts as reachable while it processes old appen
 });
 
 test('old messages of a leader that arrive late over a slow link do not prevent an election', () => {
-  const cluster = new Cluster('ABC', { windowMessages: 64, appendBytesMax: 1 }).start();
+  const cluster = new Cluster('ABC', { windowMessages: 64, maxAppendBytes: 1 }).start();
   cluster.run(350);
   cluster.hold(({ from, to }) => from === 'A' && to === 'C');
   cluster.propose('A', ...Array.from({ length: 60 }, () => 'x'));

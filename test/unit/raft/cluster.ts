@@ -1,7 +1,7 @@
 import {
   describeMessage,
   describePosition,
-  type Input,
+  type RaftInput,
   type Membership,
   type Message,
   type RaftOptions,
@@ -95,7 +95,7 @@ export class Cluster implements Bench {
   }
 
   /** Passes the inputs to the node, and drains it once. */
-  input(name: string, ...inputs: readonly Input[]): void {
+  input(name: string, ...inputs: readonly RaftInput[]): void {
     this.#node(name).step(...inputs);
   }
 
@@ -154,13 +154,13 @@ export class Cluster implements Bench {
     this.settle();
   }
 
-  /** Delays the reads of this node's disk until `answerFetches`. */
+  /** Delays the reads of this node's disk until `respondToFetches`. */
   holdFetches(name: string): void {
     this.#node(name).holdFetches();
   }
 
-  answerFetches(name: string): void {
-    this.#node(name).answerFetches();
+  respondToFetches(name: string): void {
+    this.#node(name).respondToFetches();
     this.settle();
   }
 

@@ -10,7 +10,7 @@ test('entries of an earlier term commit only with the no-op of the leader (Raft 
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
   cluster.say('x reaches B, but A crashes before it hears of that');
-  cluster.hold(({ type }) => type === 'appendReply');
+  cluster.hold(({ type }) => type === 'appendResponse');
   cluster.cut('A-C');
   cluster.propose('A', 'x');
   cluster.settle();
@@ -152,7 +152,7 @@ test('a single voter commits an entry when it is on its own disk, not before', (
 });
 
 test('proposals beyond the limit of uncommitted bytes are refused, unless no other proposal is uncommitted', () => {
-  const cluster = new Cluster('ABC', { uncommittedBytesMax: 3 }).start();
+  const cluster = new Cluster('ABC', { maxUncommittedBytes: 3 }).start();
   cluster.run(300);
   cluster.story();
   cluster.cut('A-B', 'A-C');

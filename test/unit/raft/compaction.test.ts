@@ -19,7 +19,7 @@ function lagging(): Cluster {
 
 /** C is connected again, and A reads entries 2 and 3 for it from a disk that has not answered yet. */
 function readingForC(): Cluster {
-  const cluster = new Cluster('ABC', { tailBytesMax: 0, appendBytesMax: 2 }).start();
+  const cluster = new Cluster('ABC', { maxTailBytes: 0, maxAppendBytes: 2 }).start();
   cluster.run(300);
   cluster.cut('A-C', 'B-C');
   cluster.propose('A', 'a', 'b', 'c', 'd');
@@ -135,7 +135,7 @@ test('a follower is offered a snapshot if the entries that the leader is reading
   const cluster = readingForC();
   cluster.say('A reads 2 and 3 for C, and they go before the disk answers');
   cluster.compact('A', 3);
-  cluster.answerFetches('A');
+  cluster.respondToFetches('A');
   cluster.run(50);
   expect(cluster.story()).toMatchInlineSnapshot(`
     "— A reads 2 and 3 for C, and they go before the disk answers
@@ -337,7 +337,7 @@ test('a late or repeated report of a compaction is ignored, and one beyond the a
   cluster.cut('A-B');
   cluster.propose('A', 'f');
   expect(() => cluster.input('A', { type: 'compacted', base: 7 })).toThrow(
-    'only what is applied is compacted',
+    'entries must be applied before they are compacted',
   );
 });
 
@@ -354,7 +354,7 @@ test('a snapshot offer or an append with an impossible log position is counted a
 test('a leader that finds entries gone from its disk does not read them again, and later offers a snapshot', () => {
   const cluster = readingForC();
   cluster.disk('A').compact(cluster.status('A'), 3);
-  cluster.answerFetches('A');
+  cluster.respondToFetches('A');
   cluster.run(200);
   expect(cluster.told(/ disk$/u)).toMatchInlineSnapshot(`"  450 A finds 2 gone from disk"`);
   cluster.input('A', { type: 'compacted', base: 3 });

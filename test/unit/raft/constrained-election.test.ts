@@ -30,7 +30,7 @@ test('the only node that reaches a quorum fetches the entries that it lacks from
       600 E → A term 3: pre-vote request, log ends at 4@2
       600 A → C term 2: pull request for entries after 2@1
       600 A → C term 3: pre-vote granted
-      600 C → A term 2: pull reply after 2@1: 3@1 command … 4@2 command
+      600 C → A term 2: pull response after 2@1: 3@1 command … 4@2 command
       600 A has on disk write #2: append 3@1 command … 4@2 command
       600 A → C term 3: pre-vote request, log ends at 4@2
       600 B → A term 3: pre-vote granted
@@ -61,7 +61,7 @@ test('the only node that reaches a quorum fetches the entries that it lacks from
 });
 
 test('a node replaces its conflicting entries with those fetched from a voter in one write, under a new term', () => {
-  const cluster = new Cluster('ABCDE', { appendBytesMax: 1 });
+  const cluster = new Cluster('ABCDE', { maxAppendBytes: 1 });
   cluster.preload('A', 1, 1, 2, 2);
   for (const name of OTHERS) cluster.preload(name, 1, 1, 1, 1, 3);
   cluster.start();
@@ -69,15 +69,15 @@ test('a node replaces its conflicting entries with those fetched from a voter in
   cluster.run(599);
   cluster.story();
   cluster.run(1);
-  expect(cluster.told(/pull request|pull reply|A has on disk/u)).toMatchInlineSnapshot(`
+  expect(cluster.told(/pull request|pull response|A has on disk/u)).toMatchInlineSnapshot(`
     "  600 A → B term 3: pull request for entries after 4@2
-      600 B → A term 3: pull reply after 4@1: 5@3 command
+      600 B → A term 3: pull response after 4@1: 5@3 command
       600 A → B term 3: pull request for entries after 2@1
-      600 B → A term 3: pull reply after 2@1: 3@1 command
+      600 B → A term 3: pull response after 2@1: 3@1 command
       600 A → B term 3: pull request for entries after 3@1
-      600 B → A term 3: pull reply after 3@1: 4@1 command
+      600 B → A term 3: pull response after 3@1: 4@1 command
       600 A → B term 3: pull request for entries after 4@1
-      600 B → A term 3: pull reply after 4@1: 5@3 command
+      600 B → A term 3: pull response after 4@1: 5@3 command
       600 A has on disk write #2: term 4, no vote; cut from 3; append 3@1 command … 5@3 command
       600 A has on disk write #3: term 5, vote for A
       600 A has on disk write #4: append 6@5 noop"
@@ -92,7 +92,7 @@ test('a node that fetched entries from a voter acknowledges to a leader only wha
   cluster.start();
   cluster.cut(...AMONG_OTHERS);
   cluster.run(599);
-  cluster.hold(({ type, term }) => type === 'preVoteReply' && term === 3);
+  cluster.hold(({ type, term }) => type === 'preVoteResponse' && term === 3);
   cluster.run(1);
   expect(cluster.disk('A').entries).toHaveLength(3);
   const [from, to] = [cluster.status('E').id, cluster.status('A').id];
@@ -108,7 +108,7 @@ test('a node that fetched entries from a voter acknowledges to a leader only wha
 });
 
 test('a voter does not send the entries that it read from disk for a candidate if its log has changed since', () => {
-  const cluster = new Cluster('ABCDE', { tailBytesMax: 0, appendBytesMax: 2 });
+  const cluster = new Cluster('ABCDE', { maxTailBytes: 0, maxAppendBytes: 2 });
   cluster.preload('A', 1);
   for (const name of OTHERS) cluster.preload(name, 1, 2, 2, 2);
   cluster.start();
@@ -129,7 +129,7 @@ test('a voter does not send the entries that it read from disk for a candidate i
     readSeq: 0,
     sentAt: 600,
   });
-  cluster.answerFetches('B');
+  cluster.respondToFetches('B');
   expect(cluster.told(/—|B reads|B → A/u)).toMatchInlineSnapshot(`
     "— while B reads, a leader of a later term cuts its log
       600 B reads 2 to 2 from disk"
@@ -141,13 +141,13 @@ test('a voter does not send the entries that it read from disk for a candidate i
 test('a candidate asks the next voter for missing entries if the first one has compacted them', () => {
   const cluster = compacted('BC');
   cluster.run(600);
-  expect(cluster.told(/pull request|pull reply| A leads/u)).toMatchInlineSnapshot(`
+  expect(cluster.told(/pull request|pull response| A leads/u)).toMatchInlineSnapshot(`
     "  600 A → B term 2: pull request for entries after 1@1
-      600 B → A term 2: pull reply after 0@0: no entries
+      600 B → A term 2: pull response after 0@0: no entries
       600 A → C term 2: pull request for entries after 1@1
-      600 C → A term 2: pull reply after 0@0: no entries
+      600 C → A term 2: pull response after 0@0: no entries
       600 A → D term 2: pull request for entries after 1@1
-      600 D → A term 2: pull reply after 1@1: 2@2 command … 3@2 command
+      600 D → A term 2: pull response after 1@1: 2@2 command … 3@2 command
       600 A leads term 3"
   `);
 });
@@ -155,23 +155,23 @@ test('a candidate asks the next voter for missing entries if the first one has c
 test('if all voters have compacted what the only possible candidate lacks, no leader is elected until links heal', () => {
   const cluster = compacted('BCDE');
   cluster.run(900);
-  expect(cluster.told(/pull request|pull reply/u)).toMatchInlineSnapshot(`
+  expect(cluster.told(/pull request|pull response/u)).toMatchInlineSnapshot(`
     "  600 A → B term 2: pull request for entries after 1@1
-      600 B → A term 2: pull reply after 0@0: no entries
+      600 B → A term 2: pull response after 0@0: no entries
       600 A → C term 2: pull request for entries after 1@1
-      600 C → A term 2: pull reply after 0@0: no entries
+      600 C → A term 2: pull response after 0@0: no entries
       600 A → D term 2: pull request for entries after 1@1
-      600 D → A term 2: pull reply after 0@0: no entries
+      600 D → A term 2: pull response after 0@0: no entries
       600 A → E term 2: pull request for entries after 1@1
-      600 E → A term 2: pull reply after 0@0: no entries
+      600 E → A term 2: pull response after 0@0: no entries
       900 A → B term 2: pull request for entries after 1@1
-      900 B → A term 2: pull reply after 0@0: no entries
+      900 B → A term 2: pull response after 0@0: no entries
       900 A → C term 2: pull request for entries after 1@1
-      900 C → A term 2: pull reply after 0@0: no entries
+      900 C → A term 2: pull response after 0@0: no entries
       900 A → D term 2: pull request for entries after 1@1
-      900 D → A term 2: pull reply after 0@0: no entries
+      900 D → A term 2: pull response after 0@0: no entries
       900 A → E term 2: pull request for entries after 1@1
-      900 E → A term 2: pull reply after 0@0: no entries"
+      900 E → A term 2: pull response after 0@0: no entries"
   `);
   cluster.run(5_000);
   expect(cluster.status('A')).toMatchObject({ role: 'preCandidate', last: { index: 1 } });

@@ -85,7 +85,7 @@ test('a vote is sent only when it is durable', () => {
 
 test("a node votes once per term, and repeats that vote only while the candidate's log is still sufficient", () => {
   const cluster = new Cluster('ABC').start();
-  cluster.hold(({ type }) => type === 'voteReply');
+  cluster.hold(({ type }) => type === 'voteResponse');
   cluster.run(300);
   cluster.story();
   const vote = { type: 'vote', term: 1, reason: 'election', last: { index: 0, term: 0 } } as const;
@@ -125,7 +125,7 @@ test("a node votes once per term, and repeats that vote only while the candidate
 test('a node that already has the term on disk still persists its vote in that term and then sends it', () => {
   const cluster = new Cluster('ABC').start();
   const [a, b] = [cluster.status('A').id, cluster.status('B').id];
-  cluster.deliver({ type: 'voteReply', from: a, to: b, term: 1, granted: false });
+  cluster.deliver({ type: 'voteResponse', from: a, to: b, term: 1, granted: false });
   cluster.settle();
   cluster.deliver({
     type: 'vote',
@@ -151,7 +151,7 @@ test('a node that already has the term on disk still persists its vote in that t
 test('a candidate counts its own vote when that vote is on disk, not when an older write completes', () => {
   const cluster = new Cluster('A').start();
   cluster.stallDisk('A');
-  cluster.deliver({ type: 'voteReply', from: nodeId('B'), to: nodeId('A'), term: 1, granted: false });
+  cluster.deliver({ type: 'voteResponse', from: nodeId('B'), to: nodeId('A'), term: 1, granted: false });
   cluster.run(300);
   cluster.persistOne('A');
   cluster.say('the term before is on disk, the own vote is not');
@@ -187,7 +187,7 @@ test('refusing vote requests does not reset the election timer of a node, howeve
 
 test('when two candidates split the votes, neither wins, and the next round decides', () => {
   const cluster = new Cluster('AB', { random: () => 0 }).start();
-  cluster.hold(({ type }) => type === 'preVoteReply');
+  cluster.hold(({ type }) => type === 'preVoteResponse');
   cluster.run(300);
   cluster.release();
   cluster.run(300);

@@ -73,7 +73,7 @@ test('a single node remains the leader while its disk hangs, and commits when th
 });
 
 test('a leader that cannot commit yet stays the leader while a follower that is far behind catches up', () => {
-  const cluster = new Cluster('AB', { windowMessages: 1, appendBytesMax: 1 });
+  const cluster = new Cluster('AB', { windowMessages: 1, maxAppendBytes: 1 });
   cluster.preload('A', ...Array.from({ length: 300 }, () => 1));
   cluster.start();
   cluster.hold(({ to }) => to === 'A');

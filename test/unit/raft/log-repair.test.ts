@@ -32,7 +32,7 @@ test('an old leader removes its uncommitted entries and takes those of the new l
   expect(cluster.applied('A')).toEqual(cluster.applied('B'));
 });
 
-test('a follower with conflicting entries of two terms is repaired after two refusals, one for each term', () => {
+test('a follower with conflicting entries of two terms is repaired after two rejections, one for each term', () => {
   const cluster = new Cluster('ABC');
   cluster.preload('A', 1, 1, 1, 1, 4, 4, 4, 4);
   cluster.preload('B', 1, 1, 1, 1, 4, 4, 4, 4);
@@ -135,7 +135,7 @@ test('the first message of a leader is answered, even if it only contains a comm
   cluster.preload('A', 1, 1);
   cluster.start();
   cluster.deliver({ ...fromLeader(cluster), sentAt: 7, prev: { index: 0, term: 0 }, entries: [], commit: 2 });
-  cluster.hold(({ type }) => type === 'appendReply');
+  cluster.hold(({ type }) => type === 'appendResponse');
   cluster.settle();
   expect(cluster.intercept(() => true)).toMatchObject([{ result: { accepted: true, match: 0 }, sentAt: 7 }]);
 });

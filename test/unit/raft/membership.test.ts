@@ -184,7 +184,7 @@ test('a second membership change is ignored while the first one is not committed
 
 test('a new leader completes the membership change that it finds in its log', () => {
   const cluster = led();
-  cluster.hold((message) => message.type === 'appendReply');
+  cluster.hold((message) => message.type === 'appendResponse');
   cluster.input('A', { type: 'reconfigure', membership: members('BCD') });
   cluster.settle();
   cluster.crash('A');

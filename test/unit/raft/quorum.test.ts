@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { quorumMin, tally } from '../../../src/raft/members/quorum.ts';
+import { quorumValue, tallyVotes } from '../../../src/raft/members/quorum.ts';
 import type { MemberId, Membership } from '../../../src/raft/index.ts';
 import { nodeId } from '../../property/raft/ids.ts';
 
@@ -35,13 +35,13 @@ function* assignments(values: readonly number[]): Generator<ReadonlyMap<MemberId
   }
 }
 
-test('quorumMin returns the highest value that a quorum has reached, for simple and joint memberships', () => {
+test('quorumValue returns the highest value that a quorum has reached, for simple and joint memberships', () => {
   const values = [0, 3, 7, 8];
   for (const membership of memberships()) {
     for (const progress of assignments(values)) {
       const reached = (value: number) => (id: MemberId) => (progress.get(id) ?? 0) >= value;
       const naive = values.findLast((value) => isQuorum(membership, reached(value)));
-      const actual = quorumMin(membership, (id) => progress.get(id) ?? 0);
+      const actual = quorumValue(membership, (id) => progress.get(id) ?? 0);
       if (actual !== naive)
         expect({ membership, progress, actual }).toEqual({ membership, progress, actual: naive });
     }
@@ -51,14 +51,16 @@ test('quorumMin returns the highest value that a quorum has reached, for simple 
 test('an election is won when a quorum has granted its votes, and lost when that is no longer possible', () => {
   const [unknown, no, yes] = [0, 1, 2];
   for (const membership of memberships()) {
-    for (const answers of assignments([unknown, no, yes])) {
+    for (const responses of assignments([unknown, no, yes])) {
       const votes = new Map(
-        [...answers].filter(([, answer]) => answer !== unknown).map(([id, answer]) => [id, answer === yes]),
+        [...responses]
+          .filter(([, response]) => response !== unknown)
+          .map(([id, response]) => [id, response === yes]),
       );
       const won = isQuorum(membership, (id) => votes.get(id) === true);
       const possible = isQuorum(membership, (id) => votes.get(id) !== false);
       const naive = won ? 'won' : possible ? 'pending' : 'lost';
-      const actual = tally(membership, votes);
+      const actual = tallyVotes(membership, votes);
       if (actual !== naive)
         expect({ membership, votes, actual }).toEqual({ membership, votes, actual: naive });
     }

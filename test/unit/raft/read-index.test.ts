@@ -40,7 +40,7 @@ test('a confirmation of leadership for the newest read also releases all earlier
 });
 
 /**
- * etcd#20418: there were stale reads in production, because a retried read reused its context, and late answers to
+ * etcd#20418: there were stale reads in production, because a retried read reused its context, and late responses to
  * the first round confirmed the second one. Here the leader numbers its barriers, and an old answer contains an old
  * number.
  */
@@ -50,23 +50,23 @@ test('a late heartbeat answer for the first attempt of a read does not confirm i
   cluster.story();
   cluster.input('A', { type: 'read', ref: 1 });
   const asked = cluster.intercept(({ type }) => type === 'append');
-  cluster.hold(({ type }) => type === 'appendReply');
+  cluster.hold(({ type }) => type === 'appendResponse');
   for (const message of asked) cluster.deliver(message);
-  const late = cluster.intercept(({ type }) => type === 'appendReply');
-  cluster.say('A is cut off before it hears the answers, and the client asks for the same read again');
+  const late = cluster.intercept(({ type }) => type === 'appendResponse');
+  cluster.say('A is cut off before it hears the responses, and the client asks for the same read again');
   cluster.cut('A-B', 'A-C');
   cluster.input('A', { type: 'read', ref: 1 });
   cluster.release();
-  cluster.say('the late answers confirm the first read, not the second');
+  cluster.say('the late responses confirm the first read, not the second');
   for (const message of late) cluster.deliver(message);
   cluster.settle();
   expect(cluster.story()).toMatchInlineSnapshot(`
     "  300 A → B term 1: append after 1@1: no entries, commit 1, read barrier 1
       300 A → C term 1: append after 1@1: no entries, commit 1, read barrier 1
-    — A is cut off before it hears the answers, and the client asks for the same read again
+    — A is cut off before it hears the responses, and the client asks for the same read again
       300 A → B term 1: append after 1@1: no entries, commit 1, read barrier 2 (lost)
       300 A → C term 1: append after 1@1: no entries, commit 1, read barrier 2 (lost)
-    — the late answers confirm the first read, not the second
+    — the late responses confirm the first read, not the second
       300 B → A term 1: log matches up to 1, read barrier 1
       300 A read 1 can be answered at index 1
       300 C → A term 1: log matches up to 1, read barrier 1"
@@ -142,7 +142,7 @@ test('a follower refers readers to the leader, and a single voter answers at onc
  * Found by the property test. From term 3, B answers a late append of A's term 1, and A now leads term 3. If that
  * answer contained the barrier of term 1, A would mistake it for one of term 3, which no node has confirmed.
  */
-test('an answer to an append of an earlier term does not confirm a read in the current term', () => {
+test('a response to an append of an earlier term does not confirm a read in the current term', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
   cluster.input('A', { type: 'read', ref: 1 });

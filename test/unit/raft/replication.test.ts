@@ -1,8 +1,12 @@
 import { expect, test } from 'vitest';
-import type { Input } from '../../../src/raft/index.ts';
+import type { RaftInput } from '../../../src/raft/index.ts';
 import { bytes, Cluster } from './cluster.ts';
 
-const propose = (ref: number, value: string): Input => ({ type: 'propose', ref, payloads: [bytes(value)] });
+const propose = (ref: number, value: string): RaftInput => ({
+  type: 'propose',
+  ref,
+  payloads: [bytes(value)],
+});
 
 test('proposals that arrive together are sent in one append, and the appends in flight per follower are limited', () => {
   const cluster = new Cluster('ABC', { windowMessages: 2 }).start();
@@ -69,7 +73,7 @@ test('proposals that arrive together are sent in one append, and the appends in 
 });
 
 test('an append is limited in bytes, but an entry above the limit is still sent on its own', () => {
-  const cluster = new Cluster('AB', { appendBytesMax: 80, windowBytes: 70 }).start();
+  const cluster = new Cluster('AB', { maxAppendBytes: 80, windowBytes: 70 }).start();
   cluster.run(300);
   cluster.story();
   cluster.hold(({ to }) => to === 'B');
@@ -141,7 +145,7 @@ test('if all appends in flight are lost, the next heartbeat detects it and the e
 });
 
 test('a follower that is far behind catches up with entries that the leader reads from disk in ranges', () => {
-  const cluster = new Cluster('ABC', { tailBytesMax: 0, appendBytesMax: 2 }).start();
+  const cluster = new Cluster('ABC', { maxTailBytes: 0, maxAppendBytes: 2 }).start();
   cluster.run(300);
   cluster.cut('A-C', 'B-C');
   cluster.propose('A', 'a', 'b', 'c', 'd');
@@ -172,7 +176,7 @@ test('a follower that is far behind catches up with entries that the leader read
 });
 
 test('a follower keeps less of the log in memory than the leader', () => {
-  const cluster = new Cluster('ABC', { tailBytesMax: 1_000 }).start();
+  const cluster = new Cluster('ABC', { maxTailBytes: 1_000 }).start();
   cluster.run(300);
   cluster.propose('A', ...Array.from({ length: 50 }, () => 'x'));
   cluster.settle();
@@ -181,7 +185,7 @@ test('a follower keeps less of the log in memory than the leader', () => {
 });
 
 test('entries that a leader began to read from disk in an earlier term are not sent after it is elected again', () => {
-  const cluster = new Cluster('ABC', { tailBytesMax: 0 }).start();
+  const cluster = new Cluster('ABC', { maxTailBytes: 0 }).start();
   cluster.run(300);
   cluster.cut('A-C', 'B-C');
   cluster.propose('A', 'x');
@@ -197,12 +201,12 @@ test('entries that a leader began to read from disk in an earlier term are not s
   cluster.settle();
   cluster.story();
   expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 3 });
-  cluster.answerFetches('A');
+  cluster.respondToFetches('A');
   expect(cluster.story()).toMatchInlineSnapshot(`"  450 A reads 2 to 2 from disk"`);
 });
 
 test('entries that were read from disk are not sent if the peer no longer needs them', () => {
-  const cluster = new Cluster('AB', { tailBytesMax: 0, windowMessages: 1 });
+  const cluster = new Cluster('AB', { maxTailBytes: 0, windowMessages: 1 });
   cluster.preload('A', 1, 1, 1);
   cluster.preload('B', 1);
   cluster.start();
@@ -214,14 +218,14 @@ test('entries that were read from disk are not sent if the peer no longer needs 
   cluster.hold(({ to }) => to === 'B');
   cluster.linkUp('A', 'B');
   cluster.story();
-  cluster.answerFetches('A');
+  cluster.respondToFetches('A');
   expect(cluster.story()).toMatchInlineSnapshot(`"  300 A reads 2 to 3 from disk"`);
   cluster.release();
   expect(cluster.disk('B').entries).toEqual(cluster.disk('A').entries);
 });
 
 test('a follower can still catch up after an earlier disk read for it became unnecessary and was compacted away', () => {
-  const cluster = new Cluster('ABC', { tailBytesMax: 0, appendBytesMax: 2, windowMessages: 4 }).start();
+  const cluster = new Cluster('ABC', { maxTailBytes: 0, maxAppendBytes: 2, windowMessages: 4 }).start();
   cluster.run(300);
   cluster.stallDisk('C');
   cluster.propose('A', 'a', 'b', 'c', 'd');
@@ -234,7 +238,7 @@ test('a follower can still catch up after an earlier disk read for it became unn
   cluster.say('C has it after all, and A lets go of it before it is read');
   cluster.resumeDisk('C');
   cluster.compact('A', 4);
-  cluster.answerFetches('A');
+  cluster.respondToFetches('A');
   cluster.run(100);
   expect(cluster.status('C').last.index).toBe(5);
   cluster.say('C falls behind once more');
@@ -276,9 +280,9 @@ test('invalid messages are counted and ignored, and cause no exception', () => {
   cluster.run(300);
   cluster.story();
   const [a, b] = [cluster.status('A').id, cluster.status('B').id];
-  const reply = { type: 'appendReply', from: b, to: a, term: 1, readSeq: 0, sentAt: 0 } as const;
-  cluster.deliver({ ...reply, result: { accepted: true, match: 99 } });
-  cluster.deliver({ ...reply, readSeq: 99, result: { accepted: true, match: 1 } });
+  const response = { type: 'appendResponse', from: b, to: a, term: 1, readSeq: 0, sentAt: 0 } as const;
+  cluster.deliver({ ...response, result: { accepted: true, match: 99 } });
+  cluster.deliver({ ...response, readSeq: 99, result: { accepted: true, match: 1 } });
   const append = { type: 'append', from: a, to: b, term: 1, commit: 1, readSeq: 0, sentAt: 0 } as const;
   const prev = { index: 1, term: 1 };
   cluster.deliver({ ...append, prev, entries: [{ kind: 'noop', index: 3, term: 1, termId: 0 }] });

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { Cluster } from './cluster.ts';
 
 test('a restarted node applies entries up to its stored commit index at once, without waiting for a leader', () => {
-  const cluster = new Cluster('ABC', { appendBytesMax: 1 });
+  const cluster = new Cluster('ABC', { maxAppendBytes: 1 });
   cluster.preload('A', 1, 1, 1, 1, 1, 1);
   cluster.disk('A').commitHint = 5;
   cluster.start();
@@ -21,7 +21,7 @@ test('a restarted node applies entries up to its stored commit index at once, wi
 test('after a restart of all nodes, a tail that was not known to be committed is committed with the next no-op', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
-  cluster.hold(({ type }) => type === 'appendReply');
+  cluster.hold(({ type }) => type === 'appendResponse');
   cluster.propose('A', 'x');
   cluster.settle();
   cluster.crash('A', 'B', 'C');
@@ -83,7 +83,7 @@ test('after a restart of all nodes, a tail that was not known to be committed is
 
 test('a vote survives a crash, so the node cannot vote again in the same term', () => {
   const cluster = new Cluster('ABC').start();
-  cluster.hold(({ type }) => type === 'voteReply');
+  cluster.hold(({ type }) => type === 'voteResponse');
   cluster.run(300);
   cluster.crash('B');
   cluster.restart('B');

@@ -11,13 +11,13 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 
-import { Access } from '../../../src/server/access/access.ts';
-import { lineFor, newToken } from '../../../src/server/access/tokens.ts';
-import { bindBoth } from '../../../src/server/node/listeners.ts';
-import type { Logger } from '../../../src/server/contract/logger.ts';
+import { Authenticator } from '../../../src/server/access/access.ts';
+import { formatTokenLine, newToken } from '../../../src/server/access/tokens.ts';
+import { bindPorts } from '../../../src/server/node/listeners.ts';
+import type { Logger } from '../../../src/server/host/logger.ts';
 import { resolveSettings } from '../../../src/server/config/resolve.ts';
-import { type Keys, peerContext } from '../../../src/transport/sockets/keys.ts';
-import { SecureDials } from '../../../src/transport/sockets/secure-dials.ts';
+import { type TlsKeys, createPeerTlsContext } from '../../../src/transport/sockets/tls-keys.ts';
+import { TlsDialler } from '../../../src/transport/sockets/tls-dialler.ts';
 import type { Endpoint } from '../../../src/wire/names/endpoints.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL, TOKEN_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { TestAuthority, writeKeys } from '../../support/test-authority.ts';
@@ -39,7 +39,7 @@ beforeAll(async () => {
 afterAll(() => rm(folder, { recursive: true }));
 
 /** Returns the reason why an upgrade is refused, which follows the status. */
-async function refusal({ host, port }: Endpoint, subprotocol: string, shown: object): Promise<string> {
+async function rejection({ host, port }: Endpoint, subprotocol: string, shown: object): Promise<string> {
   const socket = new WebSocket(`wss://${host}:${port}`, subprotocol, { ca, ...shown });
   socket.on('error', () => {});
   const [, { statusCode, statusMessage }] = await once(socket, 'unexpected-response');
@@ -51,20 +51,20 @@ async function refusal({ host, port }: Endpoint, subprotocol: string, shown: obj
 async function openPorts(name: string, log: Logger = SILENT): Promise<Ports> {
   const tls = await writeKeys(path.join(folder, name), ours.keys('n1'));
   const tokens = path.join(folder, `${name}-tokens`);
-  await writeFile(tokens, lineFor('ci', token));
+  await writeFile(tokens, formatTokenLine('ci', token));
   const { settings } = resolveSettings({
     flags: { id: 'n1', data: folder, cluster: 'test', peers: 'n1=127.0.0.1:2', client: '127.0.0.1:1', tls },
   });
   const free = { ...settings.clientListen, port: 0 };
-  const access = await Access.open({ id: 'n1', tls, accessTokens: tokens }, log);
+  const access = await Authenticator.open({ id: 'n1', tls, accessTokens: tokens }, log);
   const received: string[] = [];
-  const bound = await bindBoth(
+  const bound = await bindPorts(
     { ...settings, clientListen: free, peerListen: free },
     {
       onClient: (socket) => void socket.on('message', (frame) => received.push(String(frame))),
       onPeer: () => {},
       onHttp: (_request, response) => void response.write('a part'),
-      mayRead: () => false,
+      isOriginAllowed: () => false,
     },
     access,
     clock,
@@ -85,7 +85,7 @@ async function openPorts(name: string, log: Logger = SILENT): Promise<Ports> {
 interface Ports extends AsyncDisposable {
   readonly tls: string;
   readonly tokens: string;
-  readonly access: Access;
+  readonly access: Authenticator;
   /** The frames that clients have sent. */
   readonly received: readonly string[];
   readonly client: Endpoint;
@@ -94,7 +94,7 @@ interface Ports extends AsyncDisposable {
 
 async function opened(
   { host, port }: Endpoint,
-  shown: Partial<Keys>,
+  shown: Partial<TlsKeys>,
   subprotocols: readonly string[] = [CLIENT_SUBPROTOCOL],
 ): Promise<WebSocket> {
   const socket = new WebSocket(`wss://${host}:${port}`, [...subprotocols], { ca, ...shown });
@@ -102,7 +102,7 @@ async function opened(
   return socket;
 }
 
-function serialOf({ cert }: Keys): string {
+function serialOf({ cert }: TlsKeys): string {
   return new X509Certificate(cert).serialNumber;
 }
 
@@ -136,8 +136,8 @@ test('revoking a client or node certificate closes its WebSockets and unfinished
     await opened(node.peer, n3, [PEER_SUBPROTOCOL]),
   ];
   const download = request({ ...node.client, path: '/v1/snapshot', ...app, agent: false }).end();
-  const [answer] = await once(download, 'response');
-  const cut = once(answer, 'error');
+  const [response] = await once(download, 'response');
+  const cut = once(response, 'error');
   await writeFile(path.join(node.tls, 'revoked.txt'), `${serialOf(app)} app\n${serialOf(n2)} n2, gone\n`);
   await afterNextLook(
     'they end',
@@ -145,8 +145,8 @@ test('revoking a client or node certificate closes its WebSockets and unfinished
   );
   expect(sockets.map((each) => each.readyState === WebSocket.OPEN)).toEqual([false, false, true, true]);
   await cut;
-  expect(await refusal(node.client, CLIENT_SUBPROTOCOL, app)).toMatch(/^401 .*has been revoked/u);
-  expect(await refusal(node.peer, PEER_SUBPROTOCOL, n2)).toMatch(/^401 .*has been revoked/u);
+  expect(await rejection(node.client, CLIENT_SUBPROTOCOL, app)).toMatch(/^401 .*has been revoked/u);
+  expect(await rejection(node.peer, PEER_SUBPROTOCOL, n2)).toMatch(/^401 .*has been revoked/u);
   for (const socket of sockets) socket.terminate();
 });
 
@@ -196,7 +196,7 @@ test('token and revocation files that are briefly empty during a rewrite do not 
   const socket = await opened(node.client, {}, offer);
   socket.send('before');
   await until('it is heard', () => node.received.length === 1);
-  const texts = [lineFor('ci', token), `${serialOf(revoked)}\n`];
+  const texts = [formatTokenLine('ci', token), `${serialOf(revoked)}\n`];
   for (const [tokens = '', serials = ''] of [[], texts]) {
     await looked();
     await writeFile(node.tokens, tokens);
@@ -206,7 +206,7 @@ test('token and revocation files that are briefly empty during a rewrite do not 
   }
   socket.send('after');
   await until('it is heard', () => node.received.length === 2);
-  expect(await refusal(node.client, CLIENT_SUBPROTOCOL, revoked)).toMatch(/^401 .*has been revoked/u);
+  expect(await rejection(node.client, CLIENT_SUBPROTOCOL, revoked)).toMatch(/^401 .*has been revoked/u);
   socket.terminate();
 });
 
@@ -232,16 +232,16 @@ test('a connection closes when its client certificate expires, but not when its 
 test('an outgoing connection closes when the certificate of the other node is revoked', async () => {
   await using node = await openPorts('dialled');
   const revoked = new Set<string>();
-  const dials = new SecureDials({
-    context: () => peerContext(ours.keys('n2')),
-    faultOf: ([shown]) => (revoked.has(shown?.serialNumber ?? '') ? 'CERT_REVOKED' : null),
+  const dials = new TlsDialler({
+    context: () => createPeerTlsContext(ours.keys('n2')),
+    verifyChain: ([shown]) => (revoked.has(shown?.serialNumber ?? '') ? 'CERT_REVOKED' : null),
   });
   const socket = dials.dial(node.peer, 1_024, 'n1');
   await new Promise<void>((resolve) => socket.on('open', resolve));
   const closed = new Promise<void>((resolve) => socket.on('close', resolve));
-  dials.renew();
+  dials.recheckCertificates();
   revoked.add(new X509Certificate(node.access.keys.cert).serialNumber);
-  dials.renew();
+  dials.recheckCertificates();
   await closed;
   const again = dials.dial(node.peer, 1_024, 'n1');
   const error = await new Promise((resolve) => again.on('error', resolve));
@@ -266,14 +266,14 @@ test('wrong credentials are counted, and many of them cause one log line', async
   await using node = await openPorts('counting', { ...SILENT, warn: (data) => said.push(data) });
   const headers = { authorization: `Bearer ${newToken()}` };
   for (let count = 0; count < 20; count += 1) {
-    await refusal(node.client, CLIENT_SUBPROTOCOL, { headers });
+    await rejection(node.client, CLIENT_SUBPROTOCOL, { headers });
   }
-  await refusal(node.client, CLIENT_SUBPROTOCOL, { ...theirs.keys('app', 'client'), ca });
+  await rejection(node.client, CLIENT_SUBPROTOCOL, { ...theirs.keys('app', 'client'), ca });
   await afterNextLook('it is told', () => said.length > 0);
-  await refusal(node.client, CLIENT_SUBPROTOCOL, {});
+  await rejection(node.client, CLIENT_SUBPROTOCOL, {});
   for (let second = 0; second < 3; second += 1) clock.advance(1_000);
   expect(said).toEqual([
-    { refused: 21, last: expect.stringMatching(/^127\.0\.0\.1: .*not signed by the trusted CA/u) },
+    { rejected: 21, last: expect.stringMatching(/^127\.0\.0\.1: .*not signed by the trusted CA/u) },
   ]);
   expect(Object.fromEntries(node.access.unauthenticated())).toEqual({ token: 20, certificate: 1, none: 1 });
 });
@@ -286,12 +286,12 @@ test('300 idle connections to a node with TLS do not block health checks', { tag
   }
   await Promise.all(idle.map((socket) => once(socket, 'connect')));
   for (let check = 0; check < 55; check += 1) {
-    const [answer] = await once(
+    const [response] = await once(
       request({ ...node.client, path: '/livez', ca, agent: false }).end(),
       'response',
     );
-    expect(answer.statusCode).toBe(200);
-    answer.destroy();
+    expect(response.statusCode).toBe(200);
+    response.destroy();
   }
   for (const socket of idle) socket.destroy();
 });
@@ -299,10 +299,11 @@ test('300 idle connections to a node with TLS do not block health checks', { tag
 test('a world-writable token or CA file is refused, and a world-readable private key causes a warning', async () => {
   const tls = await writeKeys(path.join(folder, 'modes'), ours.keys('n1'));
   const tokens = path.join(folder, 'modes-tokens');
-  await writeFile(tokens, lineFor('ci', token));
+  await writeFile(tokens, formatTokenLine('ci', token));
   const said: string[] = [];
   const log: Logger = { ...SILENT, warn: (_data, message) => said.push(message) };
-  const open = async (): Promise<Access> => await Access.open({ id: 'n1', tls, accessTokens: tokens }, log);
+  const open = async (): Promise<Authenticator> =>
+    await Authenticator.open({ id: 'n1', tls, accessTokens: tokens }, log);
   await chmod(path.join(tls, 'tls.key'), 0o640);
   await open();
   expect(said).toEqual([]);
@@ -324,7 +325,7 @@ test('a world-writable token or CA file is refused, and a world-readable private
 test('host names in the certificate of a node are accepted as its own, and other host names are not', async () => {
   const named = new TestAuthority(['127.0.0.1', 'quorate.internal', '*.nodes.internal']);
   const tls = await writeKeys(path.join(folder, 'named'), named.keys('n1'));
-  const access = await Access.open({ id: 'n1', tls, accessTokens: null }, SILENT);
+  const access = await Authenticator.open({ id: 'n1', tls, accessTokens: null }, SILENT);
   const hosts = ['quorate.internal', 'n1.nodes.internal', 'evil.example.org', 'n1'];
   expect(hosts.map((host) => access.isOwnHost(host))).toEqual([true, true, false, false]);
 });

@@ -12,14 +12,14 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 
 import { connect } from '../../../src/client/index.ts';
-import type { AuditRecord } from '../../../src/server/contract/audit.ts';
-import { Access } from '../../../src/server/access/access.ts';
-import { EndingCertificates } from '../../../src/server/access/expiry-warnings.ts';
-import { lineFor, newToken } from '../../../src/server/access/tokens.ts';
-import { bindBoth } from '../../../src/server/node/listeners.ts';
+import type { AuditRecord } from '../../../src/server/host/audit.ts';
+import { Authenticator } from '../../../src/server/access/access.ts';
+import { ExpiryWarnings } from '../../../src/server/access/expiry-warnings.ts';
+import { formatTokenLine, newToken } from '../../../src/server/access/tokens.ts';
+import { bindPorts } from '../../../src/server/node/listeners.ts';
 import { resolveSettings } from '../../../src/server/config/resolve.ts';
-import { type Keys, peerContext } from '../../../src/transport/sockets/keys.ts';
-import { SecureDials } from '../../../src/transport/sockets/secure-dials.ts';
+import { type TlsKeys, createPeerTlsContext } from '../../../src/transport/sockets/tls-keys.ts';
+import { TlsDialler } from '../../../src/transport/sockets/tls-dialler.ts';
 import type { Endpoint } from '../../../src/wire/names/endpoints.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL, TOKEN_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { freeAddresses } from '../../../scripts/support/free-ports.mjs';
@@ -27,7 +27,7 @@ import { TestAuthority, writeKeys } from '../../support/test-authority.ts';
 import { ScriptedNode } from '../client/scripted-node.ts';
 import { ManualClock } from '../transport/manual-clock.ts';
 import { until } from '../transport/test-node.ts';
-import type { BoundListeners } from '../../../src/server/contract/listening.ts';
+import type { BoundListeners } from '../../../src/server/host/listening.ts';
 
 const SILENT = { error: () => {}, warn: () => {}, info: () => {}, debug: () => {} };
 
@@ -60,16 +60,16 @@ beforeAll(async () => {
   accessTokens = path.join(folder, 'access-tokens');
   await writeFile(
     accessTokens,
-    `# made by the test\n\n${lineFor('other', newToken())}${lineFor('ci', token)}`,
+    `# made by the test\n\n${formatTokenLine('other', newToken())}${formatTokenLine('ci', token)}`,
   );
-  const access = await Access.open({ id: 'n1', tls, accessTokens }, SILENT);
+  const access = await Authenticator.open({ id: 'n1', tls, accessTokens }, SILENT);
   const handlers = {
     onClient: () => {},
     onPeer: (_socket: unknown, certified?: string) => void peers.push(certified),
     onHttp: (_request: unknown, response: { end(said: string): void }) => response.end('served'),
-    mayRead: () => false,
+    isOriginAllowed: () => false,
   };
-  ports = await bindBoth(settings, handlers, access, clock);
+  ports = await bindPorts(settings, handlers, access, clock);
 });
 
 afterAll(async () => {
@@ -78,9 +78,9 @@ afterAll(async () => {
   await rm(folder, { recursive: true });
 });
 
-type Shown = Partial<Keys> & Pick<RequestOptions, 'maxVersion' | 'headers'>;
+type Shown = Partial<TlsKeys> & Pick<RequestOptions, 'maxVersion' | 'headers'>;
 
-/** Returns the answer's status or the error's code, and the message. */
+/** Returns the response's status or the error's code, and the message. */
 async function upgraded(at: Endpoint, subprotocol: string, shown: Shown, where = '/'): Promise<string> {
   const socket = new WebSocket(`wss://${at.host}:${at.port}${where}`, subprotocol, { ca, ...shown });
   return await new Promise((resolve) => {
@@ -156,7 +156,7 @@ test('without credentials, only health checks and the dashboard files are served
   expect(await asked('/v1/kv/a', ours.keys('app', 'client', 41))).toMatch(/^401 .*has expired/);
 });
 
-test('a browser WebSocket without credentials gets the reason for its refusal as a close code', async () => {
+test('a browser WebSocket without credentials gets the reason for its rejection as a close code', async () => {
   const said = await dialClient({ headers: { origin: 'https://a.test' } });
   expect(said).toMatch(/^3000 UNAUTHENTICATED: this node needs/);
 });
@@ -171,7 +171,7 @@ test('a client can connect with a token, in a header or as a subprotocol, until 
   const socket = new WebSocket(`wss://${host}:${port}`, offer, { ca });
   await once(socket, 'open');
   expect(socket.protocol).toBe(CLIENT_SUBPROTOCOL);
-  await writeFile(accessTokens, lineFor('other', newToken()));
+  await writeFile(accessTokens, formatTokenLine('other', newToken()));
   const closed = once(socket, 'close');
   await until('the file is read again', () => {
     clock.advance(1_000);
@@ -181,7 +181,7 @@ test('a client can connect with a token, in a header or as a subprotocol, until 
   expect(await asked('/v1/kv/a', { headers })).toMatch(/^401 /);
 });
 
-test('a client without TLS gets an answer that the port requires TLS', async () => {
+test('a client without TLS gets a response that the port requires TLS', async () => {
   for (const { address } of [ports.client, ports.peer]) {
     const [response] = await once(get({ ...address, agent: false }), 'response');
     expect(response.statusCode).toBe(426);
@@ -190,7 +190,10 @@ test('a client without TLS gets an answer that the port requires TLS', async () 
 });
 
 test('an outgoing connection that reaches the wrong node is closed before anything is sent', async () => {
-  const dials = new SecureDials({ context: () => peerContext(ours.keys('n2')), faultOf: () => null });
+  const dials = new TlsDialler({
+    context: () => createPeerTlsContext(ours.keys('n2')),
+    verifyChain: () => null,
+  });
   const socket = dials.dial(ports.peer.address, 1_024, 'n3');
   const error = await new Promise((resolve) => socket.on('error', resolve));
   expect(error).toMatchObject({
@@ -242,8 +245,8 @@ test('a certificate that expires within 30 days is logged', async () => {
   const log = { ...SILENT, warn: (_data: object, message: string) => void said.push(message) };
   for (const agoDays of [9, 11]) {
     await writeKeys(tls, ours.keys('n1', 'node', agoDays));
-    const access = await Access.open({ id: 'n1', tls, accessTokens: null }, log);
-    access.follow(clock, () => {});
+    const access = await Authenticator.open({ id: 'n1', tls, accessTokens: null }, log);
+    access.watch(clock, () => {});
     access.stop();
   }
   expect(said).toEqual([
@@ -254,10 +257,10 @@ test('a certificate that expires within 30 days is logged', async () => {
 test('an expiring certificate is logged once a day: as a warning before it expires, and as an error afterwards', () => {
   const told: string[] = [];
   const log = { ...SILENT, warn: () => void told.push('warn'), error: () => void told.push('error') };
-  const ending = new EndingCertificates(log);
+  const ending = new ExpiryWarnings(log);
   const day = 86_400_000;
   for (const now of [0, 10 * day, 10 * day + 5_000, 11 * day, 40 * day, 40 * day + 5_000, 41 * day]) {
-    ending.look('n1', 40 * day, now);
+    ending.check('n1', 40 * day, now);
   }
   expect(told).toEqual(['warn', 'warn', 'error', 'error']);
 });
@@ -268,14 +271,14 @@ test('a renewed certificate is used without a restart, and an invalid one is not
   accessTokens = path.join(folder, 'access-tokens');
   await writeFile(
     accessTokens,
-    `# made by the test\n\n${lineFor('other', newToken())}${lineFor('ci', token)}`,
+    `# made by the test\n\n${formatTokenLine('other', newToken())}${formatTokenLine('ci', token)}`,
   );
-  const access = await Access.open(
+  const access = await Authenticator.open(
     { id: 'n1', tls: renewing, accessTokens },
     { ...SILENT, warn: (data) => warned.push(data) },
   );
-  const told: Keys[] = [];
-  access.follow(clock, () => told.push(access.keys));
+  const told: TlsKeys[] = [];
+  access.watch(clock, () => told.push(access.keys));
   const next = ours.keys('n1');
   await writeKeys(renewing, next);
   // A change counts when it is found twice in a row.
@@ -305,7 +308,7 @@ test('a renewed certificate is used without a restart, and an invalid one is not
     { reason: expect.stringContaining('has no certificate') },
   ]);
   expect([access.keys.cert, told.length]).toEqual([next.cert, 1]);
-  await writeFile(accessTokens, lineFor('new', newToken()));
+  await writeFile(accessTokens, formatTokenLine('new', newToken()));
   await until('the tokens are read, although the certificate is bad', () => {
     if (told.length === 2) return true;
     clock.advance(5_000);
@@ -319,15 +322,15 @@ test('a failed login behind a trusted proxy is audited with the address of the c
   const recorded: AuditRecord[] = [];
   const audit = { record: (record: AuditRecord): void => void recorded.push(record) };
   const settings = { id: 'n1', tls, accessTokens: null, trustedProxies: ['10.0.0.1'] };
-  const access = await Access.open(settings, SILENT, audit);
+  const access = await Authenticator.open(settings, SILENT, audit);
   const headers = { 'x-forwarded-for': '203.0.113.7', authorization: `Bearer ${newToken()}` };
   for (const from of ['10.0.0.1', '10.0.0.2']) {
     const socket = Object.defineProperty(new Socket(), 'remoteAddress', { value: from });
-    const refusal = access.refusalOfClient({ headers, socket, url: '/', method: 'GET' }, 'webSocket');
-    expect(refusal).toMatchObject({ status: 401 });
+    const rejection = access.checkClient({ headers, socket, url: '/', method: 'GET' }, 'webSocket');
+    expect(rejection).toMatchObject({ status: 401 });
   }
   expect(recorded).toMatchObject([
-    { caller: 'address:203.0.113.7', address: '203.0.113.7' },
-    { caller: 'address:10.0.0.2', address: '10.0.0.2' },
+    { principal: 'address:203.0.113.7', address: '203.0.113.7' },
+    { principal: 'address:10.0.0.2', address: '10.0.0.2' },
   ]);
 });

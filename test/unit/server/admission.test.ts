@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { Admission } from '../../../src/server/clients/admission.ts';
-import { CORE_LIMITS } from '../../../src/server/contract/core-tuning.ts';
-import { readRequest, RequestTable } from '../../../src/server/contract/requests.ts';
-import { LEASES_MAX } from '../../../src/kv/leases/lease-table.ts';
+import { AdmissionControl } from '../../../src/server/clients/admission.ts';
+import { CORE_LIMITS } from '../../../src/server/config/core-tuning.ts';
+import { toReadRequest, RequestTable } from '../../../src/server/requests/request-table.ts';
+import { MAX_LEASES } from '../../../src/kv/leases/lease-table.ts';
 import type { ReadTxn } from '../../../src/kv/contract/operation.ts';
-import type { ReadRequest, WriteRequest } from '../../../src/server/contract/requests.ts';
+import type { ReadRequest, WriteRequest } from '../../../src/server/requests/request-table.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { from } from './sender.ts';
 
@@ -33,26 +33,31 @@ const MODEST = 2;
  */
 class BusyNode {
   readonly table = new RequestTable();
-  readonly admission: Admission;
+  readonly admission: AdmissionControl;
   readonly queue: WriteRequest[] = [];
   now = 0;
   inTime = 0;
-  refused = 0;
+  rejected = 0;
   /** 0 disables renewals. */
   renewsEveryMs = 0;
   #id = 0;
 
-  constructor(inFlightMax = Number.POSITIVE_INFINITY) {
-    this.admission = new Admission(this.table, inFlightMax, CORE_LIMITS);
+  constructor(maxInFlight = Number.POSITIVE_INFINITY) {
+    this.admission = new AdmissionControl(this.table, maxInFlight, CORE_LIMITS);
     for (const connection of [GREEDY, MODEST]) this.table.openConnection(connection);
   }
 
   offer(operation = PUT, connection = GREEDY): boolean {
-    if (this.admission.refusalOfWrite(from(connection), operation) !== null) {
-      this.refused += 1;
+    if (this.admission.checkWrite(from(connection), operation) !== null) {
+      this.rejected += 1;
       return false;
     }
-    const head = { ...from(connection), id: ++this.#id, takenAt: this.now, deadline: this.now + PATIENCE_MS };
+    const head = {
+      ...from(connection),
+      id: ++this.#id,
+      receivedAt: this.now,
+      deadline: this.now + PATIENCE_MS,
+    };
     const body = {
       session: 0n,
       sequence: 0,
@@ -78,13 +83,13 @@ class BusyNode {
       this.admission.turn(this.now);
       for (const late of this.table.expired(this.now)) {
         this.table.settle(late);
-        this.admission.ended(late);
+        this.admission.recordLatency(late);
       }
       for (let count = 0; count < offeredPerMs; count += 1) this.offer();
       if (this.renewsEveryMs > 0 && this.now % this.renewsEveryMs === 0) this.#renew();
       for (const request of this.queue.splice(0, SERVED_PER_MS)) {
         if (!this.table.settle(request)) continue;
-        this.admission.ended(request);
+        this.admission.recordLatency(request);
         this.inTime += 1;
       }
     }
@@ -102,7 +107,7 @@ class BusyNode {
 test('a node accepts all requests that it can serve', () => {
   const node = new BusyNode();
   expect(node.run(SERVED_PER_MS, 5_000)).toBe(100);
-  expect(node.refused).toBe(0);
+  expect(node.rejected).toBe(0);
 });
 
 test.each([2, 10])('at %i times its capacity, a node refuses early and serves the rest in time', (times) => {
@@ -119,12 +124,12 @@ test('the waiting time of renewals does not affect the admission limit of an ove
 
 test('fast local reads and reads with a timeout of zero do not hide an overload from admission control', () => {
   const table = new RequestTable();
-  const admission = new Admission(table, Number.POSITIVE_INFINITY, CORE_LIMITS);
+  const admission = new AdmissionControl(table, Number.POSITIVE_INFINITY, CORE_LIMITS);
   for (const connection of [GREEDY, MODEST]) table.openConnection(connection);
   let id = 0;
   const begin = (level: 'linearizable' | 'local', timeoutMs: number, now: number): ReadRequest => {
     const query = { type: 'get', keys: [] } as const;
-    const request = readRequest(
+    const request = toReadRequest(
       from(level === 'local' ? MODEST : GREEDY),
       { type: 'read', id: ++id, timeoutMs, level, minRevision: 0, query },
       now,
@@ -139,20 +144,20 @@ test('fast local reads and reads with a timeout of zero do not hide an overload 
     for (const request of [late, begin('local', 1_000, now), begin('linearizable', 0, now)]) {
       table.now = now;
       table.settle(request);
-      admission.ended(request);
+      admission.recordLatency(request);
     }
   }
-  expect(admission.refusalOfRead(from(GREEDY), 0)).toContain('more open reads than it can answer');
+  expect(admission.checkRead(from(GREEDY), 0)).toContain('more open reads than it can answer');
 });
 
-test('very short timeouts of one client do not cause refusals for others', () => {
+test('very short timeouts of one client do not cause rejections for others', () => {
   const table = new RequestTable();
-  const admission = new Admission(table, Number.POSITIVE_INFINITY, CORE_LIMITS);
+  const admission = new AdmissionControl(table, Number.POSITIVE_INFINITY, CORE_LIMITS);
   for (const connection of [GREEDY, MODEST]) table.openConnection(connection);
   let id = 0;
   const begin = (connection: number, timeoutMs: number, now: number): ReadRequest => {
     const ask = { type: 'read', id: ++id, timeoutMs, level: 'linearizable', minRevision: 0 } as const;
-    const request = readRequest(from(connection), { ...ask, query: { type: 'get', keys: [] } }, now);
+    const request = toReadRequest(from(connection), { ...ask, query: { type: 'get', keys: [] } }, now);
     table.add(request);
     return request;
   };
@@ -163,36 +168,36 @@ test('very short timeouts of one client do not cause refusals for others', () =>
     for (const request of [begin(GREEDY, 1_000, now - 5), ...impatient]) {
       table.now = now;
       table.settle(request);
-      admission.ended(request);
+      admission.recordLatency(request);
     }
   }
-  expect(admission.refusalOfRead(from(GREEDY), 0)).toBeNull();
+  expect(admission.checkRead(from(GREEDY), 0)).toBeNull();
 });
 
 test('at a limit of four open reads, the client that has all four is refused and another client is accepted', () => {
   const table = new RequestTable();
-  const admission = new Admission(table, Number.POSITIVE_INFINITY, {
-    openMin: 1,
-    heldBytesMax: Infinity,
-    openAtFirst: 4,
+  const admission = new AdmissionControl(table, Number.POSITIVE_INFINITY, {
+    minOpenLimit: 1,
+    maxOpenRequestBytes: Infinity,
+    initialOpenLimit: 4,
   });
   for (const connection of [GREEDY, MODEST]) table.openConnection(connection);
   const ask = { type: 'read', timeoutMs: 1_000, level: 'linearizable', minRevision: 0 } as const;
   for (let id = 1; id <= 4; id += 1) {
-    expect(admission.refusalOfRead(from(GREEDY), 0)).toBeNull();
-    table.add(readRequest(from(GREEDY), { ...ask, id, query: { type: 'get', keys: [] } }, 0));
+    expect(admission.checkRead(from(GREEDY), 0)).toBeNull();
+    table.add(toReadRequest(from(GREEDY), { ...ask, id, query: { type: 'get', keys: [] } }, 0));
   }
-  expect(admission.refusalOfRead(from(GREEDY), 0)).toContain('more open reads than it can answer');
-  expect(admission.refusalOfRead(from(MODEST), 0)).toBeNull();
+  expect(admission.checkRead(from(GREEDY), 0)).toContain('more open reads than it can answer');
+  expect(admission.checkRead(from(MODEST), 0)).toBeNull();
 });
 
 test('when the load is over, all requests are accepted again', () => {
   const node = new BusyNode();
   node.run(5 * SERVED_PER_MS, 5_000);
   node.run(SERVED_PER_MS / 2, 1_000);
-  node.refused = 0;
+  node.rejected = 0;
   expect(node.run(SERVED_PER_MS - 1, 2_000)).toBe(90);
-  expect(node.refused).toBe(0);
+  expect(node.rejected).toBe(0);
 });
 
 test('requests that keep a session alive are accepted under any load', () => {
@@ -216,8 +221,8 @@ test('a client that renews the same leases repeatedly does not delay others', ()
   const many = encodeOperation({ type: 'leaseRenew', ids });
   let renewed = 0;
   while (node.offer(many)) renewed += ids.length;
-  expect(renewed).toBeGreaterThan(LEASES_MAX);
-  expect(renewed).toBeLessThan(1.5 * LEASES_MAX);
+  expect(renewed).toBeGreaterThan(MAX_LEASES);
+  expect(renewed).toBeLessThan(1.5 * MAX_LEASES);
   expect([node.offer(RENEWAL), node.offer(many, MODEST)]).toEqual([true, true]);
 });
 
@@ -231,15 +236,18 @@ test('a client that fills the memory for requests leaves a part of it to others'
   while (node.offer(small));
   for (const operation of [large, small]) expect(node.offer(operation, MODEST)).toBe(true);
   for (const request of node.queue) node.table.settle(request);
-  expect([node.table.memory.bytes, node.table.memory.accountOf(from(GREEDY).caller)]).toEqual([0, undefined]);
+  expect([node.table.memory.bytes, node.table.memory.accountOf(from(GREEDY).principal)]).toEqual([
+    0,
+    undefined,
+  ]);
 });
 
 test('the first request of a client may use the whole memory for requests', () => {
   const table = new RequestTable();
   table.openConnection(GREEDY);
-  const limits = { ...CORE_LIMITS, heldBytesMax: 1024 * 1024 };
-  const admission = new Admission(table, Number.POSITIVE_INFINITY, limits);
-  expect(admission.refusalOfRead(from(GREEDY), 1024 * 1024)).toBeNull();
+  const limits = { ...CORE_LIMITS, maxOpenRequestBytes: 1024 * 1024 };
+  const admission = new AdmissionControl(table, Number.POSITIVE_INFINITY, limits);
+  expect(admission.checkRead(from(GREEDY), 1024 * 1024)).toBeNull();
 });
 
 test('a renewal is accepted when others use the whole memory for requests', () => {
@@ -256,13 +264,13 @@ test('a renewal is accepted when others use the whole memory for requests', () =
 
 test('a client with few requests is not refused because of one with many', () => {
   const node = new BusyNode();
-  let refused = 0;
+  let rejected = 0;
   for (let round = 0; round < 1_000; round += 1) {
     node.run(10 * SERVED_PER_MS, 5);
-    if (!node.offer(PUT, MODEST)) refused += 1;
+    if (!node.offer(PUT, MODEST)) rejected += 1;
   }
-  expect(node.refused).toBeGreaterThan(100_000);
-  expect(refused).toBe(0);
+  expect(node.rejected).toBeGreaterThan(100_000);
+  expect(rejected).toBe(0);
   expect(node.inTime).toBeGreaterThan(0.95 * 5_000 * SERVED_PER_MS);
 });
 
@@ -271,10 +279,12 @@ test('requests that time out shortly after each other are removed together', () 
   table.openConnection(MODEST);
   const ask = { type: 'read', level: 'linearizable', minRevision: 0 } as const;
   for (let id = 0; id < 100; id += 1) {
-    table.add(readRequest(from(MODEST), { ...ask, id, timeoutMs: id, query: { type: 'get', keys: [] } }, 0));
+    table.add(
+      toReadRequest(from(MODEST), { ...ask, id, timeoutMs: id, query: { type: 'get', keys: [] } }, 0),
+    );
   }
   let looks = 0;
-  for (let now = 0; table.count > 0; now = table.lookAt) {
+  for (let now = 0; table.count > 0; now = table.nextScanAt) {
     for (const request of table.expired(now)) {
       expect(now - request.deadline).toBeLessThan(5);
       table.settle(request);
@@ -298,7 +308,7 @@ test('the size of a request is computed once, because a transaction is encoded f
     otherwise: [],
   };
   const ask = { type: 'read', id: 1, timeoutMs: 1_000, level: 'linearizable', minRevision: 0 } as const;
-  const request = readRequest(from(MODEST), { ...ask, query }, 0);
+  const request = toReadRequest(from(MODEST), { ...ask, query }, 0);
   table.add(request);
   table.settle(request);
   expect(table.memory.bytes).toBe(0);
@@ -315,7 +325,11 @@ test('a few requests with short timeouts do not lower the admission limit', () =
       const request = node.queue.pop();
       if (request === undefined) throw new Error('it was refused');
       node.table.settle(request);
-      node.admission.ended({ ...request, takenAt: node.now - 20, deadline: node.now - 20 + patienceMs });
+      node.admission.recordLatency({
+        ...request,
+        receivedAt: node.now - 20,
+        deadline: node.now - 20 + patienceMs,
+      });
     }
   }
   const taken = (each: BusyNode): number => {

@@ -1,14 +1,14 @@
 import { expect, test, vi } from 'vitest';
 import type { Operation } from '../../../src/kv/contract/operation.ts';
 import { Applier } from '../../../src/server/writes/applier.ts';
-import { PlacedWrites } from '../../../src/server/writes/placed-writes.ts';
-import { ownRequest } from '../../../src/server/writes/write-batches.ts';
+import { AppendedWrites } from '../../../src/server/writes/appended-writes.ts';
+import { toInternalRequest } from '../../../src/server/writes/write-batches.ts';
 import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { newScheduler } from '../../support/scheduler.ts';
 import { ALL, put, remove, Store } from '../kv/store.ts';
 
 const entryOf = (index: number, operation: Operation) =>
-  ({ kind: 'command', index, term: 1, data: encodeEnvelope(0, [ownRequest(operation)]) }) as const;
+  ({ kind: 'command', index, term: 1, data: encodeEnvelope(0, [toInternalRequest(operation)]) }) as const;
 
 // The loop frees compacted history at that moment. Without it, a node that replays a log can run out of heap.
 test.each([
@@ -23,8 +23,13 @@ test.each([
     const scheduler = newScheduler({});
     const applier = new Applier({
       machine,
-      writes: new PlacedWrites({ answered: vi.fn(), lost: vi.fn(), missed: vi.fn(), misplaced: vi.fn() }),
-      ports: { applied: vi.fn(), digested: vi.fn(), scheduler },
+      writes: new AppendedWrites({
+        respond: vi.fn(),
+        lost: vi.fn(),
+        missed: vi.fn(),
+        missingFromEntry: vi.fn(),
+      }),
+      ports: { applied: vi.fn(), reportDigest: vi.fn(), scheduler },
       options: { restored: { index: 1, term: 1 } },
     });
     scheduler.beginTurn(0);

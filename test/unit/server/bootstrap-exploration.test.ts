@@ -41,7 +41,7 @@ function noRecord(world: World): void {
   if (world.durable.length > 0) throw new Error('a cluster was founded');
 }
 
-const LAWS = [oneIdForTheSameDirectories, recordsNameTheirDirectory, oneClusterOnAllDisks];
+const INVARIANTS = [oneIdForTheSameDirectories, recordsNameTheirDirectory, oneClusterOnAllDisks];
 const FAULTS: ReadonlySet<string> = new Set(['crash', 'crashWhileStoring', 'wipe']);
 
 interface Node {
@@ -53,9 +53,9 @@ interface Node {
 
 /** Explores every order of all events of two voters, up to a number of faults, connections and attempts of init. */
 function exploreAll(
-  faultsMax: number,
-  dialsMax: number,
-  initsMax: number,
+  maxFaults: number,
+  maxDials: number,
+  maxInits: number,
 ): { readonly states: number; readonly founded: number } {
   const seen = new Set<string>();
   let founded = 0;
@@ -67,13 +67,13 @@ function exploreAll(
         const faults = node.faults + (FAULTS.has(step.type) ? 1 : 0);
         const dials = node.dials + (step.type === 'dial' ? 1 : 0);
         const inits = node.inits + (step.type === 'init' ? 1 : 0);
-        if (faults > faultsMax || dials > dialsMax || inits > initsMax) continue;
+        if (faults > maxFaults || dials > maxDials || inits > maxInits) continue;
         const history = [...node.history, step];
         const world = replay(history);
         const key = `${faults} ${dials} ${inits} ${world.key()}`;
         if (seen.has(key)) continue;
         seen.add(key);
-        hold(world, LAWS, history);
+        hold(world, INVARIANTS, history);
         if (inits === 0) hold(world, [noRecord], history);
         if (world.durable.length > 1) founded += 1;
         next.push({ history, faults, dials, inits });
@@ -90,9 +90,9 @@ function replay(history: readonly Step[]): World {
   return world;
 }
 
-function hold(world: World, laws: readonly ((world: World) => void)[], history: readonly Step[]): void {
+function hold(world: World, invariants: readonly ((world: World) => void)[], history: readonly Step[]): void {
   try {
-    for (const law of laws) law(world);
+    for (const invariant of invariants) invariant(world);
   } catch (error) {
     throw new Error(`broken by\n${history.map((step) => JSON.stringify(step)).join('\n')}`, { cause: error });
   }
@@ -125,7 +125,7 @@ const WEIGHTS: Readonly<Record<Step['type'], number>> = {
 function run(
   world: World,
   picks: readonly number[],
-  laws: readonly ((world: World) => void)[],
+  invariants: readonly ((world: World) => void)[],
   allowed: (step: Step) => boolean = () => true,
 ): void {
   const history: Step[] = [];
@@ -139,7 +139,7 @@ function run(
     if (step === undefined) return;
     history.push(step);
     world.take(step);
-    hold(world, laws, history);
+    hold(world, invariants, history);
   }
 }
 
@@ -152,7 +152,7 @@ test('three voters form only one cluster in random orders of events', () => {
   assert(
     property(picks, (choices) => {
       const world = new World(VOTERS, { a: 'a', b: 'b', c: 'c' });
-      run(world, choices, LAWS);
+      run(world, choices, INVARIANTS);
       if (world.durable.length > 1) founded += 1;
     }),
     { numRuns: 400, ...STOP_AT_ONCE },
@@ -164,7 +164,7 @@ test('without wipes, all nodes are in one cluster after the faults are over', ()
   assert(
     property(picks, (choices) => {
       const world = new World(VOTERS, { a: 'a', b: 'b', c: 'c' });
-      run(world, choices, LAWS, ({ type }) => type !== 'wipe');
+      run(world, choices, INVARIANTS, ({ type }) => type !== 'wipe');
       world.settle();
       const ids = [...world.places.values()].map(({ disk }) => disk.genesis?.clusterId ?? null);
       expect(ids).not.toContain(null);

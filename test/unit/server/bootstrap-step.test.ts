@@ -1,7 +1,11 @@
 import { describe, expect, test } from 'vitest';
 
 import { bootstrapStep, NOT_STARTED } from '../../../src/server/cluster/bootstrap.ts';
-import type { Bootstrap, BootstrapAction, BootstrapInput } from '../../../src/server/cluster/bootstrap.ts';
+import type {
+  BootstrapState,
+  BootstrapAction,
+  BootstrapInput,
+} from '../../../src/server/cluster/bootstrap.ts';
 import type { Genesis, InitMessage, InitObjection } from '../../../src/wire/messages/peer-protocol.ts';
 
 const VOTERS = ['a', 'b', 'c'];
@@ -19,7 +23,7 @@ function from(nodeId: string, message: InitMessage): BootstrapInput {
 }
 
 function agrees(nodeId: string, round = 1): BootstrapInput {
-  return from(nodeId, { type: 'initAnswer', round, objection: null });
+  return from(nodeId, { type: 'initResponse', round, objection: null });
 }
 
 describe('the bootstrap of a node', () => {
@@ -32,7 +36,7 @@ describe('the bootstrap of a node', () => {
   /** Passes the inputs to `nodeId` one after the other, and returns the resulting actions of each. */
   function feed(nodeId: string, ...inputs: readonly BootstrapInput[]): (readonly BootstrapAction[])[] {
     const self = { nodeId, incarnation: `of ${nodeId}`, clusterName: 'same', voters: VOTERS };
-    let state: Bootstrap = NOT_STARTED;
+    let state: BootstrapState = NOT_STARTED;
     return inputs.map((input) => {
       const next = bootstrapStep(self, state, input, 'drawn');
       state = next.state;
@@ -52,8 +56,8 @@ describe('the bootstrap of a node', () => {
       [],
       [],
       [
-        { type: 'tell', peer: 'b', message: poll },
-        { type: 'tell', peer: 'c', message: poll },
+        { type: 'sendInit', peer: 'b', message: poll },
+        { type: 'sendInit', peer: 'c', message: poll },
       ],
       [],
       [
@@ -82,7 +86,7 @@ describe('the bootstrap of a node', () => {
   ])('objects to init, to a poll and to the result of a poll if %s', ([, before, objection]) => {
     expect(feed('a', start, ...before, init, from('c', poll), from('c', agreed)).flat()).toEqual([
       { type: 'objected', by: 'a', objection },
-      { type: 'tell', peer: 'c', message: { type: 'initAnswer', round: 1, objection } },
+      { type: 'sendInit', peer: 'c', message: { type: 'initResponse', round: 1, objection } },
     ]);
   });
 
@@ -96,17 +100,17 @@ describe('the bootstrap of a node', () => {
 
   test.for<[string, readonly BootstrapInput[]]>([
     ['init was abandoned', [{ type: 'initAbandoned' }]],
-    ['the answer belongs to an earlier poll', [{ type: 'initAbandoned' }, init, agrees('b', 2)]],
+    ['the response belongs to an earlier poll', [{ type: 'initAbandoned' }, init, agrees('b', 2)]],
     ['a node that had agreed has reconnected', [{ type: 'linkDown', peer: 'b' }, up('b')]],
     ['the node itself was greeted meanwhile', [greeted]],
-  ])('founds nothing on the last answer if %s', ([, between]) => {
+  ])('founds nothing on the last response if %s', ([, between]) => {
     const actions = feed('a', start, up('b'), up('c'), init, agrees('b'), ...between, agrees('c')).flat();
     expect(actions.map(({ type }) => type)).not.toContain('store');
   });
 
   test('creates no genesis record unless the node has the smallest id, but tells that node', () => {
     const inputs = [start, up('a'), up('c'), init, agrees('a'), agrees('c'), from('c', agreed)];
-    expect(feed('b', ...inputs).slice(-2)).toEqual([[{ type: 'tell', peer: 'a', message: agreed }], []]);
+    expect(feed('b', ...inputs).slice(-2)).toEqual([[{ type: 'sendInit', peer: 'a', message: agreed }], []]);
   });
 
   test("founds on another node's poll only with the data directories that were polled", () => {
@@ -155,7 +159,7 @@ describe('the bootstrap of a node', () => {
 
   test('ignores a repeat of the genesis record that it has accepted, and refuses a different one', () => {
     const other = { ...genesis, clusterId: 'other' };
-    const [, , taken, again, refused] = feed(
+    const [, , taken, again, rejected] = feed(
       'b',
       start,
       up('a'),
@@ -165,6 +169,6 @@ describe('the bootstrap of a node', () => {
     );
     expect(taken?.map(({ type }) => type)).toEqual(['announce', 'store']);
     expect(again).toEqual([]);
-    expect(refused).toEqual([expect.objectContaining({ type: 'reject', code: 'WRONG_CLUSTER' })]);
+    expect(rejected).toEqual([expect.objectContaining({ type: 'reject', code: 'WRONG_CLUSTER' })]);
   });
 });

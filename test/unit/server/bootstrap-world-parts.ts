@@ -1,5 +1,5 @@
 /** The parts of the simulation in bootstrap-world.ts: machines, connections and possible events. */
-import type { Bootstrap } from '../../../src/server/cluster/bootstrap.ts';
+import type { BootstrapState } from '../../../src/server/cluster/bootstrap.ts';
 import type { Genesis, PeerHello, PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
 
 export interface Disk {
@@ -8,7 +8,7 @@ export interface Disk {
 }
 
 export interface Process {
-  state: Bootstrap;
+  state: BootstrapState;
   announced: Genesis | null;
   /** The write in progress, or null. There is at most one. */
   storing: Genesis | null;

@@ -1,11 +1,11 @@
 /**
- * Simulates machines, disks and connections around the real `bootstrapStep` and the real `judgeHello`. Every possible
+ * Simulates machines, disks and connections around the real `bootstrapStep` and the real `checkHello`. Every possible
  * fault is a separate step: a crash before or after a write, a wipe, a connection that is closed on one side only, and
  * delayed messages. Hello, ping and replacement are handled in the same order as in transport/peers/peer-link.ts.
  */
 import { bootstrapStep, NOT_STARTED } from '../../../src/server/cluster/bootstrap.ts';
 import type { BootstrapAction, BootstrapInput } from '../../../src/server/cluster/bootstrap.ts';
-import { judgeHello, ownHello } from '../../../src/transport/peers/handshake.ts';
+import { checkHello, createHello } from '../../../src/transport/peers/handshake.ts';
 import type { PeerIdentity } from '../../../src/transport/peers/handshake.ts';
 import type { Genesis, PeerHello } from '../../../src/wire/messages/peer-protocol.ts';
 import { worldKey } from './bootstrap-world-parts.ts';
@@ -13,7 +13,7 @@ import type { End, Place, Process, Step } from './bootstrap-world-parts.ts';
 
 export class World {
   readonly places = new Map<string, Place>();
-  readonly refusals: string[] = [];
+  readonly rejections: string[] = [];
   /** Every record that was ever durable on any disk. */
   readonly durable: Genesis[] = [];
   readonly #voters: readonly string[];
@@ -153,8 +153,8 @@ export class World {
 
   #self({ id, disk }: Place): PeerIdentity {
     return {
-      levelMin: 2,
-      levelMax: 2,
+      minLevel: 2,
+      maxLevel: 2,
       clusterName: 'same',
       nodeId: id,
       incarnation: disk.incarnation,
@@ -202,7 +202,7 @@ export class World {
     switch (action.type) {
       case 'announce':
         process.announced = action.genesis;
-        for (const end of process.slots.values()) this.#judgeAgain(place, end);
+        for (const end of process.slots.values()) this.#recheckCredentials(place, end);
         break;
       case 'store':
         if (process.storing !== null) throw new Error('two writes in flight');
@@ -213,7 +213,7 @@ export class World {
         if (end?.phase === 'up') end.other?.inbox.push({ type: 'genesis', genesis: action.genesis });
         break;
       }
-      case 'tell': {
+      case 'sendInit': {
         const end = process.slots.get(action.peer);
         if (end?.phase === 'up') end.other?.inbox.push(action.message);
         break;
@@ -225,7 +225,7 @@ export class World {
           throw new Error('votes before it is durable');
         break;
       case 'reject':
-        this.refusals.push(action.code);
+        this.rejections.push(action.code);
         break;
     }
   }
@@ -256,20 +256,20 @@ export class World {
   }
 
   #hello(place: Place, expects: string): PeerHello {
-    return ownHello({ self: this.#self(place), genesis: place.process?.announced ?? null }, expects);
+    return createHello({ self: this.#self(place), genesis: place.process?.announced ?? null }, expects);
   }
 
   #judge(place: Place, end: End, hello: PeerHello): boolean {
     const genesis = place.process?.announced ?? null;
-    const verdict = judgeHello({ self: this.#self(place), genesis, dialled: end.dialled }, hello);
+    const verdict = checkHello({ self: this.#self(place), genesis, dialled: end.dialled }, hello);
     if (verdict.accept) return true;
-    this.refusals.push(verdict.code);
-    end.other?.inbox.push({ type: 'refuse', code: verdict.code, message: '' });
+    this.rejections.push(verdict.code);
+    end.other?.inbox.push({ type: 'reject', code: verdict.code, message: '' });
     this.#close(end);
     return false;
   }
 
-  #judgeAgain(place: Place, end: End): void {
+  #recheckCredentials(place: Place, end: End): void {
     if (end.hello !== null && end.phase !== 'ended') this.#judge(place, end, end.hello);
   }
 
@@ -288,12 +288,12 @@ export class World {
     const message = end.inbox.shift();
     const place = this.place(end.place);
     if (message === undefined || place.process === null) throw new Error('nothing to deliver');
-    if (message.type === 'refuse') return this.#close(end);
+    if (message.type === 'reject') return this.#close(end);
     if (message.type === 'hello') return this.#greeted(place, end, message);
     if (end.phase === 'confirming') this.#up(place, end);
     if (
       end.hello !== null &&
-      (message.type === 'initPoll' || message.type === 'initAnswer' || message.type === 'initAgreed')
+      (message.type === 'initPoll' || message.type === 'initResponse' || message.type === 'initAgreed')
     )
       this.#feed(place, { type: 'initMessage', from: end.hello.nodeId, message, uptimeMs: 0 });
     if (message.type === 'genesis' && end.hello !== null) {

@@ -57,7 +57,7 @@ test('three new nodes form one cluster, and its durable genesis record lists all
     clusterName: 'same',
     voters: VOTERS.map((id) => ({ id, incarnation: world.place(id).disk.incarnation })),
   });
-  expect(world.refusals).toEqual([]);
+  expect(world.rejections).toEqual([]);
 });
 
 test('a single voter waits for init, and then forms its cluster alone', () => {
@@ -112,7 +112,7 @@ test.each([
     world.settle();
     for (const place of wiped) expect(world.place(place).disk.genesis).toBe(null);
     for (const place of left) expect(world.place(place).disk.genesis?.clusterId).toBe(before);
-    expect(new Set(world.refusals)).toEqual(new Set(['INCARNATION_FENCED']));
+    expect(new Set(world.rejections)).toEqual(new Set(['INCARNATION_FENCED']));
   }
 });
 
@@ -157,7 +157,7 @@ test('if the first node is wiped after a peer stored the genesis record, the oth
   wipe(world, 'a');
   world.settle();
   expect(clusterIds(world)).toEqual([null, drawn, drawn]);
-  expect(world.refusals).toContain('INCARNATION_FENCED');
+  expect(world.rejections).toContain('INCARNATION_FENCED');
 });
 
 test('a member that missed the genesis record gets it from another member while the first node is down', () => {
@@ -209,12 +209,12 @@ test('two clusters with the same name stay separate and refuse each other', () =
   const [one, , , two] = clusterIds(world);
   expect(clusterIds(world)).toEqual([one, one, one, two, two, two]);
   expect(one).not.toBe(two);
-  expect(world.refusals).toEqual([]);
+  expect(world.rejections).toEqual([]);
   // A member is disconnected, and then gets the addresses of the other cluster.
   stop(world, 'b');
   world.take({ type: 'start', place: 'b' });
   world.take({ type: 'dial', place: 'b', to: 'c2' });
   for (const step of world.possible()) if (step.type === 'deliver') world.take(step);
-  expect(world.refusals).toEqual(['WRONG_CLUSTER']);
+  expect(world.rejections).toEqual(['WRONG_CLUSTER']);
   expect(clusterIds(world)).toEqual([one, one, one, two, two, two]);
 });

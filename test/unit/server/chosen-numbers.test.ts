@@ -1,7 +1,7 @@
 /** Numbers that a client chooses must not make an operation slow. */
 import { expect, test } from 'vitest';
 
-import { Progress } from '../../../src/kv/entry/progress.ts';
+import { ApplyProgress } from '../../../src/kv/entry/apply-progress.ts';
 import { createStateMachine, type Operation } from '../../../src/kv/index.ts';
 import { WatchTable } from '../../../src/server/watches/watch-table.ts';
 import { request } from '../kv/store.ts';
@@ -107,13 +107,13 @@ test('watches whose ids collide in the hash of V8 are as fast as others', () => 
 test.for([0, 1, 123_456_789])(
   'at cluster time %i, a new id does not walk the ids that a client has taken',
   (timeMs) => {
-    const progress = new Progress();
+    const progress = new ApplyProgress();
     progress.beginEntry(1, timeMs, 1);
     const taken = new Set(Array.from({ length: 2_000 }, (_, at) => (1n << 20n) + BigInt(at)));
     let probes = 0;
     for (let ordinal = 0; ordinal < 100; ordinal += 1) {
       progress.beginOperation(ordinal);
-      const id = progress.madeId((each) => ++probes > 0 && taken.has(each));
+      const id = progress.generateId((each) => ++probes > 0 && taken.has(each));
       expect(id > 0n && id < 2n ** 63n).toBe(true);
       taken.add(id);
     }

@@ -1,11 +1,11 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
 import { ClientPort } from '../../../src/server/clients/client-port.ts';
-import type { Caller } from '../../../src/kv/contract/caller.ts';
+import type { Principal } from '../../../src/kv/contract/principal.ts';
 import { FrameIntake } from '../../../src/server/clients/frame-intake.ts';
 import { ReconnectDelays } from '../../../src/server/clients/reconnect-delays.ts';
 import { serveWebSocket } from '../../../src/server/clients/websocket-adapter.ts';
-import { interruption } from '../../../src/server/contract/failures.ts';
+import { interruptionError } from '../../../src/server/node/failures.ts';
 import type { FrameSocket } from '../../../src/transport/index.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../../src/wire/messages/client-codec.ts';
 import type { ClientMessage, ReceivedMessage } from '../../../src/wire/messages/client-protocol.ts';
@@ -22,11 +22,16 @@ class WebSocketPort extends ClientPort {
 
   constructor(parts: ConstructorParameters<typeof ClientPort>[0]) {
     super(parts);
-    this.#intake = new FrameIntake({ frameBytesMax: 2 * MIB }, newScheduler({ clock: parts.clock }).io);
+    this.#intake = new FrameIntake({ maxFrameBytes: 2 * MIB }, newScheduler({ clock: parts.clock }).io);
   }
 
-  accept(socket: FrameSocket, caller: Caller): void {
-    serveWebSocket(socket, { caller, protocol: 'websocket' }, (...ends) => this.open(...ends), this.#intake);
+  accept(socket: FrameSocket, principal: Principal): void {
+    serveWebSocket(
+      socket,
+      { principal, protocol: 'websocket' },
+      (...ends) => this.open(...ends),
+      this.#intake,
+    );
   }
 }
 
@@ -131,7 +136,7 @@ test('a small waiting request does not keep its large frame in memory, and a lar
   expect(large.operation.buffer).toBe(frame.buffer);
 });
 
-test('small unread answers use little memory, whatever other clients get in the same turn', () => {
+test('small unread responses use little memory, whatever other clients get in the same turn', () => {
   const port = portAlone();
   const [slow, busy] = [new FullSocket(), new FullSocket()];
   for (const socket of [slow, busy]) port.accept(socket, 'token:ci');
@@ -157,7 +162,12 @@ test('conflict answers that contain large records are split over frames that fit
   const failures = [cause, { code: 'TXN_FAILED', at: 'do[0]', cause }] as const;
   for (let id = 1; id <= 20; id += 1) {
     for (const failure of failures) {
-      port.send(1, { type: 'written', id, term: 1, reply: { type: 'failure', revision: 2, failure } });
+      port.send(1, {
+        type: 'writeResponse',
+        id,
+        term: 1,
+        response: { type: 'failure', revision: 2, failure },
+      });
     }
   }
   port.flush();
@@ -173,7 +183,7 @@ test('a client that does not read the results of its writes is disconnected befo
   const previous = { key: Uint8Array.of(1), value, ...numbers };
   for (let id = 1; id <= 9; id += 1) {
     expect(socket.isOpen).toBe(true);
-    port.send(1, { type: 'written', id, term: 1, reply: { type: 'put', revision: 2, previous } });
+    port.send(1, { type: 'writeResponse', id, term: 1, response: { type: 'put', revision: 2, previous } });
     port.flush();
   }
   expect(socket.isOpen).toBe(false);
@@ -223,14 +233,14 @@ test('the port tells the loop when a client stops reading, and when it has caugh
 
 test('clients that connect before the node is ready get staggered retry-after times', () => {
   const delays = new ReconnectDelays();
-  const intake = new FrameIntake({ frameBytesMax: MIB }, newScheduler({ clock: stoppedClock() }).io);
+  const intake = new FrameIntake({ maxFrameBytes: MIB }, newScheduler({ clock: stoppedClock() }).io);
   const toldMs = (now: number): unknown => {
     const socket = new FullSocket();
     const connect = (): never => {
       throw delays.rejection(null, 'opening the data directory', now);
     };
-    serveWebSocket(socket, { caller: 'token:ci', protocol: 'websocket' }, connect, intake);
-    const told = decodeServerFrame(socket.frames[0] ?? new Uint8Array(), { frameBytesMax: 1_000 });
+    serveWebSocket(socket, { principal: 'token:ci', protocol: 'websocket' }, connect, intake);
+    const told = decodeServerFrame(socket.frames[0] ?? new Uint8Array(), { maxFrameBytes: 1_000 });
     return told.ok && told.value[0]?.type === 'failed' ? told.value[0].details.retryAfterMs : told;
   };
   expect([toldMs(1_000), toldMs(1_000), toldMs(1_007)]).toEqual([5, 10, 8]);
@@ -294,7 +304,7 @@ test('a port that closed all connections in the middle of a broadcast still serv
   const crowds = new Crowds();
   const before = crowds.told(250);
   crowds.port.flush();
-  crowds.port.closeAll(interruption('behind'));
+  crowds.port.closeAll(interruptionError('behind'));
   for (const socket of before) socket.emit('close');
   const after = crowds.told(250);
   crowds.port.flush();
@@ -302,24 +312,24 @@ test('a port that closed all connections in the middle of a broadcast still serv
   expect([framesOf(before), framesOf(after)]).toEqual([250, 250]);
 });
 
-test('an answer that cannot be encoded fails its request, and the other answers of its frame are sent', () => {
+test('a response that cannot be encoded fails its request, and the other answers of its frame are sent', () => {
   const port = portAlone();
   const socket = new FullSocket();
   port.accept(socket, 'node');
-  const reply = { type: 'put', revision: 2, previous: null } as const;
+  const response = { type: 'put', revision: 2, previous: null } as const;
   port.send(1, {
-    type: 'written',
+    type: 'writeResponse',
     id: 1,
     term: 1,
-    reply: { type: 'increment', revision: 2, value: 2n ** 70n },
+    response: { type: 'increment', revision: 2, value: 2n ** 70n },
   });
-  port.send(1, { type: 'written', id: 2, term: 1, reply });
+  port.send(1, { type: 'writeResponse', id: 2, term: 1, response });
   port.flush();
-  expect(socket.frames.map((frame) => decodeServerFrame(frame, { frameBytesMax: 1_000 }))).toMatchObject([
+  expect(socket.frames.map((frame) => decodeServerFrame(frame, { maxFrameBytes: 1_000 }))).toMatchObject([
     {
       value: [
         { id: 1, code: 'INTERNAL', outcome: 'unknown' },
-        { id: 2, reply },
+        { id: 2, response },
       ],
     },
   ]);

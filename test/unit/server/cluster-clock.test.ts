@@ -9,7 +9,7 @@ test('a new leader continues cluster time from the highest timestamp in its log,
   expect(clock.stamp(90)).toBe(5_133);
   expect(clock.stamp(80)).toBe(5_133);
   clock.leadershipEnded();
-  expect(() => clock.stamp(91)).toThrow('only a leader');
+  expect(() => clock.stamp(91)).toThrow('this node is not the leader');
 });
 
 test('the timestamp of a truncated entry no longer counts towards cluster time', () => {
@@ -29,14 +29,14 @@ test('the timestamp of a truncated entry no longer counts towards cluster time',
 test('after a restart, the highest timestamp of the stored log counts until its entries are applied or truncated', () => {
   const applied = new ClusterClock(5_000, 3);
   applied.applied(2, 400);
-  expect(applied.highest).toBe(5_000);
+  expect(applied.highestTimestamp).toBe(5_000);
   applied.applied(3, 5_000);
-  expect(applied.highest).toBe(5_000);
+  expect(applied.highestTimestamp).toBe(5_000);
   const truncated = new ClusterClock(5_000, 3);
   truncated.truncated(3);
-  expect(truncated.highest).toBe(5_000);
+  expect(truncated.highestTimestamp).toBe(5_000);
   truncated.applied(2, 400);
-  expect(truncated.highest).toBe(400);
+  expect(truncated.highestTimestamp).toBe(400);
 });
 
 test('a leader that was isolated and restarted does not end leases of its successor early', () => {
@@ -52,6 +52,6 @@ test('time during which the leader was paused does not count', () => {
   const clock = new ClusterClock(100, 1);
   clock.leadershipBegan(0);
   expect(clock.stamp(10)).toBe(110);
-  clock.lost(60_000);
+  clock.excludeOutage(60_000);
   expect(clock.stamp(60_020)).toBe(120);
 });

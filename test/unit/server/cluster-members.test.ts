@@ -2,13 +2,13 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import type { MemberRecord, Membership, MembershipAt } from '../../../src/raft/contract/membership.ts';
 import type { MemberId } from '../../../src/raft/contract/types.ts';
-import { type ChangingCore, ClusterMembers } from '../../../src/server/cluster/cluster-members.ts';
-import type { LoopEvent } from '../../../src/server/contract/loop-io.ts';
+import { type MembershipCore, ClusterMembers } from '../../../src/server/cluster/cluster-members.ts';
+import type { LoopEvent } from '../../../src/server/loop/loop-io.ts';
 import { resolveSettings } from '../../../src/server/config/resolve.ts';
-import type { Identity } from '../../../src/storage/index.ts';
+import type { IdentityRecord } from '../../../src/storage/index.ts';
 import type { KnownMembers } from '../../../src/transport/index.ts';
 import { memberId } from '../../../src/wire/names/member-id.ts';
-import type { PeerMessage, PlaceWanted } from '../../../src/wire/messages/peer-protocol.ts';
+import type { PeerMessage, JoinRequest } from '../../../src/wire/messages/peer-protocol.ts';
 
 const namesIn = (names: string): readonly string[] => names.split(' ').filter(Boolean);
 const incarnationOf = (name: string, life = 0): string => `${name}${life}`.replace('n', '').padStart(32, '0');
@@ -21,7 +21,7 @@ function membershipOf(voters: string, learners = ''): Membership {
 }
 
 const EFFECTS = {
-  awayMs: () => 60_000,
+  disconnectedMs: () => 60_000,
   levels: { min: 2, max: 3 },
   failed: (error: unknown): void => expect.unreachable(String(error)),
 };
@@ -29,7 +29,7 @@ const EFFECTS = {
 /** The member directory of a node, and the members to which it was last told to connect. */
 class Node {
   readonly members: ClusterMembers;
-  identity: Identity;
+  identity: IdentityRecord;
   linked: KnownMembers | null = null;
 
   constructor(id: string, founders: string, peers: string, membership: MembershipAt | null = null) {
@@ -51,7 +51,7 @@ class Node {
   readonly links = { setMembers: (known: KnownMembers): void => void (this.linked = known) };
 
   becomes(membership: Membership, index: number, isCommitted = true): void {
-    this.members.changed({ membership, index, isCommitted }, this.links);
+    this.members.onMembershipChanged({ membership, index, isCommitted }, this.links);
   }
 
   get linkedWith(): readonly string[] {
@@ -73,7 +73,7 @@ test('a founding node that missed membership changes stores the current members 
   const n3 = new Node('n3', 'n1 n2 n3', 'n1 n2 n3');
   n3.becomes({ voters: namesIn('n1 n2 n3').map(idOf), outgoing: [], learners: [] }, 0);
   const told = { index: 40, membership: membershipOf('n1 n3 n4') };
-  await n3.members.heard(told, n3.links);
+  await n3.members.adopt(told, n3.links);
   expect(n3.linkedWith).toEqual(['n1', 'n3', 'n4']);
   expect(n3.identity.membership).toEqual(told);
 });
@@ -82,7 +82,7 @@ test('a leader that returns with a long uncommitted tail learns the current memb
   const n1 = new Node('n1', 'n1 n2 n3', 'n1 n2 n3');
   n1.becomes(membershipOf('n1 n2 n3'), 10);
   n1.becomes(membershipOf('n1 n2'), 60, false);
-  await n1.members.heard({ index: 40, membership: membershipOf('n1 n4 n5') }, n1.links);
+  await n1.members.adopt({ index: 40, membership: membershipOf('n1 n4 n5') }, n1.links);
   expect(n1.linkedWith).toEqual(expect.arrayContaining(['n4', 'n5']));
   n1.becomes(membershipOf('n1 n4 n5'), 40);
   expect(n1.linkedWith).toEqual(['n1', 'n4', 'n5']);
@@ -93,16 +93,16 @@ test('a member that announces a new address is dialled there, and the leader sto
   n1.becomes(membershipOf('n1 n2 n3'), 10);
   const address = '10.0.0.9:7401';
   const asked = { ...QUESTION, address };
-  expect(n1.members.answer(asked, null, n1.links)).toMatchObject({ type: 'admitted', index: 10 });
+  expect(n1.members.respondToJoin(asked, null, n1.links)).toMatchObject({ type: 'admitted', index: 10 });
   expect(n1.linked?.peers).toContainEqual({ id: 'n3', address: { host: '10.0.0.9', port: 7401 } });
-  expect(n1.members.moved(() => 'n3:7401')).toEqual([]);
-  expect(n1.members.moved(() => address)).toEqual([asked]);
+  expect(n1.members.confirmedMoves(() => 'n3:7401')).toEqual([]);
+  expect(n1.members.confirmedMoves(() => address)).toEqual([asked]);
 
   const roster = membershipOf('n1 n2 n3').roster?.map((each) =>
     each.id === idOf('n3') ? { ...each, address } : each,
   );
   n1.becomes({ ...membershipOf('n1 n2 n3'), roster: roster ?? [] }, 20);
-  expect(n1.members.moved(() => address)).toEqual([]);
+  expect(n1.members.confirmedMoves(() => address)).toEqual([]);
 });
 
 test('if two members reach a third at different addresses, its address in the log changes only once', () => {
@@ -121,10 +121,11 @@ test('if two members reach a third at different addresses, its address in the lo
     [n1, '10.0.0.9:7401'],
     [n2, '192.168.0.9:7401'],
   ]);
-  for (const [node, address] of reached) node.members.answer({ ...QUESTION, address }, null, node.links);
+  for (const [node, address] of reached)
+    node.members.respondToJoin({ ...QUESTION, address }, null, node.links);
   for (let round = 0; round < 10; round += 1) {
     for (const [node, reachedAt] of reached) {
-      for (const { address } of node.members.moved(() => reachedAt)) {
+      for (const { address } of node.members.confirmedMoves(() => reachedAt)) {
         moves.push(address);
         write(address);
       }
@@ -142,12 +143,12 @@ test.each([
   n1.becomes(membership, 10);
   const posted: LoopEvent[] = [];
   const status = { id: idOf('n1'), leader: idOf('n1'), role: 'leader', mayReconfigure: true } as const;
-  const core: ChangingCore = {
+  const core: MembershipCore = {
     raft: { status: () => ({ ...status, membership }) },
-    loop: { view: { isLeader: true, linkTo: () => 1 } },
+    loop: { view: { isLeader: true, linkIdOf: () => 1 } },
     post: (event) => void posted.push(event),
   };
-  n1.members.passedOn({ ...QUESTION, address: '10.0.0.9:7401', memberSince }, core);
+  n1.members.handleForwardedJoin({ ...QUESTION, address: '10.0.0.9:7401', memberSince }, core);
   const addresses = posted.flatMap((event) =>
     event.type === 'reconfigure' ? (event.membership.roster ?? []) : [],
   );
@@ -175,8 +176,8 @@ test('an uncommitted membership that is overwritten after a restart is forgotten
   expect(n1.linkedWith).toEqual(['n1', 'n2', 'n3', 'n5']);
 });
 
-const QUESTION: PlaceWanted = {
-  type: 'placeWanted',
+const QUESTION: JoinRequest = {
+  type: 'joinRequest',
   clusterName: 'test',
   clusterId: null,
   nodeId: 'n3',
@@ -185,15 +186,15 @@ const QUESTION: PlaceWanted = {
   memberSince: 0,
   replaces: null,
   outline: null,
-  levelMin: 2,
-  levelMax: 2,
+  minLevel: 2,
+  maxLevel: 2,
 };
 
-function answerOf(question: Partial<PlaceWanted>): PeerMessage {
+function responseOf(question: Partial<JoinRequest>): PeerMessage {
   const n1 = new Node('n1', 'n1 n2 n3', 'n1 n2 n3');
   n1.becomes(membershipOf('n1 n2 n4'), 40);
   n1.becomes(membershipOf('n1 n2 n4', 'n5'), 50, false);
-  return n1.members.answer({ ...QUESTION, ...question }, null, n1.links);
+  return n1.members.respondToJoin({ ...QUESTION, ...question }, null, n1.links);
 }
 
 test.each([
@@ -213,11 +214,11 @@ test.each([
   [
     'was added by an uncommitted change is refused',
     { nodeId: 'n5', incarnation: incarnationOf('n5') },
-    { type: 'refuse' },
+    { type: 'reject' },
   ],
   ['belongs to another cluster is refused', { clusterId: 'd'.repeat(32) }, { code: 'WRONG_CLUSTER' }],
-] as const)('a request for admission from a node that %s', (_who, question, answer) => {
-  expect(answerOf(question)).toMatchObject(answer);
+] as const)('a request for admission from a node that %s', (_who, question, response) => {
+  expect(responseOf(question)).toMatchObject(response);
 });
 
 test.each([
@@ -236,6 +237,6 @@ test.each([
 ])(
   'a request for admission with the address %j is refused with %s, so that no node stores the address',
   (address, code) => {
-    expect(answerOf({ memberSince: null, address })).toMatchObject({ type: 'refuse', code });
+    expect(responseOf({ memberSince: null, address })).toMatchObject({ type: 'reject', code });
   },
 );

@@ -19,7 +19,7 @@ const node: HttpNode = {
   audit: () => {},
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the code under test uses nothing else
   status: () => ({ id: 'n1' }) as NodeStatus,
-  recentPast: (sinceMs) => ({ ...PAST, uptimeMs: sinceMs + 1 }),
+  eventsSince: (sinceMs) => ({ ...PAST, uptimeMs: sinceMs + 1 }),
   metrics: nobody,
   client: nobody,
   drills: new Drills({
@@ -32,8 +32,8 @@ const node: HttpNode = {
   init: nobody,
   catchUp: nobody,
   changeMembers: nobody,
-  caller: 'token:ci',
-  backedUp: nobody,
+  principal: 'token:ci',
+  recordBackupTime: nobody,
   takeSnapshot: nobody,
 };
 const server = createServer((asked, response) => void serveHttp(asked, response, node));

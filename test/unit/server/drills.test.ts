@@ -1,14 +1,18 @@
 import { describe, expect, test } from 'vitest';
 import type { PeerStatus } from '../../../src/raft/status.ts';
-import { BETWEEN_DRILLS_MS, type DrilledNode, Drills } from '../../../src/server/drills/drills.ts';
-import { drillRefusal } from '../../../src/server/drills/preconditions.ts';
-import { ALL_DRILLS, DRILLS_KEPT } from '../../../src/server/drills/records.ts';
+import {
+  MIN_DRILL_INTERVAL_MS,
+  type DrillTarget,
+  Drills,
+  checkDrillPreconditions,
+} from '../../../src/server/drills/drills.ts';
+import { ALL_DRILLS, MAX_DRILL_RECORDS } from '../../../src/server/drills/records.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { PAGE, Store, text } from '../kv/store.ts';
-import type { Faults } from '../../../src/server/contract/faults.ts';
+import type { FaultInjector } from '../../../src/server/host/faults.ts';
 import { machineClient } from '../../support/machine-client.ts';
 
-type Status = Parameters<typeof drillRefusal>[0];
+type Status = Parameters<typeof checkDrillPreconditions>[0];
 
 const NOW = 10_000;
 const SILENT_MS = 300;
@@ -19,7 +23,7 @@ const LEADER: Status = {
   leader: 'n1',
   commitIndex: 5_000,
   shortOfSpace: [],
-  contested: [],
+  duplicateIds: [],
   members: ['n1', 'n2', 'n3'].map((id) => ({ id, role: 'voter', linked: true })),
 };
 
@@ -67,9 +71,9 @@ describe('a fault drill', () => {
       /up: n3$/,
     ],
     ['is refused while a disk is full', { shortOfSpace: ['n3'] }, others, /disk space: n3$/],
-    ['is refused if two processes share an id', { contested: ['n2'] }, others, /processes run as n2$/],
+    ['is refused if two processes share an id', { duplicateIds: ['n2'] }, others, /processes run as n2$/],
   ])('%s', (_when, but, followers, words) => {
-    const why = drillRefusal({ ...LEADER, ...but }, followers, NOW, SILENT_MS);
+    const why = checkDrillPreconditions({ ...LEADER, ...but }, followers, NOW, SILENT_MS);
     if (words === null) expect(why).toBeNull();
     else expect(why).toMatch(words);
   });
@@ -83,16 +87,16 @@ class Leader {
   date = Date.parse('2026-12-22T10:00:00.000Z');
 
   drills(isAllowed = true): Drills {
-    const faults: Faults = {
-      strike: (...blow) => this.struck.push(blow),
+    const faults: FaultInjector = {
+      inject: (...blow) => this.struck.push(blow),
       now: () => this.now,
-      date: () => this.date,
-      silentMsMax: SILENT_MS,
+      wallNow: () => this.date,
+      maxSilentMs: SILENT_MS,
     };
     return new Drills({
       faults: isAllowed ? faults : undefined,
       // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the code under test uses nothing else
-      status: () => ({ ...LEADER, term: 7 }) as ReturnType<DrilledNode['status']>,
+      status: () => ({ ...LEADER, term: 7 }) as ReturnType<DrillTarget['status']>,
       core: () => ({
         raft: { status: () => ({ peers: ['n2', 'n3'].map((id) => follower(id, { contactAt: this.now })) }) },
         machine: this.store.machine,
@@ -101,7 +105,7 @@ class Leader {
         term: 7,
         revision: () => this.store.machine.revision,
         query: (query) => this.store.machine.query(query, PAGE),
-        apply: (operation) => this.store.reply(operation),
+        apply: (operation) => this.store.response(operation),
       }),
     });
   }
@@ -113,7 +117,7 @@ class Leader {
 }
 
 const ORDER = { fault: 'leader-pause', forMs: 500 } as const;
-const REFUSED = { code: 'DRILL_REFUSED' };
+const REJECTED = { code: 'DRILL_REJECTED' };
 
 test('a drill is recorded before it begins, and the next one has to wait, whichever node leads then', async () => {
   const leader = new Leader();
@@ -129,10 +133,10 @@ test('a drill is recorded before it begins, and the next one has to wait, whiche
   ]);
   expect(drills.lastAt).toBe(leader.date);
 
-  leader.date += BETWEEN_DRILLS_MS - 1;
+  leader.date += MIN_DRILL_INTERVAL_MS - 1;
   const next = leader.drills();
-  await expect(next.check(ORDER)).rejects.toMatchObject({ ...REFUSED, details: { retryAfterMs: 1 } });
-  await expect(next.begin(ORDER)).rejects.toMatchObject(REFUSED);
+  await expect(next.check(ORDER)).rejects.toMatchObject({ ...REJECTED, details: { retryAfterMs: 1 } });
+  await expect(next.begin(ORDER)).rejects.toMatchObject(REJECTED);
   leader.date += 1;
   await next.begin(ORDER);
   expect(leader.records).toHaveLength(2);
@@ -153,13 +157,13 @@ test('a record from the future, caused by a wrong clock, neither prevents a dril
   await drills.begin(ORDER);
   leader.date = date;
   await drills.begin(ORDER);
-  await expect(drills.begin(ORDER)).rejects.toMatchObject(REFUSED);
+  await expect(drills.begin(ORDER)).rejects.toMatchObject(REJECTED);
 });
 
 test('a node in the middle of a drill refuses another one, whatever its role is', async () => {
   const leader = new Leader();
   const drills = leader.drills();
-  drills.strike(ORDER);
+  drills.injectFault(ORDER);
   expect(leader.struck).toEqual([['leader-pause', 500]]);
   leader.now += 499;
   await expect(drills.check(ORDER)).rejects.toThrow('a drill is in progress on n1');
@@ -170,7 +174,7 @@ test('a node in the middle of a drill refuses another one, whatever its role is'
 test('drills are refused unless the node was started with --drills', async () => {
   const leader = new Leader();
   await expect(leader.drills(false).begin(ORDER)).rejects.toMatchObject({
-    ...REFUSED,
+    ...REJECTED,
     details: { hint: expect.stringContaining('--drills') },
   });
   expect(leader.records).toEqual([]);
@@ -179,10 +183,10 @@ test('drills are refused unless the node was started with --drills', async () =>
 test('the oldest drill records are deleted when their number exceeds the limit', async () => {
   const leader = new Leader();
   const drills = leader.drills();
-  for (let count = 0; count < DRILLS_KEPT + 2; count += 1) {
+  for (let count = 0; count < MAX_DRILL_RECORDS + 2; count += 1) {
     await drills.begin(ORDER);
-    leader.date += BETWEEN_DRILLS_MS;
+    leader.date += MIN_DRILL_INTERVAL_MS;
   }
-  expect(leader.records).toHaveLength(DRILLS_KEPT);
+  expect(leader.records).toHaveLength(MAX_DRILL_RECORDS);
   expect(leader.records[0]).toContain('10:00:20.000Z');
 });

@@ -19,7 +19,7 @@ function drivenLeader() {
     },
     {
       stages: bench.meters.stages,
-      woken: () => {},
+      timerFired: () => {},
       flush: () => {
         for (const { seq } of bench.writes.splice(0)) driver.post({ type: 'persisted', through: seq });
       },

@@ -17,12 +17,12 @@ function leader(rules?: AccessRules): Bench {
   return bench;
 }
 
-function answersTo(bench: Bench, ...messages: readonly ClientMessage[]): readonly unknown[] {
+function responsesTo(bench: Bench, ...messages: readonly ClientMessage[]): readonly unknown[] {
   bench.toClient.length = 0;
   for (const message of messages) bench.say(message, NOW);
   for (let turn = 0; turn < 30; turn += 1) bench.settle(NOW);
   expect(bench.closed).toEqual([]);
-  return bench.answers();
+  return bench.responses();
 }
 
 function breaks(): never {
@@ -44,24 +44,24 @@ test.for([
   ['in a later turn', () => breaksAfter(100)],
 ] as const)('a query that throws %s fails its read, and the node continues', ([, ask]) => {
   const bench = leader();
-  const own = bench.machine.ask.bind(bench.machine);
-  Object.assign(bench.machine, { ask });
-  expect(answersTo(bench, get(1))).toMatchObject([BUG]);
+  const own = bench.machine.queryInSteps.bind(bench.machine);
+  Object.assign(bench.machine, { queryInSteps: ask });
+  expect(responsesTo(bench, get(1))).toMatchObject([BUG]);
   Object.assign(bench.machine, {
-    ask: (query: AnyQuery) => own(query, { pageRecordsMax: 9, pageBytesMax: 99 }),
+    queryInSteps: (query: AnyQuery) => own(query, { maxPageRecords: 9, maxPageBytes: 99 }),
   });
-  expect(answersTo(bench, increment(2))).toMatchObject([{ type: 'written' }]);
-  expect(answersTo(bench, get(3))).toMatchObject([{ type: 'answer' }]);
+  expect(responsesTo(bench, increment(2))).toMatchObject([{ type: 'writeResponse' }]);
+  expect(responsesTo(bench, get(3))).toMatchObject([{ type: 'readResponse' }]);
 });
 
 test('a check that throws refuses its read, write or watch, and nothing enters the log', () => {
   const rules = AccessRules.parse('* readwrite *', 'rules');
   const bench = leader(rules);
-  Object.assign(rules.rightsOf(from(1).caller) ?? expect.unreachable(), { refusalOf: breaks });
+  Object.assign(rules.rightsOf(from(1).principal) ?? expect.unreachable(), { check: breaks });
   const range = { start: Uint8Array.of(1), end: null };
   const watch = { range, from: 1, filter: 'all', previous: false, progressMs: 0, creditBytes: 1 } as const;
   const { appliedIndex } = bench.machine;
-  expect(answersTo(bench, get(1), increment(2), { type: 'watch', id: 3, ...watch })).toMatchObject([
+  expect(responsesTo(bench, get(1), increment(2), { type: 'watch', id: 3, ...watch })).toMatchObject([
     BUG,
     BUG,
     BUG,
@@ -71,14 +71,14 @@ test('a check that throws refuses its read, write or watch, and nothing enters t
 
 test('a failure of the disk during a read is not caught', () => {
   const bench = leader();
-  Object.assign(bench.machine, { ask: failsToRead });
-  expect(() => answersTo(bench, get(1))).toThrow('the disk');
+  Object.assign(bench.machine, { queryInSteps: failsToRead });
+  expect(() => responsesTo(bench, get(1))).toThrow('the disk');
 });
 
 test('an exception while an entry is applied is not caught', () => {
   const bench = leader();
   Object.assign(bench.machine, { begin: breaks });
-  expect(() => answersTo(bench, increment(1))).toThrow('planted');
+  expect(() => responsesTo(bench, increment(1))).toThrow('planted');
 });
 
 test.for([
@@ -88,12 +88,12 @@ test.for([
   ['lock nightly', 'granted'],
   ['all', 'granted'],
 ] as const)('with the rule "%s", a new lease or session is %s', ([rights, outcome]) => {
-  const answers = answersTo(
+  const responses = responsesTo(
     leader(AccessRules.parse(`* ${rights}`, 'rules')),
     write(1, { type: 'leaseGrant', id: 0n, ttlMs: 1_000 }),
     write(2, { type: 'leaseGrant', id: 7n, ttlMs: 1_000 }),
     write(3, { type: 'sessionOpen', ttlMs: 1_000 }),
   );
-  const expected = outcome === 'granted' ? { type: 'written' } : { code: outcome };
-  expect(answers).toMatchObject([expected, expected, expected]);
+  const expected = outcome === 'granted' ? { type: 'writeResponse' } : { code: outcome };
+  expect(responses).toMatchObject([expected, expected, expected]);
 });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { FairQueue } from '../../../src/server/scheduling/fair-queue.ts';
 
 interface Item {
-  /** `a`, or `a:1` for one of several connections of a caller. */
+  /** `a`, or `a:1` for one of several connections of a principal. */
   readonly owner: string;
   readonly number: number;
   readonly bytes: number;
@@ -19,19 +19,19 @@ class QueueBench {
   /** How often the queue has checked an item. */
   asked = 0;
   readonly queue = new FairQueue<Item>({
-    callerOf: ({ owner }) => owner.split(':')[0],
+    principalOf: ({ owner }) => owner.split(':')[0],
     weightOf: ({ owner }) => (owner.startsWith('fleet') ? 3 : 1),
     ownerOf: ({ owner }) => owner,
     bytesOf: ({ bytes }) => bytes,
-    goesAhead: ({ bytes }) => {
+    hasPriority: ({ bytes }) => {
       this.asked += 1;
       return bytes === AHEAD;
     },
-    isOver: ({ isOver }) => {
+    isObsolete: ({ isOver }) => {
       this.asked += 1;
       return isOver;
     },
-    goesWith: (item, before) => item.batch !== 0 && item.batch === before.batch,
+    staysWith: (item, before) => item.batch !== 0 && item.batch === before.batch,
   });
   readonly items: Item[] = [];
 
@@ -74,14 +74,14 @@ describe('a fair queue with a byte budget that is too small for all items', () =
     expect([bench.take(4 * KIB), bench.take(4 * KIB)]).toEqual(['b1', 'c1 c2 c3 a2']);
   });
 
-  it('serves a caller with a hundred connections as often as a caller with one', () => {
+  it('serves a principal with a hundred connections as often as a principal with one', () => {
     const bench = new QueueBench();
     for (let connection = 1; connection <= 100; connection += 1) bench.push(`a:${connection}`, 2, 60 * KIB);
     bench.push('b', 5, 60 * KIB);
     expect(bench.take(600 * KIB)).toBe('a:11 b1 a:21 b2 a:31 b3 a:41 b4 a:51 b5');
   });
 
-  it('serves a caller with weight 3 three times in a row, even if the budget runs out in between', () => {
+  it('serves a principal with weight 3 three times in a row, even if the budget runs out in between', () => {
     const taken = 'fleet:11 fleet:21 fleet:12 a1 fleet:22 fleet:13 fleet:23 a2';
     const fill = (): QueueBench =>
       new QueueBench()
@@ -93,7 +93,7 @@ describe('a fair queue with a byte budget that is too small for all items', () =
     expect(Array.from({ length: 8 }, () => bench.take(1)).join(' ')).toBe(taken);
   });
 
-  it('alternates between the connections of one caller', () => {
+  it('alternates between the connections of one principal', () => {
     const bench = new QueueBench()
       .push('a:1', 3, 60 * KIB)
       .push('a:2', 1, 60 * KIB)

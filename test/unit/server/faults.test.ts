@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { withFaults } from '../../../src/server/drills/faults.ts';
 import { resolveSettings } from '../../../src/server/config/resolve.ts';
 import type { FrameSocket } from '../../../src/transport/index.ts';
-import type { ListenerHandlers } from '../../../src/server/contract/listening.ts';
+import type { ListenerHandlers } from '../../../src/server/host/listening.ts';
 import { machineHost } from '../../../src/server/node/machine-host.ts';
 
 const { settings } = resolveSettings({
@@ -31,7 +31,7 @@ test('a node with fault injection still knows the certificate of each peer', asy
     onClient: () => {},
     onPeer: (_socket, certified) => void shown.push(certified),
     onHttp: () => {},
-    mayRead: () => false,
+    isOriginAllowed: () => false,
     connect: () => expect.unreachable(),
     httpClient: () => expect.unreachable(),
   });

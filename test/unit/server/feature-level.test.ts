@@ -1,7 +1,7 @@
 /** Every operation has the first level so far, so these tests give the cluster a lower one. */
 import { expect, test } from 'vitest';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
-import { FIRST_LEVEL } from '../../../src/wire/versions.ts';
+import { INITIAL_FEATURE_LEVEL } from '../../../src/wire/versions.ts';
 import { Bench, increment } from './loop-bench.ts';
 
 const REJECTED = { code: 'PROTOCOL_MISMATCH', outcome: 'not-applied' };
@@ -9,7 +9,7 @@ const REJECTED = { code: 'PROTOCOL_MISMATCH', outcome: 'not-applied' };
 function leaderBelowTheLevel(): Bench {
   const bench = new Bench(['n1', 'n2', 'n3']);
   bench.lead(1_000);
-  bench.featureLevel = FIRST_LEVEL - 1;
+  bench.featureLevel = INITIAL_FEATURE_LEVEL - 1;
   return bench;
 }
 
@@ -19,18 +19,18 @@ test('a node rejects an operation until the cluster has its feature level', () =
   bench.settle(1_000);
   const message =
     'this increment needs feature level 0.2, and the cluster has 0.1; run Quorate 0.2 or later on all members';
-  expect(bench.answers()).toMatchObject([{ type: 'failed', id: 1, message, ...REJECTED }]);
-  bench.featureLevel = FIRST_LEVEL;
+  expect(bench.responses()).toMatchObject([{ type: 'failed', id: 1, message, ...REJECTED }]);
+  bench.featureLevel = INITIAL_FEATURE_LEVEL;
   bench.say(increment(2), 1_000);
   bench.settle(1_000);
   bench.acknowledge(bench.lastSent, 1_000);
-  expect(bench.answers()[1]).toMatchObject({ type: 'written', id: 2, reply: { value: 1n } });
+  expect(bench.responses()[1]).toMatchObject({ type: 'writeResponse', id: 2, response: { value: 1n } });
 });
 
 test('a leader rejects a forwarded operation of a feature level that the cluster does not have', () => {
   const bench = leaderBelowTheLevel();
   const operation = encodeOperation({ type: 'compact', revision: 1 });
-  const request = { session: 0n, sequence: 0, caller: 'token:ci', isConfined: false, operation } as const;
+  const request = { session: 0n, sequence: 0, principal: 'token:ci', isConfined: false, operation } as const;
   bench.hear({ type: 'forward', batch: 1, requests: [request] }, 1_000);
   bench.settle(1_000);
   expect(bench.sent('forwarded')).toMatchObject([{ results: [{ accepted: false, ...REJECTED }] }]);

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 
 import type { LogOutline } from '../../../src/raft/contract/types.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
-import { forkPoint, mustStop } from '../../../src/server/cluster/fork-point.ts';
+import { findForkPoint, mustStop } from '../../../src/server/cluster/fork-point.ts';
 
 /** `runs` are written as `FROM@TERM` or `FROM@TERM#ID`. The id is the term unless it is given. */
 function log(runs: string, lastIndex: number, committed: number, more: Partial<LogOutline> = {}): LogOutline {
@@ -31,8 +31,8 @@ test.each<readonly [string, LogOutline, LogOutline, number | null]>([
   ['a term has two leaders, after other entries', log('1@1 7@2#71', 9, 4), log('1@1 5@2#93', 9, 4), 5],
   ['one outline begins after the other', log('1@1 5@2', 30, 30), log('20@3', 40, 40), 20],
 ])('two nodes agree on whether and where the history has forked if %s', (_name, one, other, index) => {
-  expect(forkPoint(one, other)).toBe(index);
-  expect(forkPoint(other, one)).toBe(index);
+  expect(findForkPoint(one, other)).toBe(index);
+  expect(findForkPoint(other, one)).toBe(index);
 });
 
 /** One side of a fork at index 5. `voters` has one letter for each voter. */

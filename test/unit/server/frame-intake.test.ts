@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import type { Caller, CallerWeights } from '../../../src/kv/contract/caller.ts';
+import type { Principal, PrincipalWeights } from '../../../src/kv/contract/principal.ts';
 import { FrameIntake, type FrameSource } from '../../../src/server/clients/frame-intake.ts';
 import { encodeClientMessages } from '../../../src/wire/messages/client-codec.ts';
 import type { ClientMessage, Compare } from '../../../src/wire/messages/client-protocol.ts';
 import {
-  CLIENT_FRAME_ELEMENTS_MAX,
+  MAX_CLIENT_FRAME_ELEMENTS,
   DEFAULT_LIMITS,
-  clientFrameBytesMax,
+  maxClientFrameBytes,
 } from '../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import type { IoLane } from '../../../src/server/scheduling/io-lane.ts';
@@ -27,7 +27,7 @@ class Intake {
   readonly frames: FrameIntake;
   readonly lane: IoLane;
 
-  constructor(weights?: CallerWeights) {
+  constructor(weights?: PrincipalWeights) {
     this.lane = newScheduler({
       weights,
       clock: {
@@ -40,7 +40,7 @@ class Intake {
       },
     }).io;
     this.frames = new FrameIntake(
-      { frameBytesMax: clientFrameBytesMax(DEFAULT_LIMITS.requestBytesMax) },
+      { maxFrameBytes: maxClientFrameBytes(DEFAULT_LIMITS.maxRequestBytes) },
       this.lane,
     );
   }
@@ -56,25 +56,25 @@ class Intake {
 }
 
 class Client implements FrameSource {
-  readonly caller: Caller;
+  readonly principal: Principal;
   readonly heard: ClientMessage[] = [];
-  readonly condemned: string[] = [];
+  readonly closeReasons: string[] = [];
   isRead = true;
   waitingBytes = 0;
 
-  constructor(caller: Caller = 'address:10.0.0.1') {
-    this.caller = caller;
+  constructor(principal: Principal = 'address:10.0.0.1') {
+    this.principal = principal;
   }
 
   receive(messages: readonly ClientMessage[]): void {
     this.heard.push(...messages);
   }
 
-  condemn(reason: string): void {
-    this.condemned.push(reason);
+  reject(reason: string): void {
+    this.closeReasons.push(reason);
   }
 
-  waits(bytes: number): void {
+  setBacklogBytes(bytes: number): void {
     this.isRead = bytes === 0;
     this.waitingBytes = bytes;
   }
@@ -133,7 +133,7 @@ test('with many costly frames, the work per turn is limited, and a small frame i
 test('all small requests that a connection may have in flight are read in one turn', () => {
   const intake = new Intake();
   const client = new Client();
-  const requests = listOf(DEFAULT_LIMITS.inFlightPerConnectionMax, (id) => ({
+  const requests = listOf(DEFAULT_LIMITS.maxInFlightPerConnection, (id) => ({
     ...READ,
     id: id + 1,
     query: { type: 'get', keys: [new Uint8Array(16)] } as const,
@@ -163,7 +163,7 @@ test('of ten thousand small writes of a hundred clients, a turn reads less than 
   expect(heardBy(clients)).toBe(10_000);
 });
 
-test('a caller with a hundred connections delays a second caller by one turn at most, and then gets less per turn', () => {
+test('a principal with a hundred connections delays a second principal by one turn at most, and then gets less per turn', () => {
   const intake = new Intake();
   const greedy = listOf(100, () => new Client());
   const modest = listOf(4, () => new Client('address:10.0.0.2'));
@@ -175,7 +175,7 @@ test('a caller with a hundred connections delays a second caller by one turn at 
   expect(heardBy(greedy) - alone).toBeLessThan(alone / 3);
 });
 
-test('a caller with weight 3 gets three shares of a turn', () => {
+test('a principal with weight 3 gets three shares of a turn', () => {
   const weights = new Map([['address:10.0.0.3', 3]] as const);
   const intake = new Intake(weights);
   const [one, three] = [new Client(), new Client('address:10.0.0.3')];
@@ -187,10 +187,10 @@ test('a caller with weight 3 gets three shares of a turn', () => {
 });
 
 /**
- * Runs the intake for a second, at one turn per millisecond, with one bulk caller that always has a backlog and another
- * caller that sends a ping every `everyMs`. Returns the milliseconds in which the bulk caller was served.
+ * Runs the intake for a second, at one turn per millisecond, with one bulk principal that always has a backlog and another
+ * principal that sends a ping every `everyMs`. Returns the milliseconds in which the bulk principal was served.
  */
-function servedMsBeside(everyMs: number, weights?: CallerWeights): number {
+function servedMsBeside(everyMs: number, weights?: PrincipalWeights): number {
   const intake = new Intake(weights);
   const [bulk, other] = [new Client('token:bulk'), new Client('token:other')];
   const frame = writes(8, 200_000);
@@ -203,7 +203,7 @@ function servedMsBeside(everyMs: number, weights?: CallerWeights): number {
       pings += 1;
     }
     intake.clock.advance(1);
-    if (!intake.turn()) intake.lane.flushed();
+    if (!intake.turn()) intake.lane.onFlushed();
     if (bulk.heard.length > 0) servedMs += 1;
     expect(pings - other.heard.length).toBeLessThanOrEqual(1);
   }
@@ -213,16 +213,16 @@ function servedMsBeside(everyMs: number, weights?: CallerWeights): number {
 }
 
 test.each([
-  ['is never paused if it is the only caller', Number.POSITIVE_INFINITY, 1_000, 1_000],
-  ['is rarely paused if another caller sends 20 frames a second', 50, 950, 990],
-  ['is served half of the time if another caller is busy', 2, 490, 550],
-])('a caller with a lasting backlog %s', (_title, everyMs, leastMs, mostMs) => {
+  ['is never paused if it is the only principal', Number.POSITIVE_INFINITY, 1_000, 1_000],
+  ['is rarely paused if another principal sends 20 frames a second', 50, 950, 990],
+  ['is served half of the time if another principal is busy', 2, 490, 550],
+])('a principal with a lasting backlog %s', (_title, everyMs, leastMs, mostMs) => {
   const servedMs = servedMsBeside(everyMs);
   expect(servedMs).toBeGreaterThanOrEqual(leastMs);
   expect(servedMs).toBeLessThanOrEqual(mostMs);
 });
 
-test('a caller with weight 4 and a lasting backlog is paused for a fifth of the time', () => {
+test('a principal with weight 4 and a lasting backlog is paused for a fifth of the time', () => {
   expect(servedMsBeside(2, new Map([['token:bulk', 4]])) / 1_000).toBeCloseTo(0.8, 1);
 });
 
@@ -237,18 +237,18 @@ test('a connection is told how many of its bytes wait to be decoded, until none 
   expect([...reported]).toEqual([5, 4, 3, 2, 1, 0]);
 });
 
-test('closing the frame intake ends the pause of a caller and runs the callbacks that waited for it', () => {
+test('closing the frame intake ends the pause of a principal and runs the callbacks that waited for it', () => {
   const { frames, lane, clock } = new Intake();
-  lane.pauses.noteBacklog('token:bulk', 50);
+  lane.pauses.recordBacklog('token:bulk', 50);
   clock.advance(50);
-  lane.pauses.noteFrame('token:other');
+  lane.pauses.recordFrame('token:other');
   const seen = [lane.pauses.isPaused('token:bulk')];
   lane.pauses.afterPause(() => seen.push(lane.pauses.isPaused('token:bulk')));
   frames.close();
   expect([seen, clock.pending]).toEqual([[true, false], 0]);
 });
 
-test('a short burst does not pause its caller', () => {
+test('a short burst does not pause its principal', () => {
   const intake = new Intake();
   const [burst, other] = [new Client('token:burst'), new Client('token:other')];
   const frame = writes(8, 200_000);
@@ -256,8 +256,8 @@ test('a short burst does not pause its caller', () => {
     intake.frames.receive(other, cheap);
     if (ms % 50 === 10) intake.frames.receive(burst, frame);
     intake.clock.advance(1);
-    if (!intake.turn()) intake.lane.flushed();
-    expect(intake.lane.pauses.isPaused(burst.caller)).toBe(false);
+    if (!intake.turn()) intake.lane.onFlushed();
+    expect(intake.lane.pauses.isPaused(burst.principal)).toBe(false);
   }
   expect(burst.heard).toHaveLength(20 * 8);
 });
@@ -265,7 +265,7 @@ test('a short burst does not pause its caller', () => {
 test('only the beginning of a list of keys that is too long is decoded', () => {
   const intake = new Intake();
   const client = new Client();
-  const keys = listOf(CLIENT_FRAME_ELEMENTS_MAX - 100, () => new Uint8Array(0));
+  const keys = listOf(MAX_CLIENT_FRAME_ELEMENTS - 100, () => new Uint8Array(0));
   intake.frames.receive(client, encodeClientMessages([{ ...READ, id: 1, query: { type: 'get', keys } }]));
   const [read] = client.heard;
   expect(read?.type === 'read' && read.query.type === 'get' && read.query.keys.length).toBe(10_001);
@@ -276,7 +276,7 @@ test('a frame with an invalid part is refused before any of its messages is proc
   const client = new Client();
   const flawed = costly.slice(0, -1);
   intake.frames.receive(client, flawed);
-  expect(client.condemned).toEqual(['the frame is truncated']);
+  expect(client.closeReasons).toEqual(['the frame is truncated']);
   expect(client.heard).toHaveLength(0);
 });
 
@@ -285,7 +285,7 @@ test('messages of a client that has disconnected are not read', () => {
   const client = new Client();
   intake.frames.receive(client, costly);
   const before = client.heard.length;
-  intake.frames.forget(client);
+  intake.frames.removeSource(client);
   while (intake.turn());
   expect(client.heard).toHaveLength(before);
 });

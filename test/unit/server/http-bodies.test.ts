@@ -4,20 +4,20 @@ import { buffer, text } from 'node:stream/consumers';
 import { setImmediate as turn } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
-import type { Caller } from '../../../src/kv/contract/caller.ts';
+import type { Principal } from '../../../src/kv/contract/principal.ts';
 import type { KvRecord } from '../../../src/kv/contract/operation.ts';
-import { sendBody } from '../../../src/server/http/answers.ts';
-import type { Body } from '../../../src/server/http/bodies.ts';
+import { sendBody } from '../../../src/server/http/responses.ts';
+import type { ResponseBody } from '../../../src/server/http/bodies.ts';
 import { recordsBody, valueBody } from '../../../src/server/http/records.ts';
 import { httpBodies } from '../../support/http-bodies.ts';
 
 const MIB = 1024 * 1024;
-const CALLER: Caller = 'address:127.0.0.1';
+const PRINCIPAL: Principal = 'address:127.0.0.1';
 const PIECE = new Uint8Array(64 * 1024);
 
-type Answer = (response: ServerResponse) => void;
+type Response = (response: ServerResponse) => void;
 
-let answer: Answer = () => {};
+let answer: Response = () => {};
 const server = createServer((_request, response) => answer(response));
 let port = 0;
 
@@ -33,7 +33,7 @@ afterAll(() => {
   server.close();
 });
 
-async function asked(as: Answer): Promise<IncomingMessage> {
+async function asked(as: Response): Promise<IncomingMessage> {
   answer = as;
   const [response] = await once(get({ port, agent: false }), 'response');
   return response;
@@ -44,7 +44,7 @@ function record(key: Uint8Array, value: Uint8Array): KvRecord {
 }
 
 /** Counts the parts that were generated. */
-class CountedBody implements Body {
+class CountedBody implements ResponseBody {
   readonly bytes = 64 * MIB;
   made = 0;
 
@@ -61,7 +61,7 @@ class CountedBody implements Body {
 }
 
 test('if a client does not read, only as much of its body is generated as the system buffers', async () => {
-  const node = { bodies: httpBodies(), caller: CALLER };
+  const node = { bodies: httpBodies(), principal: PRINCIPAL };
   const body = new CountedBody();
   const response = await asked((to) => sendBody(to, 'application/octet-stream', body, node));
   let before = -1;
@@ -76,7 +76,7 @@ test('if a client does not read, only as much of its body is generated as the sy
 });
 
 test('above the memory limit, the client that stopped reading first is disconnected, and others get everything', async () => {
-  const node = { bodies: httpBodies(80 * MIB), caller: CALLER };
+  const node = { bodies: httpBodies(80 * MIB), principal: PRINCIPAL };
   const responses: ServerResponse[] = [];
   const send = (to: ServerResponse): void => {
     responses.push(to);
@@ -94,7 +94,7 @@ test('large values have the same form in JSON as small ones', async () => {
   const records = values.map((value, place) => record(Buffer.of(0x61 + place), value));
   const body = recordsBody({ count: 4 }, records);
   const response = await asked((to) =>
-    sendBody(to, 'application/json', body, { bodies: httpBodies(), caller: CALLER }),
+    sendBody(to, 'application/json', body, { bodies: httpBodies(), principal: PRINCIPAL }),
   );
   const told = JSON.parse(await text(response));
   expect(told.count).toBe(4);
@@ -113,30 +113,30 @@ test('large values have the same form in JSON as small ones', async () => {
 test('a large value is sent without a copy', async () => {
   const value = Buffer.alloc(MIB + 1, 'quorate');
   const response = await asked((to) =>
-    sendBody(to, 'text/plain', valueBody(value), { bodies: httpBodies(), caller: CALLER }),
+    sendBody(to, 'text/plain', valueBody(value), { bodies: httpBodies(), principal: PRINCIPAL }),
   );
   expect((await buffer(response)).equals(value)).toBe(true);
 });
 
-test('callers take turns, however many answers one of them has requested', async () => {
+test('principals take turns, however many responses one of them has requested', async () => {
   const bodies = httpBodies();
-  const made: Caller[] = [];
-  function* pieces(caller: Caller): Generator<Uint8Array> {
+  const made: Principal[] = [];
+  function* pieces(principal: Principal): Generator<Uint8Array> {
     for (let count = 0; count < 10; count += 1) {
-      made.push(caller);
+      made.push(principal);
       yield Buffer.of(count);
     }
   }
   const requests: ServerResponse[] = [];
   answer = (to) => void requests.push(to);
-  const answers = Array.from({ length: 6 }, () => once(get({ port, agent: false }), 'response'));
-  while (requests.length < answers.length) await turn();
+  const responses = Array.from({ length: 6 }, () => once(get({ port, agent: false }), 'response'));
+  while (requests.length < responses.length) await turn();
   for (const [place, to] of requests.entries()) {
-    const caller = place === 5 ? 'token:modest' : 'token:greedy';
-    sendBody(to, 'text/plain', { bytes: MIB, pieces: pieces(caller) }, { bodies, caller });
+    const principal = place === 5 ? 'token:modest' : 'token:greedy';
+    sendBody(to, 'text/plain', { bytes: MIB, pieces: pieces(principal) }, { bodies, principal });
   }
-  await Promise.all(answers.map(async (each) => text((await each)[0])));
+  await Promise.all(responses.map(async (each) => text((await each)[0])));
   expect(made).toHaveLength(60);
-  // The modest caller gets every second part, so its last part is not near the end of the sixty.
+  // The modest principal gets every second part, so its last part is not near the end of the sixty.
   expect(made.lastIndexOf('token:modest')).toBeLessThan(30);
 });

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createStateMachine } from '../../../src/kv/index.ts';
 import { Drills } from '../../../src/server/drills/drills.ts';
 import { serveHttp } from '../../../src/server/http/routes.ts';
-import { ownRequest } from '../../../src/server/writes/write-batches.ts';
+import { toInternalRequest } from '../../../src/server/writes/write-batches.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
@@ -16,7 +16,7 @@ import type { HttpNode } from '../../../src/server/http/http-node.ts';
 import { machineClient } from '../../support/machine-client.ts';
 
 const machine = createStateMachine();
-const PAGE = { pageRecordsMax: 2, pageBytesMax: 1_000 };
+const PAGE = { maxPageRecords: 2, maxPageBytes: 1_000 };
 const unasked = (): never => {
   throw new Error('nobody asks');
 };
@@ -35,7 +35,7 @@ const node: HttpNode = {
     core: unasked,
     client: { read: unasked, write: unasked },
   }),
-  recentPast: unasked,
+  eventsSince: unasked,
   init: unasked,
   catchUp: unasked,
   changeMembers: unasked,
@@ -47,16 +47,16 @@ const node: HttpNode = {
       apply: (operation) => {
         const decoded = decodeOperation(encodeOperation(operation), DEFAULT_LIMITS);
         if (!decoded.ok) throw new Error(decoded.message);
-        const { requests } = decodeEnvelope(encodeEnvelope(0, [ownRequest(decoded.value)]));
-        const [reply] = machine.apply(machine.appliedIndex + 1, 0, requests);
-        if (reply === undefined) throw new Error('one request, one reply');
-        return reply;
+        const { requests } = decodeEnvelope(encodeEnvelope(0, [toInternalRequest(decoded.value)]));
+        const [response] = machine.apply(machine.appliedIndex + 1, 0, requests);
+        if (response === undefined) throw new Error('one request, one response');
+        return response;
       },
     }),
   transfer: unasked,
   takeSnapshot: unasked,
-  caller: 'token:ci',
-  backedUp: () => Promise.resolve(),
+  principal: 'token:ci',
+  recordBackupTime: () => Promise.resolve(),
 };
 
 let server: Server;
@@ -94,10 +94,10 @@ async function sent(
 }
 
 async function keysOf(query: string): Promise<unknown> {
-  const answer = await call('GET', `?${query}`);
-  const page: unknown = JSON.parse(answer.text);
+  const response = await call('GET', `?${query}`);
+  const page: unknown = JSON.parse(response.text);
   if (typeof page !== 'object' || page === null || !('records' in page) || !Array.isArray(page.records))
-    return answer.text;
+    return response.text;
   return { ...page, records: page.records.map((record: { readonly key: string }) => record.key) };
 }
 
@@ -117,9 +117,9 @@ test.each([
   ['POST', 'a', 'sending a value with POST instead of PUT'],
 ])('%s %s is refused for %s, and changes nothing', async (method, path) => {
   const before = machine.digest();
-  const answer = await call(method, path, method === 'PUT' ? 'x' : undefined);
-  expect(answer.status).toBe(400);
-  expect(JSON.parse(answer.text)).toMatchObject({ code: 'INVALID_ARGUMENT', outcome: 'not-applied' });
+  const response = await call(method, path, method === 'PUT' ? 'x' : undefined);
+  expect(response.status).toBe(400);
+  expect(JSON.parse(response.text)).toMatchObject({ code: 'INVALID_ARGUMENT', outcome: 'not-applied' });
   expect(machine.digest()).toBe(before);
 });
 
@@ -154,13 +154,13 @@ test('a write with a stale fencing token is answered as a failed condition', asy
   const operation = {
     type: 'fenceSet',
     prefix: Buffer.from('f/'),
-    line: Buffer.from('~lock/f#'),
+    waitQueue: Buffer.from('~lock/f#'),
   } as const;
   await node.client(new EventEmitter()).write({ operation, timeoutMs: 1_000 });
   for (const method of ['PUT', 'DELETE']) {
-    const refused = await call(method, 'f/a', method === 'PUT' ? 'x' : undefined);
-    expect(refused.status).toBe(412);
-    expect(JSON.parse(refused.text)).toMatchObject({ code: 'FENCED' });
+    const rejected = await call(method, 'f/a', method === 'PUT' ? 'x' : undefined);
+    expect(rejected.status).toBe(412);
+    expect(JSON.parse(rejected.text)).toMatchObject({ code: 'FENCED' });
   }
 });
 
@@ -210,7 +210,7 @@ test('a value that is too large is refused, and the connection can be used for t
     const [response] = await once(asked, 'response');
     return [response.statusCode, (await text(response)).length > 0, asked.reusedSocket];
   };
-  const tooLarge = new Uint8Array(2 * DEFAULT_LIMITS.requestBytesMax);
+  const tooLarge = new Uint8Array(2 * DEFAULT_LIMITS.maxRequestBytes);
   expect(await ask('PUT', tooLarge)).toEqual([413, true, false]);
   expect(await ask('PUT', tooLarge)).toEqual([413, true, true]);
   expect(await ask('GET', new Uint8Array(0))).toEqual([200, true, true]);

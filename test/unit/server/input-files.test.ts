@@ -4,9 +4,9 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { Access } from '../../../src/server/access/access.ts';
+import { Authenticator } from '../../../src/server/access/access.ts';
 import { RulesFile } from '../../../src/server/access/rules-file.ts';
-import { lineFor } from '../../../src/server/access/tokens.ts';
+import { formatTokenLine } from '../../../src/server/access/tokens.ts';
 import { openAuditTrail } from '../../../src/server/audit/trail.ts';
 import { readSettingsFile, resolveSettings } from '../../../src/server/config/resolve.ts';
 import { machineHost } from '../../../src/server/node/machine-host.ts';
@@ -21,7 +21,7 @@ const TEXTS = {
   'tls.key': KEYS.key,
   'ca.crt': `${KEYS.ca}${new TestAuthority().authority.cert}`,
   'revoked.txt': '0A1B2C # old\n',
-  tokens: lineFor('app', 'secret'),
+  tokens: formatTokenLine('app', 'secret'),
   rules: 'token:app read a\n',
 };
 
@@ -39,11 +39,11 @@ async function writeAll(encode: (text: string) => string | Buffer): Promise<void
 }
 
 async function readAll(): Promise<object> {
-  const access = await Access.open({ id: 'n1', tls: folder, accessTokens: at('tokens') }, LOG);
+  const access = await Authenticator.open({ id: 'n1', tls: folder, accessTokens: at('tokens') }, LOG);
   return {
     settings: (await readSettingsFile(at('node.json'))).content,
     keys: [access.keys.cert, access.keys.key, access.keys.ca],
-    holder: access.holderOf({ headers: { authorization: 'Bearer secret' } }),
+    holder: access.tokenPrincipalOf({ headers: { authorization: 'Bearer secret' } }),
     rules: (await RulesFile.open(at('rules'), LOG)).rules.digest,
   };
 }

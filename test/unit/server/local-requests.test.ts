@@ -21,7 +21,9 @@ function connected(): { client: LocalClient; port: ClientPort; received: readonl
   const port = clientPort({
     post: (event) => event.type === 'clientMessages' && received.push(...event.messages),
   });
-  const client = new LocalClient((adapter) => port.open({ caller: 'token:ci', protocol: 'etcd' }, adapter));
+  const client = new LocalClient((adapter) =>
+    port.open({ principal: 'token:ci', protocol: 'etcd' }, adapter),
+  );
   return { client, port, received };
 }
 
@@ -37,8 +39,8 @@ test.each<[string, AnyQuery]>([
     'a limit of 2^63',
     { type: 'scan', range, limit: 2 ** 63, reverse: false, keysOnly: false, countOnly: false },
   ],
-  ['a fraction as revision', { type: 'past', revision: 1.5, read: READ.query }],
-  ['a token that is not a number', { type: 'fenceVerify', line: key, token: Number.NaN }],
+  ['a fraction as revision', { type: 'historical', revision: 1.5, read: READ.query }],
+  ['a token that is not a number', { type: 'fenceVerify', waitQueue: key, token: Number.NaN }],
   ['a lease beyond 64 bits', { type: 'leaseInspect', id: 2n ** 63n }],
   [
     'a negative version in a transaction',
@@ -61,7 +63,7 @@ test.each<[string, AnyQuery]>([
 test('a watch from revision 0, and a write that is too large for a frame, are invalid', () => {
   const { client, received } = connected();
   client.watch({ range, from: 0, filter: 'all', previous: false, progressMs: 0, creditBytes: 1 }, () => {});
-  const value = new Uint8Array(DEFAULT_LIMITS.valueBytesMax);
+  const value = new Uint8Array(DEFAULT_LIMITS.maxValueBytes);
   const put = { type: 'put', key, value, conditions: [], returnPrevious: false } as const;
   void client.write({ timeoutMs: 1_000, operation: { type: 'txn', when: [], do: [put], otherwise: [put] } });
   expect(received).toMatchObject([{ code: 'INVALID_ARGUMENT' }, { code: 'REQUEST_TOO_LARGE' }]);

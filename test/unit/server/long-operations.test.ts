@@ -40,7 +40,7 @@ test('a deletion of many keys does not delay heartbeats, and is never partially 
   bench.say(write(101, remove(ALL)), 620);
   bench.settle(620);
   bench.acknowledge(3, 621);
-  expect(bench.answers().at(-1)).toMatchObject({ id: 101, reply: { deleted: KEYS } });
+  expect(bench.responses().at(-1)).toMatchObject({ id: 101, response: { deleted: KEYS } });
   bench.say(count(102), 622);
   let now = 622;
   for (let turns = 1; turns < TURNS; turns += 1) {
@@ -48,11 +48,11 @@ test('a deletion of many keys does not delay heartbeats, and is never partially 
     now += HEARTBEAT_MS;
     expect(bench.loop.turn(now)).toBe(now);
     expect(bench.sent('raft')).not.toEqual([]);
-    expect(bench.answers().at(-1)).toMatchObject({ id: 101 });
+    expect(bench.responses().at(-1)).toMatchObject({ id: 101 });
   }
   bench.settle(now);
   bench.settle(now);
-  expect(bench.answers().at(-1)).toMatchObject({ id: 102, result: { count: 0 } });
+  expect(bench.responses().at(-1)).toMatchObject({ id: 102, result: { count: 0 } });
 });
 
 test('a deletion of many keys does not delay heartbeats when another write arrives at the same moment', () => {
@@ -62,9 +62,9 @@ test('a deletion of many keys does not delay heartbeats when another write arriv
   bench.settle(620);
   bench.acknowledge(4, 621);
   expect(bench.machine.isUnfinished).toBe(true);
-  expect(bench.answers().at(-1)).toMatchObject({ id: 101 });
+  expect(bench.responses().at(-1)).toMatchObject({ id: 101 });
   for (let turns = 0; turns < TURNS; turns += 1) bench.settle(622);
-  expect(bench.answers().at(-1)).toMatchObject({ id: 102 });
+  expect(bench.responses().at(-1)).toMatchObject({ id: 102 });
 });
 
 test('a renewal of many leases uses up the work limit of a turn, so later requests wait for the next turn', () => {
@@ -75,9 +75,9 @@ test('a renewal of many leases uses up the work limit of a turn, so later reques
   bench.say(increment(102), 621);
   bench.settle(621);
   bench.acknowledge(4, 622);
-  expect(bench.answers().at(-1)).toMatchObject({ id: 101 });
+  expect(bench.responses().at(-1)).toMatchObject({ id: 101 });
   bench.settle(622);
-  expect(bench.answers().at(-1)).toMatchObject({ id: 102 });
+  expect(bench.responses().at(-1)).toMatchObject({ id: 102 });
 });
 
 test('on full disks, an increment does not force a running deletion of many keys to finish in one turn', () => {
@@ -101,11 +101,11 @@ test('a write that waits behind a large deletion is applied after a snapshot has
   bench.say(write(102, put('another key', 'value')), 621);
   bench.settle(621);
   bench.acknowledge(4, 622);
-  expect(bench.answers().at(-1)).toMatchObject({ id: 101 });
+  expect(bench.responses().at(-1)).toMatchObject({ id: 101 });
   for (const _ of pages);
   expect(bench.machine.isUnfinished).toBe(false);
   bench.settle(623);
-  expect(bench.answers().at(-1)).toMatchObject({ id: 102 });
+  expect(bench.responses().at(-1)).toMatchObject({ id: 102 });
 });
 
 /** Returns a leader with clients 1 and 2, and this number of keys for each prefix. */
@@ -135,10 +135,10 @@ test('several large deletions that arrive together are applied in separate turns
   prefixes.forEach((prefix, at) => bench.say(write(1_001 + at, under(prefix)), 620));
   bench.settle(620);
   bench.acknowledge(bench.lastSent, 621);
-  const answered = new Set([bench.answers().length]);
+  const answered = new Set([bench.responses().length]);
   for (let turn = 1; turn < prefixes.length * TURNS; turn += 1) {
     bench.loop.turn(621);
-    answered.add(bench.answers().length);
+    answered.add(bench.responses().length);
   }
   expect([...answered]).toEqual([1, 2, 3, 4]);
 });
@@ -147,70 +147,70 @@ function txn(...steps: readonly TxnStep[]): TxnOperation {
   return { type: 'txn', when: [], do: steps, otherwise: [] };
 }
 
-test.each<{ what: string; last: TxnStep; keys: number; reply: object }>([
+test.each<{ what: string; last: TxnStep; keys: number; response: object }>([
   {
     what: 'deletes twice',
     last: under(''),
     keys: 0,
-    reply: { type: 'txn', results: [{}, { deleted: KEYS }] },
+    response: { type: 'txn', results: [{}, { deleted: KEYS }] },
   },
   {
     what: 'deletes and reads',
     last: scan,
     keys: KEYS,
-    reply: { type: 'txn', results: [{}, { count: KEYS }] },
+    response: { type: 'txn', results: [{}, { count: KEYS }] },
   },
   {
     what: 'deletes, and fails after that',
     last: { ...under(''), target: one('absent'), conditions: [{ type: 'present' }] },
     keys: 2 * KEYS,
-    reply: { type: 'failure', failure: { code: 'TXN_FAILED', at: 'do[1]' } },
+    response: { type: 'failure', failure: { code: 'TXN_FAILED', at: 'do[1]' } },
   },
-])('a transaction that $what does not delay heartbeats', ({ last, keys, reply }) => {
+])('a transaction that $what does not delay heartbeats', ({ last, keys, response }) => {
   const bench = filled(['a', 'b'], KEYS);
   bench.say(write(1_001, txn(under('a'), last)), 620);
   bench.settle(620);
   bench.acknowledge(bench.lastSent, 621);
   for (let turns = 1; turns < TURNS; turns += 1) {
-    expect(bench.answers()).toEqual([]);
+    expect(bench.responses()).toEqual([]);
     bench.loop.turn(621);
   }
   while (bench.machine.isUnfinished) bench.loop.turn(621);
   bench.loop.turn(621);
-  expect(bench.answers()).toMatchObject([{ id: 1_001, reply }]);
+  expect(bench.responses()).toMatchObject([{ id: 1_001, response }]);
   expect(bench.machine.keyCount).toBe(keys);
 });
 
 const compare = { target: ALL, operator: '>', operand: { type: 'version', number: 0 } } as const;
 const readAll: TxnStep = { ...SCAN, range: ALL };
 
-test.each<{ what: string; operation: Operation; reply: object }>([
+test.each<{ what: string; operation: Operation; response: object }>([
   {
     what: 'a transaction that compares many keys',
     operation: { type: 'txn', when: [compare], do: [scan], otherwise: [under('')] },
-    reply: { succeeded: true },
+    response: { succeeded: true },
   },
   {
     what: 'a transaction that reads many keys',
     operation: txn(readAll, { ...under('~'), target: one('absent') }),
-    reply: { results: [{ count: KEYS }, {}] },
+    response: { results: [{ count: KEYS }, {}] },
   },
   {
     what: 'a deletion that returns many keys',
     operation: { ...under(''), returnPrevious: true },
-    reply: { deleted: KEYS },
+    response: { deleted: KEYS },
   },
-])('$what does not delay heartbeats', ({ operation, reply }) => {
+])('$what does not delay heartbeats', ({ operation, response }) => {
   const bench = benchWithKeys();
   bench.say(write(101, operation), 620);
   bench.settle(620);
   bench.acknowledge(3, 621);
   for (let turns = 1; turns < TURNS; turns += 1) {
-    expect(bench.answers().at(-1)).not.toMatchObject({ id: 101 });
+    expect(bench.responses().at(-1)).not.toMatchObject({ id: 101 });
     bench.loop.turn(621);
   }
   bench.loop.turn(621);
-  expect(bench.answers().at(-1)).toMatchObject({ id: 101, reply });
+  expect(bench.responses().at(-1)).toMatchObject({ id: 101, response });
 });
 
 test.each([
@@ -230,7 +230,7 @@ test.each([
   },
 ])('a client that repeatedly $what has to wait, and does not delay others', ({ operation }) => {
   const bench = filled(['a', 'b', 'c'], 2 * KEYS);
-  const answeredIds = () => bench.answers().map((answer) => ('id' in answer ? answer.id : 0));
+  const answeredIds = () => bench.responses().map((response) => ('id' in response ? response.id : 0));
   bench.say(write(1_001, operation('a')), 620);
   bench.settle(620);
   bench.acknowledge(bench.lastSent, 621);
@@ -253,6 +253,6 @@ test('a node that is far behind applies more per turn, so that it can catch up',
     bench.settle(610);
   }
   bench.acknowledge(entries + 1, 611);
-  expect(bench.answers().length).toBeGreaterThanOrEqual(entries / 8);
-  expect(bench.answers().length).toBeLessThan(entries / 2);
+  expect(bench.responses().length).toBeGreaterThanOrEqual(entries / 8);
+  expect(bench.responses().length).toBeLessThan(entries / 2);
 });

@@ -1,7 +1,11 @@
 import { expect, test } from 'vitest';
-import type { PastQuery, Query, QueryResult, ReadTxn } from '../../../src/kv/contract/operation.ts';
+import type { HistoricalQuery, Query, QueryResult, ReadTxn } from '../../../src/kv/contract/operation.ts';
 import { LongReads } from '../../../src/server/reads/long-reads.ts';
-import { readRequest, type ReadMessage, type ReadRequest } from '../../../src/server/contract/requests.ts';
+import {
+  toReadRequest,
+  type ReadMessage,
+  type ReadRequest,
+} from '../../../src/server/requests/request-table.ts';
 import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { newScheduler, stepBudgets } from '../../support/scheduler.ts';
@@ -28,9 +32,13 @@ const compareAll: ReadTxn = {
   do: [count],
   otherwise: [],
 };
-const scanPast: PastQuery = { type: 'past', revision: 0, read: { ...SCAN, range: ALL } };
+const historicalScan: HistoricalQuery = { type: 'historical', revision: 0, read: { ...SCAN, range: ALL } };
 const allKeys = Array.from({ length: KEYS }, (_, id) => bytes(`key ${id + 1}`));
-const getPast: PastQuery = { type: 'past', revision: KEYS + 1, read: { type: 'get', keys: allKeys } };
+const historicalGet: HistoricalQuery = {
+  type: 'historical',
+  revision: KEYS + 1,
+  read: { type: 'get', keys: allKeys },
+};
 
 function* stepsOf(steps: number): Generator<unknown, QueryResult> {
   for (let step = 1; step < steps; step += 1) yield;
@@ -50,15 +58,15 @@ function benchWithKeys(): Bench {
 }
 
 function answeredIds(bench: Bench): readonly number[] {
-  return bench.answers().map((answer) => ('id' in answer ? answer.id : 0));
+  return bench.responses().map((response) => ('id' in response ? response.id : 0));
 }
 
 test.each<{ what: string; query: Query; result: object }>([
   { what: 'compares', query: compareAll, result: { succeeded: true, results: [{ count: KEYS }] } },
-  { what: 'scans the past of', query: scanPast, result: { result: { count: KEYS } } },
+  { what: 'scans the past of', query: historicalScan, result: { result: { count: KEYS } } },
   {
     what: 'gets the past of',
-    query: getPast,
+    query: historicalGet,
     result: { result: { records: allKeys.map((key) => ({ key })) } },
   },
 ])('a read that $what many keys does not delay heartbeats or other reads', ({ query, result }) => {
@@ -76,7 +84,7 @@ test.each<{ what: string; query: Query; result: object }>([
     expect(bench.sent('raft')).not.toEqual([]);
   }
   bench.settle(now);
-  expect(bench.answers().at(-1)).toMatchObject({ id: 101, result });
+  expect(bench.responses().at(-1)).toMatchObject({ id: 101, result });
 });
 
 test('a write during a large read takes effect after it, and before the next large read', () => {
@@ -88,7 +96,7 @@ test('a write during a large read takes effect after it, and before the next lar
   bench.acknowledge(3, 621);
   expect(answeredIds(bench)).toEqual([]);
   for (let now = 622; answeredIds(bench).length < 3 && now < 700; now += 1) bench.settle(now);
-  expect(bench.answers()).toMatchObject([
+  expect(bench.responses()).toMatchObject([
     { id: 101, result: { results: [{ count: KEYS }] } },
     { id: 103 },
     { id: 102, result: { results: [{ count: KEYS + 1 }] } },
@@ -108,7 +116,7 @@ test('small reads do not wait for large ones', () => {
   bench.say(read(101, compareAll), 620);
   bench.loop.turn(620);
   bench.say(read(201, { ...compareAll, when: [] }), 621, 2);
-  expect(bench.answers()).toMatchObject([{ id: 201, result: { results: [{ count: KEYS }] } }]);
+  expect(bench.responses()).toMatchObject([{ id: 201, result: { results: [{ count: KEYS }] } }]);
 });
 
 test('a read whose client has given up is stopped', () => {
@@ -117,7 +125,7 @@ test('a read whose client has given up is stopped', () => {
   bench.loop.turn(620);
   expect(bench.loop.turn(621)).toBe(621);
   expect(bench.loop.turn(630)).toBeGreaterThan(630);
-  expect(bench.answers()).toMatchObject([{ type: 'failed', id: 101, code: 'TIMEOUT' }]);
+  expect(bench.responses()).toMatchObject([{ type: 'failed', id: 101, code: 'TIMEOUT' }]);
 });
 
 test('a long read restarts and lets writes pass when the writes that wait for it use too much memory', () => {
@@ -127,21 +135,21 @@ test('a long read restarts and lets writes pass when the writes that wait for it
   let begun = 0;
   const ask = (request: ReadRequest): void => {
     const number = (begun += 1);
-    const answer = (): number => told.push(number);
-    reads.take({ request, work: stepsOf(KEYS), answer });
+    const response = (): number => told.push(number);
+    reads.submit({ request, work: stepsOf(KEYS), respond: response });
   };
   const turn = (now: number, waitingBytes: number): void => {
     scheduler.beginTurn(now);
     reads.turn(now, { isBehind: waitingBytes > 0, waitingBytes });
   };
-  ask(readRequest(from(1), read(101, compareAll), 0));
+  ask(toReadRequest(from(1), read(101, compareAll), 0));
   turn(0, 0);
   turn(10, 16 << 20);
-  expect(reads.holdsState).toBe(true);
+  expect(reads.blocksApply).toBe(true);
   turn(20, (16 << 20) + 1);
-  expect(reads.holdsState).toBe(false);
+  expect(reads.blocksApply).toBe(false);
   turn(39, 1);
-  expect(reads.holdsState).toBe(false);
+  expect(reads.blocksApply).toBe(false);
   for (let now = 40; now < 40 + TURNS; now += 1) turn(now, 1);
   expect({ told, begun }).toEqual({ told: [3], begun: 3 });
 });
@@ -159,7 +167,7 @@ test('a write that has waited four seconds for a long read is applied, and the r
   bench.settle(621 + 4_002);
   expect(answeredIds(bench)).toEqual([102]);
   for (let now = 9_000; answeredIds(bench).length < 2 && now < 9_100; now += 1) bench.settle(now);
-  expect(bench.answers().at(-1)).toMatchObject({ id: 101, result: { results: [{ count: KEYS + 1 }] } });
+  expect(bench.responses().at(-1)).toMatchObject({ id: 101, result: { results: [{ count: KEYS + 1 }] } });
 });
 
 test('a read does not restart because of a write that has just arrived, however long the read already takes', () => {
@@ -169,9 +177,9 @@ test('a read does not restart because of a write that has just arrived, however 
   let told = 0;
   const ask = (request: ReadRequest): void => {
     begun += 1;
-    reads.take({ request, work: stepsOf(KEYS), answer: () => (told += 1) });
+    reads.submit({ request, work: stepsOf(KEYS), respond: () => (told += 1) });
   };
-  ask(readRequest(from(1), read(101, compareAll), 0));
+  ask(toReadRequest(from(1), read(101, compareAll), 0));
   for (let turn = 0; turn < TURNS; turn += 1) {
     expect({ told, begun }).toEqual({ told: 0, begun: turn === 0 ? 1 : 2 });
     scheduler.beginTurn(2_000 * turn);
@@ -197,9 +205,9 @@ test('with many queued small reads, each is checked for cancellation only a few 
   let looks = 0;
   let told = 0;
   const ask = (request: ReadRequest): void =>
-    reads.take({ request, work: stepsOf(2), answer: () => (told += 1) && 0 });
+    reads.submit({ request, work: stepsOf(2), respond: () => (told += 1) && 0 });
   for (let client = 1; client <= CLIENTS; client += 1) {
-    const request = readRequest(from(client), read(1, compareAll), 0);
+    const request = toReadRequest(from(client), read(1, compareAll), 0);
     const settled = { get: () => (looks += 1) === 0 };
     ask(Object.defineProperty(request, 'settled', settled));
   }

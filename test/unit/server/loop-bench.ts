@@ -1,25 +1,25 @@
 import { expect } from 'vitest';
-import type { CallerWeights } from '../../../src/kv/contract/caller.ts';
-import { ALL_IN_MEMORY, type StateMemory } from '../../../src/kv/rows/cold-blocks.ts';
+import type { PrincipalWeights } from '../../../src/kv/contract/principal.ts';
+import { ALL_IN_MEMORY, type MemoryOptions } from '../../../src/kv/rows/cold-blocks.ts';
 import { createStateMachine } from '../../../src/kv/index.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { Raft } from '../../../src/raft/raft.ts';
-import type { Write } from '../../../src/raft/contract/io.ts';
+import type { LogWrite } from '../../../src/raft/contract/io.ts';
 import type { Message } from '../../../src/raft/contract/message.ts';
 import type { MemberId } from '../../../src/raft/contract/types.ts';
 import type { AccessRules } from '../../../src/server/authorization/access-rules.ts';
-import type { KeyRanges } from '../../../src/server/authorization/key-ranges.ts';
-import type { AuditRecord } from '../../../src/server/contract/audit.ts';
-import { CORE_LIMITS } from '../../../src/server/contract/core-tuning.ts';
-import type { ConnectionId, LoopPorts } from '../../../src/server/contract/loop-io.ts';
+import type { KeyRangeSet } from '../../../src/server/authorization/key-ranges.ts';
+import type { AuditRecord } from '../../../src/server/host/audit.ts';
+import { CORE_LIMITS } from '../../../src/server/config/core-tuning.ts';
+import type { ConnectionId, LoopPorts } from '../../../src/server/loop/loop-io.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
-import { Meters } from '../../../src/server/metrics/meters.ts';
+import { NodeMetrics } from '../../../src/server/metrics/node-metrics.ts';
 import { NodeLoop } from '../../../src/server/node/node-loop.ts';
 import type { ClientMessage, Operation, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import type { PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
-import { FIRST_LEVEL } from '../../../src/wire/versions.ts';
+import { INITIAL_FEATURE_LEVEL } from '../../../src/wire/versions.ts';
 import { from } from './sender.ts';
 import { NEVER_FULL } from '../../support/client-memory.ts';
 import { newScheduler, stepBudgets } from '../../support/scheduler.ts';
@@ -45,14 +45,14 @@ export function write(id: number, operation: Operation): ClientMessage {
 }
 
 interface BenchOptions {
-  readonly uncommittedBytesMax?: number;
+  readonly maxUncommittedBytes?: number;
   readonly stepsPerTurn?: number;
   /** The budget of the scheduler's lane `reads`. */
   readonly reads?: LaneBudget;
-  readonly memory?: StateMemory;
-  readonly callerWeights?: CallerWeights;
+  readonly memory?: MemoryOptions;
+  readonly principalWeights?: PrincipalWeights;
   readonly rules?: AccessRules;
-  readonly auditedWrites?: KeyRanges;
+  readonly auditedWrites?: KeyRangeSet;
 }
 
 /**
@@ -66,22 +66,22 @@ export class Bench {
   readonly trail = { record: (record: AuditRecord) => void this.audited.push(record), adminWaitingBytes: 0 };
   /** Clients whose connection the loop has closed. */
   readonly closed: ConnectionId[] = [];
-  readonly writes: Write[] = [];
+  readonly writes: LogWrite[] = [];
   readonly raft: Raft;
   readonly machine: StateMachine;
   readonly loop: NodeLoop;
-  readonly meters = new Meters();
+  readonly meters = new NodeMetrics();
   stopped = false;
-  featureLevel = FIRST_LEVEL;
+  featureLevel = INITIAL_FEATURE_LEVEL;
 
   constructor(
     voters: readonly string[],
     {
-      uncommittedBytesMax = 1 << 20,
+      maxUncommittedBytes = 1 << 20,
       stepsPerTurn = STEPS_PER_TURN,
       reads = TURN.reads,
       memory = ALL_IN_MEMORY,
-      callerWeights = new Map(),
+      principalWeights = new Map(),
       ...access
     }: BenchOptions = {},
   ) {
@@ -90,14 +90,14 @@ export class Bench {
       {
         id: N1,
         heartbeatMs: HEARTBEAT_MS,
-        electionTimeoutMinMs: 300,
-        electionTimeoutMaxMs: 600,
-        writesInFlightMax: 1,
+        minElectionTimeoutMs: 300,
+        maxElectionTimeoutMs: 600,
+        maxWritesInFlight: 1,
         windowMessages: 8,
         windowBytes: 1 << 20,
-        appendBytesMax: 1 << 16,
-        uncommittedBytesMax,
-        tailBytesMax: 1 << 20,
+        maxAppendBytes: 1 << 16,
+        maxUncommittedBytes,
+        maxTailBytes: 1 << 20,
         checkInvariants: 'all',
         random: () => 0,
       },
@@ -114,19 +114,22 @@ export class Bench {
       0,
     );
     const ports: LoopPorts = {
-      members: () => {},
+      membersChanged: () => {},
       featureLevel: () => this.featureLevel,
       persist: (batch) => this.writes.push(batch),
       fetch: () => expect.unreachable('everything is in memory'),
       applied: () => {},
-      digested: () => {},
-      lacks: () => expect.unreachable('no log is compacted'),
-      toPeer: (_peer, message) => this.toPeer.push(message),
-      answerMemory: NEVER_FULL,
-      scheduler: newScheduler({ weights: callerWeights, budgets: { ...stepBudgets(stepsPerTurn), reads } }),
-      toClient: (_connection, message) => message.type !== 'changes' && this.toClient.push(message),
+      reportDigest: () => {},
+      needsSnapshot: () => expect.unreachable('no log is compacted'),
+      sendToPeer: (_peer, message) => this.toPeer.push(message),
+      responseMemory: NEVER_FULL,
+      scheduler: newScheduler({
+        weights: principalWeights,
+        budgets: { ...stepBudgets(stepsPerTurn), reads },
+      }),
+      sendToClient: (_connection, message) => message.type !== 'changes' && this.toClient.push(message),
       closeClient: (connection) => this.closed.push(connection),
-      roomBytes: () => Infinity,
+      usableDiskBytes: () => Infinity,
       stopped: () => {
         this.stopped = true;
       },
@@ -137,15 +140,15 @@ export class Bench {
       machine: this.machine,
       ports,
       options: {
-        facts: { self: N1, clusterId: 'c', client: '' },
+        identity: { self: N1, clusterId: 'c', client: '' },
         meters: this.meters,
-        limits: { ...DEFAULT_LIMITS, callerWeights },
+        limits: { ...DEFAULT_LIMITS, principalWeights },
         ...CORE_LIMITS,
         history: { keptMs: 3_600_000, keptRevisions: 3, keptBytes: Infinity },
         clusterTimeMs: 0,
         restored: { index: 0, term: 0 },
         heartbeatMs: HEARTBEAT_MS,
-        electionTimeoutMaxMs: 600,
+        maxElectionTimeoutMs: 600,
         ...access,
       },
       now: 0,
@@ -156,7 +159,7 @@ export class Bench {
   connect(connection: number): void {
     this.loop.step({ type: 'clientOpened', ...from(connection) }, 0);
     this.say(
-      { type: 'hello', protocolMin: 1, protocolMax: 1, client: 'test', clusterId: null },
+      { type: 'hello', minProtocol: 1, maxProtocol: 1, client: 'test', clusterId: null },
       0,
       connection,
     );
@@ -191,8 +194,8 @@ export class Bench {
   lead(now: number): void {
     this.loop.step({ type: 'peerUp', peer: N2, client: '' }, now);
     this.settle(now);
-    this.hearRaft({ type: 'preVoteReply', from: N2, to: N1, term: 1, granted: true, ahead: null }, now);
-    this.hearRaft({ type: 'voteReply', from: N2, to: N1, term: 1, granted: true }, now);
+    this.hearRaft({ type: 'preVoteResponse', from: N2, to: N1, term: 1, granted: true, ahead: null }, now);
+    this.hearRaft({ type: 'voteResponse', from: N2, to: N1, term: 1, granted: true }, now);
     this.acknowledge(1, now);
   }
 
@@ -216,11 +219,13 @@ export class Bench {
       .toReversed();
     const readSeq = newest?.readSeq ?? 0;
     const result = { accepted: true as const, match };
-    this.hearRaft({ type: 'appendReply', from: N2, to: N1, term: 1, result, readSeq, sentAt: now }, now);
+    this.hearRaft({ type: 'appendResponse', from: N2, to: N1, term: 1, result, readSeq, sentAt: now }, now);
   }
 
-  answers(): ServerMessage[] {
-    return this.toClient.filter(({ type }) => type === 'written' || type === 'answer' || type === 'failed');
+  responses(): ServerMessage[] {
+    return this.toClient.filter(
+      ({ type }) => type === 'writeResponse' || type === 'readResponse' || type === 'failed',
+    );
   }
 
   sent<T extends PeerMessage['type']>(type: T): Extract<PeerMessage, { type: T }>[] {

@@ -2,15 +2,15 @@ import { describe, expect, test } from 'vitest';
 import type { Membership } from '../../../src/raft/contract/membership.ts';
 import type { MemberId } from '../../../src/raft/contract/types.ts';
 import {
-  admissionOf,
-  membershipFor,
-  type MemberWish,
-  raisedLevelOf,
-  relocationOf,
-  type Situation,
+  planJoin,
+  planMemberChange,
+  type MemberChange,
+  planLevelUpgrade,
+  planAddressChange,
+  type MembershipContext,
 } from '../../../src/server/cluster/changes.ts';
 import { SupportedLevels } from '../../../src/server/cluster/supported-levels.ts';
-import { settled } from '../../../src/server/leader/promotions.ts';
+import { nextMembership } from '../../../src/server/leader/learner-promoter.ts';
 import { memberId } from '../../../src/wire/names/member-id.ts';
 import { ManualClock } from '../transport/manual-clock.ts';
 
@@ -32,7 +32,7 @@ interface Given {
   readonly mayReconfigure?: boolean;
 }
 
-function situation(given: Given = {}): Situation {
+function situation(given: Given = {}): MembershipContext {
   const { voters = 'n1 n2 n3', learners = '', invited, up = 'n1 n2 n3', awayMs = 60_000 } = given;
   const lists = { voters: ids(voters), outgoing: [], learners: ids(learners) };
   const membership = { ...lists, ...(invited === undefined ? {} : { invited }) };
@@ -41,18 +41,18 @@ function situation(given: Given = {}): Situation {
     status: { id: idOf('n1'), membership, leader: idOf('n1'), role, mayReconfigure },
     roster: `${voters} ${learners}`.split(' ').filter(Boolean).map(recordOf),
     isUp: (id) => ids(up).includes(id),
-    awayMs: () => awayMs,
+    disconnectedMs: () => awayMs,
   };
 }
 
-const add = (id: string): MemberWish => ({ type: 'add', id });
-const remove = (id: string): MemberWish => ({ type: 'remove', id });
+const add = (id: string): MemberChange => ({ type: 'add', id });
+const remove = (id: string): MemberChange => ({ type: 'remove', id });
 
 const ask = (text: string, given: Given, replaces: string | null = null): Membership | string =>
-  admissionOf({ ...recordOf(text), replaces: replaces === null ? null : idOf(replaces) }, situation(given));
+  planJoin({ ...recordOf(text), replaces: replaces === null ? null : idOf(replaces) }, situation(given));
 
 const become = (learner: string, match: number, up: string): Membership | null =>
-  settled(
+  nextMembership(
     {
       membership: situation({ learners: learner }).status.membership,
       peers: [{ id: idOf(learner), match, linkUp: true }],
@@ -63,23 +63,26 @@ const become = (learner: string, match: number, up: string): Membership | null =
 
 describe('a requested membership change', () => {
   test('invites a new node by name, even if that node has not connected yet', () => {
-    expect(membershipFor(add('n4'), situation())).toMatchObject({ voters: ids('n1 n2 n3'), invited: ['n4'] });
+    expect(planMemberChange(add('n4'), situation())).toMatchObject({
+      voters: ids('n1 n2 n3'),
+      invited: ['n4'],
+    });
   });
 
   test('is refused if it adds a node with an invalid id', () => {
-    expect(() => membershipFor(add(''), situation())).toThrow('an invalid node id');
+    expect(() => planMemberChange(add(''), situation())).toThrow('an invalid node id');
   });
 
   test('removes a node whether or not it is running, and it can be added again', () => {
-    const without = membershipFor(remove('n3'), situation({ up: 'n1 n2' }));
+    const without = planMemberChange(remove('n3'), situation({ up: 'n1 n2' }));
     expect(without?.voters).toEqual(ids('n1 n2'));
-    expect(membershipFor(add('n3'), situation({ voters: 'n1 n2' }))).toMatchObject({ invited: ['n3'] });
+    expect(planMemberChange(add('n3'), situation({ voters: 'n1 n2' }))).toMatchObject({ invited: ['n3'] });
   });
 
   test('has no effect if the membership is already as requested', () => {
-    expect(membershipFor(add('n3'), situation())).toBeNull();
-    expect(membershipFor(add('n4'), situation({ invited: ['n4'] }))).toBeNull();
-    expect(membershipFor(remove('n9'), situation())).toBeNull();
+    expect(planMemberChange(add('n3'), situation())).toBeNull();
+    expect(planMemberChange(add('n4'), situation({ invited: ['n4'] }))).toBeNull();
+    expect(planMemberChange(remove('n9'), situation())).toBeNull();
   });
 
   test.each([
@@ -87,7 +90,7 @@ describe('a requested membership change', () => {
     ['another change is under way', remove('n3'), { mayReconfigure: false }, 'CONFLICT'],
     ['another node leads', remove('n3'), { role: 'follower' }, 'NO_QUORUM'],
   ] as const)('is refused if %s', (_why, wish, given, code) => {
-    expect(() => membershipFor(wish, situation(given))).toThrow(expect.objectContaining({ code }));
+    expect(() => planMemberChange(wish, situation(given))).toThrow(expect.objectContaining({ code }));
   });
 });
 
@@ -123,22 +126,22 @@ describe('a node that asks to be admitted', () => {
 
 test('a member that was reached at another address is contacted there by all nodes', () => {
   const moved = { ...recordOf('n3'), address: '10.0.0.9:7401' };
-  expect(relocationOf(moved, situation())?.roster).toContainEqual(moved);
-  expect(relocationOf(recordOf('n3'), situation())).toBeNull();
+  expect(planAddressChange(moved, situation())?.roster).toContainEqual(moved);
+  expect(planAddressChange(recordOf('n3'), situation())).toBeNull();
 });
 
 test.each(['localhost:7401', '127.0.0.1:7401', '[::1]:7401'])(
   '%s is not accepted as the address of a member if others run on other machines',
   (address) => {
-    expect(relocationOf({ ...recordOf('n3'), address }, situation())).toBeNull();
+    expect(planAddressChange({ ...recordOf('n3'), address }, situation())).toBeNull();
     const applicant = { ...recordOf('n4'), address, replaces: null };
-    expect(admissionOf(applicant, situation({ invited: ['n4'] }))).toContain('set its address in --peers');
+    expect(planJoin(applicant, situation({ invited: ['n4'] }))).toContain('set its address in --peers');
 
     const local = {
       ...situation({ invited: ['n4'] }),
       roster: [{ id: idOf('n1'), address: 'localhost:7411' }],
     };
-    expect(admissionOf(applicant, local)).toMatchObject({ learners: [idOf('n4')] });
+    expect(planJoin(applicant, local)).toMatchObject({ learners: [idOf('n4')] });
   },
 );
 
@@ -162,7 +165,7 @@ function raised(others: Readonly<Record<string, number>>, given: Given = {}, con
   const supported = new SupportedLevels({ now: () => clock.now() }, 4);
   for (const [id, level] of Object.entries(others)) supported.linkUp(idOf(id), level);
   clock.advance(connectedMs);
-  return raisedLevelOf(situation(given), supported);
+  return planLevelUpgrade(situation(given), supported);
 }
 
 describe('the feature level of the cluster', () => {

@@ -13,7 +13,7 @@ function forward(batch: number): PeerMessage {
   return {
     type: 'forward',
     batch,
-    requests: [{ session: 0n, sequence: 0, caller: 'token:ci', isConfined: false, operation }],
+    requests: [{ session: 0n, sequence: 0, principal: 'token:ci', isConfined: false, operation }],
   };
 }
 
@@ -45,24 +45,28 @@ describe('a leader', () => {
     expect(bench.loop.view.isLeader).toBe(true);
   });
 
-  it('applies the configured weight of a caller to writes that a follower forwards', () => {
-    const bench = new Bench(VOTERS, { callerWeights: new Map([['token:ci', 3]]) });
+  it('applies the configured weight of a principal to writes that a follower forwards', () => {
+    const bench = new Bench(VOTERS, { principalWeights: new Map([['token:ci', 3]]) });
     bench.lead(600);
     const requests = Array.from({ length: 1_000 }, (_, number) => ({
       session: 0n,
       sequence: 0,
-      caller: 'token:ci' as const,
+      principal: 'token:ci' as const,
       isConfined: false,
-      operation: encodeOperation({ type: 'fenceSet', prefix: bytes(`p${number}/`), line: bytes('~lock/a#') }),
+      operation: encodeOperation({
+        type: 'fenceSet',
+        prefix: bytes(`p${number}/`),
+        waitQueue: bytes('~lock/a#'),
+      }),
     }));
     bench.hear({ type: 'forward', batch: 1, requests }, 610);
     bench.settle(610);
     bench.acknowledge(bench.lastSent, 610);
     while (bench.loop.turn(610) <= 610);
-    expect(bench.machine.tableUses.fences.count).toBe(768);
+    expect(bench.machine.tableOccupancies.fences.count).toBe(768);
   });
 
-  it('does not lower its admission limit for reads because a client does not read its answers', () => {
+  it('does not lower its admission limit for reads because a client does not read its responses', () => {
     const bench = leader();
     const at = {
       minRevision: 0,
@@ -72,10 +76,10 @@ describe('a leader', () => {
     bench.loop.step({ type: 'clientSlow', connection: 1, isSlow: true }, 610);
     for (let id = 1; id <= 700; id += 1) bench.say({ type: 'read', id, level: 'local', ...at }, 610);
     for (let now = 650; now <= 1_950; now += 50) bench.acknowledge(1, now);
-    expect(bench.answers()).toHaveLength(700);
+    expect(bench.responses()).toHaveLength(700);
     bench.loop.step({ type: 'clientSlow', connection: 1, isSlow: false }, 1_960);
     for (let id = 701; id <= 1_400; id += 1) bench.say(get(id), 1_960);
-    expect(bench.answers()).toHaveLength(700);
+    expect(bench.responses()).toHaveLength(700);
   });
 
   it('does not disconnect a client as idle while it is slow to read, only after it has caught up', () => {
@@ -110,9 +114,9 @@ describe('a leader', () => {
     const ask = { type: 'read', level: 'linearizable', timeoutMs: 1_000, minRevision: 2 ** 50 } as const;
     for (let id = 1; id <= 700; id += 1) bench.say({ ...ask, id, query }, 610);
     for (let now = 650; now <= 1_950; now += 50) bench.acknowledge(1, now);
-    expect(bench.answers()).toHaveLength(700);
+    expect(bench.responses()).toHaveLength(700);
     for (let id = 701; id <= 1_400; id += 1) bench.say(get(id), 1_960);
-    expect(bench.answers()).toHaveLength(700);
+    expect(bench.responses()).toHaveLength(700);
   });
 
   it('answers only some of the slow reads in each turn, even if their results are small', () => {
@@ -120,21 +124,21 @@ describe('a leader', () => {
     bench.lead(600);
     const scan = { type: 'scan', range: ALL, limit: 0, reverse: false, keysOnly: false } as const;
     const filter = { minModRevision: 1, maxModRevision: 1, minCreateRevision: 0, maxCreateRevision: 0 };
-    const count = { type: 'past', revision: 0, filter, read: { ...scan, countOnly: true } } as const;
+    const count = { type: 'historical', revision: 0, filter, read: { ...scan, countOnly: true } } as const;
     const pages = Array.from({ length: 30 }, () => ({ ...scan, countOnly: false }));
     const many = { type: 'txn', when: [], do: pages, otherwise: [] } as const;
     for (const query of [count, many]) {
-      const before = bench.answers().length;
+      const before = bench.responses().length;
       const ask = { type: 'read', timeoutMs: 5_000, level: 'local', minRevision: 0, query } as const;
       for (let id = 1; id <= 20; id += 1) bench.say({ ...ask, id }, 610);
-      expect(bench.answers().length - before).toBeLessThan(10);
+      expect(bench.responses().length - before).toBeLessThan(10);
       for (let turn = 0; turn < 20; turn += 1) bench.loop.turn(611);
-      expect(bench.answers().length - before).toBe(20);
+      expect(bench.responses().length - before).toBe(20);
     }
   });
 
   it('has only a few large uncommitted writes in its log, and renewals do not wait for them', () => {
-    const bench = new Bench(VOTERS, { uncommittedBytesMax: 64 * MIB });
+    const bench = new Bench(VOTERS, { maxUncommittedBytes: 64 * MIB });
     bench.lead(600);
     for (let id = 1; id <= 9; id += 1) bench.say(putOf(id, MIB), 610);
     bench.settle(610);
@@ -145,11 +149,11 @@ describe('a leader', () => {
     expect(lastIndex()).toBe(6);
     bench.acknowledge(6, 680);
     for (let turn = 1; turn < 4; turn += 1) bench.loop.turn(680);
-    expect([bench.answers().length, lastIndex()]).toEqual([5, 10]);
+    expect([bench.responses().length, lastIndex()]).toEqual([5, 10]);
     bench.acknowledge(10, 690);
     bench.acknowledge(11, 700);
     for (let turn = 1; turn < 4; turn += 1) bench.loop.turn(700);
-    expect(bench.answers()).toHaveLength(10);
+    expect(bench.responses()).toHaveLength(10);
   });
 
   it('applies a large amount of committed entries in parts, so that heartbeats are not delayed', () => {
@@ -160,9 +164,9 @@ describe('a leader', () => {
       bench.settle(610);
     }
     bench.acknowledge(1 + entries, 620);
-    expect(bench.answers().length).toBeLessThan(entries);
+    expect(bench.responses().length).toBeLessThan(entries);
     for (let turn = 1; turn < entries; turn += 1) bench.loop.turn(620);
-    expect(bench.answers()).toHaveLength(entries);
+    expect(bench.responses()).toHaveLength(entries);
   });
 
   it('tells a follower the log position of its write before the write is committed', () => {
@@ -174,7 +178,7 @@ describe('a leader', () => {
   });
 
   it('returns the log positions of all forwarded writes at once, before they are applied', () => {
-    const bench = new Bench(VOTERS, { uncommittedBytesMax: 64 * MIB });
+    const bench = new Bench(VOTERS, { maxUncommittedBytes: 64 * MIB });
     bench.lead(600);
     const almostAll = 4 * MIB - 10 * KIB;
     for (let id = 1; id <= 4; id += 1) bench.say(putOf(id, almostAll / 4), 610);
@@ -182,15 +186,15 @@ describe('a leader', () => {
     const requests = [1, 2, 3].map(() => ({
       session: 0n,
       sequence: 0,
-      caller: 'token:ci' as const,
+      principal: 'token:ci' as const,
       isConfined: false,
       operation: valueOf(20 * KIB),
     }));
     bench.hear({ type: 'forward', batch: 7, requests }, 620);
     bench.say(putOf(5, MIB), 620);
     bench.settle(620);
-    const [answer] = bench.sent('forwarded');
-    expect(answer?.results).toMatchObject([0, 1, 2].map((ordinal) => ({ accepted: true, ordinal })));
+    const [response] = bench.sent('forwarded');
+    expect(response?.results).toMatchObject([0, 1, 2].map((ordinal) => ({ accepted: true, ordinal })));
   });
 
   it('answers no write or read until a quorum has confirmed it', () => {
@@ -198,11 +202,11 @@ describe('a leader', () => {
     bench.say(increment(1), 610);
     bench.say(get(2), 610);
     bench.settle(610);
-    expect(bench.answers()).toEqual([]);
+    expect(bench.responses()).toEqual([]);
     bench.acknowledge(2, 611);
-    expect(bench.answers()).toHaveLength(2);
-    expect(bench.answers()).toContainEqual(expect.objectContaining({ type: 'written', id: 1 }));
-    expect(bench.answers()).toContainEqual(expect.objectContaining({ type: 'answer', id: 2 }));
+    expect(bench.responses()).toHaveLength(2);
+    expect(bench.responses()).toContainEqual(expect.objectContaining({ type: 'writeResponse', id: 1 }));
+    expect(bench.responses()).toContainEqual(expect.objectContaining({ type: 'readResponse', id: 2 }));
   });
 
   it('does not answer the earlier requests of a follower after that follower has reconnected', () => {
@@ -214,9 +218,9 @@ describe('a leader', () => {
     bench.loop.step({ type: 'peerUp', peer: N2, client: '' }, 611);
     bench.settle(611);
     bench.acknowledge(2, 612);
-    expect(bench.sent('readIndexReply')).toEqual([]);
+    expect(bench.sent('readIndexResponse')).toEqual([]);
     expect(bench.sent('forwarded')).toEqual([]);
-    expect(bench.loop.unanswered).toBe(0);
+    expect(bench.loop.pendingCount).toBe(0);
   });
 
   it('forwards its pending writes to the new leader when it is deposed, before later writes of the same client', () => {
@@ -231,7 +235,7 @@ describe('a leader', () => {
     expect(bench.sent('forward')).toHaveLength(3);
   });
 
-  it('keeps writes that arrive during a handover, and forwards them to the successor', () => {
+  it('keeps writes that arrive during a leadership transfer, and forwards them to the successor', () => {
     const bench = leader();
     bench.loop.step({ type: 'stop' }, 610);
     bench.say(increment(1), 610);
@@ -248,11 +252,11 @@ describe('a leader', () => {
       613,
     );
     expect(bench.sent('forward')).toHaveLength(1);
-    expect(bench.answers()).toEqual([]);
+    expect(bench.responses()).toEqual([]);
     expect(bench.toClient.at(-1)).toEqual({ type: 'goodbye' });
   });
 
-  it('continues to run briefly after a handover, so that followers learn the new leader', () => {
+  it('continues to run briefly after a leadership transfer, so that followers learn the new leader', () => {
     const bench = leader();
     bench.loop.step({ type: 'clientClosed', connection: 1 }, 610);
     bench.loop.step({ type: 'stop' }, 610);
@@ -272,7 +276,7 @@ describe('a leader', () => {
     expect(bench.stopped).toBe(true);
   });
 
-  it('tries the handover again while it is stopping if the successor does not take over', () => {
+  it('tries the leadership transfer again while it is stopping if the successor does not take over', () => {
     const bench = leader();
     bench.loop.step({ type: 'stop' }, 610);
     for (let now = 610; now <= 1_310; now += 50) bench.acknowledge(1, now);

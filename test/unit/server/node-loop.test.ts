@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../src/raft/contract/entry.ts';
-import type { LoopEvent } from '../../../src/server/contract/loop-io.ts';
+import type { LoopEvent } from '../../../src/server/loop/loop-io.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { nodeId } from '../storage/log-calls.ts';
 import { Bench, get, heartbeat, HEARTBEAT_MS, increment, N1, N2, renew, write } from './loop-bench.ts';
-import { serves } from '../../../src/server/node/describe-node.ts';
+import { isCoreReady } from '../../../src/server/node/describe-node.ts';
 
 /** Delivers an append of n2, the leader of the term, with entries that follow the log of n1. */
 function told(bench: Bench, now: number, term: number, entries: readonly Entry[], commit: number): void {
@@ -22,7 +22,7 @@ function survivor(): Bench {
   const bench = new Bench(['n1', 'n2', 'n3']);
   bench.follow(10);
   told(bench, 20, 1, [noop(1, 1), noop(2, 1), noop(3, 1)], 2);
-  expect(serves({ isBehind: false, raft: bench.raft })).toBe(true);
+  expect(isCoreReady({ isBehind: false, raft: bench.raft })).toBe(true);
   return bench;
 }
 
@@ -31,22 +31,22 @@ describe('entries that the last leader committed without informing anyone', () =
     const bench = survivor();
     let now = 20;
     while (bench.raft.status().role === 'follower') now = bench.settle(now);
-    bench.hearRaft({ type: 'preVoteReply', from: N2, to: N1, term: 2, granted: true, ahead: null }, now);
-    bench.hearRaft({ type: 'voteReply', from: N2, to: N1, term: 2, granted: true }, now);
+    bench.hearRaft({ type: 'preVoteResponse', from: N2, to: N1, term: 2, granted: true, ahead: null }, now);
+    bench.hearRaft({ type: 'voteResponse', from: N2, to: N1, term: 2, granted: true }, now);
     expect(bench.raft.status()).toMatchObject({ role: 'leader', applied: 2 });
-    expect(serves({ isBehind: false, raft: bench.raft })).toBe(false);
-    const answer = { type: 'appendReply', from: N2, to: N1, term: 2, readSeq: 0, sentAt: now } as const;
-    bench.hearRaft({ ...answer, result: { accepted: true, match: 4 } }, now);
+    expect(isCoreReady({ isBehind: false, raft: bench.raft })).toBe(false);
+    const response = { type: 'appendResponse', from: N2, to: N1, term: 2, readSeq: 0, sentAt: now } as const;
+    bench.hearRaft({ ...response, result: { accepted: true, match: 4 } }, now);
     expect(bench.raft.status().applied).toBe(4);
-    expect(serves({ isBehind: false, raft: bench.raft })).toBe(true);
+    expect(isCoreReady({ isBehind: false, raft: bench.raft })).toBe(true);
   });
 
   it('must be applied by the followers of the next leader before they are ready', () => {
     const bench = survivor();
     told(bench, 2_000, 2, [noop(4, 2)], 2);
-    expect(serves({ isBehind: false, raft: bench.raft })).toBe(false);
+    expect(isCoreReady({ isBehind: false, raft: bench.raft })).toBe(false);
     told(bench, 2_010, 2, [], 4);
-    expect(serves({ isBehind: false, raft: bench.raft })).toBe(true);
+    expect(isCoreReady({ isBehind: false, raft: bench.raft })).toBe(true);
   });
 });
 
@@ -75,7 +75,7 @@ describe('a follower', () => {
       (membership, at): Entry => ({ kind: 'membership', index: at + 2, term: 1, membership }),
     );
     told(bench, 20, 1, [noop(1, 1), ...changes], committed);
-    expect(serves({ isBehind: false, raft: bench.raft })).toBe(isReady);
+    expect(isCoreReady({ isBehind: false, raft: bench.raft })).toBe(isReady);
   });
 
   it('is not ready while it lacks entries that its leader has committed', () => {
@@ -90,10 +90,10 @@ describe('a follower', () => {
     append([], 20);
     append(entries.slice(0, 3), 30);
     expect(bench.raft.status()).toMatchObject({ committed: 3, applied: 3, leaderCommitted: 5 });
-    expect(serves({ isBehind: false, raft: bench.raft })).toBe(false);
+    expect(isCoreReady({ isBehind: false, raft: bench.raft })).toBe(false);
     append(entries.slice(3), 40);
     expect(bench.raft.status()).toMatchObject({ committed: 5, applied: 5, leaderCommitted: 5 });
-    expect(serves({ isBehind: false, raft: bench.raft })).toBe(true);
+    expect(isCoreReady({ isBehind: false, raft: bench.raft })).toBe(true);
   });
 });
 
@@ -107,8 +107,8 @@ describe('a leader that returns a wrong log position for a write', () => {
     const results = [{ accepted: true, term: 1, index: 1, ordinal: 7 }] as const;
     bench.hear({ type: 'forwarded', batch, results }, 30);
     told(bench, 40, 1, [noop(1, 1)], 1);
-    expect(bench.answers()).toMatchObject([{ type: 'failed', id: 1, outcome: 'unknown' }]);
-    expect(bench.sent('refuse')).toMatchObject([{ code: 'FRAME_INVALID' }]);
+    expect(bench.responses()).toMatchObject([{ type: 'failed', id: 1, outcome: 'unknown' }]);
+    expect(bench.sent('reject')).toMatchObject([{ code: 'FRAME_INVALID' }]);
   });
 });
 
@@ -120,12 +120,12 @@ describe('a follower that is far behind', () => {
       const now = 10 + 2 * id;
       bench.say(get(id, 1), now);
       bench.settle(now);
-      bench.hear({ type: 'readIndexReply', batch: id, index: 1_000 }, now);
+      bench.hear({ type: 'readIndexResponse', batch: id, index: 1_000 }, now);
       if (id % 20 === 0) bench.hearRaft(heartbeat(now, 1), now);
     }
     bench.settle(1_020);
     expect(bench.loop.openRequests).toBe(0);
-    expect(bench.loop.unanswered).toBeLessThan(100);
+    expect(bench.loop.pendingCount).toBeLessThan(100);
   });
 });
 
@@ -140,13 +140,13 @@ describe('a node that was paused between receiving a message and its turn', () =
     expect(bench.loop.view.leader).toBe(N2);
   });
 
-  it('does not step down as the leader before it has read the replies that arrived during the pause', () => {
+  it('does not step down as the leader before it has read the responses that arrived during the pause', () => {
     const bench = new Bench(['n1', 'n2', 'n3']);
     bench.lead(600);
     for (let now = 650; now < 1_000; now += HEARTBEAT_MS) bench.acknowledge(1, now);
     const result = { accepted: true, match: 1 } as const;
-    const answer = {
-      type: 'appendReply',
+    const response = {
+      type: 'appendResponse',
       from: N2,
       to: N1,
       term: 1,
@@ -154,7 +154,7 @@ describe('a node that was paused between receiving a message and its turn', () =
       readSeq: 0,
       sentAt: 980,
     } as const;
-    bench.hear({ type: 'raft', message: answer }, 1_000);
+    bench.hear({ type: 'raft', message: response }, 1_000);
     bench.loop.step({ type: 'paused', forMs: 590 }, 1_590);
     bench.settle(1_590);
     expect(bench.loop.view.isLeader).toBe(true);
@@ -169,12 +169,12 @@ describe('a single node', () => {
     bench.settle(600);
     bench.say(get(2), 600);
     bench.settle(600);
-    const [written, answer] = bench.answers();
-    expect(written).toMatchObject({ type: 'written', id: 1, reply: { value: 1n, revision: 2 } });
-    expect(answer).toMatchObject({ type: 'answer', id: 2, level: 'linearizable', ageMs: 0 });
+    const [written, response] = bench.responses();
+    expect(written).toMatchObject({ type: 'writeResponse', id: 1, response: { value: 1n, revision: 2 } });
+    expect(response).toMatchObject({ type: 'readResponse', id: 2, level: 'linearizable', ageMs: 0 });
   });
 
-  it('reports the position of the last applied entry, and keeps no replies', () => {
+  it('reports the position of the last applied entry, and keeps no responses', () => {
     const bench = new Bench(['n1']);
     bench.settle(600);
     bench.say(increment(1), 600);
@@ -187,12 +187,12 @@ describe('a single node', () => {
     bench.settle(600);
     bench.say(increment(1), 600);
     bench.loop.turn(600);
-    expect(bench.answers()).toEqual([]);
+    expect(bench.responses()).toEqual([]);
     bench.settle(600);
-    expect(bench.answers()).toHaveLength(1);
+    expect(bench.responses()).toHaveLength(1);
   });
 
-  it('measures the latency of writes, except those whose client disconnected before the answer', () => {
+  it('measures the latency of writes, except those whose client disconnected before the response', () => {
     const bench = new Bench(['n1']);
     bench.settle(600);
     bench.say(increment(1), 600);
@@ -226,25 +226,25 @@ describe('a follower', () => {
     bench.say(get(2), 11);
     bench.settle(11);
     expect(bench.sent('readIndex')).toEqual([{ type: 'readIndex', batch: 1 }]);
-    bench.hear({ type: 'readIndexReply', batch: 1, index: 0 }, 12);
+    bench.hear({ type: 'readIndexResponse', batch: 1, index: 0 }, 12);
     bench.settle(12);
-    expect(bench.answers()).toMatchObject([{ type: 'answer', id: 1 }]);
+    expect(bench.responses()).toMatchObject([{ type: 'readResponse', id: 1 }]);
     expect(bench.sent('readIndex').at(-1)).toEqual({ type: 'readIndex', batch: 2 });
   });
 
-  it('repeats a read index request in a new term, and ignores a late answer to the old request', () => {
+  it('repeats a read index request in a new term, and ignores a late response to the old request', () => {
     const bench = new Bench(['n1', 'n2', 'n3']);
     bench.follow(10);
     bench.say(get(1), 10);
     bench.settle(10);
     bench.follow(11, 2);
     expect(bench.sent('readIndex').map(({ batch }) => batch)).toEqual([1, 2]);
-    bench.hear({ type: 'readIndexReply', batch: 1, index: 0 }, 12);
+    bench.hear({ type: 'readIndexResponse', batch: 1, index: 0 }, 12);
     bench.settle(12);
-    expect(bench.answers()).toEqual([]);
-    bench.hear({ type: 'readIndexReply', batch: 2, index: 0 }, 13);
+    expect(bench.responses()).toEqual([]);
+    bench.hear({ type: 'readIndexResponse', batch: 2, index: 0 }, 13);
     bench.settle(13);
-    expect(bench.answers()).toMatchObject([{ type: 'answer', id: 1 }]);
+    expect(bench.responses()).toMatchObject([{ type: 'readResponse', id: 1 }]);
   });
 
   it.each<[string, LoopEvent]>([
@@ -257,7 +257,7 @@ describe('a follower', () => {
     expect(bench.sent('forward')).toHaveLength(1);
     bench.loop.step(event, 11);
     bench.settle(11);
-    expect(bench.answers()).toMatchObject([
+    expect(bench.responses()).toMatchObject([
       { type: 'failed', id: 1, code: 'UNAVAILABLE', outcome: 'unknown' },
     ]);
   });
@@ -304,7 +304,7 @@ describe('a follower', () => {
     expect(bench.sent('forward')).toHaveLength(1);
     bench.settle(11 + HEARTBEAT_MS);
     expect(bench.sent('forward')).toHaveLength(2);
-    expect(bench.answers()).toEqual([]);
+    expect(bench.responses()).toEqual([]);
   });
 
   it('does not use processor time while a read waits for an unreachable leader', () => {
@@ -312,7 +312,7 @@ describe('a follower', () => {
     bench.follow(10);
     bench.say(get(1), 10);
     bench.settle(10);
-    bench.hear({ type: 'readIndexReply', batch: 1, index: null }, 11);
+    bench.hear({ type: 'readIndexResponse', batch: 1, index: null }, 11);
     bench.loop.step({ type: 'peerDown', peer: N2, closed: true }, 12);
     bench.settle(12);
     expect(bench.settle(11 + HEARTBEAT_MS)).toBeGreaterThan(11 + HEARTBEAT_MS);
@@ -323,20 +323,20 @@ describe('a follower', () => {
     bench.say(increment(1, 500), 0);
     bench.say(increment(2), 0);
     bench.settle(500);
-    expect(bench.answers()).toMatchObject([{ id: 1, code: 'NO_QUORUM', outcome: 'not-applied' }]);
+    expect(bench.responses()).toMatchObject([{ id: 1, code: 'NO_QUORUM', outcome: 'not-applied' }]);
     bench.settle(1_200);
-    expect(bench.answers().at(-1)).toMatchObject({ id: 2, code: 'NO_QUORUM', outcome: 'not-applied' });
+    expect(bench.responses().at(-1)).toMatchObject({ id: 2, code: 'NO_QUORUM', outcome: 'not-applied' });
     bench.say(increment(3), 1_201);
     bench.settle(1_201);
-    expect(bench.answers().at(-1)).toMatchObject({ id: 3, code: 'NO_QUORUM', outcome: 'not-applied' });
+    expect(bench.responses().at(-1)).toMatchObject({ id: 3, code: 'NO_QUORUM', outcome: 'not-applied' });
   });
 
   it('refuses more requests than a connection may have in flight', () => {
     const bench = new Bench(['n1', 'n2', 'n3']);
-    const { inFlightPerConnectionMax: most } = DEFAULT_LIMITS;
+    const { maxInFlightPerConnection: most } = DEFAULT_LIMITS;
     for (let id = 1; id <= most; id += 1) bench.say(get(id), 0);
-    expect(bench.answers()).toEqual([]);
+    expect(bench.responses()).toEqual([]);
     bench.say(get(most + 1), 0);
-    expect(bench.answers()).toMatchObject([{ id: most + 1, code: 'OVERLOADED', outcome: 'not-applied' }]);
+    expect(bench.responses()).toMatchObject([{ id: most + 1, code: 'OVERLOADED', outcome: 'not-applied' }]);
   });
 });

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { notReady } from '../../../src/server/status/readiness.ts';
+import { notReadyReason } from '../../../src/server/status/readiness.ts';
 
 const READY = {
   phase: 'serving',
   waitingFor: '',
   leader: 'n1',
-  leaderHeardMsAgo: 5,
+  leaderContactMsAgo: 5,
   isBehind: false,
   hasVote: true,
   appliedIndex: 7,
@@ -28,12 +28,12 @@ test.each([
   },
   { what: 'whose deletion blocks nothing is ready', status: { digest: '' }, reason: null },
 ])('a node $what', ({ status, reason }) => {
-  expect(notReady({ ...READY, ...status }, null)).toBe(reason);
+  expect(notReadyReason({ ...READY, ...status }, null)).toBe(reason);
 });
 
 test('a node is not ready if its last message from the leader is older than the given limit', () => {
-  const status = { ...READY, leaderHeardMsAgo: 300 };
-  expect([notReady(status, 300), notReady(status, 299)]).toEqual([
+  const status = { ...READY, leaderContactMsAgo: 300 };
+  expect([notReadyReason(status, 300), notReadyReason(status, 299)]).toEqual([
     null,
     'the leader was last heard 300 ms ago',
   ]);

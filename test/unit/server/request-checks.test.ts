@@ -11,12 +11,12 @@ import { checkQuery, checkRequest } from '../../../src/server/authorization/requ
 import { withAcknowledgement } from '../../../src/wire/operations/acknowledged-operation.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
-import { FIRST_LEVEL } from '../../../src/wire/versions.ts';
+import { INITIAL_FEATURE_LEVEL } from '../../../src/wire/versions.ts';
 
 const INCREMENT = encodeOperation({ type: 'increment', key: Uint8Array.of(1), by: 1n });
 
 function check(operation: Uint8Array, session = 0n, sequence = 0) {
-  return checkRequest({ session, sequence, operation }, DEFAULT_LIMITS, FIRST_LEVEL);
+  return checkRequest({ session, sequence, operation }, DEFAULT_LIMITS, INITIAL_FEATURE_LEVEL);
 }
 
 test('clients may grant and end leases and sessions, but only the leader may expire them', () => {
@@ -52,7 +52,7 @@ test('a renewal of too many leases is refused, because its entry would take too 
   expect(check(renewal(1_025))).toMatchObject({ code: 'TOO_MANY_OPERATIONS' });
 });
 
-function refusalOf(txn: Partial<ReadTxn>): string | undefined {
+function rejectionOf(txn: Partial<ReadTxn>): string | undefined {
   return checkQuery({ type: 'txn', when: [], do: [], otherwise: [], ...txn }, DEFAULT_LIMITS)?.code;
 }
 
@@ -66,21 +66,27 @@ function get(key: Uint8Array): ReadStep {
 
 test('a read-only transaction has the same limits as a writing one', () => {
   const key = Uint8Array.of(1);
-  const long = new Uint8Array(DEFAULT_LIMITS.keyBytesMax + 1);
+  const long = new Uint8Array(DEFAULT_LIMITS.maxKeyBytes + 1);
   const version = { type: 'version', number: 1 } as const;
-  const value = { type: 'value', value: new Uint8Array(DEFAULT_LIMITS.valueBytesMax + 1) } as const;
-  expect(refusalOf({ when: [compare({ start: key, end: null }, version)], do: [get(key)] })).toBeUndefined();
-  expect(refusalOf({ when: [compare({ start: new Uint8Array(), end: key }, version)] })).toBeUndefined();
-  expect(refusalOf({ when: [compare({ start: long, end: null }, version)] })).toBe('KEY_TOO_LARGE');
-  expect(refusalOf({ when: [compare({ start: key, end: null }, value)] })).toBe('VALUE_TOO_LARGE');
-  expect(refusalOf({ otherwise: [get(new Uint8Array())] })).toBe('INVALID_ARGUMENT');
+  const value = { type: 'value', value: new Uint8Array(DEFAULT_LIMITS.maxValueBytes + 1) } as const;
+  expect(
+    rejectionOf({ when: [compare({ start: key, end: null }, version)], do: [get(key)] }),
+  ).toBeUndefined();
+  expect(rejectionOf({ when: [compare({ start: new Uint8Array(), end: key }, version)] })).toBeUndefined();
+  expect(rejectionOf({ when: [compare({ start: long, end: null }, version)] })).toBe('KEY_TOO_LARGE');
+  expect(rejectionOf({ when: [compare({ start: key, end: null }, value)] })).toBe('VALUE_TOO_LARGE');
+  expect(rejectionOf({ otherwise: [get(new Uint8Array())] })).toBe('INVALID_ARGUMENT');
   const nested: ReadStep = { type: 'txn', when: [], do: [get(long)], otherwise: [] };
-  expect(refusalOf({ do: [nested] })).toBe('KEY_TOO_LARGE');
-  expect(refusalOf({ do: Array.from({ length: 129 }, () => get(key)) })).toBe('TOO_MANY_OPERATIONS');
+  expect(rejectionOf({ do: [nested] })).toBe('KEY_TOO_LARGE');
+  expect(rejectionOf({ do: Array.from({ length: 129 }, () => get(key)) })).toBe('TOO_MANY_OPERATIONS');
 });
 
 function fence(prefix: string): Uint8Array {
-  return encodeOperation({ type: 'fenceSet', prefix: Buffer.from(prefix), line: Buffer.from('~lock/a#') });
+  return encodeOperation({
+    type: 'fenceSet',
+    prefix: Buffer.from(prefix),
+    waitQueue: Buffer.from('~lock/a#'),
+  });
 }
 
 test.each(['~f', '~failover/', '~failover/2026', '~backup/', '~drill/'])(

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { Caller } from '../../../src/kv/contract/caller.ts';
-import { Budget } from '../../../src/server/scheduling/budget.ts';
-import { Lane, type LaneOptions, type Task } from '../../../src/server/scheduling/lane.ts';
+import type { Principal } from '../../../src/kv/contract/principal.ts';
+import { MemoryBudget } from '../../../src/server/scheduling/memory-budget.ts';
+import { Lane, type LaneOptions, type LaneTask } from '../../../src/server/scheduling/lane.ts';
 
 /** A lane of 4 ms, with tasks that never end unless they are told to. */
 class LaneBench {
@@ -12,8 +12,8 @@ class LaneBench {
     this.lane = new Lane({ budget: { maxUs: 4_000 }, ...options });
   }
 
-  task(name: string, costUs: number, result: ReturnType<Task['run']> = 'more'): Task {
-    const principal: Caller = `token:${name.slice(0, 1)}`;
+  task(name: string, costUs: number, result: ReturnType<LaneTask['run']> = 'more'): LaneTask {
+    const principal: Principal = `token:${name.slice(0, 1)}`;
     const run = (): typeof result => {
       this.spentUs[name] = (this.spentUs[name] ?? 0) + costUs;
       this.lane.charge(principal, costUs);
@@ -24,8 +24,8 @@ class LaneBench {
 
   turns(count: number): void {
     for (let turn = 0; turn < count; turn += 1) {
-      this.lane.renew();
-      this.lane.serve();
+      this.lane.resetBudget();
+      this.lane.runTasks();
     }
   }
 
@@ -112,11 +112,11 @@ describe('a memory budget', () => {
   ] as const)(
     'with %d times the free memory gives %j the bytes %j of 1,000',
     (timesFree, principals, bytes) => {
-      const budget = new Budget(timesFree, new Map([['token:double', 2]]));
+      const budget = new MemoryBudget(timesFree, new Map([['token:double', 2]]));
       const accounts = principals.map((principal) => ({ principal, account: budget.open(principal) }));
       for (let round = 0; round < 1_000; round += 1) {
         for (const { principal, account } of accounts) {
-          if (budget.exceeded(principal, account.weight, 1_000) === null)
+          if (budget.exceededLimit(principal, account.weight, 1_000) === null)
             budget.reserve(account, account.weight);
         }
       }

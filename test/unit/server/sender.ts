@@ -1,6 +1,6 @@
-import type { Sender } from '../../../src/server/contract/requests.ts';
+import type { RequestSender } from '../../../src/server/requests/request-table.ts';
 
-/** Each connection has a different caller. */
-export function from(connection: number): Sender {
-  return { connection, caller: `token:${connection}` };
+/** Each connection has a different principal. */
+export function from(connection: number): RequestSender {
+  return { connection, principal: `token:${connection}` };
 }

@@ -1,7 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { decodeIdentity, encodeIdentity, type Identity } from '../../../src/storage/directory/identity.ts';
+import {
+  decodeIdentity,
+  encodeIdentity,
+  type IdentityRecord,
+} from '../../../src/storage/directory/identity.ts';
 import { firstIndexOf, LAST_KEY, stateKey } from '../../../src/storage/log/keys.ts';
-import { readSlots, SLOT_BYTES, WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
+import { decodeWatermarkFile, SLOT_BYTES, WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { append, command, commands, wholeLog, written } from './log-calls.ts';
 import type { MemoryDisk } from './memory-disk.ts';
@@ -68,11 +72,11 @@ describe('a flipped bit', () => {
     const disk = await smallLog();
     const sound = await readAll(disk.clone());
     const file = disk.files.get(WATERMARK_FILE) ?? new Uint8Array(0);
-    const alone = [1, 0].map((blanked) => readSlots(blank(file, blanked)).newest);
+    const alone = [1, 0].map((blanked) => decodeWatermarkFile(blank(file, blanked)).newest);
     for (let bit = 0; bit < 2 * SLOT_BYTES * 8; bit++) {
       flip(file, bit);
       const other = bit < SLOT_BYTES * 8 ? alone[1] : alone[0];
-      const { newest, unreadable, unsupported } = readSlots(file);
+      const { newest, unreadable, unsupported } = decodeWatermarkFile(file);
       const left = newest?.sequence === other?.sequence && unreadable === 1 && unsupported === null;
       if (!left) expect.fail(`bit ${bit} went unnoticed`);
       if (bit % 4_001 === 0) expect(await outcome(disk.clone(), sound)).toBe('same');
@@ -90,7 +94,7 @@ describe('a flipped bit', () => {
   it('in the identity file makes decoding the file fail', () => {
     const voters = ['n1', 'n2'].map((id) => ({ id, incarnation: 'ab'.repeat(16) }));
     const genesis = { clusterId: 'cd'.repeat(16), clusterName: 'orders', voters };
-    const identity: Identity = {
+    const identity: IdentityRecord = {
       nodeId: 'n1',
       incarnation: 'ab'.repeat(16),
       genesis,

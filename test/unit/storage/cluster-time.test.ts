@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { clusterTimeOf } from '../../../src/storage/contract/cluster-time.ts';
+import { clusterTimeOf } from '../../../src/storage/log/log-scan.ts';
 import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 
 test('the cluster time is read from the data of a log entry, and is 0 for data that is all zeros', () => {

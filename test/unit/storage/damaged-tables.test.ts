@@ -3,10 +3,10 @@ import { mkdir, readdir, readFile, rename, rmdir, symlink, writeFile } from 'nod
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
-import { Deferred } from '../../../src/server/contract/deferred.ts';
-import { enterDirectory, judgeStart } from '../../../src/server/inspection/data-at-rest.ts';
-import { findFlaw } from '../../../src/storage/level-files/read-database.ts';
-import { findDamage, readTable } from '../../../src/storage/level-files/table-file.ts';
+import { Deferred } from '../../../src/server/host/deferred.ts';
+import { openOfflineDirectory, checkStart } from '../../../src/server/inspection/offline-directory.ts';
+import { findDatabaseDamage } from '../../../src/storage/level-files/read-database.ts';
+import { findTableDamage, readTable } from '../../../src/storage/level-files/table-file.ts';
 import { LOCAL_DISK } from '../../../src/storage/disk/local-disk.ts';
 import { openFolder, openLogIn, temporaryFolder } from './fixtures.ts';
 import { append, commands, written } from './log-calls.ts';
@@ -56,11 +56,11 @@ test('every single flipped bit in a LevelDB table file is detected', async () =>
   const table = await readFile(
     path.join(log, (await readdir(log)).find((name) => name.endsWith('.ldb')) ?? ''),
   );
-  expect(findDamage(table)).toBeNull();
+  expect(findTableDamage(table)).toBeNull();
   for (let bit = 0; bit < 8 * table.length; bit += 1) {
     const mask = 1 << (bit % 8);
     table[bit >> 3] = (table[bit >> 3] ?? 0) ^ mask;
-    if (findDamage(table) === null) expect.fail(`bit ${bit} of ${8 * table.length} can flip`);
+    if (findTableDamage(table) === null) expect.fail(`bit ${bit} of ${8 * table.length} can flip`);
     table[bit >> 3] = (table[bit >> 3] ?? 0) ^ mask;
   }
 });
@@ -77,7 +77,7 @@ test('the check of LevelDB tables reads the next table without waiting for the c
     }
     return await readFile(path.join(log, name));
   };
-  expect(await findFlaw({ names: await readdir(log), read })).toBeNull();
+  expect(await findDatabaseDamage({ names: await readdir(log), read })).toBeNull();
   expect(asked).toBe(2);
 });
 
@@ -90,7 +90,7 @@ test('a damaged table is reported even if reading the next table fails', async (
     const content = await readFile(path.join(log, name));
     return name === damaged ? content.fill(0, 0, 8) : content;
   };
-  expect(await findFlaw({ names, read })).toMatchObject({ file: damaged });
+  expect(await findDatabaseDamage({ names, read })).toMatchObject({ file: damaged });
 });
 
 test('a node of a three-node cluster replaces its data directory if a table is damaged, and records the reason', async () => {
@@ -127,23 +127,23 @@ test('a single node with a damaged table block refuses to start with CORRUPT, an
   const content = await readFile(table);
   content[20] = (content[20] ?? 0) ^ 1;
   await writeFile(table, content);
-  const refusal = {
+  const rejection = {
     code: 'CORRUPT',
     message: expect.stringMatching(/log\/\d+\.ldb, at byte 0: a block fails its check$/u),
   };
   {
-    await using place = await enterDirectory(folder);
-    expect(await judgeStart(place)).toMatchObject({ verdict: 'refused', error: { code: 'CORRUPT' } });
+    await using place = await openOfflineDirectory(folder);
+    expect(await checkStart(place)).toMatchObject({ verdict: 'rejected', error: { code: 'CORRUPT' } });
   }
-  await expect(openLogIn(folder)).rejects.toMatchObject(refusal);
+  await expect(openLogIn(folder)).rejects.toMatchObject(rejection);
 });
 
 test('a single node starts with a warning if only the filters of a LevelDB table are damaged', async () => {
   const folder = await damagedFolder(1);
   const warning = /^log\/\d+\.ldb, at byte \d+: its filters are damaged; Quorate still uses the file/u;
   {
-    await using place = await enterDirectory(folder);
-    expect(await judgeStart(place)).toEqual({ verdict: 'repaired', how: [expect.stringMatching(warning)] });
+    await using place = await openOfflineDirectory(folder);
+    expect(await checkStart(place)).toEqual({ verdict: 'repaired', how: [expect.stringMatching(warning)] });
   }
   const { directory, log } = await openLogIn(folder);
   expect(log.recovered.last.index).toBe(20);

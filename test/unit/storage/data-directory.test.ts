@@ -2,11 +2,11 @@ import { chmod, mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/pr
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { DIRECTORY_VERSION, IDENTITY_FILE } from '../../../src/storage/directory/identity.ts';
-import { seal } from '../../../src/storage/contract/sealed.ts';
+import { writeChecksumHeader } from '../../../src/storage/contract/checksum-header.ts';
 import { WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import type { Genesis } from '../../../src/wire/messages/peer-protocol.ts';
-import { openFolder, openLogIn, refusal, temporaryFolder } from './fixtures.ts';
+import { openFolder, openLogIn, rejection, temporaryFolder } from './fixtures.ts';
 import { append, commands, written } from './log-calls.ts';
 
 const genesisOf = (incarnation: string): Genesis => ({
@@ -120,7 +120,7 @@ describe('a data directory is refused without any change', () => {
       await make(folder);
       await chmod(folder, 0o755);
       const before = await fingerprint(folder);
-      expect(await refusal(openFolder(folder))).toBe('DATA_DIR_UNUSABLE');
+      expect(await rejection(openFolder(folder))).toBe('DATA_DIR_UNUSABLE');
       expect(await fingerprint(folder)).toEqual(before);
       expect((await stat(folder)).mode & 0o777).toBe(0o755);
     }
@@ -130,24 +130,24 @@ describe('a data directory is refused without any change', () => {
     const file = path.join(await temporaryFolder(), 'file');
     await writeFile(file, '');
     for (const bad of [file, path.join(file, 'data'), '/proc/quorate', '/proc/1', '/sys/quorate/data']) {
-      expect(await refusal(openFolder(bad))).toBe('DATA_DIR_UNUSABLE');
+      expect(await rejection(openFolder(bad))).toBe('DATA_DIR_UNUSABLE');
     }
   });
 
   it('if it belongs to another node', async () => {
     const folder = await madeFolder();
     const before = await fingerprint(folder);
-    expect(await refusal(openFolder(folder, 'n2'))).toBe('WRONG_NODE');
+    expect(await rejection(openFolder(folder, 'n2'))).toBe('WRONG_NODE');
     expect(await fingerprint(folder)).toEqual(before);
   });
 
   it('if this version does not know its format', async () => {
     const folder = await madeFolder();
     const identity = await readFile(path.join(folder, IDENTITY_FILE));
-    seal(identity, DIRECTORY_VERSION + 1);
+    writeChecksumHeader(identity, DIRECTORY_VERSION + 1);
     await writeFile(path.join(folder, IDENTITY_FILE), identity);
     const before = await fingerprint(folder);
-    expect(await refusal(openFolder(folder))).toBe('FORMAT_UNSUPPORTED');
+    expect(await rejection(openFolder(folder))).toBe('FORMAT_UNSUPPORTED');
     expect(await fingerprint(folder)).toEqual(before);
   });
 
@@ -158,7 +158,7 @@ describe('a data directory is refused without any change', () => {
     await directory.saveMembership({ index: 7, membership: raised });
     await directory.close();
     const before = await fingerprint(folder);
-    const error: unknown = await openFolder(folder).catch((refused: unknown) => refused);
+    const error: unknown = await openFolder(folder).catch((rejected: unknown) => rejected);
     expect(error).toMatchObject({
       code: 'FORMAT_UNSUPPORTED',
       details: { hint: 'Start Quorate 0.3 or later; nothing was changed.' },
@@ -171,7 +171,7 @@ describe('a data directory is refused without any change', () => {
       const folder = await madeFolder();
       for (const name of lost) await rm(path.join(folder, name));
       const before = await fingerprint(folder);
-      expect(await refusal(openFolder(folder))).toBe('CORRUPT');
+      expect(await rejection(openFolder(folder))).toBe('CORRUPT');
       expect(await fingerprint(folder)).toEqual(before);
     }
   });
@@ -179,12 +179,12 @@ describe('a data directory is refused without any change', () => {
   it('if its identity is damaged or its log is missing', async () => {
     const damaged = await madeFolder();
     await writeFile(path.join(damaged, IDENTITY_FILE), 'not an identity');
-    expect(await refusal(openFolder(damaged))).toBe('CORRUPT');
+    expect(await rejection(openFolder(damaged))).toBe('CORRUPT');
     for (const lost of ['log', 'log/CURRENT']) {
       const folder = await madeFolder();
       await rm(path.join(folder, lost), { recursive: true });
       const before = await fingerprint(folder);
-      expect(await refusal(openFolder(folder))).toBe('CORRUPT');
+      expect(await rejection(openFolder(folder))).toBe('CORRUPT');
       expect(await fingerprint(folder)).toEqual(before);
     }
   });

@@ -8,7 +8,7 @@ import { NodeFileEngine } from '../../../src/storage/disk/file-engine.ts';
 import { IDENTITY_FILE } from '../../../src/storage/directory/identity.ts';
 import { SNAPSHOT_CHUNK_BYTES } from '../../../src/storage/index.ts';
 import { WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
-import { openLogIn, refusal, temporaryFolder } from './fixtures.ts';
+import { openLogIn, rejection, temporaryFolder } from './fixtures.ts';
 import { append, commands, MEMBERS, wholeLog, written } from './log-calls.ts';
 import { fetchSnapshot, makeSnapshot, readSnapshot, snapshotAt } from './snapshot-calls.ts';
 
@@ -29,7 +29,7 @@ describe('a data directory with snapshots', () => {
     const { snapshots } = (await openLogIn(folder)).directory;
     expect(snapshots.manifests).toEqual([manifest]);
     expect(Buffer.compare((await readSnapshot(snapshots, manifest.id, 3)) ?? content, content)).toBe(0);
-    await snapshots.keepOnly(new Set());
+    await snapshots.deleteAllExcept(new Set());
     expect(await readdir(path.join(folder, 'snapshots'))).toEqual([]);
   });
 
@@ -52,9 +52,9 @@ describe('a data directory with snapshots', () => {
     const folder = await temporaryFolder();
     const { directory, log } = await openLogIn(folder);
     await rm(path.join(folder, 'log', 'LOCK'));
-    expect(await refusal(written(log, append(commands(1, 9, 1))))).toBe('DATA_LOCKED');
+    expect(await rejection(written(log, append(commands(1, 9, 1))))).toBe('DATA_LOCKED');
     await log.close();
-    expect(await refusal(directory.openLog(MEMBERS))).toBe('DATA_LOCKED');
+    expect(await rejection(directory.openLog(MEMBERS))).toBe('DATA_LOCKED');
   });
 
   it('is refused as corrupt if its identity is missing, even if its log is missing too', async () => {
@@ -64,7 +64,7 @@ describe('a data directory with snapshots', () => {
     await directory.close();
     for (const lost of [IDENTITY_FILE, 'log', WATERMARK_FILE]) {
       await rm(path.join(folder, lost), { recursive: true });
-      expect(await refusal(openLogIn(folder))).toBe('CORRUPT');
+      expect(await rejection(openLogIn(folder))).toBe('CORRUPT');
     }
   });
 });

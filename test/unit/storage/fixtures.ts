@@ -63,7 +63,7 @@ export async function crashCopy(folder: string): Promise<string> {
 }
 
 /** Returns the code of the rejection, and checks that it has a hint. Throws if it is another kind of error. */
-export async function refusal(attempt: Promise<unknown>): Promise<string> {
+export async function rejection(attempt: Promise<unknown>): Promise<string> {
   try {
     await attempt;
   } catch (error) {

@@ -2,7 +2,7 @@ import { mkdir, readdir, rm, truncate } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { type LevelEngine, openLevelEngine } from '../../../src/storage/disk/level-engine.ts';
-import { temporaryFolder, refusal } from './fixtures.ts';
+import { temporaryFolder, rejection } from './fixtures.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -30,10 +30,10 @@ describe('a read from LevelDB', () => {
   it.each([
     ['gone', (table: string) => rm(table)],
     ['cut', (table: string) => truncate(table, 60)],
-  ])('fails with CORRUPT if a table file is %s', async (_, harm) => {
+  ])('fails with CORRUPT if a table file is %s', async (_, damage) => {
     const { engine, tables } = await engineWithTable();
-    for (const table of tables) await harm(table);
-    expect(await refusal(read(engine))).toBe('CORRUPT');
+    for (const table of tables) await damage(table);
+    expect(await rejection(read(engine))).toBe('CORRUPT');
     await engine.close();
   });
 
@@ -43,7 +43,7 @@ describe('a read from LevelDB', () => {
       await rm(table);
       await mkdir(table);
     }
-    expect(await refusal(read(engine))).toBe('IO_FAILED');
+    expect(await rejection(read(engine))).toBe('IO_FAILED');
     await engine.close();
   });
 });

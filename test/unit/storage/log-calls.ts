@@ -1,5 +1,5 @@
 import type { Entry } from '../../../src/raft/contract/entry.ts';
-import type { Write } from '../../../src/raft/contract/io.ts';
+import type { LogWrite } from '../../../src/raft/contract/io.ts';
 import type { Membership } from '../../../src/raft/contract/membership.ts';
 import type { MemberId } from '../../../src/raft/contract/types.ts';
 import type { LogStore } from '../../../src/storage/index.ts';
@@ -19,7 +19,7 @@ export const MEMBERS: Membership = {
   learners: [],
 };
 
-export function written(log: LogStore, write: Write): Promise<void> {
+export function written(log: LogStore, write: LogWrite): Promise<void> {
   return new Promise((resolve, reject) => {
     log.write(write, (error) => {
       if (error === null) resolve();
@@ -32,10 +32,10 @@ export function readEntries(
   log: LogStore,
   from: number,
   to: number,
-  bytesMax = 1e9,
+  maxBytes = 1e9,
 ): Promise<readonly Entry[]> {
   return new Promise((resolve, reject) => {
-    log.read(from, to, bytesMax, (error, entries) => {
+    log.read(from, to, maxBytes, (error, entries) => {
       if (error === null) resolve(entries);
       else reject(error);
     });
@@ -60,7 +60,7 @@ export function commands(from: number, to: number, term: number): readonly Entry
 let seq = 0;
 
 /** A write of term 1 that appends entries, by default. */
-export function append(entries: readonly Entry[], more: Partial<Write> = {}): Write {
+export function append(entries: readonly Entry[], more: Partial<LogWrite> = {}): LogWrite {
   seq += 1;
   const term = entries.at(-1)?.term ?? 1;
   const hardState = { term, votedFor: nodeId('n2') };

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { CheckPlace, LogCheck, LogStore } from '../../../src/storage/index.ts';
+import type { LogCheckCursor, LogCheck, LogStore } from '../../../src/storage/index.ts';
 import { blockKey, stateKey } from '../../../src/storage/log/keys.ts';
 import { append, commands, written } from './log-calls.ts';
 import { type MemoryDisk, turn } from './memory-disk.ts';
@@ -7,7 +7,7 @@ import { freshDisk, openOn } from './memory-log.ts';
 
 const BLOCKS = 40;
 
-function step(log: LogStore, place: CheckPlace | null): Promise<LogCheck> {
+function step(log: LogStore, place: LogCheckCursor | null): Promise<LogCheck> {
   return new Promise((resolve, reject) => {
     log.check(place, (error, checked) => (error === null ? resolve(checked) : reject(error)));
   });

@@ -206,9 +206,9 @@ describe('a log compaction', () => {
 
   it('throws for an index beyond the log, and so does a truncation of compacted entries', async () => {
     const { log } = await logOf(2);
-    expect(() => log.compact(21, () => {})).toThrow('only what is in the log');
+    expect(() => log.compact(21, () => {})).toThrow('must not exceed the last index');
     log.compact(15, () => {});
-    expect(() => log.write(append([], { truncateFrom: 15 }), () => {})).toThrow('never truncated');
+    expect(() => log.write(append([], { truncateFrom: 15 }), () => {})).toThrow('must not be truncated');
     await written(log, append([], { truncateFrom: 16 }));
   });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { blockKey } from '../../../src/storage/log/keys.ts';
-import { openLogIn, refusal, temporaryFolder } from './fixtures.ts';
+import { openLogIn, rejection, temporaryFolder } from './fixtures.ts';
 import { append, command, commands, nodeId, readEntries, wholeLog, written } from './log-calls.ts';
 import { turn } from './memory-disk.ts';
 import { freshDisk, openOn } from './memory-log.ts';
@@ -53,7 +53,7 @@ describe('the durable log', () => {
 
   it('divides a large write into several blocks, and reads across them', async () => {
     const disk = freshDisk();
-    const log = await openOn(disk, { blockBytesMax: 1_000 });
+    const log = await openOn(disk, { maxBlockBytes: 1_000 });
     await written(log, append(commands(1, 200, 1)));
     expect(disk.records.size).toBeGreaterThan(5);
     expect(await wholeLog(await openOn(disk), 200)).toEqual(commands(1, 200, 1));
@@ -75,9 +75,11 @@ describe('the durable log', () => {
   it('throws on a write that starts before the previous one has completed, or that leaves a gap', async () => {
     const { log } = await openLogIn(await temporaryFolder());
     const first = written(log, append(commands(1, 2, 1)));
-    expect(() => log.write(append(commands(3, 3, 1)), () => {})).toThrow('one write is in flight');
+    expect(() => log.write(append(commands(3, 3, 1)), () => {})).toThrow(
+      'writes to the log must not overlap',
+    );
     await first;
-    expect(() => log.write(append(commands(9, 9, 1)), () => {})).toThrow('continues the log');
+    expect(() => log.write(append(commands(9, 9, 1)), () => {})).toThrow('must continue the log');
   });
 
   it('answers every write after a failed one with the same error, and writes nothing more', async () => {
@@ -89,9 +91,9 @@ describe('the durable log', () => {
     // A second attempt would succeed.
     disk.instant = true;
     disk.complete('batch', new Error('ENOSPC: no space left on device'));
-    expect(await refusal(failed)).toBe('IO_FAILED');
+    expect(await rejection(failed)).toBe('IO_FAILED');
     const before = disk.clone();
-    expect(await refusal(written(log, append(commands(3, 4, 1))))).toBe('IO_FAILED');
+    expect(await rejection(written(log, append(commands(3, 4, 1))))).toBe('IO_FAILED');
     await log.close();
     expect(disk.records).toEqual(before.records);
     expect((await openOn(disk)).recovered.last.index).toBe(2);
@@ -103,7 +105,7 @@ describe('the durable log', () => {
     await written(log, append(commands(1, 9, 1)));
     const value = disk.records.get(Buffer.from(blockKey(1)).toString('hex'))?.value ?? new Uint8Array();
     value[100] = (value[100] ?? 0) ^ 1;
-    expect(await refusal(readEntries(log, 4, 5))).toBe('CORRUPT');
+    expect(await rejection(readEntries(log, 4, 5))).toBe('CORRUPT');
   });
 
   it('cuts short a read that runs during a truncation, and later reads return no truncated entries', async () => {
@@ -135,7 +137,7 @@ describe('the durable log', () => {
     expect(await Promise.all(reading)).toEqual([[]]);
   });
 
-  it('never combines entries from before and after a truncation in one answer', async () => {
+  it('never combines entries from before and after a truncation in one response', async () => {
     const disk = freshDisk();
     const log = await openOn(disk);
     await written(log, append(commands(1, 5, 1)));

@@ -1,4 +1,4 @@
-import { firstBytes } from '../../../src/storage/contract/first-bytes.ts';
+import { takeUpToBytes } from '../../../src/storage/contract/page-limit.ts';
 import type {
   EngineBatch,
   EngineRecord,
@@ -30,7 +30,7 @@ export class MemoryDisk {
   readonly engine: KeyValueEngine = {
     write: (batch, done) => this.#start({ kind: 'batch', apply: () => this.#apply(batch), done }),
     range: (gte, lte, limit, reverse) => Promise.resolve(this.#inside(gte, lte, reverse).slice(0, limit)),
-    page: (gte, lte, bytesMax) => Promise.resolve(firstBytes(this.#inside(gte, lte, false), bytesMax)),
+    page: (gte, lte, maxBytes) => Promise.resolve(takeUpToBytes(this.#inside(gte, lte, false), maxBytes)),
     keys: (gte, lte, limit) => {
       const inside = this.#inside(gte, lte, false);
       return Promise.resolve(inside.slice(0, limit).map(({ key }) => key));
@@ -56,7 +56,7 @@ export class MemoryDisk {
     },
   };
 
-  readonly place: SnapshotFilesOptions['place'] = {
+  readonly place: SnapshotFilesOptions['directory'] = {
     files: this.fileEngine,
     list: () => Promise.resolve([...this.files.keys()]),
   };

@@ -1,8 +1,8 @@
-import { chainStart } from '../../../src/storage/contract/chain.ts';
+import { chainStart } from '../../../src/storage/contract/hash-chain.ts';
 import type { LogStore } from '../../../src/storage/index.ts';
 import { openLog } from '../../../src/storage/index.ts';
 import { SnapshotFiles } from '../../../src/storage/snapshots/snapshot-files.ts';
-import { freshSlots, WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
+import { initialWatermarkFile, WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
 import { MEMBERS } from './log-calls.ts';
 import { MemoryDisk } from './memory-disk.ts';
 import { CLUSTER_ID } from './snapshot-calls.ts';
@@ -13,7 +13,7 @@ export const CHUNK_BYTES = 8;
 
 export function freshDisk(): MemoryDisk {
   const disk = new MemoryDisk();
-  disk.files.set(WATERMARK_FILE, freshSlots(chainStart(INCARNATION)));
+  disk.files.set(WATERMARK_FILE, initialWatermarkFile(chainStart(INCARNATION)));
   disk.instant = true;
   return disk;
 }
@@ -21,7 +21,7 @@ export function freshDisk(): MemoryDisk {
 export interface MemoryLogOptions {
   readonly schedule?: (delayMs: number, fn: () => void) => void;
   readonly warn?: (message: string) => void;
-  readonly blockBytesMax?: number;
+  readonly maxBlockBytes?: number;
   readonly snapshots?: SnapshotFiles;
   readonly incarnation?: string;
 }
@@ -33,8 +33,8 @@ export function snapshotsOn(
   hadSome = true,
 ): SnapshotFiles {
   return new SnapshotFiles({
-    place: disk.place,
-    hadSome,
+    directory: disk.place,
+    hadSnapshots: hadSome,
     clusterId: () => CLUSTER_ID,
     chunkBytes: CHUNK_BYTES,
     warn,
@@ -50,6 +50,6 @@ export function openOn(disk: MemoryDisk, options: MemoryLogOptions = {}): Promis
     genesisMembership: MEMBERS,
     schedule: options.schedule ?? (() => {}),
     warn: options.warn ?? (() => {}),
-    ...(options.blockBytesMax === undefined ? {} : { blockBytesMax: options.blockBytesMax }),
+    ...(options.maxBlockBytes === undefined ? {} : { maxBlockBytes: options.maxBlockBytes }),
   });
 }

@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { chainStart } from '../../../src/storage/contract/chain.ts';
+import { chainStart } from '../../../src/storage/contract/hash-chain.ts';
 import { blockKey, stateKey } from '../../../src/storage/log/keys.ts';
-import { seal } from '../../../src/storage/contract/sealed.ts';
+import { writeChecksumHeader } from '../../../src/storage/contract/checksum-header.ts';
 import { decodeState, encodeState } from '../../../src/storage/log/state-record.ts';
 import {
-  freshSlots,
-  readSlots,
+  initialWatermarkFile,
+  decodeWatermarkFile,
   SLOT_BYTES,
   WATERMARK_FILE,
 } from '../../../src/storage/log/watermark-slots.ts';
-import { refusal } from './fixtures.ts';
+import { rejection } from './fixtures.ts';
 import { append, commands, wholeLog, written } from './log-calls.ts';
 import type { MemoryDisk } from './memory-disk.ts';
 import { freshDisk, INCARNATION, openOn } from './memory-log.ts';
@@ -42,7 +42,7 @@ function damage(disk: MemoryDisk, key: Uint8Array): void {
 /** Changes the version of a record to an unknown one, with a valid checksum. */
 function reseal(record: Uint8Array): Uint8Array {
   const copy = Uint8Array.from(record);
-  seal(copy, 9);
+  writeChecksumHeader(copy, 9);
   return copy;
 }
 
@@ -56,7 +56,7 @@ describe('opening a log', () => {
       const disk = await threeBlocks({ closed });
       const log = await openOn(disk);
       expect(await wholeLog(log, log.recovered.last.index)).toEqual(commands(1, 30, 1));
-      const slots = readSlots(disk.files.get(WATERMARK_FILE) ?? new Uint8Array());
+      const slots = decodeWatermarkFile(disk.files.get(WATERMARK_FILE) ?? new Uint8Array());
       expect(slots.newest?.end.index).toBe(30);
     }
   });
@@ -66,7 +66,7 @@ describe('opening a log', () => {
       for (const first of [1, 11, 21]) {
         const disk = await threeBlocks({ closed });
         damage(disk, blockKey(first));
-        expect(await refusal(openOn(disk))).toBe('CORRUPT');
+        expect(await rejection(openOn(disk))).toBe('CORRUPT');
       }
     }
   });
@@ -76,7 +76,7 @@ describe('opening a log', () => {
       for (const first of [1, 11, 21]) {
         const disk = await threeBlocks({ closed });
         disk.delete(blockKey(first));
-        expect(await refusal(openOn(disk))).toBe('RECOVERING');
+        expect(await rejection(openOn(disk))).toBe('RECOVERING');
       }
     }
   });
@@ -85,7 +85,7 @@ describe('opening a log', () => {
     const disk = await threeBlocks({ closed: true });
     disk.delete(blockKey(21));
     disk.delete(stateKey(30));
-    expect(await refusal(openOn(disk))).toBe('RECOVERING');
+    expect(await rejection(openOn(disk))).toBe('RECOVERING');
   });
 
   it('refuses a log that has lost its last write, even if that write held only a term and vote', async () => {
@@ -96,32 +96,32 @@ describe('opening a log', () => {
     await written(log, append([], { hardState: { term: 9, votedFor: null } }));
     await log.close();
     disk.put(stateKey(10), before);
-    expect(await refusal(openOn(disk))).toBe('RECOVERING');
+    expect(await rejection(openOn(disk))).toBe('RECOVERING');
   });
 
   it('refuses a log whose state record (term and vote) is missing or damaged', async () => {
     const missing = await threeBlocks({ closed: true });
     missing.delete(stateKey(30));
-    expect(await refusal(openOn(missing))).toBe('RECOVERING');
+    expect(await rejection(openOn(missing))).toBe('RECOVERING');
     const broken = await threeBlocks({ closed: true });
     damage(broken, stateKey(30));
-    expect(await refusal(openOn(broken))).toBe('CORRUPT');
+    expect(await rejection(openOn(broken))).toBe('CORRUPT');
   });
 
   it('refuses a log that has blocks but no state record, even if the watermark records no writes', async () => {
     const disk = await threeBlocks({ closed: true });
     for (const end of [10, 20, 30]) disk.delete(stateKey(end));
-    disk.files.set(WATERMARK_FILE, freshSlots(chainStart(INCARNATION)));
-    expect(await refusal(openOn(disk))).toBe('RECOVERING');
+    disk.files.set(WATERMARK_FILE, initialWatermarkFile(chainStart(INCARNATION)));
+    expect(await rejection(openOn(disk))).toBe('RECOVERING');
   });
 
   it('refuses a missing or empty watermark file', async () => {
     const missing = await threeBlocks({ closed: true });
     missing.files.delete(WATERMARK_FILE);
-    expect(await refusal(openOn(missing))).toBe('RECOVERING');
+    expect(await rejection(openOn(missing))).toBe('RECOVERING');
     const blank = await threeBlocks({ closed: true });
     blank.files.set(WATERMARK_FILE, new Uint8Array(2 * SLOT_BYTES));
-    expect(await refusal(openOn(blank))).toBe('RECOVERING');
+    expect(await rejection(openOn(blank))).toBe('RECOVERING');
   });
 
   it('refuses a valid block that has the right indexes but comes from a different log', async () => {
@@ -132,13 +132,13 @@ describe('opening a log', () => {
     await written(log, append(commands(11, 20, 1)));
     const disk = await threeBlocks({ closed: true });
     disk.put(blockKey(11), recordAt(other, blockKey(11)));
-    expect(await refusal(openOn(disk))).toBe('CORRUPT');
+    expect(await rejection(openOn(disk))).toBe('CORRUPT');
   });
 
   it('refuses the whole log of another directory', async () => {
     const disk = await threeBlocks({ closed: true });
-    disk.files.set(WATERMARK_FILE, freshSlots(chainStart('f'.repeat(32))));
-    expect(await refusal(openOn(disk))).toBe('CORRUPT');
+    disk.files.set(WATERMARK_FILE, initialWatermarkFile(chainStart('f'.repeat(32))));
+    expect(await rejection(openOn(disk))).toBe('CORRUPT');
   });
 
   it('refuses a valid block under a wrong key, lower or higher', async () => {
@@ -146,28 +146,28 @@ describe('opening a log', () => {
       const disk = await threeBlocks({ closed: true });
       disk.put(blockKey(key), recordAt(disk, blockKey(11)));
       disk.delete(blockKey(11));
-      expect(await refusal(openOn(disk))).toBe('CORRUPT');
+      expect(await rejection(openOn(disk))).toBe('CORRUPT');
     }
   });
 
   it('refuses a log whose stored term is lower than the term of its last entry', async () => {
     const disk = await threeBlocks({ closed: true });
     const found = decodeState(recordAt(disk, stateKey(30)));
-    if (found.kind !== 'sound') throw new Error('not a state record');
+    if (found.kind !== 'valid') throw new Error('not a state record');
     disk.put(stateKey(30), encodeState({ ...found.state, hardState: { term: 0, votedFor: null } }));
-    expect(await refusal(openOn(disk))).toBe('CORRUPT');
+    expect(await rejection(openOn(disk))).toBe('CORRUPT');
   });
 
   it('refuses a log whose last block has no state record, because a vote may have been lost with it', async () => {
     const disk = await threeBlocks({ closed: false });
     disk.delete(stateKey(30));
-    expect(await refusal(openOn(disk))).toBe('RECOVERING');
+    expect(await rejection(openOn(disk))).toBe('RECOVERING');
   });
 
   it('refuses a log in which an older state record is stored under the key of the newest one', async () => {
     const disk = await threeBlocks({ closed: false });
     disk.put(stateKey(30), recordAt(disk, stateKey(20)));
-    expect(await refusal(openOn(disk))).toBe('CORRUPT');
+    expect(await rejection(openOn(disk))).toBe('CORRUPT');
   });
 
   it('refuses a log in which truncated entries are back although a later vote was stored', async () => {
@@ -187,19 +187,19 @@ describe('opening a log', () => {
     await written(log, append(commands(21, 22, 2), { truncateFrom: 21 }));
     await written(log, append(commands(23, 24, 2)));
     for (const key of [blockKey(23), stateKey(24)]) disk.put(key, recordAt(other, key));
-    expect(await refusal(openOn(disk))).toBe('CORRUPT');
+    expect(await rejection(openOn(disk))).toBe('CORRUPT');
   });
 
   it('reports FORMAT_UNSUPPORTED for an unknown format in a block, a state record or the watermark', async () => {
     for (const key of [blockKey(1), blockKey(21), stateKey(30)]) {
       const disk = await threeBlocks({ closed: true });
       disk.put(key, reseal(recordAt(disk, key)));
-      expect(await refusal(openOn(disk))).toBe('FORMAT_UNSUPPORTED');
+      expect(await rejection(openOn(disk))).toBe('FORMAT_UNSUPPORTED');
     }
     const disk = await threeBlocks({ closed: true });
     const slots = disk.files.get(WATERMARK_FILE) ?? new Uint8Array();
     disk.overwriteNow(WATERMARK_FILE, 0, reseal(slots.subarray(0, SLOT_BYTES)));
-    expect(await refusal(openOn(disk))).toBe('FORMAT_UNSUPPORTED');
+    expect(await rejection(openOn(disk))).toBe('FORMAT_UNSUPPORTED');
   });
 
   it('lowers a stored commit index to the last entry, and restores the highest cluster time of the entries', async () => {

@@ -1,8 +1,8 @@
 import { crc32 } from 'node:zlib';
-import type { Position } from '../../../src/raft/contract/types.ts';
+import type { LogPosition } from '../../../src/raft/contract/types.ts';
 import type {
   IncomingSnapshot,
-  SnapshotFacts,
+  SnapshotMetadata,
   SnapshotManifest,
   SnapshotStore,
   SnapshotWriter,
@@ -12,7 +12,7 @@ import { MEMBERS } from './log-calls.ts';
 export const CLUSTER_ID = 'c'.repeat(32);
 
 /** The facts that a state machine would report at this position. */
-export function factsAt(last: Position): SnapshotFacts {
+export function factsAt(last: LogPosition): SnapshotMetadata {
   const { index } = last;
   return {
     clusterId: CLUSTER_ID,
@@ -23,7 +23,7 @@ export function factsAt(last: Position): SnapshotFacts {
     terms: [],
     clusterTimeMs: index * 1_000,
     revision: index,
-    floor: 0,
+    compactRevision: 0,
     digest: `digest ${index}`,
   };
 }
@@ -66,7 +66,7 @@ export interface Made {
 
 /** Returns the manifest as a node would create it. */
 export function snapshotAt(
-  last: Position,
+  last: LogPosition,
   chunkBytes: number,
   { drawn = 0, chunks = 3 }: Made = {},
 ): MadeSnapshot {
@@ -78,9 +78,9 @@ export function snapshotAt(
 
 export async function makeSnapshot(
   store: SnapshotStore,
-  last: Position,
+  last: LogPosition,
   made?: Made,
-  facts: Partial<SnapshotFacts> = {},
+  facts: Partial<SnapshotMetadata> = {},
 ): Promise<MadeSnapshot> {
   const { manifest, content } = snapshotAt(last, store.chunkBytes, made);
   const writer = store.begin(manifest.id);
@@ -90,7 +90,7 @@ export async function makeSnapshot(
 
 /** Returns the progress of earlier attempts. */
 export async function recalled(incoming: IncomingSnapshot): Promise<IncomingSnapshot> {
-  while ((await incoming.recall()) !== null);
+  while ((await incoming.readStoredChunk()) !== null);
   return incoming;
 }
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { Deferred } from '../../../src/server/contract/deferred.ts';
-import { seal } from '../../../src/storage/contract/sealed.ts';
+import { Deferred } from '../../../src/server/host/deferred.ts';
+import { writeChecksumHeader } from '../../../src/storage/contract/checksum-header.ts';
 import { encodeManifest } from '../../../src/storage/snapshots/manifest.ts';
 import type { SnapshotFiles } from '../../../src/storage/snapshots/snapshot-files.ts';
-import { refusal } from './fixtures.ts';
+import { rejection } from './fixtures.ts';
 import { MemoryDisk, turn } from './memory-disk.ts';
 import { CHUNK_BYTES, snapshotsOn } from './memory-log.ts';
 import {
@@ -74,9 +74,9 @@ describe('a snapshot', () => {
     const writer = store.begin(idAt(20));
     await chunkWritten(writer, first);
     disk.instant = false;
-    const refused = chunkWritten(writer, second);
+    const rejected = chunkWritten(writer, second);
     disk.complete('file', new Error('ENOSPC'));
-    expect(await refusal(refused)).toBe('IO_FAILED');
+    expect(await rejection(rejected)).toBe('IO_FAILED');
     disk.instant = true;
     await chunkWritten(writer, second);
     const { id, bytes, chunks } = await writer.finish(factsAt(AT_20));
@@ -86,10 +86,8 @@ describe('a snapshot', () => {
 
   it('throws on a chunk that is empty, is too large, or follows a short chunk', async () => {
     const writer = (await foundOn(emptyDisk())).begin(idAt(20));
-    expect(() => writer.write(new Uint8Array(0), () => {})).toThrow('neither empty nor too large');
-    expect(() => writer.write(new Uint8Array(CHUNK_BYTES + 1), () => {})).toThrow(
-      'neither empty nor too large',
-    );
+    expect(() => writer.write(new Uint8Array(0), () => {})).toThrow('between 1 and chunkBytes');
+    expect(() => writer.write(new Uint8Array(CHUNK_BYTES + 1), () => {})).toThrow('between 1 and chunkBytes');
     await chunkWritten(writer, new Uint8Array(CHUNK_BYTES - 1));
     expect(() => writer.write(new Uint8Array(1), () => {})).toThrow('only the last chunk');
   });
@@ -116,11 +114,11 @@ describe('a snapshot', () => {
     const name = `snapshots/${manifest.id}`;
     flip(disk.files.get(name), CHUNK_BYTES * 8);
     expect(await store.read(manifest.id, 0)).toEqual(first);
-    expect(await refusal(store.read(manifest.id, 1))).toBe('CORRUPT');
+    expect(await rejection(store.read(manifest.id, 1))).toBe('CORRUPT');
     disk.files.set(name, content.subarray(0, content.length - 1));
-    expect(await refusal(store.read(manifest.id, 2))).toBe('CORRUPT');
+    expect(await rejection(store.read(manifest.id, 2))).toBe('CORRUPT');
     disk.files.delete(name);
-    expect(await refusal(store.read(manifest.id, 0))).toBe('CORRUPT');
+    expect(await rejection(store.read(manifest.id, 0))).toBe('CORRUPT');
     const warnings: string[] = [];
     expect((await foundOn(disk, warnings)).manifests).toEqual([]);
     expect(warnings).toEqual([`the data of snapshot ${manifest.id} is missing`]);
@@ -129,9 +127,9 @@ describe('a snapshot', () => {
   it('with an unknown format is refused with a specific error, and nothing is deleted', async () => {
     const disk = emptyDisk();
     const { manifest } = await makeSnapshot(await foundOn(disk), AT_20);
-    seal(disk.files.get(`snapshots/${manifest.id}.manifest`) ?? new Uint8Array(5), 9);
+    writeChecksumHeader(disk.files.get(`snapshots/${manifest.id}.manifest`) ?? new Uint8Array(5), 9);
     const names = [...disk.files.keys()];
-    expect(await refusal(foundOn(disk))).toBe('FORMAT_UNSUPPORTED');
+    expect(await rejection(foundOn(disk))).toBe('FORMAT_UNSUPPORTED');
     expect([...disk.files.keys()]).toEqual(names);
   });
 
@@ -216,7 +214,9 @@ describe('a snapshot from another node', () => {
     }
     expect(incoming.next).toBe(1);
     expect(disk.files).toEqual(before.files);
-    await expect(incoming.finish()).rejects.toThrow('every chunk is here');
+    await expect(incoming.finish()).rejects.toThrow(
+      'all chunks must be written before the snapshot is finished',
+    );
   });
 
   it('is refused if its manifest is invalid, before any file is changed', async () => {
@@ -251,7 +251,7 @@ describe('keeping only some snapshots', () => {
     await chunkWritten(store.begin(idAt(6)), new Uint8Array(1));
     const { manifest, content } = snapshotAt({ index: 7, term: 1 }, CHUNK_BYTES);
     await chunkWritten(await store.receive(manifest), content.slice(0, CHUNK_BYTES));
-    await store.keepOnly(new Set([idAt(2), idAt(3)]));
+    await store.deleteAllExcept(new Set([idAt(2), idAt(3)]));
     expect(store.manifests.map(({ id }) => id)).toEqual([idAt(3), idAt(2)]);
     expect([...disk.files.keys()].toSorted()).toEqual([
       ...[2, 3].flatMap((index) => [`snapshots/${idAt(index)}`, `snapshots/${idAt(index)}.manifest`]),
@@ -272,7 +272,7 @@ describe('keeping only some snapshots', () => {
       removed.push(name);
       return remove(name);
     };
-    await store.keepOnly(new Set());
+    await store.deleteAllExcept(new Set());
     expect(removed).toEqual([`snapshots/${idAt(20)}.manifest`, `snapshots/${idAt(20)}`]);
   });
 
@@ -282,7 +282,7 @@ describe('keeping only some snapshots', () => {
     const { manifest } = await makeSnapshot(store, AT_20);
     disk.files.delete(`snapshots/${manifest.id}`);
     const overtaken = store.read(manifest.id, 0);
-    const kept = store.keepOnly(new Set());
+    const kept = store.deleteAllExcept(new Set());
     expect(await overtaken).toBeNull();
     await kept;
   });
@@ -292,7 +292,7 @@ describe('keeping only some snapshots', () => {
     const store = await foundOn(disk);
     const writer = store.begin(idAt(20));
     await chunkWritten(writer, new Uint8Array(1));
-    const asked = store.keepOnly(new Set());
+    const asked = store.deleteAllExcept(new Set());
     await writer.finish(factsAt(AT_20));
     await asked;
     await turn();

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { LogStore } from '../../../src/storage/index.ts';
-import { readSlots, WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
-import { refusal } from './fixtures.ts';
+import { decodeWatermarkFile, WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
+import { rejection } from './fixtures.ts';
 import { append, commands } from './log-calls.ts';
 import { type MemoryDisk, turn } from './memory-disk.ts';
 import { freshDisk, openOn } from './memory-log.ts';
@@ -42,7 +42,7 @@ async function bench(): Promise<Bench> {
 }
 
 function claimed(disk: MemoryDisk): number {
-  return readSlots(disk.files.get(WATERMARK_FILE) ?? new Uint8Array()).newest?.end.index ?? -1;
+  return decodeWatermarkFile(disk.files.get(WATERMARK_FILE) ?? new Uint8Array()).newest?.end.index ?? -1;
 }
 
 describe('the watermark (a file that records how much of the log is durable)', () => {
@@ -239,6 +239,6 @@ describe('the watermark (a file that records how much of the log is durable)', (
       'failed the log could not be written: EIO',
       'failed the log could not be written: EIO',
     ]);
-    expect(await refusal(log.close())).toBe('opened');
+    expect(await rejection(log.close())).toBe('opened');
   });
 });

@@ -13,7 +13,7 @@ import { FakePeer } from './fake-peer.ts';
 import { hello } from './hellos.ts';
 import { ManualClock } from './manual-clock.ts';
 import { append, endpointOf, forward, question } from './messages.ts';
-import { FRAME_BYTES_MAX, HEARTBEAT_MS, quiet, TestNode, until } from './test-node.ts';
+import { MAX_FRAME_BYTES, HEARTBEAT_MS, quiet, TestNode, until } from './test-node.ts';
 
 const ping: PeerMessage = { type: 'ping' };
 
@@ -36,7 +36,7 @@ const HOSTILE: readonly Hostile[] = [
     send: (peer) => peer.say(piece(new Uint8Array(100), false)),
   },
   {
-    what: 'pieces within pieces',
+    what: 'a reassembled frame that contains another piece',
     closedWith: 1008,
     send: (peer) => peer.say(piece(encodePeerMessages([piece(encodePeerMessages([ping]))]))),
   },
@@ -44,7 +44,7 @@ const HOSTILE: readonly Hostile[] = [
   {
     what: 'an oversized frame',
     closedWith: 1009,
-    send: (peer) => peer.socket.send(new Uint8Array(FRAME_BYTES_MAX + 1)),
+    send: (peer) => peer.socket.send(new Uint8Array(MAX_FRAME_BYTES + 1)),
   },
   {
     what: 'a message in a hundred fragments',
@@ -80,7 +80,7 @@ test.each(HOSTILE)('$what closes only its own connection, before or after the he
 
 test.each<[string, readonly PeerMessage[]]>([
   ['something before its hello', [ping, hello('n1', 'n2')]],
-  ['a refusal before its hello', [{ type: 'refuse', code: 'WRONG_NODE', message: 'x' }]],
+  ['a rejection before its hello', [{ type: 'reject', code: 'WRONG_NODE', message: 'x' }]],
   ['two hellos', [hello('n1', 'n2'), hello('n1', 'n2')]],
   ['a hello after the handshake', [hello('n1', 'n2'), ping, question(1), hello('n1', 'n2')]],
 ])('a peer that sends %s is disconnected', async (_, messages) => {
@@ -130,9 +130,9 @@ test('a silent peer is disconnected after 10 heartbeats', async () => {
   await until('the end', () => n1.isClosed);
 });
 
-test('with a patience factor of 3, a silent peer is disconnected after 30 heartbeats instead of 10', async () => {
+test('with a timeout multiplier of 3, a silent peer is disconnected after 30 heartbeats instead of 10', async () => {
   const clock = new ManualClock();
-  await using n2 = await TestNode.open('n2', { clock, patience: () => 3 });
+  await using n2 = await TestNode.open('n2', { clock, timeoutMultiplier: () => 3 });
   n2.join({});
   using n1 = await FakePeer.join(n2, 'n1');
   for (let beat = 0; beat < 30; beat += 1) clock.advance(HEARTBEAT_MS);
@@ -292,7 +292,7 @@ test('two processes that alternately use the same identity are reported', async 
   ]);
 });
 
-const TIGHT = { bufferedBytesSoft: 1_000_000, bufferedBytesHard: 2_000_000, stalledHeartbeatsMax: 3 };
+const TIGHT = { bufferedBytesSoft: 1_000_000, bufferedBytesHard: 2_000_000, maxStalledHeartbeats: 3 };
 
 /** Sends entries to a peer that has stopped reading until the first is dropped. */
 async function fill(n2: TestNode, n1: FakePeer): Promise<void> {

@@ -24,7 +24,7 @@ export class FakePeer {
       this.closedWith = code;
     });
     this.socket.on('message', (data: Buffer) => {
-      const frame = decodePeerFrame(data, { frameBytesMax: Number.MAX_SAFE_INTEGER });
+      const frame = decodePeerFrame(data, { maxFrameBytes: Number.MAX_SAFE_INTEGER });
       if (!frame.ok) throw new Error(frame.reason);
       this.received.push(...frame.value);
     });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { inPieces, PartialFrame } from '../../../src/transport/peers/frame-pieces.ts';
+import { splitFrame, FrameAssembler } from '../../../src/transport/peers/frame-pieces.ts';
 import { encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
 import { forward, question } from './messages.ts';
 import { addressesOf, TestNode, until } from './test-node.ts';
@@ -8,20 +8,20 @@ import { addressesOf, TestNode, until } from './test-node.ts';
 const FRAME = Uint8Array.from({ length: 100_000 }, (_, i) => i % 251);
 
 test('a frame that arrives in pieces reports progress after each piece, and is returned with the last one', () => {
-  const partial = new PartialFrame(FRAME.length);
+  const partial = new FrameAssembler(FRAME.length);
   for (const round of [1, 2]) {
-    const pieces = inPieces(FRAME);
+    const pieces = splitFrame(FRAME);
     expect(pieces.length, `round ${round}`).toBe(7);
-    const found = pieces.map((piece) => [partial.add(piece), partial.takeGrowth(), partial.takeGrowth()]);
+    const found = pieces.map((piece) => [partial.add(piece), partial.takeProgress(), partial.takeProgress()]);
     expect(found.slice(0, -1)).toEqual(pieces.slice(1).map(() => ['incomplete', true, false]));
     expect(found.at(-1)).toEqual([Buffer.from(FRAME), false, false]);
   }
 });
 
 test('a frame in several pieces has the same size limit as any other', () => {
-  const partial = new PartialFrame(FRAME.length - 1);
+  const partial = new FrameAssembler(FRAME.length - 1);
   expect(
-    inPieces(FRAME)
+    splitFrame(FRAME)
       .map((piece) => partial.add(piece))
       .at(-1),
   ).toBe('too large');

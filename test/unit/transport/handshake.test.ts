@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 
-import { judgeHello } from '../../../src/transport/peers/handshake.ts';
-import type { OwnSide } from '../../../src/transport/peers/handshake.ts';
+import { checkHello } from '../../../src/transport/peers/handshake.ts';
+import type { HandshakeContext } from '../../../src/transport/peers/handshake.ts';
 import type { ErrorCode } from '../../../src/wire/errors.ts';
 import type { PeerHello } from '../../../src/wire/messages/peer-protocol.ts';
 import { clusterId, genesisOf, hello, identity, incarnationOf } from './hellos.ts';
@@ -10,7 +10,7 @@ import { clusterId, genesisOf, hello, identity, incarnationOf } from './hellos.t
 interface Row {
   readonly other: string;
   readonly decision: ErrorCode | 'accept';
-  readonly own?: Partial<OwnSide>;
+  readonly own?: Partial<HandshakeContext>;
   readonly says?: Partial<PeerHello>;
 }
 
@@ -22,26 +22,26 @@ const ROWS: readonly Row[] = [
   { other: 'is a member, and so are we', own: member, says: ofOurs, decision: 'accept' },
   { other: 'is a member, and we are fresh: it judges us', says: ofOurs, decision: 'accept' },
   { other: 'has missed the genesis that names it', own: member, decision: 'accept' },
-  { other: 'supports lower feature levels too', says: { levelMin: 1, levelMax: 2 }, decision: 'accept' },
+  { other: 'supports lower feature levels too', says: { minLevel: 1, maxLevel: 2 }, decision: 'accept' },
   {
     other: 'supports the feature level that our cluster was raised to',
-    own: { ...member, level: 3, self: identity('n2', { levelMax: 3 }) },
-    says: { levelMin: 2, levelMax: 4 },
+    own: { ...member, level: 3, self: identity('n2', { maxLevel: 3 }) },
+    says: { minLevel: 2, maxLevel: 4 },
     decision: 'accept',
   },
   {
     other: 'is too old for the feature level of our cluster',
-    own: { ...member, level: 3, self: identity('n2', { levelMax: 3 }) },
+    own: { ...member, level: 3, self: identity('n2', { maxLevel: 3 }) },
     decision: 'PROTOCOL_MISMATCH',
   },
   {
     other: 'supports higher feature levels only',
-    says: { levelMin: 3, levelMax: 4 },
+    says: { minLevel: 3, maxLevel: 4 },
     decision: 'PROTOCOL_MISMATCH',
   },
   {
     other: 'has no level in common and is of another cluster',
-    says: { levelMin: 3, levelMax: 3, clusterName: 'other' },
+    says: { minLevel: 3, maxLevel: 3, clusterName: 'other' },
     decision: 'PROTOCOL_MISMATCH',
   },
   { other: 'names another cluster', says: { clusterName: 'other' }, decision: 'WRONG_CLUSTER' },
@@ -85,7 +85,7 @@ const ROWS: readonly Row[] = [
   },
   {
     other: 'admits larger requests',
-    says: { settings: { requestBytesMax: '9' } },
+    says: { settings: { maxRequestBytes: '9' } },
     decision: 'CONFIG_INVALID',
   },
   { other: 'does not know a setting that must be equal', says: { settings: {} }, decision: 'accept' },
@@ -93,15 +93,15 @@ const ROWS: readonly Row[] = [
 
 describe('the handshake with a peer that', () => {
   test.each(ROWS)('$other results in $decision', ({ own, says, decision }) => {
-    const side: OwnSide = { self: identity('n2'), genesis: null, dialled: null, ...own };
-    const verdict = judgeHello(side, hello('n1', 'n2', says));
+    const side: HandshakeContext = { self: identity('n2'), genesis: null, dialled: null, ...own };
+    const verdict = checkHello(side, hello('n1', 'n2', says));
     expect(verdict.accept ? 'accept' : verdict.code).toBe(decision);
   });
 });
 
-test('a refusal names both sides and the next step', () => {
-  const side: OwnSide = { self: identity('n2'), genesis: null, dialled: null };
-  const verdict = judgeHello(side, hello('n1', 'n2', { clusterName: 'other' }));
+test('a rejection names both sides and the next step', () => {
+  const side: HandshakeContext = { self: identity('n2'), genesis: null, dialled: null };
+  const verdict = checkHello(side, hello('n1', 'n2', { clusterName: 'other' }));
   expect(verdict).toEqual({
     accept: false,
     code: 'WRONG_CLUSTER',
@@ -112,8 +112,8 @@ test('a refusal names both sides and the next step', () => {
 });
 
 test('a peer with a known name but a different data directory is refused with INCARNATION_FENCED', () => {
-  const side: OwnSide = { self: identity('n2'), genesis: genesisOf(1), dialled: null };
-  const verdict = judgeHello(side, hello('n1', 'n2', { incarnation: incarnationOf('n1', 1) }));
+  const side: HandshakeContext = { self: identity('n2'), genesis: genesisOf(1), dialled: null };
+  const verdict = checkHello(side, hello('n1', 'n2', { incarnation: incarnationOf('n1', 1) }));
   expect(verdict).toEqual({
     accept: false,
     code: 'INCARNATION_FENCED',
@@ -122,14 +122,14 @@ test('a peer with a known name but a different data directory is refused with IN
 });
 
 test('a peer that differs only in non-critical settings is accepted, with warnings that show both values', () => {
-  const side: OwnSide = { self: identity('n2'), genesis: null, dialled: null };
-  const settings = { heartbeatMs: '50', keyBytesMax: '1024', zone: 'a' };
-  const verdict = judgeHello(side, hello('n1', 'n2', { settings }));
+  const side: HandshakeContext = { self: identity('n2'), genesis: null, dialled: null };
+  const settings = { heartbeatMs: '50', maxKeyBytes: '1024', zone: 'a' };
+  const verdict = checkHello(side, hello('n1', 'n2', { settings }));
   expect(verdict).toEqual({
     accept: true,
     warnings: [
-      'keyBytesMax is 4096 on n2 and 1024 on n1',
-      'requestBytesMax is 1572864 on n2 and unset on n1',
+      'maxKeyBytes is 4096 on n2 and 1024 on n1',
+      'maxRequestBytes is 1572864 on n2 and unset on n1',
       'zone is unset on n2 and a on n1',
     ],
   });
@@ -140,15 +140,15 @@ test('two nodes without a genesis agree on whether to accept each other, whichev
     {},
     { clusterName: 'other' },
     { voters: ['n1', 'n2'] },
-    { levelMin: 3, levelMax: 3 },
+    { minLevel: 3, maxLevel: 3 },
     { settings: { heartbeatMs: '1' } },
   ];
   for (const change of strangers) {
-    const accepts = judgeHello(
+    const accepts = checkHello(
       { self: identity('n2'), genesis: null, dialled: null },
       hello('n1', 'n2', change),
     );
-    const dials = judgeHello(
+    const dials = checkHello(
       { self: { ...identity('n1'), ...change }, genesis: null, dialled: 'n2' },
       hello('n2', 'n1'),
     );

@@ -1,5 +1,5 @@
 import type { PeerIdentity } from '../../../src/transport/peers/handshake.ts';
-import type { Genesis, PeerHello, PlaceWanted } from '../../../src/wire/messages/peer-protocol.ts';
+import type { Genesis, PeerHello, JoinRequest } from '../../../src/wire/messages/peer-protocol.ts';
 
 export const VOTERS: readonly string[] = ['n1', 'n2', 'n3'];
 
@@ -24,14 +24,14 @@ export function genesisOf(number = 1, voters: readonly string[] = VOTERS): Genes
 
 export function identity(nodeId: string, change: Partial<PeerIdentity> = {}): PeerIdentity {
   return {
-    levelMin: 2,
-    levelMax: 2,
+    minLevel: 2,
+    maxLevel: 2,
     clusterName: 'test',
     nodeId,
     incarnation: incarnationOf(nodeId),
     voters: VOTERS,
     client: `127.0.0.1:74${nodeId.replace(/\D/gu, '').padStart(2, '0')}`,
-    settings: { heartbeatMs: '50', requestBytesMax: '1572864', keyBytesMax: '4096' },
+    settings: { heartbeatMs: '50', maxRequestBytes: '1572864', maxKeyBytes: '4096' },
     ...change,
   };
 }
@@ -42,17 +42,17 @@ export function hello(nodeId: string, expects: string, change: Partial<PeerHello
 }
 
 /** A request to be admitted from a node with an empty directory. */
-export function placeWanted(nodeId: string): PlaceWanted {
+export function joinRequest(nodeId: string): JoinRequest {
   const asker = { nodeId, incarnation: incarnationOf(nodeId), address: `${nodeId}:7401` };
   return {
-    type: 'placeWanted',
+    type: 'joinRequest',
     clusterName: 'test',
     clusterId: null,
     memberSince: null,
     replaces: null,
     outline: null,
-    levelMin: 2,
-    levelMax: 2,
+    minLevel: 2,
+    maxLevel: 2,
     ...asker,
   };
 }

@@ -10,13 +10,13 @@ import { expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 
 import { connect as connectToCluster } from '../../../src/client/index.ts';
-import { refuseUpgrade } from '../../../src/transport/listener/admission.ts';
+import { checkUpgradeHeaders } from '../../../src/transport/listener/header-checks.ts';
 import type { FrameSocket } from '../../../src/transport/sockets/frame-socket.ts';
 import { listen } from '../../../src/transport/listener/listener.ts';
 import type { Listener } from '../../../src/transport/listener/listener.ts';
 import type { AnyRequest, ListenerOptions } from '../../../src/transport/listener/listener-options.ts';
-import { rawRefusal } from '../../../src/transport/listener/refusals.ts';
-import { PIECES_MAX } from '../../../src/transport/listener/small-pieces.ts';
+import { formatRawRejection } from '../../../src/transport/listener/rejections.ts';
+import { MAX_PIECES } from '../../../src/transport/listener/small-chunk-guard.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { ManualClock } from './manual-clock.ts';
 import { quiet, until } from './test-node.ts';
@@ -46,8 +46,8 @@ async function open(change: Partial<ListenerOptions> = {}): Promise<Port> {
     host: '127.0.0.1',
     port: 0,
     subprotocol: CLIENT_SUBPROTOCOL,
-    frameBytesMax: 64 * 1024,
-    connectionsMax: 8,
+    maxFrameBytes: 64 * 1024,
+    maxConnections: 8,
     allowedOrigins: ['https://console.example.org'],
     allowedHosts: ['node.example.org'],
     onConnection: (socket) => opened.push(socket),
@@ -79,7 +79,7 @@ function dial(
   return socket;
 }
 
-/** Returns the result of a handshake: 101, or the status of the refusal. */
+/** Returns the result of a handshake: 101, or the status of the rejection. */
 async function statusOf(socket: WebSocket): Promise<number> {
   return await new Promise((resolve) => {
     socket.on('open', () => resolve(101));
@@ -153,7 +153,7 @@ test.each<[string, Try, number]>([
   const socket = dial(port, attempt);
   expect(await statusOf(socket)).toBe(status);
   expect(port.opened).toHaveLength(status === 101 ? 1 : 0);
-  expect(port.listener.stats().refused).toBe(status === 101 ? 0 : 1);
+  expect(port.listener.stats().rejected).toBe(status === 101 ? 0 : 1);
   if (status === 101) expect(socket.protocol).toBe(CLIENT_SUBPROTOCOL);
   socket.terminate();
 });
@@ -161,9 +161,9 @@ test.each<[string, Try, number]>([
 test('plain HTTP requests reach the handler, unless their Origin or Host is refused with 403', async () => {
   await using port = await open({ onRequest: (asked, response) => response.end(`you asked ${asked.url}`) });
   expect(await get(port)).toEqual({ status: 200, body: 'you asked /livez' });
-  const refused = await get(port, { origin: 'https://evil.example.org' });
-  expect(refused.status).toBe(403);
-  expect(JSON.parse(refused.body)).toMatchObject({ code: 'INVALID_ARGUMENT' });
+  const rejected = await get(port, { origin: 'https://evil.example.org' });
+  expect(rejected.status).toBe(403);
+  expect(JSON.parse(rejected.body)).toMatchObject({ code: 'INVALID_ARGUMENT' });
   expect((await get(port, { host: 'rebound.example.org' })).status).toBe(403);
 });
 
@@ -180,11 +180,11 @@ test('a request with two Host headers is refused, and so is an upgrade', async (
 
 test('the SDK reports at once that the host name in its URL is refused', async () => {
   const server = createServer().on('upgrade', (_request, socket) => {
-    const refusal = refuseUpgrade(
+    const rejection = checkUpgradeHeaders(
       { host: 'quorate.internal' },
       { ...NOBODY, subprotocol: CLIENT_SUBPROTOCOL },
     );
-    socket.end(refusal === null ? '' : rawRefusal(refusal));
+    socket.end(rejection === null ? '' : formatRawRejection(rejection));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const { port }: AddressInfo = Object(server.address());
@@ -195,7 +195,7 @@ test('the SDK reports at once that the host name in its URL is refused', async (
   server.close();
 });
 
-test('a connection has one request at a time, so that unread answers do not accumulate', async () => {
+test('a connection has one request at a time, so that unread responses do not accumulate', async () => {
   const held: ServerResponse[] = [];
   await using port = await open({ onRequest: (_, response) => void held.push(response) });
   const ask = 'GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n';
@@ -207,18 +207,18 @@ test('a connection has one request at a time, so that unread answers do not accu
   expect(held).toHaveLength(1);
 });
 
-test('one pipelined request may wait behind an answer that is already written, and the next one gets 429', async () => {
+test('one pipelined request may wait behind a response that is already written, and the next one gets 429', async () => {
   await using port = await open({ onRequest: (_, response) => void response.end() });
   const socket = await raw(port, 'GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n'.repeat(4));
-  await until('the refusal', () => socket.closed);
+  await until('the rejection', () => socket.closed);
   expect(socket.said.match(/HTTP\/1.1 \d+/gu)).toEqual(['HTTP/1.1 200', 'HTTP/1.1 200', 'HTTP/1.1 429']);
 });
 
 test('of thousands of requests behind an unanswered one, one is refused and the others are not parsed', async () => {
   await using port = await open({ onRequest: () => {} });
   await raw(port, 'GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n'.repeat(1_500));
-  await until('the refusal', () => port.listener.stats().refused > 0);
-  expect(port.listener.stats().refused).toBe(1);
+  await until('the rejection', () => port.listener.stats().rejected > 0);
+  expect(port.listener.stats().rejected).toBe(1);
 });
 
 test('a chunked body without credentials is refused with 411, and its chunks are not parsed', async () => {
@@ -238,8 +238,8 @@ test.each([
 ])('a request with %s is the last one that is parsed', async (_fault, head, status) => {
   await using port = await open({ onRequest: () => {} });
   const socket = await raw(port, `${head}\r\n`.repeat(1_000));
-  await until('the answer', () => socket.said !== '');
-  expect(port.listener.stats().refused).toBe(1);
+  await until('the response', () => socket.said !== '');
+  expect(port.listener.stats().rejected).toBe(1);
   await until('the end', () => socket.closed);
   expect(socket.said.match(/HTTP\/1.1 \d+/gu)).toEqual([`HTTP/1.1 ${status}`]);
 });
@@ -251,7 +251,7 @@ test('a body of one-byte chunks is refused, and the rest of its chunks is not pa
   await using port = await open({ onRequest: (sent) => void requests.push(sent.on('error', () => {})) });
   const socket = await raw(port, `${CHUNKED}${'1\r\nx\r\n'.repeat(5_000)}0\r\n\r\n`);
   await until('the request', () => requests.length > 0);
-  expect(requests[0]?.readableLength).toBeLessThanOrEqual(PIECES_MAX.chunks + 1);
+  expect(requests[0]?.readableLength).toBeLessThanOrEqual(MAX_PIECES.chunks + 1);
   await expect(textOf(requests[0] ?? expect.unreachable())).rejects.toThrow(/Premature close/u);
   await until('the end', () => socket.closed);
   expect(socket.said).toMatch(/^HTTP\/1.1 400 the body has too many small chunks/u);
@@ -264,7 +264,7 @@ test('a body of one-byte chunks is refused, and the rest of its chunks is not pa
 test('one-byte chunks end a connection also if their request is answered already', async () => {
   await using port = await open({ onRequest: (_, response) => void response.end() });
   const socket = await raw(port, CHUNKED);
-  await until('the answer', () => socket.said !== '');
+  await until('the response', () => socket.said !== '');
   socket.write('1\r\nx\r\n'.repeat(5_000));
   await until('the end', () => socket.closed);
 });
@@ -288,7 +288,7 @@ test('connections with one-byte chunks are closed one in each turn, and other co
     clock.advance(1);
   }
   sockets[0]?.write('0\r\n\r\n');
-  await until('the answer', () => sockets[0]?.said.startsWith('HTTP/1.1 200') === true);
+  await until('the response', () => sockets[0]?.said.startsWith('HTTP/1.1 200') === true);
 });
 
 test('small chunks are accepted in any number if they arrive in different turns', async () => {
@@ -299,8 +299,8 @@ test('small chunks are accepted in any number if they arrive in different turns'
   await using port = await open({ clock, onRequest });
   const socket = await raw(port, CHUNKED);
   for (let turn = 1; turn <= 3; turn += 1) {
-    socket.write('1\r\nx\r\n'.repeat(PIECES_MAX.chunks));
-    await until('the chunks', () => bytes === turn * PIECES_MAX.chunks);
+    socket.write('1\r\nx\r\n'.repeat(MAX_PIECES.chunks));
+    await until('the chunks', () => bytes === turn * MAX_PIECES.chunks);
     clock.advance(1);
   }
   expect(port.listener.stats().invalidRequests).toBe(0);
@@ -311,7 +311,7 @@ test('an idle HTTP connection still serves after six seconds', { tags: ['long'] 
   await using port = await open({ onRequest: (_, response) => void response.end() });
   const ask = 'GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n';
   const socket = await raw(port, ask);
-  await until('the answer', () => socket.said !== '');
+  await until('the response', () => socket.said !== '');
   // Node.js has real timers for this. By default it closes an idle connection after 6 s.
   await pause(7_000);
   expect(socket.closed).toBe(false);
@@ -326,7 +326,7 @@ test('an idle HTTP connection is kept longer than a load balancer keeps it', asy
     onRequest: (sent, response) => void (accepted.push(sent.socket), response.end()),
   });
   const socket = await raw(port, 'GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n');
-  await until('the answer', () => socket.said.includes('\r\n\r\n'));
+  await until('the response', () => socket.said.includes('\r\n\r\n'));
   expect(socket.said).toContain('Keep-Alive: timeout=130\r\n');
   expect(accepted[0]?.timeout).toBeGreaterThanOrEqual(130_000);
 });
@@ -336,7 +336,7 @@ test('requests without credentials displace no other connection, and end at thei
   let requests = 0;
   await using port = await open({
     clock,
-    connectionsMax: 1,
+    maxConnections: 1,
     isAnonymous: ({ url }) => url === '/anonymous',
     onRequest: () => void (requests += 1),
   });
@@ -360,8 +360,8 @@ test('a WebSocket that floods the port with pings is closed', async () => {
 });
 
 test('a web page without credentials cannot send a large message while it is told why it is refused', async () => {
-  const refusal = { status: 401, code: 'UNAUTHENTICATED', message: 'no token' } as const;
-  await using port = await open({ clock: new ManualClock(), refuse: () => refusal });
+  const rejection = { status: 401, code: 'UNAUTHENTICATED', message: 'no token' } as const;
+  await using port = await open({ clock: new ManualClock(), reject: () => rejection });
   const upgrade = UPGRADE.replace('Host:', 'Origin: https://console.example.org\r\nHost:');
   const frame = Buffer.concat([Buffer.from('82feffff00000000', 'hex'), Buffer.alloc(8_000)]);
   const socket = await raw(port, Buffer.concat([Buffer.from(upgrade), frame]));
@@ -454,7 +454,7 @@ test.each([
 
 test('connections without a first frame are limited in number', async () => {
   const clock = new ManualClock();
-  await using port = await open({ clock, limits: { silentMax: 3 } });
+  await using port = await open({ clock, limits: { maxPendingConnections: 3 } });
   const mute = [await raw(port, ''), await raw(port, '')];
   await until('both', () => port.listener.stats().silent === 2);
   const socket = dial(port);
@@ -474,7 +474,7 @@ test('idle connections from one address do not block new ones, and do not close 
   tags: ['linux'],
 }, async () => {
   await using port = await open({
-    limits: { silentMax: 8 },
+    limits: { maxPendingConnections: 8 },
     onRequest: (_, response) => response.end('here'),
   });
   const quietOne = await raw(port, '');
@@ -491,18 +491,18 @@ test('idle connections from one address do not block new ones, and do not close 
 });
 
 test('when too many keep-alive connections are open, the least recently used one is closed', async () => {
-  await using port = await open({ connectionsMax: 2, onRequest: (_, response) => response.end('here') });
+  await using port = await open({ maxConnections: 2, onRequest: (_, response) => response.end('here') });
   const ask = 'GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n';
   const sockets: Awaited<ReturnType<typeof raw>>[] = [];
   for (let count = 0; count < 2; count += 1) {
     const socket = await raw(port, ask);
-    await until('the answer', () => socket.said.includes('here'));
+    await until('the response', () => socket.said.includes('here'));
     sockets.push(socket);
   }
   sockets[0]?.write(ask);
   await until('its second answer', () => sockets[0]?.said.match(/here/gu)?.length === 2);
   const third = await raw(port, ask);
-  await until('the answer to a third one', () => third.said.includes('here'));
+  await until('the response to a third one', () => third.said.includes('here'));
   await until('the end of the one that asked least lately', () => sockets[1]?.closed === true);
   expect(sockets[0]?.closed).toBe(false);
   for (const socket of [...sockets, third]) socket.destroy();
@@ -531,7 +531,7 @@ testOverTrials(
   {},
   async (bound) => {
     // The client does not read while this process is paused, which can take 200 ms on a busy machine.
-    await using port = await open({ limits: { answerTimeoutMs: 1_000 } });
+    await using port = await open({ limits: { responseTimeoutMs: 1_000 } });
     const [deaf, slow, idle] = [dial(port), dial(port), dial(port)];
     for (const socket of [deaf, slow, idle]) {
       expect(await statusOf(socket)).toBe(101);
@@ -561,7 +561,7 @@ testOverTrials(
 );
 
 test('a port with the maximum number of connections answers 503, and accepts a new one when another has closed', async () => {
-  await using port = await open({ connectionsMax: 2 });
+  await using port = await open({ maxConnections: 2 });
   const sockets = [dial(port), dial(port)];
   for (const socket of sockets) expect(await statusOf(socket)).toBe(101);
   expect(await statusOf(dial(port))).toBe(503);
@@ -591,7 +591,7 @@ test('an oversized frame closes its connection, is counted, and is never deliver
 });
 
 test('the largest frame arrives even in the smallest pieces', async () => {
-  await using port = await open({ frameBytesMax: 4 * 1024 * 1024 });
+  await using port = await open({ maxFrameBytes: 4 * 1024 * 1024 });
   const socket = await raw(port, UPGRADE);
   await until('the handshake', () => port.opened.length === 1);
   const frames: number[] = [];

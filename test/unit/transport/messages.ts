@@ -31,7 +31,7 @@ export function forward(batch: number, operationBytes: number): PeerMessage {
     {
       session: 0n,
       sequence: 0,
-      caller: 'token:ci' as const,
+      principal: 'token:ci' as const,
       isConfined: false,
       operation: new Uint8Array(operationBytes).fill(7),
     },

@@ -8,8 +8,8 @@ test('messages that fit in one frame are sent in one frame and in order', () => 
   const outbox = new Outbox(LIMITS);
   const messages = [question(1), append(100), question(2)];
   for (const message of messages) expect(outbox.push(message, 0)).toBe('queued');
-  expect(outbox.take()).toEqual([messages]);
-  expect(outbox.take()).toEqual([]);
+  expect(outbox.takeFrames()).toEqual([messages]);
+  expect(outbox.takeFrames()).toEqual([]);
   expect(outbox.bytes).toBe(0);
 });
 
@@ -17,7 +17,7 @@ test('messages are split into frames of at most the target size, and a larger me
   const outbox = new Outbox(LIMITS);
   const messages = [question(1), append(700), append(700), append(3_000), question(2), question(3)];
   for (const message of messages) outbox.push(message, 0);
-  const frames = outbox.take();
+  const frames = outbox.takeFrames();
   expect(frames.flat()).toEqual(messages);
   expect(frames.map((frame) => frame.length)).toEqual([2, 1, 1, 2]);
 });

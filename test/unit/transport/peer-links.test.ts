@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { FIRST_LEVEL } from '../../../src/wire/versions.ts';
+import { INITIAL_FEATURE_LEVEL } from '../../../src/wire/versions.ts';
 import { incarnationOf } from './hellos.ts';
 import { LinkProxy } from './link-proxy.ts';
 import { ManualClock } from './manual-clock.ts';
@@ -162,7 +162,7 @@ test('a peer that is briefly missing from the membership, as during log replay, 
   const known = (...ids: readonly string[]) => ({
     peers: ids.map((id) => ({ id, address: n2.listener.address })),
     members: new Map(ids.map((id) => [id, [incarnationOf(id)]])),
-    level: FIRST_LEVEL,
+    level: INITIAL_FEATURE_LEVEL,
   });
   n1.links.setMembers(known('n1'));
   await beat(clock, 5);
@@ -181,11 +181,15 @@ test('a member with an unknown address gets a link when it connects itself', asy
   await using network = await pair();
   const { n1, n2, clock } = network;
   const members = new Map(['n1', 'n2'].map((id) => [id, [incarnationOf(id)]]));
-  n2.links.setMembers({ peers: [], members, level: FIRST_LEVEL });
+  n2.links.setMembers({ peers: [], members, level: INITIAL_FEATURE_LEVEL });
   await beat(clock, 40);
-  n1.links.setMembers({ peers: [], members: new Map(), level: FIRST_LEVEL });
+  n1.links.setMembers({ peers: [], members: new Map(), level: INITIAL_FEATURE_LEVEL });
   await beat(clock, 40);
-  n1.links.setMembers({ peers: [{ id: 'n2', address: n2.listener.address }], members, level: FIRST_LEVEL });
+  n1.links.setMembers({
+    peers: [{ id: 'n2', address: n2.listener.address }],
+    members,
+    level: INITIAL_FEATURE_LEVEL,
+  });
   await until('a new link', () => n1.links.isUp('n2') && n2.links.isUp('n1'));
 });
 
@@ -193,16 +197,20 @@ test('a member is connected to as soon as its address is known', async () => {
   await using network = await pair();
   const { n1, n2, clock } = network;
   const members = new Map(['n1', 'n2'].map((id) => [id, [incarnationOf(id)]]));
-  n1.links.setMembers({ peers: [], members: new Map(), level: FIRST_LEVEL });
+  n1.links.setMembers({ peers: [], members: new Map(), level: INITIAL_FEATURE_LEVEL });
   await beat(clock, 40);
-  n1.links.setMembers({ peers: [], members, level: FIRST_LEVEL });
+  n1.links.setMembers({ peers: [], members, level: INITIAL_FEATURE_LEVEL });
   await beat(clock, 40);
-  expect([n1.links.isUp('n2'), n1.links.reachedAt('n2')]).toEqual([false, null]);
-  n1.links.setMembers({ peers: [{ id: 'n2', address: n2.listener.address }], members, level: FIRST_LEVEL });
+  expect([n1.links.isUp('n2'), n1.links.dialledAddress('n2')]).toEqual([false, null]);
+  n1.links.setMembers({
+    peers: [{ id: 'n2', address: n2.listener.address }],
+    members,
+    level: INITIAL_FEATURE_LEVEL,
+  });
   await beat(clock, 40);
   await until('a link', () => n1.links.isUp('n2'));
-  expect(n1.links.reachedAt('n2')).toEqual(n2.listener.address);
-  expect(n2.links.reachedAt('n1')).toBeNull();
+  expect(n1.links.dialledAddress('n2')).toEqual(n2.listener.address);
+  expect(n2.links.dialledAddress('n1')).toBeNull();
 });
 
 test('closing sends queued messages, notifies the other side at once, and leaves no timer behind', async () => {

@@ -7,11 +7,11 @@ import { expect, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 
 import type { FrameSocket } from '../../../src/transport/sockets/frame-socket.ts';
-import { certificateOf, type Keys } from '../../../src/transport/sockets/keys.ts';
+import { certificateOf, type TlsKeys } from '../../../src/transport/sockets/tls-keys.ts';
 import { listen } from '../../../src/transport/listener/listener.ts';
 import type { Listener } from '../../../src/transport/listener/listener.ts';
 import type { ListenerOptions } from '../../../src/transport/listener/listener-options.ts';
-import { PIECES_MAX } from '../../../src/transport/listener/small-pieces.ts';
+import { MAX_PIECES } from '../../../src/transport/listener/small-chunk-guard.ts';
 import { PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { TestAuthority } from '../../support/test-authority.ts';
 import { ManualClock } from './manual-clock.ts';
@@ -27,8 +27,8 @@ interface Port extends AsyncDisposable {
 
 async function open(
   clock: ManualClock,
-  silentMax = 4,
-  refuse: NonNullable<ListenerOptions['refuse']> = () => null,
+  maxSilent = 4,
+  reject: NonNullable<ListenerOptions['reject']> = () => null,
   more: Partial<ListenerOptions> = {},
 ): Promise<Port> {
   const opened: FrameSocket[] = [];
@@ -36,13 +36,13 @@ async function open(
     host: '127.0.0.1',
     port: 0,
     subprotocol: PEER_SUBPROTOCOL,
-    frameBytesMax: 64 * 1_024,
-    connectionsMax: 8,
+    maxFrameBytes: 64 * 1_024,
+    maxConnections: 8,
     allowedOrigins: [],
     allowedHosts: [],
     onConnection: (socket) => opened.push(socket),
-    limits: { silentMax },
-    refuse,
+    limits: { maxPendingConnections: maxSilent },
+    reject,
     clock,
     tls: { keys: authority.keys('n1'), minVersion: 'TLSv1.3' },
     ...more,
@@ -50,7 +50,7 @@ async function open(
   return { listener, opened, [Symbol.asyncDispose]: () => listener.close(0) };
 }
 
-async function greeted({ listener }: Port, keys: Keys): Promise<TLSSocket> {
+async function greeted({ listener }: Port, keys: TlsKeys): Promise<TLSSocket> {
   const socket = connect({ ...listener.address, ...keys });
   await once(socket, 'secureConnect');
   return socket;
@@ -92,7 +92,7 @@ test('a renewed certificate is used for new connections, and existing ones stay 
   await using port = await open(new ManualClock());
   const before = await greeted(port, authority.keys('n2'));
   const renewed = authority.keys('n1');
-  port.listener.renew(renewed);
+  port.listener.updateTlsKeys(renewed);
   const after = await greeted(port, authority.keys('n2'));
   expect(after.getPeerX509Certificate()?.toString()).toBe(renewed.cert);
   expect(before.getPeerX509Certificate()?.toString()).not.toBe(renewed.cert);
@@ -110,7 +110,7 @@ test('a client that disconnects while a certificate is renewed causes no error',
   const socket = new WebSocket(`wss://${host}:${number}`, PEER_SUBPROTOCOL, { ...authority.keys('n2') });
   await once(socket, 'open');
   port.opened[0]?.terminate();
-  port.listener.renew(authority.keys('n1'));
+  port.listener.updateTlsKeys(authority.keys('n1'));
   expect(shown).toEqual(['valid', 'none']);
   await once(socket, 'close');
 });
@@ -137,7 +137,7 @@ test.each(['http/1.1', 'h2'])(
       ALPNProtocols: [protocol],
     });
     await once(socket.on('error', () => {}).resume(), 'secureConnect');
-    await sendByteByByte(socket, PIECES_MAX.anonymousRecords + 1);
+    await sendByteByByte(socket, MAX_PIECES.anonymousRecords + 1);
     await until('the end', () => socket.closed);
     expect(port.listener.stats().invalidRequests).toBe(1);
   },
@@ -145,13 +145,13 @@ test.each(['http/1.1', 'h2'])(
 
 test('a client with credentials may send more small TLS records', async () => {
   await using port = await open(new ManualClock(), 4, () => null, {
-    onRequest: (_, answer) => void answer.end(),
+    onRequest: (_, response) => void response.end(),
   });
   const socket = (await greeted(port, authority.keys('n2'))).on('error', () => {});
   for (let round = 0; round < 2; round += 1) {
     socket.write('GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n');
     await once(socket, 'data');
-    await sendByteByByte(socket, PIECES_MAX.identifiedRecords / 2);
+    await sendByteByByte(socket, MAX_PIECES.identifiedRecords / 2);
   }
   await until('the end', () => socket.closed);
 });
@@ -190,9 +190,9 @@ test('a client without TLS gets an error message and is disconnected, even if it
   await using port = await open(new ManualClock());
   const { host, port: number } = port.listener.address;
   const socket = connectPlain({ host, port: number, allowHalfOpen: true });
-  const answer = once(socket, 'data');
+  const response = once(socket, 'data');
   socket.write('GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n');
-  expect(String(await answer)).toMatch(/^HTTP\/1.1 426 this port speaks TLS/u);
+  expect(String(await response)).toMatch(/^HTTP\/1.1 426 this port speaks TLS/u);
   await until('his place is free', () => port.listener.stats().silent === 0);
   socket.destroy();
 });

@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import type { Clock } from '../../../src/transport/sockets/clock.ts';
 import type { PeerIdentity } from '../../../src/transport/peers/handshake.ts';
-import type { LinkEnd } from '../../../src/transport/peers/link-owner.ts';
+import type { LinkCloseReason } from '../../../src/transport/peers/link-owner.ts';
 import type { LinkTuning } from '../../../src/transport/peers/link-tuning.ts';
 import type { FrameSocket } from '../../../src/transport/sockets/frame-socket.ts';
 import { listen } from '../../../src/transport/listener/listener.ts';
@@ -16,13 +16,13 @@ import { PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { identity, VOTERS } from './hellos.ts';
 
 export const HEARTBEAT_MS = 50;
-export const FRAME_BYTES_MAX = 4 * 1024 * 1024;
+export const MAX_FRAME_BYTES = 4 * 1024 * 1024;
 /** Not a guarantee, only a timeout. */
 const PATIENCE_MS = 20_000;
 
 export type NodeEvent =
   | { readonly type: 'up'; readonly peer: string; readonly hello: PeerHello }
-  | { readonly type: 'down'; readonly peer: string; readonly reason: LinkEnd }
+  | { readonly type: 'down'; readonly peer: string; readonly reason: LinkCloseReason }
   | { readonly type: 'messages'; readonly peer: string; readonly messages: readonly PeerMessage[] };
 
 export interface TestNodeOptions {
@@ -30,7 +30,7 @@ export interface TestNodeOptions {
   readonly genesis?: Genesis;
   readonly clock?: Clock;
   readonly tuning?: Partial<LinkTuning>;
-  readonly patience?: () => number;
+  readonly timeoutMultiplier?: () => number;
   readonly limits?: Partial<ListenerLimits>;
   /** The name in the certificate of every peer that connects. */
   readonly certified?: string;
@@ -57,8 +57,8 @@ export class TestNode {
       host: '127.0.0.1',
       port: 0,
       subprotocol: PEER_SUBPROTOCOL,
-      frameBytesMax: FRAME_BYTES_MAX,
-      connectionsMax: 16,
+      maxFrameBytes: MAX_FRAME_BYTES,
+      maxConnections: 16,
       allowedHosts: [],
       allowedOrigins: [],
       onConnection: (socket) => node?.accept(socket),
@@ -82,7 +82,7 @@ export class TestNode {
 
   /** Sets the addresses of the other nodes. Nodes that are not in the list are unreachable. */
   join(addresses: Readonly<Record<string, Endpoint>>): void {
-    const { self, genesis, clock, tuning, patience } = this.#options;
+    const { self, genesis, clock, tuning, timeoutMultiplier } = this.#options;
     const nowhere = { host: '127.0.0.1', port: 1 };
     const own = identity(this.id, self);
     this.#links = new PeerLinks(
@@ -91,17 +91,17 @@ export class TestNode {
         genesis: genesis ?? null,
         peers: VOTERS.map((id) => ({ id, address: addresses[id] ?? nowhere })),
         heartbeatMs: HEARTBEAT_MS,
-        frameBytesMax: FRAME_BYTES_MAX,
+        maxFrameBytes: MAX_FRAME_BYTES,
         random: () => 0.5,
         ...(clock === undefined ? {} : { clock }),
         ...(tuning === undefined ? {} : { tuning }),
-        ...(patience === undefined ? {} : { patience }),
+        ...(timeoutMultiplier === undefined ? {} : { timeoutMultiplier }),
       },
       {
         onUp: (peer, hello) => this.events.push({ type: 'up', peer, hello }),
         onDown: (peer, reason) => this.events.push({ type: 'down', peer, reason }),
         onMessages: (peer, messages) => this.events.push({ type: 'messages', peer, messages }),
-        onPlaceWanted: () => ({ type: 'refuse', code: 'WRONG_NODE', message: 'nobody joins here' }),
+        onJoinRequest: () => ({ type: 'reject', code: 'WRONG_NODE', message: 'nobody joins here' }),
         onWarning: (warning) => this.warnings.push(warning),
       },
     );

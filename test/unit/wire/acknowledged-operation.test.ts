@@ -6,31 +6,31 @@ import {
 import type { Operation } from '../../../src/wire/messages/client-protocol.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
-import { keyIn } from '../../../src/wire/operations/header.ts';
+import { peekKey } from '../../../src/wire/operations/header.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { codeOf } from './code-of.ts';
 import { OPERATIONS } from './samples.ts';
 
-const LIMITS = { keyBytesMax: 4_096, valueBytesMax: 1_024 };
+const LIMITS = { maxKeyBytes: 4_096, maxValueBytes: 1_024 };
 const operation = OPERATIONS.increment;
 const encoded = encodeOperation(operation);
 
-describe('an operation with acknowledged replies', () => {
+describe('an operation with acknowledged responses', () => {
   it('has a prefix of three bytes with the distance to the acknowledged sequence, and is otherwise unchanged', () => {
     const bytes = withAcknowledgement(0x0102, encoded);
     expect(Buffer.from(bytes).toString('hex')).toBe(`020102${Buffer.from(encoded).toString('hex')}`);
     expect(plainBytes(decodeAcknowledged(bytes, LIMITS))).toEqual({
       ok: true,
-      value: { back: 0x0102, operation },
+      value: { ackDistance: 0x0102, operation },
     });
     expect(plainBytes(decodeAcknowledged(encoded, LIMITS))).toEqual({
       ok: true,
-      value: { back: null, operation },
+      value: { ackDistance: null, operation },
     });
   });
 
   it.each([
-    ['its own reply', [2, 0, 0, ...encoded]],
+    ['its own response', [2, 0, 0, ...encoded]],
     ['nothing that could be read', [2, 1]],
     ['itself once more', [...withAcknowledgement(1, withAcknowledgement(1, encoded))]],
     ['in a format to come', [3, 0, 1, ...encoded]],
@@ -53,7 +53,7 @@ describe('an operation with acknowledged replies', () => {
     ];
     for (const [write, text] of writes) {
       const plain = encodeOperation(write);
-      const told = [plain, withAcknowledgement(1, plain)].map((bytes) => keyIn(bytes));
+      const told = [plain, withAcknowledgement(1, plain)].map((bytes) => peekKey(bytes));
       expect(told.map((found) => found && Buffer.from(found).toString())).toEqual([
         text ?? null,
         text ?? null,
@@ -67,11 +67,11 @@ describe('an operation with acknowledged replies', () => {
     }
   });
 
-  it('is decoded from the log with the sequence up to which replies are acknowledged', () => {
+  it('is decoded from the log with the sequence up to which responses are acknowledged', () => {
     const requests = [7, 8, 1_000].map((back) => ({
       session: 5n,
       sequence: 8,
-      caller: 'node' as const,
+      principal: 'node' as const,
       isConfined: false,
       operation: withAcknowledgement(back, encoded),
     }));

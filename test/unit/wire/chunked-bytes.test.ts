@@ -9,7 +9,7 @@ afterEach(() => {
 /** Reads the whole piece. */
 function read(piece: ByteReader | null, count: number): readonly number[] | undefined {
   const bytes = Array.from({ length: count }, () => piece?.byte() ?? -1);
-  return piece?.complete === true ? bytes : undefined;
+  return piece?.isComplete === true ? bytes : undefined;
 }
 
 it('take() returns the appended bytes in order, wherever the chunks are divided', () => {

@@ -64,7 +64,7 @@ describe('a quorate:// URL', () => {
 });
 
 describe('an endpoint', () => {
-  it('gets the default port that the caller specifies', () => {
+  it('gets the default port that the principal specifies', () => {
     expect(parseEndpoint('n2', 7401)).toEqual({ host: 'n2', port: 7401 });
   });
 

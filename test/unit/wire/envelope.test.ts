@@ -12,14 +12,14 @@ import { OPERATIONS } from './samples.ts';
 const request: EncodedRequest = {
   session: 3n,
   sequence: 4,
-  caller: 'cert:ann',
+  principal: 'cert:ann',
   isConfined: false,
   operation: encodeOperation(OPERATIONS.put),
 };
 
-const sound = encodeEnvelope(1_000, [request, { ...request, caller: 'node' }]);
+const sound = encodeEnvelope(1_000, [request, { ...request, principal: 'node' }]);
 
-/** The position of the first request, after the header and two callers. */
+/** The position of the first request, after the header and two principals. */
 const START = 18 + 4 + 8 + 4 + 4;
 
 function changed(at: number, byte: number): Uint8Array {
@@ -38,12 +38,12 @@ describe('an envelope', () => {
     expect(encodeEnvelope(1, [request]).length - encodeEnvelope(1, []).length).toBe(requestBytes(request));
   });
 
-  it('contains the name of a caller once, however many requests it has', () => {
-    const other = { ...request, caller: 'token:ci' as const };
+  it('contains the name of a principal once, however many requests it has', () => {
+    const other = { ...request, principal: 'token:ci' as const };
     const requests = [request, other, request, other];
     const data = encodeEnvelope(1, requests);
-    expect(decodeEnvelope(data).requests.map(({ caller }) => caller)).toEqual(
-      requests.map(({ caller }) => caller),
+    expect(decodeEnvelope(data).requests.map(({ principal }) => principal)).toEqual(
+      requests.map(({ principal }) => principal),
     );
     expect(Buffer.from(data).toString('latin1').split('token:ci')).toHaveLength(2);
     expect(data.length - encodeEnvelope(1, [request, other]).length).toBe(
@@ -51,9 +51,9 @@ describe('an envelope', () => {
     );
   });
 
-  it('contains the weight of each caller', () => {
+  it('contains the weight of each principal', () => {
     const weights = new Map([['cert:ann' as const, 700]]);
-    const data = encodeEnvelope(1, [request, { ...request, caller: 'token:ci' }], weights);
+    const data = encodeEnvelope(1, [request, { ...request, principal: 'token:ci' }], weights);
     expect(decodeEnvelope(data).requests.map(({ weight }) => weight)).toEqual([700, 1]);
   });
 
@@ -73,22 +73,26 @@ describe('an envelope', () => {
   it.each([
     ['another format', changed(0, 9), 'envelope format 9'],
     ['another kind', changed(1, 9), 'envelope kind 9'],
-    ['a stamp beyond 2^53', changed(2, 0xff), 'no safe integer at offset 2'],
-    ['a caller of no kind', changed(22, 9), 'caller 0 of an envelope is none'],
+    ['a stamp beyond 2^53', changed(2, 0xff), 'the number at offset 2 of an envelope is 2^53 or larger'],
+    ['a principal of no kind', changed(22, 9), 'principal 0 of an envelope is invalid'],
     [
-      'a request of a caller that it does not name',
+      'a request of a principal that it does not name',
       changed(START + 19, 2),
-      'request 0 of an envelope has no caller',
+      'request 0 of an envelope has no principal',
     ],
-    ['a sequence beyond 2^53', changed(START + 8, 0xff), `no safe integer at offset ${START + 8}`],
-    ['too few requests for its length', changed(13, 1), 'something follows'],
+    [
+      'a sequence beyond 2^53',
+      changed(START + 8, 0xff),
+      `the number at offset ${START + 8} of an envelope is 2^53 or larger`,
+    ],
+    ['too few requests for its length', changed(13, 1), 'unexpected bytes after the last request'],
     [
       'an operation of another format',
       changed(START + 24, 9),
-      'request 0 of an envelope: operation format 9',
+      'request 0 of an envelope: unknown operation format 9',
     ],
     ['less than a header', sound.subarray(0, 17), 'an envelope of 17 bytes'],
-    ['a request that is cut', sound.subarray(0, sound.length - 1), 'cut short'],
+    ['a request that is cut', sound.subarray(0, sound.length - 1), 'truncated'],
   ])('with %s is refused with an exception', (_, data, message) => {
     expect(() => decodeEnvelope(data)).toThrow(message);
   });

@@ -12,7 +12,7 @@ const FIXED = `CONFLICT NOT_FOUND NO_QUORUM TIMEOUT UNAVAILABLE OVERLOADED KEY_T
   DUPLICATE_KEY TOO_MANY_OPERATIONS SESSION_EXPIRED SEQUENCE_ACKNOWLEDGED RESOLVED_NEVER
   TOO_MANY_UNACKNOWLEDGED LEASE_NOT_FOUND LEASE_EXISTS TOO_MANY_LEASES
    RESULT_TOO_LARGE NO_SPACE TOO_STALE VALUE_INVALID FENCED TOO_MANY_FENCES TOO_MANY_SESSIONS LOCK_LOST UNAUTHENTICATED PERMISSION_DENIED
-   DRILL_REFUSED INIT_REFUSED NOT_FOUNDED TRANSFER_REFUSED EPOCH_FENCED SESSION_NOT_OWNED HISTORY_FORKED`.split(
+   DRILL_REJECTED INIT_REJECTED NOT_FOUNDED TRANSFER_REJECTED EPOCH_FENCED SESSION_NOT_OWNED HISTORY_FORKED`.split(
   /\s+/u,
 );
 
@@ -81,7 +81,7 @@ describe('a QuorateError', () => {
   });
 });
 
-describe('the error for a refusal by the state machine', () => {
+describe('the error for a rejection by the state machine', () => {
   it.each([
     [{ code: 'CONFLICT', current: null } as const, 'the condition does not hold: the key does not exist', 0],
     [
@@ -106,10 +106,10 @@ describe('the error for a refusal by the state machine', () => {
   });
 
   it('contains the oldest or newest readable revision if the requested one is out of range', () => {
-    expect(fromFailure({ code: 'COMPACTED', floor: 40 })).toMatchObject({
+    expect(fromFailure({ code: 'COMPACTED', compactRevision: 40 })).toMatchObject({
       code: 'COMPACTED',
       message: 'history begins at revision 40',
-      details: { floor: 40 },
+      details: { compactRevision: 40 },
     });
     expect(fromFailure({ code: 'FUTURE_REVISION', revision: 41 })).toMatchObject({
       code: 'FUTURE_REVISION',

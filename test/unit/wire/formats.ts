@@ -17,8 +17,8 @@ import {
   WATCH_EVENTS,
 } from './samples.ts';
 
-export const LIMITS = { frameBytesMax: 1024 * 1024 };
-const OPERATION_LIMITS = { keyBytesMax: 4_096, valueBytesMax: 1_024 };
+export const LIMITS = { maxFrameBytes: 1024 * 1024 };
+const OPERATION_LIMITS = { maxKeyBytes: 4_096, maxValueBytes: 1_024 };
 
 export interface Format {
   readonly title: string;

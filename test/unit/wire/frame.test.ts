@@ -1,14 +1,14 @@
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
 import { decodeClientFrame, encodeClientMessages } from '../../../src/wire/messages/client-codec.ts';
-import { CLIENT_FRAME_ELEMENTS_MAX, clientFrameBytesMax } from '../../../src/wire/defaults.ts';
+import { MAX_CLIENT_FRAME_ELEMENTS, maxClientFrameBytes } from '../../../src/wire/defaults.ts';
 import { isBytes } from '../../../src/wire/bytes/is-bytes.ts';
 import { packFrame, unpackFrame } from '../../support/any-frame.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
-import type { Wire } from '../../../src/wire/frames/wire.ts';
+import type { WireValue } from '../../../src/wire/frames/wire-value.ts';
 import { testOverTrials } from '../../support/trials.ts';
 
-const LIMITS = { frameBytesMax: 4 * 1024 * 1024 };
+const LIMITS = { maxFrameBytes: 4 * 1024 * 1024 };
 
 function reasonFor(bytes: Uint8Array): string {
   const frame = unpackFrame(bytes, LIMITS);
@@ -51,7 +51,7 @@ describe('a frame', () => {
   const lists = [20, 70_000].map((length) => Array.from({ length }, () => 0));
   const safest = [Number.MAX_SAFE_INTEGER, Number.MIN_SAFE_INTEGER];
   const others = [null, true, false, [], [[], [1, [2]]]];
-  const values: readonly Wire[] = [...integers, ...safest, ...bigints, ...strings, ...lists, ...others];
+  const values: readonly WireValue[] = [...integers, ...safest, ...bigints, ...strings, ...lists, ...others];
 
   it.each(values.map((value) => [describeWire(value), value] as const))('round-trips %s', (_, value) => {
     expect(unpackFrame(packFrame([value]), LIMITS)).toEqual({ ok: true, value: [value] });
@@ -135,8 +135,8 @@ describe('a frame is refused with the reason if', () => {
   });
 
   it('it exceeds the size limit, whatever it contains', () => {
-    const reason = 'a frame of 3 bytes; the most is 2';
-    expect(unpackFrame(hex('92 01 01'), { frameBytesMax: 2 })).toEqual({ ok: false, reason });
+    const reason = 'a frame of 3 bytes; the limit is 2';
+    expect(unpackFrame(hex('92 01 01'), { maxFrameBytes: 2 })).toEqual({ ok: false, reason });
   });
 
   it('it has more than 16 nested lists', () => {
@@ -186,14 +186,14 @@ describe('a frame with false sizes is refused before memory is allocated for it:
     ['cancellations', listOf(690_000, '92 03 01')],
     ['empty keys', Buffer.concat([hex('91 96 02 01 00 00 00 92 01'), listOf(1_000_000, 'c4 00')])],
   ])('a full client frame of %s', (_, bomb) => {
-    const limits = { frameBytesMax: clientFrameBytesMax(1.5 * 1024 * 1024) };
-    expect(bomb.length).toBeLessThanOrEqual(limits.frameBytesMax);
-    const reason = `more than ${CLIENT_FRAME_ELEMENTS_MAX} elements`;
+    const limits = { maxFrameBytes: maxClientFrameBytes(1.5 * 1024 * 1024) };
+    expect(bomb.length).toBeLessThanOrEqual(limits.maxFrameBytes);
+    const reason = `more than ${MAX_CLIENT_FRAME_ELEMENTS} elements`;
     expect(decodeClientFrame(bomb, limits)).toEqual({ ok: false, reason });
   });
 });
 
-function describeWire(value: Wire): string {
+function describeWire(value: WireValue): string {
   if (typeof value === 'string') return `a string of ${value.length}`;
   if (typeof value === 'object' && value !== null) return `a list of ${value.length}`;
   return typeof value === 'bigint' ? `${value}n` : String(value);

@@ -6,14 +6,17 @@ import {
   encodeServerMessages,
 } from '../../../src/wire/messages/client-codec.ts';
 import { isList, packFrame, unpackFrame } from '../../support/any-frame.ts';
-import type { Wire } from '../../../src/wire/frames/wire.ts';
+import type { WireValue } from '../../../src/wire/frames/wire-value.ts';
 import { decodePeerFrame } from '../../../src/wire/messages/peer-codec.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { FRAMES, LIMITS } from './formats.ts';
 import { CLIENT_MESSAGES } from './samples.ts';
 
 /** Returns all variants of a message with one change at any depth. */
-function* changesOf(value: Wire, change: (list: readonly Wire[]) => Iterable<Wire>): Generator<Wire> {
+function* changesOf(
+  value: WireValue,
+  change: (list: readonly WireValue[]) => Iterable<WireValue>,
+): Generator<WireValue> {
   if (!isList(value)) return;
   yield* change(value);
   for (const [place, item] of value.entries()) {
@@ -21,7 +24,7 @@ function* changesOf(value: Wire, change: (list: readonly Wire[]) => Iterable<Wir
   }
 }
 
-function messageIn(bytes: Uint8Array): Wire {
+function messageIn(bytes: Uint8Array): WireValue {
   const frame = unpackFrame(bytes, LIMITS);
   const message = frame.ok ? frame.value[0] : undefined;
   if (message === undefined) throw new Error('a sample is not readable');
@@ -29,12 +32,12 @@ function messageIn(bytes: Uint8Array): Wire {
 }
 
 /** Converts integers to one form, because they can be encoded in several ways. */
-function comparable(value: Wire): unknown {
+function comparable(value: WireValue): unknown {
   if (isList(value)) return value.map(comparable);
   return typeof value === 'bigint' && BigInt(Number(value)) === value ? Number(value) : plainBytes(value);
 }
 
-const OTHER_TYPES: readonly Wire[] = [
+const OTHER_TYPES: readonly WireValue[] = [
   null,
   true,
   -1,
@@ -60,14 +63,14 @@ describe('every message', () => {
       const changes = changesOf(messageIn(format.bytes), (list) =>
         list.map((_, place) => list.toSpliced(place, 1)),
       );
-      let refused = 0;
+      let rejected = 0;
       for (const changed of changes) {
         const frame = packFrame([changed]);
         const recoded = format.recode(frame);
-        if (recoded === null) refused += 1;
+        if (recoded === null) rejected += 1;
         else expect(Buffer.from(recoded).toString('hex')).toBe(Buffer.from(frame).toString('hex'));
       }
-      expect(refused).toBeGreaterThan(0);
+      expect(rejected).toBeGreaterThan(0);
     },
   );
 
@@ -105,9 +108,9 @@ describe('a frame of messages', () => {
 });
 
 /** Returns what a node decodes if a client has sent this value as the sequence of a write. */
-function sequenceAs(sequence: Wire): unknown {
+function sequenceAs(sequence: WireValue): unknown {
   const frame = decodeClientFrame(packFrame([[1, 1, 0, 0n, sequence, new Uint8Array(0)]]), LIMITS);
-  return frame.ok && frame.value[0]?.type === 'write' ? frame.value[0].sequence : 'refused';
+  return frame.ok && frame.value[0]?.type === 'write' ? frame.value[0].sequence : 'rejected';
 }
 
 describe('a number', () => {
@@ -118,7 +121,7 @@ describe('a number', () => {
   });
 
   it('is refused outside of the safe integers and below its minimum', () => {
-    expect([2n ** 53n, -1, -1n, 2n ** 63n].map(sequenceAs)).toEqual(Array(4).fill('refused'));
+    expect([2n ** 53n, -1, -1n, 2n ** 63n].map(sequenceAs)).toEqual(Array(4).fill('rejected'));
   });
 });
 
@@ -138,11 +141,11 @@ describe('a session id', () => {
   });
 });
 
-function takesDetails(details: Wire): boolean {
+function takesDetails(details: WireValue): boolean {
   return decodeServerFrame(packFrame([[3, 1, 'INTERNAL', '', 0, details]]), LIMITS).ok;
 }
 
-function takesSettings(settings: Wire): boolean {
+function takesSettings(settings: WireValue): boolean {
   const hello = [10, 1, 1, 'orders', null, 'n1', 'a'.repeat(32), ['n1'], 'n2', '', settings];
   return decodePeerFrame(packFrame([hello]), LIMITS).ok;
 }

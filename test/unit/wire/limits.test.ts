@@ -5,13 +5,13 @@ import {
   encodeClientMessages,
   encodeServerMessages,
 } from '../../../src/wire/messages/client-codec.ts';
-import { callerNamed } from '../../../src/wire/names/callers.ts';
+import { namedPrincipal } from '../../../src/wire/names/principals.ts';
 import {
-  CLIENT_FRAME_ELEMENTS_MAX,
-  clientFrameBytesMax,
+  MAX_CLIENT_FRAME_ELEMENTS,
+  maxClientFrameBytes,
   DEFAULT_LIMITS,
-  peerFrameBytesMax,
-  SERVER_FRAME_BYTES_MAX,
+  maxPeerFrameBytes,
+  MAX_SERVER_FRAME_BYTES,
 } from '../../../src/wire/defaults.ts';
 import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
@@ -24,30 +24,30 @@ const MIB = 1024 * 1024;
 const key = new Uint8Array(4_096).fill(0x6b);
 
 /** Returns the largest put under these limits, whose operation has the maximum size of a request. */
-function largestPut(requestBytesMax: number): Uint8Array {
-  const value = new Uint8Array(requestBytesMax - key.length - 64);
+function largestPut(maxRequestBytes: number): Uint8Array {
+  const value = new Uint8Array(maxRequestBytes - key.length - 64);
   return encodeOperation({ type: 'put', key, value, conditions: [], returnPrevious: true });
 }
 
 describe.each([
-  ['the defaults', DEFAULT_LIMITS.requestBytesMax],
+  ['the defaults', DEFAULT_LIMITS.maxRequestBytes],
   ['the largest settings', 16 * MIB],
   ['the smallest settings', 8 * 1024],
-])('with %s, the largest request', (_, requestBytesMax) => {
-  const operation = largestPut(requestBytesMax);
+])('with %s, the largest request', (_, maxRequestBytes) => {
+  const operation = largestPut(maxRequestBytes);
 
   it('can be sent from its client to a node', () => {
     const frame = encodeClientMessages([{ ...CLIENT_MESSAGES.write, operation }]);
-    expect(decodeClientFrame(frame, { frameBytesMax: clientFrameBytesMax(requestBytesMax) }).ok).toBe(true);
+    expect(decodeClientFrame(frame, { maxFrameBytes: maxClientFrameBytes(maxRequestBytes) }).ok).toBe(true);
   });
 
   it('can be forwarded from a follower to the leader, and replicated from there in one entry', () => {
-    const limits = { frameBytesMax: peerFrameBytesMax(requestBytesMax) };
-    const caller = callerNamed('cert', '\u{1f512}'.repeat(64));
+    const limits = { maxFrameBytes: maxPeerFrameBytes(maxRequestBytes) };
+    const principal = namedPrincipal('cert', '\u{1f512}'.repeat(64));
     const request = {
       session: -(2n ** 63n),
       sequence: Number.MAX_SAFE_INTEGER,
-      caller,
+      principal,
       isConfined: true,
       operation,
     };
@@ -61,11 +61,11 @@ describe.each([
 });
 
 describe('the frame size limits', () => {
-  const limits = { frameBytesMax: clientFrameBytesMax(DEFAULT_LIMITS.requestBytesMax) };
+  const limits = { maxFrameBytes: maxClientFrameBytes(DEFAULT_LIMITS.maxRequestBytes) };
 
   it('allow a client to send the maximum number of concurrent small writes in one frame', () => {
     const operation = encodeOperation({ type: 'increment', key: Uint8Array.of(1), by: 1n });
-    const writes = Array.from({ length: DEFAULT_LIMITS.inFlightPerConnectionMax }, (_, id) => ({
+    const writes = Array.from({ length: DEFAULT_LIMITS.maxInFlightPerConnection }, (_, id) => ({
       ...CLIENT_MESSAGES.write,
       id: id + 1,
       operation,
@@ -77,7 +77,7 @@ describe('the frame size limits', () => {
     const keys = Array.from({ length: 10_000 }, () => Uint8Array.of(1));
     const read = { ...CLIENT_MESSAGES.read, query: { type: 'get', keys } } as const;
     const reads = Array.from({ length: 10 }, () => read);
-    expect(reads.length * keys.length).toBeLessThan(CLIENT_FRAME_ELEMENTS_MAX);
+    expect(reads.length * keys.length).toBeLessThan(MAX_CLIENT_FRAME_ELEMENTS);
     expect(decodeClientFrame(encodeClientMessages(reads), limits).ok).toBe(true);
   });
 
@@ -86,7 +86,7 @@ describe('the frame size limits', () => {
     const records = Array.from({ length: 2 }, () => ({ ...record, value: new Uint8Array(8 * MIB) }));
     const frame = encodeServerMessages([
       {
-        type: 'answer',
+        type: 'readResponse',
         id: 1,
         term: 1,
         revision: 3,
@@ -95,7 +95,7 @@ describe('the frame size limits', () => {
         result: { type: 'scan', records, count: 2, more: true },
       },
     ]);
-    expect(decodeServerFrame(frame, { frameBytesMax: SERVER_FRAME_BYTES_MAX }).ok).toBe(true);
+    expect(decodeServerFrame(frame, { maxFrameBytes: MAX_SERVER_FRAME_BYTES }).ok).toBe(true);
   });
 });
 

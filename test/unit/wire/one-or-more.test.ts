@@ -7,7 +7,7 @@ test.each([{ ids: [7] }, { ids: [7, 300, 8] }, { ids: [] }])(
   'an event for the watches $ids is unchanged by encoding and decoding',
   ({ ids }) => {
     const told = [{ type: 'events', ids, revision: 5, more: false, events }] as const;
-    expect(decodeServerFrame(encodeServerMessages(told), { frameBytesMax: 100 })).toEqual({
+    expect(decodeServerFrame(encodeServerMessages(told), { maxFrameBytes: 100 })).toEqual({
       ok: true,
       value: told,
     });

@@ -3,7 +3,7 @@ import type { Operation } from '../../../src/kv/contract/operation.ts';
 import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { codeOf } from './code-of.ts';
 
-const LIMITS = { keyBytesMax: 8, valueBytesMax: 16 };
+const LIMITS = { maxKeyBytes: 8, maxValueBytes: 16 };
 
 function put(keyBytes: number, valueBytes: number): Operation {
   const [key, value] = [new Uint8Array(keyBytes).fill(1), new Uint8Array(valueBytes).fill(2)];
@@ -23,15 +23,15 @@ function increment(by: bigint): Operation {
 describe('an operation', () => {
   it.each<[string, Operation, string]>([
     ['a key at the limit', put(8, 0), 'ok'],
-    ['a key beyond the limit', put(9, 0), 'KEY_TOO_LARGE: a key of 9 bytes; the most is 8'],
+    ['a key beyond the limit', put(9, 0), 'KEY_TOO_LARGE: a key of 9 bytes; the limit is 8'],
     ['no key', put(0, 0), 'INVALID_ARGUMENT: a key cannot be empty'],
     ['a value at the limit', put(1, 16), 'ok'],
-    ['a value beyond the limit', put(1, 17), 'VALUE_TOO_LARGE: a value of 17 bytes; the most is 16'],
-    ['a key to delete beyond the limit', remove(9, null), 'KEY_TOO_LARGE: a key of 9 bytes; the most is 8'],
+    ['a value beyond the limit', put(1, 17), 'VALUE_TOO_LARGE: a value of 17 bytes; the limit is 16'],
+    ['a key to delete beyond the limit', remove(9, null), 'KEY_TOO_LARGE: a key of 9 bytes; the limit is 8'],
     ['no key to delete', remove(0, null), 'INVALID_ARGUMENT: a key cannot be empty'],
     ['a range over everything', remove(0, 0), 'ok'],
-    ['a start of a range beyond the limit', remove(9, 0), 'KEY_TOO_LARGE: a key of 9 bytes; the most is 8'],
-    ['an end of a range beyond the limit', remove(0, 9), 'KEY_TOO_LARGE: a key of 9 bytes; the most is 8'],
+    ['a start of a range beyond the limit', remove(9, 0), 'KEY_TOO_LARGE: a key of 9 bytes; the limit is 8'],
+    ['an end of a range beyond the limit', remove(0, 9), 'KEY_TOO_LARGE: a key of 9 bytes; the limit is 8'],
     ['the largest amount', increment(2n ** 63n - 1n), 'ok'],
     ['a revision to compact to', { type: 'compact', revision: 1 }, 'ok'],
     [
@@ -46,8 +46,8 @@ describe('an operation', () => {
   });
 
   it.each([
-    ['another format', '02 01 00 00 0001 61 00000000', 'operation format 2 is not known here'],
-    ['another kind', '01 63 00 00 0001 61', 'operation kind 99 is not known here'],
+    ['another format', '02 01 00 00 0001 61 00000000', 'unknown operation format 2'],
+    ['another kind', '01 63 00 00 0001 61', 'unknown operation kind 99'],
     ['a flag that its kind does not take', '01 01 02 00 0001 61 00000000', 'flags or conditions'],
     ['an unknown flag', '01 02 04 00 0001 61', 'flags or conditions'],
     [
@@ -60,16 +60,16 @@ describe('an operation', () => {
       '01 02 02 01 01 0000000000000000 0001 61 0001 62',
       'a range delete cannot have conditions',
     ],
-    ['an unknown condition', '01 01 00 01 05 0000000000000000 0001 61 00000000', 'cut short'],
-    ['a number where none belongs', '01 01 00 01 01 0000000000000001 0001 61 00000000', 'cut short'],
-    ['a revision beyond 2^53', '01 01 00 01 03 0020000000000000 0001 61 00000000', 'cut short'],
-    ['nine conditions', `01 01 00 09 ${'01 0000000000000000'.repeat(9)} 0001 61 00000000`, 'cut short'],
+    ['an unknown condition', '01 01 00 01 05 0000000000000000 0001 61 00000000', 'truncated'],
+    ['a number where none belongs', '01 01 00 01 01 0000000000000001 0001 61 00000000', 'truncated'],
+    ['a revision beyond 2^53', '01 01 00 01 03 0020000000000000 0001 61 00000000', 'truncated'],
+    ['nine conditions', `01 01 00 09 ${'01 0000000000000000'.repeat(9)} 0001 61 00000000`, 'truncated'],
     ['a compaction with flags', '01 04 01 00 0000000000000001', 'flags or conditions'],
     ['a compaction to beyond 2^53', '01 04 00 00 0020000000000000', 'compact needs a revision'],
-    ['a compaction that is cut', '01 04 00 00 00000000000001', 'cut short'],
-    ['a key that is cut', '01 01 00 00 0005 61', 'cut short'],
-    ['a value of 4 GiB', '01 01 00 00 0001 61 ffffffff', 'cut short'],
-    ['something behind it', '01 01 00 00 0001 61 00000000 00', 'something follows it'],
+    ['a compaction that is cut', '01 04 00 00 00000000000001', 'truncated'],
+    ['a key that is cut', '01 01 00 00 0005 61', 'truncated'],
+    ['a value of 4 GiB', '01 01 00 00 0001 61 ffffffff', 'truncated'],
+    ['something behind it', '01 01 00 00 0001 61 00000000 00', 'trailing bytes'],
     ['nothing', '', 'operation format 0'],
   ])('with %s is refused', (_, digits, reason) => {
     const decoded = decodeOperation(Buffer.from(digits.replaceAll(' ', ''), 'hex'), LIMITS);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { OPS, SPECS } from '../../../src/ops/index.ts';
-import { LEVELS } from '../../../src/wire/versions.ts';
+import { FEATURE_LEVELS } from '../../../src/wire/versions.ts';
 
 /** The rules for descriptions that the compiler cannot check. */
 describe('the table of operations', () => {
@@ -10,7 +10,7 @@ describe('the table of operations', () => {
   });
 
   it('has no operation of a feature level that this version does not support', () => {
-    expect(Object.entries(SPECS).filter(([, { since }]) => since > LEVELS.max)).toEqual([]);
+    expect(Object.entries(SPECS).filter(([, { since }]) => since > FEATURE_LEVELS.max)).toEqual([]);
   });
 
   it('has the key of each write as its first field, where the SDK reads it to keep writes in order', () => {

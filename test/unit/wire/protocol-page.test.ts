@@ -38,7 +38,7 @@ const PLACES: Required<Omit<ErrorDetails, 'operation'>> = {
   limit: 3,
   actual: 4,
   hint: '5',
-  floor: 6,
+  compactRevision: 6,
   revision: 7,
   at: '8',
   ageMs: 9,
@@ -76,13 +76,13 @@ describe('docs/protocol.md', () => {
     });
     const write = decodeClientFrame(put, LIMITS);
     if (!write.ok || write.value[0]?.type !== 'write') throw new Error('not a write');
-    const operation = decodeOperation(write.value[0].operation, { keyBytesMax: 8, valueBytesMax: 3 });
+    const operation = decodeOperation(write.value[0].operation, { maxKeyBytes: 8, maxValueBytes: 3 });
     expect(operation).toMatchObject({
       ok: true,
       value: { type: 'put', conditions: [], returnPrevious: false },
     });
-    const reply = { type: 'put', revision: 2, previous: null };
-    const value = [{ type: 'written', id: 1, term: 3, reply }];
+    const response = { type: 'put', revision: 2, previous: null };
+    const value = [{ type: 'writeResponse', id: 1, term: 3, response }];
     expect(decodeServerFrame(written, LIMITS)).toEqual({ ok: true, value });
   });
 });

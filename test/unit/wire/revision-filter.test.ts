@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import type { PastQuery, TxnOperation } from '../../../src/kv/contract/operation.ts';
+import type { HistoricalQuery, TxnOperation } from '../../../src/kv/contract/operation.ts';
 import { decodeClientFrame, encodeClientMessages } from '../../../src/wire/messages/client-codec.ts';
 import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
@@ -8,8 +8,8 @@ import { decodeOperation, encodeOperation } from '../../../src/wire/operations/o
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { LIMITS } from './formats.ts';
 
-const past: PastQuery = {
-  type: 'past',
+const historical: HistoricalQuery = {
+  type: 'historical',
   revision: 0,
   read: {
     type: 'scan',
@@ -29,14 +29,14 @@ test('a filter of revisions in a read is unchanged by encoding and decoding', ()
     timeoutMs: 9,
     level: 'linearizable',
     minRevision: 0,
-    query: past,
+    query: historical,
   };
   const decoded = decodeClientFrame(encodeClientMessages([read]), LIMITS);
   expect(plainBytes(decoded)).toEqual({ ok: true, value: [read] });
 });
 
 test('a filter of revisions in a transaction is unchanged by encoding and decoding, and a truncated one is refused', () => {
-  const txn: TxnOperation = { type: 'txn', when: [], do: [past], otherwise: [] };
+  const txn: TxnOperation = { type: 'txn', when: [], do: [historical], otherwise: [] };
   const bytes = encodeOperation(txn);
   expect(decodeOperation(bytes, DEFAULT_LIMITS)).toEqual({ ok: true, value: txn });
   for (let length = 4; length < bytes.length; length += 1) {

@@ -4,7 +4,7 @@ import type { Message } from '../../../src/raft/contract/message.ts';
 import type { MemberId } from '../../../src/raft/contract/types.ts';
 import type { ClientMessage, ServerMessage, Topology } from '../../../src/wire/messages/client-protocol.ts';
 import type { PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
-import type { WatchEvent } from '../../../src/wire/messages/watch-events.ts';
+import type { WireWatchEvent } from '../../../src/wire/messages/watch-events.ts';
 
 type OneOfEach<U extends { readonly type: string }> = { readonly [K in U['type']]: Extract<U, { type: K }> };
 
@@ -26,7 +26,7 @@ export const OPERATIONS: OneOfEach<Operation> = {
     target: { start: key, end: text.encode('config0') },
     conditions: [],
     returnPrevious: false,
-    fence: { line: text.encode('~lock/a#'), token: 2 ** 35 },
+    fence: { waitQueue: text.encode('~lock/a#'), token: 2 ** 35 },
   },
   increment: { type: 'increment', key, by: -2n },
   compact: { type: 'compact', revision: 2 ** 33 },
@@ -43,7 +43,7 @@ export const OPERATIONS: OneOfEach<Operation> = {
     ],
     do: [
       { type: 'put', key, value, conditions: [], returnPrevious: false },
-      { type: 'put', key, value, conditions: [], returnPrevious: false, ticket: true },
+      { type: 'put', key, value, conditions: [], returnPrevious: false, sequential: true },
       { type: 'get', keys: [key] },
       {
         type: 'txn',
@@ -51,7 +51,7 @@ export const OPERATIONS: OneOfEach<Operation> = {
         do: [],
         otherwise: [
           {
-            type: 'past',
+            type: 'historical',
             revision: 7,
             read: {
               type: 'scan',
@@ -75,7 +75,7 @@ export const OPERATIONS: OneOfEach<Operation> = {
   leaseRenew: { type: 'leaseRenew', ids: [2n ** 40n, -5n] },
   leaseRevoke: { type: 'leaseRevoke', id: -5n },
   leaseExpire: { type: 'leaseExpire', ids: [-5n], term: 7 },
-  fenceSet: { type: 'fenceSet', prefix: key, line: text.encode('~lock/a#') },
+  fenceSet: { type: 'fenceSet', prefix: key, waitQueue: text.encode('~lock/a#') },
   fenceRemove: { type: 'fenceRemove', prefix: key },
   resolve: { type: 'resolve', session: 2n ** 40n, sequence: 2 ** 33 },
 };
@@ -91,7 +91,7 @@ const topology: Topology = {
 };
 
 export const CLIENT_MESSAGES: OneOfEach<ClientMessage> = {
-  hello: { type: 'hello', protocolMin: 1, protocolMax: 2, client: 'quorate-js/0.1.0', clusterId: null },
+  hello: { type: 'hello', minProtocol: 1, maxProtocol: 2, client: 'quorate-js/0.1.0', clusterId: null },
   write: {
     type: 'write',
     id: 70_000,
@@ -128,7 +128,7 @@ export const CLIENT_MESSAGES: OneOfEach<ClientMessage> = {
     creditBytes: 2 ** 20,
   },
   credit: { type: 'credit', id: 7, bytes: 4_096 },
-  askProgress: { type: 'askProgress', id: 7 },
+  requestProgress: { type: 'requestProgress', id: 7 },
 };
 
 export const SERVER_MESSAGES: OneOfEach<ServerMessage> = {
@@ -138,16 +138,16 @@ export const SERVER_MESSAGES: OneOfEach<ServerMessage> = {
     clusterId: 'c'.repeat(32),
     nodeId: 'n1',
     topology,
-    limits: { keyBytesMax: 4_096, valueBytesMax: 1_048_576, requestBytesMax: 1_572_864, inFlightMax: 256 },
+    limits: { maxKeyBytes: 4_096, maxValueBytes: 1_048_576, maxRequestBytes: 1_572_864, maxInFlight: 256 },
   },
-  written: {
-    type: 'written',
+  writeResponse: {
+    type: 'writeResponse',
     id: 1,
     term: 3,
-    reply: { type: 'failure', revision: 300, failure: { code: 'CONFLICT', current: record } },
+    response: { type: 'failure', revision: 300, failure: { code: 'CONFLICT', current: record } },
   },
-  answer: {
-    type: 'answer',
+  readResponse: {
+    type: 'readResponse',
     id: 2,
     term: 3,
     revision: 300,
@@ -196,9 +196,9 @@ const last = { index: 12, term: 2 };
 
 export const RAFT_MESSAGES: OneOfEach<Message> = {
   preVote: { type: 'preVote', ...head, last },
-  preVoteReply: { type: 'preVoteReply', ...head, granted: false, ahead: last },
+  preVoteResponse: { type: 'preVoteResponse', ...head, granted: false, ahead: last },
   vote: { type: 'vote', ...head, last, reason: 'transfer' },
-  voteReply: { type: 'voteReply', ...head, granted: false },
+  voteResponse: { type: 'voteResponse', ...head, granted: false },
   append: {
     type: 'append',
     ...head,
@@ -217,8 +217,8 @@ export const RAFT_MESSAGES: OneOfEach<Message> = {
     readSeq: 4,
     sentAt: 2 ** 35,
   },
-  appendReply: {
-    type: 'appendReply',
+  appendResponse: {
+    type: 'appendResponse',
     ...head,
     result: { accepted: false, prevIndex: 12, hint: { index: 11, term: 1 } },
     readSeq: 4,
@@ -226,10 +226,10 @@ export const RAFT_MESSAGES: OneOfEach<Message> = {
   },
   timeoutNow: { type: 'timeoutNow', ...head, last },
   pull: { type: 'pull', ...head, after: last },
-  pullReply: {
-    type: 'pullReply',
+  pullResponse: {
+    type: 'pullResponse',
     ...head,
-    asked: { index: 14, term: 2 },
+    after: { index: 14, term: 2 },
     prev: last,
     entries: [{ kind: 'noop', index: 13, term: 3, termId: 0 }],
   },
@@ -239,8 +239,8 @@ export const RAFT_MESSAGES: OneOfEach<Message> = {
 export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
   hello: {
     type: 'hello',
-    levelMin: 2,
-    levelMax: 3,
+    minLevel: 2,
+    maxLevel: 3,
     clusterName: 'orders',
     clusterId: null,
     nodeId: 'n1',
@@ -248,9 +248,9 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
     voters: ['n1', 'n2', 'n3'],
     expects: 'n2',
     client: '127.0.0.1:7400',
-    settings: { heartbeatMs: '50', valueBytesMax: '1048576' },
+    settings: { heartbeatMs: '50', maxValueBytes: '1048576' },
   },
-  refuse: { type: 'refuse', code: 'WRONG_CLUSTER', message: 'another cluster' },
+  reject: { type: 'reject', code: 'WRONG_CLUSTER', message: 'another cluster' },
   genesis: {
     type: 'genesis',
     genesis: {
@@ -267,12 +267,12 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
       {
         session: 1n,
         sequence: 2,
-        caller: 'token:ci',
+        principal: 'token:ci',
         isConfined: false,
         operation: Uint8Array.of(1, 2, 3),
       },
-      { session: 0n, sequence: 0, caller: 'cert:app', isConfined: false, operation: Uint8Array.of(4) },
-      { session: 1n, sequence: 3, caller: 'token:ci', isConfined: false, operation: Uint8Array.of(5) },
+      { session: 0n, sequence: 0, principal: 'cert:app', isConfined: false, operation: Uint8Array.of(4) },
+      { session: 1n, sequence: 3, principal: 'token:ci', isConfined: false, operation: Uint8Array.of(5) },
     ],
   },
   forwarded: {
@@ -284,9 +284,9 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
     ],
   },
   readIndex: { type: 'readIndex', batch: 6 },
-  readIndexReply: { type: 'readIndexReply', batch: 6, index: null },
+  readIndexResponse: { type: 'readIndexResponse', batch: 6, index: null },
   ping: { type: 'ping' },
-  snapshotWanted: { type: 'snapshotWanted', begun: ['12-54f642f3'], least: 12 },
+  snapshotRequest: { type: 'snapshotRequest', partialIds: ['12-54f642f3'], minIndex: 12 },
   snapshot: {
     type: 'snapshot',
     manifest: {
@@ -299,21 +299,21 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
       terms: outline.terms,
       clusterTimeMs: 2 ** 35,
       revision: 9,
-      floor: 4,
+      compactRevision: 4,
       digest: 'd'.repeat(32),
       bytes: 300_000,
       chunks: [0xdeadbeef, 7],
     },
   },
-  partWanted: { type: 'partWanted', id: '12-54f642f3', part: 1 },
+  partRequest: { type: 'partRequest', id: '12-54f642f3', part: 1 },
   part: { type: 'part', id: '12-54f642f3', part: 1, bytes: Uint8Array.of(1, 2, 3) },
   space: { type: 'space', of: 'disk', isShort: true },
   initPoll: { type: 'initPoll', round: 7, minUptimeMs: 3_000 },
-  initAnswer: { type: 'initAnswer', round: 7, objection: { reason: 'unlinked', nodes: ['n3'] } },
+  initResponse: { type: 'initResponse', round: 7, objection: { reason: 'unlinked', nodes: ['n3'] } },
   initAgreed: { type: 'initAgreed', voters: [{ id: 'n1', incarnation: 'a'.repeat(32) }] },
   outline: { type: 'outline', outline },
   forked: { type: 'forked', index: 11 },
-  youForgot: { type: 'youForgot' },
+  logRegression: { type: 'logRegression' },
   piece: { type: 'piece', bytes: Uint8Array.of(1, 2, 3), isLast: true },
   arriving: { type: 'arriving' },
   durableWrites: { type: 'durableWrites', writes: 812 },
@@ -324,8 +324,8 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
     at: { index: 812, term: 7 },
     digest: '0123456789abcdef0123456789abcdef',
   },
-  placeWanted: {
-    type: 'placeWanted',
+  joinRequest: {
+    type: 'joinRequest',
     clusterName: 'orders',
     clusterId: '0123456789abcdef0123456789abcdef',
     nodeId: 'n3',
@@ -334,8 +334,8 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
     memberSince: 812,
     replaces: null,
     outline,
-    levelMin: 2,
-    levelMax: 3,
+    minLevel: 2,
+    maxLevel: 3,
   },
   admitted: {
     type: 'admitted',
@@ -360,7 +360,7 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
 };
 
 /** The content of `events` in a watch message. */
-export const WATCH_EVENTS: OneOfEach<WatchEvent> = {
+export const WATCH_EVENTS: OneOfEach<WireWatchEvent> = {
   put: { type: 'put', record, previous: null },
   delete: { type: 'delete', key, revision: 301, previous: record },
 };

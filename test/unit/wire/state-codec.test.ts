@@ -8,7 +8,7 @@ import { stateStream } from '../../support/state-stream.ts';
 const text = new TextEncoder();
 const [key, value] = [text.encode('a'), text.encode('one')];
 const session = 2n ** 40n;
-const caller = 'token:ci';
+const principal = 'token:ci';
 
 /** One row of each kind. The type ensures that the list is complete. */
 const ROWS: { readonly [K in StateRow['type']]: Extract<StateRow, { type: K }> } = {
@@ -17,10 +17,10 @@ const ROWS: { readonly [K in StateRow['type']]: Extract<StateRow, { type: K }> }
     appliedIndex: 7,
     clusterTimeMs: 2 ** 41,
     revision: 300,
-    floor: 2,
+    compactRevision: 2,
     origin: { revision: 1, idOffset: 9n },
   },
-  lease: { type: 'lease', id: -5n, ttlMs: 1_000, deadlineMs: 2 ** 33, isInherited: true, caller },
+  lease: { type: 'lease', id: -5n, ttlMs: 1_000, deadlineMs: 2 ** 33, isInherited: true, principal },
   session: {
     type: 'session',
     id: session,
@@ -28,15 +28,15 @@ const ROWS: { readonly [K in StateRow['type']]: Extract<StateRow, { type: K }> }
     ttlMs: 1_000,
     deadlineMs: 2 ** 33,
     acknowledgedThrough: 3,
-    caller,
+    principal,
   },
-  answered: {
-    type: 'answered',
+  storedResponse: {
+    type: 'storedResponse',
     session,
     sequence: 5,
-    reply: { type: 'increment', revision: 300, value: 9n },
+    response: { type: 'increment', revision: 300, value: 9n },
   },
-  fence: { type: 'fence', prefix: key, line: value, caller },
+  fence: { type: 'fence', prefix: key, waitQueue: value, principal },
   record: {
     type: 'record',
     record: { key, value, createRevision: 1, modRevision: 2, version: 3, lease: -5n },
@@ -44,7 +44,7 @@ const ROWS: { readonly [K in StateRow['type']]: Extract<StateRow, { type: K }> }
   put: { type: 'put', revision: 300, key, value, lease: 6n },
   delete: { type: 'delete', revision: 300, key },
 };
-const NEVER: StateRow = { type: 'answered', session, sequence: 4, reply: null };
+const NEVER: StateRow = { type: 'storedResponse', session, sequence: 4, response: null };
 
 const SCALARS =
   '03 00000031 01 0000000000000007 0000020000000000 000000000000012c 0000000000000002 0000000000000001 0000000000000009';
@@ -61,7 +61,7 @@ const GOLDEN: readonly (readonly [row: StateRow, hex: string])[] = [
     '00000033 03 0000010000000000 0000000000000007 00000000000003e8 0000000200000000 0000000000000003 0008 746f6b656e3a6369',
   ],
   [
-    ROWS.answered,
+    ROWS.storedResponse,
     '00000024 04 0000010000000000 0000000000000005 0000000f 91 93 03 cd012c d30000000000000009',
   ],
   [NEVER, '00000017 04 0000010000000000 0000000000000004 00000002 91 c0'],
@@ -128,7 +128,7 @@ describe('the rows of a snapshot', () => {
 
 it('writing a row that is too large to be read back throws', () => {
   const put: StateRow = { ...ROWS.put, value: new Uint8Array(32 << 20) };
-  expect(() => stateStream([put])).toThrow('a row of 33554456 bytes in a snapshot');
+  expect(() => stateStream([put])).toThrow('a snapshot row of 33554456 bytes exceeds the limit');
 });
 
 describe('a stream is refused', () => {
@@ -143,13 +143,13 @@ describe('a stream is refused', () => {
     ['with two of them', SCALARS + SCALARS.slice(3), 'CORRUPT', 'must be first and occur only once'],
     ['with an empty row', `${SCALARS} 00000000`, 'CORRUPT', 'invalid row length 0,'],
     ['with a row beyond all measure', `${SCALARS} 02000001`, 'CORRUPT', 'invalid row length 33554433,'],
-    ['with an unknown kind', `${SCALARS} 00000001 09`, 'CORRUPT', 'row kind 9 is not known here'],
-    ['with a row that is short', `${SCALARS} 00000003 07 0000`, 'CORRUPT', 'kind 7 is cut short'],
+    ['with an unknown kind', `${SCALARS} 00000001 09`, 'CORRUPT', 'unknown row kind 9'],
+    ['with a row that is short', `${SCALARS} 00000003 07 0000`, 'CORRUPT', 'kind 7 is truncated'],
     [
       'with a row that is long',
       `${SCALARS} 0000000d 07 000000000000012c 0001 61 00`,
       'CORRUPT',
-      'or something follows it',
+      'or has trailing bytes',
     ],
     [
       'with a number beyond 2^53',
@@ -158,16 +158,16 @@ describe('a stream is refused', () => {
       'a number is 2^53 or larger',
     ],
     [
-      'with a reply that is none',
+      'with a response that is none',
       `${SCALARS} 00000017 04 0000010000000000 0000000000000004 00000002 91 c3`,
       'CORRUPT',
-      'a stored reply is malformed: expected a tagged tuple',
+      'a stored response is malformed: expected a tagged tuple',
     ],
     [
-      'with two replies to one request',
+      'with two responses to one request',
       `${SCALARS} 00000018 04 0000010000000000 0000000000000004 00000003 92 c0 c0`,
       'CORRUPT',
-      'expected one stored reply per request',
+      'expected one stored response per request',
     ],
   ])('%s', (_, hex, code, message) => {
     const read = (): unknown => new StateRowReader().push(bytesOf(hex));

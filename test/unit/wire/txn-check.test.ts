@@ -12,13 +12,13 @@ const set = (key: string): TxnStep => ({
   conditions: [],
   returnPrevious: false,
 });
-const ticket = (line: string): TxnStep => ({
+const sequentialPut = (waitQueue: string): TxnStep => ({
   type: 'put',
-  key: bytes(line),
+  key: bytes(waitQueue),
   value: bytes(''),
   conditions: [],
   returnPrevious: false,
-  ticket: true,
+  sequential: true,
 });
 const add = (key: string): TxnStep => ({ type: 'increment', key: bytes(key), by: 1n });
 const get = (...keys: string[]): TxnStep => ({ type: 'get', keys: keys.map(bytes) });
@@ -45,9 +45,13 @@ describe('a transaction', () => {
   it.each<[string, TxnOperation, string | null]>([
     ['different keys', txn([set('a'), set('b'), add('c')]), null],
     ['one key twice', txn([set('a'), set('a')]), 'do[1]'],
-    ['two tickets of one line', txn([ticket('a#'), ticket('a#')]), 'do[1]'],
-    ['tickets of two lines', txn([ticket('a#'), ticket('b#'), set('a#')]), null],
-    ['a ticket of a line deleted after it', txn([ticket('a#'), drop('a#', 'a$')]), 'do[1]'],
+    ['two sequential keys of one wait queue', txn([sequentialPut('a#'), sequentialPut('a#')]), 'do[1]'],
+    ['sequential keys of two wait queues', txn([sequentialPut('a#'), sequentialPut('b#'), set('a#')]), null],
+    [
+      'a sequential key of a wait queue deleted after it',
+      txn([sequentialPut('a#'), drop('a#', 'a$')]),
+      'do[1]',
+    ],
     ['one key put and incremented', txn([add('a'), set('a')]), 'do[1]'],
     ['one key in both branches', txn([set('a')], [set('a')]), null],
     ['one key twice in the other branch', txn([], [set('a'), set('a')]), 'otherwise[1]'],
@@ -76,7 +80,9 @@ describe('a transaction', () => {
     expect(checkTxn(txn(manyPuts(1), manyPuts(129)))?.code).toBe('TOO_MANY_OPERATIONS');
     expect(checkTxn(txn([txn(manyPuts(128))]))?.code).toBe('TOO_MANY_OPERATIONS');
     expect(checkTxn(txn([get(...Array<string>(129).fill('k'))]))?.code).toBe('TOO_MANY_OPERATIONS');
-    expect(checkTxn(txn(manyPuts(3)), 2)?.message).toBe('3 operations and 0 compares; the most of each is 2');
+    expect(checkTxn(txn(manyPuts(3)), 2)?.message).toBe(
+      '3 operations and 0 compares; the limit for each is 2',
+    );
   });
 
   it('has at most 128 comparisons', () => {
@@ -88,7 +94,7 @@ describe('a transaction', () => {
   });
 
   it('has at most four levels, and deeper ones are not even decoded', () => {
-    const limits = { keyBytesMax: 10, valueBytesMax: 10 };
+    const limits = { maxKeyBytes: 10, maxValueBytes: 10 };
     expect(checkTxn(nested(4))).toBe(null);
     expect(decodeOperation(encodeOperation(nested(4)), limits).ok).toBe(true);
     expect(checkTxn(nested(5))?.code).toBe('TOO_MANY_OPERATIONS');
@@ -99,7 +105,7 @@ describe('a transaction', () => {
   });
 
   it('with far too many operations is refused by the decoder, and one moderately above the limit is still decoded', () => {
-    const limits = { keyBytesMax: 10, valueBytesMax: 10 };
+    const limits = { maxKeyBytes: 10, maxValueBytes: 10 };
     const decode = (count: number) => {
       const inner = txn(Array.from({ length: 100 }, () => get()));
       return decodeOperation(encodeOperation(txn(Array.from({ length: count }, () => inner))), limits);
@@ -109,8 +115,8 @@ describe('a transaction', () => {
   });
 
   it('is read-only exactly if no branch writes, including nested ones', () => {
-    const past: TxnStep = { type: 'past', revision: 1, read: { type: 'get', keys: [] } };
-    expect(isReadOnly(txn([get('a'), past, txn([get('b')])], [get('c')]))).toBe(true);
+    const historical: TxnStep = { type: 'historical', revision: 1, read: { type: 'get', keys: [] } };
+    expect(isReadOnly(txn([get('a'), historical, txn([get('b')])], [get('c')]))).toBe(true);
     expect(isReadOnly(txn([], [set('a')]))).toBe(false);
     expect(isReadOnly(txn([txn([], [drop('a')])]))).toBe(false);
     expect(isReadOnly(txn([add('a')]))).toBe(false);
@@ -133,16 +139,16 @@ describe('a transaction', () => {
       'compare',
     ],
     ['a step that there is not', '01050000 0000 0001 09 0000', 'step kind 9'],
-    ['a step of the past that is none', '01050000 0000 0001 04 0000000000000001 01 0000', 'step kind 1'],
+    ['a historical read that is not a read', '01050000 0000 0001 04 0000000000000001 01 0000', 'step kind 1'],
     ['a scan with a flag too many', '01050000 0000 0001 03 20 0001 61 0000000000000000 0000', 'flags'],
     ['no key to read', '01050000 0000 0001 02 0001 0000 0000', 'a key cannot be empty'],
     ['flags', '01050100 0000 0000 0000', 'flags or conditions'],
-    ['something behind it', '01050000 0000 0000 0000 00', 'something follows it'],
+    ['something behind it', '01050000 0000 0000 0000 00', 'trailing bytes'],
     ['256 steps that are not there', '01050000 0000 0100', 'step kind 0'],
   ])('with %s is refused', (_what, digits, reason) => {
     const decoded = decodeOperation(Buffer.from(digits.replaceAll(' ', ''), 'hex'), {
-      keyBytesMax: 10,
-      valueBytesMax: 10,
+      maxKeyBytes: 10,
+      maxValueBytes: 10,
     });
     expect(decoded).toMatchObject({ ok: false, code: 'INVALID_ARGUMENT' });
     expect(decoded.ok ? '' : decoded.message).toContain(reason);

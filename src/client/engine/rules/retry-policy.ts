@@ -11,25 +11,25 @@ import {
 } from './timing.ts';
 
 /** Returns a uniformly distributed number in [0, 1). */
-export type Random = () => number;
+export type RandomFunction = () => number;
 
 /**
  * Returns the delay before a retry: exponential backoff with full jitter. The jitter keeps clients that failed at the
  * same time from retrying at the same time.
  */
-export function retryDelayMs(attempt: number, random: Random): Millis {
-  return random() * doubled(RETRY_BASE_MS, attempt, RETRY_CAP_MS);
+export function retryDelayMs(attempt: number, random: RandomFunction): Millis {
+  return random() * exponentialBackoffMs(RETRY_BASE_MS, attempt, RETRY_CAP_MS);
 }
 
 /**
  * Returns the delay before reconnecting: 50 to 100 % of the exponential backoff. It is never 0, so that an endpoint
  * that refuses connections is not dialed in a tight loop.
  */
-export function redialDelayMs(failures: number, random: Random): Millis {
-  return (0.5 + random() / 2) * doubled(REDIAL_BASE_MS, failures, REDIAL_CAP_MS);
+export function redialDelayMs(failures: number, random: RandomFunction): Millis {
+  return (0.5 + random() / 2) * exponentialBackoffMs(REDIAL_BASE_MS, failures, REDIAL_CAP_MS);
 }
 
-function doubled(baseMs: Millis, attempt: number, capMs: Millis): Millis {
+function exponentialBackoffMs(baseMs: Millis, attempt: number, capMs: Millis): Millis {
   return Math.min(capMs, baseMs * 2 ** Math.min(attempt, 16));
 }
 
@@ -46,7 +46,7 @@ export class RetryBudget {
     this.#tokens = Math.min(BUDGET_CAP, this.#tokens + BUDGET_PER_REQUEST);
   }
 
-  retryAnswered(): void {
+  refund(): void {
     this.#tokens = Math.min(BUDGET_CAP, this.#tokens + 1);
   }
 

@@ -3,62 +3,62 @@
  * session has expired, the write is retried in a new session, but only if it is certain that it was not applied.
  */
 import type { QuorateError } from '../../../wire/errors.ts';
-import { outsideOfSessions, withOperation } from '../state/failures.ts';
-import type { Request, Written } from '../state/request.ts';
-import { Slot } from '../state/sequences.ts';
-import type { SessionKeeper } from './session-keeper.ts';
+import { withSessionRejection, withOperationId } from '../state/failures.ts';
+import type { PendingRequest, WriteResponseMessage } from '../state/request.ts';
+import { WriteSequence } from '../state/sequence-window.ts';
+import type { SessionManager } from './session-manager.ts';
 
 /** Whether the request is a waiting write that has no sequence number yet. */
-export function lacksSession({ work, slot, place }: Request): boolean {
-  return work.kind === 'write' && slot === null && (place.at === 'queued' || place.at === 'delayed');
+export function lacksSession({ payload, slot, phase }: PendingRequest): boolean {
+  return payload.kind === 'write' && slot === null && (phase.at === 'queued' || phase.at === 'delayed');
 }
 
 /** Whether a new write can be sent now: the session has a free sequence number, or writes go without a session. */
-export function hasNumbers(keeper: SessionKeeper | null): boolean {
-  return keeper === null || (keeper.current?.hasRoom ?? keeper.refusal !== null);
+export function hasFreeSequence(manager: SessionManager | null): boolean {
+  return manager === null || (manager.current?.hasFree ?? manager.rejection !== null);
 }
 
 /** Assigns a sequence number to a write that has none, if a session is open. */
-export function takeSlot(request: Request, keeper: SessionKeeper | null): void {
-  const sequences = keeper?.current ?? null;
+export function assignSequence(request: PendingRequest, manager: SessionManager | null): void {
+  const sequences = manager?.current ?? null;
   if (sequences === null || !lacksSession(request)) return;
-  request.slot = new Slot(sequences, sequences.take());
+  request.slot = new WriteSequence(sequences, sequences.take());
 }
 
 /**
- * Decides what to do with the reply to a write:
+ * Decides what to do with the response to a write:
  *
- * - `final`: pass the reply to the caller.
- * - `anew`: the write was not applied. Retry it with a new sequence number.
+ * - `final`: pass the response to the caller.
+ * - `renumber`: the write was not applied. Retry it with a new sequence number.
  * - `later`: an earlier attempt may still be applied. Retry after a delay with the same sequence number, so that the
  *   cluster can deduplicate the attempts.
  */
-export function wordOn(
-  request: Request,
-  { reply }: Written,
-  keeper: SessionKeeper | null,
-): 'final' | 'anew' | 'later' {
+export function decideRetry(
+  request: PendingRequest,
+  { response }: WriteResponseMessage,
+  manager: SessionManager | null,
+): 'final' | 'renumber' | 'later' {
   const { slot } = request;
-  if (slot === null || reply.type !== 'failure') return 'final';
-  if (reply.failure.code === 'TOO_MANY_UNACKNOWLEDGED') {
-    slot.crowded();
+  if (slot === null || response.type !== 'failure') return 'final';
+  if (response.failure.code === 'TOO_MANY_UNACKNOWLEDGED') {
+    slot.shrinkWindow();
     if (request.outcomeUnknown) return 'later';
-    // Exempt this retry from the rate limit on retries. It adds no load, because `slot.crowded()` has just lowered the
-    // session's limit of writes in flight.
+    // Exempt this retry from the rate limit on retries. It adds no load, because `slot.shrinkWindow()` has just lowered
+    // the session's limit of writes in flight.
     request.skipsBudget = true;
-    return 'anew';
+    return 'renumber';
   }
-  const { code } = reply.failure;
+  const { code } = response.failure;
   // Pass the failure to the caller unless it means that the session is unusable. A session is unusable if it has
   // expired, or if the client's access token has changed (SESSION_NOT_OWNED).
   if (code !== 'SESSION_EXPIRED' && code !== 'SESSION_NOT_OWNED') return 'final';
-  keeper?.lost(slot.session);
-  return request.outcomeUnknown ? 'final' : 'anew';
+  manager?.lost(slot.session);
+  return request.outcomeUnknown ? 'final' : 'renumber';
 }
 
 /** Releases the write's sequence number. Its next attempt gets a new number. */
-export function renumber(request: Request): void {
-  request.slot?.unused();
+export function releaseSequence(request: PendingRequest): void {
+  request.slot?.release();
   request.slot = null;
 }
 
@@ -69,20 +69,21 @@ export function renumber(request: Request): void {
  * - With a session: the write's id (`session/sequence`), with which `db.resolve` can look up the outcome.
  * - Without a session: the reason why the cluster refused to open one, if it did.
  */
-export function settleSlot(
-  request: Request,
+export function settleSequence(
+  request: PendingRequest,
   error: QuorateError | null,
-  keeper: SessionKeeper | null,
+  manager: SessionManager | null,
 ): QuorateError | null {
   const { slot } = request;
   if (slot === null) {
-    const refusal = request.work.kind === 'write' && error?.outcome === 'unknown' ? keeper?.refusal : null;
-    return error === null || !refusal ? error : outsideOfSessions(error, refusal);
+    const rejection =
+      request.payload.kind === 'write' && error?.outcome === 'unknown' ? manager?.rejection : null;
+    return error === null || !rejection ? error : withSessionRejection(error, rejection);
   }
   if (error?.outcome !== 'unknown') {
     slot.settled();
     return error;
   }
   slot.unknown();
-  return withOperation(error, `${slot.session}/${slot.sequence}`);
+  return withOperationId(error, `${slot.session}/${slot.sequence}`);
 }

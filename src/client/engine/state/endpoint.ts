@@ -1,34 +1,39 @@
 /** An address of a node, and the state of the connection to it. */
 import type { ErrorCode, QuorateError } from '../../../wire/errors.ts';
-import type { ConnectionId, Link } from './link.ts';
-import { type Random, redialDelayMs } from '../rules/retry-policy.ts';
-import { type Millis, REDIAL_LEFT_MS, REDIAL_REFUSED_MS, SETTLED_CONNECTION_MS } from '../rules/timing.ts';
+import type { ConnectionId, NodeConnection } from './node-connection.ts';
+import { type RandomFunction, redialDelayMs } from '../rules/retry-policy.ts';
+import {
+  type Millis,
+  REDIAL_SHUTDOWN_MS,
+  REDIAL_REJECTED_MS,
+  STABLE_CONNECTION_MS,
+} from '../rules/timing.ts';
 
-/** Error codes of permanent refusals: connecting again would give the same error. */
-const FOR_GOOD: readonly ErrorCode[] = [
+/** Error codes of permanent rejections: connecting again would give the same error. */
+const PERMANENT_CODES: readonly ErrorCode[] = [
   'WRONG_CLUSTER',
   'PROTOCOL_MISMATCH',
   'UNAUTHENTICATED',
   'INVALID_ARGUMENT',
 ];
 
-export function isForGood(failure: QuorateError | null): failure is QuorateError {
-  return failure !== null && FOR_GOOD.includes(failure.code);
+export function isPermanentRejection(failure: QuorateError | null): failure is QuorateError {
+  return failure !== null && PERMANENT_CODES.includes(failure.code);
 }
 
-export type Phase =
+export type EndpointPhase =
   /** Not connected. The next attempt to connect starts at `dialAt` or later. */
   | { readonly kind: 'idle'; readonly dialAt: Millis }
-  /** Connecting, or waiting for the node's handshake reply. The attempt fails at `deadline`. */
+  /** Connecting, or waiting for the node's handshake response. The attempt fails at `deadline`. */
   | { readonly kind: 'dialing'; readonly connection: ConnectionId; readonly deadline: Millis }
-  | { readonly kind: 'open'; readonly link: Link };
+  | { readonly kind: 'open'; readonly link: NodeConnection };
 
 export class Endpoint {
   /** `host:port`. */
   readonly address: string;
   /** True if the address comes from the connection URL. Unlike a discovered address, it is never removed. */
   readonly seed: boolean;
-  phase: Phase = { kind: 'idle', dialAt: Number.NEGATIVE_INFINITY };
+  phase: EndpointPhase = { kind: 'idle', dialAt: Number.NEGATIVE_INFINITY };
   /** The id of the node that last answered at this address, or that the membership lists for it; null if unknown. */
   nodeId: string | null;
   /** Why the last connection or attempt to connect failed. Reset to null by a successful handshake. */
@@ -47,7 +52,7 @@ export class Endpoint {
   }
 
   /** Whether the address comes from the URL, and the first attempt to connect to it is still under way. */
-  get isAwaited(): boolean {
+  get isPendingSeed(): boolean {
     return this.seed && this.phase.kind === 'dialing' && this.failure === null;
   }
 
@@ -55,11 +60,11 @@ export class Endpoint {
    * Handles a membership report that lists `nodeId` at this address. If the client is not connected to the address and
    * remembers a different node there, it forgets that node. The next handshake shows which node is really there.
    */
-  saidToBe(nodeId: string): void {
+  expectNode(nodeId: string): void {
     if (this.phase.kind !== 'open' && this.nodeId !== nodeId) this.nodeId = null;
   }
 
-  welcomed(link: Link): void {
+  onWelcome(link: NodeConnection): void {
     this.phase = { kind: 'open', link };
     this.nodeId = link.nodeId;
     this.failure = null;
@@ -68,11 +73,11 @@ export class Endpoint {
   /**
    * Records a failed attempt or a lost connection. The backoff before reconnecting grows with each failure in a row.
    */
-  failed(failure: QuorateError, now: Millis, random: Random): void {
-    const settled = this.phase.kind === 'open' && now - this.phase.link.openedAt >= SETTLED_CONNECTION_MS;
+  failed(failure: QuorateError, now: Millis, random: RandomFunction): void {
+    const settled = this.phase.kind === 'open' && now - this.phase.link.openedAt >= STABLE_CONNECTION_MS;
     if (settled) this.#failures = 0;
-    const askedMs = failure.details.retryAfterMs ?? 0;
-    const leastMs = isForGood(failure) ? REDIAL_REFUSED_MS : askedMs;
+    const retryAfterMs = failure.details.retryAfterMs ?? 0;
+    const leastMs = isPermanentRejection(failure) ? REDIAL_REJECTED_MS : retryAfterMs;
     const delayMs = Math.max(leastMs, redialDelayMs(this.#failures, random));
     this.#failures += 1;
     this.failure = failure;
@@ -80,9 +85,9 @@ export class Endpoint {
   }
 
   /** Extends the connection's timeouts by `pausedMs`, the time for which this process was paused. */
-  forgive(pausedMs: Millis): void {
+  extendTimeouts(pausedMs: Millis): void {
     const { phase } = this;
-    if (phase.kind === 'open') phase.link.forgive(pausedMs);
+    if (phase.kind === 'open') phase.link.extendTimeouts(pausedMs);
     if (phase.kind === 'dialing') this.phase = { ...phase, deadline: phase.deadline + pausedMs };
   }
 
@@ -90,8 +95,29 @@ export class Endpoint {
    * Records an orderly close, which resets the backoff. A close is orderly if the node is shutting down, has left the
    * cluster, or is already connected under another address.
    */
-  left(now: Millis): void {
+  onClosed(now: Millis): void {
     this.#failures = 0;
-    this.phase = { kind: 'idle', dialAt: now + REDIAL_LEFT_MS };
+    this.phase = { kind: 'idle', dialAt: now + REDIAL_SHUTDOWN_MS };
   }
+}
+
+/** The state of the connection to one node address, as reported by `db.status()`. */
+export interface EndpointStatus {
+  /** `host:port`. */
+  readonly address: string;
+  /** The id of the node at this address; null if unknown. */
+  readonly node: string | null;
+  readonly state: 'connected' | 'connecting' | 'leaving' | 'disconnected';
+  /** Why the last connection or attempt to connect failed; null if none has failed since the last handshake. */
+  readonly failure: QuorateError | null;
+}
+
+export function toEndpointStatus({ address, nodeId, phase, failure }: Endpoint): EndpointStatus {
+  return { address, node: nodeId, state: stateOf(phase), failure };
+}
+
+function stateOf(phase: { readonly kind: string; readonly link?: NodeConnection }): EndpointStatus['state'] {
+  if (phase.kind === 'dialing') return 'connecting';
+  if (phase.link === undefined) return 'disconnected';
+  return phase.link.leaving ? 'leaving' : 'connected';
 }

@@ -1,10 +1,10 @@
 /** Creates the engine's errors, and chooses which error the caller gets if a request has failed several times. */
-import { type ErrorCode, type Outcome, QuorateError, untraced } from '../../../wire/errors.ts';
-import { type Endpoint, isForGood } from './endpoint.ts';
-import type { Link } from './link.ts';
-import type { Request } from './request.ts';
+import { type ErrorCode, type Outcome, QuorateError, withoutStackTrace } from '../../../wire/errors.ts';
+import { type Endpoint, isPermanentRejection } from './endpoint.ts';
+import type { NodeConnection } from './node-connection.ts';
+import type { PendingRequest } from './request.ts';
 import { type Millis, OVERLOADED_RETRY_MS } from '../rules/timing.ts';
-import { isWrite } from '../rules/work.ts';
+import { isWrite } from '../rules/request-payload.ts';
 
 /**
  * Ranks error codes by how well they explain why a request timed out; higher is better. A problem of the whole cluster
@@ -28,7 +28,7 @@ function rankOf(error: QuorateError): number {
 }
 
 /** Returns the more informative of two errors; the newer error if they rank equally. */
-export function betterError(older: QuorateError | null, newer: QuorateError): QuorateError {
+export function moreInformativeError(older: QuorateError | null, newer: QuorateError): QuorateError {
   return older !== null && rankOf(older) > rankOf(newer) ? older : newer;
 }
 
@@ -36,8 +36,8 @@ export function betterError(older: QuorateError | null, newer: QuorateError): Qu
  * Returns the error for a request that will not be retried again. The error code comes from the most informative error
  * of all attempts. The outcome (`unknown` or `not-applied`) comes from the last error, `final`.
  */
-export function lastWord(request: Request, final: QuorateError): QuorateError {
-  const bestError = betterError(request.bestError, final);
+export function finalError(request: PendingRequest, final: QuorateError): QuorateError {
+  const bestError = moreInformativeError(request.bestError, final);
   if (bestError === final) return final;
   const { outcome } = final;
   if (bestError.outcome === outcome) return bestError;
@@ -48,7 +48,7 @@ export function lastWord(request: Request, final: QuorateError): QuorateError {
 export function queueFull(): QuorateError {
   const message = 'too many requests are waiting in this client';
   const details = { retryAfterMs: OVERLOADED_RETRY_MS };
-  return untraced(() => new QuorateError('OVERLOADED', message, { details }));
+  return withoutStackTrace(() => new QuorateError('OVERLOADED', message, { details }));
 }
 
 /** Returns the error for a call of a closed client. `failure` is set if the client has closed itself. */
@@ -58,15 +58,15 @@ export function clientClosed(outcome: Outcome, failure: QuorateError | null): Qu
   return new QuorateError(code, `${message}${effect}`, { outcome, details });
 }
 
-export function abortedBy(request: Request, reason: unknown): QuorateError {
-  const outcome = effectSoFar(request);
+export function abortedError(request: PendingRequest, reason: unknown): QuorateError {
+  const outcome = currentOutcome(request);
   const effect =
     outcome === 'unknown' ? 'it had been sent and may still be applied' : 'it will not be applied';
   const subject = isWrite(request) ? `the write was aborted; ${effect}` : 'the call was aborted';
   return new QuorateError('ABORTED', subject, { outcome, cause: reason });
 }
 
-export function abortedAtOnce({ reason }: AbortSignal): QuorateError {
+export function alreadyAbortedError({ reason }: AbortSignal): QuorateError {
   return new QuorateError('ABORTED', 'the call was aborted', { outcome: 'not-applied', cause: reason });
 }
 
@@ -74,14 +74,14 @@ export function abortedAtOnce({ reason }: AbortSignal): QuorateError {
  * Returns the outcome to report if the request fails now. It is `unknown` for a write that is in flight or whose
  * earlier attempt may have been applied. It is `not-applied` for all other requests.
  */
-export function effectSoFar(request: Request): Outcome {
-  return isWrite(request) && (request.outcomeUnknown || request.place.at === 'inFlight')
+export function currentOutcome(request: PendingRequest): Outcome {
+  return isWrite(request) && (request.outcomeUnknown || request.phase.at === 'inFlight')
     ? 'unknown'
     : 'not-applied';
 }
 
 /** Changes the error's outcome from `not-applied` to `unknown` if an earlier attempt of the write may take effect. */
-export function asFarAsKnown(request: Request, error: QuorateError): QuorateError {
+export function withEarlierAttempts(request: PendingRequest, error: QuorateError): QuorateError {
   if (!request.outcomeUnknown || !isWrite(request) || error.outcome !== 'not-applied') return error;
   const message = `${error.message}; an earlier attempt may have been applied`;
   return new QuorateError(error.code, message, { outcome: 'unknown', details: error.details, cause: error });
@@ -91,14 +91,14 @@ export function asFarAsKnown(request: Request, error: QuorateError): QuorateErro
  * Returns the error for a write that is not retried, because a later write to the same key may have been applied and
  * the retry would undo it.
  */
-export function overtaken({ bestError }: Request): QuorateError {
-  const why = bestError?.message ?? 'the session stores too many replies';
+export function staleRetryError({ bestError }: PendingRequest): QuorateError {
+  const why = bestError?.message ?? 'the session stores too many responses';
   const message = `${why}; it was not repeated, as a later write may have changed the key`;
   const options = { outcome: 'not-applied', details: bestError?.details ?? {} } as const;
   return new QuorateError(bestError?.code ?? 'OVERLOADED', message, options);
 }
 
-export function withOperation(error: QuorateError, operation: string): QuorateError {
+export function withOperationId(error: QuorateError, operation: string): QuorateError {
   const details = { ...error.details, operation };
   return new QuorateError(error.code, error.message, { outcome: error.outcome, details, cause: error.cause });
 }
@@ -107,15 +107,19 @@ export function withOperation(error: QuorateError, operation: string): QuorateEr
  * Extends the message of `error` to say that the write was sent without a session, and why. This explains why
  * `db.resolve` cannot look up the write's outcome.
  */
-export function outsideOfSessions(error: QuorateError, refusal: QuorateError): QuorateError {
-  const message = `${error.message}; it was sent without a session: ${refusal.message}`;
-  const hint = refusal.details.hint ?? error.details.hint;
+export function withSessionRejection(error: QuorateError, rejection: QuorateError): QuorateError {
+  const message = `${error.message}; it was sent without a session: ${rejection.message}`;
+  const hint = rejection.details.hint ?? error.details.hint;
   const details = hint === undefined ? error.details : { ...error.details, hint };
   return new QuorateError(error.code, message, { outcome: error.outcome, details, cause: error.cause });
 }
 
-export function connectionLost(request: Request, link: Link, cause: QuorateError): QuorateError {
-  const outcome = effectSoFar(request);
+export function connectionLost(
+  request: PendingRequest,
+  link: NodeConnection,
+  cause: QuorateError,
+): QuorateError {
+  const outcome = currentOutcome(request);
   const effect = outcome === 'unknown' ? 'before the write was answered' : 'before it answered';
   return new QuorateError(
     'UNAVAILABLE',
@@ -127,8 +131,8 @@ export function connectionLost(request: Request, link: Link, cause: QuorateError
   );
 }
 
-export function noAnswer(request: Request, link: Link, now: Millis): QuorateError {
-  const outcome = effectSoFar(request);
+export function noResponse(request: PendingRequest, link: NodeConnection, now: Millis): QuorateError {
+  const outcome = currentOutcome(request);
   const waitedMs = Math.round(now - request.submittedAt);
   const effect = outcome === 'unknown' ? '; the write may have been applied, or may still be' : '';
   return new QuorateError('TIMEOUT', `${link.nodeId} did not answer within ${waitedMs} ms${effect}`, {
@@ -136,19 +140,19 @@ export function noAnswer(request: Request, link: Link, now: Millis): QuorateErro
   });
 }
 
-export function onlySilentNodes(links: readonly Link[]): QuorateError {
+export function allNodesUnresponsive(links: readonly NodeConnection[]): QuorateError {
   const names = links.map(({ nodeId }) => nodeId).join(', ');
-  return new QuorateError('UNAVAILABLE', `connected, but no answer from ${names}`);
+  return new QuorateError('UNAVAILABLE', `connected, but no response from ${names}`);
 }
 
-export function notSent(request: Request, now: Millis): QuorateError {
+export function notSent(request: PendingRequest, now: Millis): QuorateError {
   const waitedMs = Math.round(now - request.submittedAt);
   const never = request.attempts === 0 ? ' and was never sent' : '';
   const message = `the request waited ${waitedMs} ms for its turn on a connection${never}`;
   return new QuorateError('TIMEOUT', message, { outcome: 'not-applied' });
 }
 
-export function nobodyLeads(links: readonly Link[]): QuorateError {
+export function noLeaderError(links: readonly NodeConnection[]): QuorateError {
   const names = links.map(({ nodeId }) => nodeId).join(', ');
   return new QuorateError('NO_QUORUM', `connected to ${names}, but without a leader`);
 }
@@ -164,50 +168,50 @@ export function noSession(cause: QuorateError): QuorateError {
 }
 
 export function requestTooLarge(actual: number, limit: number): QuorateError {
-  const message = `a request of ${actual} bytes; the most is ${limit}`;
+  const message = `a request of ${actual} bytes; the limit is ${limit}`;
   return new QuorateError('REQUEST_TOO_LARGE', message, { details: { actual, limit } });
 }
 
 /** Returns the error for a watch whose next revision was compacted. It tells the caller how to start again. */
-export function forgottenHistory(next: number, cause: QuorateError): QuorateError {
+export function watchCompactedError(next: number, cause: QuorateError): QuorateError {
   const message = `cannot watch from revision ${next}: ${cause.message}; restart from a snapshot`;
   return new QuorateError('COMPACTED', message, { details: cause.details, cause });
 }
 
-export function forgottenWatch({ nodeId }: { readonly nodeId: string }): QuorateError {
+export function watchStalledError({ nodeId }: { readonly nodeId: string }): QuorateError {
   return new QuorateError('UNAVAILABLE', `${nodeId} no longer reports on the watch`);
 }
 
-export function untakenWatch(): QuorateError {
+export function watchStartTimeout(): QuorateError {
   return new QuorateError('TIMEOUT', 'no node has accepted the watch in time', { outcome: 'not-applied' });
 }
 
-export function brokenProtocol(link: Link, what: string): QuorateError {
+export function protocolViolation(link: NodeConnection, what: string): QuorateError {
   return new QuorateError('FRAME_INVALID', `${link.nodeId} ${what}`);
 }
 
-export function wentSilent(link: Link, now: Millis): QuorateError {
+export function pingTimeoutError(link: NodeConnection, now: Millis): QuorateError {
   return new QuorateError('UNAVAILABLE', `no message for ${Math.round(link.silentMs(now))} ms`);
 }
 
-export interface Unreached {
+export interface FailedEndpoint {
   readonly address: string;
   readonly seed: boolean;
   readonly failure: QuorateError | null;
 }
 
 /** Returns the error for a client that can reach no node. The message lists each address with its failure. */
-export function unreachable(tried: readonly Unreached[]): QuorateError {
+export function unreachable(tried: readonly FailedEndpoint[]): QuorateError {
   const attempts = tried.map(({ address, failure }) => {
     // Remove the address from the message, because Node.js includes it too: `connect ECONNREFUSED 127.0.0.1:7400`.
-    const met = failure?.message.replace(` ${address}`, '') ?? 'no answer yet';
+    const met = failure?.message.replace(` ${address}`, '') ?? 'no response yet';
     return `${address}: ${met}`;
   });
   const message = `no endpoint could be reached (${attempts.join('; ')})`;
   const cause = tried.find(({ failure }) => failure !== null)?.failure ?? undefined;
-  // If every address in the URL has refused permanently, report the refusal's code instead of UNAVAILABLE. Discovered
+  // If every address in the URL has refused permanently, report the rejection's code instead of UNAVAILABLE. Discovered
   // addresses do not count, because they may belong to a former cluster and never answer again.
-  if (cause !== undefined && tried.every(({ seed, failure }) => !seed || isForGood(failure))) {
+  if (cause !== undefined && tried.every(({ seed, failure }) => !seed || isPermanentRejection(failure))) {
     return new QuorateError(cause.code, message, { details: cause.details, cause });
   }
   const hint = 'check that the nodes run, and their client addresses';
@@ -215,9 +219,9 @@ export function unreachable(tried: readonly Unreached[]): QuorateError {
 }
 
 /** Returns the error for a client whose addresses lead to its own cluster and to another one. */
-export function twoClusters(endpoints: readonly Endpoint[], clusterId: string | null): QuorateError {
+export function twoClustersError(endpoints: readonly Endpoint[], clusterId: string | null): QuorateError {
   const met = endpoints.map(({ address, phase, failure }) => {
-    return `${address}: ${phase.kind === 'open' ? `cluster ${clusterId}` : (failure?.message ?? 'no answer yet')}`;
+    return `${address}: ${phase.kind === 'open' ? `cluster ${clusterId}` : (failure?.message ?? 'no response yet')}`;
   });
   const hint =
     'after a restore from a backup, stop the old nodes and open a new client; quorate doctor lists both clusters';

@@ -15,18 +15,18 @@ import type {
   WatchFilter,
 } from '../../../wire/messages/client-protocol.ts';
 import type { QuorateError } from '../../../wire/errors.ts';
-import type { Result } from '../../../wire/frames/frame.ts';
-import type { WatchEvent } from '../../../wire/messages/watch-events.ts';
+import type { DecodeResult } from '../../../wire/frames/frame.ts';
+import type { WireWatchEvent } from '../../../wire/messages/watch-events.ts';
 import {
   type Millis,
   WATCH_CREDIT_STEP_BYTES,
-  WATCH_PATIENCE_MS_MIN,
+  MIN_WATCH_IDLE_TIMEOUT_MS,
   WATCH_WINDOW_BYTES,
 } from '../rules/timing.ts';
 
 export type WatchId = number;
 
-export interface WatchTerms {
+export interface WatchParams {
   readonly range: KeyRange;
   readonly from: Revision;
   readonly filter: WatchFilter;
@@ -36,11 +36,11 @@ export interface WatchTerms {
 }
 
 /** What the engine reports to the owner of a watch: changes, progress, or the end of the watch. */
-export type WatchNews = { readonly watch: WatchId } & (
+export type WatchUpdate = { readonly watch: WatchId } & (
   | {
       readonly type: 'changes';
       readonly revision: Revision;
-      readonly events: readonly WatchEvent[];
+      readonly events: readonly WireWatchEvent[];
       /** The encoded size of the events. Once the program has read them, the node may send this many bytes more. */
       readonly bytes: number;
     }
@@ -49,7 +49,7 @@ export type WatchNews = { readonly watch: WatchId } & (
 );
 
 /** The connection to a node that serves watches. */
-interface WatchedNode {
+interface WatchConnection {
   /** The id of the connection's socket. */
   readonly connection: number;
   readonly nodeId: string;
@@ -58,66 +58,66 @@ interface WatchedNode {
   readonly isArriving: boolean;
 }
 
-export interface Attachment {
-  readonly link: WatchedNode;
+export interface WatchAttachment {
+  readonly link: WatchConnection;
   readonly request: RequestId;
   readonly since: Millis;
   /** When the node last sent events or progress for this watch. */
-  heardAt: Millis;
+  lastEventAt: Millis;
   /** The flow-control credit: how many more bytes the node may send. Negative after a message that exceeded it. */
   credit: number;
 }
 
-type Progress = Extract<ServerMessage, { type: 'progress' }>;
-type Events = Extract<ServerMessage, { type: 'events' }>;
+type ProgressMessage = Extract<ServerMessage, { type: 'progress' }>;
+type EventsMessage = Extract<ServerMessage, { type: 'events' }>;
 
 export class OpenWatch {
   readonly id: WatchId;
-  readonly terms: WatchTerms;
+  readonly terms: WatchParams;
   /** The next revision to deliver. All earlier revisions were reported to the caller. */
   next: Revision;
-  attachment: Attachment | null = null;
+  attachment: WatchAttachment | null = null;
   /** When to try again to attach the watch to a node. Used only while no node serves the watch. */
   retryAt: Millis = Number.NEGATIVE_INFINITY;
   /** The watch fails if no node has accepted it by this time. */
   readonly deadline: Millis;
   /** Number of consecutive failures to keep the watch attached to a node. */
   failures = 0;
-  avoid: WatchedNode | null = null;
+  avoid: WatchConnection | null = null;
   bestError: QuorateError | null = null;
   /** Buffers the events of a revision that is split over several messages; null if no revision is incomplete. */
-  #parts: { readonly revision: Revision; readonly events: WatchEvent[]; bytes: number } | null = null;
+  #partial: { readonly revision: Revision; readonly events: WireWatchEvent[]; bytes: number } | null = null;
   /** Bytes of events that were handed to the caller and that the caller has not read yet. */
   #unconsumed = 0;
 
-  constructor(id: WatchId, terms: WatchTerms, deadline: Millis) {
+  constructor(id: WatchId, terms: WatchParams, deadline: Millis) {
     this.id = id;
     this.terms = terms;
     this.next = terms.from;
     this.deadline = deadline;
   }
 
-  attached(attachment: Omit<Attachment, 'credit' | 'heardAt'>): number {
+  attach(attachment: Omit<WatchAttachment, 'credit' | 'lastEventAt'>): number {
     const credit = Math.max(0, WATCH_WINDOW_BYTES - this.#unconsumed);
-    this.attachment = { ...attachment, credit, heardAt: attachment.since };
+    this.attachment = { ...attachment, credit, lastEventAt: attachment.since };
     return credit;
   }
 
   /** Detaches the watch from its node. A partly received revision is dropped; the next node sends all of it again. */
-  detached(): void {
+  detach(): void {
     this.attachment = null;
-    this.#parts = null;
+    this.#partial = null;
   }
 
   /**
    * Handles a progress message. Fails if a revision is only partly received and the message reports that revision or a
    * later revision as complete.
    */
-  progress({ revision }: Progress): Result<WatchNews> {
-    if (this.#parts !== null && revision >= this.#parts.revision) {
+  progress({ revision }: ProgressMessage): DecodeResult<WatchUpdate> {
+    if (this.#partial !== null && revision >= this.#partial.revision) {
       return {
         ok: false,
-        reason: `went on to ${revision} in the middle of revision ${this.#parts.revision}`,
+        reason: `reported progress ${revision} in the middle of revision ${this.#partial.revision}`,
       };
     }
     this.next = Math.max(this.next, revision + 1);
@@ -125,12 +125,13 @@ export class OpenWatch {
   }
 
   /**
-   * Handles a message with watch events; `told` holds the decoded events. A revision may span several messages. Returns
-   * all events of the revision after its last message, and a null value before. Fails if the revision is out of order.
+   * Handles a message with watch events; `decoded` holds the decoded events. A revision may span several messages.
+   * Returns all events of the revision after its last message, and a null value before. Fails if the revision is out of
+   * order.
    */
-  events(message: Events, told: readonly WatchEvent[]): Result<WatchNews | null> {
+  events(message: EventsMessage, decoded: readonly WireWatchEvent[]): DecodeResult<WatchUpdate | null> {
     const { revision, more, events: encoded } = message;
-    const begun = this.#parts?.revision ?? revision;
+    const begun = this.#partial?.revision ?? revision;
     if (revision < this.next || revision !== begun) {
       return {
         ok: false,
@@ -138,16 +139,20 @@ export class OpenWatch {
       };
     }
     if (this.attachment !== null) this.attachment.credit -= encoded.length;
-    if (this.#parts === null && !more) return this.#whole(revision, told, encoded.length);
-    const parts = (this.#parts ??= { revision, events: [], bytes: 0 });
-    for (const event of told) parts.events.push(event);
+    if (this.#partial === null && !more) return this.#completeRevision(revision, decoded, encoded.length);
+    const parts = (this.#partial ??= { revision, events: [], bytes: 0 });
+    for (const event of decoded) parts.events.push(event);
     parts.bytes += encoded.length;
     if (more) return { ok: true, value: null };
-    this.#parts = null;
-    return this.#whole(revision, parts.events, parts.bytes);
+    this.#partial = null;
+    return this.#completeRevision(revision, parts.events, parts.bytes);
   }
 
-  #whole(revision: Revision, events: readonly WatchEvent[], bytes: number): Result<WatchNews> {
+  #completeRevision(
+    revision: Revision,
+    events: readonly WireWatchEvent[],
+    bytes: number,
+  ): DecodeResult<WatchUpdate> {
     this.next = revision + 1;
     this.#unconsumed += bytes;
     return { ok: true, value: { watch: this.id, type: 'changes', revision, events, bytes } };
@@ -168,7 +173,7 @@ export class OpenWatch {
   creditDue(): number | null {
     const { attachment } = this;
     if (attachment === null) return null;
-    const held = this.#unconsumed === 0 ? 0 : this.#unconsumed + (this.#parts?.bytes ?? 0);
+    const held = this.#unconsumed === 0 ? 0 : this.#unconsumed + (this.#partial?.bytes ?? 0);
     const due = WATCH_WINDOW_BYTES - held - attachment.credit;
     if (due < WATCH_CREDIT_STEP_BYTES) return null;
     attachment.credit += due;
@@ -177,15 +182,15 @@ export class OpenWatch {
 
   /**
    * Whether the node seems to have lost this watch. That is the case if flow control allows the node to send, but it
-   * has sent neither events nor progress for `patienceMs`.
+   * has sent neither events nor progress for `idleTimeoutMs`.
    */
-  isForgotten(now: Millis): boolean {
+  isStalled(now: Millis): boolean {
     const { attachment } = this;
-    const mayTell = attachment !== null && attachment.credit > 0 && !attachment.link.isArriving;
-    return mayTell && now >= attachment.heardAt + this.patienceMs;
+    const maySend = attachment !== null && attachment.credit > 0 && !attachment.link.isArriving;
+    return maySend && now >= attachment.lastEventAt + this.idleTimeoutMs;
   }
 
-  get patienceMs(): Millis {
-    return Math.max(3 * this.terms.progressMs, WATCH_PATIENCE_MS_MIN);
+  get idleTimeoutMs(): Millis {
+    return Math.max(3 * this.terms.progressMs, MIN_WATCH_IDLE_TIMEOUT_MS);
   }
 }

@@ -11,7 +11,7 @@
  * answer (`outcomeUnknown`).
  */
 import { withAcknowledgement } from '../../../wire/operations/acknowledged-operation.ts';
-import { keyIn } from '../../../wire/operations/header.ts';
+import { peekKey } from '../../../wire/operations/header.ts';
 import type {
   Bytes,
   ClientMessage,
@@ -20,50 +20,50 @@ import type {
   ServerMessage,
 } from '../../../wire/messages/client-protocol.ts';
 import type { QuorateError } from '../../../wire/errors.ts';
-import { textOf } from '../../../wire/operations/txn-check.ts';
-import { type Link, type Place, QUEUED } from './link.ts';
-import type { Slot } from './sequences.ts';
+import { toLatin1 } from '../../../wire/operations/txn-check.ts';
+import { type NodeConnection, type RequestPhase, QUEUED } from './node-connection.ts';
+import type { WriteSequence } from './sequence-window.ts';
 import type { Millis } from '../rules/timing.ts';
-import { bytesOf, type Work } from '../rules/work.ts';
+import { maxPayloadBytes, type RequestPayload } from '../rules/request-payload.ts';
 
 type WriteMessage = Extract<ClientMessage, { type: 'write' }>;
-export type Written = Extract<ServerMessage, { type: 'written' }>;
-export type Failed = Extract<ServerMessage, { type: 'failed' }>;
-export type ReadAnswer = Extract<ServerMessage, { type: 'answer' }>;
-export type Answered = Written | ReadAnswer;
-export type Answer = Answered | { readonly type: 'greeted' };
+export type WriteResponseMessage = Extract<ServerMessage, { type: 'writeResponse' }>;
+export type FailedMessage = Extract<ServerMessage, { type: 'failed' }>;
+export type ReadResponse = Extract<ServerMessage, { type: 'readResponse' }>;
+export type NodeResponse = WriteResponseMessage | ReadResponse;
+export type ResponseMessage = NodeResponse | { readonly type: 'connected' };
 
 /**
  * The resolve and reject functions of the promise that the caller awaits. The engine only stores them and returns them
- * in the request's `Settlement`.
+ * in the request's `RequestResult`.
  */
-export interface Caller {
-  resolve(answer: Answer): void;
+export interface PromiseCallbacks {
+  resolve(response: ResponseMessage): void;
   reject(error: QuorateError): void;
 }
 
 /** The receiver of a request's result: the caller's promise, or a callback if the engine itself made the request. */
-export type Asker = Caller | ((settlement: Settlement) => void) | null;
+export type ResultReceiver = PromiseCallbacks | ((settlement: RequestResult) => void) | null;
 
-interface Queue {
-  remove(request: Request): void;
+interface RequestList {
+  remove(request: PendingRequest): void;
 }
 
-export interface Request {
+export interface PendingRequest {
   readonly id: RequestId;
-  readonly asker: Asker;
-  readonly work: Work;
+  readonly receiver: ResultReceiver;
+  readonly payload: RequestPayload;
   /** An upper bound of the request's size in a frame, in bytes. */
   readonly bytes: number;
   readonly submittedAt: Millis;
   readonly deadline: Millis;
-  place: Place;
+  phase: RequestPhase;
   /** How many times the request was sent. */
   attempts: number;
-  /** The highest revision that the client had seen when it first sent the request (seen-history.ts). */
+  /** The highest revision that the client had seen when it first sent the request (rollback-detector.ts). */
   seenBefore: Revision;
   /** The connection on which the last attempt failed. The next attempt uses it only if all others are full. */
-  avoid: Link | null;
+  avoid: NodeConnection | null;
   /**
    * True if the next attempt bypasses the retry budget, the token bucket that limits retries. It is set if the request
    * already has its token, or if the retry is not caused by overload, as after a change of leader.
@@ -72,7 +72,7 @@ export interface Request {
   /** True if an earlier attempt of this write got no definite answer, and so may have been applied. */
   outcomeUnknown: boolean;
   /** The write's session and sequence number, assigned when it is sent. Null before that, or if it has no session. */
-  slot: Slot | null;
+  slot: WriteSequence | null;
   /** The most informative error of all attempts so far. It is reported if the request times out. */
   bestError: QuorateError | null;
   /** The key that the request writes; null if it does not write a single key. Undefined until `keyOf` computes it. */
@@ -81,43 +81,47 @@ export interface Request {
    * The serial number of this request's latest attempt. The client numbers all attempts of all requests in the order in
    * which it sends them. 0 if the request was never sent.
    */
-  sentAs: number;
+  sendNumber: number;
   /**
-   * Identifies the writes that can make a retry of this write unsafe: those whose send number (`sentAs`) is above this
-   * value. If one of them changes the same key first, the retry would undo that change (overtaking.ts). It is set when
-   * this write is refused or its outcome becomes unknown, and only for a write to one known key. Otherwise it is null.
+   * Identifies the writes that can make a retry of this write unsafe: those whose send number (`sendNumber`) is above
+   * this value. If one of them changes the same key first, the retry would undo that change (stale-retry-guard.ts). It
+   * is set when this write is refused or its outcome becomes unknown, and only for a write to one known key. Otherwise
+   * it is null.
    */
-  behindSend: number | null;
-  /** True if a later write to the same key may have been applied, so this write must not be retried (overtaking.ts). */
-  isOvertaken: boolean;
-  /** A later write to the same key that is in flight. Its answer decides whether this write may be retried. */
-  waitsFor: Request | null;
+  staleAfter: number | null;
+  /**
+   * True if a later write to the same key may have been applied, so this write must not be retried
+   * (stale-retry-guard.ts).
+   */
+  isSuperseded: boolean;
+  /** A later write to the same key that is in flight. Its response decides whether this write may be retried. */
+  waitsFor: PendingRequest | null;
   /** A serial number, assigned each time the request is queued. It orders requests that are in different queues. */
   arrival: number;
   /**
    * The queue in which the request waits, or null. `before` and `behind` are its neighbours in that queue. Only the
-   * `Lane` class changes these three fields.
+   * `RequestQueue` class changes these three fields.
    */
-  lane: Queue | null;
-  before: Request | null;
-  behind: Request | null;
+  lane: RequestList | null;
+  before: PendingRequest | null;
+  behind: PendingRequest | null;
 }
 
 export function newRequest(
   id: RequestId,
-  work: Work,
+  payload: RequestPayload,
   timeoutMs: Millis,
   now: Millis,
-  asker: Asker = null,
-): Request {
+  receiver: ResultReceiver = null,
+): PendingRequest {
   return {
     id,
-    asker,
-    work,
-    bytes: bytesOf(work),
+    receiver,
+    payload,
+    bytes: maxPayloadBytes(payload),
     submittedAt: now,
     deadline: now + timeoutMs,
-    place: QUEUED,
+    phase: QUEUED,
     attempts: 0,
     seenBefore: 0,
     avoid: null,
@@ -126,9 +130,9 @@ export function newRequest(
     slot: null,
     bestError: null,
     key: undefined,
-    sentAs: 0,
-    behindSend: null,
-    isOvertaken: false,
+    sendNumber: 0,
+    staleAfter: null,
+    isSuperseded: false,
     waitsFor: null,
     arrival: 0,
     lane: null,
@@ -137,8 +141,8 @@ export function newRequest(
   };
 }
 
-export type Settlement = { readonly id: RequestId; readonly asker: Asker } & (
-  | { readonly ok: true; readonly answer: Answer }
+export type RequestResult = { readonly id: RequestId; readonly receiver: ResultReceiver } & (
+  | { readonly ok: true; readonly response: ResponseMessage }
   | { readonly ok: false; readonly error: QuorateError }
 );
 
@@ -146,55 +150,56 @@ export type Settlement = { readonly id: RequestId; readonly asker: Asker } & (
  * Resolves or rejects the caller's promise. Does nothing for a request that the engine itself made, because its
  * callback has already run.
  */
-export function settle(settlement: Settlement): void {
-  const { asker } = settlement;
-  if (asker === null || typeof asker === 'function') return;
-  if (settlement.ok) asker.resolve(settlement.answer);
-  else asker.reject(settlement.error);
+export function settle(settlement: RequestResult): void {
+  const { receiver } = settlement;
+  if (receiver === null || typeof receiver === 'function') return;
+  if (settlement.ok) receiver.resolve(settlement.response);
+  else receiver.reject(settlement.error);
 }
 
 /** Returns the key that the request writes; null unless it writes a single key. The result is cached in the request. */
-export function keyOf(request: Request): string | null {
+export function keyOf(request: PendingRequest): string | null {
   if (request.key === undefined) {
-    const key = request.work.kind === 'write' ? keyIn(request.work.operation) : null;
-    request.key = key === null ? null : textOf(key);
+    const key = request.payload.kind === 'write' ? peekKey(request.payload.operation) : null;
+    request.key = key === null ? null : toLatin1(key);
   }
   return request.key;
 }
 
 /** Whether repeating the request could apply it twice. */
-export function mayApplyTwice(request: Request): boolean {
-  return request.work.kind === 'write' && request.slot === null;
+export function mayApplyTwice(request: PendingRequest): boolean {
+  return request.payload.kind === 'write' && request.slot === null;
 }
 
-export function messageFor(request: Request, timeoutMs: number): ClientMessage {
-  const { id, work } = request;
-  if (work.kind === 'greeting') throw new Error('a greeting is never sent');
-  if (work.kind !== 'read') return { type: 'write', id, timeoutMs, ...placed(request.slot, work.operation) };
-  const { level, minRevision, query } = work;
+export function toClientMessage(request: PendingRequest, timeoutMs: number): ClientMessage {
+  const { id, payload } = request;
+  if (payload.kind === 'connect') throw new Error('cannot send a connect call');
+  if (payload.kind !== 'read')
+    return { type: 'write', id, timeoutMs, ...sessionFields(request.slot, payload.operation) };
+  const { level, minRevision, query } = payload;
   return { type: 'read', id, timeoutMs, level, minRevision, query };
 }
 
-function placed(
-  slot: Slot | null,
+function sessionFields(
+  slot: WriteSequence | null,
   operation: Bytes,
 ): Pick<WriteMessage, 'session' | 'sequence' | 'operation'> {
   if (slot === null) return { session: 0n, sequence: 0, operation };
   const { session, sequence } = slot;
-  const back = slot.back();
+  const back = slot.ackOffset();
   return { session, sequence, operation: back === null ? operation : withAcknowledgement(back, operation) };
 }
 
-const MAY_FAIL: ReadonlySet<string> = new Set(['get', 'past', 'txn']);
+const MAY_FAIL: ReadonlySet<string> = new Set(['get', 'historical', 'txn']);
 
-/** Whether the answer has the type and shape that the request expects. If not, the node has violated the protocol. */
-export function answers(request: Request, message: Answered): boolean {
-  const { work } = request;
-  if (work.kind !== 'read') return work.kind !== 'greeting' && message.type === 'written';
-  if (message.type !== 'answer') return false;
+/** Whether the response has the type and shape that the request expects. If not, the node has violated the protocol. */
+export function matchesRequest(request: PendingRequest, message: NodeResponse): boolean {
+  const { payload } = request;
+  if (payload.kind !== 'read') return payload.kind !== 'connect' && message.type === 'writeResponse';
+  if (message.type !== 'readResponse') return false;
   // Only the query types in `MAY_FAIL` can be answered with a failure, such as a compacted revision or a size limit.
-  if (message.result.type === 'failure') return MAY_FAIL.has(work.query.type);
-  if (message.result.type !== work.query.type) return false;
-  if (message.result.type !== 'get' || work.query.type !== 'get') return true;
-  return message.result.records.length === work.query.keys.length;
+  if (message.result.type === 'failure') return MAY_FAIL.has(payload.query.type);
+  if (message.result.type !== payload.query.type) return false;
+  if (message.result.type !== 'get' || payload.query.type !== 'get') return true;
+  return message.result.records.length === payload.query.keys.length;
 }

@@ -1,27 +1,27 @@
 /** Chooses the connection for a request. */
-import type { Link } from './link.ts';
+import type { NodeConnection } from './node-connection.ts';
 import type { OpenWatch } from './open-watch.ts';
-import { mayApplyTwice, type Request } from './request.ts';
-import type { Random } from '../rules/retry-policy.ts';
+import { mayApplyTwice, type PendingRequest } from './request.ts';
+import type { RandomFunction } from '../rules/retry-policy.ts';
 import type { Millis } from '../rules/timing.ts';
-import { isWrite, wantsLeader } from '../rules/work.ts';
+import { isWrite, needsLeader } from '../rules/request-payload.ts';
 
 /** The connections that requests can use now. Computed anew each time the engine sends queued requests. */
 export interface Routes {
   /** The usable connections. Excludes nodes that are shutting down, were removed, or have an overdue ping. */
-  readonly links: readonly Link[];
+  readonly links: readonly NodeConnection[];
   /** The connection to the leader; null if it is not among `links`. */
-  readonly leader: Link | null;
+  readonly leader: NodeConnection | null;
   /** The highest term for which any connected node reports a leader. */
   readonly term: number;
   /**
    * The one connection that writes use, so that they stay in order. It leads to the leader or to a node that forwards
    * to the leader. Null if there is no such connection.
    */
-  readonly way: Link | null;
+  readonly writeLink: NodeConnection | null;
 }
 
-export function routesOver(all: Iterable<Link>, leaderId: string | null, now: Millis): Routes {
+export function computeRoutes(all: Iterable<NodeConnection>, leaderId: string | null, now: Millis): Routes {
   const links = [...all];
   const usable = links.filter((link) => !link.leaving && !link.isSuspect(now));
   const leader = usable.find((link) => link.nodeId === leaderId) ?? null;
@@ -29,7 +29,7 @@ export function routesOver(all: Iterable<Link>, leaderId: string | null, now: Mi
     links: usable,
     leader,
     term: Math.max(0, ...links.map(({ view }) => (view.leader === null ? 0 : view.term))),
-    way: leader ?? usable.find((link) => usable.length === 1 || link.handsOn) ?? null,
+    writeLink: leader ?? usable.find((link) => usable.length === 1 || link.forwardsWrites) ?? null,
   };
 }
 
@@ -38,34 +38,35 @@ export function routesOver(all: Iterable<Link>, leaderId: string | null, now: Mi
  *
  * A request that needs the leader goes to the leader. If the leader's connection is full, the request waits, because
  * other nodes would only forward it to the leader. If the leader is not available, a write goes to the forwarding node
- * `routes.way`. All other requests go to the least busy node.
+ * `routes.writeLink`. All other requests go to the least busy node.
  */
-export function route(request: Request, routes: Routes): Link | null {
-  const { leader, way } = routes;
-  if (leader !== null && wantsLeader(request.work) && leader !== request.avoid) {
-    return leader.hasRoomFor(request) ? leader : null;
+export function route(request: PendingRequest, routes: Routes): NodeConnection | null {
+  const { leader, writeLink } = routes;
+  if (leader !== null && needsLeader(request.payload) && leader !== request.avoid) {
+    return leader.canAccept(request) ? leader : null;
   }
-  if (way !== null && way !== request.avoid && isWrite(request) && way.hasRoomFor(request)) return way;
-  const roomy = routes.links.filter((link) => link.hasRoomFor(request));
-  const others = roomy.filter((link) => link !== request.avoid);
-  return leastBusy(others.length > 0 ? others : roomy);
+  if (writeLink !== null && writeLink !== request.avoid && isWrite(request) && writeLink.canAccept(request))
+    return writeLink;
+  const available = routes.links.filter((link) => link.canAccept(request));
+  const others = available.filter((link) => link !== request.avoid);
+  return leastBusy(others.length > 0 ? others : available);
 }
 
 /**
  * Whether an unanswered request may be resent to another node. A write without a session must stay, because it could be
  * applied twice. A write that was sent to the leader stays too, because another node would only forward it there.
  */
-export function mayMove(request: Request, from: Link, routes: Routes): boolean {
+export function mayResendElsewhere(request: PendingRequest, from: NodeConnection, routes: Routes): boolean {
   const stays = mayApplyTwice(request) || (from === routes.leader && isWrite(request));
   return !stays && hasAlternative(from, routes);
 }
 
-export function hasAlternative(to: Link, routes: Routes): boolean {
+export function hasAlternative(to: NodeConnection, routes: Routes): boolean {
   return routes.links.some((link) => link !== to);
 }
 
-function leastBusy(links: readonly Link[]): Link | null {
-  let best: Link | null = null;
+function leastBusy(links: readonly NodeConnection[]): NodeConnection | null {
+  let best: NodeConnection | null = null;
   for (const link of links) if (best === null || link.inFlight < best.inFlight) best = link;
   return best;
 }
@@ -75,7 +76,11 @@ function leastBusy(links: readonly Link[]): Link | null {
  * Among those, picks the node that serves the fewest of this client's watches. Ties are broken at random, to spread
  * clients over the nodes.
  */
-export function routeWatch({ avoid }: OpenWatch, { links }: Routes, random: Random): Link | null {
+export function routeWatch(
+  { avoid }: OpenWatch,
+  { links }: Routes,
+  random: RandomFunction,
+): NodeConnection | null {
   const others = links.filter((link) => link !== avoid);
   const candidates = others.length > 0 ? others : links;
   const led = candidates.filter(({ view }) => view.leader !== null);

@@ -1,7 +1,7 @@
 /** Implements etcd's methods `KV.Put`, `KV.DeleteRange` and `KV.Compact`. */
-import type { KvRecord, Operation, Reply } from '../../../kv/contract/operation.ts';
+import type { KvRecord, Operation, OperationResponse } from '../../../kv/contract/operation.ts';
 import { QuorateError } from '../../../wire/errors.ts';
-import type { Draft, MessageOf } from '../../protobuf/message.ts';
+import type { PartialMessage, MessageOf } from '../../protobuf/message.ts';
 import type {
   CompactionRequest,
   CompactionResponse,
@@ -12,34 +12,36 @@ import type {
   PutResponse,
 } from '../../schema/kv.ts';
 import { type EtcdError, etcdError } from '../../contract/status.ts';
-import { type Call, headerOf } from '../../contract/call.ts';
-import { inSlices } from './long-lists.ts';
-import { keyValue, rangeOrNothing } from './ranges.ts';
-import { Snapshot } from './snapshot.ts';
+import { type CallContext, responseHeader } from '../../contract/call-context.ts';
+import { mapInSlices } from './long-lists.ts';
+import { toKeyValue, toKeyRangeOrEmpty } from './key-ranges.ts';
+import { RevisionReader } from './revision-reader.ts';
 import { hasType } from './has-type.ts';
 
-type Applied = Exclude<Reply, { type: 'failure' }>;
+type SuccessResponse = Exclude<OperationResponse, { type: 'failure' }>;
 
-/** Sends a write operation to the node and returns its reply. Throws if the write failed or its outcome is unknown. */
-export async function execute<Type extends Applied['type']>(
+/**
+ * Sends a write operation to the node and returns its response. Throws if the write failed or its outcome is unknown.
+ */
+export async function executeWrite<Type extends SuccessResponse['type']>(
   type: Type,
   operation: Operation,
-  { link, timeoutMs }: Call,
-): Promise<Extract<Applied, { type: Type }> & { readonly term: number }> {
-  const { reply, term } = await link.write({ operation, timeoutMs });
-  if (hasType(reply, type)) return { term, ...reply };
-  throw new QuorateError('INTERNAL', `${type} was answered with ${reply.type}`);
+  { link, timeoutMs }: CallContext,
+): Promise<Extract<SuccessResponse, { type: Type }> & { readonly term: number }> {
+  const { response, term } = await link.write({ operation, timeoutMs });
+  if (hasType(response, type)) return { term, ...response };
+  throw new QuorateError('INTERNAL', `${type} was answered with ${response.type}`);
 }
 
-export async function put(request: PutRequest, call: Call): Promise<Draft<PutResponse>> {
-  const flaw = checkPut(request);
-  if (flaw !== null) throw flaw;
-  const reply = await execute('put', putOperation(request), call);
-  const previous = request.prev_kv && reply.previous !== null ? keyValue(reply.previous) : undefined;
-  return { header: headerOf(call, reply), prev_kv: previous };
+export async function put(request: PutRequest, call: CallContext): Promise<PartialMessage<PutResponse>> {
+  const error = validatePut(request);
+  if (error !== null) throw error;
+  const response = await executeWrite('put', toPutOperation(request), call);
+  const previous = request.prev_kv && response.previous !== null ? toKeyValue(response.previous) : undefined;
+  return { header: responseHeader(call, response), prev_kv: previous };
 }
 
-export function putOperation(request: PutRequest): Extract<Operation, { type: 'put' }> {
+export function toPutOperation(request: PutRequest): Extract<Operation, { type: 'put' }> {
   const { key, value, lease, prev_kv: returnPrevious } = request;
   return {
     type: 'put',
@@ -52,7 +54,7 @@ export function putOperation(request: PutRequest): Extract<Operation, { type: 'p
 }
 
 /** Validates a put request. Returns the error with which etcd would reject it, or null if it is valid. */
-export function checkPut(request: PutRequest): EtcdError | null {
+export function validatePut(request: PutRequest): EtcdError | null {
   if (request.key.length === 0) return etcdError('emptyKey');
   if (request.ignore_value && request.value.length > 0) return etcdError('valueProvided');
   if (request.ignore_lease && request.lease !== 0n) return etcdError('leaseProvided');
@@ -61,41 +63,41 @@ export function checkPut(request: PutRequest): EtcdError | null {
 
 export async function deleteRange(
   request: DeleteRangeRequest,
-  call: Call,
-): Promise<Draft<DeleteRangeResponse>> {
-  const reply = await execute(
+  call: CallContext,
+): Promise<PartialMessage<DeleteRangeResponse>> {
+  const response = await executeWrite(
     'delete',
     {
       type: 'delete',
-      target: rangeOrNothing(request.key, request.range_end),
+      target: toKeyRangeOrEmpty(request.key, request.range_end),
       conditions: [],
       returnPrevious: request.prev_kv,
     },
     call,
   );
   return {
-    header: headerOf(call, reply),
-    deleted: reply.deleted,
-    prev_kvs: await keyValues(reply.previous, call),
+    header: responseHeader(call, response),
+    deleted: response.deleted,
+    prev_kvs: await toKeyValues(response.previous, call),
   };
 }
 
-export async function keyValues(
+export async function toKeyValues(
   records: readonly KvRecord[],
-  call: Call,
-): Promise<readonly Draft<KeyValue>[]> {
-  return await inSlices(records, (slice) => slice.map(keyValue), call);
+  call: CallContext,
+): Promise<readonly PartialMessage<KeyValue>[]> {
+  return await mapInSlices(records, (slice) => slice.map(toKeyValue), call);
 }
 
 export async function compact(
   { revision }: MessageOf<typeof CompactionRequest>,
-  call: Call,
-): Promise<Draft<MessageOf<typeof CompactionResponse>>> {
-  call.actions().administer('compact');
+  call: CallContext,
+): Promise<PartialMessage<MessageOf<typeof CompactionResponse>>> {
+  call.actions().requireAdminRight('compact');
   if (revision <= 0) throw etcdError('compacted');
   // Check that the revision exists. etcd rejects every future revision, but Quorate's `compact` would accept the
   // current revision plus one.
-  await new Snapshot(call, { at: revision, isSerializable: false }).check();
-  const reply = await execute('compact', { type: 'compact', revision }, call);
-  return { header: headerOf(call, reply) };
+  await new RevisionReader(call, { at: revision, isSerializable: false }).checkRevision();
+  const response = await executeWrite('compact', { type: 'compact', revision }, call);
+  return { header: responseHeader(call, response) };
 }

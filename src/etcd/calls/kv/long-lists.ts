@@ -1,5 +1,5 @@
 /** Converts and sorts long lists in small steps, so that the event loop can run other work in between. */
-import type { Call } from '../../contract/call.ts';
+import type { CallContext } from '../../contract/call-context.ts';
 
 const STEP_ITEMS = 1_024;
 
@@ -7,10 +7,10 @@ const STEP_ITEMS = 1_024;
  * Calls `convert` on one slice of the list at a time and concatenates the results. Lets other work run between the
  * slices.
  */
-export async function inSlices<Item, Result>(
+export async function mapInSlices<Item, Result>(
   items: readonly Item[],
   convert: (slice: readonly Item[]) => readonly Result[],
-  { link }: Pick<Call, 'link'>,
+  { link }: Pick<CallContext, 'link'>,
 ): Promise<readonly Result[]> {
   if (items.length <= STEP_ITEMS) return convert(items);
   const results: Result[] = [];
@@ -22,16 +22,16 @@ export async function inSlices<Item, Result>(
 }
 
 /** A stable merge sort that returns a new array, like `toSorted`, but lets other work run between its steps. */
-export async function sortedInSteps<Item extends object>(
+export async function sortInSteps<Item extends object>(
   items: readonly Item[],
   compare: (one: Item, other: Item) => number,
-  call: Pick<Call, 'link'>,
+  call: Pick<CallContext, 'link'>,
 ): Promise<readonly Item[]> {
   await call.link.turn();
   if (items.length <= STEP_ITEMS) return items.toSorted(compare);
   const middle = items.length >>> 1;
-  const left = await sortedInSteps(items.slice(0, middle), compare, call);
-  const right = await sortedInSteps(items.slice(middle), compare, call);
+  const left = await sortInSteps(items.slice(0, middle), compare, call);
+  const right = await sortInSteps(items.slice(middle), compare, call);
   const merged: Item[] = [];
   for (let [atLeft, atRight] = [0, 0]; ; ) {
     const [one, other] = [left[atLeft], right[atRight]];

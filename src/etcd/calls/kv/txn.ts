@@ -1,7 +1,7 @@
 /**
  * Implements etcd's method `KV.Txn`. Each etcd operation becomes one step of a Quorate transaction.
  *
- * A range read can be too large for the reply to a transaction, so it is done in three stages:
+ * A range read can be too large for the response to a transaction, so it is done in three stages:
  * 1. The transaction only counts the keys in the range.
  * 2. Afterwards, the adapter reads the records at the transaction's revision.
  * 3. Those records include writes that follow the range read in the same transaction. The adapter undoes these writes
@@ -14,35 +14,40 @@ import type {
   Operand,
   StepResult,
   TxnOperation,
-  TxnReply,
+  TxnResponse,
   TxnStep,
 } from '../../../kv/contract/operation.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { isReadOnly } from '../../../wire/operations/txn-check.ts';
-import type { Draft } from '../../protobuf/message.ts';
+import type { PartialMessage } from '../../protobuf/message.ts';
 import { UNKNOWN_VALUE } from '../../protobuf/types.ts';
 import type * as schema from '../../schema/kv.ts';
-import { etcdError } from '../../contract/status.ts';
-import { type Call, headerOf } from '../../contract/call.ts';
-import { execute, keyValues, putOperation } from './kv.ts';
-import { inSlices, sortedInSteps } from './long-lists.ts';
-import { rangeIn, select } from './range.ts';
-import { keyValue, overlap, rangeOf, rangeOrNothing } from './ranges.ts';
-import { Snapshot } from './snapshot.ts';
-import { txnFlaw } from './txn-check.ts';
+import { etcdError, type EtcdError } from '../../contract/status.ts';
+import { type CallContext, responseHeader } from '../../contract/call-context.ts';
+import { executeWrite, toKeyValues, toPutOperation, validatePut } from './kv.ts';
+import { mapInSlices, sortInSteps } from './long-lists.ts';
+import { readRangeFromSnapshot, buildRangeResponse, validateRange } from './range.ts';
+import { toKeyValue, rangesOverlap, toKeyRange, toKeyRangeOrEmpty } from './key-ranges.ts';
+import { RevisionReader } from './revision-reader.ts';
 import { hasType } from './has-type.ts';
+import type { RequestOp, TxnRequest } from '../../schema/kv.ts';
 
-export async function txn(request: schema.TxnRequest, call: Call): Promise<Draft<schema.TxnResponse>> {
-  const flaw = txnFlaw(request);
-  if (flaw !== null) throw flaw;
-  const operation = operationOf(request, []);
-  const { reply, term } = await run(operation, isSerializable(request), call).catch((error: unknown) => {
-    throw isCausedByNegativeRevision(error, request) ? etcdError('compacted') : error;
-  });
-  const history = new History(reply);
-  const answer = answerTo(request, reply, history);
+export async function txn(
+  request: schema.TxnRequest,
+  call: CallContext,
+): Promise<PartialMessage<schema.TxnResponse>> {
+  const error = validateTxn(request);
+  if (error !== null) throw error;
+  const operation = toTxnOperation(request, []);
+  const { response: reply, term } = await executeTxn(operation, isSerializable(request), call).catch(
+    (error: unknown) => {
+      throw isCausedByNegativeRevision(error, request) ? etcdError('compacted') : error;
+    },
+  );
+  const history = new TxnWriteLog(reply);
+  const response = txnResponseBuilder(request, reply, history);
   try {
-    return { ...(await answer(call)), header: headerOf(call, { revision: reply.revision, term }) };
+    return { ...(await response(call)), header: responseHeader(call, { revision: reply.revision, term }) };
   } catch (error) {
     // Reading the transaction's ranges has failed. If the transaction has written anything, the client must not retry
     // it, so report a timeout. etcd clients do not retry a write after a timeout.
@@ -64,14 +69,14 @@ function isSerializable({ success, failure }: schema.TxnRequest): boolean {
   return [...success, ...failure].every((op) => op.request_range?.serializable === true);
 }
 
-async function run(
+async function executeTxn(
   operation: TxnOperation,
   isLocal: boolean,
-  call: Call,
-): Promise<{ readonly reply: TxnReply; readonly term: number }> {
+  call: CallContext,
+): Promise<{ readonly response: TxnResponse; readonly term: number }> {
   if (!isReadOnly(operation)) {
-    const reply = await execute('txn', operation, call);
-    return { reply, term: reply.term };
+    const response = await executeWrite('txn', operation, call);
+    return { response, term: response.term };
   }
   const { link, timeoutMs } = call;
   const { result, term } = await link.read({
@@ -80,7 +85,7 @@ async function run(
     minRevision: 0,
     query: operation,
   });
-  if (result.type === 'txn') return { reply: result, term };
+  if (result.type === 'txn') return { response: result, term };
   throw new QuorateError('INTERNAL', `a transaction was answered with ${result.type}`);
 }
 
@@ -89,11 +94,11 @@ async function run(
  * adapter fetches those ranges only after the transaction, so it must undo later writes to them in the response. Each
  * such write therefore gets `returnPrevious`, which makes it return the records that it replaced.
  */
-function operationOf({ compare, success, failure }: schema.TxnRequest, read: KeyRange[]): TxnOperation {
-  const stepsOf = (ops: readonly schema.RequestOp[]): TxnStep[] => ops.map((op) => stepOf(op, read));
+function toTxnOperation({ compare, success, failure }: schema.TxnRequest, read: KeyRange[]): TxnOperation {
+  const stepsOf = (ops: readonly schema.RequestOp[]): TxnStep[] => ops.map((op) => toTxnStep(op, read));
   return {
     type: 'txn',
-    when: compare.map(comparisonOf),
+    when: compare.map(toComparison),
     do: stepsOf(success),
     otherwise: stepsOf(failure),
   };
@@ -102,17 +107,17 @@ function operationOf({ compare, success, failure }: schema.TxnRequest, read: Key
 const OPERATORS = { EQUAL: '=', NOT_EQUAL: '!=', LESS: '<', GREATER: '>' } as const;
 const MIRRORED = { '=': '=', '!=': '!=', '<': '>', '>': '<' } as const;
 
-function comparisonOf(compare: schema.Compare): Compare {
+function toComparison(compare: schema.Compare): Compare {
   if (compare.result === UNKNOWN_VALUE) throw etcdError('invalidCompare');
-  const target = rangeOrNothing(compare.key, compare.range_end);
+  const target = toKeyRangeOrEmpty(compare.key, compare.range_end);
   const operator = OPERATORS[compare.result];
-  const operand = operandOf(compare);
+  const operand = toOperand(compare);
   if (!('number' in operand) || operand.number >= 0) return { target, operator, operand };
   // The node takes no negative numbers. Every version and revision lies above them, and below the highest number.
   return { target, operator: MIRRORED[operator], operand: { ...operand, number: Number.MAX_SAFE_INTEGER } };
 }
 
-function operandOf(compare: schema.Compare): Operand {
+function toOperand(compare: schema.Compare): Operand {
   switch (compare.target) {
     case 'VERSION':
       return { type: 'version', number: compare.version ?? 0 };
@@ -129,22 +134,22 @@ function operandOf(compare: schema.Compare): Operand {
   }
 }
 
-function stepOf(op: schema.RequestOp, read: KeyRange[]): TxnStep {
-  if (op.request_range !== undefined) return rangeStep(op.request_range, read);
-  if (op.request_txn !== undefined) return operationOf(op.request_txn, read);
-  const write = writeOf(op);
+function toTxnStep(op: schema.RequestOp, read: KeyRange[]): TxnStep {
+  if (op.request_range !== undefined) return toRangeStep(op.request_range, read);
+  if (op.request_txn !== undefined) return toTxnOperation(op.request_txn, read);
+  const write = toWriteStep(op);
   const target = write.type === 'put' ? { start: write.key, end: null } : write.target;
-  return read.some((range) => overlap(range, target)) ? { ...write, returnPrevious: true } : write;
+  return read.some((range) => rangesOverlap(range, target)) ? { ...write, returnPrevious: true } : write;
 }
 
-function writeOf({
+function toWriteStep({
   request_put: put,
   request_delete_range: deletion,
 }: schema.RequestOp): Extract<TxnStep, { type: 'put' | 'delete' }> {
-  if (put !== undefined) return putOperation(put);
+  if (put !== undefined) return toPutOperation(put);
   if (deletion === undefined) throw etcdError('keyNotFound');
   const { key, range_end: end, prev_kv: returnPrevious } = deletion;
-  return { type: 'delete', target: rangeOrNothing(key, end), conditions: [], returnPrevious };
+  return { type: 'delete', target: toKeyRangeOrEmpty(key, end), conditions: [], returnPrevious };
 }
 
 /**
@@ -152,8 +157,8 @@ function writeOf({
  * adapter fetches the records after the transaction. The count is there so that the transaction fails if the client may
  * not read the range, or if the requested revision is unavailable.
  */
-function rangeStep({ key, range_end: end, revision }: schema.RangeRequest, read: KeyRange[]): TxnStep {
-  const range = rangeOrNothing(key, end);
+function toRangeStep({ key, range_end: end, revision }: schema.RangeRequest, read: KeyRange[]): TxnStep {
+  const range = toKeyRangeOrEmpty(key, end);
   if (range.end !== null && revision <= 0) read.push(range);
   const step =
     range.end === null
@@ -161,35 +166,35 @@ function rangeStep({ key, range_end: end, revision }: schema.RangeRequest, read:
       : ({ type: 'scan', range, limit: 0, reverse: false, keysOnly: true, countOnly: true } as const);
   // In a transaction, etcd calls a revision below -1 compacted, if that branch is taken. The highest revision makes the
   // step fail, and `txn` replaces the error.
-  if (revision < -1) return { type: 'past', revision: Number.MAX_SAFE_INTEGER, read: step };
-  return revision > 0 ? { type: 'past', revision, read: step } : step;
+  if (revision < -1) return { type: 'historical', revision: Number.MAX_SAFE_INTEGER, read: step };
+  return revision > 0 ? { type: 'historical', revision, read: step } : step;
 }
 
-interface Write {
+interface ExecutedWrite {
   readonly target: KeyRange;
   /** The records that this write replaced or deleted. */
   readonly previous: readonly KvRecord[];
 }
 
 /** The writes that a transaction has executed, in order. */
-class History {
-  readonly writes: Write[] = [];
+class TxnWriteLog {
+  readonly writes: ExecutedWrite[] = [];
   readonly revision: number;
   readonly hasChanges: boolean;
   /** The store's revision after the writes that have been added so far. */
   #reached: number;
 
-  constructor(reply: TxnReply) {
-    this.revision = reply.revision;
-    this.hasChanges = hasChanged(reply);
-    this.#reached = this.hasChanges ? reply.revision - 1 : reply.revision;
+  constructor(response: TxnResponse) {
+    this.revision = response.revision;
+    this.hasChanges = hasChanged(response);
+    this.#reached = this.hasChanges ? response.revision - 1 : response.revision;
   }
 
-  get reached(): number {
+  get reachedRevision(): number {
     return this.#reached;
   }
 
-  add(write: Write, revision: number): void {
+  add(write: ExecutedWrite, revision: number): void {
     this.writes.push(write);
     this.#reached = revision;
   }
@@ -202,99 +207,136 @@ function hasChanged(result: StepResult): boolean {
 
 /**
  * Builds the response to a transaction or one of its operations. It must be called only after all writes of the
- * transaction are in `History`, because the response to a range read has to undo the writes that follow the read.
+ * transaction are in `TxnWriteLog`, because the response to a range read has to undo the writes that follow the read.
  */
-type Answer<T> = (call: Call) => Promise<Draft<T>>;
+type ResponseBuilder<T> = (call: CallContext) => Promise<PartialMessage<T>>;
 
-function answerTo(
+function txnResponseBuilder(
   { success, failure }: schema.TxnRequest,
-  { succeeded, results }: TxnReply,
-  history: History,
-): Answer<schema.TxnResponse> {
-  const answers = (succeeded ? success : failure).map((op, at) => answerToOp(op, results[at], history));
+  { succeeded, results }: TxnResponse,
+  history: TxnWriteLog,
+): ResponseBuilder<schema.TxnResponse> {
+  const responses = (succeeded ? success : failure).map((op, at) =>
+    opResponseBuilder(op, results[at], history),
+  );
   return async (call) => ({
     succeeded,
-    responses: await Promise.all(answers.map(async (answer) => await answer(call))),
+    responses: await Promise.all(responses.map(async (response) => await response(call))),
   });
 }
 
-function answerToOp(
+function opResponseBuilder(
   op: schema.RequestOp,
   result: StepResult | undefined,
-  history: History,
-): Answer<schema.ResponseOp> {
-  if (op.request_range !== undefined) return answerToRange(op.request_range, result, history);
+  history: TxnWriteLog,
+): ResponseBuilder<schema.ResponseOp> {
+  if (op.request_range !== undefined) return rangeResponseBuilder(op.request_range, result, history);
   if (op.request_put !== undefined) {
-    const { previous, revision } = resultOf(result, 'put');
+    const { previous, revision } = requireStepResult(result, 'put');
     const target = { start: op.request_put.key, end: null };
     history.add({ target, previous: previous === null ? [] : [previous] }, revision);
-    const prev = op.request_put.prev_kv && previous !== null ? { prev_kv: keyValue(previous) } : {};
+    const prev = op.request_put.prev_kv && previous !== null ? { prev_kv: toKeyValue(previous) } : {};
     return async () => ({ response_put: { header: { revision }, ...prev } });
   }
   if (op.request_delete_range !== undefined) {
     const { key, range_end: end, prev_kv: wantsPrevious } = op.request_delete_range;
-    const { deleted, previous, revision } = resultOf(result, 'delete');
-    history.add({ target: rangeOrNothing(key, end), previous }, revision);
+    const { deleted, previous, revision } = requireStepResult(result, 'delete');
+    history.add({ target: toKeyRangeOrEmpty(key, end), previous }, revision);
     return async (call) => {
-      const prev = wantsPrevious ? await keyValues(previous, call) : [];
+      const prev = wantsPrevious ? await toKeyValues(previous, call) : [];
       return { response_delete_range: { header: { revision }, deleted, prev_kvs: prev } };
     };
   }
   if (op.request_txn === undefined) throw etcdError('keyNotFound');
-  const answer = answerTo(op.request_txn, resultOf(result, 'txn'), history);
-  return async (call) => ({ response_txn: { ...(await answer(call)), header: {} } });
+  const response = txnResponseBuilder(op.request_txn, requireStepResult(result, 'txn'), history);
+  return async (call) => ({ response_txn: { ...(await response(call)), header: {} } });
 }
 
-function answerToRange(
+function rangeResponseBuilder(
   request: schema.RangeRequest,
   result: StepResult | undefined,
-  history: History,
-): Answer<schema.ResponseOp> {
-  const header = { revision: history.reached };
-  const read = result?.type === 'past' ? result.result : result;
+  history: TxnWriteLog,
+): ResponseBuilder<schema.ResponseOp> {
+  const header = { revision: history.reachedRevision };
+  const read = result?.type === 'historical' ? result.result : result;
   if (read?.type === 'get') {
     const records = read.records.filter((record) => record !== null);
-    return async (call) => ({ response_range: { header, ...(await select(records, request, call)) } });
+    return async (call) => ({
+      response_range: { header, ...(await buildRangeResponse(records, request, call)) },
+    });
   }
   const writesBefore = history.writes.length;
   return async (call) => {
     const later = history.writes.slice(writesBefore);
-    return { response_range: { header, ...(await rangeBefore(later, request, history, call)) } };
+    return { response_range: { header, ...(await readRangeBeforeWrites(later, request, history, call)) } };
   };
 }
 
-async function rangeBefore(
-  later: readonly Write[],
+async function readRangeBeforeWrites(
+  later: readonly ExecutedWrite[],
   request: schema.RangeRequest,
-  { revision }: History,
-  call: Call,
-): Promise<Draft<schema.RangeResponse>> {
+  { revision }: TxnWriteLog,
+  call: CallContext,
+): Promise<PartialMessage<schema.RangeResponse>> {
   const at = request.revision > 0 ? request.revision : revision;
-  const snapshot = new Snapshot(call, { at, isSerializable: true, minRevision: revision });
-  const range = rangeOf(request.key, request.range_end);
+  const snapshot = new RevisionReader(call, { at, isSerializable: true, minRevision: revision });
+  const range = toKeyRange(request.key, request.range_end);
   const undone =
-    range === null || at !== revision ? [] : later.filter(({ target }) => overlap(target, range));
-  if (range === null || undone.length === 0) return await rangeIn(snapshot, request, call);
-  const all = { most: Infinity, reverse: false, keysOnly: false, filter: undefined };
+    range === null || at !== revision ? [] : later.filter(({ target }) => rangesOverlap(target, range));
+  if (range === null || undone.length === 0) return await readRangeFromSnapshot(snapshot, request, call);
+  const all = { maxRecords: Infinity, reverse: false, keysOnly: false, filter: undefined };
   const isKept = ({ key }: KvRecord): boolean =>
-    !undone.some(({ target }) => overlap(target, { start: key, end: null }));
-  const kept = await inSlices(await snapshot.scan(range, all), (slice) => slice.filter(isKept), call);
+    !undone.some(({ target }) => rangesOverlap(target, { start: key, end: null }));
+  const kept = await mapInSlices(await snapshot.scan(range, all), (slice) => slice.filter(isKept), call);
   const replaced = undone
     .flatMap(({ previous }) => previous)
-    .filter(({ key }) => overlap(range, { start: key, end: null }));
-  const records = await sortedInSteps(
+    .filter(({ key }) => rangesOverlap(range, { start: key, end: null }));
+  const records = await sortInSteps(
     [...kept, ...replaced],
     (one, other) => Buffer.compare(one.key, other.key),
     call,
   );
   const isReversed = request.sort_target === 'KEY' && request.sort_order === 'DESCEND';
-  return await select(isReversed ? records.toReversed() : records, request, call);
+  return await buildRangeResponse(isReversed ? records.toReversed() : records, request, call);
 }
 
-function resultOf<Type extends StepResult['type']>(
+function requireStepResult<Type extends StepResult['type']>(
   result: StepResult | undefined,
   type: Type,
 ): Extract<StepResult, { type: Type }> {
   if (result !== undefined && hasType(result, type)) return result;
   throw new QuorateError('INTERNAL', `a step of a transaction was answered with ${result?.type}`);
+}
+
+// Validates a transaction as etcd does, with the same errors in the same order. A key that is written twice is not
+// detected here, but by the state machine.
+
+/**
+ * Maximum length of a transaction's `compare`, `success` and `failure` lists. For a nested transaction, the limit is
+ * reduced by the length of its parent's longest list.
+ */
+const MAX_OPERATIONS = 128;
+
+/** Validates a transaction. Returns the error with which etcd would reject it, or null if it is valid. */
+function validateTxn(
+  { compare, success, failure }: TxnRequest,
+  maxOps: number = MAX_OPERATIONS,
+): EtcdError | null {
+  const left = maxOps - Math.max(compare.length, success.length, failure.length);
+  if (left < 0) return etcdError('tooManyOps');
+  if (compare.some(({ key }) => key.length === 0)) return etcdError('emptyKey');
+  for (const op of [...success, ...failure]) {
+    const error = validateOp(op, left);
+    if (error !== null) return error;
+  }
+  return null;
+}
+
+function validateOp(op: RequestOp, maxOps: number): EtcdError | null {
+  if (op.request_txn !== undefined) return validateTxn(op.request_txn, maxOps);
+  if (op.request_put !== undefined) return validatePut(op.request_put);
+  if (op.request_range !== undefined) return validateRange(op.request_range);
+  const range = op.request_delete_range;
+  if (range === undefined) return etcdError('keyNotFound');
+  return range.key.length === 0 ? etcdError('emptyKey') : null;
 }

@@ -10,7 +10,7 @@ import type {
   PutOperation,
   Query,
   QueryResult,
-  Reply,
+  OperationResponse,
   StepResult,
   TxnOperation,
   TxnStep,
@@ -18,15 +18,15 @@ import type {
 import { isRead } from '../../../ops/index.ts';
 import { bytesText, NO_LEASE } from '../../model/state.ts';
 import { UNSTATED } from './history.ts';
-import type { Answer, ClientOperation } from './history.ts';
+import type { ReadResponse, ClientOperation } from './history.ts';
 
-const TEXT_MAX = 40;
+const MAX_TEXT = 40;
 
 /** Returns one line for a report, such as `[12.5 … 14] c2 #7 put a = x if absent → revision 3`. */
 export function describeOperation(operation: ClientOperation): string {
   const { callMs, returnMs, client, callId } = operation;
   const end = returnMs === Infinity ? '∞' : timeText(returnMs);
-  return `[${timeText(callMs)} … ${end}] ${client} #${callId}  ${asked(operation)} → ${answered(operation)}`;
+  return `[${timeText(callMs)} … ${end}] ${client} #${callId}  ${describeRequest(operation)} → ${describeOutcome(operation)}`;
 }
 
 export function timeText(ms: number): string {
@@ -35,10 +35,10 @@ export function timeText(ms: number): string {
 
 export function describeWrite(operation: Operation): string {
   if (operation.type === 'put') {
-    const { ticket, key, value, conditions, lease, fence } = operation;
+    const { sequential, key, value, conditions, lease, fence } = operation;
     const what = `${bytes(key)} = ${value === 'keep' ? 'the present value' : bytes(value)}`;
     const options = `${conditionsText(conditions)}${leaseText(lease)}${fenceText(fence)}`;
-    return `${ticket === undefined ? 'put' : 'take a ticket'} ${what}${options}`;
+    return `${sequential === undefined ? 'put' : 'put sequential'} ${what}${options}`;
   }
   if (operation.type === 'delete') {
     return `delete ${rangeText(operation.target)}${conditionsText(operation.conditions)}${fenceText(operation.fence)}`;
@@ -49,16 +49,17 @@ export function describeWrite(operation: Operation): string {
   return `${type} ${fieldsText(fields)}`;
 }
 
-export function describeReply(reply: Reply): string {
-  const revision = revisionText(reply.revision);
-  if (reply.type === 'put')
-    return reply.previous === null ? revision : `${revision}, before ${recordText(reply.previous)}`;
-  if (reply.type === 'delete') return `${reply.deleted} deleted, ${revision}${recordsText(reply.previous)}`;
-  if (reply.type === 'failure') return `${failureText(reply.failure)}, ${revision}`;
-  if (reply.type === 'txn') {
-    return `${reply.succeeded ? 'did' : 'did otherwise'} (${reply.results.map(stepText).join('; ')}), ${revision}`;
+export function describeResponse(response: OperationResponse): string {
+  const revision = revisionText(response.revision);
+  if (response.type === 'put')
+    return response.previous === null ? revision : `${revision}, before ${recordText(response.previous)}`;
+  if (response.type === 'delete')
+    return `${response.deleted} deleted, ${revision}${recordsText(response.previous)}`;
+  if (response.type === 'failure') return `${failureText(response.failure)}, ${revision}`;
+  if (response.type === 'txn') {
+    return `${response.succeeded ? 'did' : 'did otherwise'} (${response.results.map(stepText).join('; ')}), ${revision}`;
   }
-  const { type: _, revision: __, ...fields } = reply;
+  const { type: _, revision: __, ...fields } = response;
   return [fieldsText(fields), revision].filter(Boolean).join(', ');
 }
 
@@ -77,7 +78,7 @@ function valueText(value: unknown): string {
   return typeof value === 'object' && value !== null ? `(${fieldsText(value)})` : String(value);
 }
 
-export function describeAnswer({ revision, level, result }: Answer): string {
+export function describeReadResponse({ revision, level, result }: ReadResponse): string {
   return `${resultText(result)}, ${level} at ${revisionText(revision)}`;
 }
 
@@ -87,30 +88,30 @@ function resultText(result: QueryResult): string {
       return result.records.map(recordText).join(', ');
     case 'scan':
       return `${result.count}${result.more ? ' and more' : ''}${recordsText(result.records)}`;
-    case 'past':
+    case 'historical':
       return `${resultText(result.result)}${result.resume === null ? '' : ` up to ${bytes(result.resume)}`}`;
     case 'txn':
-      return describeReply(result);
+      return describeResponse(result);
     case 'failure':
       return failureText(result.failure);
   }
 }
 
-function asked(operation: ClientOperation): string {
+function describeRequest(operation: ClientOperation): string {
   if (operation.type === 'write') return describeWrite(operation.operation);
   return `${operation.level === 'local' ? 'local ' : ''}${queryText(operation.query)}`;
 }
 
-function answered(operation: ClientOperation): string {
+function describeOutcome(operation: ClientOperation): string {
   if (operation.outcome.type !== 'ok') return operation.outcome.type;
-  if (operation.type === 'read') return describeAnswer(operation.outcome.output);
-  return describeReply(operation.outcome.output);
+  if (operation.type === 'read') return describeReadResponse(operation.outcome.output);
+  return describeResponse(operation.outcome.output);
 }
 
 function queryText(query: Query): string {
   if (query.type === 'get') return `get ${query.keys.map(bytes).join(', ')}`;
   if (query.type === 'txn') return txnText(query);
-  if (query.type === 'past') return `${queryText(query.read)} as of revision ${query.revision}`;
+  if (query.type === 'historical') return `${queryText(query.read)} as of revision ${query.revision}`;
   const { range, limit, reverse, keysOnly, countOnly } = query;
   const options = [limit > 0 && `limit ${limit}`, reverse && 'reverse', keysOnly && 'keys only'].filter(
     Boolean,
@@ -132,8 +133,8 @@ function stepsText(steps: readonly TxnStep[]): string {
 }
 
 function stepText(result: StepResult): string {
-  const isOfRead = result.type === 'get' || result.type === 'scan' || result.type === 'past';
-  return isOfRead ? resultText(result) : describeReply(result);
+  const isOfRead = result.type === 'get' || result.type === 'scan' || result.type === 'historical';
+  return isOfRead ? resultText(result) : describeResponse(result);
 }
 
 function rangeText({ start, end }: KeyRange): string {
@@ -147,7 +148,7 @@ function leaseText(lease: PutOperation['lease']): string {
 }
 
 function fenceText(fence: Fence | undefined): string {
-  return fence === undefined ? '' : ` with token ${fence.token} of ${bytes(fence.line)}`;
+  return fence === undefined ? '' : ` with token ${fence.token} of ${bytes(fence.waitQueue)}`;
 }
 
 function conditionsText(conditions: readonly Condition[]): string {
@@ -194,5 +195,5 @@ function revisionText(revision: number): string {
 function bytes(given: Bytes): string {
   const text = bytesText(given);
   const quoted = /^[\w./:-]+$/u.test(text) ? text : JSON.stringify(text);
-  return quoted.length <= TEXT_MAX ? quoted : `${quoted.slice(0, TEXT_MAX)}… (${given.length} bytes)`;
+  return quoted.length <= MAX_TEXT ? quoted : `${quoted.slice(0, MAX_TEXT)}… (${given.length} bytes)`;
 }

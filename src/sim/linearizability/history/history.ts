@@ -1,12 +1,18 @@
 /**
  * A history is the list of operations that clients performed, and the input of the linearizability checkers. Each
- * operation has a call time, taken before sending, and a return time, taken after the answer. All times come from one
+ * operation has a call time, taken before sending, and a return time, taken after the response. All times come from one
  * clock. The simulator, the container tests or any other program can record a history
  * (docs/linearizability-checkers.md).
  */
-import type { Operation, Query, QueryResult, Reply, Revision } from '../../../kv/contract/operation.ts';
+import type {
+  Operation,
+  Query,
+  QueryResult,
+  OperationResponse,
+  Revision,
+} from '../../../kv/contract/operation.ts';
 import type { ReadLevel } from '../../../wire/messages/client-protocol.ts';
-import type { Request } from '../../../kv/contract/request.ts';
+import type { CommittedRequest } from '../../../kv/contract/request.ts';
 
 export type History = readonly ClientOperation[];
 
@@ -22,7 +28,7 @@ export interface Interval {
   readonly callId: number;
   readonly callMs: number;
   /**
-   * When the answer arrived; Infinity if and only if the outcome is unknown. If another operation starts at exactly
+   * When the response arrived; Infinity if and only if the outcome is unknown. If another operation starts at exactly
    * this time, the two count as concurrent.
    */
   readonly returnMs: number;
@@ -33,9 +39,9 @@ export interface WriteOperation extends Interval {
   readonly operation: Operation;
   /**
    * The result of the write. A rejection by the state machine (CONFLICT, NOT_A_COUNTER, …) is recorded as the outcome
-   * `ok` with a `failure` reply.
+   * `ok` with a `failure` response.
    */
-  readonly outcome: Outcome<Reply>;
+  readonly outcome: Outcome<OperationResponse>;
 }
 
 export interface ReadOperation extends Interval {
@@ -43,9 +49,9 @@ export interface ReadOperation extends Interval {
   readonly query: Query;
   /** The consistency level that the client requested. */
   readonly level: ReadLevel;
-  /** The lowest revision that the client accepts in the answer; 0 for no minimum. */
+  /** The lowest revision that the client accepts in the response; 0 for no minimum. */
   readonly minRevision: Revision;
-  readonly outcome: Outcome<Answer>;
+  readonly outcome: Outcome<ReadResponse>;
 }
 
 export type Outcome<Output> =
@@ -60,7 +66,7 @@ export type Outcome<Output> =
    */
   | { readonly type: 'unknown' };
 
-export interface Answer {
+export interface ReadResponse {
   /** The revision of the state that was read. */
   readonly revision: Revision;
   /** The consistency level at which the node says that it served the read. */
@@ -79,7 +85,7 @@ export interface CommittedEntry {
   readonly index: number;
   readonly term: number;
   readonly clusterTimeMs: number;
-  readonly requests: readonly Request[];
+  readonly requests: readonly CommittedRequest[];
 }
 
 export type CommittedLog = readonly CommittedEntry[];

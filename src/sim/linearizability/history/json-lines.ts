@@ -3,24 +3,24 @@
  * history.ts; a field that has a default in json-tables.ts may be omitted. See docs/linearizability-checkers.md.
  */
 import { READ_LEVELS } from '../../../wire/messages/read-level.ts';
-import { MalformedHistory } from './assumptions.ts';
-import type { Answer, ClientOperation, History, Outcome } from './history.ts';
-import { endMs, number, oneOf, record, text, union, Unshapely, withDefault } from './json-shape.ts';
+import { MalformedHistory } from './validate.ts';
+import type { ReadResponse, ClientOperation, History, Outcome } from './history.ts';
+import { endMs, number, oneOf, record, text, union, JsonShapeError, withDefault } from './json-shape.ts';
 import type { JsonShape } from './json-shape.ts';
-import { operationShape, queryShape, replyShape, resultShape, unstated } from './json-tables.ts';
+import { operationShape, queryShape, responseShape, resultShape, unstated } from './json-tables.ts';
 
 const level = withDefault(oneOf(...READ_LEVELS), 'linearizable');
-const answer = record<Answer>({ revision: unstated, level, result: resultShape });
+const response = record<ReadResponse>({ revision: unstated, level, result: resultShape });
 const interval = { client: text, callId: number, callMs: number, returnMs: endMs };
 
 const operations = union<'type', ClientOperation>('type', {
-  write: { ...interval, operation: operationShape, outcome: outcomeOf(replyShape) },
+  write: { ...interval, operation: operationShape, outcome: outcomeOf(responseShape) },
   read: {
     ...interval,
     query: queryShape,
     level,
     minRevision: withDefault(number, 0),
-    outcome: outcomeOf(answer),
+    outcome: outcomeOf(response),
   },
 });
 
@@ -46,7 +46,7 @@ function readLine(line: string, lineNumber: number): ClientOperation {
   try {
     return operations.decode(JSON.parse(line), '');
   } catch (error) {
-    if (!(error instanceof Unshapely || error instanceof SyntaxError)) throw error;
+    if (!(error instanceof JsonShapeError || error instanceof SyntaxError)) throw error;
     throw new MalformedHistory(`line ${lineNumber}: ${error.message}`, { cause: error });
   }
 }

@@ -5,31 +5,31 @@
  */
 export interface JsonShape<T> {
   readonly encode: (value: T) => unknown;
-  /** Converts parsed JSON to a `T`. If the JSON does not match, throws an `Unshapely` error that names `path`. */
+  /** Converts parsed JSON to a `T`. If the JSON does not match, throws an `JsonShapeError` error that names `path`. */
   readonly decode: (json: unknown, path: string) => T;
 }
 
-export class Unshapely extends Error {
+export class JsonShapeError extends Error {
   override readonly name = 'Unshapely';
 }
 
-function refuse(path: string, expected: string): never {
-  throw new Unshapely(`${path === '' ? 'the line' : path} is not ${expected}`);
+function reject(path: string, expected: string): never {
+  throw new JsonShapeError(`${path === '' ? 'the line' : path} is not ${expected}`);
 }
 
 export const number: JsonShape<number> = {
   encode: (value) => value,
-  decode: (json, path) => (typeof json === 'number' ? json : refuse(path, 'a number')),
+  decode: (json, path) => (typeof json === 'number' ? json : reject(path, 'a number')),
 };
 
 export const flag: JsonShape<boolean> = {
   encode: (value) => value,
-  decode: (json, path) => (typeof json === 'boolean' ? json : refuse(path, 'true or false')),
+  decode: (json, path) => (typeof json === 'boolean' ? json : reject(path, 'true or false')),
 };
 
 export const text: JsonShape<string> = {
   encode: (value) => value,
-  decode: (json, path) => (typeof json === 'string' ? json : refuse(path, 'a string')),
+  decode: (json, path) => (typeof json === 'string' ? json : reject(path, 'a string')),
 };
 
 /** The JSON codec for an operation's return time. Infinity is written as null, because JSON cannot represent it. */
@@ -41,7 +41,7 @@ export const endMs: JsonShape<number> = {
 export const bigint: JsonShape<bigint> = {
   encode: (value) => value.toString(),
   decode: (json, path) =>
-    typeof json === 'string' && /^-?\d+$/u.test(json) ? BigInt(json) : refuse(path, 'a string of digits'),
+    typeof json === 'string' && /^-?\d+$/u.test(json) ? BigInt(json) : reject(path, 'a string of digits'),
 };
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
@@ -59,7 +59,7 @@ export const bytes: JsonShape<Uint8Array> = {
     const { base64 } = fieldsOf(json, path);
     return typeof base64 === 'string'
       ? Uint8Array.from(Buffer.from(base64, 'base64'))
-      : refuse(path, 'a string or {"base64": …}');
+      : reject(path, 'a string or {"base64": …}');
   },
 };
 
@@ -76,7 +76,7 @@ export function list<T>(shape: JsonShape<T>): JsonShape<readonly T[]> {
     decode: (json, path) =>
       Array.isArray(json)
         ? json.map((item: unknown, at) => shape.decode(item, `${path}[${at}]`))
-        : refuse(path, 'a list'),
+        : reject(path, 'a list'),
   };
 }
 
@@ -107,27 +107,27 @@ export function withDefault<T>(shape: JsonShape<T>, missing: T): JsonShape<T> {
 export function oneOf<T extends string>(...names: readonly T[]): JsonShape<T> {
   return {
     encode: (value) => value,
-    decode: (json, path) => names.find((name) => name === json) ?? refuse(path, `one of ${names.join(', ')}`),
+    decode: (json, path) => names.find((name) => name === json) ?? reject(path, `one of ${names.join(', ')}`),
   };
 }
 
 export type JsonFields<T> = { readonly [K in keyof T]-?: JsonShape<T[K]> };
 
 export function record<T extends object>(fields: JsonFields<T>): JsonShape<T> {
-  const columns = columnsOf(fields);
+  const columns = listFields(fields);
   return {
-    encode: (value) => encodeColumns(columns, value),
-    decode: (json, path) => typed<T>(decodeColumns(columns, fieldsOf(json, path), path)),
+    encode: (value) => encodeFields(columns, value),
+    decode: (json, path) => typed<T>(decodeFields(columns, fieldsOf(json, path), path)),
   };
 }
 
 type Tagged<D extends string> = Readonly<Record<D, string>>;
-type Cases<D extends string, U extends Tagged<D>> = {
+type UnionCases<D extends string, U extends Tagged<D>> = {
   readonly [K in U[D]]: JsonFields<Omit<Extract<U, Readonly<Record<D, K>>>, D>>;
 };
 
 /** Returns the JSON codec for a discriminated union. `by` is the name of the discriminant field. */
-export function union<D extends string, U extends Tagged<D>>(by: D, cases: Cases<D, U>): JsonShape<U> {
+export function union<D extends string, U extends Tagged<D>>(by: D, cases: UnionCases<D, U>): JsonShape<U> {
   return derivedUnion(by, cases);
 }
 
@@ -136,38 +136,38 @@ export function derivedUnion<D extends string, U extends Tagged<D>>(
   by: D,
   cases: Readonly<Record<string, object>>,
 ): JsonShape<U> {
-  const kinds = new Map(Object.entries(cases).map(([kind, fields]) => [kind, columnsOf(fields)]));
+  const kinds = new Map(Object.entries(cases).map(([kind, fields]) => [kind, listFields(fields)]));
   return {
     encode: (value) => {
       const columns = kinds.get(value[by]);
-      if (columns === undefined) throw new Unshapely(`there is no form for ${value[by]}`);
-      return { [by]: value[by], ...encodeColumns(columns, value) };
+      if (columns === undefined) throw new JsonShapeError(`there is no JSON encoding for ${value[by]}`);
+      return { [by]: value[by], ...encodeFields(columns, value) };
     },
     decode: (json, path) => {
       const fields = fieldsOf(json, path);
       const kind = text.decode(fields[by], `${path}.${by}`);
-      const columns = kinds.get(kind) ?? refuse(`${path}.${by}`, `one of ${[...kinds.keys()].join(', ')}`);
-      return typed<U>({ [by]: kind, ...decodeColumns(columns, fields, path) });
+      const columns = kinds.get(kind) ?? reject(`${path}.${by}`, `one of ${[...kinds.keys()].join(', ')}`);
+      return typed<U>({ [by]: kind, ...decodeFields(columns, fields, path) });
     },
   };
 }
 
-interface Column {
+interface JsonField {
   readonly name: string;
   readonly shape: JsonShape<unknown>;
 }
 
-function columnsOf(fields: object): readonly Column[] {
+function listFields(fields: object): readonly JsonField[] {
   return Object.entries<JsonShape<unknown>>({ ...fields }).map(([name, shape]) => ({ name, shape }));
 }
 
-function encodeColumns(columns: readonly Column[], value: object): Record<string, unknown> {
+function encodeFields(columns: readonly JsonField[], value: object): Record<string, unknown> {
   const fields = typed<Readonly<Record<string, unknown>>>(value);
   return Object.fromEntries(columns.map(({ name, shape }) => [name, shape.encode(fields[name])]));
 }
 
-function decodeColumns(
-  columns: readonly Column[],
+function decodeFields(
+  columns: readonly JsonField[],
   fields: Readonly<Record<string, unknown>>,
   path: string,
 ): object {
@@ -180,11 +180,13 @@ function decodeColumns(
 }
 
 function fieldsOf(json: unknown, path: string): Readonly<Record<string, unknown>> {
-  if (typeof json !== 'object' || json === null || Array.isArray(json)) return refuse(path, 'an object');
+  if (typeof json !== 'object' || json === null || Array.isArray(json)) return reject(path, 'an object');
   return { ...json };
 }
 
-/** The only type assertion in this file. It is safe because `JsonFields` and `Cases` tie each field to its type. */
+/**
+ * The only type assertion in this file. It is safe because `JsonFields` and `UnionCases` tie each field to its type.
+ */
 // oxlint-disable-next-line typescript/no-unnecessary-type-parameters
 function typed<T>(value: object): T {
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion

@@ -1,6 +1,6 @@
 /**
- * The JSON codecs for the operations and answers in a history. Those of operations and their replies are derived from
- * the descriptions in src/ops, with one codec for each type of field.
+ * The JSON codecs for the operations and responses in a history. Those of operations and their responses are derived
+ * from the descriptions in src/ops, with one codec for each type of field.
  */
 import type {
   Compare,
@@ -15,7 +15,7 @@ import type {
   Query,
   QueryResult,
   ReadStep,
-  Reply,
+  OperationResponse,
   RevisionFilter,
   StepFailure,
   StepResult,
@@ -23,7 +23,7 @@ import type {
   TxnStep,
 } from '../../../kv/contract/operation.ts';
 import { SPECS } from '../../../ops/index.ts';
-import type { FieldTypes, ReplyFieldTypes, Resolution } from '../../../ops/index.ts';
+import type { FieldTypes, ResponseFieldTypes, Resolution } from '../../../ops/index.ts';
 import type { OpSpec, OptionalType } from '../../../ops/spec.ts';
 import { UNSTATED } from './history.ts';
 import {
@@ -81,11 +81,11 @@ const leaseOfPut: JsonShape<PutOperation['lease']> = {
   decode: (json, path) => (json === undefined || json === 'keep' ? json : bigint.decode(json, path)),
 };
 
-const ticket: JsonShape<PutOperation['ticket']> = {
+const sequential: JsonShape<PutOperation['sequential']> = {
   encode: (value) => value,
   decode: (json, path) => (optionalFlag.decode(json, path) ? true : undefined),
 };
-const fence = optional(record<Fence>({ line: bytes, token: number }));
+const fence = optional(record<Fence>({ waitQueue: bytes, token: number }));
 
 const get = { keys: list(bytes) };
 const scan = {
@@ -104,7 +104,11 @@ const noFilter: JsonShape<RevisionFilter | undefined> = {
 const reads = {
   get,
   scan,
-  past: { revision: number, read: union<'type', PresentQuery>('type', { get, scan }), filter: noFilter },
+  historical: {
+    revision: number,
+    read: union<'type', PresentQuery>('type', { get, scan }),
+    filter: noFilter,
+  },
 };
 
 /** The type `Operand`, rewritten so that each union member has a single `type` value. The `union` codec needs this. */
@@ -155,15 +159,15 @@ const REQUEST_FIELDS: {
   returnPrevious: optionalFlag,
   fence,
   lease: leaseOfPut,
-  ticket,
+  sequential,
   compares: withDefault(compares, []),
   steps: withDefault(list(txnStep), []),
 };
 
-type Cases = Readonly<Record<string, object>>;
+type CodecsByOperation = Readonly<Record<string, object>>;
 
 /** Returns the codecs of each operation's fields, by the operation's name. */
-function casesOf(codecsOf: (spec: OpSpec) => object): Cases {
+function casesOf(codecsOf: (spec: OpSpec) => object): CodecsByOperation {
   return Object.fromEntries(Object.entries(SPECS).map(([name, spec]) => [name, codecsOf(spec)]));
 }
 
@@ -175,14 +179,17 @@ function codecs<T extends string>(
 }
 
 /** Returns the cases that can be part of a transaction: the writes, and transactions. */
-function stepsOf(cases: Cases): Cases {
-  const names = Object.entries(SPECS).filter(([, spec]) => spec.who === 'keys');
+function stepsOf(cases: CodecsByOperation): CodecsByOperation {
+  const names = Object.entries(SPECS).filter(([, spec]) => spec.permission === 'keys');
   return Object.fromEntries(names.map(([name]) => [name, cases[name] ?? {}]));
 }
 
-const described = casesOf((spec) => codecs(spec.request, REQUEST_FIELDS));
+const derivedRequests = casesOf((spec) => codecs(spec.request, REQUEST_FIELDS));
 /** A grant may omit its id, so that the cluster chooses one. */
-const requests = { ...described, leaseGrant: { ...described['leaseGrant'], id: withDefault(bigint, 0n) } };
+const requests = {
+  ...derivedRequests,
+  leaseGrant: { ...derivedRequests['leaseGrant'], id: withDefault(bigint, 0n) },
+};
 
 export const operationShape: JsonShape<Operation> = derivedUnion<'type', Operation>('type', requests);
 
@@ -192,47 +199,47 @@ const stepFailureFields = {
   CONFLICT: { current: optionalRecord },
   NOT_A_COUNTER: {},
   COUNTER_OVERFLOW: { value: bigint },
-  COMPACTED: { floor: number },
+  COMPACTED: { compactRevision: number },
   FUTURE_REVISION: { revision: number },
   DUPLICATE_KEY: {},
   LEASE_NOT_FOUND: { lease: bigint },
   FENCED: { current: nullable(number) },
   RESULT_TOO_LARGE: { limit: number },
 };
-type WrittenFailure = StepFailure | Extract<Failure, { readonly code: 'TXN_FAILED' | 'LEASE_EXISTS' }>;
+type EncodableFailure = StepFailure | Extract<Failure, { readonly code: 'TXN_FAILED' | 'LEASE_EXISTS' }>;
 const failureFields = {
   ...stepFailureFields,
   TXN_FAILED: { at: text, cause: union<'code', StepFailure>('code', stepFailureFields) },
   LEASE_EXISTS: { lease: bigint },
 };
-const failures = union<'code', WrittenFailure>('code', failureFields);
+const failures = union<'code', EncodableFailure>('code', failureFields);
 /** The failures of sessions and quotas have no JSON form. */
 const failure: JsonShape<Failure> = {
-  encode: (value) => (hasForm(value) ? failures.encode(value) : notModelled(value.code)),
+  encode: (value) => (isEncodable(value) ? failures.encode(value) : notModelled(value.code)),
   decode: failures.decode,
 };
 
-function hasForm(value: Failure): value is WrittenFailure {
+function isEncodable(value: Failure): value is EncodableFailure {
   return value.code in failureFields;
 }
 
 const records = { records: list(nullable(stored)) };
 const page = { records: list(stored), count: number, more: optionalFlag };
 type PresentResult = Extract<QueryResult, { readonly type: 'get' | 'scan' }>;
-const shown = {
+const readResults = {
   get: records,
   scan: page,
-  past: {
+  historical: {
     result: union<'type', PresentResult>('type', { get: records, scan: page }),
     resume: withDefault(nullable(bytes), null),
   },
 };
 
 const stepResult: JsonShape<StepResult> = lazy(() =>
-  derivedUnion<'type', StepResult>('type', { ...stepsOf(replies), ...shown }),
+  derivedUnion<'type', StepResult>('type', { ...stepsOf(responses), ...readResults }),
 );
 
-const REPLY_FIELDS: { readonly [T in keyof ReplyFieldTypes]: JsonShape<ReplyFieldTypes[T]> } = {
+const RESPONSE_FIELDS: { readonly [T in keyof ResponseFieldTypes]: JsonShape<ResponseFieldTypes[T]> } = {
   count: number,
   counts: list(number),
   int64: bigint,
@@ -241,19 +248,21 @@ const REPLY_FIELDS: { readonly [T in keyof ReplyFieldTypes]: JsonShape<ReplyFiel
   record: optionalRecord,
   records: withDefault(list(stored), []),
   results: list(stepResult),
-  resolution: lazy(() => union<'type', Resolution>('type', { applied: { reply: replyShape }, never: {} })),
+  resolution: lazy(() =>
+    union<'type', Resolution>('type', { applied: { response: responseShape }, never: {} }),
+  ),
 };
 
-const replies = casesOf((spec) => ({ revision: unstated, ...codecs(spec.reply, REPLY_FIELDS) }));
+const responses = casesOf((spec) => ({ revision: unstated, ...codecs(spec.response, RESPONSE_FIELDS) }));
 
-export const replyShape: JsonShape<Reply> = derivedUnion<'type', Reply>('type', {
-  ...replies,
-  leaseGrant: { ...replies['leaseGrant'], ttlMs: unstated },
+export const responseShape: JsonShape<OperationResponse> = derivedUnion<'type', OperationResponse>('type', {
+  ...responses,
+  leaseGrant: { ...responses['leaseGrant'], ttlMs: unstated },
   failure: { revision: unstated, failure },
 });
 
 export const resultShape: JsonShape<QueryResult> = derivedUnion<'type', QueryResult>('type', {
-  ...shown,
-  txn: { ...replies['txn'] },
+  ...readResults,
+  txn: { ...responses['txn'] },
   failure: { failure },
 });

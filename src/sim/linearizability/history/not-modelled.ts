@@ -4,5 +4,5 @@ export class NotModelled extends Error {
 }
 
 export function notModelled(what: string): never {
-  throw new NotModelled(`no model of ${what} yet, so no verdict on a history that has one`);
+  throw new NotModelled(`cannot check this history: the model does not support ${what}`);
 }

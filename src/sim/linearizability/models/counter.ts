@@ -9,11 +9,11 @@ export type CounterOutput = bigint | null;
 
 export const counterModel: Model<CounterInput, CounterOutput, bigint> = {
   initial: 0n,
-  answered(state, input, output) {
+  step(state, input, output) {
     const after = input.type === 'add' ? state + input.by : state;
     return output === null || output === after ? after : null;
   },
-  unheard: (state, input) => (input.type === 'add' ? state + input.by : null),
+  stepUnknown: (state, input) => (input.type === 'add' ? state + input.by : null),
   identity: (state) => state.toString(),
   describe: (state) => state.toString(),
 };

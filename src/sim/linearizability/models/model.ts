@@ -10,10 +10,10 @@ export interface Model<Input, Output, State> {
    * Applies the operation `input`, which returned `output`. Returns the new state, or null if the operation cannot
    * return `output` in `state`.
    */
-  answered(state: State, input: Input, output: Output): State | null;
+  step(state: State, input: Input, output: Output): State | null;
 
   /** Applies the operation `input`, whose outcome is unknown. Returns the new state, or null if nothing changes. */
-  unheard(state: State, input: Input): State | null;
+  stepUnknown(state: State, input: Input): State | null;
 
   /** Returns the state's key in the search's cache of visited states. Different states must have different keys. */
   identity(state: State): string | number;
@@ -23,13 +23,13 @@ export interface Model<Input, Output, State> {
 }
 
 /**
- * One operation in the input of the linearizability search. If it got no answer (`heard` is null), it may take effect
- * at any time after `callMs`, or never.
+ * One operation in the input of the linearizability search. If it got no response (`response` is null), it may take
+ * effect at any time after `callMs`, or never.
  */
 export interface TimedCall<Input, Output> {
   readonly callMs: number;
-  /** When the answer arrived; Infinity if there was no answer. */
+  /** When the response arrived; Infinity if there was no response. */
   readonly returnMs: number;
   readonly input: Input;
-  readonly heard: { readonly output: Output } | null;
+  readonly response: { readonly output: Output } | null;
 }

@@ -12,7 +12,7 @@ export type RegisterOutput = string | boolean | null;
 export function registerModel(initial: string): Model<RegisterInput, RegisterOutput, string> {
   return {
     initial,
-    answered(state, input, output) {
+    step(state, input, output) {
       switch (input.type) {
         case 'read':
           return state === output ? state : null;
@@ -23,7 +23,7 @@ export function registerModel(initial: string): Model<RegisterInput, RegisterOut
           return output ? input.value : state;
       }
     },
-    unheard(state, input) {
+    stepUnknown(state, input) {
       if (input.type === 'read') return null;
       return input.type === 'write' || state === input.expected ? input.value : null;
     },

@@ -18,9 +18,9 @@ import type {
   Failure,
   KvRecord,
   Operation,
-  PastResult,
+  HistoricalResult,
   QueryResult,
-  Reply,
+  OperationResponse,
   Revision,
   StepFailure,
 } from '../../../kv/contract/operation.ts';
@@ -28,10 +28,10 @@ import { recordsOfLease, withLease, withoutLease } from '../../model/leases.ts';
 import { step } from '../../model/operations.ts';
 import { DEFAULT_CONTEXT, UNKNOWN } from '../../model/row.ts';
 import type { Oracle, RevisionField } from '../../model/row.ts';
-import { bytesText, EMPTY, NO_LEASE } from '../../model/state.ts';
-import type { State } from '../../model/state.ts';
-import { agreeOnRead, agreeOnReply, ANY_PAST, asQueryResult } from '../history/agreement.ts';
-import type { Learn } from '../history/agreement.ts';
+import { bytesText, EMPTY_STATE, NO_LEASE } from '../../model/state.ts';
+import type { ModelState } from '../../model/state.ts';
+import { readMatches, responsesMatch, ANY_HISTORICAL_RESULT, asQueryResult } from '../history/compare.ts';
+import type { OnRevealed } from '../history/compare.ts';
 import { UNSTATED } from '../history/history.ts';
 import type { ClientOperation } from '../history/history.ts';
 import type { Model, TimedCall } from './model.ts';
@@ -39,20 +39,25 @@ import type { Model, TimedCall } from './model.ts';
 export interface StoreInput {
   readonly call: ClientOperation;
   /** For a write with an unknown outcome: the response that it got according to the log, if there is a log. */
-  readonly replayed: Reply | undefined;
+  readonly replayed: OperationResponse | undefined;
 }
 
 /** The response is part of the input's `call`. */
-export type StoreModel = Model<StoreInput, null, State>;
+export type StoreModel = Model<StoreInput, null, ModelState>;
 
-export function storeCall(call: ClientOperation, replayed?: Reply): TimedCall<StoreInput, null> {
+export function storeCall(call: ClientOperation, replayed?: OperationResponse): TimedCall<StoreInput, null> {
   const { callMs, returnMs, outcome } = call;
-  return { callMs, returnMs, input: { call, replayed }, heard: outcome.type === 'ok' ? HEARD : null };
+  return {
+    callMs,
+    returnMs,
+    input: { call, replayed },
+    response: outcome.type === 'ok' ? HAS_RESPONSE : null,
+  };
 }
 
-const HEARD = { output: null };
+const HAS_RESPONSE = { output: null };
 
-export interface Scope {
+export interface StoreScope {
   /** The keys and leases that a report describes. */
   readonly keys: readonly string[];
   readonly leases: readonly bigint[];
@@ -60,57 +65,58 @@ export interface Scope {
   readonly granted: ReadonlySet<bigint | null>;
 }
 
-export function storeModel(scope: Scope): StoreModel {
+export function storeModel(scope: StoreScope): StoreModel {
   const older = scope.leases.filter((id) => !scope.granted.has(id));
   return {
-    initial: older.reduce((state, id) => withLease(state, id, UNKNOWN), EMPTY),
-    answered: (state, { call }) => answered(state, call),
-    unheard(state, { call, replayed }) {
+    initial: older.reduce((state, id) => withLease(state, id, UNKNOWN), EMPTY_STATE),
+    step: (state, { call }) => stepCompleted(state, call),
+    stepUnknown(state, { call, replayed }) {
       if (call.type === 'read') return null;
       return replayed === undefined
-        ? unheard(state, call.operation)
-        : written(state, call.operation, replayed);
+        ? stepUnknown(state, call.operation)
+        : stepWrite(state, call.operation, replayed);
     },
-    identity: identities(),
+    identity: createStateKeyFunction(),
     describe: (state) => describeState(scope, state),
   };
 }
 
-function answered(state: State, call: ClientOperation): State | null {
+function stepCompleted(state: ModelState, call: ClientOperation): ModelState | null {
   if (call.outcome.type !== 'ok') return null;
-  if (call.type === 'write') return written(state, call.operation, call.outcome.output);
+  if (call.type === 'write') return stepWrite(state, call.operation, call.outcome.output);
   const { revision, result } = call.outcome.output;
   if (call.query.type === 'txn')
-    return explained(state, call.query, result, revision === UNSTATED ? UNKNOWN : revision);
-  const guesses = new Guesses(null);
-  return agreeOnRead(state.records, call.query, result, guesses.learn) ? guesses.appliedTo(state) : null;
+    return findMatchingState(state, call.query, result, revision === UNSTATED ? UNKNOWN : revision);
+  const guesses = new GuessingOracle(null);
+  return readMatches(state.records, call.query, result, guesses.learn) ? guesses.appliedTo(state) : null;
 }
 
-/** Returns the state after a write that got the response `told`; null if that response is impossible. */
-function written(before: State, asked: Operation, told: Reply): State | null {
-  const failure = failureIn(told);
+/** Returns the state after a write that got the response `received`; null if that response is impossible. */
+function stepWrite(before: ModelState, requested: Operation, received: OperationResponse): ModelState | null {
+  const failure = failureIn(received);
   // The model has no quota of leases.
-  if (asked.type === 'leaseGrant' && failure?.code === 'TOO_MANY_LEASES') return before;
-  const state = missingLeases(asked, told).reduce(withoutUnusedLease, before);
-  const operation = withKnownFields(asked, told);
-  if (told.revision === UNSTATED) return explained(state, operation, told, UNKNOWN - 1);
+  if (requested.type === 'leaseGrant' && failure?.code === 'TOO_MANY_LEASES') return before;
+  const state = missingLeases(requested, received).reduce(withoutUnusedLease, before);
+  const operation = withKnownFields(requested, received);
+  if (received.revision === UNSTATED) return findMatchingState(state, operation, received, UNKNOWN - 1);
   // The response has either a new revision or, if nothing changed, the store's current one.
-  const changed = failure === null ? explained(state, operation, told, told.revision - 1) : null;
-  return changed ?? explained(state, operation, told, told.revision);
+  const changed =
+    failure === null ? findMatchingState(state, operation, received, received.revision - 1) : null;
+  return changed ?? findMatchingState(state, operation, received, received.revision);
 }
 
-/** Runs the operation at `revision` with all guesses. Returns the first state whose response agrees with `told`. */
-function explained(
-  state: State,
+/** Runs the operation at `revision` with all guesses. Returns the first state whose response agrees with `received`. */
+function findMatchingState(
+  state: ModelState,
   operation: Operation,
-  told: Reply | QueryResult,
+  received: OperationResponse | QueryResult,
   revision: Revision,
-): State | null {
-  const guesses = new Guesses(failureIn(told));
+): ModelState | null {
+  const guesses = new GuessingOracle(failureIn(received));
   do {
     const done = step({ ...state, revision }, operation, { ...DEFAULT_CONTEXT, oracle: guesses });
-    const expected = 'revision' in told ? done.reply : asQueryResult(done.reply);
-    const after = agreeOnReply(expected, told, guesses.learn) ? guesses.appliedTo(done.state) : null;
+    const expected = 'revision' in received ? done.response : asQueryResult(done.response);
+    const after = responsesMatch(expected, received, guesses.learn) ? guesses.appliedTo(done.state) : null;
     if (after !== null) return after;
   } while (guesses.next());
   return null;
@@ -120,10 +126,10 @@ function explained(
  * Applies a write whose outcome is unknown, with the first guesses that let it change something. Returns null if there
  * are none. The search also tries to leave the write out, which covers the guesses with which it fails.
  */
-function unheard(state: State, asked: Operation): State | null {
-  if (asked.type === 'leaseGrant' && asked.id === NO_LEASE) return null;
-  const operation = withKnownFields(asked, null);
-  const guesses = new Guesses(null);
+function stepUnknown(state: ModelState, requested: Operation): ModelState | null {
+  if (requested.type === 'leaseGrant' && requested.id === NO_LEASE) return null;
+  const operation = withKnownFields(requested, null);
+  const guesses = new GuessingOracle(null);
   do {
     const context = { ...DEFAULT_CONTEXT, oracle: guesses };
     const { state: after } = step({ ...state, revision: UNKNOWN - 1 }, operation, context);
@@ -137,34 +143,34 @@ function unheard(state: State, asked: Operation): State | null {
 }
 
 /** Completes a grant with the id that the cluster chose, and marks a time to live that was not recorded. */
-function withKnownFields(operation: Operation, told: Reply | null): Operation {
+function withKnownFields(operation: Operation, received: OperationResponse | null): Operation {
   if (operation.type !== 'leaseGrant') return operation;
-  const id = operation.id === NO_LEASE && told?.type === 'leaseGrant' ? told.lease : operation.id;
+  const id = operation.id === NO_LEASE && received?.type === 'leaseGrant' ? received.lease : operation.id;
   return { ...operation, id, ttlMs: operation.ttlMs === UNSTATED ? UNKNOWN : operation.ttlMs };
 }
 
 /** Returns the leases that, according to the response, did not exist before the operation. */
-function missingLeases(operation: Operation, told: Reply): readonly bigint[] {
-  if (told.type === 'leaseGrant') return [told.lease];
-  if (operation.type === 'leaseRenew' && told.type === 'leaseRenew') {
-    return operation.ids.filter((_, at) => told.ttlsMs[at] === 0);
+function missingLeases(operation: Operation, received: OperationResponse): readonly bigint[] {
+  if (received.type === 'leaseGrant') return [received.lease];
+  if (operation.type === 'leaseRenew' && received.type === 'leaseRenew') {
+    return operation.ids.filter((_, at) => received.ttlsMs[at] === 0);
   }
-  const failure = failureIn(told);
+  const failure = failureIn(received);
   return failure?.code === 'LEASE_NOT_FOUND' ? [failure.lease] : [];
 }
 
-function withoutUnusedLease(state: State, id: bigint): State {
+function withoutUnusedLease(state: ModelState, id: bigint): ModelState {
   return recordsOfLease(state, id).length === 0 ? withoutLease(state, id) : state;
 }
 
 /** Returns the failure of a response; for a transaction, the failure of its step. */
-function failureIn(told: Reply | QueryResult): Failure | null {
-  if (told.type !== 'failure') return null;
-  return told.failure.code === 'TXN_FAILED' ? told.failure.cause : told.failure;
+function failureIn(received: OperationResponse | QueryResult): Failure | null {
+  if (received.type !== 'failure') return null;
+  return received.failure.code === 'TXN_FAILED' ? received.failure.cause : received.failure;
 }
 
 /** An unknown revision of a record, and the number that it must be. */
-interface Fact {
+interface RevealedRevision {
   readonly record: Pick<KvRecord, 'key' | 'version'>;
   readonly field: RevisionField;
   readonly revision: Revision;
@@ -174,11 +180,11 @@ interface Fact {
  * Guesses the answers to the model's questions during one operation. The first run answers every question with yes, and
  * `next` steps through all other sequences of answers. With a log, revisions are known and there are few questions.
  */
-class Guesses implements Oracle {
+class GuessingOracle implements Oracle {
   readonly #failure: Failure | null;
-  readonly #answers: boolean[] = [];
-  #asked = 0;
-  #facts: Fact[] = [];
+  readonly #guesses: boolean[] = [];
+  #usedGuesses = 0;
+  #facts: RevealedRevision[] = [];
 
   /** `failure` is the failure that the client received, if any. */
   constructor(failure: Failure | null) {
@@ -191,13 +197,13 @@ class Guesses implements Oracle {
     return holds;
   }
 
-  past(): PastResult | StepFailure {
+  historical(): HistoricalResult | StepFailure {
     const failure = this.#failure;
-    if (failure?.code !== 'COMPACTED' && failure?.code !== 'FUTURE_REVISION') return ANY_PAST;
-    return this.#guess() ? failure : ANY_PAST;
+    if (failure?.code !== 'COMPACTED' && failure?.code !== 'FUTURE_REVISION') return ANY_HISTORICAL_RESULT;
+    return this.#guess() ? failure : ANY_HISTORICAL_RESULT;
   }
 
-  readonly learn: Learn = ({ key, version }, field, revision) => {
+  readonly learn: OnRevealed = ({ key, version }, field, revision) => {
     if (!(key instanceof Uint8Array) || typeof version !== 'number') return;
     if (field !== 'createRevision' && field !== 'modRevision') return;
     this.#facts.push({ record: { key, version }, field, revision });
@@ -205,16 +211,16 @@ class Guesses implements Oracle {
 
   /** Prepares the next run. Returns false if all sequences of answers were tried. */
   next(): boolean {
-    const lastYes = this.#answers.lastIndexOf(true);
+    const lastYes = this.#guesses.lastIndexOf(true);
     if (lastYes < 0) return false;
-    this.#answers.splice(lastYes, Infinity, false);
-    this.#asked = 0;
+    this.#guesses.splice(lastYes, Infinity, false);
+    this.#usedGuesses = 0;
     this.#facts = [];
     return true;
   }
 
   /** Fills in the revisions that this run has revealed. Returns null if they contradict each other. */
-  appliedTo(state: State): State | null {
+  appliedTo(state: ModelState): ModelState | null {
     if (this.#facts.length === 0) return state;
     let { records } = state;
     for (const { record, field, revision } of this.#facts) {
@@ -232,16 +238,16 @@ class Guesses implements Oracle {
   }
 
   #guess(): boolean {
-    if (this.#asked === this.#answers.length) this.#answers.push(true);
-    this.#asked += 1;
-    return this.#answers[this.#asked - 1] === true;
+    if (this.#usedGuesses === this.#guesses.length) this.#guesses.push(true);
+    this.#usedGuesses += 1;
+    return this.#guesses[this.#usedGuesses - 1] === true;
   }
 }
 
 const BOTH_FIELDS: readonly RevisionField[] = ['createRevision', 'modRevision'];
 
-interface Numbered {
-  readonly state: State;
+interface EncodedState {
+  readonly state: ModelState;
   readonly records: readonly KvRecord[];
   readonly numbers: readonly number[];
   readonly text: string;
@@ -251,7 +257,7 @@ interface Numbered {
  * Returns a function that gives each state a text, which is equal exactly for states with equal records, leases and
  * fences. The text lists a number for each record, so that its length does not depend on the values.
  */
-function identities(): (state: State) => string {
+function createStateKeyFunction(): (state: ModelState) => string {
   const byContent = new Map<string, number>();
   const numberOf = ({ key, value, createRevision, modRevision, version, lease }: KvRecord): number => {
     const content = `${modRevision} ${createRevision} ${version} ${lease} ${key.length} ${bytesText(key)}${bytesText(value)}`;
@@ -261,7 +267,7 @@ function identities(): (state: State) => string {
     return byContent.size - 1;
   };
   // A call changes few records or none, so the text and the numbers of the previous state are reused.
-  let last: Numbered = { state: EMPTY, records: [], numbers: [], text: '||' };
+  let last: EncodedState = { state: EMPTY_STATE, records: [], numbers: [], text: '||' };
   return (state) => {
     const { state: before } = last;
     if (
@@ -283,16 +289,16 @@ function identities(): (state: State) => string {
   };
 }
 
-function fencesText({ fences }: State): string {
+function fencesText({ fences }: ModelState): string {
   return fences.size === 0 ? '' : JSON.stringify([...fences].toSorted(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-function describeState({ keys, leases }: Scope, state: State): string {
+function describeState({ keys, leases }: StoreScope, state: ModelState): string {
   const all = new Set([...keys, ...state.records.values().map(({ key }) => bytesText(key))]);
   return [
     ...[...all].toSorted().map((key) => `${key} ${describeRecord(state.records.get(key))}`),
     ...leases.filter((id) => !state.leases.has(id)).map((id) => `there is no lease ${id}`),
-    ...[...state.fences].map(([prefix, line]) => `${prefix} is fenced with ${line}`),
+    ...[...state.fences].map(([prefix, waitQueue]) => `${prefix} is fenced with ${waitQueue}`),
   ].join(', ');
 }
 

@@ -1,11 +1,11 @@
 /** The names of the rules that the replay checker verifies. Keep them stable, because reports and tests use them. */
-export type ReplayLaw =
+export type ReplayInvariant =
   /** From one log entry to the next, the index increases, and the term and the timestamp never decrease. */
   | 'log in order'
   /** Every acknowledged write is in the log, at its revision. */
   | 'acknowledged is in the log'
-  /** Every reply that a client got equals the reply that the replay of the log calculates. */
-  | 'reply as replayed'
+  /** Every response that a client got equals the response that the replay of the log calculates. */
+  | 'response as replayed'
   /** No two writes claim to have created the same revision. */
   | 'revision used once'
   /** A client's write is applied at most once. */
@@ -23,21 +23,21 @@ export type ReplayLaw =
   /** An operation is ordered after all operations that had returned before it was called. */
   | 'real-time order';
 
-export interface Violation {
-  readonly law: ReplayLaw;
+export interface ReplayViolation {
+  readonly invariant: ReplayInvariant;
   readonly message: string;
   readonly callIds: readonly number[];
 }
 
 /** Counts all violations and keeps the first 20 for the report. */
-export class Findings {
-  readonly violations: Violation[] = [];
+export class ViolationCollector {
+  readonly violations: ReplayViolation[] = [];
   count = 0;
 
-  add(law: ReplayLaw, message: string, callIds: readonly number[] = []): void {
+  add(invariant: ReplayInvariant, message: string, callIds: readonly number[] = []): void {
     this.count += 1;
-    if (this.violations.length < KEPT) this.violations.push({ law, message, callIds });
+    if (this.violations.length < MAX_REPORTED) this.violations.push({ invariant, message, callIds });
   }
 }
 
-const KEPT = 20;
+const MAX_REPORTED = 20;

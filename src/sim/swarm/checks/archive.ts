@@ -1,12 +1,12 @@
 import type { Entry, MembershipEntry } from '../../../raft/contract/entry.ts';
 import type { Membership } from '../../../raft/contract/membership.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
-import type { Observation } from '../../laws/model/law.ts';
-import type { Committed } from './judge-run.ts';
+import type { Observation } from '../../invariants/model/invariant.ts';
+import type { ArchivedEntry } from './final-checks.ts';
 
 /** Keeps every entry that was ever committed, even after the nodes have compacted it out of their logs. */
-export class Archive {
-  readonly #committed: Committed[] = [];
+export class CommittedArchive {
+  readonly #committed: ArchivedEntry[] = [];
   #membership: Membership | null = null;
   #founders: readonly MemberId[] = [];
   readonly #confirmed = new Set<MemberId>();
@@ -14,7 +14,7 @@ export class Archive {
   #proposed: readonly MembershipEntry[] = [];
 
   /** All committed entries from index 1 on, each with the time at which it was first applied. */
-  get committed(): readonly Committed[] {
+  get committed(): readonly ArchivedEntry[] {
     return this.#committed;
   }
 
@@ -29,8 +29,8 @@ export class Archive {
   }
 
   /**
-   * Every list of voters of which the cluster needs a majority now, or will once a proposed change is committed. A joint
-   * membership has two lists.
+   * Every list of voters of which the cluster needs a majority now, or will once a proposed change is committed. A
+   * joint membership has two lists.
    */
   get electorates(): readonly (readonly MemberId[])[] {
     const proposed = this.#proposed.flatMap(({ membership }) => [membership.voters, membership.outgoing]);
@@ -46,7 +46,7 @@ export class Archive {
    * Stores an entry when the first node applies it, and ignores later calls for the same index. Other checks verify
    * that all nodes apply the same entries.
    */
-  keep(entry: Entry, now: number): void {
+  add(entry: Entry, now: number): void {
     if (entry.index !== this.#committed.length + 1) return;
     this.#committed.push({ entry, atMs: now });
     this.#proposed = this.#proposed.filter(({ index }) => index > entry.index);
@@ -61,7 +61,7 @@ export class Archive {
    * lack the entries that the node has compacted. This method prepends them from the archive of committed entries, so
    * that the invariant checks see the whole log.
    */
-  completed(observation: Observation): Observation {
+  fillCompacted(observation: Observation): Observation {
     if (observation.type === 'persist') {
       for (const entry of observation.write.append)
         if (entry.kind === 'membership' && entry.index > this.#committed.length)

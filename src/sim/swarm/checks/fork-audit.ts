@@ -10,46 +10,50 @@ import { membersOf, votersOf } from '../../../raft/members/quorum.ts';
 import type { MemberId, RaftStatus } from '../../../raft/index.ts';
 import { nameOf } from '../../../wire/names/member-id.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
-import { areForked, type Point } from '../../laws/histories/history-tree.ts';
-import { LawBroken } from '../../laws/model/law.ts';
+import { areForked, type HistoryPoint } from '../../invariants/histories/history-tree.ts';
+import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 
 const STOPS = 'one of two histories stops';
 const ALARM = 'a fork raises the alarm';
 const CONVERGES = 'a majority of one history recovers';
-const LOOK_MS = 500;
+const POLL_MS = 500;
 
 /** A node whose Raft core is running. */
-interface Serving {
+interface ServingNode {
   readonly node: SimulatedNode;
   readonly status: RaftStatus;
-  readonly past: Point;
+  readonly lastCommitted: HistoryPoint;
 }
 
-interface Flaw {
-  readonly law: string;
+interface ForkProblem {
+  readonly invariant: string;
   readonly node: SimulatedNode;
-  readonly sentence: string;
+  readonly detail: string;
 }
 
 export class ForkAudit {
   readonly #nodes: readonly SimulatedNode[];
-  readonly #pastOf: (name: string) => Point | null;
+  readonly #lastCommittedOf: (name: string) => HistoryPoint | null;
   readonly #withinMs: number;
-  /** When each present flaw was first seen. A flaw breaks its law if it lasts for `#withinMs`. */
+  /** When each present flaw was first seen. A flaw breaks its invariant if it lasts for `#withinMs`. */
   #sinceMs = new Map<string, number>();
   /** The last entry of each leader at the previous check. Its followers must have applied it by now. */
-  #due = new Map<SimulatedNode, Point>();
+  #due = new Map<SimulatedNode, HistoryPoint>();
   #isRepairing = false;
 
-  constructor(nodes: readonly SimulatedNode[], pastOf: (name: string) => Point | null, withinMs: number) {
+  constructor(
+    nodes: readonly SimulatedNode[],
+    lastCommittedOf: (name: string) => HistoryPoint | null,
+    withinMs: number,
+  ) {
     this.#nodes = nodes;
-    this.#pastOf = pastOf;
+    this.#lastCommittedOf = lastCommittedOf;
     this.#withinMs = withinMs;
   }
 
   /** Reports that faults or the operator act on the nodes, which restarts all deadlines. */
-  disturbed(): void {
+  resetDeadlines(): void {
     this.#sinceMs.clear();
   }
 
@@ -59,16 +63,16 @@ export class ForkAudit {
    */
   async repair(kernel: Kernel, empty: (node: SimulatedNode) => void): Promise<void> {
     for (let emptied = 0; ; ) {
-      await kernel.run(kernel.now() + LOOK_MS);
+      await kernel.run(kernel.now() + POLL_MS);
       const isSettled = this.#sinceMs.size === 0;
       const stopped = this.#nodes.filter(({ isForked }) => isForked);
       if (this.#isRepairing ? stopped.length > 0 : isSettled) {
         this.#isRepairing = true;
-        this.disturbed();
+        this.resetDeadlines();
         for (const node of stopped) empty(node);
         emptied += stopped.length;
         if (emptied > 2 * this.#nodes.length)
-          throw new LawBroken(
+          throw new InvariantViolation(
             CONVERGES,
             null,
             kernel.now(),
@@ -78,83 +82,103 @@ export class ForkAudit {
     }
   }
 
-  /** Call it at least every 500 ms while there are no faults. @throws LawBroken */
+  /** Call it at least every 500 ms while there are no faults. @throws InvariantViolation */
   check(nowMs: number): void {
-    const serving = this.#nodes.flatMap((node): Serving[] => {
-      const [status, past] = [node.running?.core?.raft.status(), this.#pastOf(node.id)];
-      return status === undefined || past === null ? [] : [{ node, status, past }];
+    const serving = this.#nodes.flatMap((node): ServingNode[] => {
+      const [status, past] = [node.running?.core?.raft.status(), this.#lastCommittedOf(node.id)];
+      return status === undefined || past === null ? [] : [{ node, status, lastCommitted: past }];
     });
     const leaders = serving.filter(({ status }) => status.role === 'leader');
-    const flaws = [
-      ...leaders.flatMap((leader) => [...rivalsOf(leader, serving), ...this.#silentAbout(leader)]),
-      ...(this.#isRepairing ? leaders.flatMap((leader) => this.#missingFrom(leader)) : []),
-      ...(this.#isRepairing ? serving.flatMap((each) => leaderless(each, serving)) : []),
+    const problems = [
+      ...leaders.flatMap((leader) => [
+        ...findForkedMembers(leader, serving),
+        ...this.#findMissingAlarms(leader),
+      ]),
+      ...(this.#isRepairing ? leaders.flatMap((leader) => this.#findLaggingMembers(leader)) : []),
+      ...(this.#isRepairing ? serving.flatMap((each) => findLeaderlessMajority(each, serving)) : []),
     ];
-    this.#due = new Map(leaders.map(({ node, past }) => [node, past]));
+    this.#due = new Map(leaders.map(({ node, lastCommitted }) => [node, lastCommitted]));
     const sinceMs = new Map<string, number>();
-    for (const { law, node, sentence } of flaws) {
-      const key = `${law} ${node.id}`;
+    for (const { invariant, node, detail: detail } of problems) {
+      const key = `${invariant} ${node.id}`;
       const firstMs = this.#sinceMs.get(key) ?? nowMs;
       sinceMs.set(key, firstMs);
       if (nowMs - firstMs >= this.#withinMs)
-        throw new LawBroken(law, node.member, nowMs, `for ${this.#withinMs} ms without faults, ${sentence}`);
+        throw new InvariantViolation(
+          invariant,
+          node.member,
+          nowMs,
+          `for ${this.#withinMs} ms without faults, ${detail}`,
+        );
     }
     this.#sinceMs = sinceMs;
   }
 
-  #silentAbout(leader: Serving): readonly Flaw[] {
-    const stopped = this.#namedBy(leader).filter((node) => node.isForked && isWith(node, leader));
-    return stopped.flatMap((node): Flaw[] => {
+  #findMissingAlarms(leader: ServingNode): readonly ForkProblem[] {
+    const stopped = this.#membersOf(leader).filter((node) => node.isForked && isInSameCluster(node, leader));
+    return stopped.flatMap((node): ForkProblem[] => {
       const isKnown = leader.node.running?.status().forks.some(({ peer }) => peer === node.id) === true;
-      const isSaid = (node.running?.status().forks.length ?? 0) > 0;
-      const silent = isSaid ? leader.node : node;
-      return isKnown && isSaid
+      const isReported = (node.running?.status().forks.length ?? 0) > 0;
+      const silent = isReported ? leader.node : node;
+      return isKnown && isReported
         ? []
-        : [{ law: ALARM, node, sentence: `it has stopped, and ${silent.id} lists no fork` }];
+        : [{ invariant: ALARM, node, detail: `it has stopped, and ${silent.id} lists no fork` }];
     });
   }
 
   /** Finds the members that have no vote or do not keep up. A directory of another cluster is left to the operator. */
-  #missingFrom(leader: Serving): readonly Flaw[] {
-    const due = this.#due.get(leader.node) ?? leader.past;
-    return this.#namedBy(leader).flatMap((node): Flaw[] => {
+  #findLaggingMembers(leader: ServingNode): readonly ForkProblem[] {
+    const due = this.#due.get(leader.node) ?? leader.lastCommitted;
+    return this.#membersOf(leader).flatMap((node): ForkProblem[] => {
       const applied = node.running?.core?.raft.status().applied ?? 0;
       const isVoter = leader.status.membership.voters.includes(node.member);
-      if (!isWith(node, leader) || (isVoter && applied >= due.index)) return [];
+      if (!isInSameCluster(node, leader) || (isVoter && applied >= due.index)) return [];
       const { phase = 'down', waitingFor = '' } = node.running?.status() ?? {};
-      const sentence = `it does not follow ${leader.node.id} as a voter: it is ${phase} ${waitingFor}`;
-      return [{ law: CONVERGES, node, sentence }];
+      const detail = `it does not follow ${leader.node.id} as a voter: it is ${phase} ${waitingFor}`;
+      return [{ invariant: CONVERGES, node, detail }];
     });
   }
 
-  #namedBy({ status }: Serving): readonly SimulatedNode[] {
+  #membersOf({ status }: ServingNode): readonly SimulatedNode[] {
     const names = membersOf(status.membership).map(nameOf);
     return this.#nodes.filter(({ id }) => names.includes(id));
   }
 }
 
 /** Whether the node belongs to the leader's cluster, or to none. */
-function isWith(node: SimulatedNode, { past }: Serving): boolean {
+function isInSameCluster(node: SimulatedNode, { lastCommitted }: ServingNode): boolean {
   const { genesis, replaces } = node.disk.identity ?? {};
-  return (genesis?.clusterId ?? replaces?.clusterId ?? past.cluster) === past.cluster;
+  return (genesis?.clusterId ?? replaces?.clusterId ?? lastCommitted.cluster) === lastCommitted.cluster;
 }
 
-function rivalsOf(leader: Serving, serving: readonly Serving[]): readonly Flaw[] {
+function findForkedMembers(leader: ServingNode, serving: readonly ServingNode[]): readonly ForkProblem[] {
   const names = membersOf(leader.status.membership).map(nameOf);
   return serving
-    .filter(({ node, past }) => names.includes(node.id) && areForked(past, leader.past))
+    .filter(
+      ({ node, lastCommitted }) => names.includes(node.id) && areForked(lastCommitted, leader.lastCommitted),
+    )
     .map(({ node }) => ({
-      law: STOPS,
+      invariant: STOPS,
       node,
-      sentence: `it runs beside ${leader.node.id}, which leads another history`,
+      detail: `it runs beside ${leader.node.id}, which leads another history`,
     }));
 }
 
 /** Reports a node whose history has a running majority in every membership that its nodes know, but no leader. */
-function leaderless({ node, past }: Serving, serving: readonly Serving[]): readonly Flaw[] {
-  const side = serving.filter((other) => other.past.cluster === past.cluster && !areForked(other.past, past));
+function findLeaderlessMajority(
+  { node, lastCommitted }: ServingNode,
+  serving: readonly ServingNode[],
+): readonly ForkProblem[] {
+  const side = serving.filter(
+    (other) =>
+      other.lastCommitted.cluster === lastCommitted.cluster && !areForked(other.lastCommitted, lastCommitted),
+  );
   if (
-    side.some((one) => one.status.role === 'leader' || side.some((other) => areForked(one.past, other.past)))
+    side.some(
+      (one) =>
+        one.status.role === 'leader' ||
+        side.some((other) => areForked(one.lastCommitted, other.lastCommitted)),
+    )
   )
     return [];
   // Logs that have forked in their uncommitted entries are two histories as well.
@@ -167,6 +191,10 @@ function leaderless({ node, past }: Serving, serving: readonly Serving[]): reado
   if (!memberships.every(({ voters, outgoing }) => isMajority(voters) && isMajority(outgoing))) return [];
   const voters = [...new Set(memberships.flatMap(votersOf))].join(', ');
   return [
-    { law: CONVERGES, node, sentence: `a majority of ${voters} runs with one history, but has no leader` },
+    {
+      invariant: CONVERGES,
+      node,
+      detail: `a majority of ${voters} runs with one history, but has no leader`,
+    },
   ];
 }

@@ -3,19 +3,19 @@
  * majority. A node counts as damaged until it is a voter again with a new data directory.
  */
 import type { MemberId } from '../../../raft/contract/types.ts';
-import { hasOthers } from '../../../storage/directory/replacement.ts';
+import { hasOtherVoters } from '../../../storage/directory/replacement.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
-import { LawBroken } from '../../laws/model/law.ts';
+import { InvariantViolation } from '../../invariants/model/invariant.ts';
 
 /**
  * The error codes with which a node refuses to open its data directory. They fail the run unless the simulator has
  * damaged that directory.
  */
-const REFUSALS: ReadonlySet<string> = new Set(['WRONG_NODE', 'FORMAT_UNSUPPORTED', 'DATA_DIR_UNUSABLE']);
+const REJECTIONS: ReadonlySet<string> = new Set(['WRONG_NODE', 'FORMAT_UNSUPPORTED', 'DATA_DIR_UNUSABLE']);
 /** The error codes with which a node reports lost data if it knows no other node to get the data from. */
 const LOSSES: ReadonlySet<string> = new Set(['CORRUPT', 'RECOVERING']);
 
-export interface Electorates {
+export interface VoterView {
   /** The voters of the last committed membership; empty until the cluster is founded. */
   readonly voters: readonly MemberId[];
   /** Every list of voters of which the cluster needs a majority now, or will once a proposed change is committed. */
@@ -24,26 +24,26 @@ export interface Electorates {
 
 export class DamagedNodes {
   readonly #nodes: readonly SimulatedNode[];
-  readonly #cluster: Electorates;
+  readonly #cluster: VoterView;
   readonly #damaged = new Set<SimulatedNode>();
   /** The member ids whose data the simulator has damaged. They never count as intact again. */
   readonly #lost = new Set<MemberId>();
 
-  constructor(nodes: readonly SimulatedNode[], cluster: Electorates) {
+  constructor(nodes: readonly SimulatedNode[], cluster: VoterView) {
     this.#nodes = nodes;
     this.#cluster = cluster;
   }
 
   /** True while at least one damaged node has not recovered. */
-  get areSome(): boolean {
+  get hasAny(): boolean {
     return this.#nodes.some((node) => this.isRecovering(node));
   }
 
   /**
-   * Whether the intact nodes of a founded cluster can elect a leader. Otherwise the cluster must stay safe, but need not
-   * serve.
+   * Whether the intact nodes of a founded cluster can elect a leader. Otherwise the cluster must stay safe, but need
+   * not serve.
    */
-  get leaveMajority(): boolean {
+  get hasIntactMajority(): boolean {
     const { electorates } = this.#cluster;
     if (this.#lost.size === 0) return true;
     const isKnown = this.#nodes.some(({ member, disk }) => !this.#lost.has(member) && disk.knowsItsCluster);
@@ -55,7 +55,7 @@ export class DamagedNodes {
   }
 
   /** Whether the cluster keeps an intact majority if this node loses its data now. */
-  canSpare(node: SimulatedNode): boolean {
+  canLoseData(node: SimulatedNode): boolean {
     const { electorates } = this.#cluster;
     if (electorates.length === 0 || node.running?.core === null) return false;
     return electorates.every((voters) => this.#isMajority(voters, node.member));
@@ -88,24 +88,24 @@ export class DamagedNodes {
   }
 
   /** Returns whether a node's exit with this error code is expected, because the simulator damaged the node's data. */
-  excuses(node: SimulatedNode, code: string): boolean {
-    const isAlone = !hasOthers(node.disk.identity, node.settings.peers.length > 1);
-    return this.#damaged.has(node) && (REFUSALS.has(code) || (isAlone && LOSSES.has(code)));
+  isExpectedExit(node: SimulatedNode, code: string): boolean {
+    const isAlone = !hasOtherVoters(node.disk.identity, node.settings.peers.length > 1);
+    return this.#damaged.has(node) && (REJECTIONS.has(code) || (isAlone && LOSSES.has(code)));
   }
 
   /**
    * Checks at the end of a run that every member is running and is a voter. Damaged nodes must have recovered by now if
    * a majority was never damaged at the same time.
-   * @throws LawBroken
+   * @throws InvariantViolation
    */
-  areBack(members: readonly SimulatedNode[], nowMs: number): void {
+  checkRecovered(members: readonly SimulatedNode[], nowMs: number): void {
     for (const { member, running } of members) {
       const hasVote = this.#cluster.voters.includes(member);
       if (running !== null && running.core !== null && hasVote) continue;
       const state =
         running === null ? 'down' : `${running.status().phase} and ${running.status().waitingFor}`;
-      const sentence = `it is ${state}${hasVote ? '' : ', and has no vote'}`;
-      throw new LawBroken('a damaged node recovers', member, nowMs, sentence);
+      const detail = `it is ${state}${hasVote ? '' : ', and has no vote'}`;
+      throw new InvariantViolation('a damaged node recovers', member, nowMs, detail);
     }
   }
 }

@@ -2,25 +2,28 @@
  * Saves copies of data directories, as a machine backup would, and follows the nodes that run on such a copy.
  *
  * A node cannot detect by itself that its directory is an older copy. A peer can, if it remembers a higher count of the
- * node's disk writes (server/cluster/write-counts.ts). It then ignores the node, which counts as one lost disk. A peer
- * that has missed those writes believes the node, and from then on the cluster can have two histories.
+ * node's disk writes (server/cluster/rollback-detector.ts). It then ignores the node, which counts as one lost disk. A
+ * peer that has missed those writes believes the node, and from then on the cluster can have two histories.
  */
 import type { MemberId, Message, Term } from '../../../raft/index.ts';
 import { votersOf } from '../../../raft/members/quorum.ts';
-import { stateOf } from '../../../storage/log/log-records.ts';
-import { decodeRemembered, REMEMBERED_FILE } from '../../../storage/directory/remembered-writes.ts';
+import { decodeStateRecord } from '../../../storage/log/log-records.ts';
+import {
+  decodePeerWriteCounts,
+  PEER_WRITE_COUNTS_FILE,
+} from '../../../storage/directory/peer-write-counts.ts';
 import { memberId, nameOf } from '../../../wire/names/member-id.ts';
-import { type DiskImage, identityIn } from '../../disk/index.ts';
-import { LawBroken, type Observation } from '../../laws/model/law.ts';
+import { type DiskImage, readIdentity } from '../../disk/index.ts';
+import { InvariantViolation, type Observation } from '../../invariants/model/invariant.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 
-export type Copies = ReadonlyMap<SimulatedNode, DiskImage>;
+export type DirectoryCopies = ReadonlyMap<SimulatedNode, DiskImage>;
 
-export function copiesOf(nodes: readonly SimulatedNode[]): Copies {
+export function copyDirectories(nodes: readonly SimulatedNode[]): DirectoryCopies {
   return new Map(nodes.map((node) => [node, node.disk.snapshot()]));
 }
 
-export class OlderCopies {
+export class RolledBackNodes {
   readonly #nodes: readonly SimulatedNode[];
   /** The nodes that run on an older copy, with the member id and the count of disk writes in that copy. */
   readonly #older = new Map<string, { readonly member: MemberId; readonly writes: number }>();
@@ -32,8 +35,8 @@ export class OlderCopies {
   }
 
   /** Records that the node's directory was replaced by `copy`, which belongs to `member`. */
-  putBack(node: SimulatedNode, member: MemberId, copy: DiskImage): void {
-    this.#older.set(node.id, { member, writes: writesOf(copy) });
+  recordRollback(node: SimulatedNode, member: MemberId, copy: DiskImage): void {
+    this.#older.set(node.id, { member, writes: readWriteCount(copy) });
   }
 
   has(node: SimulatedNode): boolean {
@@ -44,7 +47,7 @@ export class OlderCopies {
    * Whether the event is from a node on an older copy. The invariants of one history must skip it, because the
    * simulator has removed durable data from that node. A new member id shows that the node has discarded the copy.
    */
-  isFromOne(observation: Observation): boolean {
+  isFromRolledBackNode(observation: Observation): boolean {
     const { type, node } = observation;
     if (type === 'turned' && observation.status.role === 'leader')
       this.#term = Math.max(this.#term, observation.status.term);
@@ -55,50 +58,50 @@ export class OlderCopies {
   }
 
   /** Takes an event from a node on an older copy. Returns why it can begin a second history, or null if it cannot. */
-  whyBelieved(observation: Observation): string | null {
+  findForkRisk(observation: Observation): string | null {
     const { node } = observation;
     if (observation.type === 'turned') {
       const isAlone = votersOf(observation.status.membership).every((voter) => voter === node);
       return isAlone ? `the older copy of ${node} is the only voter that it knows` : null;
     }
-    if (observation.type !== 'sent' || !this.#counts(observation.message)) return null;
+    if (observation.type !== 'sent' || !this.#affectsQuorum(observation.message)) return null;
     const { type, to } = observation.message;
     const peer = this.#nodes.find(({ member, isRunning }) => member === to && isRunning);
     const writes = this.#older.get(nameOf(node))?.writes ?? 0;
-    if (peer === undefined || rememberedBy(peer, node) > writes) return null;
+    if (peer === undefined || writeCountKnownTo(peer, node) > writes) return null;
     return `the older copy of ${node} sends ${type} to ${to}, which has not stored its later writes`;
   }
 
   /** Whether the message can help to elect a leader, to commit an entry, or to keep a deposed leader in office. */
-  #counts(message: Message): boolean {
-    if (message.type === 'appendReply') return message.result.accepted || message.term < this.#term;
-    if (message.type === 'voteReply') return message.granted;
-    return message.type !== 'preVote' && message.type !== 'preVoteReply';
+  #affectsQuorum(message: Message): boolean {
+    if (message.type === 'appendResponse') return message.result.accepted || message.term < this.#term;
+    if (message.type === 'voteResponse') return message.granted;
+    return message.type !== 'preVote' && message.type !== 'preVoteResponse';
   }
 
-  /** Checks at the end of a run that no member runs on an older copy. @throws LawBroken */
-  areDetected(members: readonly SimulatedNode[], nowMs: number): void {
+  /** Checks at the end of a run that no member runs on an older copy. @throws InvariantViolation */
+  checkAllDetected(members: readonly SimulatedNode[], nowMs: number): void {
     const node = members.find((each) => this.has(each));
     if (node === undefined) return;
-    const sentence = 'it runs on an older copy of its directory and has not detected it';
-    throw new LawBroken('a node detects an older copy of its directory', node.member, nowMs, sentence);
+    const detail = 'it runs on an older copy of its directory and has not detected it';
+    throw new InvariantViolation('a node detects an older copy of its directory', node.member, nowMs, detail);
   }
 }
 
 /** Returns the node's count of disk writes as stored in the disk image; 0 if that record is missing or damaged. */
-export function writesOf({ records }: DiskImage): number {
+export function readWriteCount({ records }: DiskImage): number {
   const last = records.at(records.size - 1);
-  const state = last === undefined ? null : stateOf(last);
-  return state?.kind === 'sound' ? state.state.writes : 0;
+  const state = last === undefined ? null : decodeStateRecord(last);
+  return state?.kind === 'valid' ? state.state.writes : 0;
 }
 
 /** Returns the member to which the disk image belongs; null if it has no readable identity file. */
-export function memberIn(image: DiskImage): MemberId | null {
-  const identity = identityIn(image);
+export function readMemberId(image: DiskImage): MemberId | null {
+  const identity = readIdentity(image);
   return identity === null ? null : memberId(identity.nodeId, identity.incarnation);
 }
 
-function rememberedBy(other: SimulatedNode, member: MemberId): number {
-  const file = other.disk.file(REMEMBERED_FILE);
-  return file === undefined ? 0 : (decodeRemembered(file)[member] ?? 0);
+function writeCountKnownTo(other: SimulatedNode, member: MemberId): number {
+  const file = other.disk.file(PEER_WRITE_COUNTS_FILE);
+  return file === undefined ? 0 : (decodePeerWriteCounts(file)[member] ?? 0);
 }

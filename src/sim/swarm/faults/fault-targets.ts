@@ -1,36 +1,36 @@
-/** The parts of the simulation that the fault injector (`Nemesis`) acts on. */
+/** The parts of the simulation that the fault injector acts on. */
 import type { MemberId } from '../../../raft/contract/types.ts';
 import type { DiskImage } from '../../disk/index.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
 import type { Network } from '../../network/network.ts';
-import type { Climate } from '../../network/weather.ts';
+import type { LinkQuality } from '../../network/network-conditions.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
-import type { Hosts } from '../plan/blocked-pairs.ts';
+import type { HostNames } from '../plan/blocked-links.ts';
 import type { DamagedNodes } from './damaged-nodes.ts';
 import type { InitOperator } from './init-operator.ts';
-import type { Restores } from './restores.ts';
+import type { BackupRestorer } from './restores.ts';
 
 export interface FaultTargets {
   readonly kernel: Kernel;
   readonly network: Network;
   readonly nodes: readonly SimulatedNode[];
-  readonly hosts: Hosts;
+  readonly hosts: HostNames;
   /** The network's normal delays and losses. */
-  readonly climate: Climate;
+  readonly linkQuality: LinkQuality;
   note(this: void, line: () => string): void;
   readonly damaged: DamagedNodes;
   readonly inits: InitOperator;
-  readonly restores: Restores;
+  readonly restores: BackupRestorer;
   /** Returns the nodes of the last committed membership. */
   members(this: void): readonly SimulatedNode[];
   /** Reports that the node's directory is damaged or replaced. The node may then refuse to open it. */
-  lose(this: void, node: SimulatedNode): void;
+  onDataLost(this: void, node: SimulatedNode): void;
   /** Reports that the node's directory was rolled back to an older copy, which belongs to `member`. */
-  putBack(this: void, node: SimulatedNode, member: MemberId, copy: DiskImage): void;
+  onRollback(this: void, node: SimulatedNode, member: MemberId, copy: DiskImage): void;
   /** Starts the node unless it is running. */
-  revive(this: void, node: SimulatedNode): void;
+  restart(this: void, node: SimulatedNode): void;
   /** Makes the overload clients send a burst of requests every `everyMs`; null stops the bursts. */
   flood(this: void, everyMs: number | null): void;
   /** Called whenever a fault has begun or ended. */
-  changed(this: void): void;
+  onFaultsChanged(this: void): void;
 }

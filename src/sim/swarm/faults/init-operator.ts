@@ -4,22 +4,22 @@ import type { Kernel } from '../../kernel/kernel.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 
 /** Each request lasts longer than the pause before the next, so that two of them overlap when founding is slow. */
-const AGAIN_MS = 500;
+const RETRY_MS = 500;
 const TIMEOUT_MS = 2_000;
 
 export class InitOperator {
   readonly #kernel: Kernel;
   readonly #founders: readonly SimulatedNode[];
-  readonly #answered: (cluster: string) => void;
-  /** The requests without an answer, each with the process that has it. */
+  readonly #onSuccess: (cluster: string) => void;
+  /** The requests without a response, each with the process that has it. */
   readonly #open = new Set<{ readonly node: SimulatedNode; readonly process: RunningNode | null }>();
   #hasSucceeded = false;
 
-  /** `answered` is called with the cluster id of each successful request. */
-  constructor(kernel: Kernel, founders: readonly SimulatedNode[], answered: (cluster: string) => void) {
+  /** `onSuccess` is called with the cluster id of each successful request. */
+  constructor(kernel: Kernel, founders: readonly SimulatedNode[], onSuccess: (cluster: string) => void) {
     this.#kernel = kernel;
     this.#founders = founders;
-    this.#answered = answered;
+    this.#onSuccess = onSuccess;
   }
 
   /** Whether a cluster may begin now. */
@@ -30,17 +30,17 @@ export class InitOperator {
   begin(turn: number): void {
     const node = this.#founders[turn % this.#founders.length];
     if (this.#hasSucceeded || node === undefined) return;
-    this.ask(node);
-    this.#kernel.schedule(AGAIN_MS, () => this.begin(turn + 1));
+    this.sendInit(node);
+    this.#kernel.schedule(RETRY_MS, () => this.begin(turn + 1));
   }
 
   /** Sends one request. Returns false if the node is down, or if an operator would know that `init` has succeeded. */
-  ask(node: SimulatedNode): boolean {
+  sendInit(node: SimulatedNode): boolean {
     if (this.#hasSucceeded || !node.isRunning) return false;
     const request = { node, process: node.running };
     this.#open.add(request);
     node.init({ timeoutMs: TIMEOUT_MS, minUptimeMs: 0 }, (cluster) => {
-      if (cluster !== null) this.#answered(cluster);
+      if (cluster !== null) this.#onSuccess(cluster);
       this.#hasSucceeded ||= cluster !== null;
       this.#open.delete(request);
     });

@@ -5,9 +5,9 @@
  */
 import type { Entry } from '../../../raft/contract/entry.ts';
 import type { Term } from '../../../raft/contract/types.ts';
-import { FIRST_LEVEL } from '../../../wire/versions.ts';
-import { LawBroken } from '../../laws/model/law.ts';
-import type { Observation } from '../../laws/model/law.ts';
+import { INITIAL_FEATURE_LEVEL } from '../../../wire/versions.ts';
+import { InvariantViolation } from '../../invariants/model/invariant.ts';
+import type { Observation } from '../../invariants/model/invariant.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 
 /** The error codes with which a node exits if its software is too old for the formats that the cluster uses. */
@@ -22,7 +22,7 @@ export class MixedVersions {
   readonly #nodes: readonly SimulatedNode[];
   readonly #members: () => readonly SimulatedNode[];
   /** The cluster's feature level (format version), as stored in the last committed membership. */
-  #level = FIRST_LEVEL;
+  #level = INITIAL_FEATURE_LEVEL;
   /**
    * For each term whose leader proposed a higher feature level (format version): the proposed level, and the members
    * that did not support it at that time.
@@ -36,7 +36,7 @@ export class MixedVersions {
 
   /**
    * Checks that the cluster commits a higher feature level (format version) only if all members supported that level.
-   * @throws LawBroken
+   * @throws InvariantViolation
    */
   observe(observation: Observation, nowMs: number): void {
     if (observation.type === 'persist') this.#persisted(observation.write.append, nowMs);
@@ -44,7 +44,7 @@ export class MixedVersions {
   }
 
   /** Tracks the highest level without checking it, for a cluster that may have two histories. */
-  follow(observation: Observation): void {
+  trackLevel(observation: Observation): void {
     if (observation.type !== 'persist') return;
     for (const entry of observation.write.append) this.#level = Math.max(this.#level, levelIn(entry));
   }
@@ -64,12 +64,17 @@ export class MixedVersions {
     this.#level = level;
     const [node] = this.#raised.get(entry.term)?.without ?? [];
     if (node === undefined) return;
-    const sentence = `the level was raised to ${level}, which this node did not support`;
-    throw new LawBroken('a feature level has the support of all members', node.member, nowMs, sentence);
+    const detail = `the level was raised to ${level}, which this node did not support`;
+    throw new InvariantViolation(
+      'a feature level has the support of all members',
+      node.member,
+      nowMs,
+      detail,
+    );
   }
 
   /** Returns whether the node exited because its version is too old. If so, upgrades the node for its next start. */
-  excuses(node: SimulatedNode, code: string): boolean {
+  upgradeIfTooOld(node: SimulatedNode, code: string): boolean {
     const highest = Math.max(this.#level, ...[...this.#raised.values()].map(({ level }) => level));
     if (!TOO_OLD.has(code) || node.levels.max >= highest) return false;
     node.levels = { ...node.levels, max: highest };
@@ -77,7 +82,7 @@ export class MixedVersions {
   }
 
   /** Upgrades and kills each node whose version is too old for the cluster. Call this when the faults end. */
-  upgradeRefused(): void {
+  upgradeOutdatedNodes(): void {
     for (const node of this.#nodes) {
       if (node.levels.max >= this.#level) continue;
       node.levels = { ...node.levels, max: this.#level };
@@ -87,5 +92,7 @@ export class MixedVersions {
 }
 
 function levelIn(entry: Entry): number {
-  return entry.kind === 'membership' ? (entry.membership.level ?? FIRST_LEVEL) : FIRST_LEVEL;
+  return entry.kind === 'membership'
+    ? (entry.membership.level ?? INITIAL_FEATURE_LEVEL)
+    : INITIAL_FEATURE_LEVEL;
 }

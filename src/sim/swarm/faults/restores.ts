@@ -5,58 +5,58 @@
 import { createStateMachine, type StateMachine } from '../../../kv/index.ts';
 import type { SessionLimits } from '../../../kv/sessions/session-table.ts';
 import type { Entry, Membership } from '../../../raft/index.ts';
-import { type Restored, restoreInto } from '../../../server/backups/restored-directories.ts';
+import { type RestoredCluster, restoreInto } from '../../../server/backups/restored-directories.ts';
 import { type DataDirectory, openDataDirectory } from '../../../storage/index.ts';
 import { decodeEnvelope } from '../../../wire/log/envelope.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import { type DiskImage, SimulatedDisk } from '../../disk/index.ts';
 import type { RandomSource } from '../../kernel/random.ts';
-import { RestoredClusters } from '../../laws/histories/restored-clusters.ts';
+import { RestoreInvariants } from '../../invariants/histories/restored-clusters.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
-import type { HolderWorld } from '../../workload/lease-holder.ts';
-import type { Recording } from '../../workload/recording/recorded-caller.ts';
+import type { LeaseHolderContext } from '../../workload/lease-holder.ts';
+import type { HistorySink } from '../../workload/recording/call-recorder.ts';
 import {
   ClientMachine,
-  type ClientWorld,
+  type ClientContext,
   simulatedDriver,
 } from '../../workload/recording/simulated-client.ts';
-import { TICKETS } from '../../workload/requests/guarded.ts';
-import { type Inheritance, RestoreClient } from '../../workload/restore-client.ts';
-import { NEXT_LEVEL } from '../plan/draw-harm.ts';
+import { WAIT_QUEUE_RANGE } from '../../workload/requests/lock-keys.ts';
+import { type RestoredState, RestoreClient } from '../../workload/restore-client.ts';
+import { NEXT_LEVEL } from '../plan/draw-fault.ts';
 
 /** The time of day at which every run begins. */
 const BEGIN_MS = Date.UTC(2026, 6, 1);
-const PAGE = { pageRecordsMax: 1_000, pageBytesMax: 1 << 20 };
+const PAGE = { maxPageRecords: 1_000, maxPageBytes: 1 << 20 };
 
-export type Backup = readonly Entry[];
+export type SimulatedBackup = readonly Entry[];
 
-export interface RestoreWorld extends ClientWorld, Pick<HolderWorld, 'aheadMs'> {
+export interface RestoreContext extends ClientContext, Pick<LeaseHolderContext, 'aheadMs'> {
   readonly random: RandomSource;
   readonly nodes: readonly SimulatedNode[];
   readonly sessionLimits: SessionLimits;
   readonly snapshotChunkBytes: number;
-  readonly recording: Recording;
+  readonly recording: HistorySink;
   /** Returns the committed log of the first cluster. */
   log(this: void): readonly Entry[];
   /** Called before the directories of `hosts` are replaced. The nodes are down. */
-  restored(this: void, restored: Restored, hosts: readonly SimulatedNode[]): void;
+  restored(this: void, restored: RestoredCluster, hosts: readonly SimulatedNode[]): void;
 }
 
-export class Restores {
+export class BackupRestorer {
   readonly clients: RestoreClient[] = [];
-  readonly #world: RestoreWorld;
-  readonly #law: RestoredClusters;
+  readonly #world: RestoreContext;
+  readonly #invariant: RestoreInvariants;
   #begun = 0;
   /** Restores run one after another, as an operator's commands do. */
   #running: Promise<void> = Promise.resolve();
 
-  constructor(world: RestoreWorld) {
+  constructor(world: RestoreContext) {
     this.#world = world;
-    this.#law = new RestoredClusters(() => world.kernel.now());
+    this.#invariant = new RestoreInvariants(() => world.kernel.now());
   }
 
   /** Returns null if nothing is committed yet. */
-  save(): Backup | null {
+  save(): SimulatedBackup | null {
     const log = this.#world.log();
     if (log.length === 0) return null;
     this.#world.recording.note(() => `the operator saves a backup up to index ${log.length}`);
@@ -64,31 +64,31 @@ export class Restores {
   }
 
   /** Makes a new cluster of `members`, and starts those of them that are in `hosts`. The others keep their data. */
-  restore(backup: Backup, hosts: readonly SimulatedNode[], members: readonly SimulatedNode[]): void {
+  restore(backup: SimulatedBackup, hosts: readonly SimulatedNode[], members: readonly SimulatedNode[]): void {
     const { kernel } = this.#world;
-    kernel.promised();
+    kernel.expectMicrotasks();
     this.#running = this.#running.then(() => this.#restore(backup, hosts, members)).catch(kernel.fail);
   }
 
   async #restore(
-    backup: Backup,
+    backup: SimulatedBackup,
     hosts: readonly SimulatedNode[],
     members: readonly SimulatedNode[],
   ): Promise<void> {
     const { nodes, recording, log } = this.#world;
     this.#begun += 1;
-    this.#law.issued(this.#replay(log()).revision);
+    this.#invariant.onRevision(this.#replay(log()).revision);
     const machine = this.#replay(backup);
     const taken = { leases: leasesIn(machine), tokens: tokensIn(machine) };
-    const { images, ...restored } = await this.#fill(machine, backup, members);
+    const { images, ...restored } = await this.#buildDirectories(machine, backup, members);
     const { genesis, start } = restored;
     recording.note(
       () =>
         `the operator restores the backup as cluster ${genesis.clusterId} of ${namesOf(members)}, ` +
         `from revision ${start.revision} on, and starts it on ${namesOf(hosts)}`,
     );
-    for (const { running } of nodes) this.#law.issued(running?.core?.machine.revision ?? 0);
-    this.#law.begins(start.revision);
+    for (const { running } of nodes) this.#invariant.onRevision(running?.core?.machine.revision ?? 0);
+    this.#invariant.onRestore(start.revision);
     for (const node of hosts) node.crash('kill');
     this.#world.restored(restored, hosts);
     this.#connect(hosts, { cluster: genesis.clusterId, ...taken });
@@ -99,23 +99,24 @@ export class Restores {
     }
   }
 
-  /** Returns the state after `log`, and tells the law which leases the first cluster has granted. */
+  /** Returns the state after `log`, and tells the invariant which leases the first cluster has granted. */
   #replay(log: readonly Entry[]): StateMachine {
     const machine = createStateMachine(this.#world.sessionLimits);
     for (const entry of log) {
       const { clusterTimeMs, requests } =
         entry.kind === 'command' ? decodeEnvelope(entry.data) : { clusterTimeMs: 0, requests: [] };
-      for (const reply of machine.apply(entry.index, clusterTimeMs, requests, entry.term))
-        if (reply.type === 'leaseGrant') this.#law.granted(reply.lease, 'the first cluster');
+      for (const response of machine.apply(entry.index, clusterTimeMs, requests, entry.term))
+        if (response.type === 'leaseGrant')
+          this.#invariant.onLeaseGranted(response.lease, 'the first cluster');
     }
     return machine;
   }
 
-  async #fill(
+  async #buildDirectories(
     machine: StateMachine,
-    backup: Backup,
+    backup: SimulatedBackup,
     members: readonly SimulatedNode[],
-  ): Promise<Restored & { readonly images: ReadonlyMap<SimulatedNode, DiskImage> }> {
+  ): Promise<RestoredCluster & { readonly images: ReadonlyMap<SimulatedNode, DiskImage> }> {
     const { kernel, random } = this.#world;
     const name = `restore ${this.#begun}`;
     const disks = members.map((node) => ({ node, disk: new SimulatedDisk(`${name} ${node.id}`, random) }));
@@ -146,7 +147,7 @@ export class Restores {
     return { ...restored, images: new Map(disks.map(({ node, disk }) => [node, disk.snapshot()])) };
   }
 
-  #connect(hosts: readonly SimulatedNode[], inheritance: Inheritance): void {
+  #connect(hosts: readonly SimulatedNode[], inheritance: RestoredState): void {
     const { kernel, random, recording, aheadMs } = this.#world;
     const host = `r${this.#begun}`;
     const seeds = hosts.map(({ settings }) => formatEndpoint(settings.clientListen));
@@ -158,26 +159,26 @@ export class Restores {
       cluster: inheritance.cluster,
     };
     const driver = simulatedDriver(new ClientMachine(host, kernel), this.#world, random.stream(host), reach);
-    const client = new RestoreClient({ driver, inheritance, law: this.#law, recording, aheadMs });
+    const client = new RestoreClient({ driver, inheritance, invariant: this.#invariant, recording, aheadMs });
     this.clients.push(client);
-    client.work();
+    client.start();
   }
 }
 
-function membershipIn(backup: Backup): Membership {
+function membershipIn(backup: SimulatedBackup): Membership {
   const last = backup.findLast((entry) => entry.kind === 'membership');
   return last?.membership ?? { voters: [], outgoing: [], learners: [] };
 }
 
-function leasesIn(machine: StateMachine): Inheritance['leases'] {
-  const result = machine.query({ type: 'leaseList', after: null, limit: PAGE.pageRecordsMax }, PAGE);
+function leasesIn(machine: StateMachine): RestoredState['leases'] {
+  const result = machine.query({ type: 'leaseList', after: null, limit: PAGE.maxPageRecords }, PAGE);
   return result.type === 'leaseList' ? result.leases : [];
 }
 
-function tokensIn(machine: StateMachine): Inheritance['tokens'] {
+function tokensIn(machine: StateMachine): RestoredState['tokens'] {
   const scan = {
     type: 'scan',
-    range: TICKETS,
+    range: WAIT_QUEUE_RANGE,
     limit: 0,
     reverse: false,
     keysOnly: true,

@@ -3,22 +3,22 @@
  * one fault and returns one or more functions that cancel it.
  */
 import { membersOf } from '../../../raft/members/quorum.ts';
-import type { MemberWish } from '../../../server/cluster/changes.ts';
+import type { MemberChange } from '../../../server/cluster/changes.ts';
 import type { DurableStep } from '../../disk/index.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
-import type { Harm } from '../plan/faults.ts';
+import type { FaultSpec } from '../plan/faults.ts';
 import type { FaultTargets } from './fault-targets.ts';
 
-type Of<K extends Harm['kind']> = Extract<Harm, { kind: K }>;
-type Unwatch = () => void;
+type TriggeredSpec<K extends FaultSpec['kind']> = Extract<FaultSpec, { kind: K }>;
+type RemoveTrigger = () => void;
 
 /**
  * Calls `act` after `steps` more disk steps of the node. A disk step is one stage of a durable disk operation, such as
  * the start or the completion of a write (see `DurableStep`).
  */
-export function atStep(node: SimulatedNode, steps: number, act: () => void): Unwatch {
+export function afterDiskSteps(node: SimulatedNode, steps: number, act: () => void): RemoveTrigger {
   let left = steps;
-  return watch(node, () => {
+  return onDiskStep(node, () => {
     left -= 1;
     if (left === 0) act();
   });
@@ -30,16 +30,16 @@ export function atStep(node: SimulatedNode, steps: number, act: () => void): Unw
  */
 export function crashInTruncation(
   node: SimulatedNode,
-  { death, steps }: Of<'crash in truncation'>,
+  { crashKind, steps }: TriggeredSpec<'crash in truncation'>,
   died: () => void,
-): Unwatch {
+): RemoveTrigger {
   let left: number | null = null;
-  return watch(node, ({ isCut, moment }) => {
-    if (isCut && moment === 'begins') left = steps;
+  return onDiskStep(node, ({ isTruncation, moment }) => {
+    if (isTruncation && moment === 'begins') left = steps;
     else if (left !== null) left -= 1;
     if (left !== 0) return;
     left = null;
-    node.crash(death);
+    node.crash(crashKind);
     died();
   });
 }
@@ -49,19 +49,19 @@ export function crashInTruncation(
  * the receiver, and restarts it after `downMs`.
  */
 export function breakTransfers(
-  { end, how, chunks, downMs }: Of<'broken transfer'>,
-  { kernel, nodes, revive }: Pick<FaultTargets, 'kernel' | 'nodes' | 'revive'>,
-): readonly Unwatch[] {
-  const reviveLater = (node: SimulatedNode): void => {
+  { end, how, chunks, downMs }: TriggeredSpec<'broken transfer'>,
+  { kernel, nodes, restart }: Pick<FaultTargets, 'kernel' | 'nodes' | 'restart'>,
+): readonly RemoveTrigger[] {
+  const restartLater = (node: SimulatedNode): void => {
     kernel.schedule(downMs, () => {
-      if (node.isStopping) reviveLater(node);
-      else revive(node);
+      if (node.isStopping) restartLater(node);
+      else restart(node);
     });
   };
   return nodes.map((receiver) => {
     let left = chunks;
-    return watch(receiver, ({ isOfSnapshot, moment }) => {
-      if (!isOfSnapshot || moment !== 'lands' || !receiver.isBehind) return;
+    return onDiskStep(receiver, ({ isSnapshotFile, moment }) => {
+      if (!isSnapshotFile || moment !== 'completes' || !receiver.isBehind) return;
       left -= 1;
       if (left > 0) return;
       left = chunks;
@@ -69,33 +69,33 @@ export function breakTransfers(
       if (node === undefined) return;
       if (how === 'stop') node.stop();
       else node.crash(how);
-      reviveLater(node);
+      restartLater(node);
     });
   });
 }
 
 export function damageAtMoment(
   node: SimulatedNode,
-  moment: Of<'damage'>['moment'],
+  moment: TriggeredSpec<'damage'>['moment'],
   destroy: () => void,
-): Unwatch {
-  return watch(node, (step) => {
+): RemoveTrigger {
+  return onDiskStep(node, (step) => {
     if (step.operation !== 'overwrite') return;
     // Assume that every 'overwrite' updates the watermark file, which counts the log's durable write batches. At the
-    // step 'begins', the file does not count the newest batch yet. At the step 'lands', the update is on disk and the
-    // file counts that batch.
+    // step 'begins', the file does not count the newest batch yet. At the step 'completes', the update is on disk and
+    // the file counts that batch.
     const isUnrecorded = step.moment === 'begins' && node.disk.endsInUnrecordedEntries;
-    const isPromise = step.moment === 'lands' && node.disk.endsInPromise;
-    if (moment === 'after a promise' ? isPromise : isUnrecorded) destroy();
+    const isPromise = step.moment === 'completes' && node.disk.endsInHardState;
+    if (moment === 'after a vote' ? isPromise : isUnrecorded) destroy();
   });
 }
 
-const ASK_EVERY_MS = 100;
+const RETRY_MS = 100;
 /**
  * The simulator never shrinks the cluster below this many voters, because a single node has no peer from which it could
  * recover lost data.
  */
-const VOTERS_LEAST = 2;
+const MIN_VOTERS = 2;
 
 /**
  * Removes the node from the cluster if it is a member, and adds it otherwise; `only` restricts that to adding. The
@@ -105,26 +105,26 @@ export function changeMembers(
   node: SimulatedNode,
   { kernel, nodes, damaged }: Pick<FaultTargets, 'kernel' | 'nodes' | 'damaged'>,
   only?: 'add',
-): Unwatch {
+): RemoveTrigger {
   let isOver = false;
-  let wish: MemberWish | null = only === undefined ? null : { type: only, id: node.id };
-  const ask = (): void => {
+  let change: MemberChange | null = only === undefined ? null : { type: only, id: node.id };
+  const request = (): void => {
     if (isOver) return;
-    kernel.schedule(ASK_EVERY_MS, ask);
-    const leader = nodes.find((each) => each.isLeader && !each.isAsleep);
+    kernel.schedule(RETRY_MS, request);
+    const leader = nodes.find((each) => each.isLeader && !each.isPaused);
     const membership = leader?.running?.core?.raft.status().membership;
     if (leader === undefined || membership === undefined) return;
-    wish ??= { type: membersOf(membership).includes(node.member) ? 'remove' : 'add', id: node.id };
-    const isRemovable = membership.voters.length > VOTERS_LEAST && damaged.mayRemove(node);
-    if (wish.type === 'add' || isRemovable) leader.changeMembers(wish);
+    change ??= { type: membersOf(membership).includes(node.member) ? 'remove' : 'add', id: node.id };
+    const isRemovable = membership.voters.length > MIN_VOTERS && damaged.mayRemove(node);
+    if (change.type === 'add' || isRemovable) leader.changeMembers(change);
   };
-  ask();
+  request();
   return () => {
     isOver = true;
   };
 }
 
-function watch(node: SimulatedNode, heed: (step: DurableStep) => void): Unwatch {
-  node.watchers.add(heed);
-  return () => node.watchers.delete(heed);
+function onDiskStep(node: SimulatedNode, listener: (step: DurableStep) => void): RemoveTrigger {
+  node.diskStepListeners.add(listener);
+  return () => node.diskStepListeners.delete(listener);
 }

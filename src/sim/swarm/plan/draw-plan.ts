@@ -4,20 +4,20 @@
  */
 import { SESSION_LIMITS } from '../../../kv/sessions/session-table.ts';
 import type { SessionLimits } from '../../../kv/sessions/session-table.ts';
-import type { CoreTuning } from '../../../server/contract/core-tuning.ts';
+import type { CoreTuning } from '../../../server/config/core-tuning.ts';
 import type { NodeLimits } from '../../../server/config/settings.ts';
 import { RandomSource } from '../../kernel/random.ts';
 import type { RandomStream } from '../../kernel/random.ts';
-import { CALM } from '../../network/weather.ts';
+import { HEALTHY_LINKS } from '../../network/network-conditions.ts';
 import { BOUNDED } from '../../workload/requests/levels.ts';
-import { withAbsence } from './draw-absence.ts';
-import { drawEdges, EDGE_KINDS } from './draw-edges.ts';
-import { drawCrowds, drawExtras, EXTRA_KINDS } from './draw-extras.ts';
-import { drawHarm } from './draw-harm.ts';
-import { HARM_KINDS, SPARES } from './faults.ts';
-import type { Fault, HarmKind } from './faults.ts';
+import { withMinorityOutage } from './minority-outage.ts';
+import { drawLifecycleFaults, LIFECYCLE_KINDS } from './draw-lifecycle-faults.ts';
+import { drawFloodSettings, drawExtraFaults, EXTRA_KINDS } from './draw-extra-faults.ts';
+import { drawFaultSpec } from './draw-fault.ts';
+import { FAULT_KINDS, SPARES } from './faults.ts';
+import type { ScheduledFault, FaultKind } from './faults.ts';
 import { drawHeavyLoad, HEAVY_KINDS, NOT_HEAVY } from './heavy-load.ts';
-import type { Plan, Round, Timing } from './plan.ts';
+import type { RunPlan, FaultRound, RaftTiming } from './plan.ts';
 
 export interface PlanOptions {
   /** The initial number of nodes. @default 1, 3 or 5, chosen at random */
@@ -55,8 +55,8 @@ export interface PlanOptions {
    */
   readonly locks?: 'often' | 'never';
   /**
-   * `never` omits the fault kinds in draw-extras.ts and draw-edges.ts, to reproduce seeds that were recorded before
-   * these kinds existed.
+   * `never` omits the fault kinds in draw-extra-faults.ts and draw-lifecycle-faults.ts, to reproduce seeds that were
+   * recorded before these kinds existed.
    * @default 'often'; 'never' if `locks` is 'never'
    */
   readonly extras?: 'often' | 'never';
@@ -64,50 +64,50 @@ export interface PlanOptions {
    * `all` adds clients of the HTTP and etcd APIs. It does not change the faults of a seed.
    * @default 'websocket'
    */
-  readonly protocols?: Plan['protocols'];
+  readonly protocols?: RunPlan['protocols'];
   /** The kinds of faults that the plan may contain. @default all kinds */
-  readonly kinds?: readonly HarmKind[];
+  readonly kinds?: readonly FaultKind[];
 }
 
 const DURATION_MS = 120_000;
 const ROUNDS = 3;
-const CALM_SHARE = 0.3;
+const RECOVERY_SHARE = 0.3;
 
-const TIMINGS: readonly Timing[] = [
-  { heartbeatMs: 50, electionTimeoutMinMs: 300, electionTimeoutMaxMs: 600 },
-  { heartbeatMs: 50, electionTimeoutMinMs: 300, electionTimeoutMaxMs: 600 },
-  { heartbeatMs: 30, electionTimeoutMinMs: 150, electionTimeoutMaxMs: 300 },
-  { heartbeatMs: 100, electionTimeoutMinMs: 400, electionTimeoutMaxMs: 1_000 },
+const TIMINGS: readonly RaftTiming[] = [
+  { heartbeatMs: 50, minElectionTimeoutMs: 300, maxElectionTimeoutMs: 600 },
+  { heartbeatMs: 50, minElectionTimeoutMs: 300, maxElectionTimeoutMs: 600 },
+  { heartbeatMs: 30, minElectionTimeoutMs: 150, maxElectionTimeoutMs: 300 },
+  { heartbeatMs: 100, minElectionTimeoutMs: 400, maxElectionTimeoutMs: 1_000 },
 ];
 
-const SLOW_TIMINGS: readonly Timing[] = [
-  { heartbeatMs: 100, electionTimeoutMinMs: 400, electionTimeoutMaxMs: 1_000 },
-  { heartbeatMs: 200, electionTimeoutMinMs: 800, electionTimeoutMaxMs: 1_600 },
+const SLOW_TIMINGS: readonly RaftTiming[] = [
+  { heartbeatMs: 100, minElectionTimeoutMs: 400, maxElectionTimeoutMs: 1_000 },
+  { heartbeatMs: 200, minElectionTimeoutMs: 800, maxElectionTimeoutMs: 1_600 },
 ];
 /** Under a light load, clients pause this many times longer between requests. */
-const LIGHT = 8;
+const LIGHT_LOAD_FACTOR = 8;
 
 /**
  * The Raft tunings from which each run picks one at random. `checkInvariants: 'all'` scans all log entries in memory
- * after every step, so it is used only with a small in-memory log (`tailBytesMax`).
+ * after every step, so it is used only with a small in-memory log (`maxTailBytes`).
  */
 const TUNINGS: readonly Partial<CoreTuning>[] = [
   {},
-  { tailBytesMax: 2_048, budgets: { apply: { maxUs: 2 }, longReads: { maxUs: 2 } }, checkInvariants: 'all' },
-  { windowMessages: 1, appendBytesMax: 256, entryBytesMax: 256, tailBytesMax: 1_024, checkInvariants: 'all' },
+  { maxTailBytes: 2_048, budgets: { apply: { maxUs: 2 }, longReads: { maxUs: 2 } }, checkInvariants: 'all' },
+  { windowMessages: 1, maxAppendBytes: 256, maxEntryBytes: 256, maxTailBytes: 1_024, checkInvariants: 'all' },
   {
     windowMessages: 3,
     windowBytes: 1_024,
-    appendBytesMax: 512,
-    entryBytesMax: 128,
+    maxAppendBytes: 512,
+    maxEntryBytes: 128,
     budgets: { apply: { maxUs: 4 }, longReads: { maxUs: 4 } },
   },
 ];
 
-const PAGES: readonly Partial<NodeLimits>[] = [{}, { pageRecordsMax: 4, pageBytesMax: 100 }];
+const PAGES: readonly Partial<NodeLimits>[] = [{}, { maxPageRecords: 4, maxPageBytes: 100 }];
 
 /** Each run picks one of these session limits: the default of 10,000, or so few that some clients get no session. */
-const FEW_SESSIONS: readonly Partial<SessionLimits>[] = [{}, { sessionsMax: 8 }, { sessionsMax: 5 }];
+const FEW_SESSIONS: readonly Partial<SessionLimits>[] = [{}, { maxSessions: 8 }, { maxSessions: 5 }];
 
 const WATCHERS = 2;
 
@@ -120,7 +120,7 @@ const NO_SNAPSHOTS = Number.MAX_SAFE_INTEGER;
  */
 const SNAPSHOT_LOG_BYTES: readonly number[] = [1_000, 3_000, 10_000];
 
-export function drawPlan(seed: number, options: PlanOptions = {}): Plan {
+export function drawPlan(seed: number, options: PlanOptions = {}): RunPlan {
   const source = new RandomSource(seed);
   const shape = source.stream('shape');
   // A single founder grows to `size` nodes.
@@ -135,18 +135,18 @@ export function drawPlan(seed: number, options: PlanOptions = {}): Plan {
   const timing = shape.pick(isLight ? SLOW_TIMINGS : TIMINGS);
   const drawn = [
     ...drawFaults(source.stream('faults'), kinds, rounds, size),
-    ...(extras === 'never' ? [] : drawExtras(source, options.kinds, { rounds, size })),
+    ...(extras === 'never' ? [] : drawExtraFaults(source, options.kinds, { rounds, size })),
   ];
-  const edges = drawEdges(source, extras === 'never' ? [] : options.kinds, {
+  const edges = drawLifecycleFaults(source, extras === 'never' ? [] : options.kinds, {
     rounds,
     size,
     founders: options.size,
   });
   const faults = [
-    ...withAbsence(drawn, source.stream('absence'), kinds, { rounds, size, timing }),
+    ...withMinorityOutage(drawn, source.stream('absence'), kinds, { rounds, size, timing }),
     ...edges.faults,
   ];
-  const nodes = faults.some(({ harm }) => harm.kind === 'other members') ? size + SPARES : edges.grown;
+  const nodes = faults.some(({ spec }) => spec.kind === 'other members') ? size + SPARES : edges.grown;
   return {
     ...(options.load === 'heavy' ? drawHeavyLoad(source.stream('heavy load')) : NOT_HEAVY),
     seed,
@@ -159,9 +159,13 @@ export function drawPlan(seed: number, options: PlanOptions = {}): Plan {
     protocols: options.protocols ?? 'websocket',
     // The longest pause between a client's requests. It is scaled so that all clients together (about two on each
     // machine) send about 50 requests a second.
-    thinkMsMax: 2 * clients * shape.pick([20, 40, 40, 80]) * (isLight ? LIGHT : 1),
-    climate: { ...CALM, delayLeastMs: shape.pick([0.1, 0.3, 2]), delaySpreadMs: shape.pick([0.2, 1, 8]) },
-    ...drawCrowds(source.stream('crowds'), faults, source.stream('tuning').pick(TUNINGS)),
+    maxThinkMs: 2 * clients * shape.pick([20, 40, 40, 80]) * (isLight ? LIGHT_LOAD_FACTOR : 1),
+    linkQuality: {
+      ...HEALTHY_LINKS,
+      minDelayMs: shape.pick([0.1, 0.3, 2]),
+      delaySpreadMs: shape.pick([0.2, 1, 8]),
+    },
+    ...drawFloodSettings(source.stream('crowds'), faults, source.stream('tuning').pick(TUNINGS)),
     pages: source.stream('pages').pick(PAGES),
     sessionLimits: { ...SESSION_LIMITS, ...source.stream('sessions').pick(FEW_SESSIONS) },
     snapshotLogBytes:
@@ -172,11 +176,11 @@ export function drawPlan(seed: number, options: PlanOptions = {}): Plan {
   };
 }
 
-function roundsOf(durationMs: number): readonly Round[] {
+function roundsOf(durationMs: number): readonly FaultRound[] {
   const eachMs = durationMs / ROUNDS;
   return Array.from({ length: ROUNDS }, (_, i) => ({
     fromMs: i * eachMs,
-    calmFromMs: (i + 1 - CALM_SHARE) * eachMs,
+    healAtMs: (i + 1 - RECOVERY_SHARE) * eachMs,
     untilMs: (i + 1) * eachMs,
   }));
 }
@@ -185,45 +189,45 @@ function roundsOf(durationMs: number): readonly Round[] {
  * Returns the kinds of faults that the options allow. Without snapshots, 'left behind' is excluded, because that fault
  * waits for a log compaction.
  */
-function kindsFor({ snapshots, load, kinds: wanted }: PlanOptions): readonly HarmKind[] {
-  const all = (wanted ?? HARM_KINDS).filter(
-    (kind) => !EXTRA_KINDS.includes(kind) && !EDGE_KINDS.includes(kind),
+function kindsFor({ snapshots, load, kinds: wanted }: PlanOptions): readonly FaultKind[] {
+  const all = (wanted ?? FAULT_KINDS).filter(
+    (kind) => !EXTRA_KINDS.includes(kind) && !LIFECYCLE_KINDS.includes(kind),
   );
   if (wanted !== undefined) return all;
   const kinds = load === 'heavy' ? all : all.filter((kind) => !HEAVY_KINDS.includes(kind));
   return snapshots === 'never' ? kinds.filter((kind) => kind !== 'left behind') : kinds;
 }
 
-function drawKinds(draws: RandomStream, all: readonly HarmKind[]): readonly HarmKind[] {
+function drawKinds(draws: RandomStream, all: readonly FaultKind[]): readonly FaultKind[] {
   const kinds = all.filter(() => draws.chance(40));
   return kinds.length > 0 || all.length === 0 ? kinds : [draws.pick(all)];
 }
 
 function drawFaults(
   draws: RandomStream,
-  kinds: readonly HarmKind[],
-  rounds: readonly Round[],
+  kinds: readonly FaultKind[],
+  rounds: readonly FaultRound[],
   size: number,
-): readonly Fault[] {
+): readonly ScheduledFault[] {
   if (kinds.length === 0) return [];
   const everyMs = draws.pick([400, 1_500, 4_000]);
   const lastsMs = draws.pick([300, 2_000, 8_000]);
-  const faults: Fault[] = [];
-  for (const [i, { fromMs, calmFromMs }] of rounds.entries()) {
+  const faults: ScheduledFault[] = [];
+  for (const [i, { fromMs, healAtMs }] of rounds.entries()) {
     // In 60 % of the runs, the first 3 s have no faults, so that the cluster can form undisturbed.
     const startMs = i === 0 && draws.chance(60) ? fromMs + 3_000 : fromMs;
-    if (startMs === 0) faults.push(...drawFounding(draws, kinds, size));
+    if (startMs === 0) faults.push(...drawBootstrapFaults(draws, kinds, size));
     for (
       let atMs = startMs + draws.below(everyMs * 2);
-      atMs < calmFromMs;
+      atMs < healAtMs;
       atMs += 1 + draws.below(everyMs * 2)
     ) {
       faults.push({
         atMs,
         // Limit the duration now, so that the fault ends within the fault phase. A 'clog' fault, which delays messages,
         // cannot be ended early at run time, because each message's arrival time is fixed when the message is sent.
-        forMs: Math.min(1 + draws.below(lastsMs * 2), calmFromMs - atMs),
-        harm: drawHarm(draws.pick(kinds), draws, size),
+        forMs: Math.min(1 + draws.below(lastsMs * 2), healAtMs - atMs),
+        spec: drawFaultSpec(draws.pick(kinds), draws, size),
       });
     }
   }
@@ -231,7 +235,7 @@ function drawFaults(
 }
 
 /** Faults that can affect a node before there is a leader. */
-const FOUNDING_KINDS: ReadonlySet<HarmKind> = new Set<HarmKind>([
+const FOUNDING_KINDS: ReadonlySet<FaultKind> = new Set<FaultKind>([
   'crash',
   'crash at step',
   'stop',
@@ -242,19 +246,23 @@ const FOUNDING_KINDS: ReadonlySet<HarmKind> = new Set<HarmKind>([
 ]);
 
 /** Generates several faults in the first 400 ms of a run, so that they overlap while the cluster is forming. */
-function drawFounding(draws: RandomStream, all: readonly HarmKind[], size: number): readonly Fault[] {
+function drawBootstrapFaults(
+  draws: RandomStream,
+  all: readonly FaultKind[],
+  size: number,
+): readonly ScheduledFault[] {
   const kinds = all.filter((kind) => FOUNDING_KINDS.has(kind));
   if (kinds.length === 0) return [];
-  return Array.from({ length: draws.between(2, 8) }, (): Fault => {
+  return Array.from({ length: draws.between(2, 8) }, (): ScheduledFault => {
     const kind = draws.pick(kinds);
-    const whom = draws.below(size);
+    const target = draws.below(size);
     const forMs = draws.between(1, 400);
-    // Only the 'crash at step' fault below uses `death`. That fault crashes the node during one of its next disk
+    // Only the 'crash at step' fault below uses `crashKind`. That fault crashes the node during one of its next disk
     // writes. It starts at time 0, so that it hits the few writes with which the nodes form the cluster.
-    const death = draws.pick(['kill', 'power cut'] as const);
+    const crashKind = draws.pick(['kill', 'power cut'] as const);
     if (kind === 'crash at step')
-      return { atMs: 0, forMs, harm: { kind, whom, death, steps: draws.between(1, 20) } };
+      return { atMs: 0, forMs, spec: { kind, target, crashKind, steps: draws.between(1, 20) } };
     const atMs = draws.below(draws.pick([10, 30, 100, 400]));
-    return { atMs, forMs, harm: drawHarm(kind, draws, size, whom) };
+    return { atMs, forMs, spec: drawFaultSpec(kind, draws, size, target) };
   });
 }

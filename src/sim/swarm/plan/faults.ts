@@ -1,7 +1,7 @@
 /** Defines all kinds of faults as plain data, so that a fault schedule can be printed, replayed and minimised. */
 import type { Damage, DiskFaults } from '../../disk/index.ts';
-import type { Climate } from '../../network/weather.ts';
-import type { Death } from '../../node/simulated-node.ts';
+import type { LinkQuality } from '../../network/network-conditions.ts';
+import type { CrashKind } from '../../node/simulated-node.ts';
 
 /** The number of additional nodes that can be added to the cluster. */
 export const SPARES = 2;
@@ -10,15 +10,20 @@ export const SPARES = 2;
  * The target node of a fault: either a zero-based node number, or the role that the node has when the fault begins.
  * Spare nodes, which may join the cluster later, have the highest numbers.
  */
-export type Whom = number | 'leader' | 'follower';
+export type FaultTarget = number | 'leader' | 'follower';
 
-export type Harm =
-  | { readonly kind: 'crash'; readonly whom: Whom; readonly death: Death }
+export type FaultSpec =
+  | { readonly kind: 'crash'; readonly target: FaultTarget; readonly crashKind: CrashKind }
   /**
    * Crashes the node after `steps` more disk steps. A disk step is one stage of a durable operation: before the write,
    * during the write, or after the write but before its acknowledgement.
    */
-  | { readonly kind: 'crash at step'; readonly whom: Whom; readonly death: Death; readonly steps: number }
+  | {
+      readonly kind: 'crash at step';
+      readonly target: FaultTarget;
+      readonly crashKind: CrashKind;
+      readonly steps: number;
+    }
   /**
    * Crashes nodes while they truncate their logs. The leader is isolated first, so that it appends entries that it must
    * truncate later. Until the current fault phase ends, each node that begins a truncation crashes after `steps` more
@@ -26,20 +31,20 @@ export type Harm =
    */
   | {
       readonly kind: 'crash in truncation';
-      readonly whom: 'leader';
-      readonly death: Death;
+      readonly target: 'leader';
+      readonly crashKind: CrashKind;
       readonly steps: number;
       readonly downMs: number;
     }
   /**
    * Crashes the node and keeps it down until a peer has compacted entries that it lacks, so that it needs a snapshot.
    */
-  | { readonly kind: 'left behind'; readonly whom: Whom; readonly death: Death }
-  | { readonly kind: 'stop'; readonly whom: Whom }
-  | { readonly kind: 'sleep'; readonly whom: Whom }
+  | { readonly kind: 'left behind'; readonly target: FaultTarget; readonly crashKind: CrashKind }
+  | { readonly kind: 'stop'; readonly target: FaultTarget }
+  | { readonly kind: 'sleep'; readonly target: FaultTarget }
   /** Cuts `group` off from the other nodes. With `clientsToo`, the first two clients cannot reach `group` either. */
   | { readonly kind: 'partition'; readonly group: readonly number[]; readonly clientsToo: boolean }
-  | { readonly kind: 'isolate'; readonly whom: Whom; readonly way: 'both' | 'in' | 'out' }
+  | { readonly kind: 'isolate'; readonly target: FaultTarget; readonly way: 'both' | 'in' | 'out' }
   /**
    * Isolates the leader from its peers but not from its clients. The leader's clock runs slowly (at `rate`), so it
    * steps down late. `companions` is the number of peers that stay connected to the leader; they are too few for a
@@ -48,7 +53,7 @@ export type Harm =
    */
   | {
       readonly kind: 'stale leader';
-      readonly whom: 'leader';
+      readonly target: 'leader';
       readonly rate: number;
       readonly slowMs: number;
       readonly companions: number;
@@ -74,8 +79,8 @@ export type Harm =
    * stopping leader transfers its leadership. Its last messages then arrive after the new leader's first messages.
    */
   | {
-      readonly kind: 'late farewell';
-      readonly whom: 'leader';
+      readonly kind: 'slow shutdown';
+      readonly target: 'leader';
       readonly group: readonly number[];
       readonly lateMs: number;
     }
@@ -84,85 +89,90 @@ export type Harm =
    * delayed request that arrives after the client's retry has succeeded.
    */
   | { readonly kind: 'late copies'; readonly percent: number; readonly lateMs: number }
-  /** Drops `percent` % of the answers to clients, without closing the connections. */
-  | { readonly kind: 'lost answers'; readonly percent: number }
+  /** Drops `percent` % of the responses to clients, without closing the connections. */
+  | { readonly kind: 'lost responses'; readonly percent: number }
   /** Every `everyMs`, resets a connection of the node to a peer or a client. Messages in transit are lost. */
-  | { readonly kind: 'resets'; readonly whom: Whom; readonly everyMs: number }
-  | { readonly kind: 'flap'; readonly whom: Whom; readonly everyMs: number }
-  | { readonly kind: 'clog'; readonly whom: Whom }
-  | { readonly kind: 'climate'; readonly climate: Climate }
-  | { readonly kind: 'slow disk'; readonly whom: Whom; readonly faults: Partial<DiskFaults> }
-  | { readonly kind: 'stuck disk'; readonly whom: Whom }
-  | { readonly kind: 'failing disk'; readonly whom: Whom; readonly faults: Partial<DiskFaults> }
-  | { readonly kind: 'clock'; readonly whom: Whom; readonly rate: number }
-  | { readonly kind: 'clock jump'; readonly whom: Whom; readonly aheadMs: number }
+  | { readonly kind: 'resets'; readonly target: FaultTarget; readonly everyMs: number }
+  | { readonly kind: 'flap'; readonly target: FaultTarget; readonly everyMs: number }
+  | { readonly kind: 'clog'; readonly target: FaultTarget }
+  | { readonly kind: 'lossy network'; readonly linkQuality: LinkQuality }
+  | { readonly kind: 'slow disk'; readonly target: FaultTarget; readonly faults: Partial<DiskFaults> }
+  | { readonly kind: 'stuck disk'; readonly target: FaultTarget }
+  | { readonly kind: 'failing disk'; readonly target: FaultTarget; readonly faults: Partial<DiskFaults> }
+  | { readonly kind: 'clock'; readonly target: FaultTarget; readonly rate: number }
+  | { readonly kind: 'clock jump'; readonly target: FaultTarget; readonly aheadMs: number }
   /** Kills the node and damages its stored data. The node may need its peers to recover. Never affects a majority. */
   | {
       readonly kind: 'damage';
-      readonly whom: Whom;
+      readonly target: FaultTarget;
       readonly damage: Damage;
       /**
        * When to damage the data. The watermark file counts the log's durable write batches.
-       * - `after a promise`: when the last batch holds only a term or vote, and the watermark file counts that batch.
+       * - `after a vote`: when the last batch holds only a term or vote, and the watermark file counts that batch.
        * - `before the watermark`: when the last batch holds entries, and the watermark file does not count it yet.
        */
-      readonly moment: 'at once' | 'after a promise' | 'before the watermark';
+      readonly moment: 'at once' | 'after a vote' | 'before the watermark';
     }
   /**
    * Simulates a disk that acknowledges syncs without performing them. After `steps` more stages of disk operations, the
    * power fails and the newest write batches are lost. A node can overlook the loss of a few batches, so the disk loses
    * that many plus `beyond` more. Never affects a majority of the nodes.
    */
-  | { readonly kind: 'lying disk'; readonly whom: Whom; readonly steps: number; readonly beyond: number }
+  | {
+      readonly kind: 'lying disk';
+      readonly target: FaultTarget;
+      readonly steps: number;
+      readonly beyond: number;
+    }
   /**
    * Interrupts snapshot transfers. The node stays down until it needs a snapshot. Until the current fault phase ends,
    * the sender or the receiver (`end`) of every snapshot is killed or stopped in the middle of the transfer.
    */
   | {
       readonly kind: 'broken transfer';
-      readonly whom: Whom;
+      readonly target: FaultTarget;
       readonly end: 'sender' | 'receiver';
-      readonly how: Death | 'stop';
+      readonly how: CrashKind | 'stop';
       readonly chunks: number;
       readonly downMs: number;
     }
   /** Every `everyMs`, many clients send requests at the same moment: more than the nodes accept. */
   | { readonly kind: 'flood'; readonly everyMs: number }
   /**
-   * Some clients stay connected but receive nothing. `places` has the indexes of their machines. Client machines are
+   * Some clients stay connected but receive nothing. `machines` has the indexes of their machines. Client machines are
    * numbered first, then watcher machines.
    */
-  | { readonly kind: 'deaf clients'; readonly places: readonly number[] }
+  | { readonly kind: 'deaf clients'; readonly machines: readonly number[] }
   /**
    * The node and `companions` other nodes run low on disk space. The free space that their disks report is `share`
    * times the configured reserve (the space that a node must keep free).
    */
   | {
       readonly kind: 'short disk';
-      readonly whom: Whom;
+      readonly target: FaultTarget;
       readonly companions: number;
       readonly share: number;
     }
   /** Removes the node from the cluster if it is a member, and adds it otherwise, while other faults go on. */
-  | { readonly kind: 'other members'; readonly whom: Whom }
+  | { readonly kind: 'other members'; readonly target: FaultTarget }
   /**
-   * Kills the node and restarts it as another software version. `levelMax` is the highest feature level (format
+   * Kills the node and restarts it as another software version. `maxLevel` is the highest feature level (format
    * version) that this software supports.
    */
-  | { readonly kind: 'other version'; readonly whom: Whom; readonly levelMax: number }
+  | { readonly kind: 'other version'; readonly target: FaultTarget; readonly maxLevel: number }
   /**
    * Replaces the node's data directory with a copy. For 'itself', the copy is the node's own directory as of the end of
    * the previous fault phase. For 'another', it is a peer's current directory. Never affects a majority.
    */
-  | { readonly kind: 'copied directory'; readonly whom: Whom; readonly of: 'itself' | 'another' }
+  | { readonly kind: 'copied directory'; readonly target: FaultTarget; readonly of: 'itself' | 'another' }
   /** Adds a spare node with `member add`. The founders keep their original list of peers. */
-  | { readonly kind: 'growth'; readonly whom: Whom }
+  | { readonly kind: 'growth'; readonly target: FaultTarget }
   /** Runs `init` on this node while the first `init` has not finished. */
-  | { readonly kind: 'second init'; readonly whom: Whom }
+  | { readonly kind: 'second init'; readonly target: FaultTarget }
   /** Kills the nodes in `group` and empties their directories, even if they are a majority. */
   | { readonly kind: 'emptied directories'; readonly group: readonly number[] }
   /** Empties the node's directory, and the next member's at the moment when the node is ready again, and so on. */
-  | { readonly kind: 'rolling replacement'; readonly whom: Whom }
+  | { readonly kind: 'rolling replacement'; readonly target: FaultTarget }
   /**
    * Replaces the directories of `group` with older copies after a third of the fault's duration, even if they are a
    * majority. The copies are from the start of the fault (`now`), or from when the cluster first served (`first`). The
@@ -188,17 +198,17 @@ export type Harm =
       readonly times: number;
     };
 
-export type HarmKind = Harm['kind'];
+export type FaultKind = FaultSpec['kind'];
 
-export interface Fault {
+export interface ScheduledFault {
   /** When the fault begins, in milliseconds from the start of the run. */
   readonly atMs: number;
   /** How long the fault lasts; for a crash or a stop, how long the node stays down. */
   readonly forMs: number;
-  readonly harm: Harm;
+  readonly spec: FaultSpec;
 }
 
-export const HARM_KINDS: readonly HarmKind[] = [
+export const FAULT_KINDS: readonly FaultKind[] = [
   'crash',
   'crash at step',
   'crash in truncation',
@@ -212,7 +222,7 @@ export const HARM_KINDS: readonly HarmKind[] = [
   'one-way',
   'flap',
   'clog',
-  'climate',
+  'lossy network',
   'slow disk',
   'stuck disk',
   'failing disk',
@@ -220,8 +230,8 @@ export const HARM_KINDS: readonly HarmKind[] = [
   'clock jump',
   'damage',
   'slow links',
-  'lost answers',
-  'late farewell',
+  'lost responses',
+  'slow shutdown',
   'late copies',
   'left behind',
   'resets',

@@ -1,6 +1,6 @@
 /** The settings of a run with heavy load: large requests, slow nodes, and little disk space. */
 import type { RandomStream } from '../../kernel/random.ts';
-import type { HarmKind } from './faults.ts';
+import type { FaultKind } from './faults.ts';
 
 /**
  * The disk space that every simulated node must keep free. It matters only in runs with heavy load, because only there
@@ -10,7 +10,7 @@ export const DISK_RESERVE_BYTES = 1_000_000;
 
 export interface HeavyLoad {
   /** The number of client machines that also send large requests, with about a hundred keys each. */
-  readonly haulers: number;
+  readonly bulkClients: number;
   /**
    * The virtual time that one event-loop iteration of a node takes. If it is above 0, a request that needs many
    * iterations delays other requests.
@@ -26,7 +26,7 @@ export interface HeavyLoad {
 }
 
 export const NOT_HEAVY: HeavyLoad = {
-  haulers: 0,
+  bulkClients: 0,
   turnMs: 0,
   socketScale: 1,
   freeBytes: null,
@@ -34,11 +34,11 @@ export const NOT_HEAVY: HeavyLoad = {
 };
 
 /** The kinds of faults that have an effect only under a heavy load. */
-export const HEAVY_KINDS: readonly HarmKind[] = ['deaf clients', 'short disk'];
+export const HEAVY_KINDS: readonly FaultKind[] = ['deaf clients', 'short disk'];
 
 export function drawHeavyLoad(draws: RandomStream): HeavyLoad {
   return {
-    haulers: draws.between(1, 2),
+    bulkClients: draws.between(1, 2),
     turnMs: draws.pick([0.02, 0.1, 0.5]),
     socketScale: draws.pick([1, 512, 4_096]),
     freeBytes: 2 * DISK_RESERVE_BYTES,

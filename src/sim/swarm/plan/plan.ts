@@ -1,42 +1,42 @@
 /** A plan is the complete configuration of one simulation run, generated from a seed: cluster, load and faults. */
 import type { SessionLimits } from '../../../kv/sessions/session-table.ts';
 import type { NodeLimits } from '../../../server/config/settings.ts';
-import type { CoreTuning } from '../../../server/contract/core-tuning.ts';
-import type { WantedLevel } from '../../../wire/messages/client-protocol.ts';
-import type { Climate } from '../../network/weather.ts';
-import type { Fault } from './faults.ts';
+import type { CoreTuning } from '../../../server/config/core-tuning.ts';
+import type { RequestedReadLevel } from '../../../wire/messages/client-protocol.ts';
+import type { LinkQuality } from '../../network/network-conditions.ts';
+import type { ScheduledFault } from './faults.ts';
 import type { HeavyLoad } from './heavy-load.ts';
 
-export interface Timing {
+export interface RaftTiming {
   readonly heartbeatMs: number;
-  readonly electionTimeoutMinMs: number;
-  readonly electionTimeoutMaxMs: number;
+  readonly minElectionTimeoutMs: number;
+  readonly maxElectionTimeoutMs: number;
 }
 
-export interface Plan extends HeavyLoad {
+export interface RunPlan extends HeavyLoad {
   readonly seed: number;
   /** The initial number of nodes in the cluster. */
   readonly size: number;
   /** The number of spare nodes, which can be added to the cluster during the run. */
   readonly spares: number;
-  readonly timing: Timing;
+  readonly timing: RaftTiming;
   /** The number of client machines. Each runs a few clients. */
   readonly clients: number;
   /** The number of watchers, each on its own machine. */
   readonly watchers: number;
   /** The number of client machines that send bursts of requests during a 'flood' fault, to overload the nodes. */
-  readonly crowds: number;
+  readonly floodMachines: number;
   /** Whether the run has clients that use a lock, and one client that tries to write without holding it. */
   readonly locks: boolean;
   /** With `all`, the run also has clients of the HTTP and etcd APIs. */
   readonly protocols: 'all' | 'websocket';
-  readonly thinkMsMax: number;
-  readonly climate: Climate;
+  readonly maxThinkMs: number;
+  readonly linkQuality: LinkQuality;
   /** Limits of the Raft core. Small replication windows fill quickly, and a small log cache forces reads from disk. */
   readonly coreTuning: Partial<CoreTuning>;
   /** Size limits for pages of scans and for watch messages. Small limits force clients to reassemble split results. */
   readonly pages: Partial<NodeLimits>;
-  /** Limits of sessions. With a low `sessionsMax`, some clients get no session. */
+  /** Limits of sessions. With a low `maxSessions`, some clients get no session. */
   readonly sessionLimits: SessionLimits;
   /** The log size that triggers a snapshot. It is small, so that nodes often make snapshots and compact their logs. */
   readonly snapshotLogBytes: number;
@@ -44,14 +44,14 @@ export interface Plan extends HeavyLoad {
    * Most reads pick their consistency level at random from this list. If it is empty, all reads are linearizable or
    * local.
    */
-  readonly readLevels: readonly WantedLevel[];
-  readonly rounds: readonly Round[];
-  readonly faults: readonly Fault[];
+  readonly readLevels: readonly RequestedReadLevel[];
+  readonly rounds: readonly FaultRound[];
+  readonly faults: readonly ScheduledFault[];
 }
 
-/** One part of a run: a fault phase until `calmFromMs`, then a fault-free phase in which the cluster must recover. */
-export interface Round {
+/** One part of a run: a fault phase until `healAtMs`, then a fault-free phase in which the cluster must recover. */
+export interface FaultRound {
   readonly fromMs: number;
-  readonly calmFromMs: number;
+  readonly healAtMs: number;
   readonly untilMs: number;
 }

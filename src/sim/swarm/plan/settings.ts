@@ -1,9 +1,9 @@
-/** Derives the settings of the simulated nodes, and the names of all hosts, from a run's configuration (`Plan`). */
+/** Derives the settings of the simulated nodes, and the names of all hosts, from a run's configuration (`RunPlan`). */
 import type { NodeSettings } from '../../../server/config/settings.ts';
 import { DEFAULT_LIMITS } from '../../../wire/defaults.ts';
-import type { Hosts } from './blocked-pairs.ts';
+import type { HostNames } from './blocked-links.ts';
 import { DISK_RESERVE_BYTES } from './heavy-load.ts';
-import type { Plan } from './plan.ts';
+import type { RunPlan } from './plan.ts';
 
 const CLIENT_PORT = 7400;
 const PEER_PORT = 7401;
@@ -12,7 +12,7 @@ const HISTORY = { keptMs: 3_600_000, keptRevisions: 200, keptBytes: 64 * 1_024 }
 /** The memory that a node may use for values. It is tiny, so that most values spill to the node's scratch file. */
 const MEMORY_BUDGET_BYTES = 512;
 
-export function hostsOf({ size, spares, clients, watchers }: Plan): Hosts {
+export function hostsOf({ size, spares, clients, watchers }: RunPlan): HostNames {
   return {
     nodes: Array.from({ length: size + spares }, (_, i) => `n${i + 1}`),
     clients: Array.from({ length: clients }, (_, i) => `c${i + 1}`),
@@ -20,18 +20,18 @@ export function hostsOf({ size, spares, clients, watchers }: Plan): Hosts {
   };
 }
 
-export function settingsOf(plan: Plan): readonly NodeSettings[] {
+export function settingsOf(plan: RunPlan): readonly NodeSettings[] {
   const { nodes } = hostsOf(plan);
   const all = nodes.map((id) => ({ id, address: { host: id, port: PEER_PORT } }));
   const founders = all.slice(0, plan.size);
-  return nodes.map((id, place) => ({
+  return nodes.map((id, position) => ({
     id,
     dataDir: `/data/${id}`,
     clusterName: 'simulated',
     // A spare node, which joins later, lists all nodes as peers. It must reach the leader in order to join, and the
     // leader may be another spare node.
-    peers: place < plan.size ? founders : all,
-    join: place >= plan.size,
+    peers: position < plan.size ? founders : all,
+    join: position >= plan.size,
     clientListen: { host: id, port: CLIENT_PORT },
     peerListen: { host: id, port: PEER_PORT },
     clientAdvertise: { host: id, port: CLIENT_PORT },

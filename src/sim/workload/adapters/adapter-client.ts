@@ -3,21 +3,21 @@
  * in the same history as the SDK's clients. A request and its response each take the network's delay, and are lost if
  * the link is blocked when they arrive. Sockets, HTTP parsing and HTTP/2 are not simulated.
  */
-import type { Answer } from '../../../client/engine/state/request.ts';
+import type { ResponseMessage } from '../../../client/engine/state/request.ts';
 import { isQueryResult } from '../../../kv/contract/query-kinds.ts';
 import { QuorateError } from '../../../wire/errors.ts';
-import type { WantedLevel } from '../../../wire/messages/client-protocol.ts';
-import { callerAt } from '../../../wire/names/callers.ts';
+import type { RequestedReadLevel } from '../../../wire/messages/client-protocol.ts';
+import { addressPrincipal } from '../../../wire/names/principals.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { ClientLoop } from '../recording/client-loop.ts';
-import { RecordedCaller, type Recording } from '../recording/recorded-caller.ts';
-import type { Pace } from '../recording/recorded-client.ts';
-import type { ClientWorld } from '../recording/simulated-client.ts';
-import { atSomeLevel } from '../requests/levels.ts';
-import { Memory } from '../requests/memory.ts';
+import { CallRecorder, type HistorySink } from '../recording/call-recorder.ts';
+import type { ClientTiming } from '../recording/random-client.ts';
+import type { ClientContext } from '../recording/simulated-client.ts';
+import { withRandomLevel } from '../requests/levels.ts';
+import { ClientKnowledge } from '../requests/client-knowledge.ts';
 import { drawOperation } from '../requests/operations.ts';
-import type { Protocol, ProtocolRequest } from './protocol.ts';
+import type { ProtocolTranslator, ProtocolRequest } from './protocol.ts';
 
 /** How much longer than a request's timeout the client waits, so that it can get the node's own timeout error. */
 const GRACE_MS = 100;
@@ -28,19 +28,19 @@ interface AdapterClientParts {
   readonly name: string;
   /** The machine that the client runs on. */
   readonly host: string;
-  readonly protocol: Protocol;
-  readonly world: ClientWorld;
+  readonly protocol: ProtocolTranslator;
+  readonly world: ClientContext;
   readonly nodes: readonly SimulatedNode[];
-  readonly levels: readonly WantedLevel[];
-  readonly pace: Pace;
+  readonly levels: readonly RequestedReadLevel[];
+  readonly timing: ClientTiming;
   readonly draws: RandomStream;
-  readonly recording: Recording;
+  readonly recording: HistorySink;
 }
 
 export class AdapterClient {
   readonly #parts: AdapterClientParts;
   readonly #loop: ClientLoop;
-  readonly #memory = new Memory();
+  readonly #knowledge = new ClientKnowledge();
   #count = 0;
   /** The number of requests in flight: 0 or 1. */
   open = 0;
@@ -50,73 +50,79 @@ export class AdapterClient {
     this.#loop = new ClientLoop(parts.recording, () => this.#run());
   }
 
-  work(): void {
+  start(): void {
     this.#loop.begin();
   }
 
-  rest(): void {
+  stop(): void {
     this.#loop.end();
   }
 
   async #run(): Promise<void> {
-    const { draws, pace } = this.#parts;
+    const { draws, timing } = this.#parts;
     while (this.#loop.isOn) {
-      await new Promise<void>((resolve) => this.#after(draws.below(pace.thinkMsMax), resolve));
-      if (this.#loop.isOn) await this.#ask();
+      await new Promise<void>((resolve) => this.#after(draws.below(timing.maxThinkMs), resolve));
+      if (this.#loop.isOn) await this.#sendNext();
     }
   }
 
-  async #ask(): Promise<void> {
-    const { name, draws, pace, protocol, levels, recording } = this.#parts;
+  async #sendNext(): Promise<void> {
+    const { name, draws, timing, protocol, levels, recording } = this.#parts;
     this.#count += 1;
     // These protocols have no sessions, and do not remember the cluster or its revision. So each request is recorded as
     // a client of its own.
     const unique = `${name}.${this.#count}`;
     let drawn: ProtocolRequest | null = null;
     while (drawn === null)
-      drawn = protocol(atSomeLevel(drawOperation(draws, this.#memory, unique), levels, draws));
+      drawn = protocol(withRandomLevel(drawOperation(draws, this.#knowledge, unique), levels, draws));
     const request = drawn;
-    const timeoutMs = draws.pick(pace.timeoutsMs);
+    const timeoutMs = draws.pick(timing.timeoutsMs);
     const driver = { call: () => this.#send(request, timeoutMs), resolved: () => {} };
     this.open = 1;
-    const answer = await new RecordedCaller(unique, driver, recording)
-      .ask(request.asked, timeoutMs + GRACE_MS)
+    const response = await new CallRecorder(unique, driver, recording)
+      .send(request.meaning, timeoutMs + GRACE_MS)
       .finally(() => {
         this.open = 0;
       });
-    if (answer?.type === 'written') this.#memory.told(answer.reply);
-    if (answer?.type === 'answer' && isQueryResult(answer.result))
-      this.#memory.shown(answer.revision, answer.result);
+    if (response?.type === 'writeResponse') this.#knowledge.learnFromWrite(response.response);
+    if (response?.type === 'readResponse' && isQueryResult(response.result))
+      this.#knowledge.learnFromRead(response.revision, response.result);
   }
 
-  #send(request: ProtocolRequest, timeoutMs: number): Promise<Answer> {
+  #send(request: ProtocolRequest, timeoutMs: number): Promise<ResponseMessage> {
     const { host, nodes, draws } = this.#parts;
     const node = draws.pick(nodes);
     return new Promise((resolve, reject) => {
       let hangUp: (() => void) | null = null;
       this.#after(timeoutMs + GRACE_MS, () => {
         reject(new QuorateError('TIMEOUT', 'no response in time', { outcome: 'unknown' }));
-        if (hangUp !== null) this.#travel(host, node.id, hangUp);
+        if (hangUp !== null) this.#transmit(host, node.id, hangUp);
       });
-      this.#travel(host, node.id, () => {
+      this.#transmit(host, node.id, () => {
         const { listening } = node;
         if (listening === null)
-          return reject(new QuorateError('UNAVAILABLE', 'refused', { outcome: 'not-applied' }));
+          return reject(new QuorateError('UNAVAILABLE', 'connection refused', { outcome: 'not-applied' }));
         const { self, handlers } = listening;
         const connection = new AbortController();
         hangUp = () => self.run(() => connection.abort());
         const respond = (settle: () => void): void => {
           self.openCalls -= 1;
           hangUp = null;
-          if (self.isAlive) this.#travel(node.id, host, settle);
+          if (self.isAlive) this.#transmit(node.id, host, settle);
         };
         const nextTurn = (): Promise<void> =>
           new Promise((begin) => void self.clock.schedule(draws.pick(TURN_MS), () => begin()));
-        const arrival = { node: handlers, caller: callerAt(host), address: host, timeoutMs, nextTurn };
+        const arrival = {
+          node: handlers,
+          principal: addressPrincipal(host),
+          address: host,
+          timeoutMs,
+          nextTurn,
+        };
         self.openCalls += 1;
         self.run(() => {
           request.serve({ ...arrival, signal: connection.signal }).then(
-            (answer) => respond(() => resolve(answer)),
+            (response) => respond(() => resolve(response)),
             (error: unknown) => respond(() => reject(error)),
           );
         });
@@ -124,17 +130,17 @@ export class AdapterClient {
     });
   }
 
-  #travel(from: string, to: string, arrive: () => void): void {
+  #transmit(from: string, to: string, arrive: () => void): void {
     const { kernel, network } = this.#parts.world;
-    this.#after(network.weather.delayMs(from, to, kernel.now()), () => {
-      if (!network.weather.isBlocked(from, to)) arrive();
+    this.#after(network.conditions.delayMs(from, to, kernel.now()), () => {
+      if (!network.conditions.isBlocked(from, to)) arrive();
     });
   }
 
   #after(delayMs: number, task: () => void): void {
     const { kernel } = this.#parts.world;
     kernel.schedule(delayMs, () => {
-      kernel.promised();
+      kernel.expectMicrotasks();
       task();
     });
   }

@@ -2,15 +2,15 @@
  * Expresses requests as calls of etcd's service `KV`, in Protocol Buffers or in JSON, and reads the responses and
  * errors as a client of etcd does.
  */
-import type { Answer } from '../../../client/engine/state/request.ts';
-import type { Call } from '../../../etcd/contract/call.ts';
-import { ETCD, fromQuorate } from '../../../etcd/contract/status.ts';
+import type { ResponseMessage } from '../../../client/engine/state/request.ts';
+import type { CallContext } from '../../../etcd/contract/call-context.ts';
+import { ETCD_ERRORS, toEtcdError } from '../../../etcd/contract/status.ts';
 import { JSON_FORMAT } from '../../../etcd/gateway/server.ts';
 import { PREFIX_BYTES } from '../../../etcd/grpc/framing.ts';
-import { BINARY } from '../../../etcd/grpc/server.ts';
+import { PROTOBUF_FORMAT } from '../../../etcd/grpc/server.ts';
 import { NodeLink } from '../../../etcd/link/node-link.ts';
-import { BY_GRPC_PATH } from '../../../etcd/methods/table.ts';
-import type { Draft, MessageType } from '../../../etcd/protobuf/message.ts';
+import { METHODS_BY_GRPC_PATH } from '../../../etcd/methods/table.ts';
+import type { PartialMessage, MessageType } from '../../../etcd/protobuf/message.ts';
 import type { Json } from '../../../etcd/protobuf/types.ts';
 import * as schema from '../../../etcd/schema/kv.ts';
 import type {
@@ -24,13 +24,19 @@ import type {
 } from '../../../kv/contract/operation.ts';
 import { type ErrorCode, type Outcome, QuorateError } from '../../../wire/errors.ts';
 import { isReadOnly } from '../../../wire/operations/txn-check.ts';
-import type { Asked } from '../requests/operations.ts';
-import { type Arrival, type Protocol, type ProtocolRequest, read, written } from './protocol.ts';
+import type { WorkloadRequest } from '../requests/operations.ts';
+import {
+  type IncomingRequest,
+  type ProtocolTranslator,
+  type ProtocolRequest,
+  toReadResponse,
+  toWriteResponse,
+} from './protocol.ts';
 
 type Encoding = 'grpc' | 'json';
 
 /** The errors that a correct cluster gives, and what each tells a client of etcd about its write. */
-const EXPECTED: readonly (readonly [keyof typeof ETCD, ErrorCode, Outcome])[] = [
+const EXPECTED: readonly (readonly [keyof typeof ETCD_ERRORS, ErrorCode, Outcome])[] = [
   ['timeout', 'TIMEOUT', 'unknown'],
   ['timeoutByLeader', 'TIMEOUT', 'unknown'],
   ['noLeader', 'NO_QUORUM', 'not-applied'],
@@ -42,8 +48,9 @@ const EXPECTED: readonly (readonly [keyof typeof ETCD, ErrorCode, Outcome])[] = 
   ['futureRevision', 'FUTURE_REVISION', 'not-applied'],
 ];
 
-export function overEtcd(encoding: Encoding): Protocol {
-  return (asked) => (asked.type === 'read' ? readOf(asked, encoding) : writeOf(asked.operation, encoding));
+export function overEtcd(encoding: Encoding): ProtocolTranslator {
+  return (request) =>
+    request.type === 'read' ? readOf(request, encoding) : writeOf(request.operation, encoding);
 }
 
 function writeOf(drawn: Operation, encoding: Encoding): ProtocolRequest | null {
@@ -51,10 +58,10 @@ function writeOf(drawn: Operation, encoding: Encoding): ProtocolRequest | null {
   if (drawn.type !== 'put' && drawn.type !== 'delete') return null;
   const operation = { ...drawn, conditions: [] };
   const { request_put: put, request_delete_range: deletion = {} } = requestOf(operation);
-  const serve = async (arrival: Arrival): Promise<Answer> => {
+  const serve = async (arrival: IncomingRequest): Promise<ResponseMessage> => {
     const to = { encoding, arrival };
     if (put !== undefined)
-      return written(putReply(await call('Put', schema.PutRequest, put, schema.PutResponse, to)));
+      return toWriteResponse(putResponse(await call('Put', schema.PutRequest, put, schema.PutResponse, to)));
     const response = await call(
       'DeleteRange',
       schema.DeleteRangeRequest,
@@ -62,45 +69,45 @@ function writeOf(drawn: Operation, encoding: Encoding): ProtocolRequest | null {
       schema.DeleteRangeResponse,
       to,
     );
-    return written(deleteReply(response));
+    return toWriteResponse(deleteResponse(response));
   };
-  return { asked: { type: 'write', operation }, serve };
+  return { meaning: { type: 'write', operation }, serve };
 }
 
 function txnOf(drawn: TxnOperation, encoding: Encoding): ProtocolRequest | null {
   const operation = {
     ...drawn,
-    do: drawn.do.flatMap(plainStep),
-    otherwise: drawn.otherwise.flatMap(plainStep),
+    do: drawn.do.flatMap(toPlainSteps),
+    otherwise: drawn.otherwise.flatMap(toPlainSteps),
   };
   if (isReadOnly(operation)) return null;
   const request = {
     compare: drawn.when.map(compareOf),
-    success: drawn.do.flatMap(plainStep).map(requestOf),
-    failure: drawn.otherwise.flatMap(plainStep).map(requestOf),
+    success: drawn.do.flatMap(toPlainSteps).map(requestOf),
+    failure: drawn.otherwise.flatMap(toPlainSteps).map(requestOf),
   };
-  const serve = async (arrival: Arrival): Promise<Answer> => {
+  const serve = async (arrival: IncomingRequest): Promise<ResponseMessage> => {
     const response = await call('Txn', schema.TxnRequest, request, schema.TxnResponse, { encoding, arrival });
     const { succeeded, responses } = response;
-    return written({
+    return toWriteResponse({
       type: 'txn',
       revision: revisionOf(response),
       succeeded,
       results: responses.map(resultOf),
     });
   };
-  return { asked: { type: 'write', operation }, serve };
+  return { meaning: { type: 'write', operation }, serve };
 }
 
 type PlainStep = Extract<TxnStep, { type: 'put' | 'delete' | 'get' }>;
 
 /** Reduces a step to one that the adapter puts into the log unchanged; to none if there is no such step. */
-function plainStep(step: TxnStep): readonly PlainStep[] {
+function toPlainSteps(step: TxnStep): readonly PlainStep[] {
   if (step.type === 'get') return [{ ...step, keys: step.keys.slice(0, 1) }];
   return step.type === 'put' || step.type === 'delete' ? [{ ...step, conditions: [] }] : [];
 }
 
-function requestOf(step: PlainStep): Draft<schema.RequestOp> {
+function requestOf(step: PlainStep): PartialMessage<schema.RequestOp> {
   if (step.type === 'get') return { request_range: { key: step.keys[0] } };
   const { returnPrevious: prev_kv } = step;
   if (step.type === 'delete') return { request_delete_range: { ...boundsOf(step.target), prev_kv } };
@@ -109,7 +116,7 @@ function requestOf(step: PlainStep): Draft<schema.RequestOp> {
 
 const RESULTS = { '=': 'EQUAL', '!=': 'NOT_EQUAL', '<': 'LESS', '>': 'GREATER' } as const;
 
-function compareOf({ target, operator, operand }: Compare): Draft<schema.Compare> {
+function compareOf({ target, operator, operand }: Compare): PartialMessage<schema.Compare> {
   const compare = { ...boundsOf(target), result: RESULTS[operator] };
   switch (operand.type) {
     case 'value':
@@ -125,17 +132,20 @@ function compareOf({ target, operator, operand }: Compare): Draft<schema.Compare
   }
 }
 
-function boundsOf({ start, end }: KeyRange): Pick<Draft<schema.RangeRequest>, 'key' | 'range_end'> {
+function boundsOf({ start, end }: KeyRange): Pick<PartialMessage<schema.RangeRequest>, 'key' | 'range_end'> {
   return { key: start, range_end: end?.length === 0 ? Uint8Array.of(0) : (end ?? undefined) };
 }
 
-function readOf(drawn: Extract<Asked, { type: 'read' }>, encoding: Encoding): ProtocolRequest | null {
+function readOf(
+  drawn: Extract<WorkloadRequest, { type: 'read' }>,
+  encoding: Encoding,
+): ProtocolRequest | null {
   const { query } = drawn;
   const level = drawn.level === 'linearizable' ? 'linearizable' : 'local';
   const asked = { ...drawn, level, minRevision: 0 } as const;
   const range = async (
-    request: Draft<schema.RangeRequest>,
-    arrival: Arrival,
+    request: PartialMessage<schema.RangeRequest>,
+    arrival: IncomingRequest,
   ): Promise<schema.RangeResponse> => {
     const sent = { ...request, serializable: level === 'local' };
     return await call('Range', schema.RangeRequest, sent, schema.RangeResponse, { encoding, arrival });
@@ -144,64 +154,69 @@ function readOf(drawn: Extract<Asked, { type: 'read' }>, encoding: Encoding): Pr
     const { limit, reverse, keysOnly: keys_only, countOnly: count_only } = query;
     const order = reverse ? 'DESCEND' : 'NONE';
     const request = { ...boundsOf(query.range), limit, sort_order: order, keys_only, count_only } as const;
-    const serve = async (arrival: Arrival): Promise<Answer> => {
+    const serve = async (arrival: IncomingRequest): Promise<ResponseMessage> => {
       const response = await range(request, arrival);
       const records = response.kvs.map(recordOf);
       const count = count_only ? response.count : records.length;
-      return read(revisionOf(response), level, { type: 'scan', records, count, more: response.more });
+      return toReadResponse(revisionOf(response), level, {
+        type: 'scan',
+        records,
+        count,
+        more: response.more,
+      });
     };
-    return { asked, serve };
+    return { meaning: asked, serve };
   }
-  const inner = query.type === 'past' ? query.read : query;
+  const inner = query.type === 'historical' ? query.read : query;
   if (inner.type !== 'get') return null;
   const get = { ...inner, keys: inner.keys.slice(0, 1) };
-  const serve = async (arrival: Arrival): Promise<Answer> => {
+  const serve = async (arrival: IncomingRequest): Promise<ResponseMessage> => {
     const response = await range(
-      { key: get.keys[0], revision: query.type === 'past' ? query.revision : 0 },
+      { key: get.keys[0], revision: query.type === 'historical' ? query.revision : 0 },
       arrival,
     );
     const result = getResult(response);
-    return read(
+    return toReadResponse(
       revisionOf(response),
       level,
-      query.type === 'past' ? { type: 'past', result, resume: null } : result,
+      query.type === 'historical' ? { type: 'historical', result, resume: null } : result,
     );
   };
-  return { asked: { ...asked, query: query.type === 'past' ? { ...query, read: get } : get }, serve };
+  return { meaning: { ...asked, query: query.type === 'historical' ? { ...query, read: get } : get }, serve };
 }
 
 /** Encodes a request, passes it to the adapter's method, and decodes the response. */
 async function call<Request, Response>(
   name: string,
   requestType: MessageType<Request>,
-  request: Draft<Request>,
+  request: PartialMessage<Request>,
   responseType: MessageType<Response>,
-  { encoding, arrival }: { readonly encoding: Encoding; readonly arrival: Arrival },
+  { encoding, arrival }: { readonly encoding: Encoding; readonly arrival: IncomingRequest },
 ): Promise<Response> {
-  const method = BY_GRPC_PATH.get(`/etcdserverpb.KV/${name}`);
+  const method = METHODS_BY_GRPC_PATH.get(`/etcdserverpb.KV/${name}`);
   if (method?.kind !== 'unary') throw new Error(`the adapter has no method ${name}`);
   const context = callOf(arrival);
   try {
     if (encoding === 'grpc') {
-      const parts = await method.answer(BINARY, requestType.encode(request), context);
+      const parts = await method.respond(PROTOBUF_FORMAT, requestType.encode(request), context);
       return responseType.decode(Buffer.concat(parts).subarray(PREFIX_BYTES));
     }
-    const parts = await method.answer(JSON_FORMAT, requestType.toJson(request), context);
+    const parts = await method.respond(JSON_FORMAT, requestType.toJson(request), context);
     const json: Json = JSON.parse(Buffer.concat(parts).toString());
     return responseType.fromJson(json);
   } catch (error) {
-    const { message } = fromQuorate(error);
+    const { message } = toEtcdError(error);
     const [, code = 'INTERNAL', outcome = 'unknown'] =
-      EXPECTED.find(([each]) => ETCD[each][1] === message) ?? [];
+      EXPECTED.find(([each]) => ETCD_ERRORS[each][1] === message) ?? [];
     throw new QuorateError(code, message, { outcome });
   } finally {
     context.link.disconnect();
   }
 }
 
-function callOf({ node, caller, address, timeoutMs, signal, nextTurn }: Arrival): Call {
+function callOf({ node, principal, address, timeoutMs, signal, nextTurn }: IncomingRequest): CallContext {
   const link = new NodeLink({
-    connect: (adapter) => node.connect({ caller, address, protocol: 'etcd' }, adapter),
+    connect: (adapter) => node.connect({ principal, address, protocol: 'etcd' }, adapter),
     turn: nextTurn,
   });
   signal.addEventListener('abort', () => link.disconnect());
@@ -216,7 +231,7 @@ function callOf({ node, caller, address, timeoutMs, signal, nextTurn }: Arrival)
       identity: () => identity,
       cluster: unused,
       term: unused,
-      memberNumber: unused,
+      memberIdOf: unused,
       needsCredentials: false,
     },
   };
@@ -231,18 +246,18 @@ function resultOf({
   response_delete_range: deletion,
   response_range: range,
 }: schema.ResponseOp): StepResult {
-  if (put !== undefined) return putReply(put);
-  if (deletion !== undefined) return deleteReply(deletion);
+  if (put !== undefined) return putResponse(put);
+  if (deletion !== undefined) return deleteResponse(deletion);
   if (range !== undefined) return getResult(range);
   throw new Error('a step of a transaction has no response');
 }
 
-function putReply(response: schema.PutResponse): Extract<StepResult, { type: 'put' }> {
+function putResponse(response: schema.PutResponse): Extract<StepResult, { type: 'put' }> {
   const previous = response.prev_kv === undefined ? null : recordOf(response.prev_kv);
   return { type: 'put', revision: revisionOf(response), previous };
 }
 
-function deleteReply(response: schema.DeleteRangeResponse): Extract<StepResult, { type: 'delete' }> {
+function deleteResponse(response: schema.DeleteRangeResponse): Extract<StepResult, { type: 'delete' }> {
   const { deleted, prev_kvs: previous } = response;
   return { type: 'delete', revision: revisionOf(response), deleted, previous: previous.map(recordOf) };
 }

@@ -1,32 +1,44 @@
 /** Expresses requests as paths and parameters of `/v1/kv`, and reads the headers and bodies of the responses. */
 import { EventEmitter } from 'node:events';
-import type { Answer } from '../../../client/engine/state/request.ts';
-import type { Bytes, Condition, KvRecord, Operation, Reply } from '../../../kv/contract/operation.ts';
-import { answerKey, type KeyResponse } from '../../../server/http/kv.ts';
+import type { ResponseMessage } from '../../../client/engine/state/request.ts';
+import type {
+  Bytes,
+  Condition,
+  KvRecord,
+  Operation,
+  OperationResponse,
+} from '../../../kv/contract/operation.ts';
+import { handleKeyRequest, type KeyResponse } from '../../../server/http/kv.ts';
 import { HttpTarget } from '../../../server/http/target.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { READ_LEVELS } from '../../../wire/messages/read-level.ts';
 import { bytes } from '../requests/keys.ts';
-import type { Asked } from '../requests/operations.ts';
-import { type Arrival, type Protocol, type ProtocolRequest, read, written } from './protocol.ts';
+import type { WorkloadRequest } from '../requests/operations.ts';
+import {
+  type IncomingRequest,
+  type ProtocolTranslator,
+  type ProtocolRequest,
+  toReadResponse,
+  toWriteResponse,
+} from './protocol.ts';
 
 /** A request: its method, its key, its parameters without `timeoutMs`, and its body. */
-type Sent = readonly [method: string, key: Bytes, params: readonly string[], body?: Bytes];
+type KeyRequestParts = readonly [method: string, key: Bytes, params: readonly string[], body?: Bytes];
 
 const EMPTY = new Uint8Array(0);
 
 /**
  * The errors with which the state machine rejects a write that is in the log. An HTTP response has too little of the
- * reply for the checkers, so the write is recorded with an unknown outcome.
+ * response for the checkers, so the write is recorded with an unknown outcome.
  */
-const IN_THE_LOG: ReadonlySet<string> = new Set(['CONFLICT', 'NOT_A_COUNTER', 'COUNTER_OVERFLOW']);
+const LOGGED_FAILURES: ReadonlySet<string> = new Set(['CONFLICT', 'NOT_A_COUNTER', 'COUNTER_OVERFLOW']);
 
-export const overHttp: Protocol = (asked) =>
-  asked.type === 'read' ? readOf(asked) : writeOf(asked.operation);
+export const overHttp: ProtocolTranslator = (request) =>
+  request.type === 'read' ? readOf(request) : writeOf(request.operation);
 
 function writeOf(operation: Operation): ProtocolRequest | null {
   if (operation.type === 'put' && operation.value !== 'keep') {
-    const sent: Sent = ['PUT', operation.key, operation.conditions.map(paramOf), operation.value];
+    const sent: KeyRequestParts = ['PUT', operation.key, operation.conditions.map(paramOf), operation.value];
     return write({ ...operation, returnPrevious: false }, sent, (revision) => ({
       type: 'put',
       revision,
@@ -34,7 +46,7 @@ function writeOf(operation: Operation): ProtocolRequest | null {
     }));
   }
   if (operation.type === 'increment') {
-    const sent: Sent = ['POST', operation.key, [`increment=${operation.by}`]];
+    const sent: KeyRequestParts = ['POST', operation.key, [`increment=${operation.by}`]];
     return write(operation, sent, (revision, json) => ({
       type: 'increment',
       revision,
@@ -43,7 +55,7 @@ function writeOf(operation: Operation): ProtocolRequest | null {
   }
   if (operation.type !== 'delete' || operation.target.end !== null) return null;
   if (operation.conditions.some(({ type }) => type === 'absent')) return null;
-  const sent: Sent = ['DELETE', operation.target.start, operation.conditions.map(paramOf)];
+  const sent: KeyRequestParts = ['DELETE', operation.target.start, operation.conditions.map(paramOf)];
   return write({ ...operation, returnPrevious: false }, sent, (revision, json) => ({
     type: 'delete',
     revision,
@@ -60,43 +72,49 @@ function paramOf(condition: Condition): string {
 
 function write(
   operation: Operation,
-  sent: Sent,
-  replyOf: (revision: number, json: unknown) => Reply,
+  sent: KeyRequestParts,
+  responseOf: (revision: number, json: unknown) => OperationResponse,
 ): ProtocolRequest {
-  const serve = async (arrival: Arrival): Promise<Answer> => {
+  const serve = async (arrival: IncomingRequest): Promise<ResponseMessage> => {
     const response = await send(sent, arrival).catch((error: unknown) => {
-      if (!QuorateError.is(error) || !IN_THE_LOG.has(error.code)) throw error;
+      if (!QuorateError.is(error) || !LOGGED_FAILURES.has(error.code)) throw error;
       throw new QuorateError(error.code, error.message, { outcome: 'unknown' });
     });
     const json: unknown = JSON.parse(bodyOf(response).toString());
-    return written(replyOf(Number(fieldOf(json, 'revision')), json));
+    return toWriteResponse(responseOf(Number(fieldOf(json, 'revision')), json));
   };
-  return { asked: { type: 'write', operation }, serve };
+  return { meaning: { type: 'write', operation }, serve };
 }
 
-function readOf(asked: Extract<Asked, { type: 'read' }>): ProtocolRequest | null {
-  const { query, level, minRevision } = asked;
-  const inner = query.type === 'past' ? query.read : query;
+function readOf(request: Extract<WorkloadRequest, { type: 'read' }>): ProtocolRequest | null {
+  const { query, level, minRevision } = request;
+  const inner = query.type === 'historical' ? query.read : query;
   const params = [
     typeof level === 'string' ? `level=${level}` : `level=bounded&maxStalenessMs=${level.maxStalenessMs}`,
     `minRevision=${minRevision}`,
-    ...(query.type === 'past' ? [`atRevision=${query.revision}`] : []),
+    ...(query.type === 'historical' ? [`atRevision=${query.revision}`] : []),
   ];
   if (inner.type === 'get') {
     const [key = EMPTY] = inner.keys;
     const get = { ...inner, keys: [key] };
-    const serve = async (arrival: Arrival): Promise<Answer> => {
+    const serve = async (arrival: IncomingRequest): Promise<ResponseMessage> => {
       const response = await send(['GET', key, params], arrival);
       const result = { type: 'get', records: [recordIn(response, key)] } as const;
-      return answerOf(response, query.type === 'past' ? { type: 'past', result, resume: null } : result);
+      return responseOf(
+        response,
+        query.type === 'historical' ? { type: 'historical', result, resume: null } : result,
+      );
     };
-    return { asked: { ...asked, query: query.type === 'past' ? { ...query, read: get } : get }, serve };
+    return {
+      meaning: { ...request, query: query.type === 'historical' ? { ...query, read: get } : get },
+      serve,
+    };
   }
   if (inner.type !== 'scan') return null;
   // Every scan of the workload is of the keys with one prefix.
   params.push(`prefix=${textOf(inner.range.start)}`, ...(inner.limit > 0 ? [`limit=${inner.limit}`] : []));
   for (const flag of ['reverse', 'keysOnly', 'countOnly'] as const) params.push(`${flag}=${inner[flag]}`);
-  const serve = async (arrival: Arrival): Promise<Answer> => {
+  const serve = async (arrival: IncomingRequest): Promise<ResponseMessage> => {
     const response = await send(['GET', EMPTY, params], arrival);
     const json: unknown = JSON.parse(bodyOf(response).toString());
     const [records, count, more, last] = ['records', 'count', 'more', 'resume'].map((name) =>
@@ -110,23 +128,37 @@ function readOf(asked: Extract<Asked, { type: 'read' }>): ProtocolRequest | null
       more: more === true,
     } as const;
     const resume = typeof last === 'string' ? bytes(last) : null;
-    return answerOf(response, query.type === 'past' ? { type: 'past', result, resume } : result);
+    return responseOf(
+      response,
+      query.type === 'historical' ? { type: 'historical', result, resume } : result,
+    );
   };
-  return { asked, serve };
+  return { meaning: request, serve };
 }
 
-async function send([method, key, params, body = EMPTY]: Sent, arrival: Arrival): Promise<KeyResponse> {
-  const { node, caller, address, timeoutMs, signal } = arrival;
+async function send(
+  [method, key, params, body = EMPTY]: KeyRequestParts,
+  arrival: IncomingRequest,
+): Promise<KeyResponse> {
+  const { node, principal, address, timeoutMs, signal } = arrival;
   const url = new HttpTarget(`/v1/kv/${textOf(key)}?${[`timeoutMs=${timeoutMs}`, ...params].join('&')}`);
   const response = new EventEmitter();
   signal.addEventListener('abort', () => response.emit('close'));
-  return await answerKey({ method, url, body: async () => body }, node.httpClient(caller, address, response));
+  return await handleKeyRequest(
+    { method, url, body: async () => body },
+    node.httpClient(principal, address, response),
+  );
 }
 
-function answerOf({ headers }: KeyResponse, result: Parameters<typeof read>[2]): Answer {
+function responseOf({ headers }: KeyResponse, result: Parameters<typeof toReadResponse>[2]): ResponseMessage {
   const level = READ_LEVELS.find((each) => each === headers['quorate-level']);
   if (level === undefined) throw new Error('the response to a read has no level');
-  return read(Number(headers['quorate-revision']), level, result, Number(headers['quorate-age-ms'] ?? -1));
+  return toReadResponse(
+    Number(headers['quorate-revision']),
+    level,
+    result,
+    Number(headers['quorate-age-ms'] ?? -1),
+  );
 }
 
 function recordIn(response: KeyResponse, key: Bytes): KvRecord | null {

@@ -1,14 +1,14 @@
-import type { Answer } from '../../../client/engine/state/request.ts';
-import type { ClientCaller } from '../../../kv/contract/caller.ts';
-import type { AnyQueryResult, Reply } from '../../../kv/contract/operation.ts';
-import type { NodeHandlers } from '../../../server/contract/listening.ts';
+import type { ResponseMessage } from '../../../client/engine/state/request.ts';
+import type { ClientPrincipal } from '../../../kv/contract/principal.ts';
+import type { AnyQueryResult, OperationResponse } from '../../../kv/contract/operation.ts';
+import type { NodeHandlers } from '../../../server/host/listening.ts';
 import type { ReadLevel } from '../../../wire/messages/client-protocol.ts';
-import type { Asked } from '../requests/operations.ts';
+import type { WorkloadRequest } from '../requests/operations.ts';
 
 /** A request that has arrived at a node. */
-export interface Arrival {
+export interface IncomingRequest {
   readonly node: Pick<NodeHandlers, 'connect' | 'httpClient'>;
-  readonly caller: ClientCaller;
+  readonly principal: ClientPrincipal;
   readonly address: string;
   readonly timeoutMs: number;
   /** Aborts when the client's connection has ended. */
@@ -20,21 +20,26 @@ export interface Arrival {
 /** One request in the terms of a protocol other than the SDK's. */
 export interface ProtocolRequest {
   /** What the request means, as the history records it. */
-  readonly asked: Asked;
+  readonly meaning: WorkloadRequest;
   /**
    * Passes the request to the node's adapter, and returns what a client concludes from the response. Rejects with a
    * `QuorateError` that has the outcome which the protocol promises.
    */
-  serve(arrival: Arrival): Promise<Answer>;
+  serve(arrival: IncomingRequest): Promise<ResponseMessage>;
 }
 
 /** Returns the most similar request that a protocol can express, or null if it has none. */
-export type Protocol = (asked: Asked) => ProtocolRequest | null;
+export type ProtocolTranslator = (meaning: WorkloadRequest) => ProtocolRequest | null;
 
-export function written(reply: Reply): Answer {
-  return { type: 'written', id: 0, term: 0, reply };
+export function toWriteResponse(response: OperationResponse): ResponseMessage {
+  return { type: 'writeResponse', id: 0, term: 0, response };
 }
 
-export function read(revision: number, level: ReadLevel, result: AnyQueryResult, ageMs = 0): Answer {
-  return { type: 'answer', id: 0, term: 0, revision, level, ageMs, result };
+export function toReadResponse(
+  revision: number,
+  level: ReadLevel,
+  result: AnyQueryResult,
+  ageMs = 0,
+): ResponseMessage {
+  return { type: 'readResponse', id: 0, term: 0, revision, level, ageMs, result };
 }

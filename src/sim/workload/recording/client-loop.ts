@@ -1,16 +1,16 @@
-import type { Recording } from './recorded-caller.ts';
+import type { HistorySink } from './call-recorder.ts';
 
 /**
  * Starts and stops the main loop of a simulated client, and ensures that the loop never runs twice at the same time.
  * The loop function must return once `isOn` is false.
  */
 export class ClientLoop {
-  readonly #recording: Recording;
+  readonly #recording: HistorySink;
   readonly #run: () => Promise<void>;
   #isOn = false;
   #isBusy = false;
 
-  constructor(recording: Recording, run: () => Promise<void>) {
+  constructor(recording: HistorySink, run: () => Promise<void>) {
     this.#recording = recording;
     this.#run = run;
   }
@@ -24,7 +24,7 @@ export class ClientLoop {
     if (this.#isBusy) return;
     this.#isBusy = true;
     this.#run()
-      .catch((error: unknown) => this.#recording.broken(error))
+      .catch((error: unknown) => this.#recording.fail(error))
       .finally(() => {
         this.#isBusy = false;
       });

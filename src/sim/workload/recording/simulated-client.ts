@@ -2,23 +2,23 @@
  * Runs the real SDK on a simulated client machine, with simulated sockets and timers. The machine itself never fails,
  * but its connections do.
  */
-import { Driver } from '../../../client/requests/driver.ts';
-import type { Platform, Socket, SocketEvents } from '../../../client/requests/platform.ts';
-import { callerAt } from '../../../wire/names/callers.ts';
+import { EngineDriver } from '../../../client/requests/driver.ts';
+import type { Platform, ClientSocket, SocketEvents } from '../../../client/requests/platform.ts';
+import { addressPrincipal } from '../../../wire/names/principals.ts';
 import { parseEndpoint } from '../../../wire/names/endpoints.ts';
-import type { ClientCaller } from '../../../kv/contract/caller.ts';
+import type { ClientPrincipal } from '../../../kv/contract/principal.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import type { Network } from '../../network/network.ts';
 import type { HostProcess } from '../../network/host-process.ts';
 import type { SimulatedSocket } from '../../network/simulated-socket.ts';
 
-export interface ClientWorld {
+export interface ClientContext {
   readonly kernel: Kernel;
   readonly network: Network;
 }
 
-export interface Reach {
+export interface ConnectionSettings {
   readonly seeds: readonly string[];
   readonly discover: boolean;
   readonly sessions: boolean;
@@ -27,22 +27,22 @@ export interface Reach {
   readonly cluster?: string;
 }
 
-type ClientTraits = Required<Pick<HostProcess, 'followsStream' | 'caller'>>;
+type ClientMachineOptions = Required<Pick<HostProcess, 'followsStream' | 'principal'>>;
 
 export class ClientMachine implements HostProcess {
   readonly host: string;
   readonly followsStream: boolean;
-  readonly caller: () => ClientCaller;
+  readonly principal: () => ClientPrincipal;
   readonly #kernel: Kernel;
 
   constructor(
     host: string,
     kernel: Kernel,
-    { followsStream = false, caller = () => callerAt(host) }: Partial<ClientTraits> = {},
+    { followsStream = false, principal = () => addressPrincipal(host) }: Partial<ClientMachineOptions> = {},
   ) {
     this.host = host;
     this.followsStream = followsStream;
-    this.caller = caller;
+    this.principal = principal;
     this.#kernel = kernel;
   }
 
@@ -54,7 +54,7 @@ export class ClientMachine implements HostProcess {
    * Runs a task at once. Any SDK task may settle a promise, so the simulation kernel must then run promise callbacks.
    */
   run(task: () => void): void {
-    this.#kernel.promised();
+    this.#kernel.expectMicrotasks();
     try {
       task();
     } catch (error) {
@@ -65,11 +65,11 @@ export class ClientMachine implements HostProcess {
 
 export function simulatedDriver(
   machine: ClientMachine,
-  world: ClientWorld,
+  world: ClientContext,
   random: RandomStream,
-  { seeds, discover, sessions, sessionTtlMs, cluster }: Reach,
-): Driver {
-  return new Driver(simulatedPlatform(machine, world, random), {
+  { seeds, discover, sessions, sessionTtlMs, cluster }: ConnectionSettings,
+): EngineDriver {
+  return new EngineDriver(simulatedPlatform(machine, world, random), {
     seeds,
     retry: true,
     discover,
@@ -82,7 +82,7 @@ export function simulatedDriver(
 
 function simulatedPlatform(
   machine: ClientMachine,
-  { kernel, network }: ClientWorld,
+  { kernel, network }: ClientContext,
   random: RandomStream,
 ): Platform {
   return {
@@ -97,7 +97,7 @@ function simulatedPlatform(
   };
 }
 
-function clientSocket(socket: SimulatedSocket, events: SocketEvents): Socket {
+function clientSocket(socket: SimulatedSocket, events: SocketEvents): ClientSocket {
   let reason = 'the connection was closed';
   socket.on('open', () => events.opened());
   socket.on('message', (data) => {

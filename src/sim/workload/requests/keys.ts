@@ -17,32 +17,32 @@ const RANGES: readonly KeyRange[] = [
   { start: bytes('u'), end: bytes('v') },
 ];
 
-export function register(draws: RandomStream): string {
+export function drawRegisterKey(draws: RandomStream): string {
   return `r${draws.below(4)}`;
 }
 
-export function counter(draws: RandomStream): string {
+export function drawCounterKey(draws: RandomStream): string {
   return `n${draws.below(2)}`;
 }
 
-export function member(draws: RandomStream): string {
+export function drawSetKey(draws: RandomStream): string {
   return `s${draws.below(6)}`;
 }
 
-export function anyKey(draws: RandomStream): string {
-  return draws.pick([register, counter, member, member])(draws);
+export function drawAnyKey(draws: RandomStream): string {
+  return draws.pick([drawRegisterKey, drawCounterKey, drawSetKey, drawSetKey])(draws);
 }
 
-export function anyRange(draws: RandomStream): KeyRange {
+export function drawRange(draws: RandomStream): KeyRange {
   return draws.pick(RANGES);
 }
 
-export function one(key: string): KeyRange {
+export function singleKey(key: string): KeyRange {
   return { start: bytes(key), end: null };
 }
 
 export function drawGet(draws: RandomStream): GetQuery {
-  return get(register(draws), counter(draws), member(draws));
+  return get(drawRegisterKey(draws), drawCounterKey(draws), drawSetKey(draws));
 }
 
 export function drawScan(draws: RandomStream): ScanQuery {

@@ -1,17 +1,21 @@
 /** Chooses consistency levels for the clients' reads, in runs that test reads with bounded staleness. */
-import type { WantedLevel } from '../../../wire/messages/client-protocol.ts';
+import type { RequestedReadLevel } from '../../../wire/messages/client-protocol.ts';
 import type { RandomStream } from '../../kernel/random.ts';
-import type { Asked } from './operations.ts';
+import type { WorkloadRequest } from './operations.ts';
 
 /** The staleness bounds for reads. They range from less than a request's latency to more than most faults last. */
 const BOUNDS_MS = [5, 60, 400, 3_000] as const;
-export const BOUNDED: readonly WantedLevel[] = BOUNDS_MS.map((maxStalenessMs) => ({ maxStalenessMs }));
+export const BOUNDED: readonly RequestedReadLevel[] = BOUNDS_MS.map((maxStalenessMs) => ({ maxStalenessMs }));
 
 /**
  * Sets a read's consistency level to a random element of `levels`, with a probability of 75 %. Returns the request
  * unchanged if it is a write, or if `levels` is empty.
  */
-export function atSomeLevel(asked: Asked, levels: readonly WantedLevel[], draws: RandomStream): Asked {
-  if (asked.type !== 'read' || levels.length === 0 || draws.chance(25)) return asked;
-  return { ...asked, level: draws.pick(levels) };
+export function withRandomLevel(
+  request: WorkloadRequest,
+  levels: readonly RequestedReadLevel[],
+  draws: RandomStream,
+): WorkloadRequest {
+  if (request.type !== 'read' || levels.length === 0 || draws.chance(25)) return request;
+  return { ...request, level: draws.pick(levels) };
 }

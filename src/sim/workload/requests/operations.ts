@@ -9,91 +9,94 @@
  *   all keys  transactions, reads of earlier revisions, compactions
  */
 import type { Operation, Query, Revision } from '../../../kv/contract/operation.ts';
-import type { WantedLevel } from '../../../wire/messages/client-protocol.ts';
+import type { RequestedReadLevel } from '../../../wire/messages/client-protocol.ts';
 import { isReadOnly } from '../../../wire/operations/txn-check.ts';
 import type { RandomStream } from '../../kernel/random.ts';
-import { generatorsOn } from '../../model/operations.ts';
-import { drawAnyTxn } from './any-transaction.ts';
-import { counter, drawGet, drawScan, get, register } from './keys.ts';
-import type { Seen } from './memory.ts';
-import { drawCompact, drawPast } from './past.ts';
+import { generatorsFor } from '../../model/operations.ts';
+import { drawRandomTxn } from './random-transaction.ts';
+import { drawCounterKey, drawGet, drawScan, get, drawRegisterKey } from './keys.ts';
+import type { KnownState } from './client-knowledge.ts';
+import { drawCompact, drawHistoricalRead } from './historical-reads.ts';
 import { drawReadTxn, drawTxn } from './transactions.ts';
-import { pickWeighted, sourceOf } from './writes.ts';
+import { pickWeighted, createWriteSource } from './writes.ts';
 
-export type Asked =
+export type WorkloadRequest =
   | { readonly type: 'write'; readonly operation: Operation }
   | {
       readonly type: 'read';
       readonly query: Query;
-      readonly level: WantedLevel;
+      readonly level: RequestedReadLevel;
       readonly minRevision: Revision;
     };
 
 /** Which requests a client sends: all kinds of operations, or only reads. */
-export type Habit = 'mixed' | 'reads';
+export type RequestMix = 'mixed' | 'reads';
 
 /** The percentage of requests that are transactions, reads of earlier revisions or compactions. */
-const SEVERAL_PERCENT = 30;
+const COMPLEX_PERCENT = 30;
 
-interface Choice {
+interface WeightedRequest {
   readonly weight: number;
-  readonly draw: (draws: RandomStream, seen: Seen, unique: string) => Asked;
+  readonly draw: (draws: RandomStream, known: KnownState, unique: string) => WorkloadRequest;
 }
 
-const WRITES = (['registers', 'counters', 'set'] as const).flatMap(generatorsOn).map(
-  ({ weight, draw }): Choice => ({
+const WRITES = (['registers', 'counters', 'set'] as const).flatMap(generatorsFor).map(
+  ({ weight, draw }): WeightedRequest => ({
     weight,
-    draw: (draws, seen, unique) => ({ type: 'write', operation: draw(sourceOf(draws, seen, () => unique)) }),
+    draw: (draws, known, unique) => ({
+      type: 'write',
+      operation: draw(createWriteSource(draws, known, () => unique)),
+    }),
   }),
 );
 
 /** All requests except transactions, reads of earlier revisions and compactions. */
-const SINGLE: readonly Choice[] = [
+const SINGLE: readonly WeightedRequest[] = [
   ...WRITES,
-  { weight: 18, draw: (draws, seen) => read(get(register(draws)), draws, seen) },
-  { weight: 8, draw: (draws, seen) => read(get(counter(draws)), draws, seen) },
-  { weight: 4, draw: (draws, seen) => read(drawGet(draws), draws, seen) },
-  { weight: 12, draw: (draws, seen) => read(drawScan(draws), draws, seen) },
+  { weight: 18, draw: (draws, known) => read(get(drawRegisterKey(draws)), draws, known) },
+  { weight: 8, draw: (draws, known) => read(get(drawCounterKey(draws)), draws, known) },
+  { weight: 4, draw: (draws, known) => read(drawGet(draws), draws, known) },
+  { weight: 12, draw: (draws, known) => read(drawScan(draws), draws, known) },
 ];
 
 export function drawOperation(
   draws: RandomStream,
-  seen: Seen,
+  known: KnownState,
   unique: string,
-  habit: Habit = 'mixed',
-): Asked {
-  let asked = drawAny(draws, seen, unique);
-  while (!suits(asked, habit)) asked = drawAny(draws, seen, unique);
-  return asked;
+  mix: RequestMix = 'mixed',
+): WorkloadRequest {
+  let request = drawAny(draws, known, unique);
+  while (!fitsMix(request, mix)) request = drawAny(draws, known, unique);
+  return request;
 }
 
-function suits({ type }: Asked, habit: Habit): boolean {
-  return habit === 'mixed' || type === 'read';
+function fitsMix({ type }: WorkloadRequest, mix: RequestMix): boolean {
+  return mix === 'mixed' || type === 'read';
 }
 
-function drawAny(draws: RandomStream, seen: Seen, unique: string): Asked {
-  if (draws.chance(SEVERAL_PERCENT)) return drawSeveral(draws, seen, unique);
-  return pickWeighted(draws, SINGLE).draw(draws, seen, unique);
+function drawAny(draws: RandomStream, known: KnownState, unique: string): WorkloadRequest {
+  if (draws.chance(COMPLEX_PERCENT)) return drawComplexRequest(draws, known, unique);
+  return pickWeighted(draws, SINGLE).draw(draws, known, unique);
 }
 
 /** Draws a transaction, a read of an earlier revision, or a compaction. */
-function drawSeveral(draws: RandomStream, seen: Seen, unique: string): Asked {
+function drawComplexRequest(draws: RandomStream, known: KnownState, unique: string): WorkloadRequest {
   const kind = draws.below(100);
-  if (kind < 25) return { type: 'write', operation: drawTxn(draws, seen, unique) };
-  if (kind < 60) return anyTxn(draws, seen, unique);
-  if (kind < 65) return read(drawReadTxn(draws, seen), draws, seen);
-  if (kind < 95) return read(drawPast(draws, seen), draws, seen);
-  return { type: 'write', operation: drawCompact(draws, seen) };
+  if (kind < 25) return { type: 'write', operation: drawTxn(draws, known, unique) };
+  if (kind < 60) return drawTxnRequest(draws, known, unique);
+  if (kind < 65) return read(drawReadTxn(draws, known), draws, known);
+  if (kind < 95) return read(drawHistoricalRead(draws, known), draws, known);
+  return { type: 'write', operation: drawCompact(draws, known) };
 }
 
 /** Draws a random transaction. If it only reads, it is sent as a read request, as the SDK does. */
-function anyTxn(draws: RandomStream, seen: Seen, unique: string): Asked {
-  const operation = drawAnyTxn(draws, seen, unique);
-  return isReadOnly(operation) ? read(operation, draws, seen) : { type: 'write', operation };
+function drawTxnRequest(draws: RandomStream, known: KnownState, unique: string): WorkloadRequest {
+  const operation = drawRandomTxn(draws, known, unique);
+  return isReadOnly(operation) ? read(operation, draws, known) : { type: 'write', operation };
 }
 
-function read(query: Query, draws: RandomStream, seen: Seen): Asked {
+function read(query: Query, draws: RandomStream, known: KnownState): WorkloadRequest {
   const level = draws.chance(80) ? 'linearizable' : 'local';
-  const minRevision = draws.chance(20) ? seen.revision : 0;
+  const minRevision = draws.chance(20) ? known.revision : 0;
   return { type: 'read', query, level, minRevision };
 }

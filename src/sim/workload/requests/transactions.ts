@@ -1,5 +1,5 @@
 /**
- * Generates transactions of the kinds that applications use. any-transaction.ts generates fully random transactions.
+ * Generates transactions of the kinds that applications use. random-transaction.ts generates fully random transactions.
  *
  *   swap       if two registers are unchanged, both get a new value; otherwise both are read
  *   transfer   moves an amount from one counter to the other, unless the source is 0 or missing
@@ -7,21 +7,24 @@
  */
 import type { Compare, Query, ReadTxn, TxnOperation, TxnStep } from '../../../kv/contract/operation.ts';
 import type { RandomStream } from '../../kernel/random.ts';
-import { bytes, get, one, SET } from './keys.ts';
-import type { Seen } from './memory.ts';
+import { bytes, get, singleKey, SET } from './keys.ts';
+import type { KnownState } from './client-knowledge.ts';
 
-export function drawTxn(draws: RandomStream, seen: Seen, unique: string): TxnOperation {
+export function drawTxn(draws: RandomStream, known: KnownState, unique: string): TxnOperation {
   const kind = draws.below(3);
-  if (kind === 0) return swap(draws, seen, unique);
-  return kind === 1 ? transfer(draws) : nested(draws, seen, unique);
+  if (kind === 0) return drawSwap(draws, known, unique);
+  return kind === 1 ? drawTransfer(draws) : drawNested(draws, known, unique);
 }
 
-function swap(draws: RandomStream, seen: Seen, unique: string): TxnOperation {
+function drawSwap(draws: RandomStream, known: KnownState, unique: string): TxnOperation {
   const first = draws.below(4);
   const [a, b] = [`r${first}`, `r${(first + draws.between(1, 3)) % 4}`];
   return {
     type: 'txn',
-    when: [asSeen(a, draws, seen), ...(draws.chance(50) ? [asSeen(b, draws, seen)] : [])],
+    when: [
+      compareWithKnown(a, draws, known),
+      ...(draws.chance(50) ? [compareWithKnown(b, draws, known)] : []),
+    ],
     do: [put(a, `${unique}a`), put(b, `${unique}b`)],
     otherwise: draws.chance(50) ? [get(a, b)] : [],
   };
@@ -31,14 +34,14 @@ function swap(draws: RandomStream, seen: Seen, unique: string): TxnOperation {
  * Draws a transaction condition that compares the key with the record that the client last saw. The condition is
  * usually "the key is unchanged", and sometimes "the key has a newer version".
  */
-function asSeen(key: string, draws: RandomStream, { records }: Seen): Compare {
+function compareWithKnown(key: string, draws: RandomStream, { records }: KnownState): Compare {
   const known = records.get(key);
   if (known === undefined) return compare(key, '=', { type: 'version', number: 0 });
   if (draws.chance(20)) return compare(key, '>', { type: 'version', number: known.version });
   return compare(key, '=', { type: 'modRevision', number: known.modRevision });
 }
 
-function transfer(draws: RandomStream): TxnOperation {
+function drawTransfer(draws: RandomStream): TxnOperation {
   const [from, to] = draws.chance(50) ? ['n0', 'n1'] : ['n1', 'n0'];
   const amount = BigInt(draws.between(1, 4));
   return {
@@ -52,7 +55,7 @@ function transfer(draws: RandomStream): TxnOperation {
   };
 }
 
-function nested(draws: RandomStream, seen: Seen, unique: string): TxnOperation {
+function drawNested(draws: RandomStream, known: KnownState, unique: string): TxnOperation {
   const register = `r${draws.below(4)}`;
   const member = `s${draws.below(6)}`;
   const inner: TxnOperation = {
@@ -65,17 +68,17 @@ function nested(draws: RandomStream, seen: Seen, unique: string): TxnOperation {
   const risky = increment(draws.chance(15) ? register : 'n0', 1n);
   return {
     type: 'txn',
-    when: draws.chance(70) ? [] : [asSeen(register, draws, seen)],
+    when: draws.chance(70) ? [] : [compareWithKnown(register, draws, known)],
     do: [inner, risky],
     otherwise: [put(register, `${unique}r`), inner],
   };
 }
 
-export function drawReadTxn(draws: RandomStream, seen: Seen): ReadTxn {
+export function drawReadTxn(draws: RandomStream, known: KnownState): ReadTxn {
   const register = `r${draws.below(4)}`;
   return {
     type: 'txn',
-    when: [asSeen(register, draws, seen)],
+    when: [compareWithKnown(register, draws, known)],
     do: [get(register, 'n0', 'n1')],
     otherwise: [get(register), SCAN],
   };
@@ -91,7 +94,7 @@ const SCAN = {
 } as const satisfies Query;
 
 function compare(key: string, operator: Compare['operator'], operand: Compare['operand']): Compare {
-  return { target: one(key), operator, operand };
+  return { target: singleKey(key), operator, operand };
 }
 
 function put(key: string, value: string): TxnStep {
@@ -99,7 +102,7 @@ function put(key: string, value: string): TxnStep {
 }
 
 function remove(key: string): TxnStep {
-  return { type: 'delete', target: one(key), conditions: [], returnPrevious: true };
+  return { type: 'delete', target: singleKey(key), conditions: [], returnPrevious: true };
 }
 
 function increment(key: string, by: bigint): TxnStep {

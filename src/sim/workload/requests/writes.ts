@@ -1,21 +1,27 @@
 /** Draws random writes with the generators in the table of operations (sim/model/operations.ts). */
 import type { Bytes, Condition } from '../../../kv/contract/operation.ts';
 import type { RandomStream } from '../../kernel/random.ts';
-import type { Source } from '../../model/row.ts';
-import { anyKey, anyRange, bytes, counter, member, register, SET } from './keys.ts';
-import type { Seen } from './memory.ts';
+import type { WriteSource } from '../../model/row.ts';
+import { drawAnyKey, drawRange, bytes, drawCounterKey, drawSetKey, drawRegisterKey, SET } from './keys.ts';
+import type { KnownState } from './client-knowledge.ts';
 
-const KEYS = { register, counter, member, text: textKey, any: anyKey };
+const KEYS = {
+  register: drawRegisterKey,
+  counter: drawCounterKey,
+  member: drawSetKey,
+  text: textKey,
+  any: drawAnyKey,
+};
 
 /** Returns the random parts for the generators. `value` must return a text that is unique within the run. */
-export function sourceOf(random: RandomStream, seen: Seen, value: () => string): Source {
+export function createWriteSource(random: RandomStream, known: KnownState, value: () => string): WriteSource {
   return {
     random,
     key: (kind) => bytes(KEYS[kind](random)),
     set: SET,
-    range: () => anyRange(random),
+    range: () => drawRange(random),
     value: () => bytes(value()),
-    condition: (key) => conditionOn(key, random, seen),
+    condition: (key) => drawCondition(key, random, known),
   };
 }
 
@@ -34,11 +40,11 @@ export function pickWeighted<Choice extends { readonly weight: number }>(
 
 /** Draws a key for a string value. Counter keys are excluded, because their values must remain numeric. */
 function textKey(random: RandomStream): string {
-  const key = anyKey(random);
-  return key.startsWith('n') ? register(random) : key;
+  const key = drawAnyKey(random);
+  return key.startsWith('n') ? drawRegisterKey(random) : key;
 }
 
-function conditionOn(key: Bytes, random: RandomStream, { records }: Seen): Condition {
+function drawCondition(key: Bytes, random: RandomStream, { records }: KnownState): Condition {
   const known = records.get(Buffer.from(key).toString());
   if (known === undefined || random.chance(20)) return { type: random.chance(50) ? 'absent' : 'present' };
   if (random.chance(20)) return { type: 'version', version: known.version };

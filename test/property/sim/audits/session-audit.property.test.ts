@@ -13,11 +13,11 @@ const RUNS = [
 ];
 
 for (const { nodes, seed } of RUNS) {
-  test(`${INCREMENTS} increments on ${nodes} nodes count exactly once while 30 % of the answers are lost and leaders are killed, seed ${seed}`, async () => {
+  test(`${INCREMENTS} increments on ${nodes} nodes count exactly once while 30 % of the responses are lost and leaders are killed, seed ${seed}`, async () => {
     const audit = await auditSessions({ seed, nodes, increments: INCREMENTS });
     expect(audit.counted).toBe(BigInt(INCREMENTS));
     // Each kind of fault must have occurred, because otherwise it was not tested.
-    expect(Math.min(audit.lostAnswers, audit.kills, audit.copies, audit.resolved)).toBeGreaterThan(0);
+    expect(Math.min(audit.lostResponses, audit.kills, audit.copies, audit.resolved)).toBeGreaterThan(0);
   });
 }
 
@@ -28,5 +28,7 @@ test('an audit with the same seed has the same history', async () => {
 
 test('an audit fails if its faults affected no call, because such a run proves nothing', async () => {
   const calm = { seed: FIXED, nodes: 3, increments: 20, lostPercent: 0 };
-  await expect(auditSessions(calm)).rejects.toThrow('a fault affected no call, so this run proves nothing');
+  await expect(auditSessions(calm)).rejects.toThrow(
+    'one of the faults never occurred, so this run proves nothing',
+  );
 });

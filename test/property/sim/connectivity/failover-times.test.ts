@@ -5,13 +5,13 @@
 import { describe, expect, test } from 'vitest';
 
 import type { SimulatedNode } from '../../../../src/sim/node/simulated-node.ts';
-import { CALM } from '../../../../src/sim/network/weather.ts';
+import { HEALTHY_LINKS } from '../../../../src/sim/network/network-conditions.ts';
 import { allLinks, link } from '../../../support/connectivity.ts';
 import { LinkedCluster } from './linked-cluster.ts';
 
 const E_MS = 600;
 const PREMISES = {
-  timing: { heartbeatMs: 50, electionTimeoutMinMs: E_MS / 2, electionTimeoutMaxMs: E_MS },
+  timing: { heartbeatMs: 50, minElectionTimeoutMs: E_MS / 2, maxElectionTimeoutMs: E_MS },
   lifeSize: { snapshotLogBytes: 64 * 1_024 * 1_024 },
 };
 const CUT_MS = 3_000;
@@ -25,7 +25,7 @@ interface Working {
 
 async function working(seed: number): Promise<Working> {
   const cluster = new LinkedCluster(seed, 3, PREMISES);
-  cluster.network.weather.climate = CALM;
+  cluster.network.conditions.linkQuality = HEALTHY_LINKS;
   await cluster.run(3 * E_MS);
   // The additional client opens its session before the fault.
   await writeMs(cluster);
@@ -90,7 +90,7 @@ describe.each([1, 2, 3])('seed %i', (seed) => {
 
   test('six seconds with 20 % of the frames retransmitted cause at most one election', async () => {
     const { cluster, term } = await working(seed);
-    cluster.network.weather.climate = { ...CALM, lossPercent: 20 };
+    cluster.network.conditions.linkQuality = { ...HEALTHY_LINKS, lossPercent: 20 };
     await cluster.run(6_000);
     expect(cluster.leadership?.term, cluster.story).toBeLessThanOrEqual(term + 1);
   });
@@ -98,7 +98,7 @@ describe.each([1, 2, 3])('seed %i', (seed) => {
   test('without a majority a write fails with NO_QUORUM at its deadline, and succeeds within 2 E of the repair', async () => {
     const { cluster } = await working(seed);
     cluster.plant(new Set());
-    const { code, afterMs } = await cluster.refusal(2_000);
+    const { code, afterMs } = await cluster.rejection(2_000);
     expect(code, cluster.story).toBe('NO_QUORUM');
     expect(afterMs).toBeLessThanOrEqual(2_001);
     cluster.plant(allLinks(cluster.ids));

@@ -2,24 +2,24 @@
  * A cluster of complete nodes with clients, for tests that determine which nodes are connected. It uses the simulator's
  * parts and checks all invariants, with no other faults than those of the test.
  */
-import type { Driver } from '../../../../src/client/requests/driver.ts';
-import { SOUND_DISK, type Span } from '../../../../src/sim/disk/index.ts';
+import type { EngineDriver } from '../../../../src/client/requests/driver.ts';
+import { HEALTHY_DISK, type LatencyRange } from '../../../../src/sim/disk/index.ts';
 import { Kernel } from '../../../../src/sim/kernel/kernel.ts';
 import { RandomSource } from '../../../../src/sim/kernel/random.ts';
 import { TraceHash } from '../../../../src/sim/kernel/trace-hash.ts';
-import { Laws } from '../../../../src/sim/laws/all-laws.ts';
-import { LawBroken, type Observation } from '../../../../src/sim/laws/model/law.ts';
+import { Invariants } from '../../../../src/sim/invariants/all-invariants.ts';
+import { InvariantViolation, type Observation } from '../../../../src/sim/invariants/model/invariant.ts';
 import type { ClientOperation } from '../../../../src/sim/linearizability/index.ts';
 import { Network } from '../../../../src/sim/network/network.ts';
-import { Weather, type DirectedPair } from '../../../../src/sim/network/weather.ts';
+import { NetworkConditions, type DirectedLink } from '../../../../src/sim/network/network-conditions.ts';
 import { SimulatedNode } from '../../../../src/sim/node/simulated-node.ts';
-import type { World } from '../../../../src/sim/node/simulated-node.ts';
-import { Archive } from '../../../../src/sim/swarm/checks/archive.ts';
+import type { SimulationContext } from '../../../../src/sim/node/simulated-node.ts';
+import { CommittedArchive } from '../../../../src/sim/swarm/checks/archive.ts';
 import { drawPlan } from '../../../../src/sim/swarm/plan/draw-plan.ts';
-import type { Timing } from '../../../../src/sim/swarm/plan/plan.ts';
+import type { RaftTiming } from '../../../../src/sim/swarm/plan/plan.ts';
 import { hostsOf, settingsOf } from '../../../../src/sim/swarm/plan/settings.ts';
-import { hireCrew } from '../../../../src/sim/workload/all-clients.ts';
-import type { Recording } from '../../../../src/sim/workload/recording/recorded-caller.ts';
+import { createClients } from '../../../../src/sim/workload/all-clients.ts';
+import type { HistorySink } from '../../../../src/sim/workload/recording/call-recorder.ts';
 import { ClientMachine, simulatedDriver } from '../../../../src/sim/workload/recording/simulated-client.ts';
 import { SNAPSHOT_CHUNK_BYTES } from '../../../../src/storage/index.ts';
 import { formatEndpoint } from '../../../../src/wire/names/endpoints.ts';
@@ -27,22 +27,26 @@ import { QuorateError } from '../../../../src/wire/errors.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { allLinks, link } from '../../../support/connectivity.ts';
 import type { Links } from '../../../support/connectivity.ts';
-import type { ScrubPace } from '../../../../src/server/contract/host.ts';
+import type { ScrubSchedule } from '../../../../src/server/host/node-host.ts';
 
 export const E_MS = 300;
-export const TIMING: Timing = { heartbeatMs: 30, electionTimeoutMinMs: E_MS / 2, electionTimeoutMaxMs: E_MS };
+export const TIMING: RaftTiming = {
+  heartbeatMs: 30,
+  minElectionTimeoutMs: E_MS / 2,
+  maxElectionTimeoutMs: E_MS,
+};
 const STORY_LINES = 120;
 const CALL = { timeoutMs: 60_000, signal: undefined };
 
 export interface Premises {
   /** @default the timing that belongs to E_MS */
-  readonly timing?: Timing;
+  readonly timing?: RaftTiming;
   /** The duration of syncs by the position of the node. @default as on a healthy disk */
-  readonly syncMs?: (place: number) => Span;
+  readonly syncMs?: (place: number) => LatencyRange;
   /** The free space that every disk reports. @default none is reported, and disks are not monitored */
   readonly freeBytes?: number;
-  /** The pace at which nodes check their disks. @default that of the product, which begins after a minute */
-  readonly scrubPace?: ScrubPace;
+  /** The rate at which nodes check their disks. @default that of the product, which begins after a minute */
+  readonly scrubPace?: ScrubSchedule;
   /**
    * Uses real sizes for limits and snapshot chunks, and this amount of log between two snapshots. @default small,
    * random sizes
@@ -57,7 +61,7 @@ export interface Put {
   readonly value: Uint8Array;
 }
 
-interface Refusal {
+interface Rejection {
   readonly code: string;
   readonly afterMs: number;
 }
@@ -74,7 +78,7 @@ interface Served {
   readonly returnMs: number;
 }
 
-export class LinkedCluster implements World {
+export class LinkedCluster implements SimulationContext {
   readonly kernel = new Kernel();
   readonly random: RandomSource;
   readonly network: Network;
@@ -86,10 +90,10 @@ export class LinkedCluster implements World {
   readonly recorded: ClientOperation[] = [];
   /** The names of invariants that the test itself violates. */
   readonly suspended = new Set<string>();
-  readonly #laws: Laws;
-  readonly #archive = new Archive();
+  readonly #invariants: Invariants;
+  readonly #archive = new CommittedArchive();
   readonly #story: string[] = [];
-  readonly #loader: Driver;
+  readonly #loader: EngineDriver;
   readonly #stopped = new Set<SimulatedNode>();
   #callIds = 0;
 
@@ -104,21 +108,21 @@ export class LinkedCluster implements World {
     this.random = new RandomSource(seed);
     this.network = new Network({
       kernel: this.kernel,
-      weather: new Weather(this.random),
+      conditions: new NetworkConditions(this.random),
       trace: new TraceHash(),
     });
-    this.network.weather.climate = plan.climate;
+    this.network.conditions.linkQuality = plan.linkQuality;
     const settings = settingsOf(plan);
     this.nodes = settings.map(
       (each) => new SimulatedNode(each, { ...plan, ...(scrubPace === undefined ? {} : { scrubPace }) }, this),
     );
-    this.#laws = new Laws(
+    this.#invariants = new Invariants(
       this.nodes.map(({ member }) => member),
       timing,
     );
     const endpoints = settings.map(({ clientListen }) => formatEndpoint(clientListen));
     for (const [place, node] of this.nodes.entries()) {
-      node.disk.setFaults({ syncMs: syncMs?.(place) ?? SOUND_DISK.syncMs });
+      node.disk.setFaults({ syncMs: syncMs?.(place) ?? HEALTHY_DISK.syncMs });
       node.freeBytes = freeBytes ?? null;
       node.start();
     }
@@ -134,7 +138,7 @@ export class LinkedCluster implements World {
         sessionTtlMs: 60_000,
       },
     );
-    this.#hire(endpoints, hostsOf(plan).clients, timing.electionTimeoutMaxMs);
+    this.#hire(endpoints, hostsOf(plan).clients, timing.maxElectionTimeoutMs);
   }
 
   get ids(): readonly string[] {
@@ -176,23 +180,23 @@ export class LinkedCluster implements World {
       this.ids.filter((to) => to !== from && !links.has(link(from, to))).map((to) => ({ from, to })),
     );
     this.note(() => `these links work: ${[...links].join(' ')}`);
-    this.network.weather.setBlocked(blocked);
+    this.network.conditions.setBlocked(blocked);
   }
 
   /** Limits the bandwidth between nodes from now on. Clients are not affected. */
   narrow(bytesPerMs: number): void {
     this.note(() => `links carry ${bytesPerMs} bytes in a millisecond`);
-    this.network.weather.setNarrow(this.#pairs.map((each) => ({ ...each, bytesPerMs })));
+    this.network.conditions.setThrottled(this.#pairs.map((each) => ({ ...each, bytesPerMs })));
   }
 
   /** Sets the round-trip time between nodes from now on. Clients are not affected. */
   separate(roundTripMs: number): void {
     this.note(() => `a round trip takes ${roundTripMs} ms`);
     const late = { lateMs: roundTripMs / 2, sinceMs: Number.NEGATIVE_INFINITY };
-    this.network.weather.setLate(this.#pairs.map((each) => ({ ...each, ...late })));
+    this.network.conditions.setDelayed(this.#pairs.map((each) => ({ ...each, ...late })));
   }
 
-  get #pairs(): readonly DirectedPair[] {
+  get #pairs(): readonly DirectedLink[] {
     return this.ids.flatMap((from) => this.ids.filter((to) => to !== from).map((to) => ({ from, to })));
   }
 
@@ -205,7 +209,7 @@ export class LinkedCluster implements World {
         left.delete(each);
       }
     };
-    this.kernel.promised();
+    this.kernel.expectMicrotasks();
     putAll().catch(this.kernel.fail);
     while (left.size > 0) await this.run(100);
   }
@@ -213,25 +217,25 @@ export class LinkedCluster implements World {
   /** An additional client puts all values at once. */
   async burst(values: readonly Put[]): Promise<void> {
     const left = new Set(values);
-    this.kernel.promised();
+    this.kernel.expectMicrotasks();
     for (const each of values) this.#putOne(each).then(() => left.delete(each), this.kernel.fail);
     while (left.size > 0) await this.run(100);
   }
 
   /** The additional client makes a put that must fail. Returns the code of its error and the time until then. */
-  async refusal(timeoutMs: number): Promise<Refusal> {
+  async rejection(timeoutMs: number): Promise<Rejection> {
     const sinceMs = this.nowMs;
-    const refusals: Refusal[] = [];
-    this.kernel.promised();
-    this.#putOne({ key: 'refused', value: new Uint8Array() }, timeoutMs).then(
+    const rejections: Rejection[] = [];
+    this.kernel.expectMicrotasks();
+    this.#putOne({ key: 'rejected', value: new Uint8Array() }, timeoutMs).then(
       () => this.kernel.fail(new Error('the put has succeeded')),
       (error: unknown) =>
         QuorateError.is(error)
-          ? refusals.push({ code: error.code, afterMs: this.nowMs - sinceMs })
+          ? rejections.push({ code: error.code, afterMs: this.nowMs - sinceMs })
           : this.kernel.fail(error),
     );
-    while (refusals[0] === undefined) await this.run(100);
-    return refusals[0];
+    while (rejections[0] === undefined) await this.run(100);
+    return rejections[0];
   }
 
   /** Stops a node gracefully. */
@@ -249,7 +253,7 @@ export class LinkedCluster implements World {
   /** From now on, no sync of the node's disk completes. */
   stickDisk(id: string): void {
     this.note(() => `the disk of ${id} is stuck`);
-    this.node(id).disk.setFaults({ ...SOUND_DISK, stuck: true });
+    this.node(id).disk.setFaults({ ...HEALTHY_DISK, stuck: true });
   }
 
   /** Disconnects these nodes for a while, so that their logs are behind. */
@@ -266,12 +270,13 @@ export class LinkedCluster implements World {
   }
 
   observe(seen: Observation): void {
-    const observation = this.#archive.completed(seen);
-    if (observation.type === 'applied') this.#archive.keep(observation.entry, this.nowMs);
+    const observation = this.#archive.fillCompacted(seen);
+    if (observation.type === 'applied') this.#archive.add(observation.entry, this.nowMs);
     try {
-      this.#laws.observe(observation, this.nowMs);
+      this.#invariants.observe(observation, this.nowMs);
     } catch (error) {
-      if (!(error instanceof LawBroken && this.suspended.has(error.law))) this.kernel.fail(error);
+      if (!(error instanceof InvariantViolation && this.suspended.has(error.invariant)))
+        this.kernel.fail(error);
     }
   }
 
@@ -282,9 +287,9 @@ export class LinkedCluster implements World {
   }
 
   #hire(endpoints: readonly string[], hosts: readonly string[], timeoutMs: number): void {
-    const pace = { thinkMsMax: 80, timeoutsMs: [timeoutMs / 2, timeoutMs, 4 * timeoutMs] };
+    const timing = { maxThinkMs: 80, timeoutsMs: [timeoutMs / 2, timeoutMs, 4 * timeoutMs] };
     const { kernel, network, random } = this;
-    const recording: Recording = {
+    const recording: HistorySink = {
       kernel,
       record: (operation) => {
         const { callMs, returnMs } = operation;
@@ -296,12 +301,12 @@ export class LinkedCluster implements World {
         return this.#callIds;
       },
       note: (line) => this.note(line),
-      refused: () => {},
-      broken: kernel.fail,
+      rejected: () => {},
+      fail: kernel.fail,
     };
-    const options = { hosts, endpoints, watchers: [], pace, aheadMs: () => 0 };
-    const { clients } = hireCrew({ kernel, network }, random, options, recording);
-    for (const client of clients) client.work();
+    const options = { hosts, endpoints, watchers: [], timing, aheadMs: () => 0 };
+    const { clients } = createClients({ kernel, network }, random, options, recording);
+    for (const client of clients) client.start();
   }
 }
 

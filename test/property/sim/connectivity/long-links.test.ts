@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { LinkedCluster } from './linked-cluster.ts';
 
 const PREMISES = {
-  timing: { heartbeatMs: 50, electionTimeoutMinMs: 300, electionTimeoutMaxMs: 600 },
+  timing: { heartbeatMs: 50, minElectionTimeoutMs: 300, maxElectionTimeoutMs: 600 },
   // A random limit could allow only one append of 256 bytes in transit, which is too little for the clients over
   // such distances.
   lifeSize: { snapshotLogBytes: 64 * 1_024 * 1_024 },
@@ -60,7 +60,7 @@ test.each([1, 6, 15])(
     const [leader] = cluster.leaders;
     if (leader === undefined) throw new Error(`nobody leads\n${cluster.story}`);
     leader.crash('kill');
-    await cluster.run(250 + 3 * PREMISES.timing.electionTimeoutMaxMs);
+    await cluster.run(250 + 3 * PREMISES.timing.maxElectionTimeoutMs);
     expect(cluster.leadership, cluster.story).not.toBeNull();
   },
 );

@@ -4,7 +4,7 @@ import type { SimulatedNode } from '../../../../src/sim/node/simulated-node.ts';
 import { LinkedCluster } from './linked-cluster.ts';
 
 const BYTES_PER_MS = 1_250;
-const TIMING = { heartbeatMs: 50, electionTimeoutMinMs: 300, electionTimeoutMaxMs: 600 };
+const TIMING = { heartbeatMs: 50, minElectionTimeoutMs: 300, maxElectionTimeoutMs: 600 };
 const VALUES = Array.from({ length: 40 }, (_, i) => ({ key: `${i}`, value: new Uint8Array(64 * 1_024) }));
 const LEAST_MS = (VALUES.length * 64 * 1_024) / BYTES_PER_MS;
 
@@ -115,10 +115,12 @@ test.each([1, 2, 3])(
     const slow = cluster.nodes.find((node) => node !== leader);
     if (slow === undefined || leader === undefined) throw new Error(`nobody leads\n${cluster.story}`);
     const { term } = leader;
-    cluster.network.weather.setNarrow([{ from: leader.id, to: slow.id, bytesPerMs: BYTES_PER_MS / 10 }]);
+    cluster.network.conditions.setThrottled([
+      { from: leader.id, to: slow.id, bytesPerMs: BYTES_PER_MS / 10 },
+    ]);
     await cluster.put(VALUES);
-    leader.sleep(60_000);
-    await cluster.run(5 * TIMING.electionTimeoutMaxMs);
+    leader.pause(60_000);
+    await cluster.run(5 * TIMING.maxElectionTimeoutMs);
     expect(cluster.leadership?.term, cluster.story).toBeGreaterThan(term);
   },
 );

@@ -1,17 +1,18 @@
 /** Complete nodes on an overloaded machine: each sync takes about as long as an election timeout, or longer. */
 import { describe, expect, test } from 'vitest';
-import type { Span } from '../../../../src/sim/disk/index.ts';
+import type { LatencyRange } from '../../../../src/sim/disk/index.ts';
 import { LinkedCluster } from './linked-cluster.ts';
 
-const DEFAULT = { heartbeatMs: 50, electionTimeoutMinMs: 300, electionTimeoutMaxMs: 600 };
-const LOADED: Span = { minMs: 250, maxMs: 450 };
-const OVERLOADED: Span = { minMs: 780, maxMs: 820 };
-const SOUND: Span = { minMs: 0.3, maxMs: 3 };
+const DEFAULT = { heartbeatMs: 50, minElectionTimeoutMs: 300, maxElectionTimeoutMs: 600 };
+const LOADED: LatencyRange = { minMs: 250, maxMs: 450 };
+const OVERLOADED: LatencyRange = { minMs: 780, maxMs: 820 };
+const SOUND: LatencyRange = { minMs: 0.3, maxMs: 3 };
 
 /** A start needs about a dozen syncs. */
 const START_MS = 8_000;
-/** The election timeout that src/raft/state/pace.ts computes from the default and from such syncs. */
-const eMs = ({ maxMs }: Span): number => 600 + 4 * Math.min(600, Math.max(0, maxMs - DEFAULT.heartbeatMs));
+/** The election timeout that src/raft/state/disk-latency.ts computes from the default and from such syncs. */
+const eMs = ({ maxMs }: LatencyRange): number =>
+  600 + 4 * Math.min(600, Math.max(0, maxMs - DEFAULT.heartbeatMs));
 const STABLE_MS = 10_000;
 
 function isUp(cluster: LinkedCluster): boolean {
@@ -30,8 +31,8 @@ async function runUntil(cluster: LinkedCluster, done: () => boolean, withinMs: n
 async function expectStableLeaders(
   seed: number,
   size: number,
-  slowest: Span,
-  syncMs: (place: number) => Span,
+  slowest: LatencyRange,
+  syncMs: (place: number) => LatencyRange,
 ): Promise<void> {
   const cluster = new LinkedCluster(seed, size, { timing: DEFAULT, syncMs });
   const tell = (broken: string): string => `seed ${seed}: ${broken}\n${cluster.story}`;
@@ -41,7 +42,7 @@ async function expectStableLeaders(
   await expectToStay(cluster, tell);
   const first = cluster.leadership?.leader;
   const frozen = cluster.node(first ?? '');
-  frozen.sleep(STABLE_MS);
+  frozen.pause(STABLE_MS);
   await runUntil(cluster, () => cluster.leaders.some(({ id }) => id !== first), 4 * eMs(slowest));
   expect(cluster.leadership?.leader, tell('nobody succeeds after 4 E')).not.toBe(first);
   await expectToStay(cluster, tell);

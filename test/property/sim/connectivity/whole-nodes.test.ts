@@ -138,7 +138,7 @@ describe('a cluster has one stable leader and serves clients within four electio
   test('when the event loop of the leader hangs, and when it resumes', async () => {
     const [cluster, named] = await workingCluster(1, THREE);
     const stuck = cluster.node(idOf(named, 'A'));
-    stuck.sleep(SETTLED_MS + E_MS);
+    stuck.pause(SETTLED_MS + E_MS);
     expect(await expectOneStableLeader(cluster, 'stuck loop')).not.toBe(stuck.id);
   });
 });

@@ -35,7 +35,7 @@ async function smallDirectory(): Promise<DiskImage> {
   return life.disk.snapshot();
 }
 
-/** Returns `harmless` if the directory has its original content, otherwise the code of the refusal. */
+/** Returns `harmless` if the directory has its original content, otherwise the code of the rejection. */
 async function outcome(image: DiskImage, sound: Memory | null): Promise<string> {
   try {
     const found = await memoryOf(image);
@@ -70,7 +70,7 @@ async function openedOn<T>(
     });
     return look(directory, await directory.openLog(MEMBERS));
   })();
-  // Prevents an unhandled rejection. The caller gets the error from the promise itself.
+  // Prevents an unhandled rejection. The principal gets the error from the promise itself.
   opening.catch(() => {});
   await kernel.run(1_000);
   return opening;

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { Damage, DiskFaults, DurableStep, FaultKind } from '../../../../src/sim/disk/index.ts';
+import type { Damage, DiskFaults, DurableStep, DiskFaultKind } from '../../../../src/sim/disk/index.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import { anyStep, EMPTY, type Model, type Step } from '../../storage/model.ts';
 import { runs } from '../../../support/runs.ts';
@@ -31,16 +31,16 @@ const anySteps = fc.array(anyStep, { minLength: 3, maxLength: 10 });
 
 interface Outcome {
   readonly found: Model | null;
-  /** The code of the refusal, or null. */
-  readonly refusal: string | null;
+  /** The code of the rejection, or null. */
+  readonly rejection: string | null;
 }
 
 async function reopen(life: StorageLife): Promise<Outcome> {
   try {
-    return { found: await life.open(), refusal: null };
+    return { found: await life.open(), rejection: null };
   } catch (error) {
     life.crash('exit');
-    if (QuorateError.is(error)) return { found: null, refusal: error.code };
+    if (QuorateError.is(error)) return { found: null, rejection: error.code };
     throw error;
   }
 }
@@ -69,7 +69,7 @@ const DAMAGES: readonly Damage[] = [
 
 describe('damage to a closed directory', () => {
   it('is refused with a specific error or harmless, and a lost tail is detected if the watermark had caught up', async () => {
-    const refusals = new Map<string, number>();
+    const rejections = new Map<string, number>();
     const anyDamage = fc.constantFrom(...DAMAGES);
     await fc.assert(
       fc.asyncProperty(fc.nat(), anySteps, anyDamage, fc.boolean(), async (seed, steps, damage, rests) => {
@@ -78,16 +78,18 @@ describe('damage to a closed directory', () => {
         life.crash('power cut');
         fc.pre(life.disk.damage(damage));
         expect(life.disk.injected.of(damage.kind)).toBe(1);
-        const { found, refusal } = await reopen(life);
-        if (refusal === null) expect(life.lawful).toContainEqual(found);
-        else expect(['CORRUPT', 'RECOVERING', 'FORMAT_UNSUPPORTED']).toContain(refusal);
-        const outcome = `${damage.kind}: ${refusal ?? 'harmless'}`;
-        refusals.set(outcome, (refusals.get(outcome) ?? 0) + 1);
+        const { found, rejection } = await reopen(life);
+        if (rejection === null) expect(life.lawful).toContainEqual(found);
+        else expect(['CORRUPT', 'RECOVERING', 'FORMAT_UNSUPPORTED']).toContain(rejection);
+        const outcome = `${damage.kind}: ${rejection ?? 'harmless'}`;
+        rejections.set(outcome, (rejections.get(outcome) ?? 0) + 1);
       }),
       { numRuns: runs(300) },
     );
     for (const { kind } of DAMAGES) {
-      const seen = [...refusals.keys()].filter((each) => each.startsWith(kind) && !each.endsWith('harmless'));
+      const seen = [...rejections.keys()].filter(
+        (each) => each.startsWith(kind) && !each.endsWith('harmless'),
+      );
       expect(seen, kind).not.toEqual([]);
     }
   });
@@ -100,9 +102,10 @@ describe('damage to a closed directory', () => {
         const life = await livedThrough(seed, lived);
         life.crash('power cut');
         fc.pre(life.disk.damage({ kind: 'lost tail', batches }));
-        const { found, refusal } = await reopen(life);
-        if (refusal === null) expect(life.history.slice(-1 - unvouched(life.history))).toContainEqual(found);
-        else expect(['CORRUPT', 'RECOVERING']).toContain(refusal);
+        const { found, rejection } = await reopen(life);
+        if (rejection === null)
+          expect(life.history.slice(-1 - unvouched(life.history))).toContainEqual(found);
+        else expect(['CORRUPT', 'RECOVERING']).toContain(rejection);
       }),
       { numRuns: runs(200) },
     );
@@ -119,8 +122,8 @@ describe('damage to a closed directory', () => {
         const life = await livedThrough(seed, lived);
         life.crash('power cut');
         fc.pre(life.disk.damage({ kind: 'lost end', beyond: 1 }));
-        const { refusal } = await reopen(life);
-        expect(refusal).toBe('RECOVERING');
+        const { rejection } = await reopen(life);
+        expect(rejection).toBe('RECOVERING');
       }),
       { numRuns: runs(200) },
     );
@@ -159,7 +162,7 @@ describe('damage to a closed directory', () => {
         for (const step of after) await life.write(step);
         await life.close();
         life.disk.restore(backup, 'log');
-        expect((await reopen(life)).refusal).toBe('RECOVERING');
+        expect((await reopen(life)).rejection).toBe('RECOVERING');
       }),
       { numRuns: runs(40) },
     );
@@ -171,7 +174,7 @@ describe('damage to a closed directory', () => {
         const life = await livedThrough(seed, steps);
         life.crash('exit');
         fc.pre(life.disk.damage({ kind: 'lost batches', behind }));
-        expect((await reopen(life)).refusal).toBe('RECOVERING');
+        expect((await reopen(life)).rejection).toBe('RECOVERING');
       }),
       { numRuns: runs(100) },
     );
@@ -190,7 +193,7 @@ describe('damage to a closed directory', () => {
 
 describe('damage to a directory with snapshots', () => {
   it('is refused with a specific error, or leaves only correct entries and chunks', async () => {
-    const refusals = new Set<string>();
+    const rejections = new Set<string>();
     const anyDamage = fc.constantFrom(...DAMAGES);
     await fc.assert(
       fc.asyncProperty(fc.nat(), anySteps, anyDamage, fc.boolean(), async (seed, steps, damage, rests) => {
@@ -204,8 +207,8 @@ describe('damage to a directory with snapshots', () => {
         }
         life.crash('power cut');
         fc.pre(life.disk.damage(damage));
-        const { found, refusal } = await reopen(life);
-        refusals.add(refusal ?? 'none');
+        const { found, rejection } = await reopen(life);
+        rejections.add(rejection ?? 'none');
         if (found === null) return;
         const lived = life.history.map(({ entries }) => entries.slice(found.base.index));
         expect(lived).toContainEqual(found.entries);
@@ -213,7 +216,7 @@ describe('damage to a directory with snapshots', () => {
       }),
       { numRuns: runs(150) },
     );
-    expect([...refusals].toSorted()).toEqual(['CORRUPT', 'RECOVERING', 'none']);
+    expect([...rejections].toSorted()).toEqual(['CORRUPT', 'RECOVERING', 'none']);
   });
 });
 
@@ -223,7 +226,7 @@ function codeOf(error: unknown): string {
 }
 
 interface Sickness {
-  readonly kind: FaultKind;
+  readonly kind: DiskFaultKind;
   readonly faults: Partial<DiskFaults>;
   readonly health: Partial<DiskFaults>;
 }
@@ -254,9 +257,9 @@ describe('a disk on which one operation fails', () => {
           await life.rest();
           life.crash('power cut');
           happened += life.disk.injected.of(kind);
-          const { found, refusal } = await reopen(life);
-          if (refusal === null) expect(life.lawful).toContainEqual(found);
-          else expect(['CORRUPT', 'RECOVERING']).toContain(refusal);
+          const { found, rejection } = await reopen(life);
+          if (rejection === null) expect(life.lawful).toContainEqual(found);
+          else expect(['CORRUPT', 'RECOVERING']).toContain(rejection);
         }),
         { numRuns: runs(60) },
       );

@@ -1,14 +1,14 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type Change, DiskImage } from '../../../../src/sim/disk/image.ts';
-import { Journal } from '../../../../src/sim/disk/journal.ts';
+import { type DiskChange, DiskImage } from '../../../../src/sim/disk/image.ts';
+import { UndoJournal } from '../../../../src/sim/disk/journal.ts';
 import { keyText, OrderedRecords } from '../../../../src/sim/disk/ordered-records.ts';
 
 const anyKey = fc.uint8Array({ minLength: 1, maxLength: 2, max: 3 });
 const anyBytes = fc.uint8Array({ minLength: 1, maxLength: 6 });
 const anyName = fc.constantFrom('a', 'b');
 
-const anyChange: fc.Arbitrary<Change> = fc.oneof(
+const anyChange: fc.Arbitrary<DiskChange> = fc.oneof(
   fc.record({
     kind: fc.constant('batch' as const),
     deletes: fc.array(anyKey, { maxLength: 3 }),
@@ -20,8 +20,8 @@ const anyChange: fc.Arbitrary<Change> = fc.oneof(
 
 function emptyImage(): DiskImage {
   const image = new DiskImage();
-  image.apply({ kind: 'folder', folder: 'directory', there: true });
-  image.apply({ kind: 'folder', folder: 'log', there: true });
+  image.apply({ kind: 'folder', folder: 'directory', exists: true });
+  image.apply({ kind: 'folder', folder: 'log', exists: true });
   return image;
 }
 
@@ -35,14 +35,14 @@ describe('the journal of a disk image', () => {
     fc.assert(
       fc.property(fc.array(fc.tuple(anyChange, fc.boolean()), { maxLength: 12 }), (script) => {
         const image = emptyImage();
-        const journal = new Journal(image);
+        const journal = new UndoJournal(image);
         const alone = emptyImage();
         for (const [change, isKept] of script) {
           journal.apply(change, 'synced');
           if (isKept) alone.apply(change);
         }
         const entries = [...journal.entries];
-        const lost = journal.keep((entry) => script[entries.indexOf(entry)]?.[1] === true);
+        const lost = journal.retain((entry) => script[entries.indexOf(entry)]?.[1] === true);
         expect(lost).toBe(script.filter(([, isKept]) => !isKept).length);
         expect(contents(image)).toEqual(contents(alone));
       }),

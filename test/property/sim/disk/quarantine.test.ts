@@ -22,11 +22,11 @@ async function livedIn(seed: number): Promise<StorageLife> {
 async function replaceState(life: StorageLife): Promise<void> {
   const { directory } = life;
   const replacing = async (): Promise<void> => {
-    await directory.distrust('its state is not that of n2 and n3');
+    await directory.markSnapshotsUntrusted('its state is not that of n2 and n3');
     const right = snapshotAt(RIGHT, directory.snapshots.chunkBytes, { chunks: 2 });
     await fetchSnapshot(directory.snapshots, right);
     await life.log.close();
-    await directory.trust(right.manifest);
+    await directory.trustOnlySnapshot(right.manifest);
   };
   await life.settled(replacing());
 }

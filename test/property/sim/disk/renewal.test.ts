@@ -42,7 +42,7 @@ test.each(['exit', 'power cut'] as const)(
         left -= 1;
         return left === 0 ? how : null;
       };
-      await life.settled(life.directory.renew('an older copy'));
+      await life.settled(life.directory.replaceWithEmpty('an older copy'));
       const isWhole = life.isAlive;
       life.crashesAt = () => null;
       if (isWhole) life.crash('exit');

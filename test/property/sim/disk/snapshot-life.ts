@@ -69,7 +69,7 @@ export class SnapshotLife extends StorageLife {
     if (made === null) return;
     this.kept = snapshots.manifests.slice(0, 2);
     const deleted = await this.settled(
-      snapshots.keepOnly(new Set(this.kept.map(({ id }) => id))).then(() => true),
+      snapshots.deleteAllExcept(new Set(this.kept.map(({ id }) => id))).then(() => true),
     );
     const older = this.kept[1];
     if (deleted === true && older !== undefined) this.log.compact(older.last.index, () => {});

@@ -178,7 +178,7 @@ export class StorageLife {
       outcome.isSettled = true;
     };
     promise.then(settle, settle);
-    this.kernel.promised();
+    this.kernel.expectMicrotasks();
     const untilMs = this.kernel.now() + PATIENCE_MS;
     while (!outcome.isSettled && this.isAlive && this.kernel.now() < untilMs) {
       await this.kernel.run(this.kernel.now() + 1);

@@ -2,8 +2,13 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { createStateMachine } from '../../../../src/kv/index.ts';
-import type { Operation, Reply } from '../../../../src/kv/contract/operation.ts';
-import { checkBlackBox, judge, readLines, writeLine } from '../../../../src/sim/linearizability/index.ts';
+import type { Operation, OperationResponse } from '../../../../src/kv/contract/operation.ts';
+import {
+  checkBlackBox,
+  checkLinearizability,
+  readLines,
+  writeLine,
+} from '../../../../src/sim/linearizability/index.ts';
 import type { ClientOperation, CommittedEntry } from '../../../../src/sim/linearizability/index.ts';
 import { fencedExecution, unheardFenceExecution } from '../../../support/histories/execution.ts';
 import { runs } from '../../../support/runs.ts';
@@ -11,7 +16,7 @@ import { runs } from '../../../support/runs.ts';
 it('both checkers accept the decisions of the state machine about fenced writes', () => {
   fc.assert(
     fc.property(fencedExecution(24), ({ history, log }) => {
-      expect(judge(history, log)).toMatchObject({ verdict: 'legal', report: '' });
+      expect(checkLinearizability(history, log)).toMatchObject({ verdict: 'legal', report: '' });
       expect(checkBlackBox(history)).toEqual({ type: 'legal' });
       expect(readLines(history.map(writeLine).join('\n')).map(writeLine)).toEqual(history.map(writeLine));
     }),
@@ -22,7 +27,7 @@ it('both checkers accept the decisions of the state machine about fenced writes'
 it('a valid history is accepted even if adding or removing a fence has an unknown outcome', () => {
   fc.assert(
     fc.property(unheardFenceExecution(24), ({ history, log }) => {
-      expect(judge(history, log)).toMatchObject({ verdict: 'legal', report: '' });
+      expect(checkLinearizability(history, log)).toMatchObject({ verdict: 'legal', report: '' });
     }),
     { numRuns: runs(300) },
   );
@@ -40,7 +45,7 @@ it('both checkers reject a refused write that is reported as successful, and the
         if (forgery === null) continue;
         const bad = history.with(at, forgery.operation);
         told[forgery.as] += 1;
-        expect(judge(bad, log).verdict).toBe('illegal');
+        expect(checkLinearizability(bad, log).verdict).toBe('illegal');
         if (checkBlackBox(bad).type === 'illegal') seen[forgery.as] += 1;
       }
     }),
@@ -63,19 +68,19 @@ function forge(call: ClientOperation, log: readonly CommittedEntry[], entry: num
   if (call.type !== 'write' || call.outcome.type !== 'ok') return null;
   const { output } = call.outcome;
   const { type, revision } = output;
-  const as = (kind: Forgery['as'], forged: Reply): Forgery => ({
+  const as = (kind: Forgery['as'], forged: OperationResponse): Forgery => ({
     as: kind,
     operation: { ...call, outcome: { type: 'ok', output: forged } },
   });
   if (type === 'put' || type === 'delete' || type === 'increment')
     return as('kept out', { type: 'failure', revision, failure: { code: 'FENCED', current: null } });
   if (type !== 'failure' || output.failure.code !== 'FENCED') return null;
-  const reply = withoutFences(call.operation, log.slice(0, entry));
-  return reply.type === 'failure' ? null : as('done', reply);
+  const response = withoutFences(call.operation, log.slice(0, entry));
+  return response.type === 'failure' ? null : as('done', response);
 }
 
-/** Returns the answer that the write would have got without fences, so that nothing else is wrong with it. */
-function withoutFences(operation: Operation, before: readonly CommittedEntry[]): Reply {
+/** Returns the response that the write would have got without fences, so that nothing else is wrong with it. */
+function withoutFences(operation: Operation, before: readonly CommittedEntry[]): OperationResponse {
   const machine = createStateMachine();
   for (const { index, clusterTimeMs, requests, term } of before)
     machine.apply(index, clusterTimeMs, requests, term);
@@ -87,4 +92,4 @@ function withoutFences(operation: Operation, before: readonly CommittedEntry[]):
   return machine.apply(machine.appliedIndex + 1, 0, requests).at(-1) ?? expect.unreachable();
 }
 
-const NO_SESSION = { session: 0n, sequence: 0, acknowledgedThrough: 0, caller: 'node' as const };
+const NO_SESSION = { session: 0n, sequence: 0, acknowledgedThrough: 0, principal: 'node' as const };

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { checkBlackBox, judge } from '../../../../src/sim/linearizability/index.ts';
+import { checkBlackBox, checkLinearizability } from '../../../../src/sim/linearizability/index.ts';
 import {
   anyExecution,
   leasedExecution,
@@ -15,7 +15,7 @@ it('both checkers accept the history of operations that were executed one after 
     fc.property(
       fc.oneof(anyExecution(40), leasedExecution(40), recordedLeaseExecution(40)),
       ({ history, log }) => {
-        expect(judge(history, log)).toMatchObject({ verdict: 'legal', report: '' });
+        expect(checkLinearizability(history, log)).toMatchObject({ verdict: 'legal', report: '' });
       },
     ),
     { numRuns: runs(200) },

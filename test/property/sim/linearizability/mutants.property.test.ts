@@ -1,7 +1,11 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { checkBlackBox, checkReplay, judge } from '../../../../src/sim/linearizability/index.ts';
+import {
+  checkBlackBox,
+  checkReplay,
+  checkLinearizability,
+} from '../../../../src/sim/linearizability/index.ts';
 import type { History } from '../../../../src/sim/linearizability/index.ts';
 import { leaseEnds } from '../../../../src/sim/linearizability/lease-ends.ts';
 import { storeCall, storeModel } from '../../../../src/sim/linearizability/models/store.ts';
@@ -57,7 +61,7 @@ describe('a legal history with one wrong change', () => {
   it('is rejected if no order of its calls explains it, and the two checkers never contradict each other', () => {
     fc.assert(
       fc.property(small, ({ mutant: { history, log } }) => {
-        const { verdict } = judge(history, log);
+        const { verdict } = checkLinearizability(history, log);
         expect(verdict).not.toBe('contradiction');
         if (!triedAllOrders(history)) expect(verdict).toBe('illegal');
       }),
@@ -65,7 +69,7 @@ describe('a legal history with one wrong change', () => {
     );
   });
 
-  it('is rejected by the order checker, even if it is long, when a reply does not match the log', () => {
+  it('is rejected by the order checker, even if it is long, when a response does not match the log', () => {
     const plain: readonly Mutation[] = ['contentsOfAnother', 'appliedYetFailed', 'lostFromLog', 'twiceInLog'];
     fc.assert(
       fc.property(mutants(heardExecution(60), plain), ({ mutant: { history, log } }) => {
@@ -80,9 +84,9 @@ function triedAllOrders(history: History): boolean {
   const calls = [...history, ...leaseEnds(history)].flatMap((operation) => {
     const { type, outcome } = operation;
     const ordered = type === 'write' || (outcome.type === 'ok' && outcome.output.level === 'linearizable');
-    const isOfPast =
-      type === 'write' ? operation.operation.type === 'compact' : operation.query.type === 'past';
-    return ordered && !isOfPast && outcome.type !== 'failed' ? [storeCall(operation)] : [];
+    const isHistorical =
+      type === 'write' ? operation.operation.type === 'compact' : operation.query.type === 'historical';
+    return ordered && !isHistorical && outcome.type !== 'failed' ? [storeCall(operation)] : [];
   });
   return isLinearizable(withEndsInSight(), calls);
 }
@@ -95,13 +99,14 @@ function withEndsInSight(): StoreModel {
   const model = storeModel({ keys: KEYS, leases: LEASES, granted: new Set() });
   return {
     ...model,
-    answered(state, input, output) {
-      const after = model.answered(state, input, output);
+    step(state, input, output) {
+      const after = model.step(state, input, output);
       return after?.leases.size === state.leases.size ? after : null;
     },
-    unheard(state, input) {
+    stepUnknown(state, input) {
       const { call } = input;
-      if (call.type === 'read' || call.operation.type !== 'leaseRevoke') return model.unheard(state, input);
+      if (call.type === 'read' || call.operation.type !== 'leaseRevoke')
+        return model.stepUnknown(state, input);
       return state.leases.has(call.operation.id) ? withoutLease(state, call.operation.id) : null;
     },
   };

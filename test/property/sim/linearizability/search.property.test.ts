@@ -18,24 +18,24 @@ const MODEL = registerModel('0');
 const REFUTES_ALL = { toggle: (): void => undefined, add: (): boolean => false };
 
 const value = fc.constantFrom('0', '1', '2');
-const action: fc.Arbitrary<Pick<RegisterCall, 'input' | 'heard'>> = fc.oneof(
+const action: fc.Arbitrary<Pick<RegisterCall, 'input' | 'response'>> = fc.oneof(
   value.map((written) => ({
     input: { type: 'write', value: written } as const,
-    heard: { output: null },
+    response: { output: null },
   })),
-  value.map((read) => ({ input: { type: 'read' } as const, heard: { output: read } })),
+  value.map((read) => ({ input: { type: 'read' } as const, response: { output: read } })),
   fc.record({
     input: fc.record({ type: fc.constant('compareAndSet' as const), expected: value, value }),
-    heard: fc.record({ output: fc.boolean() }),
+    response: fc.record({ output: fc.boolean() }),
   }),
-  value.map((written) => ({ input: { type: 'write', value: written } as const, heard: null })),
+  value.map((written) => ({ input: { type: 'write', value: written } as const, response: null })),
 );
 
 const register: fc.Arbitrary<readonly RegisterCall[]> = fc.array(
   fc.tuple(action, fc.nat(8), fc.nat(8)).map(([does, callMs, tookMs]) => ({
     ...does,
     callMs,
-    returnMs: does.heard === null ? Infinity : callMs + tookMs,
+    returnMs: does.response === null ? Infinity : callMs + tookMs,
   })),
   { minLength: 3, maxLength: 7 },
 );

@@ -1,26 +1,31 @@
 /**
- * Runs transactions on the real state machine, sequentially and concurrently. Both checkers must accept its answers
+ * Runs transactions on the real state machine, sequentially and concurrently. Both checkers must accept its responses
  * and reject falsified ones.
  */
 import { describe, expect, test } from 'vitest';
 
 import { createStateMachine } from '../../../../src/kv/index.ts';
-import type { KvRecord, Operation, Reply, StepResult } from '../../../../src/kv/contract/operation.ts';
-import { ownRequest } from '../../../../src/server/writes/write-batches.ts';
+import type {
+  KvRecord,
+  Operation,
+  OperationResponse,
+  StepResult,
+} from '../../../../src/kv/contract/operation.ts';
+import { toInternalRequest } from '../../../../src/server/writes/write-batches.ts';
 import {
   checkBlackBox,
   describeOperation,
-  judge,
+  checkLinearizability,
   readLines,
   writeLine,
 } from '../../../../src/sim/linearizability/index.ts';
 import type { ClientOperation, CommittedEntry } from '../../../../src/sim/linearizability/index.ts';
 import { RandomSource } from '../../../../src/sim/kernel/random.ts';
-import { Memory } from '../../../../src/sim/workload/requests/memory.ts';
+import { ClientKnowledge } from '../../../../src/sim/workload/requests/client-knowledge.ts';
 import { drawOperation } from '../../../../src/sim/workload/requests/operations.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../../src/wire/log/envelope.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
-import { levelOf } from '../../../../src/wire/messages/read-level.ts';
+import { readLevelName } from '../../../../src/wire/messages/read-level.ts';
 
 interface Recorded {
   readonly history: readonly ClientOperation[];
@@ -33,7 +38,7 @@ interface Recorded {
 function record(seed: number, length: number): Recorded {
   const machine = createStateMachine();
   const draws = new RandomSource(seed).stream('operations');
-  const memory = new Memory();
+  const memory = new ClientKnowledge();
   const history: ClientOperation[] = [];
   const log: CommittedEntry[] = [];
   for (let at = 0; at < length; at += 1) {
@@ -43,7 +48,7 @@ function record(seed: number, length: number): Recorded {
     const call = { client: `c${at}`, callId: at, ...times };
     if (asked.type === 'read') {
       const result = machine.query(asked.query, DEFAULT_LIMITS);
-      const output = { revision: machine.revision, level: levelOf(asked.level), result };
+      const output = { revision: machine.revision, level: readLevelName(asked.level), result };
       history.push({
         ...call,
         ...asked,
@@ -51,13 +56,13 @@ function record(seed: number, length: number): Recorded {
         minRevision: 0,
         outcome: { type: 'ok', output },
       });
-      memory.shown(machine.revision, result);
+      memory.learnFromRead(machine.revision, result);
       continue;
     }
-    const reply = commit(machine, log, asked.operation);
+    const response = commit(machine, log, asked.operation);
     if (isLost) history.push({ ...call, ...asked, returnMs: Infinity, outcome: { type: 'unknown' } });
-    else history.push({ ...call, ...asked, outcome: { type: 'ok', output: reply } });
-    memory.told(reply);
+    else history.push({ ...call, ...asked, outcome: { type: 'ok', output: response } });
+    memory.learnFromWrite(response);
   }
   return { history, log };
 }
@@ -66,20 +71,20 @@ function commit(
   machine: ReturnType<typeof createStateMachine>,
   log: CommittedEntry[],
   operation: Operation,
-): Reply {
+): OperationResponse {
   const index = machine.appliedIndex + 1;
-  const { requests } = decodeEnvelope(encodeEnvelope(0, [ownRequest(operation)]));
+  const { requests } = decodeEnvelope(encodeEnvelope(0, [toInternalRequest(operation)]));
   log.push({ index, term: 1, clusterTimeMs: 0, requests });
-  const [reply] = machine.apply(index, 0, requests);
-  if (reply === undefined) throw new Error('one request, one reply');
-  return reply;
+  const [response] = machine.apply(index, 0, requests);
+  if (response === undefined) throw new Error('one request, one response');
+  return response;
 }
 
 describe('transactions, reads of earlier revisions and compactions', () => {
-  test('both checkers accept the answers of the state machine', () => {
+  test('both checkers accept the responses of the state machine', () => {
     for (let seed = 1; seed <= 30; seed += 1) {
       const { history, log } = record(seed, 60);
-      expect(judge(history, log).report).toBe('');
+      expect(checkLinearizability(history, log).report).toBe('');
       expect(checkBlackBox(history).type).not.toBe('illegal');
     }
   });
@@ -89,10 +94,10 @@ describe('transactions, reads of earlier revisions and compactions', () => {
     for (let seed = 1; seed <= 20; seed += 1) {
       const { history, log } = record(seed, 120);
       for (const [at, operation] of history.entries()) {
-        const forged = forgePast(operation);
+        const forged = forgeHistoricalRead(operation);
         if (forged === null) continue;
         told += 1;
-        expect(judge(history.with(at, forged), log).replay.type).toBe('illegal');
+        expect(checkLinearizability(history.with(at, forged), log).replay.type).toBe('illegal');
       }
     }
     expect(told).toBeGreaterThan(10);
@@ -116,7 +121,7 @@ describe('transactions, reads of earlier revisions and compactions', () => {
         if (forged === null) continue;
         told += 1;
         const bad = history.with(at, forged);
-        expect(judge(bad, log).verdict).toBe('illegal');
+        expect(checkLinearizability(bad, log).verdict).toBe('illegal');
         if (checkBlackBox(bad).type === 'illegal') seen += 1;
       }
     }
@@ -147,12 +152,12 @@ function forge(operation: ClientOperation): ClientOperation | null {
 }
 
 /** Returns the operation with one record more or fewer in a read of an earlier revision, or null if it has none. */
-function forgePast(operation: ClientOperation): ClientOperation | null {
+function forgeHistoricalRead(operation: ClientOperation): ClientOperation | null {
   if (operation.type !== 'write' || operation.outcome.type !== 'ok') return null;
   const { output } = operation.outcome;
   if (output.type !== 'txn') return null;
   const results = output.results.map((each): StepResult => {
-    if (each.type !== 'past') return each;
+    if (each.type !== 'historical') return each;
     if (each.result.type === 'scan')
       return { ...each, result: { ...each.result, count: each.result.count + 1 } };
     const records = each.result.records.map((found) => (found === null ? RECORD : null));

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 
 import { connect, type Entry } from '../../../../src/client/index.ts';
 import { StoreNode } from '../store-node.ts';
-import { standing, traces } from '../../../support/lines.ts';
+import { standing, traces } from '../../../support/wait-queues.ts';
 
 async function nextOf(leaders: AsyncIterator<Entry, void>): Promise<string | undefined> {
   const { value } = await leaders.next();

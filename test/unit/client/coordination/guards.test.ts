@@ -56,21 +56,21 @@ test('a client that got a lock after the history was compacted is still notified
 });
 
 /**
- * Refuses the first watch permanently, as nodes do while a token is being replaced. `refused` resolves when that
+ * Refuses the first watch permanently, as nodes do while a token is being replaced. `rejected` resolves when that
  * has happened.
  */
-function refusingOnce(store: StoreNode): { readonly refused: Promise<unknown> } {
+function rejectingOnce(store: StoreNode): { readonly rejected: Promise<unknown> } {
   const { watch } = store.node.script;
-  const refusal = new AbortController();
+  const rejection = new AbortController();
   store.node.script = {
     ...store.node.script,
     watch: (message, to) => {
-      if (message.type !== 'watch' || refusal.signal.aborted) return watch?.(message, to);
+      if (message.type !== 'watch' || rejection.signal.aborted) return watch?.(message, to);
       to.say(failed(message.id, 'UNAUTHENTICATED'));
-      refusal.abort();
+      rejection.abort();
     },
   };
-  return { refused: once(refusal.signal, 'abort') };
+  return { rejected: once(rejection.signal, 'abort') };
 }
 
 function deleteUnder(store: StoreNode, start: string): void {
@@ -81,10 +81,10 @@ function deleteUnder(store: StoreNode, start: string): void {
 test('a lock holder whose watch was refused is still notified when its lock key is deleted', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
-  const { refused } = refusingOnce(store);
+  const { rejected } = rejectingOnce(store);
   const held = await db.lock('jobs', { ttlMs: 3_000 });
   const lost = once(held.lost, 'abort');
-  await refused;
+  await rejected;
   deleteUnder(store, '~');
   await lost;
   expect(held.lost.reason).toMatchObject({ code: 'LEASE_NOT_FOUND' });
@@ -93,13 +93,13 @@ test('a lock holder whose watch was refused is still notified when its lock key 
 test('a queue worker whose watch was refused is still notified when another worker takes over its item', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
-  const { refused } = refusingOnce(store);
+  const { rejected } = rejectingOnce(store);
   await db.queue('mails').push('mail');
   const job = await db.queue('mails').take({ ttlMs: 3_000 });
   const lost = once(job.lost, 'abort');
-  await refused;
-  deleteUnder(store, job.line);
-  store.put(job.line, 'the next worker');
+  await rejected;
+  deleteUnder(store, job.waitQueue);
+  store.put(job.waitQueue, 'the next worker');
   await lost;
   expect(job.lost.reason).toMatchObject({ code: 'LEASE_NOT_FOUND' });
 });

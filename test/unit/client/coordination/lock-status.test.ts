@@ -2,9 +2,9 @@ import { hostname } from 'node:os';
 
 import { expect, test } from 'vitest';
 
-import { connectOn } from '../../../../src/client/connect.ts';
+import { connectWithPlatform } from '../../../../src/client/connect.ts';
 import { connect, type Db } from '../../../../src/client/index.ts';
-import { standing } from '../../../support/lines.ts';
+import { standing } from '../../../support/wait-queues.ts';
 import { nodePlatform } from '../../../support/scenarios/node-platform.ts';
 import { StoreNode } from '../store-node.ts';
 
@@ -68,7 +68,7 @@ test('semaphores, barriers and queue jobs record who holds them, and a client wi
     expect(await texts(db, '~barrier/gate#')).toEqual([SELF]);
     expect(await texts(db, '~queue/mails#taken/')).toEqual(['worker 7']);
 
-    await using page = await connectOn(nodePlatform, store.node.url, {});
+    await using page = await connectWithPlatform(nodePlatform, store.node.url, {});
     await page.lock('jobs');
     expect((await db.lockStatus('jobs')).holder?.who).toBe('');
   });

@@ -6,13 +6,13 @@ import { connect, type Db } from '../../../../src/client/index.ts';
 import type { Operation } from '../../../../src/kv/contract/operation.ts';
 import { decodeAcknowledged } from '../../../../src/wire/operations/acknowledged-operation.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
-import { typeOf } from '../../../../src/wire/operations/header.ts';
+import { peekOperationType } from '../../../../src/wire/operations/header.ts';
 import { failed } from '../scripted-node.ts';
 import { StoreNode } from '../store-node.ts';
-import { standing, traces } from '../../../support/lines.ts';
+import { standing, traces } from '../../../support/wait-queues.ts';
 import { ignoreStalls } from '../../../support/ignore-stalls.ts';
 
-const LINE = '~lock/jobs#';
+const WAIT_QUEUE = '~lock/jobs#';
 
 async function withStore(use: (db: Db, store: StoreNode) => Promise<void>): Promise<void> {
   await using store = await StoreNode.start();
@@ -20,15 +20,17 @@ async function withStore(use: (db: Db, store: StoreNode) => Promise<void>): Prom
   await use(db, store);
 }
 
-/** The ticket's key for each watch that was opened, in order. */
+/** The key of each watch that was opened, in order. */
 function watched({ node }: StoreNode): readonly string[] {
   return node.conversations
     .flatMap(({ heard }) => heard)
     .flatMap((message) => (message.type === 'watch' ? [Buffer.from(message.range.start).toString()] : []));
 }
 
-function takesTicket(operation: Operation): boolean {
-  return operation.type === 'txn' && operation.do.some((step) => step.type === 'put' && step.ticket === true);
+function hasSequentialPut(operation: Operation): boolean {
+  return (
+    operation.type === 'txn' && operation.do.some((step) => step.type === 'put' && step.sequential === true)
+  );
 }
 
 test('one client holds the lock, and the others get it in their order with increasing tokens', async () => {
@@ -44,7 +46,7 @@ test('one client holds the lock, and the others get it in their order with incre
           return lock.token;
         }),
       );
-      await standing(db, LINE, others.length + 1);
+      await standing(db, WAIT_QUEUE, others.length + 1);
     }
     expect(order).toEqual([]);
     await first.release();
@@ -55,21 +57,21 @@ test('one client holds the lock, and the others get it in their order with incre
   });
 });
 
-test('the holder watches its own ticket, and each waiting client only the ticket before its own', async () => {
+test('the holder watches its own sequential key, and each waiting client only the sequential key before its own', async () => {
   await withStore(async (db, store) => {
     await using watcher = await connect(store.node.url);
     const held = await db.lock('jobs');
     const waiting: Promise<AsyncDisposable>[] = [];
     for (let count = 2; count <= 4; count += 1) {
       waiting.push(db.lock('jobs'));
-      await standing(watcher, LINE, count);
+      await standing(watcher, WAIT_QUEUE, count);
     }
     await held.release();
     for (const each of waiting) await (await each)[Symbol.asyncDispose]();
-    const [own, ...tickets] = watched(store).filter((key) => key !== LINE);
-    expect(own).toBe(tickets[0]);
-    expect(tickets).toHaveLength(3);
-    expect(new Set(tickets).size).toBe(3);
+    const [own, ...sequentialKeys] = watched(store).filter((key) => key !== WAIT_QUEUE);
+    expect(own).toBe(sequentialKeys[0]);
+    expect(sequentialKeys).toHaveLength(3);
+    expect(new Set(sequentialKeys).size).toBe(3);
   });
 });
 
@@ -95,13 +97,13 @@ test('a client that gives up leaves nothing behind, and the clients after it mov
     const stopped = expect(db.lock('jobs', { signal: stop.signal })).rejects.toMatchObject({
       code: 'ABORTED',
     });
-    const [, ticket] = await standing(db, LINE, 2);
+    const [, sequentialKey] = await standing(db, WAIT_QUEUE, 2);
     const last = db.lock('jobs');
-    await standing(db, LINE, 3);
+    await standing(db, WAIT_QUEUE, 3);
     stop.abort();
     await stopped;
-    expect(await traces(db)).not.toContain(ticket);
-    expect(await standing(db, LINE, 2)).not.toContain(ticket);
+    expect(await traces(db)).not.toContain(sequentialKey);
+    expect(await standing(db, WAIT_QUEUE, 2)).not.toContain(sequentialKey);
     await held.release();
     await (await last).release();
     expect(await traces(db)).toEqual([]);
@@ -113,7 +115,7 @@ test('a client that gives up while its lease is being granted leaves no lease be
   await using other = await connect(store.node.url);
   const db = await connect(store.node.url);
   const stop = new AbortController();
-  store.answers = ({ type }) => {
+  store.responses = ({ type }) => {
     if (type === 'leaseGrant') stop.abort();
     return type !== 'leaseGrant';
   };
@@ -129,7 +131,7 @@ test('a client that gives up and is closed while its lease is being granted leav
   const db = await connect(store.node.url);
   const stop = new AbortController();
   const closed = new Promise<void>((resolve) => {
-    store.answers = ({ type }) => {
+    store.responses = ({ type }) => {
       if (type !== 'leaseGrant') return true;
       stop.abort();
       resolve(db.close());
@@ -146,25 +148,27 @@ test('a client whose time is up gets an error and leaves nothing behind', async 
   await withStore(async (db) => {
     const held = await db.lock('jobs');
     await expect(db.lock('jobs', { timeoutMs: 150 })).rejects.toMatchObject({ code: 'TIMEOUT' });
-    expect(await standing(db, LINE, 1)).toHaveLength(1);
+    expect(await standing(db, WAIT_QUEUE, 1)).toHaveLength(1);
     await held.release();
     expect(await traces(db)).toEqual([]);
   });
 });
 
-test('a lock request that is repeated after a lost answer joins the queue only once', async () => {
+test('a lock request that is repeated after a lost response joins the queue only once', async () => {
   await withStore(async (db, store) => {
-    let tickets = 0;
-    store.answers = (operation) => {
-      if (!takesTicket(operation)) return true;
-      tickets += 1;
-      // The first request is applied, and its answer is lost.
-      if (tickets === 1) store.node.conversations.at(-1)?.cut();
-      return tickets > 1;
+    let sequentialKeys = 0;
+    store.responses = (operation) => {
+      if (!hasSequentialPut(operation)) return true;
+      sequentialKeys += 1;
+      // The first request is applied, and its response is lost.
+      if (sequentialKeys === 1) store.node.conversations.at(-1)?.cut();
+      return sequentialKeys > 1;
     };
     await using lock = await db.lock('jobs');
-    expect(tickets).toBe(2);
-    expect(await standing(db, LINE, 1)).toEqual([`${LINE}${String(lock.token).padStart(16, '0')}`]);
+    expect(sequentialKeys).toBe(2);
+    expect(await standing(db, WAIT_QUEUE, 1)).toEqual([
+      `${WAIT_QUEUE}${String(lock.token).padStart(16, '0')}`,
+    ]);
   });
 });
 
@@ -173,13 +177,13 @@ test('a client that loses its lease while it waits joins the queue again at the 
   await withStore(async (db, store) => {
     const held = await db.lock('jobs');
     const unlucky = db.lock('jobs', { ttlMs: 300 });
-    const [, ticket = ''] = await standing(db, LINE, 2);
+    const [, sequentialKey = ''] = await standing(db, WAIT_QUEUE, 2);
     const patient = db.lock('jobs');
-    await standing(db, LINE, 3);
-    const lease = (await db.get(ticket))?.lease ?? 0n;
+    await standing(db, WAIT_QUEUE, 3);
+    const lease = (await db.get(sequentialKey))?.lease ?? 0n;
     store.apply({ type: 'leaseRevoke', id: lease });
-    await standing(db, LINE, 2);
-    await standing(db, LINE, 3);
+    await standing(db, WAIT_QUEUE, 2);
+    await standing(db, WAIT_QUEUE, 3);
     await held.release();
     const next = await patient;
     await next.release();
@@ -191,10 +195,10 @@ test('a waiting client whose lease was revoked returns the lock only with a toke
   await withStore(async (db, store) => {
     const held = await db.lock('jobs');
     const waits = db.lock('jobs');
-    const [, ticket = ''] = await standing(db, LINE, 2);
-    // The client does not renew its lease for a long time, but it is notified at once that no ticket is before its
-    // own.
-    store.apply({ type: 'leaseRevoke', id: (await db.get(ticket))?.lease ?? 0n });
+    const [, sequentialKey = ''] = await standing(db, WAIT_QUEUE, 2);
+    // The client does not renew its lease for a long time, but it is notified at once that no sequential key is before
+    // its own.
+    store.apply({ type: 'leaseRevoke', id: (await db.get(sequentialKey))?.lease ?? 0n });
     await held.release();
     await using lock = await waits;
     expect(await db.verify(lock)).toEqual({ holds: true, current: lock.token });
@@ -224,11 +228,16 @@ test('a lock request that is refused with SESSION_NOT_OWNED is repeated, and get
     ...store.node.script,
     write: (message, to) => {
       const decoded = decodeAcknowledged(message.operation, DEFAULT_LIMITS);
-      const isTicket = decoded.ok && takesTicket(decoded.value.operation);
-      if (isTicket) attempts += 1;
-      if (!isTicket || attempts > 1) return write?.(message, to);
+      const isSequential = decoded.ok && hasSequentialPut(decoded.value.operation);
+      if (isSequential) attempts += 1;
+      if (!isSequential || attempts > 1) return write?.(message, to);
       const failure = { code: 'SESSION_NOT_OWNED', owner: 'token:before' } as const;
-      to.say({ type: 'written', id: message.id, term: 1, reply: { type: 'failure', revision: 1, failure } });
+      to.say({
+        type: 'writeResponse',
+        id: message.id,
+        term: 1,
+        response: { type: 'failure', revision: 1, failure },
+      });
     },
   };
   await using db = await connect(store.node.url, { sessions: false });
@@ -239,12 +248,12 @@ test('a lock request that is refused with SESSION_NOT_OWNED is repeated, and get
 test('release deletes the key of a lock that the client considers lost but that still exists in the cluster', async () => {
   ignoreStalls();
   await withStore(async (db, store) => {
-    store.answers = ({ type }) => type !== 'leaseRenew';
+    store.responses = ({ type }) => type !== 'leaseRenew';
     const lock = await db.lock('jobs', { ttlMs: 200 });
     await once(lock.lost, 'abort');
-    expect(await standing(db, LINE, 1)).toHaveLength(1);
+    expect(await standing(db, WAIT_QUEUE, 1)).toHaveLength(1);
     await lock.release();
-    expect(await standing(db, LINE, 0)).toEqual([]);
+    expect(await standing(db, WAIT_QUEUE, 0)).toEqual([]);
   });
 });
 
@@ -254,7 +263,7 @@ test('a client that is closed releases its locks and its places in queues', asyn
   const db = await connect(store.node.url);
   const held = await db.lock('jobs');
   const waits = expect(db.lock('jobs')).rejects.toMatchObject({ code: 'CLOSED' });
-  await standing(other, LINE, 2);
+  await standing(other, WAIT_QUEUE, 2);
   await db.close();
   await waits;
   expect(held.lost.reason).toMatchObject({ code: 'CLOSED' });
@@ -284,17 +293,17 @@ test('names must be text, and misspelt options are refused', async () => {
 test('a waiting client keeps its place under overload', async () => {
   await using store = await StoreNode.start();
   const { script } = store.node;
-  let refused = 0;
+  let rejected = 0;
   store.node.script = {
     ...script,
     write: (message, to) => {
-      const isRefused = typeOf(message.operation) === 'txn' && refused < 2;
-      if (isRefused) refused += 1;
-      if (isRefused) to.say(failed(message.id, 'OVERLOADED'));
+      const isRejected = peekOperationType(message.operation) === 'txn' && rejected < 2;
+      if (isRejected) rejected += 1;
+      if (isRejected) to.say(failed(message.id, 'OVERLOADED'));
       else script.write?.(message, to);
     },
   };
   await using db = await connect(store.node.url, { retry: false });
   await using lock = await db.lock('busy');
-  expect([refused, lock.lost.aborted]).toEqual([2, false]);
+  expect([rejected, lock.lost.aborted]).toEqual([2, false]);
 });

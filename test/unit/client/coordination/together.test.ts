@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
-import { connect, type Db, type Hold } from '../../../../src/client/index.ts';
-import { standing, traces } from '../../../support/lines.ts';
+import { connect, type Db, type LockHandle } from '../../../../src/client/index.ts';
+import { standing, traces } from '../../../support/wait-queues.ts';
 import { StoreNode } from '../store-node.ts';
 import { ignoreStalls } from '../../../support/ignore-stalls.ts';
 
@@ -16,7 +16,7 @@ async function endLeaseOf(db: Db, store: StoreNode, key: string): Promise<void> 
   store.apply({ type: 'leaseRevoke', id: (await db.get(key))?.lease ?? 0n });
 }
 
-async function releaseAll(...held: readonly Hold[]): Promise<void> {
+async function releaseAll(...held: readonly LockHandle[]): Promise<void> {
   for (const each of held) await each.release();
 }
 
@@ -54,7 +54,7 @@ test('a barrier without a number of parties blocks its waiters as long as any cl
     await one.release();
     await expect(gate.wait({ timeoutMs: 100 })).rejects.toMatchObject({ code: 'TIMEOUT' });
     expect(await Promise.race([opened, Promise.resolve('shut')])).toBe('shut');
-    await endLeaseOf(db, store, other.line);
+    await endLeaseOf(db, store, other.waitQueue);
     await opened;
   });
 });
@@ -81,8 +81,8 @@ test('a client that was paused while the barrier opened, for longer than its lea
   await withStore(async (db, store) => {
     await using other = await connect(store.node.url);
     const paused = db.barrier('start', 2).wait();
-    const [ticket = ''] = await standing(db, '~barrier/start#', 1);
-    const lease = (await db.get(ticket))?.lease ?? 0n;
+    const [sequentialKey = ''] = await standing(db, '~barrier/start#', 1);
+    const lease = (await db.get(sequentialKey))?.lease ?? 0n;
     // The participant receives no events until the end.
     store.tellsWatches = false;
     await other.barrier('start', 2).wait();
@@ -102,9 +102,9 @@ test('a client that missed the opening of a barrier checks again at its timeout,
     store.tellsWatches = false;
     await other.barrier('start', 2).wait();
     // The client reads once more when its time is up, and not before.
-    store.answersRead = (answer) => {
+    store.responsesRead = (response) => {
       store.tellsWatches = true;
-      answer();
+      response();
     };
     await late;
     expect(await traces(db)).toEqual([]);
@@ -114,10 +114,10 @@ test('a client that missed the opening of a barrier checks again at its timeout,
 test('a client whose lease ends while it waits at a barrier registers again, and passes when the others arrive', async () => {
   await withStore(async (db, store) => {
     const paused = db.barrier('start', 2).wait();
-    const [ticket = ''] = await standing(db, '~barrier/start#', 1);
-    await endLeaseOf(db, store, ticket);
+    const [sequentialKey = ''] = await standing(db, '~barrier/start#', 1);
+    await endLeaseOf(db, store, sequentialKey);
     const [again] = await standing(db, '~barrier/start#', 1);
-    expect(again).not.toBe(ticket);
+    expect(again).not.toBe(sequentialKey);
     await db.barrier('start', 2).wait();
     await paused;
   });
@@ -127,8 +127,8 @@ test('a barrier does not open with fewer clients if one disappears just when the
   await withStore(async (db, store) => {
     const barrier = db.barrier('start', 2);
     const first = barrier.wait();
-    const [ticket = ''] = await standing(db, '~barrier/start#', 1);
-    const lease = (await db.get(ticket))?.lease ?? 0n;
+    const [sequentialKey = ''] = await standing(db, '~barrier/start#', 1);
+    const lease = (await db.get(sequentialKey))?.lease ?? 0n;
     store.beforeWrite = (operation) => {
       const opens = operation.type === 'txn' ? operation.do : [operation];
       if (!opens.some(({ type }) => type === 'delete')) return;
@@ -181,7 +181,7 @@ test('workers get items in the order in which they began to wait, and the item o
     await queue.push('a');
     const job = await first;
     expect(job.entry.text()).toBe('a');
-    await endLeaseOf(db, store, job.line);
+    await endLeaseOf(db, store, job.waitQueue);
     const next = await second;
     expect(next.entry.text()).toBe('a');
     expect(next.token).toBeGreaterThan(job.token);
@@ -205,7 +205,7 @@ test('a worker whose item is taken by another worker while it claims it gets the
     await queue.push('b');
     store.beforeWrite = (operation) => {
       const claim = operation.type === 'txn' ? operation.do[0] : undefined;
-      if (claim?.type !== 'put' || claim.lease === undefined || claim.ticket === true) return;
+      if (claim?.type !== 'put' || claim.lease === undefined || claim.sequential === true) return;
       store.beforeWrite = () => {};
       store.apply({ type: 'leaseRevoke', id: BigInt(claim.lease) });
       store.put(Buffer.from(claim.key).toString(), 'taken by another');

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 
-import { Calls } from '../../../../src/client/requests/calls.ts';
+import { RequestSender } from '../../../../src/client/requests/request-sender.ts';
 import { WaitDeadline } from '../../../../src/client/coordination/wait-deadline.ts';
-import { Driver } from '../../../../src/client/requests/driver.ts';
+import { EngineDriver } from '../../../../src/client/requests/driver.ts';
 import { QuorateError } from '../../../../src/client/index.ts';
 
 test('an overload error that arrives late does not extend the waiting time of the caller', async () => {
@@ -21,12 +21,12 @@ test('an overload error that arrives late does not extend the waiting time of th
     who: () => '',
   };
   const options = { seeds: ['a:1'], discover: false, clusterId: null, clientName: 'test' };
-  const driver = new Driver(platform, { ...options, retry: true, sessions: true });
-  const patience = new WaitDeadline(new Calls(driver, 5_000), '~lock/jobs#', { timeoutMs: 300 });
-  const refused = patience.insist(async () => {
+  const driver = new EngineDriver(platform, { ...options, retry: true, sessions: true });
+  const patience = new WaitDeadline(new RequestSender(driver, 5_000), '~lock/jobs#', { timeoutMs: 300 });
+  const rejected = patience.retryIfOverloaded(async () => {
     now = 250;
     throw new QuorateError('OVERLOADED', 'busy', { details: { retryAfterMs: 100 } });
   });
-  await expect(refused).rejects.toMatchObject({ code: 'TIMEOUT' });
+  await expect(rejected).rejects.toMatchObject({ code: 'TIMEOUT' });
   expect(now).toBe(300);
 });

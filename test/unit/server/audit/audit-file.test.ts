@@ -4,7 +4,7 @@ import path from 'node:path';
 
 import { afterEach, beforeEach, expect, test } from 'vitest';
 
-import { AuditFile, WAITING_BYTES_MAX } from '../../../../src/server/audit/audit-file.ts';
+import { AuditFile, MAX_WAITING_BYTES } from '../../../../src/server/audit/audit-file.ts';
 import { waitFor } from '../../../../scripts/support/wait-for.mjs';
 import { ManualClock } from '../../transport/manual-clock.ts';
 
@@ -66,7 +66,7 @@ test('while the file cannot be written, a limited number of records is kept and 
   const trail = await openAt(file);
   await rm(place, { recursive: true });
   const record = { text: 'x'.repeat(64 * 1_024) };
-  const fit = Math.floor(WAITING_BYTES_MAX / (64 * 1_024 + 62));
+  const fit = Math.floor(MAX_WAITING_BYTES / (64 * 1_024 + 62));
   for (let count = 0; count < fit + 10; count += 1) trail.write(record);
   expect(trail.dropped).toBe(10);
   await waitFor('the failure is logged', () => (logs.length === 2 ? true : undefined));
@@ -79,19 +79,20 @@ test('while the file cannot be written, a limited number of records is kept and 
   await trail.stop();
 });
 
-test('a caller that floods the trail loses only its own writes, and the trail names it', async () => {
+test('a principal that floods the trail loses only its own writes, and the trail names it', async () => {
   const file = path.join(folder, 'audit.log');
   const trail = await openAt(file);
   const keys = ['x'.repeat(8_000)];
-  for (let count = 0; count < 2_000; count += 1) trail.write({ audit: 'write', caller: 'token:flood', keys });
+  for (let count = 0; count < 2_000; count += 1)
+    trail.write({ audit: 'write', principal: 'token:flood', keys });
   const { dropped } = trail;
-  trail.write({ audit: 'admin', caller: 'token:flood', keys });
-  trail.write({ audit: 'write', caller: 'token:other', keys });
+  trail.write({ audit: 'admin', principal: 'token:flood', keys });
+  trail.write({ audit: 'write', principal: 'token:other', keys });
   await trail.stop();
   expect((await recordsIn(file)).slice(-3)).toMatchObject([
-    { audit: 'admin', caller: 'token:flood' },
-    { audit: 'write', caller: 'token:other' },
-    { audit: 'dropped', caller: 'token:flood', count: dropped },
+    { audit: 'admin', principal: 'token:flood' },
+    { audit: 'write', principal: 'token:other' },
+    { audit: 'dropped', principal: 'token:flood', count: dropped },
   ]);
   expect(trail.adminWaitingBytes).toBe(0);
 });

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import type { ClientCaller } from '../../../../src/kv/contract/caller.ts';
+import type { ClientPrincipal } from '../../../../src/kv/contract/principal.ts';
 import { textRange } from '../../../../src/kv/tables/key-text.ts';
 import { AccessRules } from '../../../../src/server/authorization/access-rules.ts';
-import { keysText, parseKeys } from '../../../../src/server/config/keys-text.ts';
-import type { Need } from '../../../../src/server/authorization/needs.ts';
-import { lineOf, ticketKey } from '../../../../src/wire/keys/ticket-prefixes.ts';
+import { formatKeys, parseKeys } from '../../../../src/server/config/key-patterns.ts';
+import type { AccessRight } from '../../../../src/server/authorization/required-rights.ts';
+import { waitQueuePrefix, toSequentialKey } from '../../../../src/wire/keys/wait-queue-keys.ts';
 
 const RULES = AccessRules.parse(
   `# Who may do what.
@@ -18,7 +18,7 @@ cert:ops       all
   'rules',
 );
 
-function needOf(text: string): Need {
+function needOf(text: string): AccessRight {
   const [, right = '', keys = ''] = /^(\S+) ?(.*)$/u.exec(text) ?? [];
   if (right === 'observe' || right === 'snapshot' || right === 'all') return { right };
   const range = parseKeys(keys);
@@ -26,13 +26,13 @@ function needOf(text: string): Need {
   return { right, keys: range };
 }
 
-function refusal(caller: ClientCaller, ...needs: readonly string[]): string | undefined {
-  return RULES.rightsOf(caller)?.refusalOf(needs.map(needOf))?.message;
+function rejection(principal: ClientPrincipal, ...needs: readonly string[]): string | undefined {
+  return RULES.rightsOf(principal)?.check(needs.map(needOf))?.message;
 }
 
 function isFree(kind: 'lock' | 'queue', name: string): boolean {
-  const keys = textRange({ start: ticketKey(lineOf(kind, name), 42), end: null });
-  return RULES.rightsOf('cert:app')?.refusalOf([{ right: 'write', keys }]) === null;
+  const keys = textRange({ start: toSequentialKey(waitQueuePrefix(kind, name), 42), end: null });
+  return RULES.rightsOf('cert:app')?.check([{ right: 'write', keys }]) === null;
 }
 
 describe('under access rules', () => {
@@ -47,8 +47,8 @@ describe('under access rules', () => {
     ['address:10.0.0.7', 'read public/*'],
     ['cert:ops', 'all'],
     ['cert:ops', 'write *'],
-  ] as const)('%s may %s', (caller, need) => {
-    expect(refusal(caller, need)).toBeUndefined();
+  ] as const)('%s may %s', (principal, need) => {
+    expect(rejection(principal, need)).toBeUndefined();
   });
 
   it.each([
@@ -62,15 +62,15 @@ describe('under access rules', () => {
     ['token:ci-7', 'read tests/*', 'read tests/*'],
     ['token:app', 'read config/db', 'read config/db'],
     ['cert:app', 'snapshot', 'save snapshots (right: snapshot)'],
-  ] as const)('%s may not %s', (caller, need, named) => {
-    expect(refusal(caller, need)).toBe(`the access rules do not allow ${caller} to ${named}`);
+  ] as const)('%s may not %s', (principal, need, named) => {
+    expect(rejection(principal, need)).toBe(`the access rules do not allow ${principal} to ${named}`);
   });
 
-  it('a request is refused if the caller lacks one of the rights that it needs', () => {
-    expect(refusal('cert:app', 'read config/db', 'write config/db')).toContain('write config/db');
+  it('a request is refused if the principal lacks one of the rights that it needs', () => {
+    expect(rejection('cert:app', 'read config/db', 'write config/db')).toContain('write config/db');
   });
 
-  it('a caller may take the lock that a rule names, but no lock whose name only begins with that name', () => {
+  it('a principal may take the lock that a rule names, but no lock whose name only begins with that name', () => {
     expect([isFree('lock', 'nightly'), isFree('lock', 'nightly2'), isFree('lock', 'n')]).toEqual([
       true,
       false,
@@ -80,21 +80,21 @@ describe('under access rules', () => {
   });
 });
 
-it('a caller without rules may do nothing', () => {
+it('a principal without rules may do nothing', () => {
   const rules = AccessRules.parse('cert:app read *', 'rules');
-  const denial = rules.rightsOf('cert:other')?.refusalOf([]);
+  const denial = rules.rightsOf('cert:other')?.check([]);
   expect(denial).toMatchObject({
     code: 'PERMISSION_DENIED',
     message: 'the access rules do not name cert:other',
   });
-  expect(rules.rightsOf('cert:app')?.refusalOf([])).toBeNull();
+  expect(rules.rightsOf('cert:app')?.check([])).toBeNull();
   expect(rules.rightsOf('node')).toBeNull();
 });
 
 it('adjacent ranges are combined', () => {
   const rules = AccessRules.parse('cert:app read a* read b* read d*', 'rules');
   const may = (start: string, end: string): boolean =>
-    rules.rightsOf('cert:app')?.refusalOf([{ right: 'read', keys: { start, end } }]) === null;
+    rules.rightsOf('cert:app')?.check([{ right: 'read', keys: { start, end } }]) === null;
   expect([may('a', 'c'), may('a5', 'b7'), may('a', 'c\0'), may('a', 'e'), may('d', 'e')]).toEqual([
     true,
     true,
@@ -110,17 +110,17 @@ function digest(text: string): string {
 
 it('a rule for an IPv6 address applies to its whole /64 network', () => {
   const rules = AccessRules.parse('address:2001:db8::7 observe', 'rules');
-  expect(rules.rightsOf('address:2001:db8:0:0::/64')?.refusalOf([{ right: 'observe' }])).toBeNull();
+  expect(rules.rightsOf('address:2001:db8:0:0::/64')?.check([{ right: 'observe' }])).toBeNull();
 });
 
 it('a comment extends to the end of its line, whatever it contains', () => {
   const rules = AccessRules.parse('cert:app read x # \u2028all \u2029all', 'rules');
-  expect(rules.rightsOf('cert:app')?.refusalOf([{ right: 'all' }])).not.toBeNull();
+  expect(rules.rightsOf('cert:app')?.check([{ right: 'all' }])).not.toBeNull();
 });
 
 it('the observe right includes the records of drills', () => {
   const rules = AccessRules.parse('cert:board observe', 'rules');
-  expect(rules.rightsOf('cert:board')?.refusalOf([needOf('read ~drill/*')])).toBeNull();
+  expect(rules.rightsOf('cert:board')?.check([needOf('read ~drill/*')])).toBeNull();
 });
 
 it('the digest of the rules does not depend on comments and spaces', () => {
@@ -129,10 +129,10 @@ it('the digest of the rules does not depend on comments and spaces', () => {
 });
 
 it.each([
-  ['app read x', '1:1: "app" is not a caller; use cert:NAME, token:NAME, address:ADDRESS or *'],
+  ['app read x', '1:1: "app" is not a principal; use cert:NAME, token:NAME, address:ADDRESS or *'],
   [
     'address:host observe',
-    '1:1: "address:host" is not a caller; use cert:NAME, token:NAME, address:ADDRESS or *',
+    '1:1: "address:host" is not a principal; use cert:NAME, token:NAME, address:ADDRESS or *',
   ],
   ['cert:app', '1:1: cert:app has no rights; remove the line'],
   ['cert:app reed x', '1:10: "reed" is not a right; did you mean read?'],
@@ -168,5 +168,5 @@ it.each([
   '"#x"',
 ])('the keys %s are unchanged by parsing and printing', (text) => {
   const keys = parseKeys(text);
-  expect(keys === null ? null : keysText(keys)).toBe(text);
+  expect(keys === null ? null : formatKeys(keys)).toBe(text);
 });

@@ -28,7 +28,7 @@ test('the last rules stay in force when their file is deleted, and the reason is
   const source = await RulesFile.open(file, SILENT);
   const { rules } = source;
   const clock = new ManualClock();
-  source.follow(clock, () => {});
+  source.watch(clock, () => {});
   await rm(file);
   clock.advance(1_000);
   await until('the file is read', () => source.fault !== null);

@@ -3,7 +3,7 @@ import { AccessRules } from '../../../../src/server/authorization/access-rules.t
 import type { ClientMessage } from '../../../../src/wire/messages/client-protocol.ts';
 import { Bench, increment } from '../loop-bench.ts';
 
-/** The caller of connection 1 is `token:1`. */
+/** The principal of connection 1 is `token:1`. */
 function setRules(bench: Bench, text: string, now: number): void {
   bench.loop.step({ type: 'rules', rules: AccessRules.parse(text, 'rules') }, now);
 }
@@ -29,7 +29,7 @@ const WATCH: ClientMessage = {
   creditBytes: 1_000,
 };
 
-test('a waiting read is refused when its caller loses the right', () => {
+test('a waiting read is refused when its principal loses the right', () => {
   const bench = new Bench(['n1', 'n2', 'n3']);
   bench.lead(610);
   bench.say(WAITING, 620);
@@ -39,13 +39,13 @@ test('a waiting read is refused when its caller loses the right', () => {
   bench.say(increment(3), 640, 2);
   bench.settle(640);
   bench.acknowledge(bench.lastSent, 641);
-  expect(bench.answers()).toMatchObject([
-    { type: 'written', id: 3 },
+  expect(bench.responses()).toMatchObject([
+    { type: 'writeResponse', id: 3 },
     { type: 'failed', id: 1, code: 'PERMISSION_DENIED' },
   ]);
 });
 
-test('a watch ends when its caller loses the right, and others continue', () => {
+test('a watch ends when its principal loses the right, and others continue', () => {
   const bench = new Bench(['n1', 'n2', 'n3']);
   bench.lead(610);
   bench.connect(2);
@@ -53,11 +53,11 @@ test('a watch ends when its caller loses the right, and others continue', () => 
   bench.settle(620);
   setRules(bench, 'token:1 write *\ntoken:2 read *', 630);
   bench.settle(630);
-  expect(bench.answers()).toMatchObject([{ type: 'failed', id: 2, code: 'PERMISSION_DENIED' }]);
+  expect(bench.responses()).toMatchObject([{ type: 'failed', id: 2, code: 'PERMISSION_DENIED' }]);
   expect(bench.loop.openRequests).toBe(0);
 });
 
-test('a forwarded write tells the leader whether its caller has restricted rights', () => {
+test('a forwarded write tells the leader whether its principal has restricted rights', () => {
   const bench = new Bench(['n1', 'n2', 'n3']);
   setRules(bench, 'token:1 readwrite *\ntoken:2 all', 0);
   bench.follow(10);
@@ -65,7 +65,7 @@ test('a forwarded write tells the leader whether its caller has restricted right
   for (const connection of [1, 2]) bench.say(increment(7), 20, connection);
   bench.settle(20);
   const forwarded = bench.sent('forward').flatMap(({ requests }) => requests);
-  expect(forwarded.map(({ caller, isConfined }) => [caller, isConfined])).toEqual([
+  expect(forwarded.map(({ principal, isConfined }) => [principal, isConfined])).toEqual([
     ['token:1', true],
     ['token:2', false],
   ]);

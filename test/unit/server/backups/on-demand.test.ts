@@ -5,7 +5,7 @@ import type { SnapshotManifest, SnapshotStore } from '../../../../src/storage/in
 import { factsAt, idAt } from '../../storage/snapshot-calls.ts';
 import { SnapshotNodes } from '../snapshots/snapshot-nodes.ts';
 
-const CALLERS = ['cert:backup', 'token:ci', 'address:10.0.0.1', 'address:10.0.0.2'] as const;
+const PRINCIPALS = ['cert:backup', 'token:ci', 'address:10.0.0.1', 'address:10.0.0.2'] as const;
 
 function manifestAt(index: number): SnapshotManifest {
   return { ...factsAt({ index, term: 1 }), id: idAt(index), bytes: 1, chunks: [0] };
@@ -20,20 +20,20 @@ function onDemand(manifests: readonly SnapshotManifest[] = []): SnapshotsOnDeman
 test('a backup gets the newest snapshot if it is recent enough, and otherwise waits for one that is', async () => {
   const some = onDemand([manifestAt(9)]);
   expect((await some.take(9, 'node')).manifest.id).toBe(idAt(9));
-  expect(some.isWaitedFor).toBe(false);
+  expect(some.isAwaited).toBe(false);
   const taking = some.take(12, 'node');
-  expect(some.isWaitedFor).toBe(true);
+  expect(some.isAwaited).toBe(true);
   // This snapshot was begun before the request.
   some.made(manifestAt(11));
-  expect(some.isWaitedFor).toBe(true);
+  expect(some.isAwaited).toBe(true);
   some.made(manifestAt(14));
   expect((await taking).manifest.id).toBe(idAt(14));
-  expect(some.isWaitedFor).toBe(false);
+  expect(some.isAwaited).toBe(false);
 });
 
 test('a snapshot is kept until its readers release it, and too many readers are refused with OVERLOADED', async () => {
   const some = onDemand([manifestAt(9)]);
-  const held = await Promise.all(CALLERS.map((caller) => some.take(1, caller)));
+  const held = await Promise.all(PRINCIPALS.map((principal) => some.take(1, principal)));
   expect(new Set(some.inUse())).toEqual(new Set([idAt(9)]));
   await expect(some.take(5, 'address:10.0.0.3')).rejects.toMatchObject({ code: 'OVERLOADED' });
   for (const each of held) each.release();
@@ -41,25 +41,25 @@ test('a snapshot is kept until its readers release it, and too many readers are 
   expect((await some.take(5, 'node')).manifest.id).toBe(idAt(9));
 });
 
-test('one caller cannot prevent others from saving a snapshot', async () => {
+test('one principal cannot prevent others from saving a snapshot', async () => {
   const some = onDemand([manifestAt(9)]);
-  const [one, other] = CALLERS;
+  const [one, other] = PRINCIPALS;
   const held = await Promise.all([some.take(1, one), some.take(1, one)]);
   await expect(some.take(1, one)).rejects.toMatchObject({
     code: 'OVERLOADED',
-    message: `${one} is saving 2 snapshots of this node, which is the limit for one caller`,
+    message: `${one} is saving 2 snapshots of this node, which is the limit for one principal`,
   });
   await some.take(1, other);
   held[0].release();
   await some.take(1, one);
 });
 
-test('a stopping node informs the callers that are waiting for a snapshot', async () => {
+test('a stopping node informs the principals that are waiting for a snapshot', async () => {
   const some = onDemand();
   const taking = some.take(5, 'node');
   some.halt();
   await expect(taking).rejects.toMatchObject({ code: 'SHUTTING_DOWN' });
-  expect(some.isWaitedFor).toBe(false);
+  expect(some.isAwaited).toBe(false);
 });
 
 test('a snapshot that is being read stays on disk, but does not hold back log compaction', async () => {

@@ -3,8 +3,8 @@ import path from 'node:path';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 
 import { createStateMachine } from '../../../../src/kv/index.ts';
-import { makeNewCluster } from '../../../../src/server/backups/new-cluster.ts';
-import { offline } from '../../../../src/server/inspection/offline-state.ts';
+import { restoreNewCluster } from '../../../../src/server/backups/new-cluster.ts';
+import { offlineStateOptions } from '../../../../src/server/inspection/offline-state.ts';
 import { restoreState } from '../../../../src/server/snapshots/restore.ts';
 import { put, Store } from '../../kv/store.ts';
 import { openFolder, temporaryFolder } from '../../storage/fixtures.ts';
@@ -26,9 +26,9 @@ beforeEach(async () => {
   await writeFile(backup, sound);
 });
 
-function restore(output: string, bumpRevision?: number): ReturnType<typeof makeNewCluster> {
+function restore(output: string, bumpRevision?: number): ReturnType<typeof restoreNewCluster> {
   const peers = members.map((id) => ({ id, address: { host: id, port: 7401 } }));
-  return makeNewCluster({ backup, output, clusterName: 'orders', members: peers, bumpRevision });
+  return restoreNewCluster({ backup, output, clusterName: 'orders', members: peers, bumpRevision });
 }
 
 test('a restore creates a data directory for each member of one new cluster, all with the state of the backup', async () => {
@@ -58,7 +58,7 @@ test('a restore creates a data directory for each member of one new cluster, all
     const { machine } = await restoreState(
       directory.snapshots,
       log.baseIndex,
-      offline(folder),
+      offlineStateOptions(folder),
       expect.unreachable,
     );
     expect(machine.digest()).toBe(start.digest);
@@ -87,7 +87,7 @@ test.each([
     setClock(time);
     expect((await restore(path.join(folder, 'new'), bump)).start).toMatchObject({
       revision,
-      floor: revision,
+      compactRevision: revision,
     });
   },
 );

@@ -5,11 +5,11 @@ import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 
 import { createStateMachine } from '../../../../src/kv/index.ts';
-import { readState } from '../../../../src/server/backups/new-cluster.ts';
-import { enterDirectory } from '../../../../src/server/inspection/data-at-rest.ts';
-import { readLastCopy } from '../../../../src/server/inspection/last-copy.ts';
+import { loadBackupState } from '../../../../src/server/backups/new-cluster.ts';
+import { openOfflineDirectory } from '../../../../src/server/inspection/offline-directory.ts';
+import { salvageState } from '../../../../src/server/inspection/salvage.ts';
 import { replay } from '../../../../src/server/inspection/replay.ts';
-import { offline, WITHOUT_VALUES } from '../../../../src/server/inspection/offline-state.ts';
+import { offlineStateOptions, WITHOUT_VALUES } from '../../../../src/server/inspection/offline-state.ts';
 import { backupOf } from '../backups/backup-files.ts';
 import { put, Store } from '../../kv/store.ts';
 import { openFolder, temporaryFolder } from '../../storage/fixtures.ts';
@@ -21,7 +21,7 @@ const collectGarbage: () => void = runInNewContext('gc');
 
 const MIB = 1024 * 1024;
 const VALUES = 24;
-const BYTES_MAX = 16 * MIB;
+const MAX_BYTES = 16 * MIB;
 const BATCH = 8;
 const OPERATIONS = Array.from({ length: VALUES }, (_, place) => put(`key ${place}`, '.'.repeat(MIB)));
 
@@ -49,16 +49,20 @@ test('an inspection keeps only the keys of a log and a part of a state in memory
   tags: ['long'],
 }, async () => {
   const folder = await directoryWithAll();
-  await using place = await enterDirectory(folder);
+  await using place = await openOfflineDirectory(folder);
   const before = bufferBytes();
-  const engine = await place.openRemains();
-  expect(bufferBytes() - before).toBeLessThan(BYTES_MAX);
+  const engine = await place.openDamagedLog();
+  expect(bufferBytes() - before).toBeLessThan(MAX_BYTES);
   expect((await engine.keys(Uint8Array.of(), Uint8Array.of(255), VALUES)).length).toBeGreaterThan(1);
   const { machine } = await replay(place, true);
-  const copy = await readLastCopy(place, offline(await temporaryFolder()), new AbortController().signal);
+  const copy = await salvageState(
+    place,
+    offlineStateOptions(await temporaryFolder()),
+    new AbortController().signal,
+  );
   for (const { values, keyCount } of [machine, copy.machine]) {
     expect(keyCount).toBe(VALUES);
-    expect(values.memoryBytes).toBeLessThan(BYTES_MAX);
+    expect(values.memoryBytes).toBeLessThan(MAX_BYTES);
   }
 });
 
@@ -67,7 +71,7 @@ test('checking a backup file does not keep all its values in memory', async () =
   store.run(...OPERATIONS);
   const backup = path.join(await temporaryFolder(), 'saved');
   await writeFile(backup, await backupOf(store.machine));
-  const { machine } = await readState(backup, WITHOUT_VALUES);
+  const { machine } = await loadBackupState(backup, WITHOUT_VALUES);
   expect(machine.keyCount).toBe(VALUES);
-  expect(machine.values.memoryBytes).toBeLessThan(BYTES_MAX);
+  expect(machine.values.memoryBytes).toBeLessThan(MAX_BYTES);
 });

@@ -19,7 +19,7 @@ export function putOf(index: number, operation: Operation): Entry {
   const request = {
     session: 0n,
     sequence: 0,
-    caller: 'node' as const,
+    principal: 'node' as const,
     isConfined: false,
     operation: encodeOperation(operation),
   };

@@ -26,14 +26,14 @@ class Bench {
       self: N1,
       voters: () => voters,
       send: (_peer, message) => void this.sent.push(message),
-      isWrong: (index, right) => void this.wrong.push({ index, right }),
+      onDiverged: (index, right) => void this.wrong.push({ index, right }),
       warn: (message) => void this.said.push(message),
     });
     for (const voter of voters) if (voter !== N1) this.comparison.peerUp(voter);
   }
 
   own(index: number, digest: string, term = 1): void {
-    this.comparison.digested({ index, term }, digest);
+    this.comparison.publishDigest({ index, term }, digest);
   }
 
   hears(
@@ -42,7 +42,7 @@ class Bench {
     digest: string,
     { term = 1, format = STATE_DIGEST_FORMAT } = {},
   ): void {
-    this.comparison.hear(peer, { type: 'stateDigest', format, at: { index, term }, digest });
+    this.comparison.receive(peer, { type: 'stateDigest', format, at: { index, term }, digest });
   }
 }
 
@@ -95,7 +95,7 @@ test('digests are discarded when the link to their sender breaks or when this no
   bench.comparison.peerDown(N2);
   bench.hears(N3, 7, RIGHT);
   expect(bench.wrong).toEqual([]);
-  bench.comparison.begun();
+  bench.comparison.resetOwnDigests();
   bench.hears(N2, 7, RIGHT);
   expect(bench.wrong).toEqual([]);
 });
@@ -117,7 +117,7 @@ test('with three different states, no node is considered wrong, and a warning is
 
 test('a state is in doubt from the first difference until a majority agrees or the differing node has disconnected', () => {
   const bench = new Bench([N1, N2, N3]);
-  const inDoubt = (): boolean => bench.comparison.isInDoubt;
+  const inDoubt = (): boolean => bench.comparison.isUnconfirmed;
   bench.own(7, RIGHT);
   expect(inDoubt()).toBe(false);
   bench.hears(N2, 7, WRONG);

@@ -1,4 +1,4 @@
-import { METRICS } from '../../../../src/server/status/families.ts';
+import { METRICS } from '../../../../src/server/status/metric-definitions.ts';
 import { markdownTable } from '../../../support/markdown-table.ts';
 
 /** Generates docs/metrics.md. Its text is here, and its table comes from the code. */
@@ -16,6 +16,6 @@ with TLS answer only over HTTPS, to a client with a certificate or an access tok
 
 Counters begin at 0 when a node starts, and when it continues from a fetched snapshot.
 
-This page is generated from \`src/server/status/families.ts\`, and a test compares them. To update it:
+This page is generated from \`src/server/status/metric-definitions.ts\`, and a test compares them. To update it:
 \`npx vitest run --project unit test/unit/server/metrics -u\`.
 `;

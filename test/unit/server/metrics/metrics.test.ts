@@ -1,14 +1,18 @@
 import { expect, test } from 'vitest';
-import { expose, type Family, histogramSamples } from '../../../../src/server/metrics/exposition.ts';
-import { METRICS } from '../../../../src/server/status/families.ts';
+import {
+  formatMetrics,
+  type MetricFamily,
+  histogramSamples,
+} from '../../../../src/server/metrics/exposition.ts';
+import { METRICS } from '../../../../src/server/status/metric-definitions.ts';
 import { Histogram } from '../../../../src/server/metrics/histogram.ts';
-import { Meters } from '../../../../src/server/metrics/meters.ts';
-import { RecentTimes } from '../../../../src/server/metrics/recent-times.ts';
-import { STAGES, StageClock } from '../../../../src/server/metrics/stage-clock.ts';
+import { NodeMetrics } from '../../../../src/server/metrics/node-metrics.ts';
+import { RecentDurations } from '../../../../src/server/metrics/recent-durations.ts';
+import { STAGES, StageTimer } from '../../../../src/server/metrics/stage-timer.ts';
 import { metricsPage } from './metrics-page.ts';
 
-function exposed(samples: Family['samples'], type: Family['type'] = 'gauge'): readonly string[] {
-  return expose([{ name: 'm', type, help: 'Help.', samples }]).split('\n');
+function exposed(samples: MetricFamily['samples'], type: MetricFamily['type'] = 'gauge'): readonly string[] {
+  return formatMetrics([{ name: 'm', type, help: 'Help.', samples }]).split('\n');
 }
 
 test('a metric is printed with its help, type and samples, and omitted without samples', () => {
@@ -40,7 +44,7 @@ test('a histogram counts all durations up to each limit, in seconds', () => {
 });
 
 test('recent latencies cover the last 32 samples, except those older than a minute', () => {
-  const times = new RecentTimes();
+  const times = new RecentDurations();
   expect(times.status(0)).toEqual({ count: 0, medianMs: 0, slowestMs: 0 });
   times.observe(900, 0);
   for (const ms of [3, 1, 2]) times.observe(ms, 10);
@@ -51,11 +55,11 @@ test('recent latencies cover the last 32 samples, except those older than a minu
 });
 
 test('a failed transaction is counted with the cause of its failure', () => {
-  const meters = new Meters();
+  const meters = new NodeMetrics();
   const cause = { code: 'NOT_A_COUNTER' } as const;
-  meters.failed(cause);
-  meters.failed({ code: 'TXN_FAILED', at: 'do[0]', cause });
-  expect([...meters.refusals]).toEqual([['NOT_A_COUNTER', 2]]);
+  meters.recordFailure(cause);
+  meters.recordFailure({ code: 'TXN_FAILED', at: 'do[0]', cause });
+  expect([...meters.rejections]).toEqual([['NOT_A_COUNTER', 2]]);
 });
 
 test.each(METRICS)('$name is a valid Prometheus name with a description', ({ name, type, help }) => {
@@ -70,7 +74,7 @@ test('docs/metrics.md contains every metric: after a change, run this file with 
 
 test('time is counted for the innermost stage only, and not between turns', () => {
   let now = 0;
-  const stages = new StageClock(() => now);
+  const stages = new StageTimer(() => now);
   const passes = (ms: number): void => void (now += ms);
   const outer = stages.enter('step');
   passes(2);

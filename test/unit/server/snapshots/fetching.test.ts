@@ -30,19 +30,19 @@ test('a node whose disk hung for a long time continues with its own data', async
     return away.installed.length > 0;
   });
   expect(written).toBeGreaterThan(80);
-  expect(nodes.count('snapshotWanted', 'n2')).toBe(1);
+  expect(nodes.count('snapshotRequest', 'n2')).toBe(1);
 });
 
 describe('a node that has halted', () => {
   test('sends no requests or answers, and reads nothing', async () => {
     const { nodes, leader, away } = await leaderAndNewcomer();
     away.lacks('n1');
-    await nodes.until(() => nodes.count('partWanted', 'n2') > 0);
+    await nodes.until(() => nodes.count('partRequest', 'n2') > 0);
     leader.snapshots.halt();
     away.snapshots.halt();
     const before = nodes.sent.length;
-    leader.snapshots.receive(nodeId('n2'), [{ type: 'snapshotWanted', begun: [], least: 0 }]);
-    leader.snapshots.receive(nodeId('n2'), [{ type: 'partWanted', id: leader.made[0]?.id ?? '', part: 0 }]);
+    leader.snapshots.receive(nodeId('n2'), [{ type: 'snapshotRequest', partialIds: [], minIndex: 0 }]);
+    leader.snapshots.receive(nodeId('n2'), [{ type: 'partRequest', id: leader.made[0]?.id ?? '', part: 0 }]);
     away.lacks('n1');
     await nodes.run(100);
     expect(nodes.sent.slice(before)).toEqual([]);
@@ -82,7 +82,7 @@ describe('an interruption of a snapshot fetch', () => {
       await nodes.until(() => back.installed.length > 0);
       const asked = nodes.sent
         .slice(before)
-        .flatMap(({ message }) => (message.type === 'partWanted' ? [message] : []));
+        .flatMap(({ message }) => (message.type === 'partRequest' ? [message] : []));
       expect(asked[0]?.part).toBe(there * PARTS_IN_CHUNK);
       expect(back.found.at(-1)).toBe(there * CHUNK_BYTES);
       expect(back.installed[0]?.machine.digest()).toBe(leader.machine.digest());
@@ -102,7 +102,7 @@ describe('an interruption of a snapshot fetch', () => {
     await nodes.until(() => nodes.count('snapshot', 'n1') === 1);
     await nodes.run(10);
     away.lacks('n3');
-    expect(nodes.sent.at(-1)).toMatchObject({ to: 'n3', message: { type: 'snapshotWanted' } });
+    expect(nodes.sent.at(-1)).toMatchObject({ to: 'n3', message: { type: 'snapshotRequest' } });
   });
 
   test('during the write of the first chunk causes no concurrent write, and the fetch completes', async () => {
@@ -134,8 +134,8 @@ describe('a peer that requests a nonexistent part of a snapshot', () => {
   test('is told that the part does not exist, and the sender keeps running', async () => {
     const { nodes, leader } = await leaderAndNewcomer();
     const id = leader.made[0]?.id ?? '';
-    leader.snapshots.receive(nodeId('n2'), [{ type: 'snapshotWanted', begun: [], least: 0 }]);
-    leader.snapshots.receive(nodeId('n2'), [{ type: 'partWanted', id, part: 1_000_000 }]);
+    leader.snapshots.receive(nodeId('n2'), [{ type: 'snapshotRequest', partialIds: [], minIndex: 0 }]);
+    leader.snapshots.receive(nodeId('n2'), [{ type: 'partRequest', id, part: 1_000_000 }]);
     await nodes.run(10);
     expect(leader.failures).toEqual([]);
     expect(nodes.sent.at(-1)?.message).toEqual({ type: 'part', id, part: 1_000_000, bytes: null });

@@ -6,7 +6,7 @@ import type { MemoryDisk } from '../../storage/memory-disk.ts';
 import { nodeFarBehind, tellUntil } from './far-behind.ts';
 import { memberNamed } from './lone-node.ts';
 import { instantDisk } from './snapshot-nodes.ts';
-import { serves } from '../../../../src/server/node/describe-node.ts';
+import { isCoreReady } from '../../../../src/server/node/describe-node.ts';
 
 test('a node that was far behind continues from the snapshot, and its clients are disconnected', async () => {
   const behind = await nodeFarBehind();
@@ -64,12 +64,12 @@ test('a node that has installed a snapshot is not ready before it knows the curr
   behind.tell();
   await node.run(1);
   expect(node.core.raft.status()).toMatchObject({ leader: memberNamed('n2'), applied: 20, committed: 20 });
-  expect(serves(node.core)).toBe(false);
+  expect(isCoreReady(node.core)).toBe(false);
   const [from, to] = [memberNamed('n2'), memberNamed('n1')];
   const message = { type: 'append', from, to, term: 1, prev: { index: 20, term: 1 }, entries: [] } as const;
   const said = { ...message, commit: 20, readSeq: 0, sentAt: node.clock.now() };
   node.life.post({ type: 'peerMessages', peer: from, messages: [{ type: 'raft', message: said }] });
-  expect(serves(node.core)).toBe(true);
+  expect(isCoreReady(node.core)).toBe(true);
 });
 
 test('if the disk has damaged a snapshot, it is fetched again, and the node keeps its old state until then', async () => {

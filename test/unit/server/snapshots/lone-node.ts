@@ -3,14 +3,18 @@ import { machineHost } from '../../../../src/server/node/machine-host.ts';
 import { memberId } from '../../../../src/wire/names/member-id.ts';
 import type { MemberId } from '../../../../src/raft/contract/types.ts';
 import { CoreLifecycle } from '../../../../src/server/node/core-lifecycle.ts';
-import { type HostClock, type NodeHost } from '../../../../src/server/contract/host.ts';
+import { type HostClock, type NodeHost } from '../../../../src/server/host/node-host.ts';
 import type { NodeCore } from '../../../../src/server/node/node-core.ts';
 import { resolveSettings } from '../../../../src/server/config/resolve.ts';
-import { type DataDirectory, openDataDirectory, type Place } from '../../../../src/storage/index.ts';
+import {
+  type DataDirectory,
+  openDataDirectory,
+  type DirectoryHandle,
+} from '../../../../src/storage/index.ts';
 import type { ServerMessage } from '../../../../src/wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import type { Genesis, PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
-import { FIRST_LEVEL } from '../../../../src/wire/versions.ts';
+import { INITIAL_FEATURE_LEVEL } from '../../../../src/wire/versions.ts';
 import { put } from '../../kv/store.ts';
 import { type MemoryDisk, turn } from '../../storage/memory-disk.ts';
 import { CHUNK_BYTES } from '../../storage/memory-log.ts';
@@ -73,14 +77,14 @@ export class LoneNode {
       host,
       log,
       effects: {
-        members: () => {},
-        featureLevel: () => FIRST_LEVEL,
-        lost: (why) => void this.losses.push(why),
+        membersChanged: () => {},
+        featureLevel: () => INITIAL_FEATURE_LEVEL,
+        dataLost: (why) => void this.losses.push(why),
         voters: () => genesis.voters.map(({ id }) => memberNamed(id)),
-        toPeer: (peer, message) => this.hears(peer, message),
-        answerMemory: NEVER_FULL,
+        sendToPeer: (peer, message) => this.hears(peer, message),
+        responseMemory: NEVER_FULL,
         scheduler: newScheduler(),
-        toClient: (_connection, message) => message.type !== 'changes' && this.toClient.push(message),
+        sendToClient: (_connection, message) => message.type !== 'changes' && this.toClient.push(message),
         closeClient: () => {},
         flush: () => {},
         stopped: () => {},
@@ -153,11 +157,11 @@ export class LoneNode {
     const id = this.#requests;
     const connection = id;
     const operation = encodeOperation(put('key', value));
-    core.post({ type: 'clientOpened', connection, caller: 'token:ci' });
-    const hello = { type: 'hello', protocolMin: 1, protocolMax: 1, client: 'test', clusterId: null } as const;
+    core.post({ type: 'clientOpened', connection, principal: 'token:ci' });
+    const hello = { type: 'hello', minProtocol: 1, maxProtocol: 1, client: 'test', clusterId: null } as const;
     const write = { type: 'write', id, session: 0n, sequence: 0, timeoutMs: 5_000, operation } as const;
     core.post({ type: 'clientMessages', connection, messages: [hello, write] });
-    await this.until(() => this.toClient.some((each) => each.type === 'written' && each.id === id));
+    await this.until(() => this.toClient.some((each) => each.type === 'writeResponse' && each.id === id));
   }
 }
 
@@ -169,16 +173,16 @@ function hostClock(clock: ManualClock): HostClock {
   };
 }
 
-function placeOn(disk: MemoryDisk): Place {
+function placeOn(disk: MemoryDisk): DirectoryHandle {
   return {
     ...disk.place,
     path: '/data',
     inspectLog: () => Promise.resolve({ kind: disk.records.size === 0 ? 'empty' : 'records' }),
-    make: () => Promise.resolve(),
-    closeToOthers: () => Promise.resolve([]),
+    create: () => Promise.resolve(),
+    restrictPermissions: () => Promise.resolve([]),
     openLog: () => Promise.resolve(disk.engine),
-    setAside: () => Promise.resolve(disk.records.clear()),
-    removeAside: () => Promise.resolve(),
+    quarantineData: () => Promise.resolve(disk.records.clear()),
+    removeQuarantinedData: () => Promise.resolve(),
     close: () => {},
   };
 }

@@ -17,7 +17,7 @@ test('a snapshot found damaged at startup is replaced by one new snapshot that c
   disk.overwriteNow(`snapshots/${held.manifest.id}`, 9, Uint8Array.of(0xff));
 
   const node = await LoneNode.leading(disk);
-  await node.until(() => !node.directory.snapshots.hasLost);
+  await node.until(() => !node.directory.snapshots.hasLostSnapshot);
   await node.run(1_000);
   const made = node.directory.snapshots.manifests.map(({ last }) => last.index);
   expect(made[0]).toBeGreaterThanOrEqual(committed);

@@ -1,11 +1,15 @@
 /** Nodes that only run the snapshots. Their code is real, with disks in memory and links that the test controls. */
 import { expect } from 'vitest';
-import { ALL_IN_MEMORY, type StateMachine, type StateMemory } from '../../../../src/kv/index.ts';
-import { BackgroundPace, HELPING, MAKING } from '../../../../src/server/contract/background-pace.ts';
-import type { HostClock } from '../../../../src/server/contract/host.ts';
+import { ALL_IN_MEMORY, type StateMachine, type MemoryOptions } from '../../../../src/kv/index.ts';
+import {
+  BackgroundRateLimiter,
+  CATCH_UP_RATE,
+  SNAPSHOT_WRITE_RATE,
+} from '../../../../src/server/snapshots/background-rate-limiter.ts';
+import type { HostClock } from '../../../../src/server/host/node-host.ts';
 import { SnapshotInstaller } from '../../../../src/server/snapshots/installer.ts';
-import type { Restored } from '../../../../src/server/snapshots/restore.ts';
-import { StageClock } from '../../../../src/server/metrics/stage-clock.ts';
+import type { RestoredState } from '../../../../src/server/snapshots/restore.ts';
+import { StageTimer } from '../../../../src/server/metrics/stage-timer.ts';
 import { Snapshots } from '../../../../src/server/snapshots/snapshots.ts';
 import type { SnapshotFiles } from '../../../../src/storage/snapshots/snapshot-files.ts';
 import type { PeerMessage, SnapshotManifest } from '../../../../src/wire/messages/peer-protocol.ts';
@@ -68,16 +72,16 @@ export class SnapshotNode {
   readonly store: SnapshotFiles;
   readonly data = new Store();
   snapshots: Snapshots;
-  readonly makingPace: BackgroundPace;
+  readonly makingPace: BackgroundRateLimiter;
   readonly made: SnapshotManifest[] = [];
-  readonly installed: Restored[] = [];
+  readonly installed: RestoredState[] = [];
   readonly compacted: number[] = [];
   /** The number of bytes that were present when each fetch began. */
   readonly found: number[] = [];
   readonly said: string[] = [];
   readonly failures: unknown[] = [];
   /** The memory of states that are being created, until they are closed or abandoned. */
-  readonly memories = new Set<StateMemory>();
+  readonly memories = new Set<MemoryOptions>();
   /** The free disk space for a snapshot. */
   roomBytes = Number.POSITIVE_INFINITY;
   isShort = false;
@@ -106,7 +110,7 @@ export class SnapshotNode {
       schedule: (delayMs, task) => clock.schedule(delayMs, task),
       endOfTurn: (task) => clock.schedule(0, task),
     };
-    this.makingPace = new BackgroundPace(MAKING, hostClock, () => 0);
+    this.makingPace = new BackgroundRateLimiter(SNAPSHOT_WRITE_RATE, hostClock, () => 0);
     let drawn = 0;
     const installer = new SnapshotInstaller({
       store: this.store,
@@ -127,20 +131,20 @@ export class SnapshotNode {
           store: this.store,
           machine: this.machine,
           clock: hostClock,
-          pace: new BackgroundPace(HELPING, hostClock, () => 0),
-          makingPace: this.makingPace,
-          stages: new StageClock(() => 0),
+          sendLimiter: new BackgroundRateLimiter(CATCH_UP_RATE, hostClock, () => 0),
+          writeLimiter: this.makingPace,
+          stages: new StageTimer(() => 0),
           clusterId: CLUSTER_ID,
           committedAtStart: 0,
           everyLogBytes,
           installer,
-          roomFor: () => this.roomBytes,
-          isShort: () => this.isShort,
+          spaceFor: () => this.roomBytes,
+          isShortOfDisk: () => this.isShort,
           isShortOfMemory: () => this.isShortOfMemory,
           durableTerm: () => this.durableTerm,
-          isInDoubt: () => this.isInDoubt,
+          isUnconfirmed: () => this.isInDoubt,
           agreedIndex: () => this.agreedIndex,
-          drawName: () => `${id.charCodeAt(1).toString(16)}${String((drawn += 1)).padStart(6, '0')}`,
+          randomSuffix: () => `${id.charCodeAt(1).toString(16)}${String((drawn += 1)).padStart(6, '0')}`,
         },
         {
           send,
@@ -183,15 +187,15 @@ export class SnapshotNode {
 
   /** Consensus reports this repeatedly. */
   lacks(leader: string): void {
-    this.snapshots.lacks(nodeId(leader));
+    this.snapshots.requestSnapshot(nodeId(leader));
   }
 }
 
 /** Returns a new state memory, which is in the set until it is closed. */
-export function memoryIn(open: Set<StateMemory>): StateMemory {
+export function memoryIn(open: Set<MemoryOptions>): MemoryOptions {
   const close = (): void => void open.delete(memory);
   const cold = { write: () => null, read: () => expect.unreachable(), free: () => {}, close };
-  const memory = { ...ALL_IN_MEMORY, beyond: { budgetBytes: Number.POSITIVE_INFINITY, cold } };
+  const memory = { ...ALL_IN_MEMORY, spill: { budgetBytes: Number.POSITIVE_INFINITY, cold } };
   open.add(memory);
   return memory;
 }

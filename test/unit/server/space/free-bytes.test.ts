@@ -2,14 +2,14 @@ import { statfs } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, test } from 'vitest';
-import { freeBytesUnder } from '../../../../src/server/space/free-bytes.ts';
+import { freeDiskBytes } from '../../../../src/server/space/free-bytes.ts';
 
 /** Tolerates other processes that write and delete at the same time. */
 const MEANWHILE_BYTES = 2 ** 30;
 
 function freeUnder(folder: string): Promise<number | null> {
   return new Promise((resolve) => {
-    freeBytesUnder(folder, resolve);
+    freeDiskBytes(folder, resolve);
   });
 }
 

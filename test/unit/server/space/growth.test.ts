@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Operation, TxnStep } from '../../../../src/kv/contract/operation.ts';
-import { grows } from '../../../../src/server/space/growth.ts';
+import { mayGrowStore } from '../../../../src/server/space/shortage-tracker.ts';
 import { OPERATIONS } from '../../wire/samples.ts';
 
 const THERE = Uint8Array.of(1);
@@ -24,18 +24,18 @@ const remove: TxnStep = {
 };
 
 test('only puts, increments that create a key, and transactions with one of them add data', () => {
-  const growing = Object.values(OPERATIONS).filter((operation) => grows(operation, () => false));
+  const growing = Object.values(OPERATIONS).filter((operation) => mayGrowStore(operation, () => false));
   expect(growing.map(({ type }) => type)).toEqual(['put', 'increment', 'txn']);
 });
 
 test('an increment of an existing key adds no data', () => {
-  expect(grows({ type: 'increment', key: NEW, by: 1n }, isThere)).toBe(true);
-  expect(grows({ type: 'increment', key: THERE, by: 1n }, isThere)).toBe(false);
+  expect(mayGrowStore({ type: 'increment', key: NEW, by: 1n }, isThere)).toBe(true);
+  expect(mayGrowStore({ type: 'increment', key: THERE, by: 1n }, isThere)).toBe(false);
 });
 
 test('a transaction adds data if any of its branches may, at any depth', () => {
   const counts: TxnStep = { type: 'increment', key: THERE, by: 1n };
-  expect(grows(txn({ do: [get, remove, counts] }), isThere)).toBe(false);
-  expect(grows(txn({ do: [remove], otherwise: [put] }), isThere)).toBe(true);
-  expect(grows(txn({ do: [txn({ otherwise: [txn({ do: [put] })] })] }), isThere)).toBe(true);
+  expect(mayGrowStore(txn({ do: [get, remove, counts] }), isThere)).toBe(false);
+  expect(mayGrowStore(txn({ do: [remove], otherwise: [put] }), isThere)).toBe(true);
+  expect(mayGrowStore(txn({ do: [txn({ otherwise: [txn({ do: [put] })] })] }), isThere)).toBe(true);
 });

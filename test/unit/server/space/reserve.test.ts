@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { snapshotRoom } from '../../../../src/server/space/reserve.ts';
+import { maxSnapshotBytes } from '../../../../src/server/space/reserve.ts';
 
 const MIB = 1_024 * 1_024;
 const RESERVE = 256 * MIB;
@@ -11,9 +11,9 @@ test.each([
   ['that frees little may use only as much as it frees when space is short', 10, 115, 10],
   ['that frees more than it uses may take half of the free space of a nearly full disk', 900, 20, 10],
 ])('a snapshot %s', (_, freesMib, leftMib, roomMib) => {
-  expect(snapshotRoom(freesMib * MIB, leftMib * MIB, RESERVE)).toBe(roomMib * MIB);
+  expect(maxSnapshotBytes(freesMib * MIB, leftMib * MIB, RESERVE)).toBe(roomMib * MIB);
 });
 
 test('the room for a snapshot is unlimited if the free space is unknown', () => {
-  expect(snapshotRoom(0, null, RESERVE)).toBe(Number.POSITIVE_INFINITY);
+  expect(maxSnapshotBytes(0, null, RESERVE)).toBe(Number.POSITIVE_INFINITY);
 });

@@ -62,7 +62,7 @@ it('a watch gets all events of a large deletion even if a compaction follows bef
   settled(bench, compact(next + 1));
   const heard = toldTo(1_000, bench).flatMap((message) => {
     if (message.type !== 'events') return [];
-    const events = decodeWatchEvents(message.events, { frameBytesMax: 1 << 20 });
+    const events = decodeWatchEvents(message.events, { maxFrameBytes: 1 << 20 });
     return events.ok ? events.value : [];
   });
   expect(heard).toHaveLength(puts.length);

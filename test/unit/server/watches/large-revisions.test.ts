@@ -2,8 +2,12 @@ import { expect, test } from 'vitest';
 import type { Operation } from '../../../../src/kv/index.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
 import { TURN } from '../../../../src/server/scheduling/scheduler.ts';
-import { FOLLOWED_MAX, LOOK_US, LOOKS_PER_PIECE } from '../../../../src/server/watches/costs.ts';
-import { readFrom } from '../../../../src/server/watches/topics.ts';
+import {
+  MAX_SYNCED_CHANGES,
+  RANGE_CHECK_US,
+  MAX_SCANNED_PER_CHUNK,
+} from '../../../../src/server/watches/costs.ts';
+import { readHistoryChunk } from '../../../../src/server/watches/watch-groups.ts';
 import { ALL, between, compact, one, put, remove } from '../../kv/store.ts';
 import { WatchBench } from './watcher.ts';
 
@@ -52,12 +56,12 @@ test('a revision that is larger than one read is sent completely and in order, t
 });
 
 test('a message contains about one page, however long the deleted keys are', () => {
-  const bench = filled(2_000, DEFAULT_LIMITS.keyBytesMax);
+  const bench = filled(2_000, DEFAULT_LIMITS.maxKeyBytes);
   bench.watch(1, { from: bench.store.machine.revision + 1 });
   bench.run(remove(ALL));
   bench.settle();
   const sizes = bench.told.map(({ message }) => (message.type === 'events' ? message.events.length : 0));
-  expect(Math.max(...sizes)).toBeLessThan(1.1 * DEFAULT_LIMITS.pageBytesMax);
+  expect(Math.max(...sizes)).toBeLessThan(1.1 * DEFAULT_LIMITS.maxPageBytes);
   expect(eventsOf(bench, 1)).toBe(2_000);
 });
 
@@ -73,7 +77,7 @@ test.each([
     bench.run(txn(put('a', ''), remove(between('k', 'l'))));
     const { changes, revision } = bench.store.machine;
     let looks = 0;
-    const topic = {
+    const group = {
       name: '',
       get range() {
         looks += 1;
@@ -81,16 +85,16 @@ test.each([
       },
       filter,
       previous: false,
-      followers: new Set<never>(),
+      synced: new Set<never>(),
       watches: 1,
     };
-    readFrom(changes.placeOf(revision), null, topic, changes);
-    expect(looks).toBe(LOOKS_PER_PIECE);
+    readHistoryChunk(changes.positionOf(revision), null, group, changes);
+    expect(looks).toBe(MAX_SCANNED_PER_CHUNK);
   },
 );
 
 /** A number of deletions that takes more than one turn and less than two. */
-const MANY = TURN.notify.maxUs / LOOK_US + 2 * LOOKS_PER_PIECE;
+const MANY = TURN.notify.maxUs / RANGE_CHECK_US + 2 * MAX_SCANNED_PER_CHUNK;
 
 test('a large revision is read in parts, once for all watches that are up to date, which then get later changes', () => {
   const bench = filled(MANY);
@@ -111,7 +115,7 @@ test('a large revision is read in parts, once for all watches that are up to dat
 test('many watches of single keys all get their events from a large deletion within a few turns', () => {
   const bench = filled(MANY);
   const from = bench.store.machine.revision + 1;
-  const ids = Array.from({ length: 2 * FOLLOWED_MAX }, (_, at) => at + 1);
+  const ids = Array.from({ length: 2 * MAX_SYNCED_CHANGES }, (_, at) => at + 1);
   for (const id of ids) bench.watch(id, { from, range: one(`kkk${10_000 + id}`) }, id);
   bench.told.length = 0;
   bench.run(remove(ALL));
@@ -128,7 +132,7 @@ test('a watch ends if the rest of a large revision is removed from history befor
   bench.store.run(compact(from + 1));
   bench.store.machine.cleanUp(MANY + 5_000);
   bench.settle();
-  expect(bench.heard(1)).toEqual([`through ${from - 1}`, `COMPACTED {"floor":${from + 1}}`]);
+  expect(bench.heard(1)).toEqual([`through ${from - 1}`, `COMPACTED {"compactRevision":${from + 1}}`]);
 });
 
 test('the last message of a large revision is marked as such, whatever else the revision contains', () => {

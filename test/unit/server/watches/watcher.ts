@@ -1,6 +1,6 @@
 import { createStateMachine } from '../../../../src/kv/index.ts';
 import type { Operation } from '../../../../src/kv/index.ts';
-import { LeaderView } from '../../../../src/server/contract/leader-view.ts';
+import { LeaderView } from '../../../../src/server/loop/leader-view.ts';
 import { asMemberId } from '../../../../src/wire/names/member-id.ts';
 import type { NodeLimits } from '../../../../src/server/config/settings.ts';
 import { Watches } from '../../../../src/server/watches/watches.ts';
@@ -30,8 +30,8 @@ export class WatchBench {
     this.#scheduler = newScheduler({ budgets });
     const ports = {
       scheduler: this.#scheduler,
-      answerMemory: NEVER_FULL,
-      toClient: (connection: number, message: ServerMessage) => this.#heard(connection, message),
+      responseMemory: NEVER_FULL,
+      sendToClient: (connection: number, message: ServerMessage) => this.#heard(connection, message),
     };
     const view = new LeaderView(asMemberId('n1'), 0);
     this.watches = new Watches({
@@ -65,7 +65,7 @@ export class WatchBench {
       creditBytes: PLENTY,
     } as const;
     this.watches.open(
-      { connection, caller: `address:${connection}` },
+      { connection, principal: `address:${connection}` },
       { type: 'watch', id, ...all, ...wanted },
       leaderless,
       this.now,
@@ -111,14 +111,14 @@ export class WatchBench {
 export function serveWatches(scheduler: Scheduler, watches: Watches, now: number): void {
   scheduler.beginTurn(now);
   watches.beforeServing();
-  scheduler.serveState();
+  scheduler.runStateTasks();
   watches.afterServing(now);
 }
 
 export function inWords(message: Told): string {
   if (message.type === 'progress') return `through ${message.revision}`;
   if (message.type === 'failed') return `${message.code} ${JSON.stringify(message.details)}`;
-  const decoded = decodeWatchEvents(message.events, { frameBytesMax: 1 << 26 });
+  const decoded = decodeWatchEvents(message.events, { maxFrameBytes: 1 << 26 });
   if (!decoded.ok) throw new Error(decoded.reason);
   const events = decoded.value.map((event) => {
     const before = event.previous === null ? '' : ` was ${text(event.previous.value)}`;

@@ -109,7 +109,7 @@ describe('the flow control credit of a watch', () => {
   });
 
   it('can run out within a revision that takes several messages', () => {
-    const bench = new WatchBench({ pageBytesMax: 256 * 1_024 });
+    const bench = new WatchBench({ maxPageBytes: 256 * 1_024 });
     const large = 'x'.repeat(200_000);
     bench.watch(1, { creditBytes: 1 });
     bench.run(txn(put('a', large), put('b', large), put('c', large), put('d', '1'), put('e', large)));
@@ -129,14 +129,14 @@ describe('a progress notification that a client requests', () => {
     const bench = new WatchBench();
     bench.run(put('a', '1'), put('a', '2'));
     bench.watch(1, { creditBytes: 1 });
-    bench.watches.askProgress(1, 1);
+    bench.watches.requestProgress(1, 1);
     bench.settle();
     expect(bench.heard(1)).toEqual(['through 0', '2: put a=1']);
     expect(bench.wakeAt).toBe(Number.POSITIVE_INFINITY);
     bench.watches.credit(1, 1, 1_000);
     bench.settle();
     expect(bench.heard(1)).toEqual(['3: put a=2', 'through 3']);
-    bench.watches.askProgress(1, 1);
+    bench.watches.requestProgress(1, 1);
     bench.turn();
     bench.turn();
     expect(bench.heard(1)).toEqual(['through 3']);
@@ -213,14 +213,14 @@ describe('a periodic progress notification for a watch without credit', () => {
 });
 
 describe('after history is compacted, a node', () => {
-  it('refuses a watch from below the floor, and sends a watch from the floor a deletion at that revision', () => {
+  it('refuses a watch from below the compact revision, and sends a watch from the compact revision a deletion at that revision', () => {
     const bench = new WatchBench();
     bench.run(put('a', '1'), remove(one('a')), put('b', '2'), compact(3));
     bench.store.machine.cleanUp(100);
     bench.watch(1, { from: 2 });
     bench.watch(2, { from: 3, previous: true });
     bench.settle();
-    expect(bench.heard(1)).toEqual(['COMPACTED {"floor":3}']);
+    expect(bench.heard(1)).toEqual(['COMPACTED {"compactRevision":3}']);
     expect(bench.heard(2)).toEqual(['through 2', '3: delete a was 1', '4: put b=2']);
     expect(bench.watches.count).toBe(1);
   });
@@ -233,14 +233,14 @@ describe('after history is compacted, a node', () => {
     bench.store.machine.cleanUp(100);
     bench.watches.credit(1, 1, 1_000);
     bench.settle();
-    expect(bench.heard(1)).toEqual(['through 0', '2: put a=1', 'COMPACTED {"floor":4}']);
+    expect(bench.heard(1)).toEqual(['through 0', '2: put a=1', 'COMPACTED {"compactRevision":4}']);
     expect(bench.heard(2)).toHaveLength(4);
   });
 });
 
 describe('a node', () => {
   it('refuses a watch beyond the limit per connection, one of an empty range, and any while there is no leader', () => {
-    const bench = new WatchBench({ watchesPerConnectionMax: 1 });
+    const bench = new WatchBench({ maxWatchesPerConnection: 1 });
     bench.watch(1);
     bench.watch(2);
     bench.watch(1, {}, 2, 'no leader');
@@ -251,18 +251,18 @@ describe('a node', () => {
   });
 
   it('refuses a watch if its connection or the node has no room for the range, until another one ends', () => {
-    const bench = new WatchBench({ watchesPerConnectionMax: 4, clientMemoryBytes: 3 * 17_000 });
-    const refused = ['OVERLOADED {"retryAfterMs":50}'];
+    const bench = new WatchBench({ maxWatchesPerConnection: 4, clientMemoryBytes: 3 * 17_000 });
+    const rejected = ['OVERLOADED {"retryAfterMs":50}'];
     const watch = (id: number, connection: number): string[] => {
       const range = { start: bytes(`a${connection}${id}`.padEnd(2_000)), end: bytes('b') };
       bench.watch(id, { range }, connection);
       return bench.heard(id, connection);
     };
-    expect([watch(1, 1), watch(2, 1), watch(3, 1)]).toEqual([['through 0'], ['through 0'], refused]);
-    expect([watch(1, 2), watch(2, 2)]).toEqual([['through 0'], refused]);
+    expect([watch(1, 1), watch(2, 1), watch(3, 1)]).toEqual([['through 0'], ['through 0'], rejected]);
+    expect([watch(1, 2), watch(2, 2)]).toEqual([['through 0'], rejected]);
     bench.watches.closeConnection(1);
-    expect([watch(3, 2), watch(4, 2)]).toEqual([['through 0'], refused]);
-    expect([watch(1, 3), watch(1, 4)]).toEqual([['through 0'], refused]);
+    expect([watch(3, 2), watch(4, 2)]).toEqual([['through 0'], rejected]);
+    expect([watch(1, 3), watch(1, 4)]).toEqual([['through 0'], rejected]);
   });
 
   it('removes the watches of many closed connections over several turns', () => {
@@ -281,7 +281,7 @@ describe('a node', () => {
     const bench = new WatchBench();
     bench.watch(1);
     bench.watch(1, { creditBytes: 0 }, 2);
-    expect(bench.watches.failSome('NO_QUORUM', 'no leader')).toBe(true);
+    expect(bench.watches.failBatch('NO_QUORUM', 'no leader')).toBe(true);
     expect([bench.heard(1), bench.heard(1, 2)]).toEqual([
       ['through 0', 'NO_QUORUM {}'],
       ['through 0', 'NO_QUORUM {}'],
@@ -292,9 +292,9 @@ describe('a node', () => {
   it('that can no longer serve watches ends a thousand per turn', () => {
     const bench = new WatchBench();
     for (let id = 1; id <= 1_500; id += 1) bench.watch(id, {}, id);
-    expect([bench.watches.failSome('NO_QUORUM', 'no leader'), bench.watches.count]).toEqual([false, 500]);
+    expect([bench.watches.failBatch('NO_QUORUM', 'no leader'), bench.watches.count]).toEqual([false, 500]);
     bench.turn();
-    expect([bench.watches.failSome('NO_QUORUM', 'no leader'), bench.watches.count]).toEqual([true, 0]);
+    expect([bench.watches.failBatch('NO_QUORUM', 'no leader'), bench.watches.count]).toEqual([true, 0]);
   });
 });
 
@@ -303,12 +303,12 @@ describe('a connection that reads too slowly', () => {
     const bench = new WatchBench();
     bench.watch(1);
     bench.watch(1, {}, 2);
-    bench.watches.isSlow(1, true);
+    bench.watches.setSlow(1, true);
     bench.run(put('a', '1'), put('a', '2'));
     bench.settle();
     expect(bench.heard(1)).toEqual(['through 0']);
     expect(bench.heard(1, 2)).toHaveLength(3);
-    bench.watches.isSlow(1, false);
+    bench.watches.setSlow(1, false);
     bench.settle();
     expect(bench.heard(1)).toEqual(['2: put a=1', '3: put a=2']);
   });
@@ -316,7 +316,7 @@ describe('a connection that reads too slowly', () => {
 
 describe('ten thousand watches', () => {
   it('get only events of their own keys, and one that is far behind delays no other', () => {
-    const bench = new WatchBench({ watchesPerConnectionMax: 20_000 });
+    const bench = new WatchBench({ maxWatchesPerConnection: 20_000 });
     bench.store.run(...Array.from({ length: 5_000 }, (_, key) => put(`k${key % 100}`, 'x'.repeat(1_000))));
     bench.watch(1, {}, 2);
     for (let key = 1; key <= 10_000; key += 1) bench.watch(key, { range: one(`w${key}`), from: 5_002 });

@@ -29,7 +29,7 @@ export class DiskBench {
     const process = this.disk.attach(this.kernel);
     const place = process.at('/n1');
     const [engine] = await Promise.all([
-      place.make().then(() => place.openLog({ createIfMissing: true })),
+      place.create().then(() => place.openLog({ createIfMissing: true })),
       this.pass(1_000),
     ]);
     return { process, engine, files: place.files };

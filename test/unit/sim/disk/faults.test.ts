@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { FAULT_KINDS } from '../../../../src/sim/disk/index.ts';
+import { DISK_FAULT_KINDS } from '../../../../src/sim/disk/index.ts';
 import type { DiskFaults } from '../../../../src/sim/disk/index.ts';
 import { type Bench, DiskBench, textOf } from './disk-bench.ts';
 
@@ -34,7 +34,7 @@ describe('a disk without faults', () => {
       const bench = new DiskBench(seed);
       const opened = await bench.open();
       await putEach(bench, opened, 'ab');
-      expect(FAULT_KINDS.filter((kind) => bench.disk.injected.of(kind) > 0)).toEqual([]);
+      expect(DISK_FAULT_KINDS.filter((kind) => bench.disk.injected.of(kind) > 0)).toEqual([]);
       bench.put(opened.engine, 'c');
       opened.process.detach('power cut');
       found.add(await bench.records());

@@ -130,8 +130,8 @@ describe('a process on the simulated disk', () => {
       await bench.pass(10);
     }
     const cuts: boolean[] = [];
-    process.onStep = ({ isCut, moment }) => {
-      if (moment === 'lands') cuts.push(isCut);
+    process.onStep = ({ isTruncation, moment }) => {
+      if (moment === 'completes') cuts.push(isTruncation);
     };
     for (const deletes of [['a'], ['c']]) {
       engine.write({ deletes: deletes.map((key) => Buffer.from(key)), puts: [] }, () => {});

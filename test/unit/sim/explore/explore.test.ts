@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { type Bounds, explore } from '../../../../src/sim/explore/index.ts';
+import { type ExplorationBounds, explore } from '../../../../src/sim/explore/index.ts';
 
-const NOTHING_ELSE: Bounds = {
+const NOTHING_ELSE: ExplorationBounds = {
   nodes: 3,
-  termMax: 2,
+  maxTerm: 2,
   proposals: 0,
   campaigns: 2,
   heartbeats: 0,
@@ -17,7 +17,7 @@ const LONG = { timeout: 60_000 };
 
 describe('no order of events violates an invariant of Raft', LONG, () => {
   test('with two nodes and three elections, in all possible states', () => {
-    const report = explore({ ...NOTHING_ELSE, nodes: 2, termMax: 3, campaigns: 3 }, { states: 1_000_000 });
+    const report = explore({ ...NOTHING_ELSE, nodes: 2, maxTerm: 3, campaigns: 3 }, { states: 1_000_000 });
     expect(report.finding).toBeNull();
     expect(report.complete).toBe(true);
     expect(report.committing).toBeGreaterThan(1_000);
@@ -37,7 +37,7 @@ describe('no order of events violates an invariant of Raft', LONG, () => {
   });
 
   test('with messages that arrive twice, while a leader sends entries and a heartbeat', () => {
-    const bounds = { ...NOTHING_ELSE, termMax: 1, campaigns: 1, repeats: 2, heartbeats: 1, proposals: 2 };
+    const bounds = { ...NOTHING_ELSE, maxTerm: 1, campaigns: 1, repeats: 2, heartbeats: 1, proposals: 2 };
     const report = explore(bounds, { states: 60_000 });
     expect(report.finding).toBeNull();
     expect(report.committing).toBeGreaterThan(1_000);
@@ -45,7 +45,7 @@ describe('no order of events violates an invariant of Raft', LONG, () => {
 
   test('with a rejection of entries that arrives again after the follower has received the missing entries', () => {
     const report = explore(
-      { ...NOTHING_ELSE, nodes: 2, termMax: 3, campaigns: 3, repeats: 1 },
+      { ...NOTHING_ELSE, nodes: 2, maxTerm: 3, campaigns: 3, repeats: 1 },
       { states: 40_000 },
     );
     expect(report.finding).toBeNull();
@@ -53,7 +53,7 @@ describe('no order of events violates an invariant of Raft', LONG, () => {
   });
 
   test('with nodes that copy the log of a peer after that peer has refused them its vote', () => {
-    const report = explore({ ...NOTHING_ELSE, termMax: 3, catchUps: 1 }, { states: 60_000 });
+    const report = explore({ ...NOTHING_ELSE, maxTerm: 3, catchUps: 1 }, { states: 60_000 });
     expect(report.finding).toBeNull();
     expect(report.committing).toBeGreaterThan(1_000);
   });
@@ -66,6 +66,6 @@ test('the same limits give the same report', LONG, () => {
 });
 
 test('states that differ only in node names count as one, so only one of three first elections is explored', () => {
-  const report = explore({ ...NOTHING_ELSE, termMax: 1, campaigns: 1 }, { states: 2 });
+  const report = explore({ ...NOTHING_ELSE, maxTerm: 1, campaigns: 1 }, { states: 2 });
   expect(report).toMatchObject({ states: 2, transitions: 3 });
 });

@@ -58,7 +58,7 @@ test('promises settle between events: a chain of any length ends before the next
     ran.push('chain');
   };
   kernel.schedule(1, () => {
-    kernel.promised();
+    kernel.expectMicrotasks();
     void chain();
   });
   kernel.schedule(1, () => ran.push('next'));
@@ -70,7 +70,7 @@ test('events that a promise schedules for the current moment still belong to thi
   const kernel = new Kernel();
   const ran: string[] = [];
   kernel.schedule(1, () => {
-    kernel.promised();
+    kernel.expectMicrotasks();
     void Promise.resolve().then(() => kernel.schedule(0, () => ran.push('scheduled')));
   });
   await kernel.run(1);

@@ -2,18 +2,18 @@ import { expect, test } from 'vitest';
 import type { KvRecord, Operation } from '../../../../src/kv/contract/operation.ts';
 import { checkBlackBox, checkReplay } from '../../../../src/sim/linearizability/index.ts';
 import type { ClientOperation, CommittedEntry } from '../../../../src/sim/linearizability/index.ts';
-import { settleUnknown } from '../../../../src/sim/linearizability/settle-unknown.ts';
-import type { Settled } from '../../../../src/sim/linearizability/settle-unknown.ts';
-import { positionOfChange } from '../../../../src/sim/linearizability/replay/slots.ts';
+import { resolveUnknownWrites } from '../../../../src/sim/linearizability/resolve-unknown-writes.ts';
+import type { ResolvedHistory } from '../../../../src/sim/linearizability/resolve-unknown-writes.ts';
+import { positionOfChange } from '../../../../src/sim/linearizability/replay/replay-log.ts';
 import { bytes, put, request } from '../../kv/store.ts';
-import type { Request } from '../../../../src/kv/contract/request.ts';
+import type { CommittedRequest } from '../../../../src/kv/contract/request.ts';
 
 const LEASE = 7n;
 const GRANT: Operation = { type: 'leaseGrant', id: LEASE, ttlMs: 100 };
 const EXPIRE: Operation = { type: 'leaseExpire', ids: [LEASE], term: 1 };
 
 /** A log with one operation per entry, 100 ms of cluster time apart. */
-function logOf(...asked: readonly (Operation | Request)[]): CommittedEntry[] {
+function logOf(...asked: readonly (Operation | CommittedRequest)[]): CommittedEntry[] {
   return asked.map((each, at) => ({
     index: at + 1,
     term: 1,
@@ -67,8 +67,8 @@ test.each([
   ['one of the keys that is still there', read(4, 4, X, null)],
   ['a revision for each key', read(4, 5, null, null)],
   ['a key that says nothing of its lease', read(3, 3, record('x', 2, 0n), Y)],
-])('%s is a violation', (_what, answer) => {
-  expect(checkReplay([...WRITES, answer], LOG).type).toBe('illegal');
+])('%s is a violation', (_what, response) => {
+  expect(checkReplay([...WRITES, response], LOG).type).toBe('illegal');
 });
 
 test('in the search without a log, a lease may end at any time, and keys without a lease stay', () => {
@@ -80,7 +80,7 @@ test('in the search without a log, a lease may end at any time, and keys without
 test('a report of the search names the lease, its end and the deleted keys', () => {
   const verdict = checkBlackBox([...WRITES, read(3, 4, null, null), read(4, 4, X, null)]);
   if (verdict.type !== 'illegal') throw new Error('what went does not come back');
-  const { refutation } = verdict;
+  const { refutation: refutation } = verdict;
   expect(refutation.report).toContain('put x = 1 on lease 7');
   expect(refutation.report).toContain('time #-1  revoke lease 7');
   expect(refutation.report).toContain('x is absent, y is absent, there is no lease 7');
@@ -102,17 +102,17 @@ test('the search gets the end of a lease from the log, as a call whose times are
   expect(settled(WRITES, logOf(...START)).leaseEnds).toEqual([]);
 });
 
-function settled(history: readonly ClientOperation[], log: readonly CommittedEntry[]): Settled {
+function settled(history: readonly ClientOperation[], log: readonly CommittedEntry[]): ResolvedHistory {
   const replay = checkReplay(history, log);
   if (replay.type === 'illegal') throw new Error('the log bears it out');
-  return settleUnknown(history, replay);
+  return resolveUnknownWrites(history, replay);
 }
 
 function open(ttlMs: number): Operation {
   return { type: 'sessionOpen', ttlMs };
 }
 
-function inSession(session: bigint): Request {
+function inSession(session: bigint): CommittedRequest {
   return { ...request(put('x', '1')), session, sequence: 1 };
 }
 
@@ -127,7 +127,7 @@ test('a transaction that attaches keys to an ended lease is refused and does not
     revision: 1,
     failure: { code: 'TXN_FAILED', at: 'do[0]', cause },
   } as const;
-  const refused: ClientOperation = {
+  const rejected: ClientOperation = {
     client: 'a',
     callId: 1,
     callMs: 1,
@@ -136,15 +136,15 @@ test('a transaction that attaches keys to an ended lease is refused and does not
     operation: txn,
     outcome: { type: 'ok', output },
   };
-  expect(checkReplay([refused, read(3, 1, null, null)], logOf(txn)).type).toBe('legal');
-  expect(checkReplay([refused], logOf(GRANT, txn)).type).toBe('illegal');
+  expect(checkReplay([rejected, read(3, 1, null, null)], logOf(txn)).type).toBe('legal');
+  expect(checkReplay([rejected], logOf(GRANT, txn)).type).toBe('illegal');
 });
 
 test('a write in a session that was refused because of the session limit counts as not applied', () => {
   const [long, short] = [1n << 20n, 2n << 20n];
   const told = [wrote(1, put('x', '1'), 2)];
   const opened = [open(9_000), open(1_000), open(5_000)];
-  const two = { sessionsMax: 2 };
+  const two = { maxSessions: 2 };
   expect(checkReplay(told, logOf(...opened, inSession(long)), two).type).toBe('legal');
   expect(checkReplay(told, logOf(...opened, inSession(short)), two).type).toBe('illegal');
   expect(checkReplay(told, logOf(...opened, inSession(short))).type).toBe('legal');
@@ -156,7 +156,7 @@ function logWith(sequence: number): CommittedEntry[] {
 
 test('a write that found no room in its session counts as not applied, unless it is the oldest of the session', () => {
   const told = [wrote(1, put('x', '1'), 2)];
-  const noRoom = { hadNoRoom: (index: number): boolean => index === 2 };
+  const noRoom = { wasSessionFull: (index: number): boolean => index === 2 };
   expect(checkReplay(told, logWith(2)).type).toBe('legal');
   expect(checkReplay(told, logWith(2), noRoom).type).toBe('illegal');
   expect(checkReplay(told, logWith(1), noRoom).type).toBe('legal');

@@ -4,12 +4,12 @@ import { counterModel, registerModel, search } from '../../../../src/sim/lineari
 import type { TimedCall } from '../../../../src/sim/linearizability/index.ts';
 import type { CounterInput } from '../../../../src/sim/linearizability/models/counter.ts';
 import type { RegisterInput, RegisterOutput } from '../../../../src/sim/linearizability/models/register.ts';
-import type { Visited } from '../../../../src/sim/linearizability/visited.ts';
+import type { VisitedCache } from '../../../../src/sim/linearizability/visited.ts';
 
 type RegisterCall = TimedCall<RegisterInput, RegisterOutput>;
 
 function call(callMs: number, returnMs: number, input: RegisterInput, output: RegisterOutput): RegisterCall {
-  return { callMs, returnMs, input, heard: { output } };
+  return { callMs, returnMs, input, response: { output } };
 }
 const write = (callMs: number, returnMs: number, value: string): RegisterCall =>
   call(callMs, returnMs, { type: 'write', value }, null);
@@ -21,7 +21,7 @@ const add = (callMs: number, output: bigint): TimedCall<CounterInput, bigint> =>
   callMs,
   returnMs: callMs + 10,
   input: { type: 'add', by: 1n },
-  heard: { output },
+  response: { output },
 });
 /** A cache that claims to contain every state, so that all histories go to the exact search. */
 const refutesAll = { toggle: (): void => undefined, add: (): boolean => false };
@@ -55,23 +55,23 @@ describe('the search for a linearization', () => {
 
   it('repeats a failed search with exact sets, so that a hash collision cannot reject a valid history', () => {
     const calls = [write(0, 1, '1'), read(2, 3, '1')];
-    const options = { hashed: (): Visited => refutesAll };
+    const options = { hashed: (): VisitedCache => refutesAll };
     expect(search(registerModel('0'), calls, { steps: 100 }, options).type).toBe('legal');
   });
 
-  it('lets a call without an answer take effect at any time after it began, or never', () => {
-    const lost: RegisterCall = { ...write(0, Infinity, '1'), heard: null };
+  it('lets a call without a response take effect at any time after it began, or never', () => {
+    const lost: RegisterCall = { ...write(0, Infinity, '1'), response: null };
     expect(verdict([lost, read(1, 2, '0'), read(3, 4, '0')])).toBe('legal');
     expect(verdict([lost, read(1, 2, '0'), read(3, 4, '1')])).toBe('legal');
     expect(verdict([lost, read(1, 2, '1'), read(3, 4, '0')])).toBe('illegal');
   });
 
   it('distinguishes equal states that were reached with different unanswered calls', () => {
-    const lost = (value: string): RegisterCall => ({ ...write(0, Infinity, value), heard: null });
-    const refused = call(1, 2, { type: 'compareAndSet', expected: '0', value: '9' }, false);
-    // Either of the unanswered writes explains the refusal, and only the other one is then left for the read.
-    const calls = [lost('1'), lost('2'), refused, write(3, 4, '3'), read(5, 6, '1')];
-    for (const options of [{}, { hashed: (): Visited => refutesAll }]) {
+    const lost = (value: string): RegisterCall => ({ ...write(0, Infinity, value), response: null });
+    const rejected = call(1, 2, { type: 'compareAndSet', expected: '0', value: '9' }, false);
+    // Either of the unanswered writes explains the rejection, and only the other one is then left for the read.
+    const calls = [lost('1'), lost('2'), rejected, write(3, 4, '3'), read(5, 6, '1')];
+    for (const options of [{}, { hashed: (): VisitedCache => refutesAll }]) {
       expect(search(registerModel('0'), calls, { steps: 100 }, options).type).toBe('legal');
     }
   });

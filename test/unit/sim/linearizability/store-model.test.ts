@@ -1,10 +1,16 @@
 import { describe, expect, it } from 'vitest';
 
-import type { Operation, Query, QueryResult, Reply, TxnStep } from '../../../../src/kv/contract/operation.ts';
+import type {
+  Operation,
+  Query,
+  QueryResult,
+  OperationResponse,
+  TxnStep,
+} from '../../../../src/kv/contract/operation.ts';
 import { UNSTATED } from '../../../../src/sim/linearizability/index.ts';
 import type { ClientOperation } from '../../../../src/sim/linearizability/index.ts';
 import { storeCall, storeModel } from '../../../../src/sim/linearizability/models/store.ts';
-import type { State } from '../../../../src/sim/model/state.ts';
+import type { ModelState } from '../../../../src/sim/model/state.ts';
 import { bytes } from '../../kv/store.ts';
 
 const model = storeModel({ keys: ['x'], leases: [], granted: new Set() });
@@ -16,17 +22,17 @@ function put(value: string): TxnStep & Operation {
 }
 
 /** An unanswered put, whose revision is unknown. */
-function withX(): State {
+function withX(): ModelState {
   const call = { ...INTERVAL, type: 'write', operation: put('1'), outcome: { type: 'unknown' } } as const;
-  return model.unheard(model.initial, storeCall(call).input) ?? expect.unreachable();
+  return model.stepUnknown(model.initial, storeCall(call).input) ?? expect.unreachable();
 }
 
-function wrote(state: State, operation: Operation, output: Reply): State | null {
+function wrote(state: ModelState, operation: Operation, output: OperationResponse): ModelState | null {
   const call = { ...INTERVAL, type: 'write', operation, outcome: { type: 'ok', output } } as const;
-  return model.answered(state, storeCall(call).input, null);
+  return model.step(state, storeCall(call).input, null);
 }
 
-function readAt(state: State, modRevision: number): State | null {
+function readAt(state: ModelState, modRevision: number): ModelState | null {
   const record = {
     key: X.start,
     value: bytes('1'),
@@ -46,16 +52,16 @@ function readAt(state: State, modRevision: number): State | null {
     minRevision: 0,
     outcome,
   };
-  return model.answered(state, storeCall(call).input, null);
+  return model.step(state, storeCall(call).input, null);
 }
 
-function conflictAt(at: string): Reply {
+function conflictAt(at: string): OperationResponse {
   const cause = { code: 'CONFLICT', current: null } as const;
   return { type: 'failure', revision: UNSTATED, failure: { code: 'TXN_FAILED', at, cause } };
 }
 
 /** The result of a transaction at revision 3. */
-function putAt(revision: number): Reply {
+function putAt(revision: number): OperationResponse {
   return { type: 'txn', revision: 3, succeeded: true, results: [{ type: 'put', revision, previous: null }] };
 }
 
@@ -68,7 +74,7 @@ function comparing(operator: '=' | '<', number: number): Operation {
   };
 }
 
-function branch(succeeded: boolean): Reply {
+function branch(succeeded: boolean): OperationResponse {
   return { type: 'txn', revision: UNSTATED, succeeded, results: [] };
 }
 

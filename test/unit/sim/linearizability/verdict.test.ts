@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import {
   checkBlackBox,
   checkReplay,
-  judge,
+  checkLinearizability,
   MalformedHistory,
 } from '../../../../src/sim/linearizability/index.ts';
 import type { History } from '../../../../src/sim/linearizability/index.ts';
@@ -29,7 +29,7 @@ describe('a rejected history', () => {
           '    [24 … 35] a #2  put x = 2 → revision 3',
           '    [37 … 45] c #6  get x → x = 2, linearizable at revision not stated',
           '  Then: x = "2" (version 2, revision 3).',
-          '  This answer fits nowhere in the order:',
+          '  This response fits nowhere in the order:',
           '    [37 … 45] b #5  get x → x = 1, linearizable at revision not stated',
         ].join('\n'),
       },
@@ -59,7 +59,7 @@ describe('a write with an unknown outcome that is in the log before it was calle
       log  put x=1; put x=2; put z=1; put y=1`);
     expect(checkReplay(history, log ?? [])).toMatchObject({
       type: 'illegal',
-      violations: [{ law: 'real-time order' }],
+      violations: [{ invariant: 'real-time order' }],
     });
   });
 });
@@ -73,13 +73,13 @@ describe('a verdict', () => {
       c                [get x=1 @2] [get x=2 @3] [get x=1 @4]`);
 
   it('is unknown if the step limit is reached, for the search and for both checkers', () => {
-    expect(checkBlackBox(history, { stepsMax: 5 })).toEqual({
+    expect(checkBlackBox(history, { maxSteps: 5 })).toEqual({
       type: 'unknown',
       keys: ['x'],
       operationCount: 5,
     });
     const { history: good, log } = parseDrawing('a [put x=1 @2]\nlog put x=1');
-    expect(judge(good, log ?? [], { stepsMax: 0 })).toMatchObject({
+    expect(checkLinearizability(good, log ?? [], { maxSteps: 0 })).toMatchObject({
       verdict: 'unknown',
       report: 'The search gave up on 1 operations on "x".',
     });
@@ -108,7 +108,7 @@ describe('a verdict', () => {
       a    [put x=1 @2] [put x=2 @3] [get x=1 @2]
       log  put x=1; put x=2`);
 
-    const { report } = judge(stale, log ?? []);
+    const { report } = checkLinearizability(stale, log ?? []);
     expect(report).toContain('real-time order: [37 … 48] a #3  get x → x = 1, linearizable at revision 2');
     expect(report).toContain('Not linearizable: key "x".');
   });
@@ -154,9 +154,9 @@ describe('the validation of a recorded history', () => {
     expect(checkBlackBox([call(3, 0, 5), call(2, 0, 0), call(1, 0, Infinity)])).toEqual({ type: 'legal' });
   });
 
-  it('refuses a reply without a revision in the order checker', () => {
+  it('refuses a response without a revision in the order checker', () => {
     const { history } = parseDrawing('a [put x=1]');
-    expect(() => checkReplay(history, [])).toThrow(/the replay needs the revision of every reply/u);
+    expect(() => checkReplay(history, [])).toThrow(/the replay needs the revision of every response/u);
   });
 });
 
@@ -190,9 +190,9 @@ describe('the order checker', () => {
        b                                                           [compact 3 @3] [compact 2 ! compacted 3 @3]
        log  put x=1; put x=2; compact 2; compact 2; compact 3; compact 2`,
     ],
-  ])('distinguishes equal requests at one revision by their replies: %s', (_, drawing) => {
+  ])('distinguishes equal requests at one revision by their responses: %s', (_, drawing) => {
     const { history, log } = parseDrawing(drawing);
-    expect(judge(history, log ?? [])).toMatchObject({ verdict: 'legal', report: '' });
+    expect(checkLinearizability(history, log ?? [])).toMatchObject({ verdict: 'legal', report: '' });
   });
 
   it('finds one wrong answer among equal requests at one revision, and no error in the others', () => {
@@ -205,7 +205,7 @@ describe('the order checker', () => {
     expect(checkReplay(history, log ?? [])).toMatchObject({
       type: 'illegal',
       violationCount: 1,
-      violations: [{ law: 'reply as replayed', callIds: [3] }],
+      violations: [{ invariant: 'response as replayed', callIds: [3] }],
     });
   });
 
@@ -219,7 +219,7 @@ describe('the order checker', () => {
 
     expect(checkReplay(drawn.history, drawn.log ?? [])).toMatchObject({
       type: 'illegal',
-      violations: [{ law: 'log in order' }],
+      violations: [{ invariant: 'log in order' }],
     });
   });
 
@@ -231,7 +231,7 @@ describe('the order checker', () => {
 
     expect(checkReplay(history, back)).toMatchObject({
       type: 'illegal',
-      violations: [{ law: 'log in order' }],
+      violations: [{ invariant: 'log in order' }],
     });
   });
 });

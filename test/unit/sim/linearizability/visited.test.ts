@@ -3,18 +3,18 @@ import { describe, expect, it } from 'vitest';
 import { RandomSource } from '../../../../src/sim/kernel/random.ts';
 import type { TimedCall } from '../../../../src/sim/linearizability/index.ts';
 import { ExactVisited, HashedVisited } from '../../../../src/sim/linearizability/visited.ts';
-import type { Visited } from '../../../../src/sim/linearizability/visited.ts';
+import type { VisitedCache } from '../../../../src/sim/linearizability/visited.ts';
 
 const CALLS = 12;
 
-/** All operations overlap, so any of them can be placed next. Every third one has no answer. */
+/** All operations overlap, so any of them can be placed next. Every third one has no response. */
 const calls = Array.from({ length: CALLS }, (_, call): TimedCall<null, null> => {
   const isHeard = call % 3 !== 0;
   return {
     callMs: call,
     returnMs: isHeard ? 100 : Infinity,
     input: null,
-    heard: isHeard ? { output: null } : null,
+    response: isHeard ? { output: null } : null,
   };
 });
 
@@ -26,7 +26,7 @@ function onlyHash(part: number): (word: number) => number {
   return (word) => ((word - 1) % 3 === part ? 1 << Math.trunc((word - 1) / 3) : 0);
 }
 
-describe.each<[string, () => Visited]>([
+describe.each<[string, () => VisitedCache]>([
   ['with hashes', () => new HashedVisited(CALLS)],
   ['with the first hash alone', () => new HashedVisited(CALLS, onlyHash(0))],
   ['with the second hash alone', () => new HashedVisited(CALLS, onlyHash(1))],

@@ -4,9 +4,9 @@ import { Kernel } from '../../../../src/sim/kernel/kernel.ts';
 import { RandomSource } from '../../../../src/sim/kernel/random.ts';
 import { TraceHash } from '../../../../src/sim/kernel/trace-hash.ts';
 import { Network } from '../../../../src/sim/network/network.ts';
-import type { Port } from '../../../../src/sim/network/network.ts';
+import type { ListeningPort } from '../../../../src/sim/network/network.ts';
 import type { SimulatedSocket } from '../../../../src/sim/network/simulated-socket.ts';
-import { Weather } from '../../../../src/sim/network/weather.ts';
+import { NetworkConditions } from '../../../../src/sim/network/network-conditions.ts';
 import { decodePeerFrame, encodePeerMessages } from '../../../../src/wire/messages/peer-codec.ts';
 
 export class Resident {
@@ -24,17 +24,21 @@ export class Resident {
 
 export class NetworkBench {
   readonly kernel = new Kernel();
-  readonly weather = new Weather(new RandomSource(5));
-  readonly network = new Network({ kernel: this.kernel, weather: this.weather, trace: new TraceHash() });
+  readonly conditions = new NetworkConditions(new RandomSource(5));
+  readonly network = new Network({
+    kernel: this.kernel,
+    conditions: this.conditions,
+    trace: new TraceHash(),
+  });
   readonly a = new Resident('a');
   b = new Resident('b');
   /** Everything that has arrived at b, in order: the text of frames, `open` and `close`. */
   readonly heardByB: string[] = [];
   readonly heardByA: string[] = [];
   atB: SimulatedSocket | null = null;
-  readonly #kind: Port['kind'];
+  readonly #kind: ListeningPort['kind'];
 
-  constructor(kind: Port['kind'] = 'client') {
+  constructor(kind: ListeningPort['kind'] = 'client') {
     this.#kind = kind;
     this.listen();
   }
@@ -43,7 +47,7 @@ export class NetworkBench {
     this.network.listen(
       { host: 'b', port: 1 },
       {
-        resident: this.b,
+        owner: this.b,
         kind: this.#kind,
         accept: (socket) => {
           this.atB = socket;
@@ -89,7 +93,7 @@ function hearInto(socket: SimulatedSocket, heard: string[]): void {
 
 function textOf(data: unknown): string {
   if (!(data instanceof Uint8Array)) return 'no bytes';
-  const decoded = decodePeerFrame(data, { frameBytesMax: 1_000_000 });
+  const decoded = decodePeerFrame(data, { maxFrameBytes: 1_000_000 });
   if (!decoded.ok) return Buffer.from(data).toString();
   return decoded.value
     .map((each) => (each.type === 'raft' ? `term ${each.message.term}` : each.type))
@@ -104,7 +108,7 @@ export function frame(text: string): Uint8Array {
 export function raftFrame(term: number): Uint8Array {
   const [from, to] = [asMemberId('a'), asMemberId('b')];
   return encodePeerMessages([
-    { type: 'raft', message: { type: 'voteReply', from, to, term, granted: true } },
+    { type: 'raft', message: { type: 'voteResponse', from, to, term, granted: true } },
   ]);
 }
 

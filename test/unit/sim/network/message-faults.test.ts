@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { CALM } from '../../../../src/sim/network/weather.ts';
-import type { MessageFaults } from '../../../../src/sim/network/weather.ts';
+import { HEALTHY_LINKS } from '../../../../src/sim/network/network-conditions.ts';
+import type { MessageFaults } from '../../../../src/sim/network/network-conditions.ts';
 import { NetworkBench, PING, raftFrame } from './bench.ts';
 
-const NONE: MessageFaults = CALM.messages;
+const NONE: MessageFaults = HEALTHY_LINKS.messages;
 const GREETING = ['ping', 'ping'];
 
 /**
@@ -12,14 +12,14 @@ const GREETING = ['ping', 'ping'];
 async function sendThree(faults: Partial<MessageFaults>) {
   const bench = new NetworkBench('peer');
   const socket = await bench.greeted();
-  bench.weather.climate = { ...CALM, messages: { ...NONE, ...faults } };
+  bench.conditions.linkQuality = { ...HEALTHY_LINKS, messages: { ...NONE, ...faults } };
   for (const term of [1, 2, 3]) {
     socket.send(raftFrame(term));
     await bench.pass(1_000);
   }
-  bench.weather.climate = CALM;
+  bench.conditions.linkQuality = HEALTHY_LINKS;
   await bench.pass(20_000);
-  return { heard: bench.heardByB.slice(GREETING.length), counts: bench.network.treatment.counts };
+  return { heard: bench.heardByB.slice(GREETING.length), counts: bench.network.messageFaults.counts };
 }
 
 const COUNTS = { dropped: 0, doubled: 0, delayed: 0, replayed: 0 };
@@ -53,10 +53,10 @@ test('repeated messages arrive again after seconds', async () => {
 test('a repeated message arrives over the connection that exists at that time', async () => {
   const bench = new NetworkBench('peer');
   const first = await bench.greeted();
-  bench.weather.climate = { ...CALM, messages: { ...NONE, replayed: 100 } };
+  bench.conditions.linkQuality = { ...HEALTHY_LINKS, messages: { ...NONE, replayed: 100 } };
   first.send(raftFrame(1));
   await bench.pass(20);
-  bench.weather.climate = CALM;
+  bench.conditions.linkQuality = HEALTHY_LINKS;
   first.close();
   await bench.greeted();
   expect(bench.heardByB.slice(2)).toEqual(['term 1', 'close', ...GREETING]);
@@ -67,9 +67,9 @@ test('a repeated message arrives over the connection that exists at that time', 
 test('pings still arrive when all Raft messages are dropped', async () => {
   const bench = new NetworkBench('peer');
   const socket = await bench.connected();
-  bench.weather.climate = { ...CALM, messages: { ...NONE, dropped: 100 } };
+  bench.conditions.linkQuality = { ...HEALTHY_LINKS, messages: { ...NONE, dropped: 100 } };
   for (let i = 0; i < 3; i += 1) socket.send(PING);
   await bench.pass(1_000);
   expect(bench.heardByB).toEqual(['ping', 'ping', 'ping']);
-  expect(bench.network.treatment.counts).toEqual(COUNTS);
+  expect(bench.network.messageFaults.counts).toEqual(COUNTS);
 });

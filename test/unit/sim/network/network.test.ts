@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { CALM } from '../../../../src/sim/network/weather.ts';
+import { HEALTHY_LINKS } from '../../../../src/sim/network/network-conditions.ts';
 import { frame, NetworkBench, PING, Resident } from './bench.ts';
 
 const A_TO_B = { from: 'a', to: 'b' };
@@ -8,7 +8,7 @@ const B_TO_A = { from: 'b', to: 'a' };
 describe('a connection', () => {
   test('delivers frames in order, whatever their delays are', async () => {
     const bench = new NetworkBench();
-    bench.weather.climate = { ...CALM, delaySpreadMs: 100, lossPercent: 30 };
+    bench.conditions.linkQuality = { ...HEALTHY_LINKS, delaySpreadMs: 100, lossPercent: 30 };
     const socket = await bench.connected();
     const sent = Array.from({ length: 50 }, (_, i) => `frame ${i}`);
     for (const text of sent) socket.send(frame(text));
@@ -49,11 +49,11 @@ describe('a reset', () => {
   });
 });
 
-describe('lost answers', () => {
+describe('lost responses', () => {
   test('are dropped at the configured rate after the first frame to a client, and the connection stays open', async () => {
     const bench = new NetworkBench();
     const socket = await bench.connected();
-    bench.weather.answersLostPercent = 100;
+    bench.conditions.responsesLostPercent = 100;
     bench.atB?.send(frame('welcome'));
     await bench.pass(50);
     bench.atB?.send(frame('lost'));
@@ -61,7 +61,7 @@ describe('lost answers', () => {
     await bench.pass(50);
     expect(bench.heardByA).toEqual(['open', 'welcome']);
     expect(bench.heardByB).toEqual(['asked again']);
-    bench.weather.answersLostPercent = 0;
+    bench.conditions.responsesLostPercent = 0;
     bench.atB?.send(frame('heard'));
     await bench.pass(50);
     expect(bench.heardByA).toEqual(['open', 'welcome', 'heard']);
@@ -69,7 +69,7 @@ describe('lost answers', () => {
 
   test('do not occur between nodes', async () => {
     const bench = new NetworkBench('peer');
-    bench.weather.answersLostPercent = 100;
+    bench.conditions.responsesLostPercent = 100;
     await bench.greeted();
     bench.atB?.send(PING);
     await bench.pass(50);
@@ -81,12 +81,12 @@ describe('a blocked link', () => {
   test('delays all data, which arrives in order after the repair', async () => {
     const bench = new NetworkBench();
     const socket = await bench.connected();
-    bench.weather.setBlocked([A_TO_B, B_TO_A]);
+    bench.conditions.setBlocked([A_TO_B, B_TO_A]);
     for (const text of ['one', 'two']) socket.send(frame(text));
     await bench.pass(10_000);
     expect(bench.heardByB).toEqual([]);
     socket.send(frame('under way as it heals'));
-    bench.weather.setBlocked([]);
+    bench.conditions.setBlocked([]);
     socket.send(frame('three'));
     await bench.pass(50);
     expect(bench.heardByB).toEqual(['one', 'two', 'under way as it heals', 'three']);
@@ -96,7 +96,7 @@ describe('a blocked link', () => {
   test('in one direction still delivers data in the other direction', async () => {
     const bench = new NetworkBench();
     const socket = await bench.connected();
-    bench.weather.setBlocked([A_TO_B]);
+    bench.conditions.setBlocked([A_TO_B]);
     socket.send(frame('held'));
     bench.atB?.send(frame('through'));
     await bench.pass(1_000);
@@ -106,11 +106,11 @@ describe('a blocked link', () => {
 
   test('delays new connections, which open after the repair', async () => {
     const bench = new NetworkBench();
-    bench.weather.setBlocked([B_TO_A]);
+    bench.conditions.setBlocked([B_TO_A]);
     bench.dial();
     await bench.pass(3_000);
     expect(bench.heardByA).toEqual([]);
-    bench.weather.setBlocked([]);
+    bench.conditions.setBlocked([]);
     await bench.pass(1_100);
     expect(bench.heardByA).toEqual(['open']);
   });
@@ -144,13 +144,13 @@ test('sent data counts as buffered until the socket buffer accepts it, and then 
   const KIB = 1024;
   const bench = new NetworkBench();
   const socket = await bench.connected();
-  bench.weather.setBlocked([A_TO_B]);
+  bench.conditions.setBlocked([A_TO_B]);
   const told: string[] = [];
   for (const name of ['first', 'second', 'third'])
     socket.send(new Uint8Array(200 * KIB), () => told.push(name));
   await bench.pass(1_000);
   expect([socket.bufferedAmount, ...told]).toEqual([(3 * 200 - 256) * KIB, 'first']);
-  bench.weather.setBlocked([]);
+  bench.conditions.setBlocked([]);
   await bench.pass(1_000);
   expect([socket.bufferedAmount, ...told]).toEqual([0, 'first', 'second', 'third']);
 });
@@ -159,7 +159,7 @@ test('a direction that is blocked until a given time delivers nothing before it,
   const bench = new NetworkBench();
   const socket = await bench.connected();
   const sent = Array.from({ length: 50 }, (_, i) => `frame ${i}`);
-  bench.weather.clog('a', 'b', bench.kernel.now() + 3_000.3);
+  bench.conditions.clog('a', 'b', bench.kernel.now() + 3_000.3);
   for (const text of sent) {
     socket.send(frame(text));
     await bench.pass(7.1);
@@ -173,7 +173,7 @@ test('a direction that is blocked until a given time delivers nothing before it,
 test('a slow direction delivers everything in order with an increasing delay, but no frame much later than the one before it', async () => {
   const bench = new NetworkBench();
   const socket = await bench.connected();
-  bench.weather.setLate([{ ...A_TO_B, lateMs: 400, sinceMs: bench.kernel.now() }]);
+  bench.conditions.setDelayed([{ ...A_TO_B, lateMs: 400, sinceMs: bench.kernel.now() }]);
   const arrivals: number[] = [];
   for (let sent = 0; sent < 20; sent += 1) {
     socket.send(frame(`${sent}`));

@@ -1,23 +1,23 @@
 import { expect, test } from 'vitest';
-import { LawBroken } from '../../../../src/sim/laws/model/law.ts';
-import { breachOf, minimise, withFaults } from '../../../../src/sim/swarm/minimise.ts';
+import { InvariantViolation } from '../../../../src/sim/invariants/model/invariant.ts';
+import { failureSignature, minimise, withFaults } from '../../../../src/sim/swarm/minimise.ts';
 import { drawPlan } from '../../../../src/sim/swarm/plan/draw-plan.ts';
-import type { Plan } from '../../../../src/sim/swarm/plan/plan.ts';
+import type { RunPlan } from '../../../../src/sim/swarm/plan/plan.ts';
 
 const plan = drawPlan(11);
-const held = new LawBroken('another law', null, 0, 'of no matter');
+const held = new InvariantViolation('another invariant', null, 0, 'of no matter');
 
 /** Returns a function that reports a violation if the plan contains all of these faults of `plan`. */
-function breaksWith(...places: readonly number[]) {
-  return async (tried: Plan): Promise<void> => {
-    const needed = places.map((place) => plan.faults[place]);
+function breaksWith(...indexes: readonly number[]) {
+  return async (tried: RunPlan): Promise<void> => {
+    const needed = indexes.map((place) => plan.faults[place]);
     if (needed.every((fault) => fault !== undefined && tried.faults.includes(fault)))
-      throw new LawBroken('the law', null, 0, 'it was broken');
+      throw new InvariantViolation('the invariant', null, 0, 'it was broken');
     return await Promise.resolve();
   };
 }
 
-async function breaksOneOrAnother(tried: Plan): Promise<void> {
+async function breaksOneOrAnother(tried: RunPlan): Promise<void> {
   await breaksWith(5)(tried);
   throw held;
 }
@@ -28,34 +28,34 @@ test('the plan that these tests minimise has more than 15 faults', () => {
 
 test.each([[[3]], [[0]], [[14]], [[2, 9]], [[1, 7, 13]]])(
   'minimising keeps exactly the faults that cause the violation: %j',
-  async (places) => {
-    expect((await minimise(plan, 'the law', 500, breaksWith(...places))).places).toEqual(places);
+  async (indexes) => {
+    expect((await minimise(plan, 'the invariant', 500, breaksWith(...indexes))).indexes).toEqual(indexes);
   },
 );
 
 test('minimising removes all faults if the violation occurs without any', async () => {
-  expect((await minimise(plan, 'the law', 500, breaksWith())).places).toEqual([]);
+  expect((await minimise(plan, 'the invariant', 500, breaksWith())).indexes).toEqual([]);
 });
 
 test('minimising ignores runs that violate a different invariant', async () => {
-  expect((await minimise(plan, 'the law', 500, breaksOneOrAnother)).places).toEqual([5]);
+  expect((await minimise(plan, 'the invariant', 500, breaksOneOrAnother)).indexes).toEqual([5]);
 });
 
 test('minimising stops after its maximum number of runs and returns the result so far', async () => {
-  const { places, runs } = await minimise(plan, 'the law', 3, breaksWith(4));
+  const { indexes, runs } = await minimise(plan, 'the invariant', 3, breaksWith(4));
   expect(runs).toBe(3);
-  expect(places).toContain(4);
-  expect(places.length).toBeLessThan(plan.faults.length);
+  expect(indexes).toContain(4);
+  expect(indexes.length).toBeLessThan(plan.faults.length);
 });
 
 test('minimising asks before each run, and returns the result so far when it is told to stop', async () => {
   const asked: number[] = [];
-  const { places, runs } = await minimise(plan, 'the law', 500, breaksWith(4), (soFar) => {
+  const { indexes, runs } = await minimise(plan, 'the invariant', 500, breaksWith(4), (soFar) => {
     asked.push(soFar.runs);
     return soFar.runs < 2;
   });
   expect([runs, asked.slice(0, 3)]).toEqual([2, [0, 1, 2]]);
-  expect(places).toContain(4);
+  expect(indexes).toContain(4);
 });
 
 test('removing faults from a plan leaves the remaining faults and all other settings unchanged', () => {
@@ -64,7 +64,7 @@ test('removing faults from a plan leaves the remaining faults and all other sett
 });
 
 test('a violation is identified by the name of its invariant, or by the first line of the exception', () => {
-  expect(breachOf(held)).toBe('another law');
-  expect(breachOf(new Error('an invariant\nwith details'))).toBe('an invariant');
-  expect(breachOf('text')).toBe('text');
+  expect(failureSignature(held)).toBe('another invariant');
+  expect(failureSignature(new Error('an invariant\nwith details'))).toBe('an invariant');
+  expect(failureSignature('text')).toBe('text');
 });

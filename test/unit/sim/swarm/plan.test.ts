@@ -1,20 +1,20 @@
 import { describe, expect, test } from 'vitest';
-import { EDGE_KINDS } from '../../../../src/sim/swarm/plan/draw-edges.ts';
-import { EXTRA_KINDS } from '../../../../src/sim/swarm/plan/draw-extras.ts';
-import { HARM_KINDS } from '../../../../src/sim/swarm/plan/faults.ts';
-import type { Fault } from '../../../../src/sim/swarm/plan/faults.ts';
+import { LIFECYCLE_KINDS } from '../../../../src/sim/swarm/plan/draw-lifecycle-faults.ts';
+import { EXTRA_KINDS } from '../../../../src/sim/swarm/plan/draw-extra-faults.ts';
+import { FAULT_KINDS } from '../../../../src/sim/swarm/plan/faults.ts';
+import type { ScheduledFault } from '../../../../src/sim/swarm/plan/faults.ts';
 import { HEAVY_KINDS } from '../../../../src/sim/swarm/plan/heavy-load.ts';
 import { drawPlan } from '../../../../src/sim/swarm/plan/draw-plan.ts';
-import type { Plan } from '../../../../src/sim/swarm/plan/plan.ts';
+import type { RunPlan } from '../../../../src/sim/swarm/plan/plan.ts';
 
 const SEEDS = Array.from({ length: 200 }, (_, seed) => seed);
 
-function kindsOf(plans: readonly Plan[]): readonly string[] {
-  return [...new Set(plans.flatMap(({ faults }) => faults.map(({ harm }) => harm.kind)))].toSorted();
+function kindsOf(plans: readonly RunPlan[]): readonly string[] {
+  return [...new Set(plans.flatMap(({ faults }) => faults.map(({ spec }) => spec.kind)))].toSorted();
 }
 
-function isExtra({ harm }: Fault): boolean {
-  return EXTRA_KINDS.includes(harm.kind) || EDGE_KINDS.includes(harm.kind);
+function isExtra({ spec }: ScheduledFault): boolean {
+  return EXTRA_KINDS.includes(spec.kind) || LIFECYCLE_KINDS.includes(spec.kind);
 }
 
 describe('a simulation plan', () => {
@@ -27,19 +27,19 @@ describe('a simulation plan', () => {
   test('has one, three or five founders by default, and every kind of fault over many seeds', () => {
     const plans = SEEDS.map((seed) => drawPlan(seed));
     expect(new Set(plans.map(({ size }) => size))).toEqual(new Set([1, 3, 5]));
-    expect(kindsOf(plans)).toEqual(HARM_KINDS.filter((kind) => !HEAVY_KINDS.includes(kind)).toSorted());
+    expect(kindsOf(plans)).toEqual(FAULT_KINDS.filter((kind) => !HEAVY_KINDS.includes(kind)).toSorted());
     expect(drawPlan(7, { size: 5 }).size).toBe(5);
   });
 
   test('under heavy load has every kind of fault, including those that only matter under load', () => {
     const plans = SEEDS.map((seed) => drawPlan(seed, { load: 'heavy' }));
-    expect(kindsOf(plans)).toEqual(HARM_KINDS.toSorted());
+    expect(kindsOf(plans)).toEqual(FAULT_KINDS.toSorted());
   });
 
   test('that is restricted to certain kinds of faults contains no other kinds', () => {
     for (const seed of SEEDS) {
-      for (const { harm } of drawPlan(seed, { kinds: ['crash', 'ring'] }).faults)
-        expect(['crash', 'ring']).toContain(harm.kind);
+      for (const { spec } of drawPlan(seed, { kinds: ['crash', 'ring'] }).faults)
+        expect(['crash', 'ring']).toContain(spec.kind);
     }
   });
 
@@ -49,7 +49,7 @@ describe('a simulation plan', () => {
       expect(rounds.at(-1)?.untilMs).toBe(60_000);
       for (const { atMs } of faults) {
         const round = rounds.find(({ untilMs }) => atMs < untilMs);
-        expect(atMs).toBeLessThan(round?.calmFromMs ?? 0);
+        expect(atMs).toBeLessThan(round?.healAtMs ?? 0);
       }
     }
   });
@@ -81,7 +81,7 @@ describe('a simulation plan', () => {
   test('with one founder adds every other node, up to three or five', () => {
     for (const seed of SEEDS) {
       const { size, spares, faults } = drawPlan(seed, { size: 1, kinds: ['growth'] });
-      const added = new Set(faults.map(({ harm }) => (harm.kind === 'growth' ? harm.whom : null)));
+      const added = new Set(faults.map(({ spec }) => (spec.kind === 'growth' ? spec.target : null)));
       expect([size, ...added]).toEqual(spares === 2 ? [1, 1, 2] : [1, 1, 2, 3, 4]);
     }
   });

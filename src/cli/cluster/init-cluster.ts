@@ -1,0 +1,129 @@
+/** Sends `init` to one of the endpoints, after it has checked that none of them belongs to a cluster. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import * as v from 'valibot';
+import { describePeerMismatch, peersOf } from '../../health/cluster-identity.ts';
+import { DEFAULT_ENDPOINTS, formatEndpoint, parseEndpoints, QuorateError } from '../../server/cli-exports.ts';
+import type { ConnectionSettings } from './http-request.ts';
+import { type StatusResult, fetchNodeStatus, fetchBody } from './status.ts';
+
+const resultSchema = v.pipe(
+  v.string(),
+  v.parseJson(),
+  v.object({ clusterId: v.string(), isNew: v.boolean() }),
+);
+
+export type InitResult = v.InferOutput<typeof resultSchema>;
+
+export interface InitOptions {
+  readonly timeoutMs: number;
+  /** How long every node must have run. @default the node's own default */
+  readonly minUptimeMs?: number;
+  readonly signal?: AbortSignal;
+}
+
+const STATUS_TIMEOUT_MS = 2_000;
+const RETRY_DELAY_MS = 100;
+/** The node ends the request at the deadline. Its response, which has the reason, may take this much longer. */
+const RESPONSE_GRACE_MS = 2_000;
+/** The errors of a node that is starting or restarting. */
+const TRANSIENT_CODES: ReadonlySet<string> = new Set(['UNAVAILABLE', 'SHUTTING_DOWN', 'TIMEOUT']);
+
+/** Founds a cluster, or returns the one that exists. Waits until the deadline for nodes that are starting. */
+export async function initCluster(connection: ConnectionSettings, options: InitOptions): Promise<InitResult> {
+  const untilMs = performance.now() + options.timeoutMs;
+  for (;;) {
+    const result = await tryInit(connection, options, untilMs);
+    if (!QuorateError.is(result)) return result;
+    const isOver = performance.now() + RETRY_DELAY_MS >= untilMs || options.signal?.aborted === true;
+    if (isOver || !TRANSIENT_CODES.has(result.code)) throw result;
+    await sleep(RETRY_DELAY_MS);
+  }
+}
+
+/** Requests the status of each endpoint. */
+export async function fetchEndpointStatuses(
+  connection: ConnectionSettings,
+): Promise<readonly StatusResult[]> {
+  const clients = new Set(parseEndpoints(connection.endpoints).map(formatEndpoint));
+  return await Promise.all(
+    [...clients].map((client) => fetchNodeStatus(connection, client, STATUS_TIMEOUT_MS)),
+  );
+}
+
+async function tryInit(
+  connection: ConnectionSettings,
+  options: InitOptions,
+  untilMs: number,
+): Promise<InitResult | QuorateError> {
+  const responses = await fetchEndpointStatuses(connection);
+  const [clusterId, ...others] = new Set(responses.flatMap(({ status }) => status?.clusterId ?? []));
+  if (others.length > 0)
+    return new QuorateError(
+      'WRONG_CLUSTER',
+      `nothing was changed: the endpoints belong to different clusters (${[clusterId, ...others].join(', ')})`,
+    );
+  if (clusterId !== undefined) return { clusterId, isNew: false };
+  const target = chooseInitEndpoint(connection, responses);
+  if (QuorateError.is(target)) return target;
+  const timeoutMs = Math.max(0, Math.round(untilMs - performance.now()));
+  const uptime = options.minUptimeMs === undefined ? '' : `&minUptimeMs=${options.minUptimeMs}`;
+  const signal = AbortSignal.any([
+    AbortSignal.timeout(timeoutMs + RESPONSE_GRACE_MS),
+    ...(options.signal ? [options.signal] : []),
+  ]);
+  try {
+    return v.parse(
+      resultSchema,
+      await fetchBody(connection, target, `/v1/init?timeoutMs=${timeoutMs}${uptime}`, signal, 'POST'),
+    );
+  } catch (cause) {
+    if (QuorateError.is(cause)) return cause;
+    const details = { hint: 'repeat init: it finishes what has begun' };
+    return new QuorateError('UNAVAILABLE', `${target} did not answer init`, {
+      cause,
+      outcome: 'unknown',
+      details,
+    });
+  }
+}
+
+/** Returns the endpoint to send `init` to, or why there is none. No endpoint has reported a cluster. */
+function chooseInitEndpoint(
+  { endpoints }: ConnectionSettings,
+  responses: readonly StatusResult[],
+): string | QuorateError {
+  const rejection = responses.find((response) => (response.rejection ?? null) !== null)?.rejection ?? null;
+  if (rejection !== null) return rejection;
+  // A node that has not opened its data directory yet may still turn out to be a member.
+  const open = responses.flatMap(({ client, status }) =>
+    status === null || status.incarnation === '' ? [] : [{ client, status }],
+  );
+  const silent = responses.filter(({ client }) => !open.some((each) => each.client === client));
+  const tried = silent
+    .map(({ client, status, error }) => `${client} ${error ?? status?.waitingFor}`)
+    .join(', ');
+  // Prefer a node that will refuse: it has heard of a cluster, or it denies this principal. It then gives the reason.
+  const rejecting =
+    open.find(({ status }) => !status.awaitsInit) ??
+    silent.find(({ error }) => error === 'PERMISSION_DENIED');
+  if (rejecting !== undefined) return rejecting.client;
+  const [first] = open;
+  if (first === undefined) return new QuorateError('UNAVAILABLE', `no node answers (tried ${tried})`);
+  const difference = describePeerMismatch(open.map(({ status }) => status));
+  if (difference !== null) {
+    const details = { hint: 'start all nodes with the same --peers, and repeat init' };
+    return new QuorateError('NOT_FOUNDED', `no cluster was founded: ${difference}`, { details });
+  }
+  // More endpoints than peers suggest that the cluster has grown since `--peers` was written.
+  if (
+    endpoints !== DEFAULT_ENDPOINTS &&
+    silent.length > 0 &&
+    responses.length > first.status.members.length
+  ) {
+    const message = `no cluster was founded: ${first.status.id} has only the peers ${peersOf(first.status)}, and further endpoints do not answer (${tried})`;
+    const hint =
+      'if they are members of its cluster, start them and do not run init; otherwise leave them out of --endpoints';
+    return new QuorateError('UNAVAILABLE', message, { details: { hint } });
+  }
+  return first.client;
+}

@@ -1,0 +1,143 @@
+/** The flags that all client commands share, and the connection that is made from them. */
+import { fstatSync } from 'node:fs';
+import { addAbortSignal } from 'node:stream';
+import type { Command } from 'commander';
+import { DEFAULT_ENDPOINTS, DEFAULT_TIMEOUT_MS, QuorateError } from '../../server/cli-exports.ts';
+import { applyEnvVariables, parseDuration, parseFilePath, envFlag, choiceParser } from './flags.ts';
+import { withCliHint, hasColor } from '../terminal/format-error.ts';
+import type { Io } from '../terminal/io.ts';
+import { readAll } from '../terminal/io.ts';
+import { FORMATS, Output } from '../terminal/output.ts';
+import type { OutputFormat } from '../terminal/output.ts';
+import { credentialsOf } from '../cluster/http-request.ts';
+import type { ConnectionSettings } from '../cluster/http-request.ts';
+import type { CommandContext } from './context.ts';
+
+export interface ClientFlags extends Partial<ConnectionSettings> {
+  readonly timeout?: number;
+  readonly output?: OutputFormat;
+}
+
+export function addOutputFlag(command: Command): Command {
+  return command.addOption(
+    envFlag(
+      '-o, --output <FORMAT>',
+      'table, json or raw; default: table on a terminal, else raw',
+      choiceParser(...FORMATS),
+    ),
+  );
+}
+
+export function addEndpointsFlag(command: Command): Command {
+  return command
+    .addOption(envFlag('--endpoints <URL>', `addresses of the nodes; default ${DEFAULT_ENDPOINTS}`))
+    .addOption(
+      envFlag(
+        '--tls <DIR>',
+        'use TLS with the certificates in this folder (quorate certs makes it)',
+        parseFilePath,
+      ),
+    )
+    .addOption(
+      envFlag(
+        '--access-token <TOKEN>',
+        'use this token instead of a certificate. Prefer the variable: other users of this machine can see the flag',
+      ),
+    );
+}
+
+export function addClientFlags(command: Command): Command {
+  addEndpointsFlag(command).addOption(
+    envFlag(
+      '--timeout <TIME>',
+      'how long the command waits for the cluster, including connecting but not reading standard input; ' +
+        `default ${DEFAULT_TIMEOUT_MS / 1_000}s`,
+      parseDuration,
+    ),
+  );
+  return addOutputFlag(command);
+}
+
+/**
+ * Reads the shared client flags and their environment variables. Returns the connection settings, the timeout, and an
+ * `Output` in the format that `-o` selects.
+ */
+export function readClientFlags(
+  command: Command,
+  io: Io,
+): { readonly connection: ConnectionSettings; readonly timeoutMs: number; readonly out: Output } {
+  applyEnvVariables(command, io.env);
+  const { endpoints = DEFAULT_ENDPOINTS, timeout, output, ...credentialFlags } = command.opts<ClientFlags>();
+  return {
+    connection: { ...credentialFlags, endpoints },
+    timeoutMs: timeout ?? DEFAULT_TIMEOUT_MS,
+    out: createOutput(io, output),
+  };
+}
+
+export function createOutput(io: Io, format?: OutputFormat): Output {
+  const terminal = io.stdout.isTTY === true;
+  return new Output(io.stdout, {
+    format: format ?? (terminal ? 'table' : 'raw'),
+    color: hasColor(io.stdout, io.env),
+    lines: terminal,
+  });
+}
+
+export async function withClient(
+  command: Command,
+  io: Io,
+  {
+    interrupt: signal,
+    setExitCode,
+  }: Pick<CommandContext, 'setExitCode'> & { readonly interrupt: AbortSignal },
+  use: (session: CommandContext) => Promise<void>,
+): Promise<void> {
+  const { connection, timeoutMs, out } = readClientFlags(command, io);
+  const { connect } = await import('../../client/index.ts');
+  // `lazy` delays connecting until the first request, so that one timeout covers both.
+  const db = await connect(connection.endpoints, { ...credentialsOf(connection), timeoutMs, lazy: true });
+  const stdin = async (): Promise<Uint8Array> => {
+    // Read an arbitrary key first, so that an unreachable cluster is reported before the user types a value.
+    await db.get('-', { level: 'local' });
+    return await readValueFromStdin(io, signal);
+  };
+  const close = (): void => void db.close();
+  signal.addEventListener('abort', close, { once: true });
+  if (signal.aborted) close();
+  try {
+    const printNotice = (line: string): void => void io.stderr.write(`${line}\n`);
+    await use({ db, out, stdin, printNotice, interrupt: signal, setExitCode });
+  } catch (error) {
+    throw withCliHint(error);
+  } finally {
+    signal.removeEventListener('abort', close);
+    await db.close();
+  }
+}
+
+/** If standard input is still open after this time, a notice is printed. Most programs in a pipe finish sooner. */
+const STDIN_NOTICE_MS = 2_000;
+
+async function readValueFromStdin({ stdin, stderr }: Io, signal: AbortSignal): Promise<Uint8Array> {
+  // Reject a directory as standard input. Node.js would read it as an empty file, so the command would store an empty
+  // value.
+  if (stdin.fd !== undefined && fstatSync(stdin.fd).isDirectory()) {
+    throw new QuorateError('INVALID_ARGUMENT', 'standard input is a directory');
+  }
+  const printNotice = (line: string): void => void stderr.write(`${line}\n`);
+  const hasTerminal = stdin.isTTY === true;
+  if (hasTerminal) printNotice('reading the value from the terminal; end with Ctrl-D');
+  // If the parent process never closes standard input, this command seems to hang. Tell the user what it waits for.
+  const notice = setTimeout(() => {
+    if (!hasTerminal) printNotice('still waiting for the end of standard input');
+  }, STDIN_NOTICE_MS);
+  try {
+    return await readAll(addAbortSignal(signal, stdin));
+  } catch (cause) {
+    const why = cause instanceof Error ? cause.message : String(cause);
+    throw new QuorateError('INVALID_ARGUMENT', `standard input cannot be read: ${why}`, { cause });
+  } finally {
+    clearTimeout(notice);
+  }
+}

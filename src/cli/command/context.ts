@@ -1,0 +1,26 @@
+/** The context in which a command that reads or writes data runs: a connection, an output, and standard input. */
+import type { Command } from 'commander';
+import type { Db } from '../../client/index.ts';
+import type { ExitCode } from '../terminal/exit-codes.ts';
+import type { Output } from '../terminal/output.ts';
+
+export interface CommandContext {
+  readonly db: Db;
+  readonly out: Output;
+  readonly stdin: () => Promise<Uint8Array>;
+  /** Prints a progress or status message on standard error. */
+  readonly printNotice: (line: string) => void;
+  /** Aborts when the user interrupts the command. It is null in the `demo` shell, where Ctrl-C stops the whole demo. */
+  readonly interrupt: AbortSignal | null;
+  /** Sets the command's exit code, without printing an error message. */
+  readonly setExitCode: (code: ExitCode) => void;
+}
+
+/**
+ * Calls `use` with a connection to the cluster. On the command line, each command opens its own connection. In the
+ * `demo` shell, all commands share one connection.
+ */
+export type RunWithClient = (
+  command: Command,
+  use: (session: CommandContext) => Promise<void>,
+) => Promise<void>;

@@ -1,0 +1,26 @@
+/** The flag `--principal NAME`, which selects all sessions, leases or fenced prefixes that one principal owns. */
+import type { Command, Option } from 'commander';
+import { plainFlag } from './flags.ts';
+
+export interface PrincipalFlag {
+  readonly principal?: string;
+}
+
+export function principalFlag(what: string): Option {
+  return plainFlag('--principal <NAME>', `${what}: cert:NAME, token:NAME or address:IP`);
+}
+
+/**
+ * Returns what a command should act on: the single item `one`, or all items of `principal`. Reports a usage
+ * error unless exactly one of the two is given.
+ */
+export function selectItemOrPrincipal<T>(
+  command: Command,
+  one: T | undefined,
+  principal: string | undefined,
+  what: string,
+): { readonly one: T } | { readonly principal: string } {
+  if (one !== undefined && principal === undefined) return { one };
+  if (one === undefined && principal !== undefined) return { principal };
+  return command.error(`error: give either ${what} or --principal`);
+}

@@ -1,0 +1,167 @@
+/** Prints one drill, or the list of all drills and failovers. */
+import { colorize } from '../terminal/format-error.ts';
+import type { Output, OutputRow } from '../terminal/output.ts';
+import { bytesToCell, toPrintableJson } from '../terminal/bytes-text.ts';
+import type { FaultRequest } from './fault-request.ts';
+import { computeReliability } from './failovers.ts';
+import type { FailoverRecord, ReliabilityStats } from './failovers.ts';
+import { countFailedCalls, summarizeDrills } from './records.ts';
+import type { DrillRecord, DrillMeasurements, DrillSummary } from './records.ts';
+
+/** Returns a phrase for the fault, such as `is paused for 3000 ms`. */
+export function describeFault({ fault, forMs }: Pick<DrillRecord, 'fault' | 'forMs'> | FaultRequest): string {
+  const effect = fault === 'leader-isolate' ? 'is isolated from the others' : 'is paused';
+  return `${effect} for ${forMs} ms`;
+}
+
+export async function printDrill(
+  out: Output,
+  record: DrillRecord & { readonly measured: DrillMeasurements },
+): Promise<void> {
+  if (out.format === 'json') return await out.write(`${toPrintableJson(record)}\n`);
+  const rows = measurementRows(record.measured).map(([name, value]) => ({
+    json: null,
+    raw: `${name}\t${value}`,
+    cells: [name, value],
+  }));
+  const columns = [record.fault.toUpperCase(), `${record.node} ${describeFault(record)}`];
+  await out.printMany(columns, rows, Number.POSITIVE_INFINITY);
+}
+
+function measurementRows(measured: DrillMeasurements): readonly (readonly [string, string])[] {
+  const { noticedMs, electedMs, leader, writes, reads, rtoMs, usualGapMs } = measured;
+  const gapMs = Math.max(writes.gapMs, reads.gapMs);
+  return [
+    ['noticed', formatDelay(noticedMs)],
+    ['next leader', leader === null ? 'none' : `${leader}, ${formatDelay(electedMs)}`],
+    ['first write', formatDelay(writes.firstMs)],
+    ['RTO', `${rtoMs} ms: the longest wait of a client`],
+    ['longest gap', `${gapMs} ms without any response; before the fault ${usualGapMs} ms`],
+    ['lost writes', `${measured.lostWrites} of ${measured.acknowledgedWrites} that were acknowledged (RPO)`],
+    ['failed calls', formatFailedCalls(measured)],
+    ...anomalyRows(measured),
+  ];
+}
+
+function formatDelay(ms: number | null): string {
+  return ms === null ? 'never' : `after ${ms} ms`;
+}
+
+function formatFailedCalls({ writes, reads }: DrillMeasurements): string {
+  const kinds = [['writes', writes] as const, ['reads', reads] as const];
+  const texts = kinds.flatMap(([kind, { failed }]) =>
+    Object.entries(failed).map(([code, count]) => `${count} ${kind} with ${code}`),
+  );
+  return texts.length === 0 ? 'none' : texts.join(', ');
+}
+
+/** Returns rows for duplicated writes, stale reads and pauses of this process, each only if there were any. */
+function anomalyRows({
+  doubleWrites,
+  staleReads,
+  pausedMs,
+}: DrillMeasurements): readonly (readonly [string, string])[] {
+  const rows: (readonly [string, string])[] = [];
+  if (doubleWrites > 0) rows.push(['double writes', `${doubleWrites} took effect more than once`]);
+  if (staleReads > 0) rows.push(['stale reads', `${staleReads} missed a previously acknowledged write`]);
+  if (pausedMs > MAX_PAUSED_MS)
+    rows.push(['unreliable', `this command stalled for ${pausedMs} ms, which may be included in the times`]);
+  return rows;
+}
+
+/** If this process was paused for longer than this, the result is marked as unreliable. Shorter pauses are normal. */
+const MAX_PAUSED_MS = 100;
+
+const COLUMNS = ['STARTED', 'FAULT', 'NODE', 'NEXT', 'RTO', 'LOST', 'FAILED'];
+
+export interface FailureHistory {
+  readonly drills: readonly DrillRecord[];
+  /** The failovers that no drill caused. */
+  readonly failovers: readonly FailoverRecord[];
+}
+
+export async function printReport(
+  out: Output,
+  { drills, failovers }: FailureHistory,
+  now: number,
+): Promise<void> {
+  const sums = summarizeDrills(drills, now);
+  const real = computeReliability(failovers, now);
+  if (out.format === 'json')
+    return await out.write(`${toPrintableJson({ ...sums, drills, reliability: real, failovers })}\n`);
+  const lines = [
+    ...drills.map((each) => ({ at: each.at, line: toDrillRow(each) })),
+    ...failovers.map((each) => ({ at: each.at, line: toFailoverRow(each) })),
+  ];
+  const sorted = lines.toSorted((a, b) => Date.parse(a.at) - Date.parse(b.at));
+  await out.printMany(
+    COLUMNS,
+    sorted.map(({ line }) => line),
+  );
+  if (out.format !== 'table') return;
+  for (const each of [formatDrillSummary(sums), formatReliability(real)])
+    await out.write(`${colorize(out.color, 'bold', each)}\n`);
+}
+
+function toFailoverRow({ at, from, to, servedMs }: FailoverRecord): OutputRow {
+  return toReportRow(at, ['leader-lost', from, to, `${servedMs} ms`, '-', '-']);
+}
+
+function formatReliability({ count, periodMs, mtbfMs, mttrMs, availability }: ReliabilityStats): string {
+  if (periodMs === null || mtbfMs === null || mttrMs === null || availability === null)
+    return 'no failover on record, apart from drills';
+  const failovers = `${count} ${count === 1 ? 'failover' : 'failovers'} in ${formatCoarseDuration(periodMs)}`;
+  const percent = (Math.floor(availability * 10_000_000) / 100_000).toFixed(5);
+  return `${failovers}; MTBF ${formatCoarseDuration(mtbfMs)}, MTTR ${mttrMs} ms, availability ${percent} %`;
+}
+
+function toDrillRow({ at, fault, node, measured }: DrillRecord): OutputRow {
+  const seen =
+    measured === null
+      ? ['-', '-', '-', '-']
+      : [
+          measured.leader ?? '-',
+          `${measured.rtoMs} ms`,
+          String(measured.lostWrites),
+          String(countFailedCalls(measured)),
+        ];
+  return toReportRow(at, [fault, node, ...seen]);
+}
+
+/**
+ * Builds a table row from a drill or failover record. The text is escaped, because any client can write such records.
+ */
+function toReportRow(at: string, rest: readonly string[]): OutputRow {
+  const cells = [at.replace(/\.\d+Z$/u, 'Z'), ...rest].map((text) => bytesToCell(Buffer.from(text)));
+  return { json: null, raw: cells.join('\t'), cells };
+}
+
+function formatDrillSummary({
+  count,
+  measured,
+  medianRtoMs,
+  worstRtoMs,
+  lostWrites,
+  lastAgoMs,
+}: DrillSummary): string {
+  if (lastAgoMs === null)
+    return 'no drill yet: quorate drill leader-pause --dry-run shows whether one is possible';
+  const last = `the last ${formatCoarseDuration(lastAgoMs)} ago`;
+  const drills = `${count} ${count === 1 ? 'drill' : 'drills'}, ${last}`;
+  if (measured === 0) return `${drills}, none of them measured`;
+  return `${drills}; RTO ${medianRtoMs} ms (median), ${worstRtoMs} ms (worst); ${lostWrites} writes lost`;
+}
+
+const UNITS = [
+  ['day', 86_400_000],
+  ['hour', 3_600_000],
+  ['minute', 60_000],
+  ['second', 1_000],
+] as const;
+
+/** Formats a duration, such as `90 seconds`. Uses the largest unit in which the number is at least 2. */
+export function formatCoarseDuration(ms: number): string {
+  const [name, unitMs] = UNITS.find(([, each]) => ms >= 2 * each) ?? ['second', 1_000];
+  const count = Math.floor(ms / unitMs);
+  return `${count} ${name}${count === 1 ? '' : 's'}`;
+}

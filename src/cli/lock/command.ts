@@ -1,0 +1,123 @@
+/** Defines `lock` and `elect`, which run a command while they hold a lock or lead an election, and `lock-status`. */
+import type { Command } from 'commander';
+import { addEndpointsFlag } from '../command/client-flags.ts';
+import { parseDuration, envFlag, utf8Parser } from '../command/flags.ts';
+import type { Io } from '../terminal/io.ts';
+import { parseTtl } from '../lease/command.ts';
+import type { RunWithClient } from '../command/context.ts';
+
+/**
+ * Defines `lock`, `elect` and `lock-status`. `setExitCode` is called with the exit code of the command that ran under
+ * the lock.
+ */
+export function addLockAndElectCommands(parent: Command, io: Io, setExitCode: (code: number) => void): void {
+  const lock = parent
+    .command('lock')
+    .summary('run a command while holding a lock')
+    .description(
+      `Wait for a lock, and run a command while holding it. ${describeEnvVariables('LOCK')} ${TERMINATION_HELP}`,
+    )
+    .addOption(
+      envFlag(
+        '--who <TEXT>',
+        'name that lock-status shows for this holder; default: the host name and process id',
+        utf8Parser('text'),
+      ),
+    )
+    .addHelpText('after', LOCK_EXAMPLES);
+  const elect = parent
+    .command('elect')
+    .summary('run a command while leading an election')
+    .description(
+      `Campaign in an election, and run a command as leader. ${describeEnvVariables('ELECTION')} ${TERMINATION_HELP}`,
+    )
+    .addOption(
+      envFlag(
+        '--value <TEXT>',
+        'value to publish as the leader, such as an address; default: the host name',
+        utf8Parser('text'),
+      ),
+    )
+    .addHelpText('after', ELECT_EXAMPLES);
+  for (const [kind, command] of [['lock', lock] as const, ['election', elect] as const]) {
+    addEndpointsFlag(command)
+      .argument('<NAME>', '', utf8Parser('name'))
+      .argument('<COMMAND...>', 'the command with its arguments, after --')
+      .addOption(
+        envFlag(
+          '--ttl <TIME>',
+          'time after which the lock is released if this machine fails; default 20s',
+          parseTtl,
+        ),
+      )
+      .addOption(
+        envFlag('--timeout <TIME>', 'how long to wait for the lock; default: no limit', parseDuration),
+      )
+      .action(async (name: string, line: readonly string[], _flags: object, self: Command) => {
+        const { runUnderLock } = await import('./run-under-lock.ts');
+        setExitCode(await runUnderLock(self, io, { kind, name, line }));
+      });
+  }
+}
+
+export function addLockStatusCommand(parent: Command, run: RunWithClient): Command {
+  return parent
+    .command('lock-status')
+    .summary('show who holds a lock and who waits for it')
+    .description(
+      'Show the holder of a lock, then the waiting clients in order. Each line has the name (- if none), fencing ' +
+        "token and lease; the holder's also has the time left on its lease. Prints nothing if the lock is free.",
+    )
+    .argument('<NAME>', '', utf8Parser('name'))
+    .addHelpText('after', LOCK_STATUS_EXAMPLES)
+    .action(async (name: string, _flags: object, command: Command) => {
+      await run(command, async ({ db, out }) => {
+        const { printLockStatus } = await import('./lock-status.ts');
+        await printLockStatus(db, out, name);
+      });
+    });
+}
+
+function describeEnvVariables(kind: 'LOCK' | 'ELECTION'): string {
+  return (
+    `The command's environment contains QUORATE_${kind} (the name), QUORATE_TOKEN (the fencing token) and ` +
+    'QUORATE_FENCE (the value for put --fence).'
+  );
+}
+
+const TERMINATION_HELP =
+  'Stop signals are forwarded to the command and its child processes. Once all these processes have exited, quorate ' +
+  "releases the lock and exits with the command's exit code (128 + N if signal N ended the command). If the lease " +
+  'is not renewed, the processes get SIGTERM after 2/3 of --ttl and SIGKILL after 9/10, so they have ended before ' +
+  'another machine can get the lock. If the lock is revoked, they get SIGTERM at once and SIGKILL within 5 s. In both ' +
+  'cases quorate exits with code 8.';
+
+const PLATFORM_HELP = `
+Which processes quorate signals and waits for depends on the system:
+  Linux        the command and its child processes
+  other Unix   the same, but only the command if standard input is a terminal; add < /dev/null to include the children
+  Windows      only the command
+If standard input is a terminal, the command can use the terminal, and on Linux quorate recognizes child processes by
+the variable QUORATE_PROCESS_GROUP. With any other input, the command runs in a new Unix session. quorate never waits
+for a daemon that starts a session of its own.
+`;
+
+const LOCK_EXAMPLES = `${PLATFORM_HELP}
+Examples:
+  quorate lock nightly -- ./backup.sh --all
+  quorate lock nightly -- sh -c './backup.sh && quorate put nightly/done yes --fence "$QUORATE_FENCE"'
+  quorate lock nightly --timeout 1s -- ./backup.sh      # give up if the lock is not free within 1 s
+  quorate lock-status nightly                           # show the holder and the waiting clients`;
+
+const LOCK_STATUS_EXAMPLES = `
+Examples:
+  quorate lock-status nightly
+  quorate lock-status nightly -o json
+  quorate scan '~lock/'                         all locks: the first key of each lock is its holder
+  quorate scan '~semaphore/exports#'            a semaphore: keys under held/ have a permit, those under next/ wait`;
+
+const ELECT_EXAMPLES = `${PLATFORM_HELP}
+Examples:
+  quorate elect scheduler -- node scheduler.js
+  quorate elect primary --value 10.0.0.1:5432 -- ./serve.sh
+  quorate scan '~election/primary#' --limit 1           # show the leader`;

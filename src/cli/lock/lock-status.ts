@@ -1,0 +1,26 @@
+/** The action of `lock-status`. */
+import type { LockContender, Db } from '../../client/index.ts';
+import { bytesToCell } from '../terminal/bytes-text.ts';
+import type { Output, OutputRow } from '../terminal/output.ts';
+
+const COLUMNS = ['STATE', 'WHO', 'TOKEN', 'LEASE', 'REMAINING'];
+
+export async function printLockStatus(db: Db, out: Output, name: string): Promise<void> {
+  const { holder, remainingMs, waiting } = await db.lockStatus(name);
+  const waiters = waiting.map((contender) => toContenderRow('waits', contender));
+  await out.printMany(
+    COLUMNS,
+    holder === undefined ? [] : [toContenderRow('holds', holder, remainingMs), ...waiters],
+  );
+}
+
+function toContenderRow(
+  state: 'holds' | 'waits',
+  { who, token, lease }: LockContender,
+  remainingMs?: number,
+): OutputRow {
+  const left = remainingMs === undefined ? '' : `${remainingMs} ms`;
+  // Show `-` if the client's name (`who`) is empty. Browsers and older clients store no name.
+  const cells = [state, bytesToCell(Buffer.from(who)) || '-', String(token), String(lease), left];
+  return { json: { state, who, token, lease: String(lease), remainingMs }, raw: cells.join('\t'), cells };
+}

@@ -1,0 +1,156 @@
+/**
+ * The action of `lock` and `elect`: waits for the lock, runs the command, and releases the lock when all processes of
+ * the command have ended.
+ */
+import type { Writable } from 'node:stream';
+import { setInterval } from 'node:timers/promises';
+import { hostname } from 'node:os';
+import type { Command } from 'commander';
+import { waitQueuePrefixText, sequentialKeyText } from '../../client/coordination/wait-queue.ts';
+import { connect } from '../../client/index.ts';
+import type { Db, LockHandle } from '../../client/index.ts';
+import { DEFAULT_ENDPOINTS, QuorateError } from '../../server/cli-exports.ts';
+import { withCliHint, toQuorateError, withHint } from '../terminal/format-error.ts';
+import { applyEnvVariables } from '../command/flags.ts';
+import { LeaseDeadline, timeToKill } from './lease-deadline.ts';
+import { startCommand } from './child-command.ts';
+import { SignalRelay } from './signal-relay.ts';
+import type { Io } from '../terminal/io.ts';
+import { credentialsOf } from '../cluster/http-request.ts';
+import type { ConnectionSettings } from '../cluster/http-request.ts';
+import { writeRejectionReason } from '../../health/diagnose.ts';
+import { fetchClusterReport } from '../cluster/status.ts';
+
+interface LockFlags extends Partial<ConnectionSettings> {
+  readonly ttl?: number;
+  readonly timeout?: number;
+  readonly value?: string;
+  readonly who?: string;
+}
+
+interface LockRequest {
+  readonly kind: 'lock' | 'election';
+  readonly name: string;
+  /** The command and its arguments. */
+  readonly line: readonly string[];
+}
+
+/** The command survives an outage of a third of this, and has about 5 s to exit after SIGTERM (lease-deadline.ts). */
+const TTL_MS = 20_000;
+
+/** Returns the exit code of the command. */
+export async function runUnderLock(command: Command, io: Io, request: LockRequest): Promise<number> {
+  applyEnvVariables(command, io.env);
+  const flags = { ttl: TTL_MS, ...command.opts<LockFlags>() };
+  const connection = { ...flags, endpoints: flags.endpoints ?? DEFAULT_ENDPOINTS };
+  const hasTerminal = io.stdin.isTTY === true;
+  using signals = new SignalRelay(hasTerminal);
+  using notice = new WriteOutageNotice(io.stderr, `${request.kind} ${request.name}`, connection);
+  let db: Db | null = null;
+  try {
+    // `lazy` delays connecting until the first request, so that one timeout covers connecting and waiting for the lock.
+    db = await connect(connection.endpoints, { ...credentialsOf(connection), lazy: true });
+    await using held = await acquireLock(db, request, flags, signals.interrupt);
+    notice[Symbol.dispose]();
+    signals.interrupt.throwIfAborted();
+    const env = {
+      ...io.env,
+      QUORATE_ENDPOINTS: connection.endpoints,
+      ...(connection.tls === undefined ? {} : { QUORATE_TLS: connection.tls }),
+      ...(connection.accessToken === undefined ? {} : { QUORATE_ACCESS_TOKEN: connection.accessToken }),
+      [`QUORATE_${request.kind.toUpperCase()}`]: request.name,
+      QUORATE_TOKEN: String(held.token),
+      QUORATE_FENCE: sequentialKeyText(held.waitQueue, held.token),
+    };
+    using running = await startCommand(request.line, env, {
+      hasTerminal,
+      killInMs: timeToKill(held, flags.ttl),
+    });
+    using deadline = new LeaseDeadline(held, flags.ttl, running);
+    signals.relayTo(running);
+    const code = await running.waitForExit();
+    if (deadline.hasPassed) throw lockLostError(held.lost);
+    return code;
+  } catch (error) {
+    if (!signals.interrupt.aborted) throw withCliHint(error);
+    throw new QuorateError('ABORTED', 'interrupted', { outcome: 'not-applied', cause: error });
+  } finally {
+    await db?.close();
+  }
+}
+
+async function acquireLock(
+  db: Db,
+  { kind, name }: LockRequest,
+  { ttl: ttlMs, timeout: timeoutMs = Number.POSITIVE_INFINITY, value = hostname(), who }: LockFlags,
+  signal: AbortSignal,
+): Promise<LockHandle> {
+  const options = { ttlMs, timeoutMs, signal };
+  try {
+    return await (kind === 'lock'
+      ? db.lock(name, { ...options, who })
+      : db.election(name).campaign(value, options));
+  } catch (error) {
+    if (!QuorateError.is(error)) throw error;
+    if (error.outcome !== 'unknown') {
+      if (error.code !== 'TIMEOUT') throw error;
+      const electionHint = `quorate scan '${waitQueuePrefixText(kind, name)}' lists the candidates; the first is the leader`;
+      throw withHint(
+        error,
+        kind === 'lock' ? `quorate lock-status '${name}' shows the holder` : electionHint,
+      );
+    }
+    // The write that adds this client's key to the lock's wait queue may still be committed. It is safe to report
+    // `not-applied` anyway: this client has stopped renewing the key's lease, so the cluster will delete the key.
+    const message = `cannot wait for ${kind} ${name}: the cluster did not answer in time`;
+    throw new QuorateError(error.code, message, { outcome: 'not-applied', cause: error });
+  }
+}
+
+function lockLostError({ aborted, reason }: AbortSignal): QuorateError {
+  const why = aborted
+    ? toQuorateError(reason).message
+    : 'its lease was not renewed within two thirds of --ttl';
+  return new QuorateError('LOCK_LOST', `the lock was lost, and the command no longer runs: ${why}`);
+}
+
+// Prints a notice if `lock` or `elect` waits because the cluster accepts no writes. Waiting for other holders is normal
+// and prints nothing.
+
+/** Interval between checks of the cluster. It is longer than a failover, so that most failovers print no notice. */
+const POLL_INTERVAL_MS = 3_000;
+const NODE_TIMEOUT_MS = 2_000;
+
+/** Checks the cluster periodically until it has printed its notice or is disposed of. */
+class WriteOutageNotice implements Disposable {
+  readonly #over = new AbortController();
+
+  constructor(stderr: Writable, what: string, connection: ConnectionSettings) {
+    // Ignore the rejection: `#watch` rejects with an abort error when this object is disposed of.
+    this.#watch(stderr, what, connection).catch(() => {});
+  }
+
+  /** Polls the cluster until it refuses writes, prints the reason once, and returns. */
+  async #watch(stderr: Writable, what: string, connection: ConnectionSettings): Promise<void> {
+    const { signal } = this.#over;
+    for await (const _ of setInterval(POLL_INTERVAL_MS, undefined, { signal })) {
+      const why = await fetchWriteOutageReason(connection);
+      signal.throwIfAborted();
+      if (why === null) continue;
+      stderr.write(`waiting for ${what}: ${why}\n`);
+      return;
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#over.abort();
+  }
+}
+
+async function fetchWriteOutageReason(connection: ConnectionSettings): Promise<string | null> {
+  try {
+    return writeRejectionReason(await fetchClusterReport(connection, NODE_TIMEOUT_MS));
+  } catch (error) {
+    return toQuorateError(error).message;
+  }
+}

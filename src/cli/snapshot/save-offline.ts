@@ -1,0 +1,127 @@
+/**
+ * `snapshot save --data`: creates a snapshot from the data directory of a stopped node. This works even if the cluster
+ * has lost its quorum.
+ */
+import { realpath } from 'node:fs/promises';
+import path from 'node:path';
+import type { Writable } from 'node:stream';
+import { encodeStateAsBackup } from '../../server/backups/backup-of-state.ts';
+import { openLatestData } from '../../server/inspection/offline-directory.ts';
+import { salvageState } from '../../server/inspection/salvage.ts';
+import type { SalvagedState } from '../../server/inspection/salvage.ts';
+import { withScratchFile } from '../../server/inspection/offline-state.ts';
+import { QuorateError } from '../../server/cli-exports.ts';
+import type { ErrorCode } from '../../server/cli-exports.ts';
+import { withHint } from '../terminal/format-error.ts';
+import type { Output } from '../terminal/output.ts';
+import { createSnapshotFile, invalidTargetError, saveAtomically, writeAll } from './atomic-save.ts';
+import type { StateOptions } from '../../server/snapshots/chunks.ts';
+
+export interface OfflineSaveOptions {
+  readonly file: string;
+  /** The data directory. */
+  readonly data: string;
+  readonly interrupt: AbortSignal;
+}
+
+export async function saveFromDataDirectory(
+  out: Output,
+  stderr: Writable,
+  { file, data, interrupt }: OfflineSaveOptions,
+): Promise<void> {
+  let description = '';
+  await saveAtomically(out, file, async (beside) => {
+    if (await isInsideFolder(data, beside))
+      throw invalidTargetError(file, `it is in ${data}, which this command must not change`);
+    description = await withScratchFile(path.dirname(beside), async (options) => {
+      const copy = await readDataDirectory(data, options, interrupt);
+      try {
+        await using target = await createSnapshotFile(beside);
+        await writeAll(target, stopOnAbort(encodeStateAsBackup(copy.machine, copy.origin), interrupt));
+        return describeContents(copy);
+      } finally {
+        copy.machine.close();
+      }
+    });
+  });
+  stderr.write(description);
+}
+
+async function readDataDirectory(
+  data: string,
+  options: StateOptions,
+  interrupt: AbortSignal,
+): Promise<SalvagedState> {
+  try {
+    await using directory = await openLatestData(data);
+    return await salvageState(directory, options, interrupt);
+  } catch (error) {
+    const hint = QuorateError.is(error) ? hintForError(error.code, data) : null;
+    throw QuorateError.is(error) && hint !== null ? withHint(error, hint) : error;
+  }
+}
+
+function hintForError(code: ErrorCode, data: string): string | null {
+  if (code === 'DATA_LOCKED') {
+    return 'stop the node that uses this directory; to back up a running cluster, use --endpoints instead';
+  }
+  if (code !== 'CORRUPT' && code !== 'RECOVERING') return null;
+  return (
+    `nothing was saved or changed. Save the directory of another node in the same way, or an older copy ` +
+    `of this one; or restore the last snapshot file. quorate inspect log ${data} shows what is damaged`
+  );
+}
+
+/**
+ * Returns a text for the operator about what the snapshot contains and what may be missing. The snapshot file itself
+ * does not record this.
+ */
+function describeContents({
+  nodeId,
+  machine,
+  forkedAt,
+  origin,
+  committedIndex,
+  ignoredDamage,
+}: SalvagedState): string {
+  const { last, membership } = origin;
+  const lines = ignoredDamage.map((damage) => `skipped damaged data: ${damage}`);
+  lines.push(
+    `saved all data of ${nodeId}: up to revision ${machine.revision}, index ${last.index} of term ${last.term}`,
+  );
+  if (forkedAt !== null) {
+    lines.push(
+      `from index ${forkedAt} on, this is another history than that of the other nodes: see docs/operations.md#the-history-has-forked`,
+    );
+  } else if (membership.voters.length > 1) {
+    if (last.index > committedIndex) {
+      lines.push(
+        `after index ${committedIndex}, ${nodeId} did not know what was committed: the file may have writes that were never acknowledged`,
+      );
+    }
+    lines.push(
+      `any writes committed without ${nodeId} are missing. If other data directories remain, save them too and ` +
+        'restore the one with the highest term, then the highest index',
+    );
+  }
+  return lines.map((line) => `${line}\n`).join('');
+}
+
+async function* stopOnAbort(
+  pieces: AsyncIterable<Uint8Array>,
+  interrupt: AbortSignal,
+): AsyncGenerator<Uint8Array> {
+  for await (const piece of pieces) {
+    interrupt.throwIfAborted();
+    yield piece;
+  }
+}
+
+async function isInsideFolder(folder: string, file: string): Promise<boolean> {
+  // Resolve symbolic links. If a path does not exist, use it unresolved; opening it later reports the error.
+  const [outer, inner] = await Promise.all(
+    [folder, path.dirname(file)].map((each) => realpath(each).catch(() => path.resolve(each))),
+  );
+  const [first] = path.relative(outer ?? '', inner ?? '').split(path.sep);
+  return first !== '..';
+}

@@ -1,0 +1,92 @@
+/** Formats errors as readable text or as JSON. */
+import { styleText } from 'node:util';
+import { QuorateError } from '../../server/cli-exports.ts';
+import { toPrintableJson, escapeMultiline } from './bytes-text.ts';
+import type { OutputStream } from './io.ts';
+
+/**
+ * Formats an error as `error[CODE]: …` with a hint, or as one line of JSON. `endpoints` is the value of `--endpoints`.
+ * If the hint suggests a command, that command gets the same endpoints.
+ */
+export function formatError(error: QuorateError, json: boolean, color = false, endpoints?: string): string {
+  const { code, message, outcome, retryable, details } = error;
+  if (json) {
+    const { hint, ...facts } = details;
+    return `${toPrintableJson({ code, message, outcome, retryable, ...facts, hint })}\n`;
+  }
+  const lines = [`${colorize(color, 'red', `error[${code}]:`)} ${escapeMultiline(message)}`];
+  if (outcome === 'unknown' && code !== 'INTERNAL') lines.push('it is unknown whether this took effect');
+  const hint = hintOf(error, endpoints);
+  if (hint !== undefined) lines.push(`${colorize(color, 'cyan', 'hint:')} ${escapeMultiline(hint)}`);
+  return `${lines.join('\n')}\n`;
+}
+
+/**
+ * Returns the hint for an error. If it is unknown whether a write took effect, the hint suggests `quorate resolve`,
+ * which finds that out. This replaces the error's own hint.
+ */
+function hintOf(
+  { code, details: { operation, hint } }: QuorateError,
+  endpoints: string | undefined,
+): string | undefined {
+  if (operation === undefined) return hint ?? HINTS[code];
+  const command = `quorate resolve ${operation}${endpoints === undefined ? '' : ` --endpoints ${endpoints}`}`;
+  return `within a minute, run ${command} to learn whether the write took effect, and to cancel it if not`;
+}
+
+const UNAVAILABLE_HINT =
+  'is the cluster running? --endpoints or QUORATE_ENDPOINTS names its client ports; quorate demo starts one here';
+
+const HINTS: Partial<Record<QuorateError['code'], string>> = {
+  UNAVAILABLE: UNAVAILABLE_HINT,
+  UNAUTHENTICATED:
+    '--tls DIR or QUORATE_TLS names a folder with the ca.crt of the cluster and a certificate for this client, which quorate certs ' +
+    'makes; --access-token replaces the client certificate, but not ca.crt',
+  NO_QUORUM:
+    'quorate doctor shows the cause and what to do; get --level local reads without a majority; ' +
+    'quorate snapshot save --help explains how to recover if the majority is lost permanently',
+  NO_SPACE:
+    'quorate status shows the nodes that are short of space; writes continue once there is space again',
+  CONFLICT: 'read the key again and retry if the change still applies',
+  LOCK_LOST:
+    'raise --ttl to survive longer pauses; put --fence "$QUORATE_FENCE" is refused once the lock is lost',
+  COMPACTED: 'history is kept for an hour or a million revisions unless settings say otherwise',
+  DATA_LOCKED: 'another process uses this folder; every node needs its own --data',
+  INCARNATION_FENCED:
+    'two processes run with the same --id: stop one of them; its data directory was not changed',
+  INTERNAL: 'this is a bug in Quorate; please report it with the lines above',
+};
+
+/** Replaces the SDK's hint for UNAVAILABLE with one that names the flags of the command line. */
+export function withCliHint(thrown: unknown): unknown {
+  if (!QuorateError.is(thrown) || thrown.code !== 'UNAVAILABLE') return thrown;
+  const { cause } = thrown;
+  const runs = QuorateError.is(cause) && (cause.code === 'NO_QUORUM' || cause.code === 'RECOVERING');
+  return withHint(
+    thrown,
+    runs ? 'the node runs, but does not serve; quorate doctor says what to do' : UNAVAILABLE_HINT,
+  );
+}
+
+/** Returns the same error with another hint. */
+export function withHint(
+  { code, message, outcome, details, cause }: QuorateError,
+  hint: string,
+): QuorateError {
+  return new QuorateError(code, message, { outcome, cause, details: { ...details, hint } });
+}
+
+/** Converts anything that was thrown into a QuorateError. */
+export function toQuorateError(thrown: unknown): QuorateError {
+  if (QuorateError.is(thrown)) return thrown;
+  const message = thrown instanceof Error ? (thrown.stack ?? thrown.message) : String(thrown);
+  return new QuorateError('INTERNAL', message, { cause: thrown });
+}
+
+export function hasColor(stream: OutputStream, env: Readonly<Record<string, string | undefined>>): boolean {
+  return stream.isTTY === true && (env['NO_COLOR'] ?? '') === '' && env['TERM'] !== 'dumb';
+}
+
+export function colorize(color: boolean, style: Parameters<typeof styleText>[0], text: string): string {
+  return color ? styleText(style, text, { validateStream: false }) : text;
+}

@@ -1,0 +1,29 @@
+/** Helpers to select and remove all sessions, leases or fences of one principal. It may own thousands. */
+
+/** Yields the rows that belong to `principal`, or all rows if `principal` is undefined. */
+export async function* filterByPrincipal<Row extends { readonly principal: string }>(
+  rows: AsyncIterable<Row>,
+  principal: string | undefined,
+): AsyncGenerator<Row> {
+  for await (const row of rows) if (principal === undefined || row.principal === principal) yield row;
+}
+
+const BATCH_SIZE = 64;
+
+/**
+ * Calls `end` for each row, `BATCH_SIZE` at a time. Returns how many calls returned true, meaning that the row existed.
+ */
+export async function removeInBatches<Row>(
+  rows: AsyncIterable<Row>,
+  end: (row: Row) => Promise<boolean>,
+): Promise<number> {
+  let ended = 0;
+  let batch: Row[] = [];
+  const flush = async (): Promise<void> => {
+    ended += (await Promise.all(batch.map(end))).filter(Boolean).length;
+    batch = [];
+  };
+  for await (const row of rows) if (batch.push(row) === BATCH_SIZE) await flush();
+  await flush();
+  return ended;
+}

@@ -1,0 +1,152 @@
+/** Polls the status and metrics of all nodes for `quorate top`, and computes rates from two consecutive polls. */
+import type { Finding } from '../../health/causes.ts';
+import { diagnose } from '../../health/diagnose.ts';
+import {
+  type ClusterReport,
+  type NodeReport,
+  displayStateOf,
+  statusesOf,
+  currentVoters,
+} from '../../health/report.ts';
+import { fetchClusterReport, fetchBody } from '../cluster/status.ts';
+import type { ConnectionSettings } from '../cluster/http-request.ts';
+import { type NodeCounters, parseCounters, type RequestRates, ratesBetween } from './counters.ts';
+
+export interface ClusterSample {
+  readonly report: ClusterReport;
+  readonly counters: ReadonlyMap<string, NodeCounters>;
+}
+
+/**
+ * Reads the status and metrics of all nodes. `nodeIdsByAddress` maps addresses to node ids, so that the result can name
+ * a node that does not answer.
+ */
+export async function pollCluster(
+  connection: ConnectionSettings,
+  timeoutMs: number,
+  nodeIdsByAddress: ReadonlyMap<string, string>,
+): Promise<ClusterSample> {
+  const report = await fetchClusterReport(connection, timeoutMs, nodeIdsByAddress);
+  const up = report.nodes.filter(({ status }) => status !== null);
+  const counters = await Promise.all(
+    up.map(async ({ id, client }) => [id, await fetchCounters(connection, client, timeoutMs)] as const),
+  );
+  return {
+    report,
+    counters: new Map(counters.flatMap(([id, found]) => (found === null ? [] : [[id, found]]))),
+  };
+}
+
+async function fetchCounters(
+  connection: ConnectionSettings,
+  client: string,
+  timeoutMs: number,
+): Promise<NodeCounters | null> {
+  try {
+    const metrics = await fetchBody(connection, client, '/metrics', AbortSignal.timeout(timeoutMs));
+    return parseCounters(metrics, performance.now());
+  } catch {
+    // The metrics request failed, so show no metrics for this node. If the node is down, the next refresh shows that.
+    return null;
+  }
+}
+
+export interface NodeStats {
+  readonly id: string;
+  readonly client: string;
+  /** The node's role or phase, as in the STATE column of `quorate status`. */
+  readonly state: string;
+  readonly hasVote: boolean;
+  /** The number of committed entries that the node has not applied; null if it does not answer. */
+  readonly lag: number | null;
+  /** The node's request rates and latencies; null until there are two readings of its metrics. */
+  readonly rates: RequestRates | null;
+  /** The median duration of log syncs in the last minute; null if there were none. */
+  readonly syncMs: number | null;
+  readonly memoryBytes: number | null;
+}
+
+export interface LeaderChange {
+  readonly leader: string;
+  readonly term: number;
+  readonly msAgo: number;
+  readonly leaderlessMs: number;
+}
+
+export interface ClusterStats {
+  readonly cluster: string;
+  readonly leader: string | null;
+  readonly term: number;
+  readonly revision: number;
+  readonly keys: number;
+  readonly readsPerSecond: number;
+  readonly writesPerSecond: number;
+  readonly nodes: readonly NodeStats[];
+  readonly findings: readonly Finding[];
+  /** The latest changes of leader, newest first. */
+  readonly leaderChanges: readonly LeaderChange[];
+}
+
+const MAX_CHANGES = 5;
+
+export function computeClusterStats(now: ClusterSample, before: ClusterSample | null): ClusterStats {
+  const { nodes, term } = now.report;
+  const { leader, findings } = diagnose(now.report);
+  const statuses = statusesOf(nodes);
+  const committed = Math.max(0, ...statuses.map(({ commitIndex }) => commitIndex));
+  const voters = new Set(currentVoters(now.report));
+  const stats = nodes.map((node) => {
+    const state = displayStateOf(now.report, node);
+    return { ...computeNodeStats(node, committed, now, before), state, hasVote: voters.has(node) };
+  });
+  const sum = (of: (rates: RequestRates) => number): number =>
+    stats.reduce((all, { rates }) => all + (rates === null ? 0 : of(rates)), 0);
+  return {
+    cluster: statuses[0]?.cluster ?? '',
+    leader,
+    term,
+    revision: Math.max(0, ...statuses.map(({ revision }) => revision)),
+    keys: statuses.find(({ id }) => id === leader)?.keyCount ?? statuses[0]?.keyCount ?? 0,
+    readsPerSecond: sum(({ readsPerSecond }) => readsPerSecond),
+    writesPerSecond: sum(({ writesPerSecond }) => writesPerSecond),
+    nodes: stats,
+    findings,
+    leaderChanges: mergeLeaderChanges(nodes),
+  };
+}
+
+function computeNodeStats(
+  { id, client, status }: NodeReport,
+  committed: number,
+  now: ClusterSample,
+  before: ClusterSample | null,
+): Omit<NodeStats, 'state' | 'hasVote'> {
+  if (status === null) return { id, client, lag: null, rates: null, syncMs: null, memoryBytes: null };
+  const counters = now.counters.get(id);
+  const earlier = before?.counters.get(id);
+  const syncs = status.recent?.syncs;
+  return {
+    id,
+    client,
+    lag: Math.max(0, committed - status.appliedIndex),
+    rates: counters === undefined || earlier === undefined ? null : ratesBetween(earlier, counters),
+    syncMs: syncs === undefined || syncs.count === 0 ? null : syncs.medianMs,
+    memoryBytes: counters?.memoryBytes ?? null,
+  };
+}
+
+/**
+ * Merges the leader changes that all nodes report, because a node that has just started knows only the latest change.
+ * If the nodes disagree on how long a change left the cluster leaderless, the longest duration is used.
+ */
+function mergeLeaderChanges(nodes: readonly NodeReport[]): readonly LeaderChange[] {
+  const byTerm = new Map<number, LeaderChange>();
+  for (const { status } of nodes) {
+    if (status === null) continue;
+    for (const change of status.leaderChanges) {
+      const known = byTerm.get(change.term);
+      if (known === undefined || known.leaderlessMs < change.leaderlessMs) byTerm.set(change.term, change);
+    }
+  }
+  return [...byTerm.values()].toSorted((a, b) => b.term - a.term).slice(0, MAX_CHANGES);
+}

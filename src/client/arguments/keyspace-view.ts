@@ -1,0 +1,94 @@
+/** Applies a namespace and a codec: adds and removes the key prefix, and encodes and decodes values. */
+import type { KeyRange, KvRecord } from '../../wire/messages/client-protocol.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import type { Codec } from './codec.ts';
+import { IDENTITY_CODEC } from './codec.ts';
+import { Entry } from './entry.ts';
+import { rangeBoundBytes, keyBytes, keyText } from './keys.ts';
+import type { Key } from './keys.ts';
+import { toKeyRange, keyOrRangeToWire } from './ranges.ts';
+import type { Range } from './ranges.ts';
+import { valueBytes } from './values.ts';
+import type { Value } from './values.ts';
+
+/**
+ * The size limits that the nodes report. The fields are undefined before the first connection, and the client then
+ * leaves these checks to the node.
+ */
+export interface SizeLimits {
+  readonly maxKeyBytes?: number | undefined;
+  readonly maxValueBytes?: number | undefined;
+}
+
+export class KeyspaceView<In, Out> {
+  readonly #limits: () => SizeLimits;
+  /** The key prefix of the namespace; undefined for the whole store. */
+  readonly #prefix: Uint8Array | undefined;
+  readonly #codec: Codec<In, Out>;
+
+  constructor(limits: () => SizeLimits, codec: Codec<In, Out>, prefix?: Uint8Array) {
+    this.#limits = limits;
+    this.#codec = codec;
+    this.#prefix = prefix;
+  }
+
+  /** Returns the view of a nested namespace: `prefix` is appended to this view's prefix. */
+  withPrefix(prefix: Key): KeyspaceView<In, Out> {
+    return new KeyspaceView(
+      this.#limits,
+      this.#codec,
+      rangeBoundBytes(prefix, this.#limits().maxKeyBytes, this.#prefix),
+    );
+  }
+
+  withCodec<NewIn, NewOut>(codec: Codec<NewIn, NewOut>): KeyspaceView<NewIn, NewOut> {
+    return new KeyspaceView(this.#limits, codec, this.#prefix);
+  }
+
+  key(key: Key): Uint8Array {
+    return keyBytes(key, this.#limits().maxKeyBytes, this.#prefix);
+  }
+
+  /** Returns the canonical text of a key, which is the same whether the key was given as a string or as bytes. */
+  name(key: Key): string {
+    return this.nameOf(this.key(key));
+  }
+
+  /** Returns the text of a stored key, without the namespace's prefix. */
+  nameOf(key: Uint8Array): string {
+    return keyText(key.subarray(this.#prefix?.length ?? 0));
+  }
+
+  range(range: Range): KeyRange {
+    return toKeyRange(range, this.#limits().maxKeyBytes, this.#prefix);
+  }
+
+  target(target: Key | Range): KeyRange {
+    return keyOrRangeToWire(target, this.#limits().maxKeyBytes, this.#prefix);
+  }
+
+  value(value: In): Uint8Array {
+    return valueBytes(this.#encode(value), this.#limits().maxValueBytes);
+  }
+
+  entry(record: KvRecord): Entry<Out> {
+    return new Entry(record, this.#prefix?.length ?? 0, this.#codec);
+  }
+
+  /** Converts a record to an `Entry`. Returns undefined if there is no record. */
+  entryOrNone(record: KvRecord | null | undefined): Entry<Out> | undefined {
+    return record === null || record === undefined ? undefined : this.entry(record);
+  }
+
+  #encode(value: In): Value {
+    try {
+      return this.#codec.encode(value);
+    } catch (cause) {
+      const why = cause instanceof Error ? cause.message : String(cause);
+      throw new QuorateError('INVALID_ARGUMENT', `the value cannot be encoded: ${why}`, { cause });
+    }
+  }
+}
+
+/** The view without a namespace prefix and without a codec. */
+export const WHOLE_STORE: KeyspaceView<Value, Uint8Array> = new KeyspaceView(() => ({}), IDENTITY_CODEC);

@@ -1,0 +1,159 @@
+/** The handle for anything that a program can acquire: a lock, a leadership, a semaphore permit or a queue item. */
+import { QuorateError } from '../../wire/errors.ts';
+import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
+import { checkOptionNames } from '../arguments/checked-options.ts';
+import type { Keyspace } from '../keyspace/keyspace.ts';
+import type { Lease } from '../leases/lease.ts';
+import type { Leases } from '../leases/leases.ts';
+import type { Value } from '../arguments/values.ts';
+import type { LockKeyMonitor } from './lock-key-monitor.ts';
+import { WaitDeadline, type WaitOptions } from './wait-deadline.ts';
+
+/** The client components that locks, elections, semaphores, barriers and queues share. */
+export interface CoordinationContext {
+  readonly store: Keyspace<Value, Uint8Array>;
+  readonly calls: RequestSender;
+  readonly leases: Leases;
+  readonly monitor: LockKeyMonitor;
+  /** The default for the `who` option: the text that identifies this program as a lock holder or waiter. */
+  readonly who: string;
+}
+
+export interface LockOptions extends WaitOptions {
+  /**
+   * The time to live of the holder's lease, in whole milliseconds; at least 100. If the program crashes or is
+   * disconnected, its lock is released after this time. The SDK renews the lease three times per time to live.
+   *
+   * @default 10_000
+   */
+  readonly ttlMs?: number | undefined;
+
+  /**
+   * A text that identifies this program while it holds or waits for the lock, such as the URL of a job. Other programs
+   * see the text in `db.lockStatus`.
+   *
+   * @default the host name and process id in Node.js, such as 'db1 pid 4711'; empty in browsers
+   */
+  readonly who?: string | undefined;
+}
+
+const TTL_MS = 10_000;
+
+export interface AcquiredLock {
+  readonly waitQueue: string;
+  readonly token: number;
+  readonly sequentialKey: string;
+  readonly lease: Lease;
+}
+
+/**
+ * The handle of a held lock or similar resource. It is valid until it is released or lost. Pass it as the `fence`
+ * option to make a write conditional on still holding the lock: `db.put(key, value, { fence: held })`.
+ */
+export class LockHandle implements AsyncDisposable {
+  /**
+   * Identifies the lock by the common prefix of its keys. Another process can pass `{ waitQueue, token }` as the
+   * `fence` option to write on behalf of this holder.
+   */
+  readonly waitQueue: string;
+  /** The fencing token: a revision that is higher than the tokens of all earlier holders. */
+  readonly token: number;
+  readonly #lease: Lease;
+  readonly #stopMonitoring: () => void;
+  #released: Promise<void> | null = null;
+
+  /**
+   * Internal: programs call `db.lock` or a similar method instead. `sequentialKey` is the key that represents this
+   * holder.
+   */
+  constructor({ monitor }: CoordinationContext, { waitQueue, token, sequentialKey, lease }: AcquiredLock) {
+    this.waitQueue = waitQueue;
+    this.token = token;
+    this.#lease = lease;
+    this.#stopMonitoring = monitor.monitor({ key: sequentialKey, revision: token }, lease);
+  }
+
+  /**
+   * A signal that aborts, with a QuorateError as its reason, when this program may have lost the lock. That happens
+   * when the holder's key is deleted, or when the lease was not renewed within its time to live. The time to live is
+   * counted on both clocks of this machine, from when the last successful renewal was sent. The signal does not abort
+   * after `release`.
+   */
+  get lost(): AbortSignal {
+    return this.#lease.lost;
+  }
+
+  /**
+   * The time until `lost` aborts if no further renewal succeeds, in milliseconds. 0 once the lock is lost or released.
+   */
+  get remainingMs(): number {
+    return this.#lease.remainingMs;
+  }
+
+  /**
+   * Releases the lock, so that the next waiting program can acquire it. If the cluster is unreachable, the lock is
+   * released when its lease expires.
+   */
+  async release(): Promise<void> {
+    this.#stopMonitoring();
+    // Always revoke the lease: even if this client considers it lost, it may still exist in the cluster. A lost lease
+    // is revoked in the background, without waiting.
+    this.#released ??= this.#lease.end();
+    if (!this.lost.aborted) await this.#released;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.release();
+  }
+}
+
+/**
+ * The context of one attempt to acquire a lock or similar resource: the lease for its keys, the caller's deadline and
+ * abort signal (`deadline`), and a text that identifies this program (`who`).
+ */
+export interface AcquireAttempt {
+  readonly lease: Lease;
+  readonly deadline: WaitDeadline;
+  readonly who: string;
+}
+
+/**
+ * Grants a lease and calls `attempt`, which tries to acquire a lock or similar resource by writing keys with that
+ * lease. If the attempt fails, this function revokes the lease. That deletes the keys, and any write of the attempt
+ * that is still in flight then fails. If the lease or the session was lost, the attempt is repeated with a new lease.
+ */
+export async function acquireWithLease<T>(
+  { calls, leases, who }: CoordinationContext,
+  waitQueue: string,
+  options: LockOptions,
+  attempt: (attempt: AcquireAttempt) => Promise<T>,
+): Promise<T> {
+  checkOptionNames('hold', options);
+  if (typeof (options.who ?? '') !== 'string') {
+    throw new QuorateError('INVALID_ARGUMENT', '"who" must be a string');
+  }
+  const deadline = new WaitDeadline(calls, waitQueue, options);
+  for (;;) {
+    const lease = await leases.grantRenewed({ ttlMs: options.ttlMs ?? TTL_MS, ...deadline.limits() });
+    try {
+      return await attempt({ lease, deadline, who: options.who ?? who });
+    } catch (error) {
+      await calls.waitAtMost(lease.end(), CLEANUP_LIMITS);
+      if (!lease.lost.aborted && !isLeaseOrSessionGone(error)) throw error;
+    }
+  }
+}
+
+/**
+ * Error codes which show that the client's lease or session is gone. After one of these errors, the client starts a new
+ * attempt to acquire the lock.
+ */
+const EXPIRY_CODES: ReadonlySet<string> = new Set([
+  'LEASE_NOT_FOUND',
+  'SESSION_EXPIRED',
+  'SESSION_NOT_OWNED',
+]);
+
+function isLeaseOrSessionGone(error: unknown): boolean {
+  return QuorateError.is(error) && EXPIRY_CODES.has(error.code);
+}

@@ -1,0 +1,103 @@
+/**
+ * Detects when a lock holder's sequential key (the key that represents its hold on the lock) is deleted, for example by
+ * another client. The holder must be notified, because another program can then acquire the lock.
+ */
+import { QuorateError } from '../../wire/errors.ts';
+import type { RequestSender } from '../requests/request-sender.ts';
+import { RENEWALS_PER_TTL, WATCH_PROGRESS_MS } from '../engine/rules/timing.ts';
+import type { Keyspace } from '../keyspace/keyspace.ts';
+import type { Lease } from '../leases/lease.ts';
+import { keyOrRangeToWire } from '../arguments/ranges.ts';
+import type { Value } from '../arguments/values.ts';
+
+/**
+ * The client must notice when the key of a lock that it holds is deleted. It watches at most this many such keys, which
+ * is a quarter of a node's watch limit per connection. It polls any further keys, three times per lease TTL.
+ */
+const MAX_WATCHES = 256;
+
+const NO_OP = (): void => {};
+
+export interface SequentialKey {
+  readonly key: string;
+  /** The revision at which `key` was created. */
+  readonly revision: number;
+}
+
+export class LockKeyMonitor {
+  readonly #store: Keyspace<Value, Uint8Array>;
+  readonly #calls: RequestSender;
+  #watches = 0;
+
+  constructor(store: Keyspace<Value, Uint8Array>, calls: RequestSender) {
+    this.#store = store;
+    this.#calls = calls;
+  }
+
+  /**
+   * Monitors `sequentialKey`, the key that represents a held lock. If the key is deleted, revokes the lease and aborts
+   * `lease.lost`. Monitoring stops when the lease is lost or the returned function is called.
+   */
+  monitor(sequentialKey: SequentialKey, lease: Lease): () => void {
+    // Skip monitoring if the lease is already lost: the `lost` signal has told the lock's holder.
+    if (lease.lost.aborted) return NO_OP;
+    let undo = NO_OP;
+    let isOver = false;
+    const stop = (): void => {
+      isOver = true;
+      undo();
+      undo = NO_OP;
+    };
+    const onDeleted = (): void => {
+      const message = `the sequential key ${sequentialKey.key} was deleted`;
+      void lease.end(undefined, new QuorateError('LEASE_NOT_FOUND', message));
+    };
+    const poll = async (): Promise<void> => {
+      const seen = await this.#store.read(sequentialKey.key).catch(() => null);
+      if (isOver) return;
+      if (seen === null) schedulePoll();
+      // Compare the creation revision, because another holder may have re-created the key. For example, every worker
+      // that claims the same queue item uses the same key.
+      else if (seen.entry?.createRevision !== sequentialKey.revision) onDeleted();
+      else watch(seen.revision + 1);
+    };
+    const schedulePoll = (): void => {
+      undo = this.#calls.driver.schedule(lease.ttlMs / RENEWALS_PER_TTL, () => void poll());
+    };
+    const watch = (from: number): void => {
+      if (this.#watches >= MAX_WATCHES) return schedulePoll();
+      undo = this.#watch(sequentialKey.key, from, onDeleted, (error) => {
+        if (error.code === 'COMPACTED') void poll();
+        else if (error.code !== 'CLOSED') schedulePoll();
+      });
+    };
+    lease.lost.addEventListener('abort', stop, { once: true });
+    watch(sequentialKey.revision + 1);
+    return stop;
+  }
+
+  /**
+   * Calls `onDeleted` when the key is deleted, and `ended` if the watch fails, for example after compaction. Returns a
+   * function that closes the watch.
+   */
+  #watch(key: string, from: number, onDeleted: () => void, ended: (error: QuorateError) => void): () => void {
+    const range = keyOrRangeToWire(key, undefined);
+    const terms = { range, from, filter: 'deletes', previous: false, progressMs: WATCH_PROGRESS_MS } as const;
+    const stream = this.#calls.driver.watch(terms, Infinity, (news) => {
+      if (news.type === 'changes') onDeleted();
+      else if (news.type === 'ended') {
+        end();
+        ended(news.error);
+      }
+    });
+    this.#watches += 1;
+    let isOpen = true;
+    const end = (): void => {
+      if (!isOpen) return;
+      isOpen = false;
+      this.#watches -= 1;
+      stream.close();
+    };
+    return end;
+  }
+}

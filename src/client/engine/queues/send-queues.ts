@@ -1,0 +1,197 @@
+/**
+ * Queues the requests that are not in flight: those that are ready to send, and those that wait for a retry. The number
+ * of requests, their total size and their expected wait are limited. A program that submits requests faster than the
+ * cluster handles them gets OVERLOADED.
+ */
+import { KeyWriteOrder } from './key-write-order.ts';
+import { mergeByArrival, RequestQueue } from './request-queue.ts';
+import { DELAYED, QUEUED } from '../state/node-connection.ts';
+import type { PendingRequests } from '../state/pending-requests.ts';
+import { QueueWaitEstimator } from './queue-wait-estimator.ts';
+import type { PendingRequest } from '../state/request.ts';
+import type { RetryBudget } from '../rules/retry-policy.ts';
+import { lacksSession } from '../sessions/session-writes.ts';
+import { type Millis, MAX_WAITING_BYTES, MAX_WAITING, maxWaitMs } from '../rules/timing.ts';
+import { isUrgent, needsLeader, type RequestPayload } from '../rules/request-payload.ts';
+import { REVISION_READ } from '../state/rollback-detector.ts';
+
+export class SendQueues {
+  readonly #urgentLane = new RequestQueue();
+  readonly #leaderLane = new RequestQueue();
+  /**
+   * The queue of writes that still need a sequence number from the client's session. Under overload it can hold
+   * thousands of writes. Keeping them separate lets the engine skip them all at once while no sequence number is free.
+   */
+  readonly #unnumberedLane = new RequestQueue();
+  readonly #anyLane = new RequestQueue();
+  readonly #delayed = new RequestQueue();
+  /** Requests whose retry is postponed until the retry budget (a token bucket) has a token for them. */
+  readonly #awaitingToken = new RequestQueue();
+  readonly #open: PendingRequests;
+  #bytes = 0;
+  #arrivals = 0;
+  #lastHold = 0;
+  /** The handles of the `holdWrites` calls that have not been released yet, oldest first. */
+  readonly #holds = new Set<number>();
+  /**
+   * The writes that were submitted while `holdWrites` was in effect. Each maps to the newest `holdWrites` handle at
+   * that time, and waits until that handle and all older ones are released.
+   */
+  readonly #heldBack = new Map<PendingRequest, number>();
+  readonly order = new KeyWriteOrder();
+  readonly #waitEstimator = new QueueWaitEstimator();
+  /** Number of queued requests, including writes that wait for earlier writes to the same key (key-write-order.ts). */
+  #queued = 0;
+  /**
+   * Number of requests that have left the queue since `#waitEstimator` (the measured dequeue rate) was last updated.
+   */
+  #dequeued = 0;
+
+  constructor(open: PendingRequests) {
+    this.#open = open;
+  }
+
+  /**
+   * Yields the queues of requests in the order in which they are sent:
+   *
+   * 1. urgent requests, such as lease renewals
+   * 2. requests for the leader
+   * 3. reads that any node can serve; they are separate so that a full connection to the leader does not delay them
+   *
+   * `hasNumber` returns whether the session has a free sequence number for another write.
+   */
+  *queues(hasNumber: () => boolean): Generator<Iterable<PendingRequest>> {
+    yield this.#urgentLane;
+    do yield mergeByArrival(this.#leaderLane, this.#unnumberedLane, hasNumber);
+    while (this.order.releaseUnblocked(this.#unnumberedLane));
+    yield this.#anyLane;
+  }
+
+  /** Whether any queued write is waiting for a session to open or for a free sequence number. */
+  get needsSession(): boolean {
+    return this.#unnumberedLane.size > 0;
+  }
+
+  get needsRetryToken(): boolean {
+    return this.#awaitingToken.size > 0;
+  }
+
+  get size(): number {
+    return this.#queued + this.#delayed.size + this.#awaitingToken.size;
+  }
+
+  /** Whether to accept a new request, given the queue's size and expected wait. Retries bypass this check. */
+  admits(timeoutMs: Millis, now: Millis): boolean {
+    if (this.size === 0) return true;
+    if (this.size >= MAX_WAITING || this.#bytes >= MAX_WAITING_BYTES) return false;
+    return this.#waitEstimator.waitMs(this.#queued, now) <= maxWaitMs(timeoutMs);
+  }
+
+  /**
+   * Whether the queue has room for a request that bypasses the normal overload check, such as a deletion. For these
+   * requests the queue limit is twice `MAX_WAITING`. For urgent ones, such as lease renewals, it is three times.
+   */
+  canAccept(payload: RequestPayload): boolean {
+    return this.size < (isUrgent(payload) ? 3 : 2) * MAX_WAITING;
+  }
+
+  /**
+   * Delays all writes that arrive from now on, and returns a handle. The writes are sent once `releaseWrites` has been
+   * called with this handle and with all older handles.
+   */
+  holdWrites(): number {
+    this.#lastHold += 1;
+    this.#holds.add(this.#lastHold);
+    return this.#lastHold;
+  }
+
+  releaseWrites(hold: number): void {
+    this.#holds.delete(hold);
+    if (this.#holds.size === 0) this.#heldBack.clear();
+  }
+
+  isHeldBack(request: PendingRequest): boolean {
+    if (this.order.mustWait(request)) return true;
+    const [oldest] = this.#heldBack.size === 0 ? [] : this.#holds;
+    return oldest !== undefined && oldest <= (this.#heldBack.get(request) ?? 0);
+  }
+
+  enqueue(request: PendingRequest): void {
+    const isNew = request.attempts === 0;
+    if (this.#holds.size > 0 && isNew && request.payload.kind === 'write') {
+      this.#heldBack.set(request, this.#lastHold);
+    }
+    if (!isNew) {
+      this.order.block(request);
+      this.#open.setTimer(request, request.deadline);
+    }
+    this.#arrivals += 1;
+    request.arrival = this.#arrivals;
+    request.phase = QUEUED;
+    this.#queueFor(request).push(request);
+    this.#queued += 1;
+    this.#bytes += request.bytes;
+  }
+
+  delay(request: PendingRequest, until: Millis): void {
+    this.order.block(request);
+    this.#delay(request, this.order.orderedRetryAt(request, until), this.#delayed);
+  }
+
+  awaitToken(request: PendingRequest): void {
+    this.order.block(request);
+    this.#delay(request, request.deadline, this.#awaitingToken);
+  }
+
+  #delay(request: PendingRequest, until: Millis, lane: RequestQueue): void {
+    this.#open.setTimer(request, until);
+    request.phase = DELAYED;
+    lane.push(request);
+    this.#bytes += request.bytes;
+  }
+
+  remove(request: PendingRequest): void {
+    const { lane } = request;
+    if (lane === null) return;
+    if (this.#heldBack.size > 0) this.#heldBack.delete(request);
+    lane.remove(request);
+    this.#bytes -= request.bytes;
+    if (request.phase !== QUEUED) return;
+    this.#queued -= 1;
+    this.#dequeued += 1;
+  }
+
+  /** Queues the requests whose retry delay is over, and updates the measured rate at which the queue empties. */
+  advance(now: Millis, budget: RetryBudget): void {
+    this.#waitEstimator.update(this.#dequeued, this.#queued, now);
+    this.#dequeued = 0;
+    for (const request of this.#open.dueBy(now)) {
+      if (request.lane === this.#delayed) this.#endDelay(request);
+    }
+    for (const request of this.#awaitingToken) {
+      if (!budget.take(now)) return;
+      request.skipsBudget = true;
+      this.#endDelay(request);
+    }
+  }
+
+  /** Cuts short the retry delay of the requests that match the predicate `matches`, and queues them for sending. */
+  endDelaysOf(matches: (request: PendingRequest) => boolean): void {
+    for (const lane of [this.#delayed, this.#awaitingToken]) {
+      for (const request of lane) if (matches(request)) this.#endDelay(request);
+    }
+  }
+
+  #endDelay(request: PendingRequest): void {
+    this.remove(request);
+    this.enqueue(request);
+  }
+
+  #queueFor(request: PendingRequest): RequestQueue {
+    if (isUrgent(request.payload)) return this.#urgentLane;
+    if (lacksSession(request)) return this.#unnumberedLane;
+    // Writes wait for this read, so it must not queue behind them.
+    if (request.payload === REVISION_READ) return this.#anyLane;
+    return needsLeader(request.payload) ? this.#leaderLane : this.#anyLane;
+  }
+}

@@ -1,0 +1,154 @@
+/**
+ * Prevents the retry of a write from undoing a later write to the same key. If the later write may already have been
+ * applied, it has *superseded* the earlier write, which then fails instead of being retried:
+ *
+ *   put a       refused: OVERLOADED ── 50 ms ──►  fails as not-applied, because a retry would restore `a`
+ *   delete a    ────────► applied
+ *
+ * Normally a later write waits for earlier writes to its key (key-write-order.ts). This file covers the cases in which
+ * the later write does not wait:
+ *
+ * - The later write was already in flight when the earlier write failed.
+ * - The writes have no session.
+ * - The earlier write was refused with NO_SPACE.
+ *
+ * An increment is still retried after a later increment, because their order does not matter. Transactions and range
+ * deletions are always retried, because most transactions are protected by their own conditions.
+ */
+import {
+  FLAG_SEQUENTIAL,
+  hasFlag,
+  peekOperationSpec,
+  peekOperationType,
+} from '../../../wire/operations/header.ts';
+import type { PendingRequests } from '../state/pending-requests.ts';
+import { keyOf, type PendingRequest } from '../state/request.ts';
+
+export class StaleRetryGuard {
+  #sends = 0;
+  /** Writes that may need a retry, by key. A later write to the same key can make such a retry unsafe. */
+  readonly #byKey = new Map<string, Set<PendingRequest>>();
+  /**
+   * An index of the writes in flight, by key. It may also contain writes that have just been refused. The index is
+   * built only when a write needs a retry. In normal operation it is null and costs nothing.
+   */
+  #inFlight: Map<string, Set<PendingRequest>> | null = null;
+  /**
+   * The index of writes in flight (`#inFlight`) is kept until the number of sent requests (`#sends`) exceeds this
+   * value. If it were dropped as soon as no retry is pending, each occasional rejection would have to rebuild it.
+   */
+  #keptUntil = 0;
+
+  sent(request: PendingRequest): void {
+    this.settled(request);
+    this.#sends += 1;
+    request.sendNumber = this.#sends;
+    if (this.#byKey.size === 0 && this.#sends > this.#keptUntil) this.#inFlight = null;
+    if (this.#inFlight !== null && isSingleKeyWrite(request)) insert(this.#inFlight, request);
+  }
+
+  /**
+   * Records that a node refused the write. Writes that were sent after the refused write may now be applied before its
+   * retry.
+   */
+  rejected(request: PendingRequest): void {
+    this.#track(request, request.sendNumber);
+  }
+
+  /**
+   * Records that a write with an unknown outcome may be retried. From now on, sending another write to its key can make
+   * that retry unsafe. Writes that were sent earlier do not count: a connection keeps its writes in order, so they
+   * cannot have been applied ahead of this write.
+   */
+  markUnknown(request: PendingRequest): void {
+    this.#track(request, this.#sends);
+  }
+
+  settled(request: PendingRequest): void {
+    if (this.#inFlight !== null) remove(this.#inFlight, request);
+    if (request.staleAfter === null) return;
+    request.staleAfter = null;
+    request.waitsFor = null;
+    remove(this.#byKey, request);
+  }
+
+  markMaybeApplied(later: PendingRequest): void {
+    if (this.#byKey.size === 0 || !isSingleKeyWrite(later)) return;
+    for (const earlier of this.#byKey.get(keyOf(later) ?? '') ?? [])
+      if (isSupersededBy(earlier, later)) earlier.isSuperseded = true;
+  }
+
+  /**
+   * Whether the retry of a write must wait for the response to a later write to the same key. If the later write is
+   * applied, the earlier write fails without a retry. If the later write is also refused, both are resent in their
+   * original order.
+   */
+  mustWait(request: PendingRequest, open: PendingRequests): boolean {
+    if (request.staleAfter === null) return false;
+    if (request.waitsFor?.phase.at !== 'inFlight') request.waitsFor = this.#laterInFlight(request, open);
+    return request.waitsFor !== null;
+  }
+
+  #laterInFlight(request: PendingRequest, open: PendingRequests): PendingRequest | null {
+    if (this.#inFlight === null) {
+      this.#inFlight = new Map();
+      this.#keptUntil = this.#sends + open.size;
+      for (const each of open.all(isInFlight)) if (isSingleKeyWrite(each)) insert(this.#inFlight, each);
+    }
+    for (const later of this.#inFlight.get(keyOf(request) ?? '') ?? []) {
+      if (!isInFlight(later)) remove(this.#inFlight, later);
+      else if (isSupersededBy(request, later)) return later;
+    }
+    return null;
+  }
+
+  #track(request: PendingRequest, behindSend: number): void {
+    if (request.staleAfter !== null || !isSingleKeyWrite(request)) return;
+    request.staleAfter = behindSend;
+    insert(this.#byKey, request);
+  }
+}
+
+function insert(byKey: Map<string, Set<PendingRequest>>, request: PendingRequest): void {
+  const key = keyOf(request) ?? '';
+  const others = byKey.get(key);
+  if (others === undefined) byKey.set(key, new Set([request]));
+  else others.add(request);
+}
+
+function remove(byKey: Map<string, Set<PendingRequest>>, request: PendingRequest): void {
+  const key = keyOf(request) ?? '';
+  const others = byKey.get(key);
+  if (others?.delete(request) === true && others.size === 0) byKey.delete(key);
+}
+
+function isInFlight({ phase }: PendingRequest): boolean {
+  return phase.at === 'inFlight';
+}
+
+function isSupersededBy(earlier: PendingRequest, later: PendingRequest): boolean {
+  return (
+    later.id > earlier.id && later.sendNumber > (earlier.staleAfter ?? Infinity) && !commute(earlier, later)
+  );
+}
+
+/**
+ * Whether the request writes exactly one key that the client knows in advance. That excludes a put with the
+ * `sequential` option, because the cluster appends a revision to its key.
+ */
+function isSingleKeyWrite(request: PendingRequest): boolean {
+  return (
+    keyOf(request) !== null &&
+    request.payload.kind === 'write' &&
+    !hasFlag(request.payload.operation, FLAG_SEQUENTIAL)
+  );
+}
+
+/** Whether both requests are the same operation, and one whose order does not matter. */
+function commute({ payload: one }: PendingRequest, { payload: other }: PendingRequest): boolean {
+  if (one.kind !== 'write' || other.kind !== 'write') return false;
+  return (
+    peekOperationType(one.operation) === peekOperationType(other.operation) &&
+    peekOperationSpec(one.operation)?.commutes === true
+  );
+}

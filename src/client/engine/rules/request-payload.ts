@@ -1,0 +1,79 @@
+import type {
+  AnyQuery,
+  Bytes,
+  Revision,
+  RequestedReadLevel,
+} from '../../../wire/messages/client-protocol.ts';
+import { nameOfOperation } from '../../../wire/operations/header.ts';
+import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
+import { isSheddable, isKeepAlive } from '../../../wire/operations/write-priority.ts';
+import { isLinearizable } from '../../../wire/messages/read-level.ts';
+
+/** What a request asks for. The kind decides how the request is routed and whether it may be repeated. */
+export type RequestPayload =
+  | { readonly kind: 'write'; readonly operation: Bytes }
+  /** An idempotent write, such as a lease renewal. It needs no session, because applying it twice is harmless. */
+  | { readonly kind: 'repeat'; readonly operation: Bytes }
+  | {
+      readonly kind: 'read';
+      readonly level: RequestedReadLevel;
+      readonly minRevision: Revision;
+      readonly query: AnyQuery;
+    }
+  /**
+   * A pseudo-request that `connect` waits for. It is never sent, and succeeds after the first handshake with a node.
+   */
+  | { readonly kind: 'connect' };
+
+/** Returns the name of the request's operation or query, for monitoring. */
+export function operationNameOf(payload: RequestPayload): string {
+  if (payload.kind === 'connect') return 'connect';
+  if (payload.kind === 'read') return payload.query.type;
+  return nameOfOperation(payload.operation);
+}
+
+/** An upper bound of a message's size in bytes, not counting its operation or keys. */
+const MESSAGE_OVERHEAD_BYTES = 64;
+const KEY_OVERHEAD_BYTES = 5;
+
+/** Returns an upper bound of the request's size in a frame, in bytes. */
+export function maxPayloadBytes(payload: RequestPayload): number {
+  if (payload.kind === 'connect') return 0;
+  const payloadBytes = payload.kind === 'read' ? bytesOfQuery(payload.query) : payload.operation.length;
+  return MESSAGE_OVERHEAD_BYTES + payloadBytes;
+}
+
+function bytesOfQuery(query: AnyQuery): number {
+  if (query.type === 'leaseInspect' || query.type === 'leaseList' || query.type === 'sessionList') return 0;
+  if (query.type === 'fenceVerify') return query.waitQueue.length;
+  if (query.type === 'fenceList') return query.after?.length ?? 0;
+  if (query.type === 'txn') return encodeOperation(query).length;
+  if (query.type === 'historical') return bytesOfQuery(query.read);
+  if (query.type === 'scan') return query.range.start.length + (query.range.end?.length ?? 0);
+  return query.keys.reduce((bytes, key) => bytes + KEY_OVERHEAD_BYTES + key.length, 0);
+}
+
+/** Writes and linearizable reads need the leader. Any node can answer other reads. */
+export function needsLeader(payload: RequestPayload): boolean {
+  return payload.kind === 'read' ? isLinearizable(payload.level) : payload.kind !== 'connect';
+}
+
+/**
+ * Whether the request is exempt from the normal overload check, as deletions and lease operations are. Without the
+ * exemption, a busy program could not renew or release its locks.
+ */
+export function bypassesOverloadCheck(payload: RequestPayload): boolean {
+  return payload.kind === 'connect' || (payload.kind !== 'read' && !isSheddable(payload.operation));
+}
+
+/**
+ * Whether the request renews a lease or session, or opens a session. Such a request is sent before all others, even on
+ * a connection that is full.
+ */
+export function isUrgent(payload: RequestPayload): boolean {
+  return payload.kind === 'repeat' && isKeepAlive(payload.operation);
+}
+
+export function isWrite({ payload }: { readonly payload: RequestPayload }): boolean {
+  return payload.kind === 'write' || payload.kind === 'repeat';
+}

@@ -1,0 +1,217 @@
+/**
+ * Opens the client's session when the first write needs it, renews the session, and replaces it when it is lost.
+ *
+ *   none    ──► opening   a write needs a session
+ *   opening ──► open      the cluster has opened the session
+ *   opening ──► refused   this client identity has too many sessions or may have none; writes are sent without one
+ *   opening ──► none      the request failed; the next write tries again
+ *   refused ──► opening   a write arrives after `SESSION_RETRY_MS`
+ *   open    ──► none      a node reports that the session no longer exists
+ *
+ * The requests that open and renew a session are safe to repeat on any node.
+ */
+import type { OperationResponse } from '../../../wire/messages/client-protocol.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import { fromFailure } from '../../../wire/failures.ts';
+import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
+import type { RequestResult } from '../state/request.ts';
+import type { RandomFunction } from '../rules/retry-policy.ts';
+import { SequenceWindow } from '../state/sequence-window.ts';
+import {
+  type Millis,
+  RENEW_RETRY_MS,
+  RENEWALS_PER_TTL,
+  SESSION_RETRY_MS,
+  SESSION_REQUEST_MS,
+  SESSION_TTL_MS,
+} from '../rules/timing.ts';
+import type { RequestPayload } from '../rules/request-payload.ts';
+
+export interface SessionRequests {
+  /** Sends a request. `onSettled` is called once, with its result. */
+  submit(
+    payload: RequestPayload,
+    timeoutMs: Millis,
+    now: Millis,
+    onSettled: (settlement: RequestResult) => void,
+  ): number;
+  /** Returns the most informative error that the pending request `id` has met so far; null if there was none. */
+  bestError(id: number): QuorateError | null;
+  /** Fails the writes that are waiting for a session. Called when no session could be opened. */
+  rejected(error: QuorateError): void;
+}
+
+export interface SessionOptions {
+  readonly retry: boolean;
+  /** @default SESSION_TTL_MS */
+  readonly sessionTtlMs?: Millis;
+}
+
+type SessionPhase =
+  | { readonly kind: 'none' }
+  /**
+   * The client has asked for a session and awaits the response. Normally writes wait for it. If the cluster refused the
+   * previous request for a session, `rejection` holds that error, and writes are sent without a session meanwhile.
+   */
+  | { readonly kind: 'opening'; readonly request: number; readonly rejection: QuorateError | null }
+  | { readonly kind: 'open'; readonly sequences: SequenceWindow }
+  | { readonly kind: 'rejected'; readonly rejection: QuorateError; readonly retryAt: Millis };
+
+/** The state of the client's session, as reported by `db.status()`. */
+export interface SessionStatus {
+  /**
+   * `none` means that there was no write yet or the last session has expired; the next write opens a session.
+   * `rejected` means that the cluster refused a session, so writes are sent without one. Such a write is not retried if
+   * its connection breaks, and `db.resolve` cannot look up its outcome.
+   */
+  readonly state: 'none' | 'opening' | 'open' | 'rejected';
+  /** Why the cluster refused the session, if `state` is `rejected`; otherwise null. */
+  readonly failure: QuorateError | null;
+}
+
+export class SessionManager {
+  readonly #requests: SessionRequests;
+  readonly #retry: boolean;
+  readonly #ttlMs: Millis;
+  readonly #random: RandomFunction;
+  #state: SessionPhase = { kind: 'none' };
+  #renewAt: Millis = Infinity;
+
+  constructor(
+    requests: SessionRequests,
+    { retry, sessionTtlMs = SESSION_TTL_MS }: SessionOptions,
+    random: RandomFunction,
+  ) {
+    this.#requests = requests;
+    this.#random = random;
+    this.#retry = retry;
+    this.#ttlMs = sessionTtlMs;
+  }
+
+  /**
+   * Returns 62 random bits from which the cluster derives the session id, so that other clients cannot guess the id.
+   */
+  #randomSecret(): bigint {
+    const draw = (): bigint => BigInt(Math.floor(this.#random() * 2 ** 31));
+    return (draw() << 31n) + draw();
+  }
+
+  get #renewMs(): Millis {
+    return this.#ttlMs / RENEWALS_PER_TTL;
+  }
+
+  get wakeAt(): Millis {
+    return this.#renewAt;
+  }
+
+  /** The most informative failure so far of the request that is opening the session; null if there is none. */
+  get bestError(): QuorateError | null {
+    return this.#state.kind === 'opening' ? this.#requests.bestError(this.#state.request) : null;
+  }
+
+  /**
+   * The error with which the cluster refused to open a session. While it is set, writes are sent without a session.
+   * Null at all other times.
+   */
+  get rejection(): QuorateError | null {
+    return 'rejection' in this.#state ? this.#state.rejection : null;
+  }
+
+  get status(): SessionStatus {
+    const { rejection } = this;
+    return { state: rejection === null ? this.#state.kind : 'rejected', failure: rejection };
+  }
+
+  /** Returns the session for new writes; null if there is none. */
+  get current(): SequenceWindow | null {
+    return this.#state.kind === 'open' ? this.#state.sequences : null;
+  }
+
+  /**
+   * Returns the operation that closes the session, to be sent when the client closes. Returns null if there is no
+   * session. Also returns null if the outcome of a write is still unknown: the session is then left to expire, so that
+   * another client can look up the outcome with `db.resolve`.
+   */
+  closeOperation(): Uint8Array | null {
+    if (this.#state.kind !== 'open' || this.#state.sequences.hasUnknown) return null;
+    return encodeOperation({ type: 'sessionClose', id: this.#state.sequences.session });
+  }
+
+  /** Forgets a session that, according to a node, no longer exists. The next write opens a new session. */
+  lost(session: bigint): void {
+    if (this.#state.kind !== 'open' || this.#state.sequences.session !== session) return;
+    this.#state = { kind: 'none' };
+    this.#renewAt = Infinity;
+  }
+
+  /**
+   * Records that `db.resolve` has found the outcome of a write, so the cluster may drop the write's stored response.
+   */
+  resolved(session: bigint, sequence: number): void {
+    if (this.#state.kind === 'open' && this.#state.sequences.session === session) {
+      this.#state.sequences.settled(sequence);
+    }
+  }
+
+  /** Opens a session if there is none and `wanted` returns true. Renews the open session when the renewal is due. */
+  advance(now: Millis, wanted: () => boolean): void {
+    const mayOpen =
+      this.#state.kind === 'none' || (this.#state.kind === 'rejected' && now >= this.#state.retryAt);
+    if (mayOpen && wanted()) this.#open(now);
+    if (this.#state.kind !== 'open' || now < this.#renewAt) return;
+    const { session } = this.#state.sequences;
+    this.#renewAt = Infinity;
+    const renew = encodeOperation({ type: 'sessionRenew', ids: [session] });
+    this.#requests.submit({ kind: 'repeat', operation: renew }, SESSION_REQUEST_MS, now, (settlement) => {
+      const response = responseIn(settlement);
+      if (response?.type === 'sessionRenew' && response.ttlsMs[0] === 0) return this.lost(session);
+      if (this.#state.kind !== 'open' || this.#state.sequences.session !== session) return;
+      const isRenewed = response?.type === 'sessionRenew';
+      this.#renewAt = now + (isRenewed ? this.#renewMs : Math.min(RENEW_RETRY_MS, this.#renewMs));
+    });
+  }
+
+  #open(now: Millis): void {
+    const { rejection } = this;
+    const operation = encodeOperation({
+      type: 'sessionOpen',
+      ttlMs: this.#ttlMs,
+      secret: this.#randomSecret(),
+    });
+    const request = this.#requests.submit(
+      { kind: 'repeat', operation },
+      SESSION_REQUEST_MS,
+      now,
+      (settlement) => {
+        const response = responseIn(settlement);
+        const rejected = rejectionIn(settlement);
+        this.#state = { kind: 'none' };
+        if (response?.type === 'sessionOpen') {
+          this.#state = { kind: 'open', sequences: new SequenceWindow(response.session) };
+          this.#renewAt = now + this.#renewMs;
+        } else if (rejected !== null) {
+          this.#state = { kind: 'rejected', rejection: rejected, retryAt: now + SESSION_RETRY_MS };
+        } else if (settlement.ok) {
+          this.#requests.rejected(new QuorateError('FRAME_INVALID', 'unexpected response to sessionOpen'));
+        } else if (!this.#retry || !settlement.error.retryable) {
+          this.#requests.rejected(settlement.error);
+        }
+      },
+    );
+    this.#state = { kind: 'opening', request, rejection };
+  }
+}
+
+/**
+ * Returns why the cluster refused a session, or null. A client that may write no key gets no session. Its writes are
+ * sent all the same, so that each error and the audit trail name the key.
+ */
+function rejectionIn(settlement: RequestResult): QuorateError | null {
+  if (!settlement.ok) return settlement.error.code === 'PERMISSION_DENIED' ? settlement.error : null;
+  const response = responseIn(settlement);
+  return response?.type === 'failure' ? fromFailure(response.failure) : null;
+}
+
+function responseIn(settlement: RequestResult): OperationResponse | null {
+  return settlement.ok && settlement.response.type === 'writeResponse' ? settlement.response.response : null;
+}

@@ -1,0 +1,245 @@
+/**
+ * A link is a connection whose handshake has completed. It tracks its requests, its watches and the node's liveness.
+ */
+import type { ClientLimits, RequestId, Topology } from '../../../wire/messages/client-protocol.ts';
+import type { OpenWatch } from './open-watch.ts';
+import {
+  DEAD_MS,
+  MAX_FIRST_UPLOAD_BYTES,
+  MAX_LINK_BYTES,
+  type Millis,
+  OUTDATED_MS,
+  PING_BUSY_MS,
+  MAX_PING_INTERVAL_MS,
+  PING_IDLE_MS,
+  SUSPECT_MS,
+  MIN_UPLOAD_BYTES,
+  MIN_UPLOAD_BYTES_PER_MS,
+} from '../rules/timing.ts';
+import { isUrgent, isWrite, type RequestPayload } from '../rules/request-payload.ts';
+
+/** The number that identifies a socket within this client. It is never reused. */
+export type ConnectionId = number;
+
+/** What a node reports about the leader. */
+export interface LeaderView {
+  readonly term: number;
+  readonly leader: string | null;
+}
+
+export type RequestPhase =
+  | { readonly at: 'queued' }
+  | { readonly at: 'delayed' }
+  | {
+      readonly at: 'inFlight';
+      readonly link: NodeConnection;
+      readonly sentAt: Millis;
+      /** The size of this request plus the bytes that were in flight on the connection when it was sent. */
+      readonly bytes: number;
+    }
+  | { readonly at: 'settled' };
+
+export const QUEUED: RequestPhase = { at: 'queued' };
+
+export const DELAYED: RequestPhase = { at: 'delayed' };
+
+export const SETTLED: RequestPhase = { at: 'settled' };
+
+/** The fields of a request that `NodeConnection` needs. */
+interface LinkRequest {
+  readonly payload: RequestPayload;
+  readonly bytes: number;
+  phase: RequestPhase;
+}
+
+export class NodeConnection {
+  readonly connection: ConnectionId;
+  readonly nodeId: string;
+  readonly limits: ClientLimits;
+  readonly openedAt: Millis;
+  /** Number of requests in flight on this connection. */
+  inFlight = 0;
+  readonly watches = new Map<RequestId, OpenWatch>();
+  view: Topology;
+  /**
+   * True if the node has announced its shutdown or is no longer a member. The connection then gets no new requests, and
+   * is closed once it has none in flight.
+   */
+  leaving = false;
+  /** True while a frame is partly received. The frame's messages cannot be read until it is complete. */
+  isArriving = false;
+  #bytes = 0;
+  /** The node's report of term and leader (`view`) that was current when it last answered a write; null before that. */
+  #viewAtLastWrite: LeaderView | null = null;
+  /** Upload speed in bytes per millisecond, measured on the last large upload; null before the first measurement. */
+  #measuredBytesPerMs: number | null = null;
+  #lastReceivedAt: Millis;
+  /** When the unanswered ping is estimated to reach the node; null if no ping is outstanding. */
+  #pingedAt: Millis | null = null;
+  #lastPingAt: Millis;
+  #nonce = 0;
+  #suspected = false;
+  /**
+   * When the client noticed that another node reports a leader in a higher term than this node's. Null while this node
+   * is up to date. `becomesOutdated` sets it to Infinity, so that it reports each such lag only once.
+   */
+  #outdatedSince: Millis | null = null;
+
+  constructor(
+    connection: ConnectionId,
+    welcome: { readonly nodeId: string; readonly limits: ClientLimits; readonly view: Topology },
+    now: Millis,
+  ) {
+    this.connection = connection;
+    this.nodeId = welcome.nodeId;
+    this.limits = welcome.limits;
+    this.view = welcome.view;
+    this.openedAt = now;
+    this.#lastReceivedAt = now;
+    this.#lastPingAt = now;
+  }
+
+  /** Whether the node reports itself as the leader. */
+  get isLeader(): boolean {
+    return this.view.leader === this.nodeId;
+  }
+
+  /**
+   * Whether this node is known to forward writes to the leader. That is true if it has answered a write since its
+   * latest report of who leads. Naming a leader is not enough, because a node keeps naming a dead leader for a while.
+   */
+  get forwardsWrites(): boolean {
+    return this.#viewAtLastWrite === this.view;
+  }
+
+  get #uploadBytesPerMs(): number {
+    return this.#measuredBytesPerMs ?? MIN_UPLOAD_BYTES_PER_MS;
+  }
+
+  /**
+   * Whether the connection can take this request now. An idle connection takes a request of any size. Urgent requests
+   * (`isUrgent`) ignore the byte limit and may use twice the node's limit of requests in flight.
+   */
+  canAccept({ payload, bytes }: LinkRequest): boolean {
+    const most = Math.max(1, this.limits.maxInFlight);
+    if (isUrgent(payload)) return this.inFlight < 2 * most;
+    const maxBytes = this.#measuredBytesPerMs === null ? MAX_FIRST_UPLOAD_BYTES : MAX_LINK_BYTES;
+    return this.inFlight === 0 || (this.inFlight < most && this.#bytes + bytes <= maxBytes);
+  }
+
+  add(request: LinkRequest, sentAt: Millis): void {
+    this.inFlight += 1;
+    this.#bytes += request.bytes;
+    request.phase = { at: 'inFlight', link: this, sentAt, bytes: this.#bytes };
+  }
+
+  /** Estimates, from the upload speed, when the node will have received the whole request. */
+  arrivesBy({ phase }: LinkRequest): Millis {
+    return phase.at === 'inFlight' ? phase.sentAt + uploadBytes(phase.bytes) / this.#uploadBytesPerMs : 0;
+  }
+
+  /**
+   * Records that the request was answered, and updates the measured upload speed. The response proves that the node has
+   * received the request and all bytes that were sent before it.
+   */
+  onResponse(request: LinkRequest, now: Millis): void {
+    const { phase } = request;
+    if (isWrite(request)) this.#viewAtLastWrite = this.view;
+    if (phase.at !== 'inFlight' || uploadBytes(phase.bytes) === 0) return;
+    this.#measuredBytesPerMs = Math.max(
+      MIN_UPLOAD_BYTES_PER_MS,
+      uploadBytes(phase.bytes) / (now - phase.sentAt),
+    );
+  }
+
+  /** Removes a request from this connection's counts of requests and bytes in flight. */
+  release(request: LinkRequest): void {
+    this.inFlight -= 1;
+    this.#bytes -= request.bytes;
+  }
+
+  /** Records that a frame or a part of a frame has arrived, which shows that the node is alive. */
+  onBytes(now: Millis, isArriving = false): void {
+    this.isArriving = isArriving;
+    this.#lastReceivedAt = now;
+    this.#pingedAt = null;
+    this.#suspected = false;
+  }
+
+  /** Returns true if a ping has just become overdue (see `isSuspect`). Returns true only once per period of silence. */
+  becomesSuspect(now: Millis): boolean {
+    if (this.#suspected || !this.isSuspect(now)) return false;
+    this.#suspected = true;
+    return true;
+  }
+
+  /**
+   * Detects a node that has missed a change of leader. Returns true when the node's term has been lower than `term` for
+   * `OUTDATED_MS`, and false on later calls. `term` is the highest term for which any node reports a leader.
+   */
+  becomesOutdated(term: number, now: Millis): boolean {
+    if (this.view.term >= term) this.#outdatedSince = null;
+    else this.#outdatedSince ??= now;
+    if (now < this.#outdatedAt) return false;
+    this.#outdatedSince = Infinity;
+    return true;
+  }
+
+  /** Whether a ping has been unanswered for `SUSPECT_MS`. A suspect node gets no new requests. */
+  isSuspect(now: Millis): boolean {
+    return this.#pingedAt !== null && now >= this.#pingedAt + SUSPECT_MS;
+  }
+
+  isDead(now: Millis): boolean {
+    return this.#pingedAt !== null && now >= this.#pingedAt + DEAD_MS;
+  }
+
+  silentMs(now: Millis): Millis {
+    return now - this.#lastReceivedAt;
+  }
+
+  /** If a ping is due, records it as sent and returns its nonce; otherwise returns null. */
+  ping(now: Millis): number | null {
+    if (this.#pingedAt !== null || now < this.#pingAt()) return null;
+    // The ping is queued behind the bytes in flight, so its timeout starts after their estimated upload time.
+    this.#pingedAt = now + uploadBytes(this.#bytes) / this.#uploadBytesPerMs;
+    this.#lastPingAt = now;
+    this.#nonce += 1;
+    return this.#nonce;
+  }
+
+  #pingAt(): Millis {
+    const isBusy = this.inFlight > 0 || this.watches.size > 0;
+    const silentAt = this.#lastReceivedAt + (isBusy ? PING_BUSY_MS : PING_IDLE_MS);
+    return Math.min(silentAt, this.#lastPingAt + MAX_PING_INTERVAL_MS);
+  }
+
+  /**
+   * Extends the ping timeout by `pausedMs`, the time for which this process was paused and could not read a response.
+   */
+  extendTimeouts(pausedMs: Millis): void {
+    if (this.#pingedAt !== null) this.#pingedAt += pausedMs;
+  }
+
+  wakeAt(now: Millis): Millis {
+    return Math.min(this.#outdatedAt, this.#nextPingCheckAt(now));
+  }
+
+  /**
+   * When the client gives up on a node that has missed a change of leader, and resends its requests elsewhere. Infinity
+   * if the node is up to date. Also Infinity while a frame is arriving, because that frame may report the new leader.
+   */
+  get #outdatedAt(): Millis {
+    return this.#outdatedSince === null || this.isArriving ? Infinity : this.#outdatedSince + OUTDATED_MS;
+  }
+
+  #nextPingCheckAt(now: Millis): Millis {
+    if (this.#pingedAt === null) return this.#pingAt();
+    return this.isSuspect(now) ? this.#pingedAt + DEAD_MS : this.#pingedAt + SUSPECT_MS;
+  }
+}
+
+/** Returns the number of bytes for which upload time is estimated. The first `MIN_UPLOAD_BYTES` count as instant. */
+function uploadBytes(bytes: number): number {
+  return Math.max(0, bytes - MIN_UPLOAD_BYTES);
+}

@@ -1,0 +1,154 @@
+/**
+ * Assigns sequence numbers to the writes of one session. The cluster stores the response to each write for
+ * deduplication, until the client acknowledges the response. Acknowledgements are cumulative and are sent with later
+ * writes:
+ *
+ *   1 … through      completed, so their responses can be acknowledged
+ *   through + 1 …    still in flight, or completed out of order
+ *
+ * A write that failed with outcome `unknown` is not acknowledged, so that `db.resolve` can still look up its outcome.
+ * There are two exceptions. If the session runs out of sequence numbers, the oldest such write is acknowledged. If the
+ * cluster stores too many responses, all such writes are acknowledged. Their outcomes can then no longer be looked up.
+ */
+import { MAX_WINDOW } from '../rules/timing.ts';
+
+export class SequenceWindow {
+  readonly session: bigint;
+  #next = 1;
+  #through = 0;
+  readonly #settled = new Set<number>();
+  readonly #unknown = new Set<number>();
+  /**
+   * The limit of writes in flight. It is halved when a write is refused because the cluster stores too many responses
+   * for this session.
+   */
+  #window = MAX_WINDOW;
+  /**
+   * The highest sequence number in use when the limit of writes in flight (`#window`) was last halved. Writes up to
+   * this number were sent under the old limit, so their rejections do not halve it again.
+   */
+  #shrunkThrough = 0;
+
+  constructor(session: bigint) {
+    this.session = session;
+  }
+
+  /**
+   * Whether another write can get a sequence number. If all numbers in the session's window are in use, that is still
+   * possible when the oldest number belongs to a write that failed with outcome `unknown`. `take` then releases that
+   * number.
+   */
+  get hasFree(): boolean {
+    return this.#inFlight < this.#window && (!this.#isFull || this.#unknown.has(this.#through + 1));
+  }
+
+  /** Returns the sequence number for the next write. `hasFree` must be true. */
+  take(): number {
+    while (this.#isFull && this.#unknown.delete(this.#through + 1)) this.#settle(this.#through + 1);
+    this.#next += 1;
+    return this.#next - 1;
+  }
+
+  /** Whether any write has failed with outcome `unknown`, so that a caller may still look it up with `db.resolve`. */
+  get hasUnknown(): boolean {
+    return this.#unknown.size > 0;
+  }
+
+  /**
+   * Handles a write that was refused because the cluster stores too many responses for this session. Halves the limit
+   * of writes in flight, to a minimum of one. Also stops tracking the writes with outcome `unknown`, so that the
+   * cluster can drop their responses.
+   */
+  shrinkWindow(sequence: number): void {
+    for (const unknown of this.#unknown) this.#settle(unknown);
+    this.#unknown.clear();
+    if (sequence <= this.#shrunkThrough) return;
+    this.#shrunkThrough = this.#next - 1;
+    this.#window = Math.max(1, Math.floor(Math.min(this.#window, this.#inFlight) / 2));
+  }
+
+  get #inFlight(): number {
+    return this.#next - 1 - this.#through - this.#settled.size - this.#unknown.size;
+  }
+
+  get #isFull(): boolean {
+    return this.#next - this.#through > MAX_WINDOW;
+  }
+
+  /**
+   * Records that the outcome of a write is known, so the cluster may drop its stored response. Also raises the limit of
+   * writes in flight by one.
+   */
+  settled(sequence: number): void {
+    this.#unknown.delete(sequence);
+    this.#settle(sequence);
+    this.#window = Math.min(MAX_WINDOW, this.#window + 1);
+  }
+
+  /** Releases the sequence number of a write that the cluster has refused. Its retry gets a new number. */
+  release(sequence: number): void {
+    this.#settle(sequence);
+  }
+
+  /** Records that a write failed with outcome `unknown`. The cluster must keep its response for `db.resolve`. */
+  unknown(sequence: number): void {
+    if (sequence > this.#through) this.#unknown.add(sequence);
+  }
+
+  /**
+   * The cluster stores the response to each write until the client acknowledges it. Returns the acknowledgement to send
+   * with the write numbered `sequence`: n acknowledges all responses up to `sequence - n`. Null if there is none to
+   * acknowledge.
+   */
+  ackOffset(sequence: number): number | null {
+    return this.#through === 0 ? null : sequence - Math.min(this.#through, sequence - 1);
+  }
+
+  #settle(sequence: number): void {
+    if (sequence <= this.#through) return;
+    // Fast path for the usual case, in which writes complete in order.
+    if (sequence === this.#through + 1) this.#through = sequence;
+    else this.#settled.add(sequence);
+    while (this.#settled.size > 0 && this.#settled.delete(this.#through + 1)) this.#through += 1;
+  }
+}
+
+/** The session and sequence number of one write. */
+export class WriteSequence {
+  readonly sequence: number;
+  readonly #sequences: SequenceWindow;
+
+  constructor(sequences: SequenceWindow, sequence: number) {
+    this.#sequences = sequences;
+    this.sequence = sequence;
+  }
+
+  get session(): bigint {
+    return this.#sequences.session;
+  }
+
+  /**
+   * The cluster stores the response to each write until the client acknowledges it. Returns the acknowledgement to send
+   * with this write: n acknowledges all responses up to `this.sequence - n`. Null if there is none to acknowledge.
+   */
+  ackOffset(): number | null {
+    return this.#sequences.ackOffset(this.sequence);
+  }
+
+  settled(): void {
+    this.#sequences.settled(this.sequence);
+  }
+
+  unknown(): void {
+    this.#sequences.unknown(this.sequence);
+  }
+
+  /** Records that this write was refused because the cluster stores too many responses for the session. */
+  shrinkWindow(): void {
+    this.#sequences.shrinkWindow(this.sequence);
+  }
+
+  release(): void {
+    this.#sequences.release(this.sequence);
+  }
+}

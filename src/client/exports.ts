@@ -1,0 +1,67 @@
+/** The package's exports that are the same on all platforms. `index.ts` and `index.browser.ts` add `connect`. */
+export { QuorateError } from '../wire/errors.ts';
+export type { ErrorCode, ErrorDetails, Outcome } from '../wire/errors.ts';
+export type { ReadLevel, TopologyMember, WatchFilter } from '../wire/messages/client-protocol.ts';
+export { json } from './arguments/codec.ts';
+export type { Codec } from './arguments/codec.ts';
+export type { FenceOptions, LockToken, LockIdentifier } from './arguments/options.ts';
+export type { Barrier, Gate } from './coordination/barrier.ts';
+export type { Election, Leadership } from './coordination/election.ts';
+export type { LockHandle, LockOptions } from './coordination/lock-handle.ts';
+export type { LockContender, LockStatus } from './coordination/lock-status.ts';
+export type { WaitOptions } from './coordination/wait-deadline.ts';
+export type { Job, Queue } from './coordination/queue.ts';
+export type { Semaphore } from './coordination/semaphore.ts';
+export type { FencedPrefixInfo, Fences, VerifyResult } from './coordination/fences.ts';
+export type { Db, ClientStatus } from './db.ts';
+export type { EndpointStatus } from './engine/state/endpoint.ts';
+export type { SessionStatus } from './engine/sessions/session-manager.ts';
+export type { Entry, EntryJson } from './arguments/entry.ts';
+export type { Key } from './arguments/keys.ts';
+export type { Keyspace } from './keyspace/keyspace.ts';
+export type { Lease } from './leases/lease.ts';
+export type { LeaseDetails, Leases, LeaseState } from './leases/leases.ts';
+export type {
+  CallOptions,
+  ConnectOptions,
+  CountOptions,
+  DeleteOptions,
+  GrantOptions,
+  IncrementOptions,
+  KeyConditions,
+  LeaseOptions,
+  PutOptions,
+  ReadOptions,
+  RevisionBounds,
+  ScanOptions,
+  TlsOptions,
+  TransactOptions,
+} from './arguments/options.ts';
+export type { Range } from './arguments/ranges.ts';
+export type {
+  CompactResult,
+  DeleteResult,
+  IncrementResult,
+  PutResult,
+  ReadMetadata,
+  ReadResult,
+} from './requests/responses.ts';
+export type { ResolvedWrite } from './requests/resolve.ts';
+export type { Sessions, SessionState } from './leases/sessions.ts';
+export type { Transaction } from './keyspace/transact.ts';
+export type {
+  ResultsOf,
+  ScanPage,
+  Txn,
+  TxnCompare,
+  TxnSuccess,
+  TxnOperand,
+  TxnResult,
+  TxnStep,
+  TxnStepResult,
+} from './keyspace/txn-types.ts';
+export type { Value } from './arguments/values.ts';
+export type { WatchStatus } from './engine/watches.ts';
+export type { CacheOptions, NearCache } from './watch/near-cache.ts';
+export type { WatchBatch, WatchEvent, WatchOptions } from './watch/watch-options.ts';
+export type { Watch } from './watch/watch.ts';

@@ -1,0 +1,138 @@
+/** Sends the requests of all SDK methods, with their deadlines. */
+import type { AnyQuery, Operation, Query } from '../../wire/messages/client-protocol.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { encodeOperation } from '../../wire/operations/operation-codec.ts';
+import { toCallLimits, type CallLimits, checkReadOptions } from '../arguments/checked-options.ts';
+import type { CancellableCall, EngineDriver } from './driver.ts';
+import type { ResponseMessage } from '../engine/state/request.ts';
+import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timing.ts';
+import type { RequestPayload } from '../engine/rules/request-payload.ts';
+import type { CallOptions, ReadOptions } from '../arguments/options.ts';
+import { asReadResponse } from './responses.ts';
+
+/** The smallest valid key: a single zero byte. */
+const FIRST_KEY = Uint8Array.of(0);
+
+/**
+ * The timeout and signal for cleanup requests, such as revoking a lease. They are independent of the caller's deadline
+ * and signal, so that cleanup still runs after a timeout or an abort.
+ */
+export const CLEANUP_LIMITS: CallLimits = { timeoutMs: CLEANUP_TIMEOUT_MS, signal: undefined };
+
+export class RequestSender {
+  readonly driver: EngineDriver;
+  /** The timeout of calls that do not set one. */
+  readonly timeoutMs: number;
+
+  constructor(driver: EngineDriver, timeoutMs: number) {
+    this.driver = driver;
+    this.timeoutMs = timeoutMs;
+  }
+
+  /**
+   * Sends a write that the client may refuse when it is overloaded, such as a put (wire/operations/write-priority.ts).
+   * `make` builds the operation, and is not called if the write is refused.
+   */
+  writeDeferrable(options: CallOptions, make: () => Operation): Promise<ResponseMessage> {
+    return this.#start(options, (limits) => this.driver.rejection(limits) ?? this.#write(make(), limits));
+  }
+
+  write(options: CallOptions, operation: Operation): Promise<ResponseMessage> {
+    return this.#start(options, (limits) => this.#write(operation, limits));
+  }
+
+  /** Sends a read. `make` builds the query, and is not called if the client is overloaded and refuses the read. */
+  read(options: ReadOptions, make: () => AnyQuery): Promise<ResponseMessage> {
+    return this.#start(
+      options,
+      (limits) => this.driver.rejection(limits) ?? this.driver.call(toReadPayload(options, make()), limits),
+    );
+  }
+
+  /**
+   * Calls `begin` and turns an exception into a rejected promise. This is not an async function, because an async
+   * function would keep its variables in memory until the response arrives.
+   */
+  #start(
+    options: CallOptions,
+    begin: (limits: CallLimits) => Promise<ResponseMessage>,
+  ): Promise<ResponseMessage> {
+    try {
+      return begin(this.limits(options));
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  #write(operation: Operation, limits: CallLimits): Promise<ResponseMessage> {
+    return this.driver.call({ kind: 'write', operation: encodeOperation(operation) }, limits);
+  }
+
+  /** Returns the store's current revision, by a linearizable read of `key`. */
+  async readRevision(key: Uint8Array, limits: CallLimits): Promise<number> {
+    const query = { type: 'get', keys: [key.length === 0 ? FIRST_KEY : key] } as const;
+    return asReadResponse(await this.startRead({}, query, limits).response).revision;
+  }
+
+  /**
+   * Returns the store's current revision, and delays this client's new writes until the response arrives. These writes
+   * therefore get higher revisions than the result. Otherwise a program could start a watch, write a key, and never see
+   * that write in the watch.
+   */
+  async readRevisionBeforeWrites(key: Uint8Array, limits: CallLimits): Promise<number> {
+    const release = this.driver.holdWrites();
+    try {
+      return await this.readRevision(key, limits);
+    } finally {
+      release();
+    }
+  }
+
+  startRead(options: ReadOptions, query: Query, limits: CallLimits): CancellableCall {
+    return this.driver.start(toReadPayload(options, query), limits);
+  }
+
+  /** Waits until `work` settles, the timeout passes or the signal aborts. Rejects only if `work` rejects. */
+  async waitAtMost(work: Promise<unknown>, { timeoutMs, signal }: CallLimits): Promise<void> {
+    if (signal?.aborted === true) return;
+    const undo: (() => void)[] = [];
+    try {
+      await new Promise<void>((resolve, reject) => {
+        const goOn = (): void => resolve();
+        undo.push(this.driver.schedule(timeoutMs, goOn), this.driver.onAbort(signal, goOn));
+        work.then(goOn, reject);
+      });
+    } finally {
+      for (const each of undo) each();
+    }
+  }
+
+  /** Sleeps for `pauseMs`, or until the timeout passes or the signal aborts if that happens sooner. */
+  async pause(pauseMs: number, { timeoutMs, signal }: CallLimits): Promise<void> {
+    await this.waitAtMost(new Promise(() => {}), { timeoutMs: Math.min(pauseMs, timeoutMs), signal });
+  }
+
+  limits(options: CallOptions): CallLimits {
+    return toCallLimits(options, this.timeoutMs);
+  }
+
+  /**
+   * Starts one deadline for a call that makes several requests. The returned function gives the remaining timeout and
+   * the signal for the next request, and throws TIMEOUT after the deadline.
+   */
+  deadline(options: CallOptions): () => CallLimits {
+    const { timeoutMs, signal } = this.limits(options);
+    const deadline = this.driver.now() + timeoutMs;
+    return () => {
+      const leftMs = deadline - this.driver.now();
+      if (leftMs > 0) return { timeoutMs: leftMs, signal };
+      const message = `the call did not finish within ${timeoutMs} ms`;
+      throw new QuorateError('TIMEOUT', message, { outcome: 'not-applied' });
+    };
+  }
+}
+
+function toReadPayload(options: ReadOptions, query: AnyQuery): RequestPayload {
+  const { level, minRevision } = checkReadOptions(options);
+  return { kind: 'read', level, minRevision, query };
+}

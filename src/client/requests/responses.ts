@@ -1,0 +1,133 @@
+/** Converts the nodes' responses to the results that SDK methods return. */
+import type { AnyQueryResult, ReadLevel, OperationResponse } from '../../wire/messages/client-protocol.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { fromFailure } from '../../wire/failures.ts';
+import type { ResponseMessage, ReadResponse } from '../engine/state/request.ts';
+import type { Entry } from '../arguments/entry.ts';
+import { withBigintJson } from '../arguments/bigint-json.ts';
+import type { KeyspaceView } from '../arguments/keyspace-view.ts';
+
+export interface PutResult<Out = Uint8Array> {
+  /** The revision of this write. */
+  readonly revision: number;
+  /** The replaced record; undefined if there was none, or `returnPrevious` was not set. */
+  readonly previous: Entry<Out> | undefined;
+}
+
+export interface DeleteResult<Out = Uint8Array> {
+  /** Number of deleted keys. */
+  readonly deleted: number;
+  /** The revision of the deletion, or the store's current revision if there was nothing to delete. */
+  readonly revision: number;
+  /** The deleted records in key order; empty unless `returnPrevious` was set. */
+  readonly previous: readonly Entry<Out>[];
+}
+
+export interface IncrementResult {
+  /** The counter after this increment. */
+  readonly value: bigint;
+  readonly revision: number;
+}
+
+export interface CompactResult {
+  /** The oldest revision that can be read from now on. */
+  readonly compactRevision: number;
+  /** The store's current revision. */
+  readonly revision: number;
+}
+
+/** Metadata about the response to a read. */
+export interface ReadMetadata {
+  /** The revision that was read. It equals the `atRevision` option if that was set. */
+  readonly revision: number;
+  /** The term of the node that answered. */
+  readonly term: number;
+  /** The consistency level at which the read was served. */
+  readonly level: ReadLevel;
+  /** An upper bound of how stale the result is, in milliseconds; 0 if linearizable, undefined if unknown. */
+  readonly ageMs: number | undefined;
+}
+
+export interface ReadResult<Out = Uint8Array> extends ReadMetadata {
+  readonly entry: Entry<Out> | undefined;
+}
+
+/**
+ * Extracts the response to a write. Throws if the state machine refused the write, or if the response has another type.
+ */
+export function writeResponseOf<T extends OperationResponse['type']>(
+  type: T,
+  message: ResponseMessage,
+): Extract<OperationResponse, { type: T }> {
+  if (message.type !== 'writeResponse') throw unexpectedResponse(type);
+  const { response } = message;
+  if (response.type === 'failure') throw fromFailure(response.failure);
+  if (isResponse(type, response)) return response;
+  throw unexpectedResponse(type);
+}
+
+function isResponse<T extends OperationResponse['type']>(
+  type: T,
+  response: OperationResponse,
+): response is Extract<OperationResponse, { type: T }> {
+  return response.type === type;
+}
+
+type QueryResultType = AnyQueryResult['type'];
+
+export type TypedReadResponse<T extends QueryResultType> = ReadResponse & {
+  readonly result: Extract<AnyQueryResult, { type: T }>;
+};
+
+export function readResponseOf<T extends QueryResultType>(
+  type: T,
+  response: ResponseMessage,
+): TypedReadResponse<T> {
+  if (response.type === 'readResponse' && response.result.type === 'failure')
+    throw fromFailure(response.result.failure);
+  if (response.type === 'readResponse' && isResponseWith(type, response)) return response;
+  throw unexpectedResponse(type);
+}
+
+function isResponseWith<T extends QueryResultType>(
+  type: T,
+  response: ReadResponse,
+): response is TypedReadResponse<T> {
+  return response.result.type === type;
+}
+
+export function asReadResponse(response: ResponseMessage): ReadResponse {
+  if (response.type === 'readResponse') return response;
+  throw unexpectedResponse('a read');
+}
+
+/** Returns the error for a response whose type does not match the request. `type` names the request. */
+export function unexpectedResponse(type: string): QuorateError {
+  return new QuorateError('FRAME_INVALID', `unexpected response to ${type}`);
+}
+
+export function toReadMetadata({ revision, term, level, ageMs }: ReadResponse): ReadMetadata {
+  return { revision, term, level, ageMs: ageMs < 0 ? undefined : ageMs };
+}
+
+export function toPutResult<Out>(
+  response: Extract<OperationResponse, { type: 'put' }>,
+  view: KeyspaceView<never, Out>,
+): PutResult<Out> {
+  return { revision: response.revision, previous: view.entryOrNone(response.previous) };
+}
+
+export function toIncrementResult({
+  value,
+  revision,
+}: Extract<OperationResponse, { type: 'increment' }>): IncrementResult {
+  return withBigintJson({ value, revision });
+}
+
+export function toDeleteResult<Out>(
+  response: Extract<OperationResponse, { type: 'delete' }>,
+  view: KeyspaceView<never, Out>,
+): DeleteResult<Out> {
+  const { deleted, revision, previous } = response;
+  return { deleted, revision, previous: previous.map((record) => view.entry(record)) };
+}

@@ -1,0 +1,63 @@
+/** Words the result of `diagnose` as the headline of the page. */
+import { type FindingCause, CAUSES, type Finding, type Severity } from '../../health/causes.ts';
+import { diagnose, type ClusterHealth } from '../../health/diagnose.ts';
+import type { ClusterTracker, PollFailure } from './cluster.ts';
+
+export type StatusTone = 'good' | 'warn' | 'bad';
+
+export interface HealthSummary extends Pick<ClusterHealth, 'findings' | 'leader' | 'spare'> {
+  readonly tone: StatusTone;
+  readonly headline: string;
+  readonly term: number;
+}
+
+/** The headlines of a page that has no status to diagnose. */
+const WITHOUT_STATUS: Readonly<Record<PollFailure, string>> = {
+  silent: 'The node that served this page does not answer',
+  late: 'The node that served this page does not answer',
+  rejecting: 'This node does not answer the status request of the page',
+  locked: 'This page needs an access token with the right "observe"',
+};
+
+const TONES: Readonly<Record<Severity, StatusTone>> = { critical: 'bad', warning: 'warn', note: 'good' };
+
+export function summarizeHealth({
+  report,
+  failure,
+}: Pick<ClusterTracker, 'report' | 'failure'>): HealthSummary {
+  const { nodes, term } = report;
+  const hasNoStatus = nodes.every(({ status }) => status === null);
+  // Nodes that reject the page may be healthy, so their missing statuses are no findings.
+  if (hasNoStatus && (nodes.length === 0 || nodes.some(({ isRunning }) => isRunning === true))) {
+    const nothing = { findings: [], leader: null, spare: null, term };
+    if (failure === null) return { ...nothing, tone: 'warn', headline: 'Asking the nodes …' };
+    return { ...nothing, tone: 'bad', headline: WITHOUT_STATUS[failure] };
+  }
+  const health = diagnose(report);
+  const { findings, leader, spare } = health;
+  const headline = hasNoStatus ? 'No node answers this page' : headlineOf(health);
+  return { findings, leader, spare, term, tone: toneOf(health), headline };
+}
+
+/** Returns the tone of the worst finding. A cluster that lacks a voter or tolerates no failure is never `good`. */
+function toneOf({ findings: [worst], size, needed, spare }: ClusterHealth): StatusTone {
+  const tone = worst === undefined ? 'good' : TONES[CAUSES[worst.cause].level];
+  return tone === 'good' && (spare === 0 || spare !== size - needed) ? 'warn' : tone;
+}
+
+function headlineOf({ findings, size, needed, available, spare }: ClusterHealth): string {
+  const found = (cause: FindingCause): Finding | undefined =>
+    findings.find((finding) => finding.cause === cause);
+  const waiting = found('not-founded')?.nodes.length;
+  if (found('peers-differ')) return 'No cluster yet: the nodes have different lists of peers';
+  if (waiting !== undefined) return `No cluster yet: ${waiting} of ${size} nodes wait for quorate init`;
+  if (found('history-forked')) return 'The history has forked';
+  if (found('no-quorum'))
+    return `Does not serve: only ${available} of ${size} nodes ${available === 1 ? 'is' : 'are'} up, and ${needed} are needed`;
+  if (spare === null) return 'Does not serve: the nodes are electing a leader';
+  if (found('memory-full')) return 'Serves reads, but refuses writes: memory is full of keys';
+  if (found('disk-full')) return 'Serves reads, but refuses writes: the disks are full';
+  if (size === 1) return 'Serves on a single node, and tolerates no failure';
+  if (spare === 0) return 'Serves, but tolerates no further failure';
+  return `Serves, and tolerates ${spare === 1 ? 'one more failure' : `${spare} more failures`}`;
+}

@@ -1,0 +1,164 @@
+/**
+ * The wait queue of a lock or an election. Each waiter has one key, named after its lease. etcd's Go package
+ * `concurrency` names its keys in the same way, so its users share one queue with users of the `Lock` and `Election`
+ * services.
+ *
+ *   NAME/694d8257011f3310   created at revision 12   holds the lock
+ *   NAME/694d8257011f3315   created at revision 15   waits until the key above is deleted
+ */
+import type { Bytes } from '../../kv/contract/operation.ts';
+import { KEY_BYTES_HARD_LIMIT } from '../../wire/defaults.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
+import { KeyValue, RangeRequest, type RangeResponse } from '../schema/kv.ts';
+import type { CallContext } from '../contract/call-context.ts';
+import { EtcdError, etcdError, GRPC } from '../contract/status.ts';
+import { watchChanges } from '../link/watch-changes.ts';
+import { runQuery } from './run-query.ts';
+import { executeWrite } from './kv/kv.ts';
+import { grantLease } from './leases.ts';
+import { readRange } from './kv/range.ts';
+import { compareCreateRevision } from './kv/key-ranges.ts';
+
+/** TTL in seconds of the lease that is granted for a waiter's key if the client supplies no lease. */
+const LEASE_TTL = 60;
+
+export interface Waiter {
+  readonly name: Bytes;
+  readonly key: Bytes;
+  /** The create revision of `key`, which determines the waiter's position in the queue. */
+  readonly rev: number;
+  readonly lease: bigint;
+}
+
+export type KeyValueDraft = PartialMessage<MessageOf<typeof KeyValue>>;
+
+/**
+ * Joins the wait queue of a lock or election by creating a key for the lease. If that key already exists, returns its
+ * existing position and value. A key from a backup is refused, like a new key for a lease from a backup.
+ */
+export async function joinQueue(
+  { name, lease: given, value }: { readonly name: Bytes; readonly lease: bigint; readonly value: Bytes },
+  call: CallContext,
+): Promise<{ readonly waiter: Waiter; readonly value: Bytes }> {
+  const lease = given === 0n ? ((await grantLease({ TTL: LEASE_TTL, ID: 0n }, call)).ID ?? 0n) : given;
+  const key = Buffer.concat([name, Buffer.from(`/${lease.toString(16)}`)]);
+  const target = { start: key, end: null };
+  const { results, revision } = await executeWrite(
+    'txn',
+    {
+      type: 'txn',
+      when: [compareCreateRevision(key, 0)],
+      do: [{ type: 'put', key, value, conditions: [], returnPrevious: false, lease }],
+      otherwise: [
+        { type: 'scan', range: target, limit: 1, reverse: false, keysOnly: false, countOnly: false },
+      ],
+    },
+    call,
+  );
+  const [result] = results;
+  const known = result?.type === 'scan' ? result.records[0] : undefined;
+  const waiter = { name, key, rev: known?.createRevision ?? revision, lease };
+  if (known !== undefined && !(await isStillQueued(waiter, call))) throw etcdError('leaseNotFound');
+  return { waiter, value: known?.value ?? value };
+}
+
+/** Whether the waiter's key still exists, and was created in this cluster and not restored from a backup. */
+export async function isStillQueued({ key, rev }: Waiter, call: CallContext): Promise<boolean> {
+  if (rev <= 0 || key.length > KEY_BYTES_HARD_LIMIT) return false;
+  const { result } = await runQuery('fenceVerify', { type: 'fenceVerify', waitQueue: key, token: rev }, call);
+  return result.holds;
+}
+
+/** Waits until the waiter's key is first in the wait queue. On failure, deletes the key and rejects. */
+export async function waitUntilFirst(
+  waiter: Waiter,
+  call: CallContext,
+): Promise<PartialMessage<RangeResponse>> {
+  try {
+    for (;;) {
+      const found = await readQueue(waiter.name, { order: 'DESCEND', limit: 2, newest: waiter.rev }, call);
+      const [own, previous] = found.kvs ?? [];
+      if (own?.create_revision !== waiter.rev) throw new EtcdError(GRPC.UNKNOWN, 'mutex: session is expired');
+      if (previous?.key === undefined) return found;
+      await waitUntilDeleted(previous.key, (found.header?.revision ?? 0) + 1, call);
+    }
+  } catch (error) {
+    await leaveQueueAfterFailure(waiter, call);
+    throw error;
+  }
+}
+
+/**
+ * Reads the first key in the wait queue of the lock or election `name`. The response has no keys if the queue is empty.
+ */
+export async function readFirstWaiter(
+  name: Bytes,
+  call: CallContext,
+): Promise<PartialMessage<RangeResponse>> {
+  return await readQueue(name, { order: 'ASCEND', limit: 1, newest: 0 }, call);
+}
+
+/** Returns the key range of a wait queue: all keys with the prefix `NAME/`. (`0` is the character after `/`.) */
+export function queueKeyRange(name: Bytes): { readonly start: Bytes; readonly end: Bytes } {
+  return { start: Buffer.concat([name, Buffer.from('/')]), end: Buffer.concat([name, Buffer.from('0')]) };
+}
+
+interface QueueScanOptions {
+  readonly order: 'ASCEND' | 'DESCEND';
+  readonly limit: number;
+  /** Keys that were created after this revision are left out; 0 means no limit. */
+  readonly newest: number;
+}
+
+async function readQueue(
+  name: Bytes,
+  { order, limit, newest }: QueueScanOptions,
+  call: CallContext,
+): Promise<PartialMessage<RangeResponse>> {
+  const { start: key, end } = queueKeyRange(name);
+  const sort = { sort_target: 'CREATE', sort_order: order, limit } as const;
+  return await readRange(
+    { ...RangeRequest.decode(new Uint8Array(0)), key, range_end: end, ...sort, max_create_revision: newest },
+    call,
+  );
+}
+
+async function waitUntilDeleted(key: Bytes, from: number, call: CallContext): Promise<void> {
+  try {
+    for await (const { type } of watchChanges({ start: key, end: null }, from, call))
+      if (type === 'delete') return;
+  } catch (error) {
+    // COMPACTED means that the watch may have missed the deletion. Return anyway: `waitUntilFirst` checks the queue
+    // again.
+    if (!QuorateError.is(error) || error.code !== 'COMPACTED') throw error;
+  }
+}
+
+/** Leaves the wait queue by deleting the waiter's key. Does nothing unless the key's create revision is still `rev`. */
+export async function leaveQueue(
+  { key, rev }: Pick<Waiter, 'key' | 'rev'>,
+  call: CallContext,
+): Promise<{ readonly revision: number; readonly term: number }> {
+  const isOwn = compareCreateRevision(key, rev);
+  return await executeWrite(
+    'txn',
+    {
+      type: 'txn',
+      when: [isOwn],
+      do: [{ type: 'delete', target: isOwn.target, conditions: [], returnPrevious: false }],
+      otherwise: [],
+    },
+    call,
+  );
+}
+
+/**
+ * Deletes the waiter's key after a failed wait. Uses a new connection to the node, because the client's connection may
+ * be closed. If the delete fails, the key remains until its lease expires.
+ */
+async function leaveQueueAfterFailure(waiter: Waiter, call: CallContext): Promise<void> {
+  const link = call.link.openSiblingLink();
+  await leaveQueue(waiter, { ...call, link }).catch(() => {});
+  link.disconnect();
+}

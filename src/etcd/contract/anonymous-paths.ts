@@ -1,0 +1,11 @@
+/** The gRPC methods that need no credentials: a client asks for its token there, and a load balancer has none. */
+export const ANONYMOUS_GRPC_PATHS: readonly string[] = [
+  '/etcdserverpb.Auth/Authenticate',
+  '/grpc.health.v1.Health/Check',
+];
+
+/** The paths of the JSON gateway that need no credentials. */
+export const ANONYMOUS_GATEWAY_PATHS: readonly string[] = [
+  '/v3/auth/authenticate',
+  '/v3beta/auth/authenticate',
+];

@@ -1,0 +1,105 @@
+/** Finds nodes that do not form exactly one cluster: they belong to several, or to none yet. */
+import type { Finding } from './causes.ts';
+import { type ClusterReport, type NodeReport, statusesOf } from './report.ts';
+import { isLinked, type ParsedStatus } from './status.ts';
+
+export const TWO_CLUSTERS_HINT =
+  'stop the nodes of the cluster that is not wanted, or leave them out of --endpoints. ' +
+  'After a restore, the restored cluster has the higher revision: start the others on their restored directories';
+
+export const STOP_OTHER_CLUSTER = `systemctl stop quorate   # ${TWO_CLUSTERS_HINT}`;
+
+/**
+ * Returns a sentence that names each cluster with its nodes, as after a restore beside an old node that still runs;
+ * null if the nodes that answer belong to at most one cluster.
+ */
+export function describeTwoClusters(nodes: readonly NodeReport[]): string | null {
+  const up = nodes.flatMap(({ client, status }) => (status === null ? [] : [{ ...status, client }]));
+  const ids = [...new Set(up.flatMap(({ clusterId }) => clusterId ?? []))];
+  if (ids.length < 2) return describeTwoLeaders(up);
+  const clusters = ids.map((clusterId) => {
+    const own = up.filter((node) => node.clusterId === clusterId);
+    const leader = own.find((node) => node.leader !== null)?.leader ?? null;
+    const revision = Math.max(...own.map((node) => node.revision));
+    const addresses = own.map(({ id, client }) => `${id} at ${client}`).join(', ');
+    return `${clusterId} (${leader === null ? 'no leader' : `${leader} leads`}, revision ${revision}) has ${addresses}`;
+  });
+  return `the nodes belong to ${ids.length} different clusters: ${clusters.join('; ')}`;
+}
+
+/**
+ * Describes two leaders of different histories. They have one cluster id if one runs on an old copy of its data. If no
+ * node dials that one, only a client that reaches both can notice.
+ */
+function describeTwoLeaders(up: readonly (ParsedStatus & { readonly client: string })[]): string | null {
+  const leaders = up.filter((node) => node.id === node.leader && listsAsMember(node, node));
+  const diverged = leaders.filter((one) =>
+    leaders.some((other) => one !== other && (hasDivergedFrom(one, other) || hasDivergedFrom(other, one))),
+  );
+  if (diverged.length === 0) return null;
+  const sides = diverged.map(
+    ({ id, client, members, revision }) =>
+      `${id} at ${client} leads ${members.map((member) => member.id).join(', ')} (revision ${revision})`,
+  );
+  return `two clusters have the same id, because a node was started on an older copy of its data: ${sides.join('; ')}`;
+}
+
+/**
+ * Whether `one` cannot be an earlier or later leader of the history of `other`. That is so if neither is a member for
+ * the other. It is also so if `one` is its own only member and `other` has a newer membership, since only `one` could
+ * have made that change.
+ */
+function hasDivergedFrom(one: ParsedStatus, other: ParsedStatus): boolean {
+  if (listsAsMember(one, other)) return false;
+  return !listsAsMember(other, one) || (one.members.length === 1 && one.membersIndex < other.membersIndex);
+}
+
+function listsAsMember({ members }: ParsedStatus, other: { readonly id: string }): boolean {
+  return members.some(({ id }) => id === other.id);
+}
+
+/** Returns findings only if all nodes that answer are empty and know of no cluster. */
+export function checkInitialized({ nodes }: ClusterReport): readonly Finding[] {
+  const statuses = statusesOf(nodes);
+  if (statuses.length === 0 || !statuses.every(({ awaitsInit }) => awaitsInit)) return [];
+  const ids = statuses.map(({ id }) => id);
+  const rejections = statuses
+    .flatMap((status) => status.rejectedPeers.filter(({ peer }) => !isLinked(status, peer)))
+    .filter(({ code }) => code === 'WRONG_CLUSTER' || code === 'WRONG_NODE');
+  const down = nodes.flatMap(({ id, status }) =>
+    status === null && !rejections.some(({ peer }) => peer === id) ? id : [],
+  );
+  const what =
+    `empty and without a cluster: ${ids.join(', ')}${down.length === 0 ? '' : `; not reachable: ${down.join(', ')}`}. ` +
+    'For a new cluster, run quorate init once. If they have lost their data, do not run it: start the other members, or restore a backup';
+  const waiting: Finding = {
+    cause: 'not-founded',
+    nodes: ids,
+    what,
+    command: 'quorate init   # only for a new cluster',
+  };
+  // Nodes with different lists do not connect, so the observer may know only one side. That side reports the handshake.
+  const difference = describePeerMismatch(statuses) ?? rejections[0]?.message;
+  if (difference === undefined) return [waiting];
+  const command =
+    'quorate config print   # on each machine; then start all nodes with the same --peers and --cluster';
+  return [
+    { cause: 'peers-differ', nodes: [], what: `no cluster can be founded: ${difference}`, command },
+    waiting,
+  ];
+}
+
+/** Describes two empty nodes that were started with different lists of peers; null if all lists name the same nodes. */
+export function describePeerMismatch([first, ...others]: readonly ParsedStatus[]): string | null {
+  if (first === undefined) return null;
+  const other = others.find((status) => peersOf(status) !== peersOf(first));
+  if (other === undefined) return null;
+  return `the lists of peers differ: ${first.id} has ${peersOf(first)}; ${other.id} has ${peersOf(other)}`;
+}
+
+export function peersOf({ members }: ParsedStatus): string {
+  return members
+    .map(({ id }) => id)
+    .toSorted()
+    .join(', ');
+}

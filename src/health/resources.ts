@@ -1,0 +1,177 @@
+/** Finds problems with the disks, processors, memory and clocks of the nodes. */
+import type { Finding } from './causes.ts';
+import { COMPACT_COMMAND, DATA_DIR_PLACEHOLDER, withMachineComment } from './commands.ts';
+import { formatDuration, formatFreeSpace, formatSize } from './format.ts';
+import type { ClusterFacts, RespondingVoter } from './cluster-facts.ts';
+import { isLowOnDisk, type ParsedStatus } from './status.ts';
+import { threshold } from './thresholds.ts';
+
+export function checkLatencies({ present }: ClusterFacts): readonly Finding[] {
+  const times = present.map((node) => syncMsOf(node)).toSorted((a, b) => a - b);
+  const middleMs = times[Math.floor((times.length - 1) / 2)] ?? 0;
+  return present.flatMap((node) => [...checkDiskLatency(node, middleMs), ...checkEventLoopDelay(node)]);
+}
+
+function checkDiskLatency(node: RespondingVoter, middleMs: number): readonly Finding[] {
+  const ms = syncMsOf(node);
+  const isSlower = ms >= threshold('slowSyncMs') && ms >= threshold('slowerThanOthers') * middleMs;
+  if (!isSlower && ms < threshold('verySlowSyncMs')) return [];
+  const { id, status } = node;
+  const slowestMs = status.recent?.syncs.slowestMs ?? ms;
+  const what = `the disk of ${id} is slow: half of its syncs take ${ms} ms or more, the slowest took ${slowestMs} ms`;
+  return [{ cause: 'disk-slow', nodes: [id], what, command: withMachineComment(id, 'iostat -x 1 5') }];
+}
+
+function checkEventLoopDelay(node: RespondingVoter): readonly Finding[] {
+  const { id } = node;
+  const lateMs = eventLoopDelayMsOf(node);
+  if (lateMs < threshold('lateWakeMs')) return [];
+  const what = `the process of ${id} is scheduled ${lateMs} ms late (median): its machine is short of CPU`;
+  return [
+    { cause: 'loop-slow', nodes: [id], what, command: withMachineComment(id, 'top -b -n 1 | head -20') },
+  ];
+}
+
+/**
+ * The number of scheduling delays that are included in the measured time of a disk sync. Three threads must each wait
+ * for a CPU: the thread that calls sync, the kernel's I/O thread, and the node's event loop.
+ */
+const SCHEDULING_DELAYS_PER_SYNC = 3;
+
+/** Returns a node's median sync time in milliseconds, minus scheduling delays; 0 if there are too few samples. */
+function syncMsOf(node: RespondingVoter): number {
+  const syncs = node.status.recent?.syncs;
+  if (syncs === undefined || syncs.count < threshold('minSamples')) return 0;
+  return Math.max(0, syncs.medianMs - SCHEDULING_DELAYS_PER_SYNC * eventLoopDelayMsOf(node));
+}
+
+function eventLoopDelayMsOf({ status: { recent } }: RespondingVoter): number {
+  return recent === null || recent.timerDelays.count < threshold('minSamples')
+    ? 0
+    : recent.timerDelays.medianMs;
+}
+
+export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
+  const { present } = facts;
+  const short = present.filter(({ status }) => isLowOnDisk(status));
+  const nodes = fullVoters(facts, 'shortOfSpace');
+  if (nodes.length > 0) {
+    const listed = formatNodesWith(facts, nodes, (status) => `${formatFreeSpace(status)} left`);
+    const what = `writes that grow the store are refused: disks are full, ${listed}. Free space there, or delete keys and then their history:`;
+    return [{ cause: 'disk-full', nodes, what, command: COMPACT_COMMAND }, ...checkDamagedFiles(facts)];
+  }
+  const shortage = short.map(({ id, status }): Finding => {
+    const what = `the disk of ${id} has ${formatFreeSpace(status)} left, less than its reserve of ${formatSize(status.reserveBytes)}`;
+    return {
+      cause: 'disk-short',
+      nodes: [id],
+      what,
+      command: withMachineComment(id, `df -h ${DATA_DIR_PLACEHOLDER}`),
+    };
+  });
+  return [
+    ...shortage,
+    ...checkDiskFilling(present.filter((node) => !short.includes(node))),
+    ...checkDamagedFiles(facts),
+  ];
+}
+
+/** Returns the voters that are short of space or memory, if the leader refuses writes that grow the store. */
+function fullVoters(
+  { present, absent }: ClusterFacts,
+  shortOf: 'shortOfSpace' | 'shortOfMemory',
+): readonly string[] {
+  const leader = present.find(({ status }) => status.role === 'leader' && status.rejectsGrowth)?.status;
+  if (leader === undefined) return [];
+  return [...present, ...absent].flatMap(({ id, status }) =>
+    (status ?? leader)[shortOf].includes(id) ? id : [],
+  );
+}
+
+function formatNodesWith(
+  { present }: ClusterFacts,
+  ids: readonly string[],
+  figure: (status: ParsedStatus) => string,
+): string {
+  const named = ids.map((id) => {
+    const status = present.find((node) => node.id === id)?.status;
+    return status === undefined ? id : `${id} (${figure(status)})`;
+  });
+  return named.join(', ');
+}
+
+/** Finds nodes that are short of memory for keys. Keys are always kept in memory, so free disk space does not help. */
+export function checkMemory(facts: ClusterFacts): readonly Finding[] {
+  const short = facts.present.filter(({ id, status }) => status.shortOfMemory.includes(id));
+  const nodes = fullVoters(facts, 'shortOfMemory');
+  if (nodes.length > 0) {
+    const listed = formatNodesWith(facts, nodes, formatHeapUsage);
+    const what = `writes that grow the store are refused: memory is full of keys, ${listed}. Add memory, or delete keys and then their history:`;
+    return [{ cause: 'memory-full', nodes, what, command: COMPACT_COMMAND }];
+  }
+  return short.map(({ id, status }): Finding => {
+    const what = `${id} has little memory left for more keys: ${formatHeapUsage(status)}`;
+    return { cause: 'memory-short', nodes: [id], what, command: withMachineComment(id, 'free -m') };
+  });
+}
+
+function formatHeapUsage({ heap }: ParsedStatus): string {
+  return heap === null
+    ? 'unknown'
+    : `${formatSize(heap.liveBytes)} of a heap of ${formatSize(heap.limitBytes)} in use`;
+}
+
+function checkDiskFilling(nodes: readonly RespondingVoter[]): readonly Finding[] {
+  return nodes.flatMap(({ id, status }): readonly Finding[] => {
+    const { freeBytes, reserveBytes } = status;
+    if (freeBytes === null || freeBytes >= threshold('fillingReserves') * reserveBytes) return [];
+    const what = `the disk of ${id} is filling up: ${formatFreeSpace(status)} left, near its reserve of ${formatSize(reserveBytes)}`;
+    return [
+      {
+        cause: 'disk-filling',
+        nodes: [id],
+        what,
+        command: withMachineComment(id, `df -h ${DATA_DIR_PLACEHOLDER}`),
+      },
+    ];
+  });
+}
+
+function checkDamagedFiles({ present }: ClusterFacts): readonly Finding[] {
+  return present.flatMap(({ id, status: { integrity } }): readonly Finding[] => {
+    if (integrity.damaged.length === 0) return [];
+    const what = `${id} is replacing damaged data: ${integrity.damaged.join(', ')}. Check whether the disk is failing:`;
+    return [
+      {
+        cause: 'disk-damaged',
+        nodes: [id],
+        what,
+        command: withMachineComment(id, 'dmesg --level err,warn | tail'),
+      },
+    ];
+  });
+}
+
+/**
+ * Finds nodes whose wall clock differs from the median of all nodes. The local clock is not used as the reference,
+ * because it may be wrong too.
+ */
+export function checkClockSkew({ present }: ClusterFacts): readonly Finding[] {
+  const offsets = present.flatMap(({ id, status, requestTime }) => {
+    if (status.wallClock === null || requestTime === undefined) return [];
+    // How far the node's clock is ahead of the observer's, and the error margin of that estimate.
+    const withinMs = (requestTime.untilMs - requestTime.fromMs) / 2;
+    return [{ id, status, withinMs, aheadMs: status.wallClock.nowMs - (requestTime.fromMs + withinMs) }];
+  });
+  const middle = offsets.toSorted((a, b) => a.aheadMs - b.aheadMs)[Math.floor(offsets.length / 2)];
+  if (middle === undefined) return [];
+  return offsets.flatMap(({ id, aheadMs, withinMs, status }): readonly Finding[] => {
+    const offMs = aheadMs - middle.aheadMs;
+    if (Math.abs(offMs) - withinMs - middle.withinMs < threshold('clockOffMs')) return [];
+    const setMs = status.wallClock?.adjustedByMs ?? 0;
+    const wasSet = Math.abs(setMs) >= threshold('clockOffMs');
+    const why = wasSet ? 'it was set while the node was running' : 'check that NTP is running';
+    const what = `the clock of ${id} is ${formatDuration(Math.abs(offMs))} ${offMs > 0 ? 'ahead of' : 'behind'} the others: ${why}`;
+    return [{ cause: 'clock-off', nodes: [id], what, command: withMachineComment(id, 'chronyc makestep') }];
+  });
+}

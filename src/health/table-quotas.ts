@@ -1,0 +1,60 @@
+/**
+ * The checks for sessions, leases and fenced prefixes (key prefixes that only a lock's holder may
+ * write). Each has a limit that all clients share, so one client can leave too few for the others.
+ */
+import { printable, shellQuote } from '../wire/bytes/printable.ts';
+import type { Finding } from './causes.ts';
+import type { ClusterFacts } from './cluster-facts.ts';
+import type { ParsedStatus } from './status.ts';
+import { threshold } from './thresholds.ts';
+
+type TableUsage = NonNullable<ParsedStatus['tables']>;
+
+const TABLES = [
+  {
+    table: 'sessions',
+    rows: 'sessions',
+    list: 'session list',
+    end: 'session close',
+    as: 'as this principal, ',
+  },
+  { table: 'leases', rows: 'leases', list: 'lease list', end: 'lease revoke', as: '' },
+  { table: 'fences', rows: 'fenced prefixes', list: 'fence list', end: 'fence remove', as: '' },
+] as const;
+
+/**
+ * Returns the counts of sessions, leases and fenced prefixes from the most up-to-date node. They are replicated state,
+ * so one node is enough.
+ */
+function tableUsageOf({ present }: ClusterFacts): TableUsage | null {
+  const [newest] = present.toSorted((a, b) => b.status.appliedIndex - a.status.appliedIndex);
+  return newest?.status.tables ?? null;
+}
+
+export function checkTableQuotas(facts: ClusterFacts): readonly Finding[] {
+  const tables = tableUsageOf(facts);
+  if (tables === null) return [];
+  return TABLES.flatMap(({ table, rows, list, end, as }): readonly Finding[] => {
+    const { count, max, largest } = tables[table];
+    const free = max - count;
+    if (largest === null) return [];
+    const principal = printable(largest.principal);
+    if (largest.count >= free) {
+      const what = `${principal} has ${largest.count} of ${max} ${rows}, which is its limit: the ${free} free ones are for other principals`;
+      const command = `quorate ${end} --principal ${shellQuote(principal)}   # ${as}ends all of them`;
+      return [{ cause: 'quota-reached', nodes: [], what, command }];
+    }
+    if (free >= threshold('freeShare') * max) return [];
+    const what = `${count} of ${max} ${rows} are in use; ${principal} has the most (${largest.count})`;
+    return [{ cause: 'quota-reached', nodes: [], what, command: `quorate ${list}` }];
+  });
+}
+
+export function checkFencedWrites(facts: ClusterFacts): readonly Finding[] {
+  const lastFencedWrite = tableUsageOf(facts)?.lastFencedWrite ?? null;
+  if (lastFencedWrite === null || lastFencedWrite.msAgo >= threshold('fencedMs')) return [];
+  const [prefix, principal] = [printable(lastFencedWrite.prefix), printable(lastFencedWrite.principal)];
+  const what = `writes under ${prefix} are refused without a fencing token: ${principal} has bound that prefix to a lock`;
+  const command = `quorate fence list --principal ${shellQuote(principal)}`;
+  return [{ cause: 'writes-fenced', nodes: [], what, command }];
+}

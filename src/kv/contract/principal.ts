@@ -1,0 +1,26 @@
+import type { Principal } from '../../ops/failures.ts';
+
+export type { Principal, ClientPrincipal } from '../../ops/failures.ts';
+
+/**
+ * Maps a principal to its quota weight. A principal of weight n gets n times the usual share of a shared
+ * resource. Weights help when many clients have one identity, for example one access token. The default weight is 1.
+ */
+export type PrincipalWeights = ReadonlyMap<Principal, number>;
+
+export function weightOf(weights: PrincipalWeights | undefined, principal: Principal): number {
+  return weights?.get(principal) ?? 1;
+}
+
+/**
+ * Whether the client identity `principal` may use a resource, such as a session, that `owner` created. The identity
+ * `node` may use any resource. Clients without a certificate or token all count as one owner, because their IP
+ * addresses may change. Only a session's secret id keeps these clients from using each other's sessions.
+ */
+export function isSameOwner(principal: Principal, owner: Principal): boolean {
+  return principal === owner || principal === 'node' || (isAddress(principal) && isAddress(owner));
+}
+
+function isAddress(principal: Principal): boolean {
+  return principal.startsWith('address:');
+}

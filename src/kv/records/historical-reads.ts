@@ -1,0 +1,165 @@
+/**
+ * Reads at an earlier revision. Deleted keys are kept in a separate list, so that they do not slow down reads of the
+ * current state. A historical scan merges the current keys with the deleted keys.
+ */
+import { getAllInSteps } from './response-size.ts';
+import type { KeyHistory } from '../history/history.ts';
+import { keyText, textBytes, textRange } from '../tables/key-text.ts';
+import type {
+  Bytes,
+  Failure,
+  KvRecord,
+  HistoricalQuery,
+  HistoricalResult,
+  Revision,
+  RevisionFilter,
+  ScanQuery,
+} from '../contract/operation.ts';
+import type { RecordTable } from './record-table.ts';
+import type { PageLimits } from '../contract/request.ts';
+import type { Resumable } from '../entry/unfinished-entry.ts';
+import type { ValueReadMode } from '../rows/value-blocks.ts';
+
+/**
+ * A scan at a past revision examines at most `KEYS_EXAMINED_PER_RECORD * maxPageRecords` keys per page. It must examine
+ * more keys than it returns, because it skips keys that did not exist at that revision.
+ */
+const KEYS_EXAMINED_PER_RECORD = 4;
+
+/** In a query, revision 0 means the current revision. */
+const CURRENT_REVISION: Revision = 0;
+
+interface UnreadableResult {
+  readonly type: 'failure';
+  readonly failure: Failure;
+}
+
+export interface ReadView {
+  readonly records: RecordTable;
+  readonly history: KeyHistory;
+  /** The store's current revision. */
+  readonly revision: Revision;
+  /** Whether the response needs the bytes of record values, only their lengths, or neither. */
+  readonly wanted: ValueReadMode;
+}
+
+/**
+ * Answers a read at an earlier revision. The read can be slow, so it runs in small steps: a scan examines many keys,
+ * and finding the old record of one frequently changed key can take a few hundred hops through history.
+ */
+export function runHistoricalQuery(
+  view: ReadView,
+  query: HistoricalQuery,
+  limits: PageLimits,
+): Resumable<HistoricalResult | UnreadableResult> {
+  const { read, filter, revision } = query;
+  const failure = revision === CURRENT_REVISION ? null : checkRevision(view, revision);
+  if (failure !== null) return { type: 'failure', failure };
+  const { events } = view.history;
+  const boundary = revision === CURRENT_REVISION ? events.next : events.firstAfter(revision);
+  const wanted = read.type === 'scan' && (read.keysOnly || read.countOnly) ? 'nothing' : view.wanted;
+  const find: RecordLookup = (text) => {
+    const key = textBytes(text);
+    if (filter !== undefined) {
+      // Check the filter without reading the value, because the value may be on disk.
+      const record = view.records.readBefore(boundary, text, key, 'nothing');
+      if (record === null || !matchesFilter(filter, record)) return null;
+    }
+    return view.records.readBefore(boundary, text, key, wanted);
+  };
+  if (read.type === 'scan') return scan(view, find, read, limits);
+  return get(find, read.keys);
+}
+
+function* get(
+  find: RecordLookup,
+  keys: readonly Bytes[],
+): Generator<unknown, HistoricalResult | UnreadableResult> {
+  const result = yield* getAllInSteps(keys, (key) => find(keyText(key)));
+  return result.type === 'failure' ? result : { type: 'historical', result, resume: null };
+}
+
+/**
+ * Returns a key's record at the requested revision; null if the key did not exist or the query's filter rejects the
+ * record. The value is left empty if the query asks only for keys or a count.
+ */
+type RecordLookup = (text: string) => KvRecord | null;
+
+function matchesFilter(filter: RevisionFilter, { modRevision, createRevision }: KvRecord): boolean {
+  const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = filter;
+  return (
+    isWithin(modRevision, minModRevision, maxModRevision) &&
+    isWithin(createRevision, minCreateRevision, maxCreateRevision)
+  );
+}
+
+function isWithin(revision: Revision, min: Revision, max: Revision): boolean {
+  return revision >= min && (max === 0 || revision <= max);
+}
+
+/** Returns a failure if the revision `wanted` is compacted or in the future; null if it can be read. */
+export function checkRevision({ history, revision }: ReadView, wanted: Revision): Failure | null {
+  if (wanted > revision) return { code: 'FUTURE_REVISION', revision };
+  return wanted < Math.min(history.compactRevision, revision)
+    ? { code: 'COMPACTED', compactRevision: history.compactRevision }
+    : null;
+}
+
+function maxKeysExamined({ maxPageRecords }: PageLimits): number {
+  return maxPageRecords * KEYS_EXAMINED_PER_RECORD;
+}
+
+function* scan(
+  view: ReadView,
+  find: RecordLookup,
+  query: ScanQuery,
+  limits: PageLimits,
+): Generator<unknown, HistoricalResult> {
+  const texts = yield* listCurrentAndDeletedKeys(view, query, maxKeysExamined(limits) + 1);
+  const { limit, countOnly } = query;
+  const maxRecords = limit === 0 ? limits.maxPageRecords : Math.min(limit, limits.maxPageRecords);
+  const found: KvRecord[] = [];
+  let count = 0;
+  let bytes = 0;
+  let examined = 0;
+  for (const text of texts) {
+    if (examined === maxKeysExamined(limits)) break;
+    const record = find(text);
+    if (record !== null && !countOnly) {
+      bytes += text.length + record.value.length;
+      if (count === maxRecords || (count > 0 && bytes > limits.maxPageBytes)) break;
+      found.push(record);
+    }
+    if (record !== null) count += 1;
+    examined += 1;
+    yield;
+  }
+  const more = examined < texts.length;
+  const resume = more ? textBytes(texts[examined - 1] ?? '') : null;
+  return { type: 'historical', result: { type: 'scan', records: found, count, more }, resume };
+}
+
+/**
+ * Returns the first `max` keys of the range in the direction of the scan, including deleted keys that history still
+ * has.
+ */
+function* listCurrentAndDeletedKeys(
+  { records, history }: ReadView,
+  { range, reverse }: ScanQuery,
+  max: number,
+): Generator<unknown, string[]> {
+  const within = textRange(range);
+  const present = records.keys(within, reverse, max);
+  const deleted = yield* history.deletedKeys(within, reverse, max);
+  if (deleted.length === 0) return present;
+  const all = [...present, ...deleted].toSorted(reverse ? descending : ascending);
+  return all.slice(0, max);
+}
+
+function ascending(left: string, right: string): number {
+  return left < right ? -1 : 1;
+}
+
+function descending(left: string, right: string): number {
+  return left < right ? 1 : -1;
+}

@@ -1,0 +1,56 @@
+/**
+ * Answers gets and scans. A read of the current state runs in one go, and the size limits bound its duration. A read of
+ * a past revision can take longer, so it runs in small steps.
+ */
+import { getAll } from './response-size.ts';
+import { invariant } from '../contract/assert.ts';
+import { keyText, textBytes, textRange } from '../tables/key-text.ts';
+import type {
+  Bytes,
+  KvRecord,
+  QueryResult,
+  Read,
+  ScanQuery,
+  ScanResult,
+  TxnResponse,
+} from '../contract/operation.ts';
+import { runHistoricalQuery, type ReadView } from './historical-reads.ts';
+import type { PageLimits } from '../contract/request.ts';
+import type { Resumable } from '../entry/unfinished-entry.ts';
+
+/** Answers a get or a scan, of the current state or a past revision. Reads within transactions use it too. */
+export function runRead(
+  state: ReadView,
+  query: Read,
+  limits: PageLimits,
+): Resumable<Exclude<QueryResult, TxnResponse>> {
+  const { records } = state;
+  if (query.type === 'historical') return runHistoricalQuery(state, query, limits);
+  if (query.type === 'get') return getAll(query.keys, (key) => get(state, key));
+  if (!query.countOnly) return scanPage(state, query, limits);
+  return { type: 'scan', records: [], count: records.count(textRange(query.range)), more: false };
+}
+
+function get({ records, wanted }: ReadView, key: Bytes): KvRecord | null {
+  const row = records.find(keyText(key));
+  return row === undefined ? null : records.get(row, key, wanted);
+}
+
+/** Returns one page of a scan: as many records as the limits allow, but at least one if the range has any. */
+function scanPage({ records, wanted }: ReadView, query: ScanQuery, limits: PageLimits): ScanResult {
+  invariant(limits.maxPageRecords >= 1, 'maxPageRecords must be at least 1');
+  const { maxPageRecords, maxPageBytes } = limits;
+  const maxRecords = query.limit === 0 ? maxPageRecords : Math.min(query.limit, maxPageRecords);
+  // Fetch one key more than the page holds, to find out whether the range continues.
+  const texts = records.keys(textRange(query.range), query.reverse, maxRecords + 1);
+  const found: KvRecord[] = [];
+  let bytes = 0;
+  for (const text of texts) {
+    const row = records.rowOf(text);
+    bytes += text.length + (query.keysOnly ? 0 : records.valueBytes(row));
+    if (found.length === maxRecords || (found.length > 0 && bytes > maxPageBytes)) break;
+    const key = textBytes(text);
+    found.push(records.read(row, key, query.keysOnly ? 'nothing' : wanted));
+  }
+  return { type: 'scan', records: found, count: found.length, more: found.length < texts.length };
+}

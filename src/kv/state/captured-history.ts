@@ -1,0 +1,112 @@
+/**
+ * Reads records and history as they were when a snapshot began, although both keep changing. It first yields the
+ * records as they were just before the oldest readable revision, and then all history events from that revision on.
+ *
+ * History keeps each event until it has been yielded, because the snapshot may need the old record that the event
+ * stores. After that the event may be freed: the remaining rows are built only from later events and current records.
+ *
+ *   ── yielded ── │ ── not yet yielded ── │ ── appended after the snapshot began ──
+ *   #start                                #boundary
+ */
+import { KeyEventIndex } from '../history/key-event-index.ts';
+import type { EventNumber } from '../history/event-ring.ts';
+import { type KeyHistory, NO_COMPACT_REVISION } from '../history/history.ts';
+import { keyAfter, textBytes } from '../tables/key-text.ts';
+import type { KvRecord } from '../contract/operation.ts';
+import type { RecordTable } from '../records/record-table.ts';
+import { RowPage } from '../tables/row-page.ts';
+import type { TableRows } from '../contract/state-row.ts';
+
+/** Number of keys that are fetched at a time from the sorted lists of current and of deleted keys. */
+const PAGE_KEYS = 256;
+
+export class CapturedHistory {
+  readonly #records: RecordTable;
+  readonly #history: KeyHistory;
+  readonly #start: EventNumber;
+  readonly #boundary: EventNumber;
+  readonly #chains: KeyEventIndex;
+  readonly #isWholeHistory: boolean;
+
+  constructor(records: RecordTable, history: KeyHistory) {
+    const { events, compactRevision } = history;
+    this.#records = records;
+    this.#history = history;
+    this.#isWholeHistory = compactRevision === NO_COMPACT_REVISION;
+    this.#start = events.firstAfter(compactRevision - 1);
+    this.#boundary = events.next;
+    this.#chains = new KeyEventIndex(events, this.#start, this.#boundary);
+    history.pin(this.#start, this.#chains);
+  }
+
+  /** Yields the records as they were just before the oldest readable revision, in key order and in pages. */
+  *records(maxCost: number): Generator<readonly TableRows['records'][]> {
+    yield* this.#chains.link();
+    // If history was never compacted, no records are needed: replaying its events rebuilds them all.
+    if (this.#isWholeHistory) return;
+    const page = new RowPage<TableRows['records']>(maxCost);
+    let from = '';
+    for (;;) {
+      const texts = this.#keysFrom(from);
+      for (const text of texts) {
+        const record = this.#recordBefore(text);
+        page.add(record === null ? null : { type: 'record', record }, record?.value);
+        if (page.isFull) yield page.take();
+      }
+      const last = texts.at(-1);
+      if (last === undefined) break;
+      from = keyAfter(last);
+    }
+    yield page.take();
+  }
+
+  /**
+   * Returns the next batch of keys from `start` on. Deleted keys are included, because they may have existed at the
+   * revision that the snapshot reads.
+   */
+  #keysFrom(start: string): string[] {
+    const range = { start, end: null };
+    const present = this.#records.keys(range, false, PAGE_KEYS);
+    const deleted = this.#history.deletedKeysInMemory(range, PAGE_KEYS);
+    return deleted.length === 0 ? present : [...present, ...deleted].toSorted().slice(0, PAGE_KEYS);
+  }
+
+  /**
+   * Returns the key's record as it was just before the snapshot's oldest history event; null if it did not exist then.
+   */
+  #recordBefore(text: string): KvRecord | null {
+    const key = textBytes(text);
+    const last = this.#records.lastEventBefore(this.#boundary, text);
+    if (last < this.#start) return this.#records.readBefore(this.#boundary, text, key);
+    return this.#history.events.recordBefore(this.#chains.first(last), key);
+  }
+
+  /** Yields the captured history events in order, in pages. Call it after `records` has finished. */
+  *events(maxCost: number): Generator<readonly TableRows['history'][]> {
+    const page = new RowPage<TableRows['history']>(maxCost);
+    for (let event = this.#start; event < this.#boundary; event++) {
+      const row = this.#eventRow(event);
+      page.add(row, row.type === 'put' ? row.value : undefined);
+      this.#history.unpinBefore(event + 1);
+      if (page.isFull) yield page.take();
+    }
+    yield page.take();
+  }
+
+  /**
+   * Returns the snapshot row for an event. An event stores only the old record, so the new record is taken from the
+   * key's next event, or from the current state.
+   */
+  #eventRow(event: EventNumber): TableRows['history'] {
+    const { events } = this.#history;
+    const revision = events.revision(event);
+    const text = events.text(event);
+    const key = textBytes(text);
+    const next = this.#chains.next(event);
+    const record =
+      next === null ? this.#records.readBefore(this.#boundary, text, key) : events.recordBefore(next, key);
+    return record === null
+      ? { type: 'delete', revision, key }
+      : { type: 'put', revision, key, value: record.value, lease: record.lease };
+  }
+}

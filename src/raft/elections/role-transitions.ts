@@ -1,0 +1,159 @@
+import { invariant } from '../contract/assert.ts';
+import { UncommittedEntries } from '../state/uncommitted-entries.ts';
+import type { Candidate, RaftState, Follower, Leader, PreCandidate } from '../state/raft-state.ts';
+import { Progress } from '../state/progress.ts';
+import { membersOf } from '../members/quorum.ts';
+import { ReadBarriers } from '../state/read-barriers.ts';
+import { cancelEarlyCampaign, restartElectionTimer } from './campaign-timer.ts';
+import type { MemberId, Millis, Term } from '../contract/types.ts';
+
+/**
+ * All changes of role:
+ *
+ *              timeout            pre-vote won             vote won
+ *   follower ───────────▶ pre-candidate ─────▶ candidate ─────▶ leader
+ *      ▲         timeoutNow (transfer) ────────────▲              │
+ *      └── higher term, a leader's message, a lost election, no quorum
+ */
+export function newFollower(now: Millis): Follower {
+  return {
+    kind: 'follower',
+    accepted: 0,
+    leaderCommitted: null,
+    acked: 0,
+    ackedAt: now,
+    ackOwed: false,
+    readSeq: 0,
+    lastOnTime: { sentAt: -Infinity, receivedAt: now },
+    snapshotOffered: false,
+    voteOwedTo: null,
+  };
+}
+
+/**
+ * Makes this node a follower in `term`. The vote is cleared only if `term` is higher than the current term, so that
+ * this node never votes twice in one term.
+ *
+ * The election timer restarts only if this node was the leader. If every new term restarted the timer, a candidate that
+ * cannot win could keep delaying a node that can.
+ */
+export function becomeFollower(core: RaftState, term: Term, leader: MemberId | null, now: Millis): Follower {
+  invariant(term >= core.term, 'the term must not decrease');
+  if (term > core.term) core.votedFor = null;
+  core.term = term;
+  core.leader = leader;
+  cancelEarlyCampaign(core);
+  if (core.role.kind === 'leader') onLeadershipLost(core, core.role, now);
+  const follower = newFollower(now);
+  core.role = follower;
+  return follower;
+}
+
+/**
+ * Starts a pre-vote round, which changes no durable state. Forgets the old leader, so that this node can grant the
+ * pre-votes of other nodes.
+ */
+export function becomePreCandidate(core: RaftState, now: Millis): PreCandidate {
+  invariant(core.role.kind !== 'leader', 'a leader must not start an election');
+  core.leader = null;
+  const role: PreCandidate = {
+    kind: 'preCandidate',
+    since: core.role.kind === 'preCandidate' ? core.role.since : now,
+    votes: new Map([[core.id, true]]),
+    hasSentRequests: false,
+    ahead: new Map(),
+    catchUp: null,
+  };
+  core.role = role;
+  return role;
+}
+
+export function becomeCandidate(
+  core: RaftState,
+  reason: Candidate['reason'],
+  preVoters: readonly MemberId[],
+  now: Millis,
+): Candidate {
+  invariant(core.role.kind !== 'leader', 'a leader must not start an election');
+  const preVoteMs = core.role.kind === 'preCandidate' ? cappedRoundTripMs(core, core.role.since, now) : 0;
+  core.term += 1;
+  core.options.explain?.(
+    { about: 'election', term: core.term },
+    `election begins: ${reason === 'transfer' ? 'the leader hands over to this node' : 'a majority granted the pre-vote'}`,
+  );
+  if (reason === 'transfer') core.transferTerm = core.term;
+  core.votedFor = core.id;
+  core.leader = null;
+  restartElectionTimer(core, now);
+  const role: Candidate = {
+    kind: 'candidate',
+    reason,
+    votes: new Map(),
+    hasSentRequests: false,
+    voteDurableAt: now,
+    preVoteMs,
+    preVoters,
+  };
+  core.role = role;
+  return role;
+}
+
+/**
+ * Makes this node the leader and appends a no-op entry. Committing the no-op tells the new leader which earlier entries
+ * are committed (thesis §6.4).
+ */
+export function becomeLeader(core: RaftState, now: Millis): Leader {
+  const { durable } = core.writes;
+  invariant(core.role.kind === 'candidate', 'a node must be a candidate to become leader');
+  // Extend the first CheckQuorum deadline by the time that the election took: distant or slow peers need as long to
+  // answer an append as they needed to vote.
+  const voteMs = cappedRoundTripMs(core, core.role.voteDurableAt, now);
+  invariant(
+    durable.term === core.term && durable.votedFor === core.id,
+    'the vote of a leader for itself must be durable',
+  );
+  const noopIndex = core.log.lastIndex + 1;
+  core.log.append({ kind: 'noop', index: noopIndex, term: core.term, termId: core.options.termId ?? 0 });
+  const role: Leader = {
+    kind: 'leader',
+    noopIndex,
+    peers: createPeerProgress(core, noopIndex, now),
+    reads: new ReadBarriers(),
+    uncommitted: new UncommittedEntries(),
+    quorumDeadline: now + voteMs + core.options.maxElectionTimeoutMs,
+    quorumMatch: 0,
+    progressAt: now,
+    isSteppingDown: false,
+  };
+  role.uncommitted.add(noopIndex, 0, now);
+  core.leaderlessRounds = 0;
+  core.leader = core.id;
+  core.role = role;
+  return role;
+}
+
+/**
+ * Returns how long the peers took to answer a request sent at `sentAt`. Callers extend timeouts by this time. It is
+ * capped at one election timeout, because a longer time means that this process was paused, perhaps for hours.
+ */
+function cappedRoundTripMs({ options }: RaftState, sentAt: Millis, now: Millis): Millis {
+  return Math.min(now - sentAt, options.maxElectionTimeoutMs);
+}
+
+function createPeerProgress(core: RaftState, next: number, now: Millis): Map<MemberId, Progress> {
+  const peers = new Map<MemberId, Progress>();
+  for (const id of membersOf(core.log.membership)) {
+    if (id !== core.id) peers.set(id, new Progress(id, next, core.options, now));
+  }
+  return peers;
+}
+
+/**
+ * Fails all unconfirmed reads when this node stops leading. Uncommitted proposals stay in the log; a later leader
+ * commits or overwrites them.
+ */
+function onLeadershipLost(core: RaftState, leader: Leader, now: Millis): void {
+  for (const ref of leader.reads.takeAll())
+    core.results.push({ type: 'unreadable', ref, leader: core.leader });
+  restartElectionTimer(core, now);
+}

@@ -1,0 +1,90 @@
+import { invariant } from '../contract/assert.ts';
+import type { RaftState, Leader } from '../state/raft-state.ts';
+import { membersOf } from '../members/quorum.ts';
+
+/** Checks the cheap invariants of the current state. Runs after every step, in production too. */
+export function checkState(core: RaftState): void {
+  const { log, writes } = core;
+  invariant(log.baseIndex <= core.applied, 'the last compacted index must not exceed the applied index');
+  invariant(core.applied <= core.applying, 'an applied entry must have been passed to the state machine');
+  invariant(core.applying <= core.committed, 'an entry passed to the state machine must be committed');
+  invariant(core.committed <= log.lastIndex, 'the commit index must not exceed the last index');
+  invariant(
+    core.applying <= writes.durable.index,
+    'an entry passed to the state machine must be durable on this node',
+  );
+  invariant(writes.durable.index <= log.lastIndex, 'the durable index must not exceed the last index');
+  invariant(writes.durable.term <= core.term, 'the durable term must not exceed the current term');
+  invariant(log.lastTerm <= core.term, 'the term of the last entry must not exceed the current term');
+  invariant(
+    (core.role.kind === 'leader') === (core.leader === core.id),
+    'a node must name itself as leader exactly when its role is leader',
+  );
+  if (core.role.kind === 'leader') checkLeadership(core, core.role);
+  if (core.role.kind === 'candidate')
+    invariant(core.votedFor === core.id, 'a candidate must have voted for itself');
+}
+
+function checkLeadership(core: RaftState, leader: Leader): void {
+  const { durable } = core.writes;
+  invariant(durable.term === core.term, 'the term of a leader must be durable');
+  invariant(durable.votedFor === core.id, 'the vote of a leader for itself must be durable');
+  invariant(leader.noopIndex <= core.log.lastIndex, 'the log of a leader must contain its no-op entry');
+}
+
+/** Checks the expensive invariants of the current state. Used only in tests and the simulator. */
+export function checkExpensiveStateInvariants(core: RaftState): void {
+  checkTail(core);
+  if (core.role.kind === 'leader') checkPeers(core, core.role);
+  if (core.role.kind === 'follower') {
+    invariant(
+      core.role.accepted <= core.log.lastIndex,
+      'the accepted index of a follower must not exceed its last index',
+    );
+    invariant(
+      core.role.acked <= core.role.accepted,
+      'a follower must not acknowledge entries beyond its accepted index',
+    );
+  }
+}
+
+function checkTail(core: RaftState): void {
+  const { log } = core;
+  invariant(log.tailFirst <= log.lastIndex + 1, 'the entry cache must not start beyond the end of the log');
+  if (log.tailFirst > log.lastIndex) return;
+  const tail = log.slice(log.tailFirst, log.lastIndex, Number.POSITIVE_INFINITY);
+  invariant(tail.length === log.lastIndex - log.tailFirst + 1, 'the entry cache must have no gap');
+  let index = log.tailFirst;
+  for (const entry of tail) {
+    invariant(entry.index === index, 'each cached entry must be stored at its own index');
+    invariant(entry.term === log.termAt(index), 'the term of each cached entry must match its term run');
+    index += 1;
+  }
+}
+
+function checkPeers(core: RaftState, leader: Leader): void {
+  const others = membersOf(core.log.membership).filter((id) => id !== core.id);
+  invariant(
+    others.every((id) => leader.peers.has(id)),
+    'a leader must track the progress of every member',
+  );
+  const isSettled = core.committed >= Math.max(core.log.membershipIndex, leader.noopIndex);
+  invariant(
+    !isSettled || others.length === leader.peers.size,
+    'a leader must not track the progress of removed members',
+  );
+  for (const peer of leader.peers.values()) {
+    invariant(peer.match < peer.next, 'the next index of a peer must exceed its match index');
+    invariant(
+      peer.next <= core.log.lastIndex + 1,
+      'the next index of a peer must not exceed the last index plus one',
+    );
+    invariant(peer.match <= core.log.lastIndex, 'the match index of a peer must not exceed the last index');
+    // A peer cannot have confirmed a ReadIndex round (`peer.readSeq`) that this leader has not started. Comparing with
+    // `peer.readSeqSent` would be too strict, because that field restarts at 0 if the peer is removed and added again.
+    invariant(
+      peer.readSeq <= leader.reads.latest,
+      'a peer must not confirm a read barrier that this leader has not sent',
+    );
+  }
+}

@@ -1,0 +1,225 @@
+import type { UncommittedEntries } from './uncommitted-entries.ts';
+import type { Entry } from '../contract/entry.ts';
+import type { LeadershipStatus, EffectiveMembership, RaftOptions, RaftResult } from '../contract/io.ts';
+import type { RaftLog } from '../log/log.ts';
+import type { Message } from '../contract/message.ts';
+import type { DiskLatencyEstimator } from './disk-latency.ts';
+import type { Progress } from './progress.ts';
+import type { ReadBarriers } from './read-barriers.ts';
+import type { HeartbeatGaps } from './heartbeat-gaps.ts';
+import type {
+  LogIndex,
+  MemberId,
+  Millis,
+  LogPosition,
+  ReadSeq,
+  RequestRef,
+  Term,
+} from '../contract/types.ts';
+import type { WriteQueue } from '../log/write-queue.ts';
+
+/**
+ * The complete Raft state of one node. `raft.ts` owns it, and the modules in `elections`, `replication` and `members`
+ * change it. State that only one role needs is in `role`, and is dropped when the role changes. `applying` is the last
+ * index given to the state machine, and `log.base` is the last compacted entry. These invariants hold:
+ *
+ *   log.base ≤ applied ≤ applying ≤ committed ≤ log.last,  applying ≤ writes.durable.index ≤ log.last
+ */
+export interface RaftState {
+  readonly options: RaftOptions;
+  readonly id: MemberId;
+  readonly log: RaftLog;
+  readonly writes: WriteQueue;
+  readonly diskLatency: DiskLatencyEstimator;
+  readonly heartbeatGaps: HeartbeatGaps;
+  term: Term;
+  /** The vote in the current term. It is cleared only when the term increases, so that this node never votes twice. */
+  votedFor: MemberId | null;
+  /** The leader of the current term, which may be this node; null while unknown. */
+  leader: MemberId | null;
+  role: RoleState;
+  committed: LogIndex;
+  applying: LogIndex;
+  applied: LogIndex;
+  leaderContactAt: Millis;
+  /** The term in which `leaderContactAt` was set. */
+  leaderContactTerm: Term;
+  /**
+   * The send time, on the leader's clock, of the newest message from the leader of `leaderContactTerm`. Responses echo
+   * it.
+   */
+  leaderSentAt: Millis;
+  /** When this node next asks for pre-votes unless it leads, and why. */
+  campaign: Campaign;
+  /** Election and quorum timeouts are ignored until this time, because this process was paused (process-pause.ts). */
+  graceUntil: Millis;
+  /** Pre-vote rounds that this node has started since it last heard a leader. */
+  leaderlessRounds: number;
+  /** The last term in which this node abandoned its pre-vote in favour of another node (election.ts). */
+  yieldedInTerm: Term | null;
+  readonly linksDown: Set<MemberId>;
+  transfer: LeadershipTransfer | null;
+  /** The newest term that began with a leadership transfer (thesis §3.10). */
+  transferTerm: Term | null;
+  readonly fetches: FetchState;
+  /** A pre-candidate's request for missing entries that is waiting for a storage read; null if there is none. */
+  pendingPull: PendingPull | null;
+  /** Messages to send at the next drain. Votes and acknowledgements are added only once they are durable. */
+  outbox: Message[];
+  results: RaftResult[];
+  /** Peers that have lost entries which they had acknowledged; reported at the next drain. */
+  regressedPeers: MemberId[];
+  /** The term, leader and role that `drain` last reported to the caller. */
+  announced: LeadershipStatus;
+  announcedMembers: EffectiveMembership | null;
+  /** Number of received messages that were dropped because they violate the protocol. */
+  malformed: number;
+}
+
+/** The time and the reason of a node's next campaign. `elections/campaign-timer.ts` has a table of the reasons. */
+export type Campaign = ElectionTimeout | EarlyCampaign;
+
+export type ElectionTimeout =
+  | { readonly reason: 'timeout' | 'yielded'; at: Millis }
+  /** `connected` holds the peers that have connected since startup. */
+  | { readonly reason: 'firstTimeout'; at: Millis; readonly connected: Set<MemberId> };
+
+export interface EarlyCampaign {
+  readonly reason: 'startup' | 'disconnected';
+  readonly at: Millis;
+  /** The election timeout that applies again if this campaign is cancelled. */
+  readonly timeout: ElectionTimeout;
+}
+
+export type RoleState = Follower | PreCandidate | Candidate | Leader;
+
+export interface Follower {
+  readonly kind: 'follower';
+  /**
+   * The index up to which this node's log is known to match the log of this term's leader; 0 before the first append.
+   * Later entries may differ, so they are neither acknowledged nor committed.
+   */
+  accepted: LogIndex;
+  /**
+   * The highest commit index that the leader has sent; null before the first append. It may be beyond this node's log.
+   */
+  leaderCommitted: LogIndex | null;
+  /** The match index last sent to the leader; initially 0. `ackedAt` is when it was sent, or when this role began. */
+  acked: LogIndex;
+  ackedAt: Millis;
+  /** True if the next drain must reply to the leader even though the match index has not grown. */
+  ackOwed: boolean;
+  /** The ReadIndex sequence number of the leader's newest append. The next response echoes it. */
+  readSeq: ReadSeq;
+  /**
+   * The send time (leader's clock) and arrival time (local clock) of the leader's newest message that arrived on time.
+   * Used to detect a leader whose messages all arrive late (`recordSendTime` in follower.ts).
+   */
+  lastOnTime: { readonly sentAt: Millis; readonly receivedAt: Millis };
+  /** True if the leader has said that this node needs a snapshot. The next `drain` reports that to the caller. */
+  snapshotOffered: boolean;
+  /** The candidate that this node has voted for but not answered yet. The grant is sent once the vote is durable. */
+  voteOwedTo: MemberId | null;
+}
+
+export interface PreCandidate {
+  readonly kind: 'preCandidate';
+  /**
+   * When this node became a pre-candidate. Repeated pre-vote rounds keep this time, because a response may belong to
+   * any of the rounds.
+   */
+  readonly since: Millis;
+  readonly votes: Map<MemberId, boolean>;
+  hasSentRequests: boolean;
+  /**
+   * The last log position of each voter that refused the pre-vote only because this node's log is older. The value is
+   * null if that voter has compacted the entries that this node lacks.
+   */
+  readonly ahead: Map<MemberId, LogPosition | null>;
+  catchUp: CatchUpState | null;
+}
+
+/** State of a pre-candidate that fetches missing entries from a voter with a newer log (catch-up.ts). */
+export interface CatchUpState {
+  readonly from: MemberId;
+  /** The voter's last log position when it refused the pre-vote. Fetching stops once this node's log reaches it. */
+  readonly goal: LogPosition;
+  /** The position after which this node last requested entries. Responses to any other request are ignored. */
+  after: LogPosition;
+  /**
+   * Entries that were fetched from the voter but not stored yet. They are stored only once they would make this node's
+   * log more up to date. They follow an entry that both logs contain, and end at position `after`.
+   */
+  pulled: readonly Entry[];
+}
+
+/** A pre-candidate's request for missing entries (`PullRequest`), kept while the entries are read from storage. */
+export interface PendingPull {
+  readonly to: MemberId;
+  readonly after: LogPosition;
+  readonly prev: LogPosition;
+  /** The id of the storage read; null until the read is requested. */
+  fetch: number | null;
+}
+
+export interface Candidate {
+  readonly kind: 'candidate';
+  readonly reason: 'election' | 'transfer';
+  /**
+   * The votes received. Empty until this node's own vote is durable, because the peers are asked only then. Otherwise a
+   * crash could make the node forget its vote and lead the same term twice.
+   */
+  readonly votes: Map<MemberId, boolean>;
+  hasSentRequests: boolean;
+  /** When this node's own vote became durable, which allowed it to send its vote requests. */
+  voteDurableAt: Millis;
+  /**
+   * How long the pre-vote took, capped at an election timeout. The candidate's election timeout is extended by this
+   * time, because the votes will take about as long.
+   */
+  readonly preVoteMs: Millis;
+  /** Peers that granted the pre-vote; empty after a leadership transfer. */
+  readonly preVoters: readonly MemberId[];
+}
+
+export interface Leader {
+  readonly kind: 'leader';
+  /** Index of this term's first entry. Entries below it are never committed by counting copies (Raft §5.4.2). */
+  readonly noopIndex: LogIndex;
+  /** Replication state of every other member, including removed members until their removal is committed. */
+  readonly peers: Map<MemberId, Progress>;
+  readonly reads: ReadBarriers;
+  readonly uncommitted: UncommittedEntries;
+  /** When this leader must next check that it still hears from a quorum (CheckQuorum). */
+  quorumDeadline: Millis;
+  /**
+   * The highest index that is durable on a quorum. It can exceed the commit index until this term's no-op commits.
+   * `progressAt` is when replication last made progress: this index grew, or part of a large entry reached a peer.
+   */
+  quorumMatch: LogIndex;
+  progressAt: Millis;
+  /**
+   * True once this leader has started a leadership transfer because it is stuck or was removed from the cluster. If the
+   * transfer fails, the leader steps down.
+   */
+  isSteppingDown: boolean;
+}
+
+/**
+ * A leadership transfer in progress. It is kept after this node steps down, because the transfer succeeds only when the
+ * target is seen to lead.
+ */
+export interface LeadershipTransfer {
+  readonly to: MemberId;
+  readonly refs: RequestRef[];
+  readonly deadline: Millis;
+  timeoutNowSentAt: Millis;
+}
+
+export interface FetchState {
+  lastId: number;
+  /** The id of the pending storage read of entries to apply; null if there is none. */
+  applyFetch: number | null;
+  /** Entries that storage has read for applying. The next drain returns them. */
+  applyEntries: readonly Entry[];
+}

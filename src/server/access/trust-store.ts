@@ -1,0 +1,87 @@
+/**
+ * Decides which certificates are accepted: those signed by one of our CAs, not expired and not revoked. OpenSSL checks
+ * a certificate only during the handshake. This module can check an open connection again after the CA file or the
+ * revocation list has changed.
+ */
+import { X509Certificate } from 'node:crypto';
+import type { IncomingMessage } from 'node:http';
+import { TLSSocket } from 'node:tls';
+import { certificateOf } from '../../transport/index.ts';
+import type { PresentedCertificate } from '../../transport/index.ts';
+
+/** The maximum number of certificates that are read from a peer's chain. Real chains are much shorter. */
+const MAX_CHAIN_LENGTH = 10;
+
+export class TrustStore {
+  readonly #authorities: readonly X509Certificate[];
+  readonly #revoked: ReadonlySet<string>;
+  /** Caches the result of the check for each connection, because all its requests have the same certificate. */
+  readonly #checked = new WeakMap<TLSSocket, PresentedCertificate>();
+
+  /** `revoked` has the serial numbers of revoked certificates in upper-case hex, as Node.js reports them. */
+  constructor(authorities: readonly X509Certificate[], revoked: ReadonlySet<string>) {
+    this.#authorities = authorities;
+    this.#revoked = revoked;
+  }
+
+  /** Returns the sender's certificate and whether it is accepted now. */
+  certificateOf(request: Pick<IncomingMessage, 'socket'>): PresentedCertificate {
+    const { socket } = request;
+    if (!(socket instanceof TLSSocket)) return { kind: 'none' };
+    const known = this.#checked.get(socket);
+    if (known !== undefined) return known;
+    const presented = certificateOf(request);
+    const fault = presented.kind === 'valid' ? this.verifyChain(peerChainOf(socket)) : null;
+    const checked: PresentedCertificate = fault === null ? presented : { kind: 'rejected', fault };
+    this.#checked.set(socket, checked);
+    return checked;
+  }
+
+  /**
+   * Checks a certificate chain: the peer's own certificate, followed by intermediate CAs. Returns null if the chain is
+   * accepted, otherwise OpenSSL's error code.
+   */
+  verifyChain([own, ...between]: readonly X509Certificate[]): string | null {
+    const chain = own === undefined ? null : buildChain(own, between, this.#authorities);
+    if (chain === null) return 'UNABLE_TO_VERIFY_LEAF_SIGNATURE';
+    if (chain.some(({ serialNumber }) => this.#revoked.has(serialNumber))) return 'CERT_REVOKED';
+    return earliestExpiryOf(chain) <= Date.now() ? 'CERT_HAS_EXPIRED' : null;
+  }
+}
+
+function peerChainOf(socket: TLSSocket): readonly X509Certificate[] {
+  const chain: X509Certificate[] = [];
+  for (let each = socket.getPeerX509Certificate(); each !== undefined; each = each.issuerCertificate) {
+    if (chain.length === MAX_CHAIN_LENGTH) break;
+    chain.push(each);
+  }
+  return chain;
+}
+
+/** Returns the earliest expiry time of the certificates, in milliseconds since 1970. */
+export function earliestExpiryOf(chain: readonly X509Certificate[]): number {
+  return Math.min(...chain.map(({ validTo }) => Date.parse(validTo)));
+}
+
+/**
+ * Returns the certificate chain that leads from `own`, through intermediate CAs in `between`, to one of the trusted
+ * `authorities`. Returns null if there is no such chain.
+ */
+export function buildChain(
+  own: X509Certificate,
+  intermediates: readonly X509Certificate[],
+  authorities: readonly X509Certificate[],
+): readonly X509Certificate[] | null {
+  const chain = [own];
+  for (let last = own; chain.length <= intermediates.length + 1; ) {
+    const isIssuer = (each: X509Certificate): boolean =>
+      last.checkIssued(each) && last.verify(each.publicKey);
+    const authority = authorities.find(isIssuer);
+    if (authority !== undefined) return [...chain, authority];
+    const next = intermediates.find(isIssuer);
+    if (next === undefined) return null;
+    chain.push(next);
+    last = next;
+  }
+  return null;
+}

@@ -1,0 +1,58 @@
+/** Sends the results or errors of reads to clients. */
+import type { AnyQueryResult } from '../../kv/contract/operation.ts';
+import type { Resumable } from '../../kv/entry/unfinished-entry.ts';
+import type { StateMachine } from '../../kv/state-machine.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import type { ClientConnections } from './connections.ts';
+import type { NodeLoopOptions } from '../loop/loop-io.ts';
+import type { ReadResponses } from '../reads/state-reads.ts';
+
+/** The result of a read that has already failed. The client never gets it, because a request is answered once. */
+const NOT_SENT: AnyQueryResult = { type: 'get', records: [] };
+
+export function createReadResponses(
+  clients: () => ClientConnections,
+  machine: StateMachine,
+  { limits, tap }: Pick<NodeLoopOptions, 'limits' | 'tap'>,
+): ReadResponses {
+  return {
+    execute: (request, level, ageMs) => {
+      const fail = (error: unknown): AnyQueryResult => {
+        // A QuorateError is a failure of the disk, which must stop the node (see `toLoopError`).
+        if (QuorateError.is(error)) throw error;
+        clients().failReadWithBug(request, error);
+        return NOT_SENT;
+      };
+      // A query changes nothing, and the caller has finished the last entry. So the state survives an exception here.
+      let work: Resumable<AnyQueryResult>;
+      try {
+        work = machine.queryInSteps(request.query, limits);
+      } catch (error) {
+        return fail(error);
+      }
+      if ('next' in work) return guardSteps(work, () => tap?.read(level, ageMs), fail);
+      tap?.read(level, ageMs);
+      return work;
+    },
+    respond: (...response) => clients().respondToRead(...response),
+    rejectTooStale: (request, ageMs) => {
+      const age = ageMs === null ? 'of unknown age' : `up to ${ageMs} ms old`;
+      const message = `the state of this node is ${age}, and no leader has confirmed it in time`;
+      const details = ageMs === null ? {} : { ageMs };
+      clients().fail(request, 'TOO_STALE', message, 'not-applied', details);
+    },
+  };
+}
+
+function* guardSteps<T>(
+  work: Generator<unknown, T>,
+  onStart: () => void,
+  fail: (error: unknown) => T,
+): Generator<unknown, T> {
+  onStart();
+  try {
+    return yield* work;
+  } catch (error) {
+    return fail(error);
+  }
+}

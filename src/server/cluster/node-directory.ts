@@ -1,0 +1,56 @@
+/** Opens the data directory of this node, and checks that its cluster is the one in the settings. */
+import { QuorateError } from '../../wire/errors.ts';
+import type { Genesis } from '../../wire/messages/peer-protocol.ts';
+import type { IdentityRecord } from '../../storage/index.ts';
+import type { NodeDirectory, NodeHost } from '../host/node-host.ts';
+import type { NodeSettings } from '../config/settings.ts';
+
+/**
+ * Opens the data directory and checks it against the settings. Rejects with the errors of `openDataDirectory`, and with
+ * WRONG_CLUSTER, CONFIG_INVALID or INVALID_ARGUMENT. After a rejection the directory is closed.
+ */
+export async function openNodeDirectory(host: NodeHost, settings: NodeSettings): Promise<NodeDirectory> {
+  const directory = await host.openDirectory(settings);
+  const { genesis } = directory.identity;
+  const rejection =
+    genesis === null
+      ? null
+      : (checkClusterName(settings, genesis) ?? checkPeerAddresses(settings, directory.identity));
+  if (rejection === null) return directory;
+  await directory.close();
+  throw rejection;
+}
+
+/**
+ * Returns an error if the cluster name in the settings differs from the stored one. All other nodes would refuse such a
+ * node, and it would wait forever.
+ */
+function checkClusterName({ clusterName, dataDir }: NodeSettings, genesis: Genesis): QuorateError | null {
+  if (clusterName === genesis.clusterName) return null;
+  return new QuorateError(
+    'WRONG_CLUSTER',
+    `${dataDir} belongs to cluster "${genesis.clusterName}", not to "${clusterName}"`,
+    { details: { hint: `Start it with that cluster name, or name the data directory of "${clusterName}".` } },
+  );
+}
+
+/**
+ * Checks that this node has an address for each of the cluster's first voters, from the `peers` setting or from the
+ * data directory. Returns an error if an address is missing. Extra nodes in `peers` are allowed.
+ */
+function checkPeerAddresses(
+  { peers }: NodeSettings,
+  { genesis, membership }: IdentityRecord,
+): QuorateError | null {
+  // Skip the check if the stored membership has a roster (the addresses of all members). The roster exists only after
+  // the first membership change.
+  if (genesis === null || membership?.membership.roster !== undefined) return null;
+  const given = peers.map(({ id }) => id);
+  const missing = genesis.voters.filter(({ id }) => !given.includes(id)).map(({ id }) => id);
+  if (missing.length === 0) return null;
+  const message = `peers lists ${given.join(', ')}, but the cluster also has ${missing.join(', ')}`;
+  const hint =
+    'editing peers does not change the members: add the missing addresses; ' +
+    'quorate member --help explains how to change members';
+  return new QuorateError('CONFIG_INVALID', message, { details: { hint } });
+}

@@ -1,0 +1,78 @@
+/**
+ * Keys as they are written in settings and in the access rules:
+ *
+ *   config/db      one key
+ *   config/*       all keys that begin with config/
+ *   *              all keys
+ *   "my key"       JSON, for keys with spaces or quotes; "my keys/"* for a prefix
+ *   b64:AAEC       base64, for keys that are not text
+ */
+import { isUtf8 } from 'node:buffer';
+import { keyAfter, textBytes, type TextRange, textRange } from '../../kv/tables/key-text.ts';
+import type { Bytes } from '../../kv/contract/operation.ts';
+import { prefixRange } from '../../wire/keys/ranges.ts';
+
+const QUOTED = /^("(?:[^"\\]|\\.)*")(\*?)$/u;
+const PLAIN = /^([^"*][^"*]*)?(\*?)$/u;
+const BASE64 = 'b64:';
+
+/** Keys in messages are truncated to this many characters. */
+const MAX_SHOWN_LENGTH = 80;
+
+/** Parses a key (`config/db`) or a prefix (`config/*`) into a key range. Returns null if the text is invalid. */
+export function parseKeys(text: string): TextRange | null {
+  const pattern = parsePattern(text);
+  if (pattern === null) return null;
+  return textRange(pattern.isPrefix ? prefixRange(pattern.key) : { start: pattern.key, end: null });
+}
+
+/**
+ * Parses a key or lock name, which is a prefix if it ends with `*`. Only a prefix may be empty. Returns null if the
+ * text is invalid.
+ */
+export function parsePattern(text: string): { readonly key: Bytes; readonly isPrefix: boolean } | null {
+  const [, name, star] = QUOTED.exec(text) ?? PLAIN.exec(text) ?? [];
+  const key = parseKey(name ?? '');
+  const isPrefix = star === '*';
+  return star === undefined || key === null || (key.length === 0 && !isPrefix) ? null : { key, isPrefix };
+}
+
+function parseKey(name: string): Bytes | null {
+  if (name.startsWith(BASE64)) {
+    const bytes = Buffer.from(name.slice(BASE64.length), 'base64');
+    return `${BASE64}${bytes.toString('base64')}` === name ? new Uint8Array(bytes) : null;
+  }
+  if (!name.startsWith('"')) return encoder.encode(name);
+  try {
+    return encoder.encode(String(JSON.parse(name)));
+  } catch {
+    return null;
+  }
+}
+
+const encoder = new TextEncoder();
+
+/**
+ * Formats a key range in the syntax of `parseKeys`. A range that is neither one key nor a prefix is described in words.
+ * Keys longer than `maxLength` are truncated.
+ */
+export function formatKeys({ start, end }: TextRange, maxLength = MAX_SHOWN_LENGTH): string {
+  const key = textBytes(start);
+  const word = formatKey(key, maxLength);
+  if (end === keyAfter(start)) return word;
+  if (end === textRange(prefixRange(key)).end) return start === '' ? '*' : `${word}*`;
+  const from = start === '' ? 'the first key' : word;
+  return `all keys from ${from} to ${end === null ? 'the last' : formatKey(textBytes(end), maxLength)}`;
+}
+
+function formatKey(key: Bytes, maxLength: number): string {
+  const text = isUtf8(key)
+    ? Buffer.from(key).toString('utf8')
+    : `${BASE64}${Buffer.from(key).toString('base64')}`;
+  const word = !isUtf8(key) || isPlain(text) ? text : JSON.stringify(text.slice(0, maxLength));
+  return word.length <= maxLength ? word : `${word.slice(0, maxLength)}…`;
+}
+
+function isPlain(text: string): boolean {
+  return /^[^\s"*#\p{C}][^\s"*\p{C}]*$/u.test(text) && !text.startsWith(BASE64);
+}

@@ -1,0 +1,240 @@
+import type { EventEmitter } from 'node:events';
+import type { ClientInfo, OpenConnection } from '../../api/connection.ts';
+import { type KvClient, LocalClient } from '../../api/local-client.ts';
+import type { Principal } from '../../kv/contract/principal.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { BACKUPS_PREFIX } from '../../wire/keys/node-records.ts';
+import { recordBackup } from '../backups/last-backup.ts';
+import { NewestRecordDate } from '../events/dated-records.ts';
+import { Deferred } from '../host/deferred.ts';
+import { type DrillTarget, Drills } from '../drills/drills.ts';
+import type { HttpBodies } from './bodies.ts';
+import type { AccessRight } from '../authorization/required-rights.ts';
+import type { AuditSink } from '../host/audit.ts';
+import type { RulesSource } from '../host/node-host.ts';
+import type { TransferOutcome } from '../loop/loop-io.ts';
+import type { MemberChange } from '../cluster/changes.ts';
+import type { InitOptions, InitResult } from '../cluster/init-requests.ts';
+import { formatMetrics } from '../metrics/exposition.ts';
+import { collectMetrics } from '../status/metric-definitions.ts';
+import { NodeMetrics } from '../metrics/node-metrics.ts';
+import { readProcessStats } from '../metrics/process-stats.ts';
+import type { RunningCore } from '../loop/running-core.ts';
+import type { NodeLimits } from '../config/settings.ts';
+import type { PinnedSnapshot } from '../snapshots/on-demand.ts';
+import type { DescriptorStats } from '../space/descriptor-monitor.ts';
+import type { NodeCondition, NodeStatus } from '../status/node-status.ts';
+import type { EventsResponse, RecentEvents } from '../events/recent-events.ts';
+import type { HttpNode } from './http-node.ts';
+
+interface HttpCore extends Pick<RunningCore, 'post' | 'meters'> {
+  takeSnapshot(principal: Principal): Promise<PinnedSnapshot>;
+}
+
+/** What HTTP needs from the node. */
+export interface HttpOwner extends Pick<DrillTarget, 'faults'> {
+  /** Returns the running core; null until the node has joined its cluster, and while a snapshot is being installed. */
+  core(): (HttpCore & ReturnType<DrillTarget['core']>) | null;
+  init(options: InitOptions): Promise<InitResult>;
+  readonly changeMembers: HttpNode['changeMembers'];
+  readonly connect: OpenConnection;
+  status(): NodeStatus;
+  /** Returns the part of the status that is cheap to compute, so it can be checked for every request. */
+  condition(): NodeCondition;
+  readonly events: Pick<RecentEvents, 'since' | 'log' | 'problems'>;
+  /** The source of the access rules. If it is missing, every principal may do everything. */
+  readonly rules?: Pick<RulesSource, 'rules'> | undefined;
+  readonly audit?: AuditSink | undefined;
+  readonly descriptors?: () => DescriptorStats | null;
+}
+
+/** Carries out what the HTTP routes ask of the node. Each read or write gets a connection of its own. */
+export class HttpBackend
+  implements Omit<HttpNode, 'principal' | 'require' | 'audit' | 'init' | 'client' | 'takeSnapshot'>
+{
+  /** Makes the reads and writes of the node itself. */
+  readonly ownClient: KvClient = this.#clientFor({ principal: 'node', protocol: 'http' });
+  readonly limits: NodeLimits;
+  readonly drills: Drills;
+  readonly bodies: HttpBodies;
+  readonly #owner: HttpOwner;
+  readonly #backups: NewestRecordDate;
+  readonly #transfers = new Set<Deferred<TransferOutcome>>();
+  /** Set once the node is stopping. The HTTP port stays open a moment longer, and new requests must be refused. */
+  #stoppedBy: QuorateError | null = null;
+
+  constructor(owner: HttpOwner, limits: NodeLimits, bodies: HttpBodies) {
+    this.bodies = bodies;
+    this.#owner = owner;
+    this.limits = limits;
+    this.#backups = new NewestRecordDate(BACKUPS_PREFIX, () => owner.core()?.machine);
+    this.drills = new Drills({
+      faults: owner.faults,
+      status: () => owner.status(),
+      core: () => owner.core(),
+      client: this.ownClient,
+    });
+  }
+
+  /** Returns the interface through which an HTTP route acts on the node on behalf of `principal`. */
+  forPrincipal(principal: Principal, address?: string): HttpNode {
+    return {
+      principal,
+      limits: this.limits,
+      drills: this.drills,
+      bodies: this.bodies,
+      require: (right, operation) => this.#require({ principal, address }, right, operation),
+      audit: (action) => this.#owner.audit?.record({ audit: 'admin', principal, address, ...action }),
+      status: () => this.status(),
+      eventsSince: (sinceMs) => this.eventsSince(sinceMs),
+      metrics: () => this.metrics(),
+      client: (response) => this.#clientFor({ principal, address, protocol: 'http' }, response),
+      init: (options) => this.#owner.init(options),
+      transfer: (to) => this.transfer(to),
+      catchUp: (timeoutMs) => this.catchUp(timeoutMs),
+      changeMembers: (change, timeoutMs) => this.changeMembers(change, timeoutMs),
+      takeSnapshot: (timeoutMs) => this.takeSnapshot(timeoutMs, principal),
+      recordBackupTime: () => this.recordBackupTime(),
+    };
+  }
+
+  #require(
+    sender: { principal: Principal; address: string | undefined },
+    right: AccessRight,
+    operation: string,
+  ): void {
+    const denial = this.#owner.rules?.rules.rightsOf(sender.principal)?.check([right]) ?? null;
+    if (denial === null) return;
+    const { code, message, details } = denial;
+    this.#owner.audit?.record({ audit: 'rejected', ...sender, operation, outcome: 'not-applied', code });
+    throw new QuorateError(code, message, { details });
+  }
+
+  status(): NodeStatus {
+    return this.#owner.status();
+  }
+
+  eventsSince(sinceMs: number): EventsResponse {
+    return this.#owner.events.since(sinceMs);
+  }
+
+  metrics(): string {
+    const meters = this.#owner.core()?.meters ?? new NodeMetrics();
+    return formatMetrics(
+      collectMetrics({
+        status: this.status(),
+        meters,
+        process: readProcessStats(),
+        descriptors: this.#owner.descriptors?.() ?? null,
+        lastDrillAt: this.drills.lastAt,
+        lastBackupAt: this.lastBackupAt,
+        problems: this.#owner.events.problems,
+        auditDropped: this.#owner.audit?.dropped ?? 0,
+      }),
+    );
+  }
+
+  #clientFor(info: ClientInfo, response?: EventEmitter): KvClient {
+    const call = async <T>(request: (client: KvClient) => Promise<T>): Promise<T> => {
+      this.#servingCore();
+      const client = new LocalClient((adapter) => this.#owner.connect(info, adapter));
+      response?.once('close', () => {
+        if (client.pendingCount > 0) client.disconnect(new QuorateError('ABORTED', 'the client has hung up'));
+      });
+      try {
+        return await request(client);
+      } finally {
+        client.disconnect();
+      }
+    };
+    return {
+      read: (request) => call((client) => client.read(request)),
+      write: (request) => call((client) => client.write(request)),
+    };
+  }
+
+  /**
+   * Transfers leadership to node `to`, or to any suitable follower if `to` is null. Takes at most an election timeout.
+   */
+  async transfer(to: string | null): Promise<TransferOutcome> {
+    const core = this.#servingCore();
+    const outcome = new Deferred<TransferOutcome>();
+    this.#transfers.add(outcome);
+    core.post({ type: 'transfer', to, respond: (result) => outcome.resolve(result) });
+    try {
+      return await outcome.promise;
+    } finally {
+      this.#transfers.delete(outcome);
+    }
+  }
+
+  #servingCore(): Pick<RunningCore, 'post'> {
+    if (this.#stoppedBy !== null) throw this.#stoppedBy;
+    const { phase, waitingFor } = this.#owner.condition();
+    if (phase === 'recovering' || phase === 'forked') throw new QuorateError('RECOVERING', waitingFor);
+    if (phase === 'stalled') throw new QuorateError('NO_QUORUM', waitingFor);
+    if (phase === 'starting')
+      throw new QuorateError('NO_QUORUM', `the node does not serve yet: ${waitingFor}`);
+    return this.#core();
+  }
+
+  async takeSnapshot(timeoutMs: number, principal: Principal): Promise<PinnedSnapshot> {
+    const { id, shortOfSpace } = this.status();
+    if (shortOfSpace.includes(id)) {
+      throw new QuorateError(
+        'NO_SPACE',
+        `${id} is short of disk space and cannot make a snapshot; use another node`,
+      );
+    }
+    await this.catchUp(timeoutMs);
+    return await this.#core().takeSnapshot(principal);
+  }
+
+  async catchUp(timeoutMs: number): Promise<void> {
+    await this.ownClient.read({ ...BARRIER, timeoutMs });
+  }
+
+  async recordBackupTime(): Promise<void> {
+    const { wallClock } = this.status();
+    if (wallClock === null) return;
+    try {
+      await this.ownClient.write({ operation: recordBackup(wallClock.nowMs), timeoutMs: RECORD_TIMEOUT_MS });
+    } catch (error) {
+      this.#owner.events.log.warn({ err: error }, 'a backup was fetched, but its time could not be stored');
+    }
+  }
+
+  /** When a client last fetched a backup from any node, in milliseconds since 1970; 0 if none has. */
+  get lastBackupAt(): number {
+    return this.#backups.date;
+  }
+
+  async changeMembers(change: MemberChange, timeoutMs: number): Promise<boolean> {
+    // A leader that was replaced without noticing would otherwise answer "nothing to change" from an old membership.
+    await this.catchUp(timeoutMs);
+    return await this.#owner.changeMembers(change, timeoutMs);
+  }
+
+  #core(): Pick<HttpCore, 'post' | 'takeSnapshot'> {
+    const core = this.#owner.core();
+    if (core !== null) return core;
+    throw new QuorateError(
+      'UNAVAILABLE',
+      'the node is installing a snapshot; try again, or use another node',
+    );
+  }
+
+  /** Rejects the open leadership transfers, because the consensus core has stopped. */
+  interrupt(reason: QuorateError): void {
+    if (reason.code === 'SHUTTING_DOWN') this.#stoppedBy = reason;
+    for (const outcome of this.#transfers) outcome.reject(reason);
+  }
+}
+
+const RECORD_TIMEOUT_MS = 10_000;
+
+/**
+ * An empty linearizable read. Once it is answered, the node has applied every write that was acknowledged before the
+ * read was sent.
+ */
+const BARRIER = { level: 'linearizable', minRevision: 0, query: { type: 'get', keys: [] } } as const;

@@ -1,0 +1,124 @@
+/**
+ * Limits the history, the past revisions that are kept for reads and watches. The leader proposes `compact` operations,
+ * which raise the oldest readable revision. Each node then frees the older history in small pieces, so that no request
+ * waits for it.
+ *
+ *   `compact` was applied        ─►  free a piece in each event-loop turn, until all compacted history is freed
+ *   every ten seconds, if leader ─►  if history exceeds its limits, propose a `compact`, which is a normal write
+ *   after many bytes, if leader  ─►  the same, because large values can fill a disk within seconds
+ */
+import type { ChangePosition } from '../../kv/records/changes.ts';
+import { dueCompactRevision } from '../../kv/history/compaction.ts';
+import type { HistoryRetention } from '../../kv/history/compaction.ts';
+import type { Operation, Revision } from '../../kv/contract/operation.ts';
+import type { StateMachine } from '../../kv/state-machine.ts';
+import type { Millis } from '../../raft/contract/types.ts';
+import type { LeaderView } from '../loop/leader-view.ts';
+
+/**
+ * The number of compacted key changes (history events) that an idle node frees in one turn. Freeing one takes
+ * about 0.1 µs, so the total is about the cost of one request.
+ */
+export const EVENTS_PER_TURN = 1_000;
+/**
+ * One more event is freed for this many bytes of log that were applied since the last turn. A node that replays a log
+ * adds keys much faster than the cluster did, and must free the keys that they replace at least as fast.
+ */
+const APPLIED_BYTES_PER_EVENT = 8;
+/**
+ * The interval between event-loop turns while compacted history is being freed. This frees a million events a second,
+ * more than a cluster can create.
+ */
+const FREE_INTERVAL_MS = 1;
+/**
+ * How often the leader checks whether to compact the history. Checking more often would gain little, because the state
+ * machine records the time of revisions only at this interval (kv/history/revision-times.ts).
+ */
+const COMPACTION_CHECK_INTERVAL_MS = 10_000;
+/**
+ * How long history is kept while the cluster refuses writes for lack of space. The time is short, because deleted keys
+ * take up space until their history is compacted.
+ */
+const KEPT_WHEN_FULL_MS = 30_000;
+/** The revision is noted this many times for each `keptBytes` of writes. History exceeds that limit by one step. */
+const BYTE_CHECKPOINTS = 8;
+/**
+ * History takes up to eight times its size on disk (measured): in three snapshots, the scratch file of values, and a
+ * log that grows with the snapshots. So it is limited to this share of the disk space above the reserve.
+ */
+const SHARE_OF_DISK = 1 / 8;
+/** A full disk leaves this much history, so that a watch that is a moment behind does not fail. */
+const MIN_KEPT_BYTES = 16 * 1_024 * 1_024;
+
+export interface CompactionPolicy extends HistoryRetention {
+  /** Returns true while the cluster is short of space and refuses writes that increase the amount of data. */
+  isFull(this: void): boolean;
+  /** Returns the free disk space above the reserve; Infinity if it is unknown. */
+  usableDiskBytes(this: void): number;
+}
+
+interface AutoCompactorParts {
+  readonly machine: StateMachine;
+  readonly view: LeaderView;
+  readonly policy: CompactionPolicy;
+  readonly propose: (operation: Operation) => void;
+  readonly now: Millis;
+}
+
+export class AutoCompactor {
+  readonly #machine: StateMachine;
+  readonly #view: LeaderView;
+  readonly #policy: CompactionPolicy;
+  readonly #propose: (operation: Operation) => void;
+  /** The revision after each step of applied bytes, oldest first. */
+  readonly #checkpoints: { readonly bytes: number; readonly revision: Revision }[] = [];
+  #nextCheckAt: Millis;
+  #appliedBytes = 0;
+  #nextFreeAt: Millis = Number.POSITIVE_INFINITY;
+
+  constructor({ machine, view, policy, propose, now }: AutoCompactorParts) {
+    this.#machine = machine;
+    this.#view = view;
+    this.#policy = policy;
+    this.#propose = propose;
+    this.#nextCheckAt = now + COMPACTION_CHECK_INTERVAL_MS;
+  }
+
+  get wakeAt(): Millis {
+    return Math.min(this.#nextFreeAt, this.#view.isLeader ? this.#nextCheckAt : Number.POSITIVE_INFINITY);
+  }
+
+  /**
+   * Frees some compacted history, and proposes a `compact` if one is due. `firstUnsent` is the position of the first
+   * change not yet sent to watches; history from there on is kept. `appliedBytes` is the size of all entries that this
+   * loop has applied. Called once per event-loop turn, before proposals go to the Raft core.
+   */
+  turn(now: Millis, firstUnsent: ChangePosition, appliedBytes = 0): void {
+    let freed = this.#machine.cleanUp(EVENTS_PER_TURN, firstUnsent);
+    let dueEvents = (appliedBytes - this.#appliedBytes) / APPLIED_BYTES_PER_EVENT;
+    this.#appliedBytes = appliedBytes;
+    for (; freed === EVENTS_PER_TURN && dueEvents >= EVENTS_PER_TURN; dueEvents -= EVENTS_PER_TURN)
+      freed = this.#machine.cleanUp(EVENTS_PER_TURN, firstUnsent);
+    this.#nextFreeAt = freed < EVENTS_PER_TURN ? Number.POSITIVE_INFINITY : now + FREE_INTERVAL_MS;
+    const overByteLimit = this.#revisionOverByteLimit(appliedBytes);
+    if (!this.#view.isLeader) return;
+    if (overByteLimit > this.#machine.history.compactRevision)
+      this.#propose({ type: 'compact', revision: overByteLimit });
+    if (now < this.#nextCheckAt) return;
+    this.#nextCheckAt = now + COMPACTION_CHECK_INTERVAL_MS;
+    const { keptMs, keptRevisions, isFull } = this.#policy;
+    const kept = { keptMs: isFull() ? Math.min(keptMs, KEPT_WHEN_FULL_MS) : keptMs, keptRevisions };
+    const revision = dueCompactRevision(this.#machine.history, kept);
+    if (revision !== null) this.#propose({ type: 'compact', revision });
+  }
+
+  /** Notes the revision if a step of bytes is complete. Returns a revision that has just left `keptBytes`, or 0. */
+  #revisionOverByteLimit(bytes: number): Revision {
+    const { keptBytes: setting, usableDiskBytes } = this.#policy;
+    const keptBytes = Math.min(setting, Math.max(MIN_KEPT_BYTES, SHARE_OF_DISK * usableDiskBytes()));
+    if (bytes - (this.#checkpoints.at(-1)?.bytes ?? -Infinity) < keptBytes / BYTE_CHECKPOINTS) return 0;
+    this.#checkpoints.push({ bytes, revision: this.#machine.revision });
+    const firstKept = this.#checkpoints.findIndex((mark) => bytes - mark.bytes < keptBytes);
+    return this.#checkpoints.splice(0, firstKept).at(-1)?.revision ?? 0;
+  }
+}

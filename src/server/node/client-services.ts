@@ -1,0 +1,43 @@
+/** Connects the parts of a node that all clients share. They outlast each `NodeCore`. */
+import { maxClientFrameBytes } from '../../wire/defaults.ts';
+import { ClientMemory } from '../clients/client-memory.ts';
+import { ClientPort } from '../clients/client-port.ts';
+import { FrameIntake } from '../clients/frame-intake.ts';
+import { maxUnsentBytes } from '../config/memory.ts';
+import type { NodeLimits } from '../config/settings.ts';
+import type { NodeHost } from '../host/node-host.ts';
+import type { LoopEvent } from '../loop/loop-io.ts';
+import { Scheduler } from '../scheduling/scheduler.ts';
+
+export interface ClientServices {
+  readonly memory: ClientMemory;
+  readonly scheduler: Scheduler;
+  readonly intake: FrameIntake;
+  readonly port: ClientPort;
+}
+
+export function createClientServices(
+  limits: NodeLimits,
+  { clock, coreTuning }: NodeHost,
+  post: (event: LoopEvent) => void,
+): ClientServices {
+  const weights = limits.principalWeights;
+  const onMemoryFreed = (): void => post({ type: 'responseMemoryFreed' });
+  const memory = new ClientMemory({ maxBytes: maxUnsentBytes(limits), clock, onMemoryFreed, weights });
+  const scheduler = new Scheduler({
+    clock,
+    weights,
+    hasMemoryFor: (principal) => memory.hasBudgetFor(principal),
+    budgets: coreTuning?.budgets,
+  });
+  const { io } = scheduler;
+  const intake = new FrameIntake({ maxFrameBytes: maxClientFrameBytes(limits.maxRequestBytes) }, io);
+  const port = new ClientPort({
+    post,
+    limits,
+    recordArrival: (principal) => io.recordArrival(principal),
+    clock,
+    memory,
+  });
+  return { memory, scheduler, intake, port };
+}

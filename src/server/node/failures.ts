@@ -1,0 +1,38 @@
+/** Builds the error that a node reports to the program that started it, when the node stops because of a failure. */
+import { QuorateError } from '../../wire/errors.ts';
+import type { Logger } from '../host/logger.ts';
+
+/** Returns the reason for a failure as a QuorateError. */
+export function asQuorateError(cause: unknown): QuorateError {
+  if (QuorateError.is(cause)) return cause;
+  const message = cause instanceof Error ? cause.message : String(cause);
+  return new QuorateError('INTERNAL', `the node stopped: ${message}`, { cause });
+}
+
+/** Converts an exception from the node's event loop into the error with which the node stops. */
+export function toLoopError(error: unknown): QuorateError {
+  // A QuorateError from the event loop is an I/O failure, such as a failed read of a value that was moved to disk.
+  // Return it unchanged; only other errors are reported as bugs.
+  if (QuorateError.is(error)) return error;
+  const message = error instanceof Error ? error.message : String(error);
+  return new QuorateError('INTERNAL', `a bug in Quorate stopped the node: ${message}`, { cause: error });
+}
+
+/**
+ * Returns the error with which open requests fail when the consensus core stops. `behind` means that the node is about
+ * to restart its core from a snapshot that it has received.
+ */
+export function interruptionError(cause: 'stopping' | 'behind'): QuorateError {
+  if (cause === 'stopping') return new QuorateError('SHUTTING_DOWN', 'the node is stopping');
+  return new QuorateError('NO_QUORUM', 'the node was far behind and is installing a snapshot; try again');
+}
+
+/** Returns a function that logs an exception which has failed a request. It skips repeats, which a client can cause. */
+export function createBugLogger(logger: Logger): (error: unknown) => void {
+  let last = '';
+  return (error) => {
+    if (String(error) === last) return;
+    last = String(error);
+    logger.error({ code: 'INTERNAL', err: error }, 'a bug in Quorate failed a request; the node continues');
+  };
+}

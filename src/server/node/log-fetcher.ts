@@ -1,0 +1,51 @@
+/**
+ * Reads log entries that are no longer in memory from disk, when the Raft core requests them. Reads of entries for a
+ * peer are rate-limited by `BackgroundRateLimiter`.
+ */
+import { entryBytes } from '../../raft/log/entry-tail.ts';
+import type { LogFetch } from '../../raft/contract/io.ts';
+import type { LogStore } from '../../storage/index.ts';
+import type { BackgroundRateLimiter } from '../snapshots/background-rate-limiter.ts';
+import type { HostClock } from '../host/node-host.ts';
+import type { LoopEvent } from '../loop/loop-io.ts';
+
+export interface LogFetcherOptions {
+  readonly log: Pick<LogStore, 'read'>;
+  readonly clock: HostClock;
+  readonly throttle: BackgroundRateLimiter;
+  readonly post: (event: LoopEvent) => void;
+  readonly failed: (error: Error) => void;
+}
+
+export class LogFetcher {
+  readonly #options: LogFetcherOptions;
+  #isHalted = false;
+
+  constructor(options: LogFetcherOptions) {
+    this.#options = options;
+  }
+
+  /** Starts no further reads and drops the results of running ones, so that the log may be closed. */
+  halt(): void {
+    this.#isHalted = true;
+  }
+
+  begin(fetch: LogFetch): void {
+    const { clock, throttle } = this.#options;
+    const waitMs = fetch.purpose === 'peer' ? throttle.waitMs() : 0;
+    if (waitMs < 1) this.#read(fetch);
+    else clock.schedule(waitMs, () => this.#read(fetch));
+  }
+
+  #read({ fetch, purpose, from, to, maxBytes }: LogFetch): void {
+    if (this.#isHalted) return;
+    const { log, throttle, post, failed } = this.#options;
+    log.read(from, to, maxBytes, (error, entries) => {
+      if (this.#isHalted) return;
+      if (error !== null) return failed(error);
+      if (purpose === 'peer')
+        throttle.consume(entries.reduce((bytes, entry) => bytes + entryBytes(entry), 0));
+      post({ type: 'fetched', fetch, entries });
+    });
+  }
+}

@@ -1,0 +1,369 @@
+/** The table of all metrics of a node. docs/metrics.md is generated from it. Metric names must stay stable. */
+import type { TableOccupancy } from '../../kv/tables/principal-quotas.ts';
+import type { NodeStatus } from './node-status.ts';
+import { type MetricFamily, histogramSamples, type MetricSample } from '../metrics/exposition.ts';
+import type { NodeMetrics } from '../metrics/node-metrics.ts';
+import type { ProcessStats } from '../metrics/process-stats.ts';
+import { STAGES } from '../metrics/stage-timer.ts';
+import type { DescriptorStats } from '../space/descriptor-monitor.ts';
+
+export interface MetricSources {
+  readonly status: NodeStatus;
+  readonly meters: NodeMetrics;
+  readonly process: ProcessStats;
+  readonly descriptors: DescriptorStats | null;
+  /** When the last fault drill began, in milliseconds since 1970; 0 for never. */
+  readonly lastDrillAt: number;
+  /** When a client last fetched a backup, in milliseconds since 1970; 0 for never. */
+  readonly lastBackupAt: number;
+  /** The number of warnings and errors that the node has logged, by error code. */
+  readonly problems: ReadonlyMap<string, number>;
+  /** The number of audit records that were dropped because the audit file's disk was full or too slow. */
+  readonly auditDropped: number;
+}
+
+interface MetricDefinition {
+  readonly name: string;
+  readonly type: MetricFamily['type'];
+  readonly help: string;
+  readonly value: (sources: MetricSources) => number | readonly MetricSample[];
+}
+
+const PHASES: readonly NodeStatus['phase'][] = [
+  'starting',
+  'recovering',
+  'forked',
+  'stalled',
+  'serving',
+  'stopping',
+];
+
+/**
+ * Error codes whose counters are exported as 0 from the start. Prometheus cannot see the increase of a counter that
+ * first appears with the value 1.
+ */
+const PRESET_PROBLEM_COUNTS: readonly (readonly [string, number])[] = [
+  ['CORRUPT', 0],
+  ['RECOVERING', 0],
+];
+
+export const METRICS: readonly MetricDefinition[] = [
+  {
+    name: 'quorate_node_info',
+    type: 'gauge',
+    help: 'Always 1. The labels identify the node.',
+    value: ({ status: { id, cluster, version } }) => [{ value: 1, labels: { id, cluster, version } }],
+  },
+  {
+    name: 'quorate_phase',
+    type: 'gauge',
+    help: '1 for the phase that the node is in, 0 for the others.',
+    value: ({ status }) =>
+      PHASES.map((phase) => ({ value: toGaugeValue(status.phase === phase), labels: { phase } })),
+  },
+  gauge('quorate_is_leader', '1 on the leader.', ({ role }) => toGaugeValue(role === 'leader')),
+  gauge('quorate_has_leader', '1 while the node knows a leader.', ({ leader }) =>
+    toGaugeValue(leader !== null),
+  ),
+  gauge('quorate_term', 'The current Raft term.', ({ term }) => term),
+  {
+    name: 'quorate_leader_changes_total',
+    type: 'counter',
+    help: 'Changes of the leader that this node has seen. If there are many in an hour, check the network and the disks.',
+    value: ({ meters }) => meters.leaderChanges,
+  },
+  gauge(
+    'quorate_election_timeout_multiplier',
+    'Factor by which election timeouts are extended. Above 1, packets are lost or a machine is too busy.',
+    ({ timeoutMultiplier }) => timeoutMultiplier,
+  ),
+  gauge(
+    'quorate_log_base_index',
+    'The last entry that was deleted from the log.',
+    ({ logBaseIndex }) => logBaseIndex,
+  ),
+  gauge('quorate_log_last_index', 'The last entry of the log.', ({ lastIndex }) => lastIndex),
+  gauge(
+    'quorate_log_durable_index',
+    'The last entry that is durable on this node.',
+    ({ durableIndex }) => durableIndex,
+  ),
+  gauge(
+    'quorate_commit_index',
+    'The last committed entry that this node knows of.',
+    ({ commitIndex }) => commitIndex,
+  ),
+  gauge(
+    'quorate_applied_index',
+    'The last entry that was applied to the state. Compare nodes to see their lag.',
+    ({ appliedIndex }) => appliedIndex,
+  ),
+  gauge(
+    'quorate_snapshot_index',
+    'The last entry in the newest snapshot.',
+    ({ snapshotIndex }) => snapshotIndex,
+  ),
+  gauge('quorate_revision', 'The revision of the store.', ({ revision }) => revision),
+  gauge('quorate_keys', 'Keys in the store.', ({ keyCount }) => keyCount),
+  {
+    name: 'quorate_table_rows',
+    type: 'gauge',
+    help: 'Sessions, leases and fences, by table. All principals share each table.',
+    value: ({ status }) => tableSamples(status, ({ count }) => count),
+  },
+  {
+    name: 'quorate_table_max_rows',
+    type: 'gauge',
+    help: 'Maximum number of rows in each table (sessions, leases, fences).',
+    value: ({ status }) => tableSamples(status, ({ max }) => max),
+  },
+  {
+    name: 'quorate_table_max_principal_rows',
+    type: 'gauge',
+    help: 'Most rows held by one principal, by table. A principal may hold at most as many rows as are still free.',
+    value: ({ status }) => tableSamples(status, ({ largest }) => largest?.count ?? 0),
+  },
+  {
+    name: 'quorate_request_seconds',
+    type: 'histogram',
+    help: 'Time from receiving a request to answering it, by kind (read, write).',
+    value: ({ meters: { reads, writes } }) => [
+      ...histogramSamples(reads, { kind: 'read' }),
+      ...histogramSamples(writes, { kind: 'write' }),
+    ],
+  },
+  {
+    name: 'quorate_rejections_total',
+    type: 'counter',
+    help: 'Failed requests by error code. CONFLICT means that a condition did not hold.',
+    value: ({ meters }) => [...meters.rejections].map(([code, value]) => ({ value, labels: { code } })),
+  },
+  {
+    name: 'quorate_log_write_seconds',
+    type: 'histogram',
+    help: 'Duration of log writes, including the sync. High values mean a slow disk.',
+    value: ({ meters }) => histogramSamples(meters.logWrites),
+  },
+  gauge('quorate_open_requests', 'Requests in progress.', ({ openRequests }) => openRequests),
+  gauge('quorate_connections', 'Connected clients.', ({ connections }) => connections),
+  {
+    name: 'quorate_max_connections',
+    type: 'gauge',
+    help: 'Limit of connected clients: the setting maxConnections, or less if the limit of open files is too low.',
+    value: ({ descriptors }) => descriptors?.maxConnections ?? [],
+  },
+  {
+    name: 'quorate_connections_over_limit_total',
+    type: 'counter',
+    help: 'Connections that were closed or refused because the client port was full.',
+    value: ({ descriptors }) => descriptors?.connectionsOverLimit ?? [],
+  },
+  {
+    name: 'quorate_member_linked',
+    type: 'gauge',
+    help: '1 for each member that this node is connected to.',
+    value: ({ status }) =>
+      status.members.map(({ id, linked }) => ({ value: toGaugeValue(linked), labels: { member: id } })),
+  },
+  {
+    name: 'quorate_spare_voters',
+    type: 'gauge',
+    help: 'Working voters that can fail without the leader losing its majority. Only the leader reports it.',
+    value: ({ status }) => (status.role === 'leader' ? spareVoters(status) : []),
+  },
+  {
+    name: 'quorate_disk_free_bytes',
+    type: 'gauge',
+    help: 'Free space on the disk of the data directory.',
+    value: ({ status: { freeBytes } }) => (freeBytes === null ? [] : freeBytes),
+  },
+  gauge(
+    'quorate_disk_reserve_bytes',
+    'Free space below which the node reports low disk space. 0: free space is not monitored.',
+    ({ reserveBytes }) => reserveBytes,
+  ),
+  {
+    name: 'quorate_certificate_valid_seconds',
+    type: 'gauge',
+    help: 'Time until the certificate of this node or of its CA expires, whichever is first.',
+    value: ({ status: { certificateValidMs: ms } }) => (ms === null ? [] : ms / 1_000),
+  },
+  {
+    name: 'quorate_unauthenticated_total',
+    type: 'counter',
+    help: 'Requests without a valid certificate or token, by what they sent (none, certificate, token).',
+    value: ({ status: { unauthenticated } }) =>
+      Object.entries(unauthenticated).map(([credential, value]) => ({ value, labels: { credential } })),
+  },
+  {
+    name: 'quorate_audit_dropped_total',
+    type: 'counter',
+    help: 'Audit records dropped because the disk of the audit file was full or too slow.',
+    value: ({ auditDropped }) => auditDropped,
+  },
+  {
+    name: 'quorate_heap_live_bytes',
+    type: 'gauge',
+    help: 'Size of the heap after the last full garbage collection, mostly keys.',
+    value: ({ status: { heap } }) => (heap === null ? [] : heap.liveBytes),
+  },
+  {
+    name: 'quorate_heap_limit_bytes',
+    type: 'gauge',
+    help: 'Heap limit. When too many nodes reach 75% of it, writes that grow the store are refused.',
+    value: ({ status: { heap } }) => (heap === null ? [] : heap.limitBytes),
+  },
+  gauge(
+    'quorate_rejects_growth',
+    '1 while writes that grow the store are refused (NO_SPACE).',
+    ({ rejectsGrowth }) => toGaugeValue(rejectsGrowth),
+  ),
+  gauge('quorate_values_memory_bytes', 'Values held in memory.', ({ values }) => values.memoryBytes),
+  gauge(
+    'quorate_values_memory_budget_bytes',
+    'The limit for values in memory. 0: all values stay in memory.',
+    ({ values }) => values.budgetBytes,
+  ),
+  gauge('quorate_values_disk_bytes', 'Values held on the disk.', ({ values }) => values.coldBytes),
+  {
+    name: 'quorate_value_reads_total',
+    type: 'counter',
+    help: 'Value reads by source (memory, disk). Counted only if memory for values is limited.',
+    value: ({ status: { values } }) => [
+      { value: values.memoryReads, labels: { from: 'memory' } },
+      { value: values.coldReads, labels: { from: 'disk' } },
+    ],
+  },
+  gauge(
+    'quorate_integrity_agreed_index',
+    'The last compared entry at which a majority had the same state as this node.',
+    ({ integrity }) => integrity.agreedIndex,
+  ),
+  gauge(
+    'quorate_integrity_undecided',
+    '1 while nodes have different states and none has a majority.',
+    ({ integrity }) => toGaugeValue(integrity.undecided !== null),
+  ),
+  gauge(
+    'quorate_forks',
+    'Nodes that are known to have another history than this one.',
+    ({ forks }) => forks.length,
+  ),
+  gauge(
+    'quorate_scrub_damaged',
+    'Damaged files that the last check of the disk found and replaced.',
+    ({ integrity }) => integrity.damaged.length,
+  ),
+  gauge(
+    'quorate_duplicate_members',
+    'Members whose id is in use by two processes.',
+    ({ duplicateIds }) => duplicateIds.length,
+  ),
+  {
+    name: 'quorate_logged_problems_total',
+    type: 'counter',
+    help: 'Warnings and errors in the log, by error code. After CORRUPT and RECOVERING the node replaces its data.',
+    value: ({ problems }) =>
+      [...new Map([...PRESET_PROBLEM_COUNTS, ...problems])].map(([code, value]) => ({
+        value,
+        labels: { code },
+      })),
+  },
+  {
+    name: 'quorate_last_backup_timestamp_seconds',
+    type: 'gauge',
+    help: 'When a client last fetched a backup from any node, as Unix time; 0 for never.',
+    value: ({ lastBackupAt }) => lastBackupAt / 1_000,
+  },
+  {
+    name: 'quorate_last_drill_timestamp_seconds',
+    type: 'gauge',
+    help: 'Unix time at which the last drill began, 0 for never.',
+    value: ({ lastDrillAt }) => lastDrillAt / 1_000,
+  },
+  {
+    name: 'quorate_wall_clock_seconds',
+    type: 'gauge',
+    help: 'The time of day on the machine of the node, as Unix time.',
+    value: ({ status: { wallClock } }) => (wallClock === null ? [] : wallClock.nowMs / 1_000),
+  },
+  gauge(
+    'quorate_event_loop_delay_seconds',
+    'How late the event loop ran its timers; the median of the last minute.',
+    ({ recent }) => recent.timerDelays.medianMs / 1_000,
+  ),
+  gauge('quorate_uptime_seconds', 'Time since the node started.', ({ uptimeMs }) => uptimeMs / 1_000),
+  {
+    name: 'process_cpu_seconds_total',
+    type: 'counter',
+    help: 'Processor time of the process, all its threads.',
+    value: ({ process }) => process.cpuSeconds,
+  },
+  {
+    name: 'process_resident_memory_bytes',
+    type: 'gauge',
+    help: 'Memory of the process.',
+    value: ({ process }) => process.residentBytes,
+  },
+  {
+    name: 'process_max_fds',
+    type: 'gauge',
+    help: 'Limit of open files and sockets of the process.',
+    value: ({ descriptors }) => descriptors?.maxOpenFiles ?? [],
+  },
+  {
+    name: 'nodejs_heap_used_bytes',
+    type: 'gauge',
+    help: 'Size of the JavaScript heap.',
+    value: ({ process }) => process.heapBytes,
+  },
+  {
+    name: 'nodejs_event_loop_busy_seconds_total',
+    type: 'counter',
+    help: 'Time in which the event loop was busy. Its rate is the utilization, from 0 to 1.',
+    value: ({ process }) => process.loopBusySeconds,
+  },
+  {
+    name: 'quorate_stage_seconds_total',
+    type: 'counter',
+    help:
+      'Event loop time by stage (step, persist, apply, send, snapshot). The rest of its busy time is ' +
+      'spent reading frames and in Node.js.',
+    value: ({ meters: { stages } }) =>
+      STAGES.map((stage) => ({ value: stages.spentMs(stage) / 1_000, labels: { stage } })),
+  },
+];
+
+export function collectMetrics(sources: MetricSources): readonly MetricFamily[] {
+  return METRICS.map(({ name, type, help, value }) => {
+    const found = value(sources);
+    return { name, type, help, samples: typeof found === 'number' ? [{ value: found }] : found };
+  });
+}
+
+function spareVoters({ members }: NodeStatus): number {
+  const voters = members.filter(({ role }) => role === 'voter');
+  return (
+    voters.filter(({ linked, isStalled }) => linked && !isStalled).length - Math.floor(voters.length / 2) - 1
+  );
+}
+
+function tableSamples(
+  { tables }: NodeStatus,
+  value: (use: TableOccupancy) => number,
+): readonly MetricSample[] {
+  if (tables === null) return [];
+  const { sessions, leases, fences } = tables;
+  return Object.entries({ sessions, leases, fences }).map(([table, use]) => ({
+    value: value(use),
+    labels: { table },
+  }));
+}
+
+function gauge(name: string, help: string, value: (status: NodeStatus) => number): MetricDefinition {
+  return { name, type: 'gauge', help, value: ({ status }) => value(status) };
+}
+
+function toGaugeValue(is: boolean): number {
+  return is ? 1 : 0;
+}

@@ -1,0 +1,133 @@
+/**
+ * A simulated client that increments one counter and determines the outcome of every increment. It retries an increment
+ * that was not applied. If the outcome is unknown, it sends `resolve` requests until the cluster reports the outcome.
+ */
+import type { EngineDriver } from '../../client/requests/driver.ts';
+import type { ResponseMessage } from '../../client/engine/state/request.ts';
+import { parseWriteId } from '../../client/requests/resolve.ts';
+import type { OperationResponse } from '../../kv/contract/operation.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { encodeOperation } from '../../wire/operations/operation-codec.ts';
+import type { RandomStream } from '../kernel/random.ts';
+import type { Kernel } from '../kernel/kernel.ts';
+import type { RequestPayload } from '../../client/engine/rules/request-payload.ts';
+
+export const COUNTER: Uint8Array = Buffer.from('counter');
+/**
+ * The request timeouts, of which each increment picks one at random. The shortest should expire before the SDK retries
+ * the request, which leaves the outcome of the increment unknown.
+ */
+const TIMEOUTS_MS = [300, 1_500, 5_000] as const;
+const RESOLVE_MS = 5_000;
+const PAUSE_MS = 50;
+
+export interface IncrementCounts {
+  /** The values that the increments returned. */
+  readonly values: bigint[];
+  /** The number of increments whose outcome was unknown at first and was then resolved by asking the cluster. */
+  resolved: number;
+  /** The number of increments that were not applied and were retried. */
+  again: number;
+  /** One error text for each increment whose outcome could not be determined. */
+  readonly lost: string[];
+}
+
+type IncrementOutcome =
+  | { readonly type: 'done'; readonly value: bigint }
+  | { readonly type: 'not done' | 'lost' };
+
+interface CountingClientParts {
+  readonly driver: EngineDriver;
+  readonly draws: RandomStream;
+  readonly kernel: Kernel;
+  readonly counts: IncrementCounts;
+}
+
+export class CountingClient {
+  readonly #driver: EngineDriver;
+  readonly #draws: RandomStream;
+  readonly #kernel: Kernel;
+  readonly #counts: IncrementCounts;
+
+  constructor({ driver, draws, kernel, counts }: CountingClientParts) {
+    this.#driver = driver;
+    this.#draws = draws;
+    this.#kernel = kernel;
+    this.#counts = counts;
+  }
+
+  /** Increments the counter repeatedly, one request at a time, while `next` returns true. */
+  async countWhile(next: () => boolean): Promise<void> {
+    while (next()) await this.#countOne();
+  }
+
+  async #countOne(): Promise<void> {
+    for (;;) {
+      const outcome = await this.#increment();
+      if (outcome.type === 'done') this.#counts.values.push(outcome.value);
+      if (outcome.type !== 'not done') return;
+      this.#counts.again += 1;
+      await this.#pause();
+    }
+  }
+
+  async #increment(): Promise<IncrementOutcome> {
+    const operation = encodeOperation({ type: 'increment', key: COUNTER, by: 1n });
+    const response = await this.#request({ kind: 'write', operation }, this.#draws.pick(TIMEOUTS_MS));
+    if (!QuorateError.is(response)) return this.#outcomeOf(responseIn(response));
+    if (response.outcome !== 'unknown') return { type: 'not done' };
+    const name = response.details.operation;
+    return name === undefined ? this.#recordLost(response.message) : await this.#resolve(name);
+  }
+
+  async #resolve(name: string): Promise<IncrementOutcome> {
+    const { session, sequence } = parseWriteId(name);
+    const operation = encodeOperation({ type: 'resolve', session, sequence });
+    for (;;) {
+      const answer = await this.#request({ kind: 'repeat', operation }, RESOLVE_MS);
+      if (QuorateError.is(answer)) {
+        await this.#pause();
+        continue;
+      }
+      const response = responseIn(answer);
+      if (response.type !== 'resolve') return this.#outcomeOf(response);
+      this.#driver.resolved(session, sequence);
+      this.#counts.resolved += 1;
+      const { resolution } = response;
+      return resolution.type === 'never' ? { type: 'not done' } : this.#outcomeOf(resolution.response);
+    }
+  }
+
+  #outcomeOf(response: OperationResponse): IncrementOutcome {
+    if (response.type === 'increment') return { type: 'done', value: response.value };
+    return this.#recordLost(response.type === 'failure' ? response.failure.code : response.type);
+  }
+
+  #recordLost(why: string): IncrementOutcome {
+    this.#counts.lost.push(why);
+    return { type: 'lost' };
+  }
+
+  async #request(work: RequestPayload, timeoutMs: number): Promise<ResponseMessage | QuorateError> {
+    try {
+      return await this.#driver.call(work, { timeoutMs, signal: undefined });
+    } catch (error) {
+      if (QuorateError.is(error)) return error;
+      throw error;
+    }
+  }
+
+  #pause(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#kernel.schedule(PAUSE_MS, () => {
+        this.#kernel.expectMicrotasks();
+        resolve();
+      });
+    });
+  }
+}
+
+function responseIn(response: ResponseMessage): OperationResponse {
+  if (response.type !== 'writeResponse') throw new Error(`a write was answered by ${response.type}`);
+  return response.response;
+}

@@ -1,0 +1,62 @@
+/**
+ * Invariants of a cluster that is restored from a backup. The old cluster, or an earlier restore of the same file, may
+ * have given out revisions, leases and locks that the backup does not contain.
+ *
+ *   the old cluster                the restored cluster must
+ *   issued revision 90             begin above 90
+ *   granted lease 7                never grant lease 7
+ *   gave the lock to token 57      refuse token 42, although its sequential key is first in the backup
+ *   renewed a lease of 3 s         keep that lease for 3 s, because its holder counts on it
+ */
+import type { Revision } from '../../../kv/contract/operation.ts';
+import { InvariantViolation } from '../model/invariant.ts';
+
+export const REVISIONS_ABOVE_OLD = 'a restored cluster begins above all earlier revisions';
+export const NEW_LEASE_IDS = 'a restored cluster repeats no lease id';
+export const NO_OLD_TOKEN = 'a restored cluster accepts no earlier token';
+export const NO_EARLY_EXPIRY = 'a restored cluster ends no lease early';
+
+export class RestoreInvariants {
+  readonly #now: () => number;
+  readonly #leases = new Map<bigint, string>();
+  #revision: Revision = 0;
+
+  constructor(now: () => number) {
+    this.#now = now;
+  }
+
+  /** Records that some cluster has reached this revision. */
+  onRevision(revision: Revision): void {
+    this.#revision = Math.max(this.#revision, revision);
+  }
+
+  onRestore(firstRevision: Revision): void {
+    if (firstRevision <= this.#revision)
+      this.#fail(
+        REVISIONS_ABOVE_OLD,
+        `it begins at ${firstRevision}, and ${this.#revision} was issued before`,
+      );
+    this.onRevision(firstRevision);
+  }
+
+  onLeaseGranted(lease: bigint, cluster: string): void {
+    const first = this.#leases.get(lease) ?? cluster;
+    if (first !== cluster)
+      this.#fail(NEW_LEASE_IDS, `cluster ${cluster} grants lease ${lease}, as ${first} did`);
+    this.#leases.set(lease, cluster);
+  }
+
+  acceptedOldToken(token: Revision, what: string): void {
+    this.#fail(NO_OLD_TOKEN, `${what} succeeds with token ${token} from the backup`);
+  }
+
+  /** Reports that a lease from the backup has ended. `dueMs` is the earliest time at which it may end. */
+  onLeaseEnded(lease: bigint, dueMs: number): void {
+    const earlyMs = dueMs - this.#now();
+    if (earlyMs > 0) this.#fail(NO_EARLY_EXPIRY, `lease ${lease} has ended ${earlyMs.toFixed(1)} ms early`);
+  }
+
+  #fail(invariant: string, detail: string): never {
+    throw new InvariantViolation(invariant, null, this.#now(), detail);
+  }
+}

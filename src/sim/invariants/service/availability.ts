@@ -1,0 +1,84 @@
+/**
+ * Invariant: while a majority of the nodes is healthy and connected, each of these nodes serves clients. The simulator
+ * reports which nodes are healthy. It sends a probe (a write and a linearizable read) to each node that `nodesToProbe`
+ * returns, and calls `onServed` when the node has answered both. A late response violates the invariant.
+ *
+ *   healthy ── half of `withinMs`, for an election ──▶ probe is due ── the other half ──▶ probe must be answered
+ *
+ *   n3 is isolated, n1 and n2 are connected, and no leader is elected without n3        <- broken
+ *   there are no faults, n1 leads, and n2 still forwards to the old leader              <- broken, by n2
+ */
+import { InvariantViolation } from '../model/invariant.ts';
+
+const SERVICE = 'a healthy majority serves';
+const EVERY_NODE = 'every node serves after healing';
+
+export class Availability {
+  readonly #withinMs: number;
+  /**
+   * For each node of the healthy majority, the time at which it last answered a probe request. Until its first
+   * response, the time at which the majority formed. The node must answer the next probe within `#withinMs` of this
+   * time.
+   */
+  readonly #healthySinceMs = new Map<string, number>();
+
+  /** The nodes that have not yet answered the final probe at the end of the run. */
+  readonly #unserved = new Set<string>();
+
+  constructor(withinMs: number) {
+    this.#withinMs = withinMs;
+  }
+
+  /**
+   * Sets the nodes of the current healthy majority; an empty list means that there is none. Restarts the deadlines of
+   * all listed nodes, because the new majority may first have to elect a leader.
+   */
+  setHealthy(nodes: readonly string[], nowMs: number): void {
+    this.#healthySinceMs.clear();
+    for (const node of nodes) this.#healthySinceMs.set(node, nowMs);
+  }
+
+  /** Begins the final check, long after the last fault: each of these nodes must answer one more probe. */
+  beginFinalCheck(nodes: readonly string[]): void {
+    this.#healthySinceMs.clear();
+    for (const node of nodes) this.#unserved.add(node);
+  }
+
+  /** Returns the nodes that must be probed now with a write and a linearizable read. */
+  nodesToProbe(nowMs: number): readonly string[] {
+    const setHealthy = [...this.#healthySinceMs].filter(
+      ([, sinceMs]) => nowMs - sinceMs >= this.#withinMs / 2,
+    );
+    return [...this.#unserved, ...setHealthy.map(([node]) => node)];
+  }
+
+  /** Reports that a client connected only to this node has completed a write and a linearizable read. */
+  onServed(node: string, nowMs: number): void {
+    this.#unserved.delete(node);
+    if (this.#healthySinceMs.has(node)) this.#healthySinceMs.set(node, nowMs);
+  }
+
+  /** Checks that every healthy node has answered a probe within the deadline. @throws InvariantViolation */
+  check(nowMs: number): void {
+    for (const [node, sinceMs] of this.#healthySinceMs) {
+      if (nowMs - sinceMs < this.#withinMs) continue;
+      const detail = `${[...this.#healthySinceMs.keys()].join(', ')} had no faults, but completed no client's write and read for ${nowMs - sinceMs} ms`;
+      throw new InvariantViolation(SERVICE, node, nowMs, detail);
+    }
+  }
+
+  /**
+   * Checks that every node has answered its final probe. Call this long after `beginFinalCheck`. @throws
+   * InvariantViolation
+   */
+  checkAll(nowMs: number): void {
+    for (const node of this.#unserved) {
+      throw new InvariantViolation(
+        EVERY_NODE,
+        node,
+        nowMs,
+        'all faults have ended, but no client completes a write and a read on it',
+      );
+    }
+  }
+}

@@ -1,0 +1,123 @@
+/**
+ * Invariant: a lease expires on time, at most its time to live plus one second after its last renewal. The check uses
+ * the committed log and the simulator's exact time of each commit. Two kinds of time do not count:
+ *
+ * - Time with faults, because expiring a lease needs working disks and links.
+ * - Time without a working leader: between two commits of different terms, or between two commits that are far apart.
+ *   While leases exist, a working leader commits an entry with its current time ("time" below) several times a second.
+ *
+ *   committed at (ms)   1,000              1,250   1,500 │ 2,300      │ 2,550   3,400
+ *   entry               renewal, TTL 1 s   time    time  │ new leader │ time    expiry
+ *
+ *   2,400 ms since the renewal − 800 ms without a leader − 1,000 ms TTL = 600 ms late: allowed
+ */
+import type { Operation, OperationResponse } from '../../../kv/contract/operation.ts';
+import type { CommittedEntry } from '../../linearizability/index.ts';
+import { step } from '../../model/operations.ts';
+import { DEFAULT_CONTEXT } from '../../model/row.ts';
+import { advanceTime, EMPTY_STATE } from '../../model/state.ts';
+import { InvariantViolation } from '../model/invariant.ts';
+
+/** An entry of the log with the time at which it was first applied. */
+export interface TimedEntry extends CommittedEntry {
+  readonly atMs: number;
+}
+
+export interface LeaseExpiryStats {
+  /** The number of leases that ended because they were not renewed. */
+  readonly ended: number;
+  /**
+   * The longest delay between the end of a lease's time to live and its actual expiry. Time with faults or without a
+   * working leader does not count.
+   */
+  readonly maxLateMs: number;
+}
+
+export const MAX_LATE_MS = 1_000;
+/**
+ * A gap between two commits that is longer than this counts as time without a leader. While leases exist, a working
+ * leader commits a timestamp entry at a fixed interval. This value is larger than that interval plus a disk sync and a
+ * round trip.
+ */
+const MAX_COMMIT_GAP_MS = 400;
+
+/**
+ * A lease's time to live, and the time of its last grant or renewal on two clocks. `atMs` is the simulator's time.
+ * `withLeaderMs` counts only the time in which the cluster had a working leader and no faults (see `TimeWithLeader`).
+ */
+interface LeaseRenewal {
+  readonly ttlMs: number;
+  readonly atMs: number;
+  readonly withLeaderMs: number;
+}
+
+/**
+ * Checks that every lease in the log expired on time. `faultFreeMs` returns how much of an interval was free of faults.
+ * `behindMs` returns how much time a slow leader clock may have lost in an interval. @throws InvariantViolation
+ */
+export function checkLeaseExpiry(
+  log: readonly TimedEntry[],
+  faultFreeMs: (fromMs: number, toMs: number) => number,
+  behindMs: (fromMs: number, toMs: number) => number,
+): LeaseExpiryStats {
+  let state = EMPTY_STATE;
+  const renewed = new Map<bigint, LeaseRenewal>();
+  const led = new TimeWithLeader(faultFreeMs);
+  const lateMs: number[] = [];
+  for (const entry of log) {
+    led.committed(entry);
+    const { index, term, atMs } = entry;
+    state = advanceTime(state, entry.clusterTimeMs);
+    for (const [ordinal, { operation }] of entry.requests.entries()) {
+      if (!operation.type.startsWith('lease')) continue;
+      const done = step(state, operation, { ...DEFAULT_CONTEXT, index, term, ordinal });
+      ({ state } = done);
+      for (const id of renewedBy(operation, done.response)) {
+        const lease = state.leases.get(id);
+        if (lease !== undefined) renewed.set(id, { ttlMs: lease.ttlMs, atMs, withLeaderMs: led.ms });
+      }
+      for (const id of done.response.type === 'leaseExpire' ? done.response.expired : []) {
+        const since = renewed.get(id);
+        if (since === undefined) continue;
+        const late = led.ms - since.withLeaderMs - since.ttlMs - behindMs(since.atMs, atMs);
+        checkLateness(id, since.ttlMs, late, atMs);
+        lateMs.push(late);
+      }
+    }
+  }
+  return { ended: lateMs.length, maxLateMs: lateMs.reduce((most, each) => Math.max(most, each), 0) };
+}
+
+function checkLateness(id: bigint, ttlMs: number, lateMs: number, nowMs: number): void {
+  if (lateMs <= MAX_LATE_MS) return;
+  const detail = `lease ${id} of ${ttlMs} ms ended ${lateMs.toFixed(1)} ms late, while there was a leader`;
+  throw new InvariantViolation('a lease expires on time', null, nowMs, detail);
+}
+
+/** Returns the leases that the operation grants or renews. */
+function renewedBy(operation: Operation, response: OperationResponse): readonly bigint[] {
+  if (operation.type === 'leaseRenew') return operation.ids;
+  return response.type === 'leaseGrant' ? [response.lease] : [];
+}
+
+/** Adds up the fault-free time, in milliseconds, in which the log shows that a leader was able to commit. */
+class TimeWithLeader {
+  readonly #faultFreeMs: (fromMs: number, toMs: number) => number;
+  #ms = 0;
+  #last: TimedEntry | null = null;
+
+  constructor(faultFreeMs: (fromMs: number, toMs: number) => number) {
+    this.#faultFreeMs = faultFreeMs;
+  }
+
+  get ms(): number {
+    return this.#ms;
+  }
+
+  committed(entry: TimedEntry): void {
+    const last = this.#last;
+    this.#last = entry;
+    if (last?.term !== entry.term || entry.atMs - last.atMs > MAX_COMMIT_GAP_MS) return;
+    this.#ms += this.#faultFreeMs(last.atMs, entry.atMs);
+  }
+}

@@ -1,0 +1,118 @@
+/**
+ * Finds the healthy majority of nodes, if there is one, and sends probe requests to check that each of its nodes
+ * answers clients (invariants/service/availability.ts).
+ */
+import type { RandomSource } from '../../kernel/random.ts';
+import type { LivenessOptions } from '../../invariants/service/liveness.ts';
+import { Availability } from '../../invariants/service/availability.ts';
+import type { NetworkConditions } from '../../network/network-conditions.ts';
+import type { SimulatedNode } from '../../node/simulated-node.ts';
+import { Prober } from '../../workload/prober.ts';
+import type { HistorySink } from '../../workload/recording/call-recorder.ts';
+import type { ClientContext } from '../../workload/recording/simulated-client.ts';
+
+export interface AuditedCluster extends ClientContext {
+  readonly random: RandomSource;
+  readonly nodes: readonly SimulatedNode[];
+  /** The client address of each node as `host:port`, in the order of `nodes`. */
+  readonly endpoints: readonly string[];
+  /** Whether a fault affects the node or the whole network. Blocked links do not count; they are checked separately. */
+  isImpaired(this: void, node: SimulatedNode): boolean;
+}
+
+export class AvailabilityAudit {
+  readonly #cluster: AuditedCluster;
+  readonly #service: Availability;
+  readonly #withinMs: number;
+  readonly #probers: ReadonlyMap<SimulatedNode, Prober>;
+  /**
+   * The processes of the healthy nodes that currently form a majority. Whenever this list changes, the deadlines for
+   * answering probe requests start again. The list holds processes instead of nodes so that a restart changes it too.
+   */
+  #healthy: readonly SimulatedNode['running'][] = [];
+  #isOver = false;
+
+  /** Each healthy node must answer a probe request (a write and a read) within `progressWithinMs`. */
+  constructor(cluster: AuditedCluster, recording: HistorySink, { progressWithinMs }: LivenessOptions) {
+    this.#cluster = cluster;
+    this.#withinMs = progressWithinMs;
+    this.#service = new Availability(progressWithinMs);
+    this.#probers = new Map(
+      cluster.nodes.map((node, position) => {
+        const probed = { id: node.id, endpoint: cluster.endpoints[position] ?? '' };
+        return [node, new Prober({ node: probed, world: cluster, random: cluster.random, recording })];
+      }),
+    );
+  }
+
+  /** Determines the healthy majority again. Call this whenever a fault begins or ends. */
+  refresh(): void {
+    if (this.#isOver) return;
+    const { nodes, network, isImpaired } = this.#cluster;
+    const healthy = healthyMajority(nodes, network.conditions, isImpaired);
+    const processes = healthy.map(({ running }) => running);
+    const isSame =
+      processes.length === this.#healthy.length && processes.every((each, i) => each === this.#healthy[i]);
+    if (isSame) return;
+    this.#healthy = processes;
+    this.#service.setHealthy(
+      healthy.map(({ id }) => id),
+      this.#cluster.kernel.now(),
+    );
+  }
+
+  /**
+   * Checks that healthy nodes have answered in time and sends the probes that are due. Call it regularly.
+   * @throws InvariantViolation
+   */
+  check(): void {
+    this.refresh();
+    const nowMs = this.#cluster.kernel.now();
+    this.#service.check(nowMs);
+    const due = this.#service.nodesToProbe(nowMs);
+    for (const [node, prober] of this.#probers) if (due.includes(node.id)) this.#probe(node, prober);
+  }
+
+  /** Sends a final probe to every member. Call this at the end of a run, long after the last fault. */
+  beginFinalCheck(members: readonly SimulatedNode[]): void {
+    this.#isOver = true;
+    this.#service.beginFinalCheck(members.map(({ id }) => id));
+    this.check();
+  }
+
+  /** Checks that every member has answered its final probe. @throws InvariantViolation */
+  checkAllServed(): void {
+    this.#service.checkAll(this.#cluster.kernel.now());
+  }
+
+  #probe(node: SimulatedNode, prober: Prober): void {
+    prober.probe(this.#withinMs / 2, () => this.#service.onServed(node.id, this.#cluster.kernel.now()));
+  }
+}
+
+/**
+ * Returns a majority of healthy nodes that can all reach each other, or an empty list if there is none. Also returns an
+ * empty list if another running node has only some of its links to and from this group. The tests in test/property/sim
+ * cover such partial connectivity.
+ */
+function healthyMajority(
+  nodes: readonly SimulatedNode[],
+  conditions: NetworkConditions,
+  isImpaired: (node: SimulatedNode) => boolean,
+): readonly SimulatedNode[] {
+  const up = nodes.filter((node) => node.isRunning && !node.isPaused);
+  const canReceive = (a: SimulatedNode, b: SimulatedNode): boolean =>
+    a === b || !conditions.isBlocked(b.id, a.id);
+  for (const first of up) {
+    const group = up.filter((node) => canReceive(first, node));
+    const isWhole = up.every((a) =>
+      up.every((b) => {
+        const areIn = [a, b].filter((each) => group.includes(each)).length;
+        return areIn === 0 || canReceive(a, b) === (areIn === 2);
+      }),
+    );
+    const healthy = group.filter((node) => !node.isStopping && !isImpaired(node));
+    if (isWhole && healthy.length > nodes.length / 2) return healthy;
+  }
+  return [];
+}

@@ -1,0 +1,118 @@
+/** The checks at the end of a run. They examine the clients' responses, the committed log, and every node's state. */
+import type { Entry } from '../../../raft/contract/entry.ts';
+import { decodeEnvelope } from '../../../wire/log/envelope.ts';
+import { InvariantViolation } from '../../invariants/model/invariant.ts';
+import { checkLeaseExpiry } from '../../invariants/service/lease-expiry.ts';
+import type { LeaseExpiryStats, TimedEntry } from '../../invariants/service/lease-expiry.ts';
+import { checkReplicas, findSessionFullRejections } from '../../invariants/service/replicas.ts';
+import type { ReplicaState } from '../../invariants/service/replicas.ts';
+import { checkWatches } from '../../invariants/service/watches.ts';
+import type { WatchHistory } from '../../invariants/service/watches.ts';
+import { checkLinearizability } from '../../linearizability/index.ts';
+import type { History } from '../../linearizability/index.ts';
+import type { SimulatedNode } from '../../node/simulated-node.ts';
+import { behindMs } from '../plan/clock-drift.ts';
+import type { RunPlan } from '../plan/plan.ts';
+import type { KvRecord, ScanQuery } from '../../../kv/contract/operation.ts';
+import type { LockChecker } from '../../invariants/service/locks.ts';
+import { COUNT, WAIT_QUEUE_RANGE } from '../../workload/requests/lock-keys.ts';
+import { parseCount } from '../../workload/lock-holder.ts';
+
+/** An entry of the log with the time at which it was first applied. */
+export interface ArchivedEntry {
+  readonly entry: Entry;
+  readonly atMs: number;
+}
+
+export interface RunRecord {
+  readonly history: History;
+  /** All committed entries, from index 1 on. */
+  readonly committed: readonly ArchivedEntry[];
+  readonly nodes: readonly SimulatedNode[];
+  /** The periods without faults and without after-effects of earlier faults. */
+  readonly faultFree: readonly FaultFreePeriod[];
+  readonly watchers: readonly WatchHistory[];
+  /** False if the cluster has not recovered from its faults, so that watchers may still lack changes. */
+  readonly hasRecovered: boolean;
+}
+
+/** A watcher must have received every change that was committed at least this long before the end of the run. */
+const NOTIFIED_WITHIN_MS = 3_000;
+
+export interface FaultFreePeriod {
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+
+/**
+ * Runs the final checks: linearizability, replicas, watches, lease expiry. Returns lease statistics. @throws
+ * InvariantViolation
+ */
+export function runFinalChecks(
+  plan: RunPlan,
+  { history, committed, nodes, faultFree, watchers, hasRecovered }: RunRecord,
+  nowMs: number,
+): LeaseExpiryStats {
+  const log = committed.flatMap(({ entry, atMs }): TimedEntry[] => {
+    if (entry.kind !== 'command') return [];
+    const { index, term } = entry;
+    return [{ index, term, atMs, ...decodeEnvelope(entry.data) }];
+  });
+  const { sessionLimits } = plan;
+  const { verdict, report } = checkLinearizability(history, log, {
+    maxSessions: sessionLimits.maxSessions,
+    wasSessionFull: findSessionFullRejections(log, sessionLimits),
+  });
+  if (verdict !== 'legal') throw new InvariantViolation(`linearizability (${verdict})`, null, nowMs, report);
+  const replicas = nodes.flatMap(({ id, running }): ReplicaState[] => {
+    const machine = running?.core?.machine;
+    return machine === undefined ? [] : [{ node: id, machine }];
+  });
+  checkReplicas(log, replicas, nowMs, { sessionLimits });
+  checkWatches(log, watchers, { nowMs, dueMs: hasRecovered ? nowMs - NOTIFIED_WITHIN_MS : 0, sessionLimits });
+  return checkLeaseExpiry(
+    log,
+    (fromMs, toMs) => faultFree.reduce((sum, each) => sum + overlapMs(each, fromMs, toMs), 0),
+    (fromMs, toMs) => behindMs(plan, fromMs, toMs),
+  );
+}
+
+function overlapMs(faultFree: FaultFreePeriod, fromMs: number, toMs: number): number {
+  return Math.max(0, Math.min(toMs, faultFree.untilMs) - Math.max(fromMs, faultFree.fromMs));
+}
+
+/** Checks that no node has a lease left. Call this long after the last renewal and the last fault. */
+export function checkAllLeasesEnded(nodes: readonly SimulatedNode[], nowMs: number): void {
+  for (const { id, running } of nodes) {
+    const left = running?.core?.machine.leaseCount ?? 0;
+    if (left > 0)
+      throw new InvariantViolation('a lease expires on time', id, nowMs, `${left} leases have not ended`);
+  }
+}
+
+/** Checks the state of locks at the end of a run. Other checks are in workload/lock-holder.ts. */
+const PAGE = { maxPageRecords: 1_000, maxPageBytes: 1 << 20 };
+const WAIT_QUEUE_SCAN: ScanQuery = {
+  type: 'scan',
+  range: WAIT_QUEUE_RANGE,
+  limit: 0,
+  reverse: false,
+  keysOnly: true,
+  countOnly: false,
+};
+
+/**
+ * Checks on every node that the lock-protected counter is correct, and that no key of a lock holder or waiter is left.
+ * Call this after all leases have expired. @throws InvariantViolation
+ */
+export function checkLocksReleased(nodes: readonly SimulatedNode[], checker: LockChecker): void {
+  for (const { running } of nodes) {
+    const machine = running?.core?.machine;
+    if (machine === undefined) continue;
+    const read = (query: Parameters<typeof machine.query>[0]): readonly (KvRecord | null)[] => {
+      const result = machine.query(query, PAGE);
+      return result.type === 'get' || result.type === 'scan' ? result.records : [];
+    };
+    checker.checkFinalState(parseCount(read({ type: 'get', keys: [COUNT] })), read(WAIT_QUEUE_SCAN).length);
+  }
+}

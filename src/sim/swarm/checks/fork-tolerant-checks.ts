@@ -1,0 +1,37 @@
+/** The checks that hold however many histories a cluster has. They apply from the start to the end of every run. */
+import type { RestoredCluster } from '../../../server/backups/restored-directories.ts';
+import { type ClusterCreationFacts, ClusterCreation } from '../../invariants/histories/cluster-creation.ts';
+import { MonotonicClientViews } from '../../invariants/histories/client-views.ts';
+import { CommittedEntriesKept } from '../../invariants/histories/committed-entries-kept.ts';
+import { SamePredecessor } from '../../invariants/histories/same-predecessor.ts';
+import type { Invariant, Observation } from '../../invariants/model/invariant.ts';
+import type { SimulatedNode } from '../../node/simulated-node.ts';
+
+export class ForkTolerantChecks {
+  readonly creation: ClusterCreation;
+  readonly committedEntries: CommittedEntriesKept;
+  readonly views = new MonotonicClientViews();
+  readonly #invariants: readonly Invariant[];
+
+  constructor(nodes: readonly SimulatedNode[], facts: ClusterCreationFacts) {
+    this.creation = new ClusterCreation(facts);
+    this.committedEntries = new CommittedEntriesKept((name) => {
+      const machine = nodes.find(({ id }) => id === name)?.running?.core?.machine;
+      return `${machine?.revision} ${machine?.clusterTimeMs}`;
+    });
+    this.#invariants = [this.creation, new SamePredecessor(), this.committedEntries];
+  }
+
+  /** @throws InvariantViolation */
+  observe(observation: Observation, nowMs: number): void {
+    for (const invariant of this.#invariants)
+      if (invariant.eventTypes.includes(observation.type)) invariant.observe(observation, nowMs);
+  }
+
+  /** Reports that `hosts` get the directories of a restored cluster. */
+  restored({ genesis, start }: RestoredCluster, hosts: readonly SimulatedNode[]): void {
+    this.creation.restored(genesis.clusterId);
+    this.views.restored(start.revision);
+    for (const { id } of hosts) this.committedEntries.onDataLost(id);
+  }
+}

@@ -1,0 +1,106 @@
+/**
+ * The checks that assume one history: the invariants of Raft, liveness, and the judgement of the clients' responses.
+ * They apply as long as the run stays within what Raft tolerates.
+ *
+ *   intact majority ──► no majority: safety holds, but the cluster need not serve
+ *          └────────────────┴──► over: a second history is possible, and the responses so far are judged
+ */
+import type { MemberId } from '../../../raft/index.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import { Invariants } from '../../invariants/all-invariants.ts';
+import { InvariantViolation, type Observation } from '../../invariants/model/invariant.ts';
+import { BoundedStaleness } from '../../invariants/service/bounded-staleness.ts';
+import type { LeaseExpiryStats } from '../../invariants/service/lease-expiry.ts';
+import { Liveness, livenessOptions } from '../../invariants/service/liveness.ts';
+import type { ClientOperation, History } from '../../linearizability/index.ts';
+import { SERVED } from '../../workload/bulk-client.ts';
+import { BY_DEADLINE } from '../../workload/recording/call-recorder.ts';
+import { behindMs } from '../plan/clock-drift.ts';
+import type { RunPlan } from '../plan/plan.ts';
+import { CommittedArchive } from './archive.ts';
+import { type FaultFreePeriod, runFinalChecks, type RunRecord } from './final-checks.ts';
+
+export type ToleranceState =
+  | { readonly type: 'intact majority' | 'no majority' }
+  | { readonly type: 'over'; readonly leases: LeaseExpiryStats };
+
+export class SingleHistoryChecks {
+  readonly archive = new CommittedArchive();
+  readonly liveness: Liveness;
+  readonly #plan: RunPlan;
+  readonly #invariants: Invariants;
+  readonly #history: ClientOperation[] = [];
+  /** The requests without a response, by their call id. */
+  readonly #open = new Map<number, ClientOperation>();
+  readonly #faultFreePeriods: FaultFreePeriod[] = [];
+  #tolerance: ToleranceState = { type: 'intact majority' };
+
+  constructor(plan: RunPlan, founders: readonly MemberId[]) {
+    this.#plan = plan;
+    const boundedAge = new BoundedStaleness((fromMs, toMs) => behindMs(plan, fromMs, toMs));
+    this.#invariants = new Invariants(founders, { ...plan.timing, others: plan.spares }, [boundedAge]);
+    this.liveness = new Liveness(livenessOptions(plan.timing.maxElectionTimeoutMs));
+  }
+
+  get tolerance(): ToleranceState['type'] {
+    return this.#tolerance.type;
+  }
+
+  /** All requests that have ended, including those after the checks were over. */
+  get history(): History {
+    return this.#history;
+  }
+
+  /** Takes an event that `archive.completed` has returned. @throws InvariantViolation */
+  observe(observation: Observation, nowMs: number): void {
+    this.#invariants.observe(observation, nowMs);
+    this.liveness.observe(observation, nowMs);
+    if (observation.type === 'applied') this.archive.add(observation.entry, nowMs);
+  }
+
+  sent(operation: ClientOperation): void {
+    this.#open.set(operation.callId, operation);
+  }
+
+  record(operation: ClientOperation): void {
+    this.#open.delete(operation.callId);
+    this.#history.push(operation);
+  }
+
+  /**
+   * Whether a client's complaint is expected by now: no response without a majority, a lost update with two histories.
+   */
+  isExpectedError(error: unknown): boolean {
+    const invariant = error instanceof InvariantViolation ? error.invariant : null;
+    if (this.tolerance !== 'over') return this.tolerance === 'no majority' && invariant === SERVED;
+    if (invariant !== null) return invariant !== BY_DEADLINE;
+    return QuorateError.is(error) && (error.code === 'WRONG_CLUSTER' || error.code === 'HISTORY_FORKED');
+  }
+
+  /** Reports that no fault has an effect from `fromMs` on. */
+  markFaultFreeFrom(fromMs: number): void {
+    if (this.tolerance === 'intact majority')
+      this.#faultFreePeriods.push({ fromMs, untilMs: Number.POSITIVE_INFINITY });
+  }
+
+  onFaultsBegin(nowMs: number): void {
+    const calm = this.#faultFreePeriods.pop();
+    if (calm !== undefined) this.#faultFreePeriods.push({ ...calm, untilMs: Math.min(calm.untilMs, nowMs) });
+    this.liveness.onFaultsBegin();
+  }
+
+  lostMajority(nowMs: number): void {
+    this.onFaultsBegin(nowMs);
+    this.#tolerance = { type: 'no majority' };
+  }
+
+  /** Ends the checks and judges the responses so far. Later calls return the same result. @throws InvariantViolation */
+  end(state: Pick<RunRecord, 'nodes' | 'watchers' | 'hasRecovered'>, nowMs: number): LeaseExpiryStats {
+    if (this.#tolerance.type === 'over') return this.#tolerance.leases;
+    this.onFaultsBegin(nowMs);
+    const history = [...this.#history, ...this.#open.values()];
+    const story = { ...state, history, committed: this.archive.committed, faultFree: this.#faultFreePeriods };
+    this.#tolerance = { type: 'over', leases: runFinalChecks(this.#plan, story, nowMs) };
+    return this.#tolerance.leases;
+  }
+}

@@ -1,0 +1,159 @@
+/** Calculates which directed links between hosts a network fault blocks or slows down. */
+import type { DirectedLink, HostName, DelayedLink } from '../../network/network-conditions.ts';
+import type { FaultSpec } from './faults.ts';
+
+export interface HostNames {
+  readonly nodes: readonly HostName[];
+  readonly clients: readonly HostName[];
+  readonly watchers: readonly HostName[];
+}
+
+/** Returns the directed links that the fault blocks. `self` is the host of the node that the fault targets. */
+export function blockedLinks(spec: FaultSpec, self: HostName, hosts: HostNames): readonly DirectedLink[] {
+  const hostsOf = (numbers: readonly number[]): HostName[] =>
+    hosts.nodes.filter((_, i) => numbers.includes(i));
+  switch (spec.kind) {
+    case 'partition': {
+      const group = hostsOf(spec.group);
+      const rest = hosts.nodes.filter((host) => !group.includes(host));
+      return linksBetween(group, spec.clientsToo ? [...rest, ...hosts.clients.slice(0, 2)] : rest);
+    }
+    case 'older copies': {
+      const group = hostsOf([...spec.group, ...spec.behind]);
+      return linksBetween(
+        group,
+        hosts.nodes.filter((host) => !group.includes(host)),
+      );
+    }
+    case 'isolate':
+      return isolationLinks(self, spec.way, hosts);
+    case 'flap':
+    case 'crash in truncation':
+      return isolationLinks(self, 'both', hosts);
+    case 'stale leader':
+      return minorityCutLinks(self, spec.companions, hosts);
+    case 'bridge': {
+      const group = hostsOf(spec.group);
+      const rest = hosts.nodes.filter((host, i) => !group.includes(host) && i !== spec.bridge);
+      return linksBetween(group, rest);
+    }
+    case 'ring':
+      return nonRingLinks(hosts);
+    case 'one-way':
+      return toDirectedLinks(spec.pairs, hosts);
+    case 'deaf clients': {
+      const deaf = [...hosts.clients, ...hosts.watchers].filter((_, i) => spec.machines.includes(i));
+      return deaf.flatMap((to) => hosts.nodes.map((from) => ({ from, to })));
+    }
+    case 'crash':
+    case 'crash at step':
+    case 'left behind':
+    case 'stop':
+    case 'sleep':
+    case 'clog':
+    case 'lossy network':
+    case 'slow disk':
+    case 'stuck disk':
+    case 'failing disk':
+    case 'clock':
+    case 'clock jump':
+    case 'damage':
+    case 'slow links':
+    case 'slow shutdown':
+    case 'late copies':
+    case 'lost responses':
+    case 'resets':
+    case 'copied directory':
+    case 'short disk':
+    case 'lying disk':
+    case 'flood':
+    case 'broken transfer':
+    case 'other members':
+    case 'other version':
+    case 'growth':
+    case 'second init':
+    case 'emptied directories':
+    case 'rolling replacement':
+    case 'restored backup':
+      return [];
+  }
+}
+
+/** Returns the links in both directions between every host of the first list and every host of the second. */
+function linksBetween(these: readonly HostName[], those: readonly HostName[]): readonly DirectedLink[] {
+  return these.flatMap((a) =>
+    those.flatMap((b) => [
+      { from: a, to: b },
+      { from: b, to: a },
+    ]),
+  );
+}
+
+function isolationLinks(
+  self: HostName,
+  way: 'both' | 'in' | 'out',
+  { nodes }: HostNames,
+): readonly DirectedLink[] {
+  const others = nodes.filter((node) => node !== self);
+  const inward = others.map((from) => ({ from, to: self }));
+  const outward = others.map((to) => ({ from: self, to }));
+  if (way === 'in') return inward;
+  return way === 'out' ? outward : [...inward, ...outward];
+}
+
+/** Returns the links to block so that the nodes form a ring, in which each reaches only its two neighbours. */
+function nonRingLinks({ nodes }: HostNames): readonly DirectedLink[] {
+  return nodes.flatMap((from, i) =>
+    nodes.flatMap((to, j) => {
+      const distance = Math.abs(i - j);
+      const isNeighbour = distance === 1 || distance === nodes.length - 1;
+      return i === j || isNeighbour ? [] : [{ from, to }];
+    }),
+  );
+}
+
+/** Returns the links to block so that `self` and `companions` other nodes are cut off from the remaining nodes. */
+function minorityCutLinks(self: HostName, companions: number, { nodes }: HostNames): readonly DirectedLink[] {
+  const others = nodes.filter((node) => node !== self);
+  return linksBetween([self, ...others.slice(0, companions)], others.slice(companions));
+}
+
+function toDirectedLinks(
+  pairs: readonly (readonly [number, number])[],
+  { nodes }: HostNames,
+): readonly DirectedLink[] {
+  return pairs.map(([from, to]) => ({ from: nodes[from] ?? '', to: nodes[to] ?? '' }));
+}
+
+/** Returns the directed links to which the fault adds latency. `self` is the host of the fault's target node. */
+export function delayedLinks(
+  spec: FaultSpec,
+  self: HostName,
+  sinceMs: number,
+  hosts: HostNames,
+): readonly DelayedLink[] {
+  if (spec.kind === 'slow links') {
+    return slowLinks(spec, hosts).map((pair) => ({ ...pair, lateMs: spec.lateMs, sinceMs }));
+  }
+  if (spec.kind !== 'slow shutdown') return [];
+  const receivers = hosts.nodes.filter((host, i) => host !== self && spec.group.includes(i));
+  return receivers.map((to) => ({ from: self, to, lateMs: spec.lateMs, sinceMs }));
+}
+
+/**
+ * Returns the links that a "slow links" fault delays. With `clientsToo`, for each slow link from node i to node j, the
+ * link from client i to node j is slow as well.
+ */
+function slowLinks(
+  spec: Extract<FaultSpec, { kind: 'slow links' }>,
+  hosts: HostNames,
+): readonly DirectedLink[] {
+  const { clients, nodes } = hosts;
+  const ofNodes = toDirectedLinks(spec.pairs, hosts);
+  const clientPairs = spec.clientsToo ? spec.pairs : [];
+  const ofClients = clientPairs.flatMap(([from, to]): DirectedLink[] => {
+    const [client, node] = [clients[from], nodes[to]];
+    return client === undefined || node === undefined ? [] : [{ from: client, to: node }];
+  });
+  return [...ofNodes, ...ofClients];
+}

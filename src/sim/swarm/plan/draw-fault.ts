@@ -1,0 +1,228 @@
+/** Generates one fault of a given kind, with random parameters. */
+import type { RandomStream } from '../../kernel/random.ts';
+import { FEATURE_LEVELS } from '../../../wire/versions.ts';
+import { SPARES } from './faults.ts';
+import type { FaultSpec, FaultKind, FaultTarget } from './faults.ts';
+
+/** The feature level (format version) of a fictitious next release, used to simulate upgrades. */
+export const NEXT_LEVEL = FEATURE_LEVELS.max + 1;
+
+export function drawFaultSpec(
+  kind: FaultKind,
+  draws: RandomStream,
+  size: number,
+  target: FaultTarget = drawTarget(draws, size),
+): FaultSpec {
+  switch (kind) {
+    case 'crash':
+      return { kind, target, crashKind: draws.pick(['kill', 'power cut']) };
+    case 'left behind':
+      return { kind, target, crashKind: draws.pick(['kill', 'power cut']) };
+    case 'crash at step':
+      return { kind, target, crashKind: draws.pick(['kill', 'power cut']), steps: draws.between(1, 40) };
+    case 'crash in truncation':
+      return {
+        kind,
+        target: 'leader',
+        crashKind: draws.pick(['kill', 'power cut']),
+        steps: draws.between(1, 3),
+        downMs: draws.pick([1, 100, 1_000]),
+      };
+    case 'partition':
+      return { kind, group: drawGroup(draws, size), clientsToo: draws.chance(40) };
+    case 'isolate':
+      return { kind, target, way: draws.pick(['both', 'both', 'in', 'out']) };
+    case 'stale leader':
+      return {
+        kind,
+        target: 'leader',
+        rate: draws.pick([0.05, 0.2, 0.5]),
+        slowMs: draws.pick([0, 50, 400]),
+        companions: draws.below((size - 1) >> 1),
+      };
+    case 'bridge': {
+      const bridge = draws.below(size);
+      return { kind, bridge, group: drawGroup(draws, size).filter((node) => node !== bridge) };
+    }
+    case 'one-way':
+      return { kind, pairs: drawPairs(draws, size) };
+    case 'slow links':
+      return {
+        kind,
+        pairs: drawPairs(draws, size),
+        lateMs: draws.pick([50, 200, 500, 1_500]),
+        clientsToo: draws.chance(50),
+      };
+    case 'slow shutdown':
+      return { kind, target: 'leader', group: drawGroup(draws, size), lateMs: draws.pick([50, 200, 500]) };
+    case 'late copies':
+      return { kind, percent: draws.pick([5, 20, 50]), lateMs: draws.pick([50, 300, 2_000]) };
+    case 'lost responses':
+      return { kind, percent: draws.pick([5, 30, 60]) };
+    case 'resets':
+      return { kind, target, everyMs: draws.pick([20, 100, 400]) };
+    case 'deaf clients':
+      return { kind, machines: [0, 1, 2, 3, 4, 5].filter(() => draws.chance(50)) };
+    case 'short disk':
+      return { kind, target, companions: draws.below(size), share: draws.pick([0.9, 0.9, 0.4, 0.2, 0.1]) };
+    case 'copied directory':
+      return { kind, target, of: draws.pick(['itself', 'itself', 'itself', 'another']) };
+    case 'flap':
+      return { kind, target, everyMs: draws.pick([20, 100, 400, 1_500]) };
+    case 'lossy network':
+      return { kind, linkQuality: drawLinkQuality(draws) };
+    case 'slow disk':
+      return {
+        kind,
+        target,
+        faults: {
+          slowSyncPercent: draws.pick([5, 30, 100]),
+          slowSyncMs: { minMs: 5, maxMs: draws.pick([50, 400, 2_000]) },
+        },
+      };
+    case 'failing disk':
+      return {
+        kind,
+        target,
+        faults: draws.chance(50) ? { full: true } : { writeErrorPercent: 20, readErrorPercent: 10 },
+      };
+    case 'clock':
+      return { kind, target, rate: draws.pick([0.5, 0.9, 1.1, 2]) };
+    case 'clock jump':
+      return { kind, target, aheadMs: draws.pick([100, 1_000, 60_000, 3_600_000]) };
+    case 'damage':
+      return { kind, target, ...drawDamage(draws) };
+    case 'flood':
+      return { kind, everyMs: draws.pick([100, 250, 500]) };
+    case 'broken transfer':
+      return {
+        kind,
+        target,
+        end: draws.pick(['sender', 'receiver']),
+        how: draws.pick(['stop', 'kill', 'power cut']),
+        chunks: draws.between(1, 4),
+        downMs: draws.pick([1, 100, 1_000]),
+      };
+    case 'lying disk':
+      return { kind, target, steps: draws.between(1, 40), beyond: draws.pick([1, 1, 4]) };
+    case 'other members':
+      return { kind, target: draws.chance(50) ? size + draws.below(SPARES) : target };
+    case 'other version':
+      return { kind, target, maxLevel: draws.pick([FEATURE_LEVELS.max, NEXT_LEVEL, NEXT_LEVEL, NEXT_LEVEL]) };
+    case 'emptied directories':
+      return { kind, group: draws.chance(25) ? allNodeNumbers(size) : drawGroup(draws, size) };
+    case 'older copies':
+      return { kind, ...drawOlderCopies(draws, size) };
+    case 'restored backup':
+      return { kind, ...drawRestoredNodes(draws, size), times: draws.between(1, 2) };
+    case 'growth':
+    case 'second init':
+    case 'rolling replacement':
+    case 'stop':
+    case 'sleep':
+    case 'clog':
+    case 'stuck disk':
+      return { kind, target };
+    case 'ring':
+      return { kind };
+  }
+}
+
+function drawTarget(draws: RandomStream, size: number): FaultTarget {
+  if (draws.chance(40)) return 'leader';
+  return draws.chance(20) ? 'follower' : draws.below(size);
+}
+
+/** Returns a random subset of the node numbers that is neither empty nor the whole cluster. */
+function drawGroup(draws: RandomStream, size: number): readonly number[] {
+  const group = allNodeNumbers(size).filter(() => draws.chance(50));
+  if (group.length === 0 || group.length === size) return [draws.below(size)];
+  return group;
+}
+
+function allNodeNumbers(size: number): readonly number[] {
+  return Array.from({ length: size }, (_, i) => i);
+}
+
+function drawOlderCopies(
+  draws: RandomStream,
+  size: number,
+): Omit<Extract<FaultSpec, { kind: 'older copies' }>, 'kind'> {
+  const isApart = draws.chance(70);
+  // The first node alone may have been the whole cluster when the first copies were made.
+  if (draws.chance(25)) return { group: [0], behind: [], of: 'first', isApart };
+  const of = draws.pick(['now', 'now', 'first'] as const);
+  if (draws.chance(40))
+    return {
+      group: draws.chance(25) ? allNodeNumbers(size) : drawGroup(draws, size),
+      behind: [],
+      of,
+      isApart,
+    };
+  // The smallest majority, of which some nodes get copies and the others miss writes.
+  const first = draws.below(size);
+  const majority = allNodeNumbers((size >> 1) + 1).map((position) => (first + position) % size);
+  const copied = draws.between(1, majority.length);
+  return { group: majority.slice(0, copied), behind: majority.slice(copied), of, isApart };
+}
+
+/** Restores on all nodes, on all but one that keeps running, or as a second cluster beside the first. */
+function drawRestoredNodes(
+  draws: RandomStream,
+  size: number,
+): Pick<Extract<FaultSpec, { kind: 'restored backup' }>, 'group' | 'members'> {
+  const one = draws.below(size);
+  return draws.pick([
+    { group: allNodeNumbers(size + SPARES), members: 'all' },
+    { group: allNodeNumbers(size + SPARES).filter((node) => node !== one), members: 'all' },
+    { group: [one], members: 'group' },
+    { group: drawGroup(draws, size), members: 'group' },
+  ] as const);
+}
+
+function drawPairs(draws: RandomStream, size: number): readonly (readonly [number, number])[] {
+  const pairs: (readonly [number, number])[] = [];
+  const percent = draws.pick([10, 30, 60]);
+  for (let from = 0; from < size; from += 1) {
+    for (let to = 0; to < size; to += 1) {
+      if (from !== to && draws.chance(percent)) pairs.push([from, to]);
+    }
+  }
+  return pairs;
+}
+
+function drawLinkQuality(draws: RandomStream): Extract<FaultSpec, { kind: 'lossy network' }>['linkQuality'] {
+  return {
+    minDelayMs: draws.pick([0.3, 5, 30]),
+    delaySpreadMs: draws.pick([1, 20, 100]),
+    lossPercent: draws.pick([0, 0, 5, 30]),
+    messages: {
+      dropped: draws.pick([0, 2, 20]),
+      doubled: draws.pick([0, 2, 20]),
+      delayed: draws.pick([0, 2, 20]),
+      replayed: draws.pick([0, 2, 10]),
+    },
+  };
+}
+
+function drawDamage(draws: RandomStream): Pick<Extract<FaultSpec, { kind: 'damage' }>, 'damage' | 'moment'> {
+  const damage = draws.pick([
+    { kind: 'bit flip', of: 'record' },
+    { kind: 'bit flip', of: 'record' },
+    { kind: 'bit flip', of: 'newest block' },
+    { kind: 'bit flip', of: 'newest block' },
+    { kind: 'bit flip', of: 'file' },
+    { kind: 'bit flip', of: 'snapshot' },
+    { kind: 'lost record' },
+    { kind: 'hole' },
+    { kind: 'lost batches', behind: 1 },
+    { kind: 'lost batches', behind: 1 },
+    { kind: 'lost batches', behind: 4 },
+    { kind: 'lost file' },
+    { kind: 'lost log' },
+    { kind: 'wiped' },
+  ] as const);
+  if (damage.kind === 'lost batches' && damage.behind === 1) return { damage, moment: 'after a vote' };
+  const isOfNewest = damage.kind === 'bit flip' && damage.of === 'newest block';
+  return { damage, moment: isOfNewest ? 'before the watermark' : 'at once' };
+}

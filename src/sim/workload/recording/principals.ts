@@ -1,0 +1,19 @@
+/** Chooses the identity (certificate, token or address) with which a simulated client machine connects to nodes. */
+import type { ClientPrincipal } from '../../../kv/contract/principal.ts';
+import { addressPrincipal, namedPrincipal } from '../../../wire/names/principals.ts';
+import type { RandomStream } from '../../kernel/random.ts';
+
+const ADDRESSES = 3;
+
+/**
+ * Chooses a client machine's identity at random: its own certificate, a token shared with other machines, a fixed
+ * address, or an address that varies between connections.
+ */
+export function drawPrincipal(host: string, draws: RandomStream): () => ClientPrincipal {
+  return draws.pick([
+    () => namedPrincipal('cert', host),
+    () => namedPrincipal('token', 'fleet'),
+    () => addressPrincipal(host),
+    () => addressPrincipal(`${host}.${draws.below(ADDRESSES)}`),
+  ]);
+}

@@ -1,0 +1,98 @@
+/**
+ * Draws random transactions: conditions of every kind on existing and missing keys and ranges, and steps that may
+ * affect each other. Many transactions fail in the middle, some are refused before they reach the log, and some only
+ * read.
+ */
+import type {
+  Compare,
+  Condition,
+  KvRecord,
+  Operand,
+  TxnOperation,
+  TxnStep,
+} from '../../../kv/contract/operation.ts';
+import type { RandomStream } from '../../kernel/random.ts';
+import { generatorsFor } from '../../model/operations.ts';
+import type { WriteSource } from '../../model/row.ts';
+import { drawAnyKey, drawRange, bytes, drawGet, drawScan, singleKey } from './keys.ts';
+import type { KnownState } from './client-knowledge.ts';
+import { drawHistoricalRead } from './historical-reads.ts';
+import { pickWeighted, createWriteSource } from './writes.ts';
+
+const MAX_DEPTH = 3;
+const OPERATORS = ['=', '!=', '<', '>'] as const;
+const OPERANDS = ['value', 'value', 'version', 'createRevision', 'modRevision', 'lease'] as const;
+
+/** The kinds of steps: the writes from the table of operations, a read, and a nested transaction. */
+const STEPS = [...generatorsFor('txn'), { weight: 20, kind: 'read' }, { weight: 10, kind: 'txn' }] as const;
+
+/** Two contradictory conditions, with which a put always fails. */
+const IMPOSSIBLE: readonly Condition[] = [{ type: 'absent' }, { type: 'present' }];
+
+export function drawRandomTxn(draws: RandomStream, known: KnownState, unique: string): TxnOperation {
+  return new TxnGenerator(draws, known, unique).txn(1);
+}
+
+class TxnGenerator {
+  readonly #draws: RandomStream;
+  readonly #known: KnownState;
+  readonly #source: WriteSource;
+
+  constructor(draws: RandomStream, known: KnownState, unique: string) {
+    this.#draws = draws;
+    this.#known = known;
+    let values = 0;
+    this.#source = createWriteSource(draws, known, () => {
+      values += 1;
+      return `${unique}.${values}`;
+    });
+  }
+
+  txn(depth: number): TxnOperation {
+    const when = this.#several(0, 2, () => this.#compare());
+    return { type: 'txn', when, do: this.#branch(depth), otherwise: this.#branch(depth) };
+  }
+
+  #branch(depth: number): readonly TxnStep[] {
+    if (this.#draws.chance(30)) return this.#several(0, 2, () => this.#read());
+    const steps = this.#several(1, 3, () => this.#step(depth));
+    // Sometimes append a put that must fail, to test that the earlier steps are rolled back.
+    return this.#draws.chance(20) ? [...steps, this.#failingPut()] : steps;
+  }
+
+  #several<Item>(least: number, most: number, draw: () => Item): readonly Item[] {
+    return Array.from({ length: this.#draws.between(least, most) }, draw);
+  }
+
+  #step(depth: number): TxnStep {
+    const choice = pickWeighted(this.#draws, STEPS);
+    if ('draw' in choice) return choice.draw(this.#source);
+    return choice.kind === 'read' || depth === MAX_DEPTH ? this.#read() : this.txn(depth + 1);
+  }
+
+  #read(): TxnStep {
+    const kind = this.#draws.below(100);
+    if (kind < 40) return drawGet(this.#draws);
+    return kind < 70 ? drawScan(this.#draws) : drawHistoricalRead(this.#draws, this.#known);
+  }
+
+  #failingPut(): TxnStep {
+    const [key, value] = [this.#source.key('any'), this.#source.value()];
+    return { type: 'put', key, value, conditions: IMPOSSIBLE, returnPrevious: this.#draws.chance(30) };
+  }
+
+  #compare(): Compare {
+    const key = drawAnyKey(this.#draws);
+    const target = this.#draws.chance(20) ? drawRange(this.#draws) : singleKey(key);
+    const operand = this.#operand(this.#known.records.get(key));
+    return { target, operator: this.#draws.pick(OPERATORS), operand };
+  }
+
+  #operand(known: KvRecord | undefined): Operand {
+    const type = this.#draws.pick(OPERANDS);
+    if (type === 'value') return { type, value: known?.value ?? bytes('0') };
+    if (type === 'lease') return { type, lease: BigInt(this.#draws.below(2)) };
+    const number = Math.max(0, (known?.[type] ?? 0) + this.#draws.between(-1, 1));
+    return { type, number };
+  }
+}

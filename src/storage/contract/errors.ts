@@ -1,0 +1,95 @@
+/** The errors for a data directory that cannot be opened or used. Each has a code, a message and usually a hint. */
+import type { Membership } from '../../raft/contract/membership.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import {
+  INITIAL_FEATURE_LEVEL,
+  describeRequiredRelease,
+  releaseOfLevel,
+  type VersionRange,
+} from '../../wire/versions.ts';
+
+/**
+ * The advice shown to the operator when data is lost or damaged. It assumes a single-node cluster, because a node with
+ * peers fetches its data again automatically (replacement.ts).
+ */
+const DATA_LOSS_HINT =
+  'No other node has this data, so keep this directory. Put back a copy of it, or restore a snapshot (quorate snapshot restore).';
+
+export function corruptError(message: string, cause?: unknown): QuorateError {
+  return new QuorateError('CORRUPT', message, { details: { hint: DATA_LOSS_HINT }, cause });
+}
+
+export function dataLossError(message: string): QuorateError {
+  return new QuorateError('RECOVERING', `${message}: acknowledged data may be lost here`, {
+    details: { hint: DATA_LOSS_HINT },
+  });
+}
+
+export function unsupportedFormatError(what: string, version: number, known: number): QuorateError {
+  return new QuorateError(
+    'FORMAT_UNSUPPORTED',
+    `${what} has format ${version}; this version of Quorate reads format ${known}`,
+    {
+      details: { hint: 'Start the version of Quorate that wrote this directory; nothing in it was changed.' },
+    },
+  );
+}
+
+/** Throws FORMAT_UNSUPPORTED if the cluster uses features that this version does not have. */
+export function assertFeatureLevel(
+  { level = INITIAL_FEATURE_LEVEL }: Pick<Membership, 'level'>,
+  levels: VersionRange,
+  what: string,
+): void {
+  const needed = describeRequiredRelease(level, levels);
+  if (needed === null) return;
+  throw new QuorateError(
+    'FORMAT_UNSUPPORTED',
+    `${what} has the feature level ${releaseOfLevel(level)}, which this version does not support`,
+    { details: { hint: `Start ${needed}; nothing was changed.` } },
+  );
+}
+
+export function lockedError(path: string, cause?: unknown): QuorateError {
+  return new QuorateError('DATA_LOCKED', `another process has ${path} open`, {
+    details: { hint: 'Stop that process, or give this node a data directory of its own.' },
+    cause,
+  });
+}
+
+export function unusableDirectoryError(
+  path: string,
+  why: string,
+  hint: string,
+  cause?: unknown,
+): QuorateError {
+  return new QuorateError('DATA_DIR_UNUSABLE', `${path} ${why}`, { details: { hint }, cause });
+}
+
+export function wrongNodeError(path: string, owner: string, requested: string): QuorateError {
+  return new QuorateError('WRONG_NODE', `${path} belongs to node ${owner}, not to ${requested}`, {
+    details: { hint: `Start it with the id ${owner}, or name the data directory of ${requested}.` },
+  });
+}
+
+/**
+ * Returns the error for a failed write of a nonessential file, such as a new snapshot. If the disk is full, the code is
+ * NO_SPACE: existing data is intact, and the caller may retry. Otherwise the code is IO_FAILED.
+ */
+export function nonessentialWriteError(what: string, cause: Error): QuorateError {
+  const code = 'code' in cause ? cause.code : undefined;
+  if (code !== 'ENOSPC' && code !== 'EDQUOT') return ioError(what, cause);
+  return new QuorateError('NO_SPACE', `${what}: the disk is full`, { cause });
+}
+
+/**
+ * Wraps a disk error as IO_FAILED. The node must stop after a failed write. If it continued, LevelDB could report later
+ * writes as durable and still lose them (docs/storage.md).
+ */
+export function ioError(what: string, cause: Error): QuorateError {
+  if (QuorateError.is(cause)) return cause;
+  return new QuorateError('IO_FAILED', `${what}: ${cause.message}`, {
+    details: { hint: 'Check the disk (space, health, mount), then start the node again.' },
+    cause,
+  });
+}

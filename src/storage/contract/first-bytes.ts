@@ -1,8 +1,0 @@
-import type { EngineRecord } from './interfaces.ts';
-
-/** Returns the shortest prefix of `records` whose size reaches `bytesMax`, or all records if their total is smaller. */
-export function firstBytes(records: readonly EngineRecord[], bytesMax: number): readonly EngineRecord[] {
-  let bytes = 0;
-  const last = records.findIndex(({ key, value }) => (bytes += key.length + value.length) >= bytesMax);
-  return last < 0 ? records : records.slice(0, last + 1);
-}

@@ -1,0 +1,31 @@
+/**
+ * Repeats a file operation while the process or the system has no free file descriptor. Such a lack usually passes: the
+ * node closes connections of clients within a second (server/space/descriptor-monitor.ts).
+ */
+import { setTimeout as pause } from 'node:timers/promises';
+import { errorCodeOf } from '../directory/folder.ts';
+
+const RETRY_MS = 100;
+/** 10 s in all. The operation then fails with its own error. */
+const MAX_RETRIES = 100;
+
+/** Returns true if a file could not be opened because the process (EMFILE) or the system (ENFILE) has too many open. */
+export function isOutOfDescriptors(error: unknown): boolean {
+  const code = errorCodeOf(error);
+  return code === 'EMFILE' || code === 'ENFILE';
+}
+
+/** `attempt` must have no effect if it fails with an error for which `isRetryable` is true. */
+export async function retryIfOutOfDescriptors<T>(
+  attempt: () => Promise<T>,
+  isRetryable: (error: unknown) => boolean = isOutOfDescriptors,
+): Promise<T> {
+  for (let retries = 0; ; retries += 1) {
+    try {
+      return await attempt();
+    } catch (error) {
+      if (retries === MAX_RETRIES || !isRetryable(error)) throw error;
+    }
+    await pause(RETRY_MS);
+  }
+}

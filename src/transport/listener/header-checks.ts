@@ -1,0 +1,136 @@
+/**
+ * Checks the headers of a request before a port accepts it, to protect the node from malicious web pages. A request
+ * with an `Origin` header is accepted only from the allowed origins, which prevents cross-site WebSocket hijacking. A
+ * request with an unknown `Host` is refused, which prevents DNS rebinding. All functions are pure.
+ */
+import { isIP } from 'node:net';
+import type { IncomingHttpHeaders } from 'node:http';
+import type { ErrorCode } from '../../wire/errors.ts';
+
+export interface HeaderRules {
+  readonly subprotocol: string;
+  /** The accepted values of the `Origin` header, exactly as browsers send them: `https://console.example.org`. */
+  readonly allowedOrigins: readonly string[];
+  /**
+   * The host names, without a port, that the `Host` header may contain. IP addresses and `localhost` are always
+   * allowed.
+   */
+  readonly allowedHosts: readonly string[];
+  /**
+   * Returns true to allow a host name that is not in `allowedHosts`, such as a name in the node's certificate. `host`
+   * is in lower case.
+   */
+  readonly isOwnHost?: (host: string) => boolean;
+  /** Whether web pages from `origin` get read-only access: they may send GET requests, but cannot open a WebSocket. */
+  readonly mayRead?: (origin: string) => boolean;
+}
+
+export interface HttpRejection {
+  readonly status: number;
+  readonly code: ErrorCode;
+  readonly message: string;
+}
+
+/** Checks the headers of a plain HTTP request. Returns the rejection, or null if the request is accepted. */
+export function checkRequestHeaders(
+  headers: IncomingHttpHeaders,
+  rules: HeaderRules,
+  method = 'GET',
+): HttpRejection | null {
+  const mayRead = method === 'GET' || method === 'OPTIONS' ? rules.mayRead : undefined;
+  return checkHost(headers.host, rules) ?? checkOrigin(headers, rules, mayRead) ?? checkEmbedding(headers);
+}
+
+export function checkUpgradeHeaders(headers: IncomingHttpHeaders, rules: HeaderRules): HttpRejection | null {
+  return checkHost(headers.host, rules) ?? checkOrigin(headers, rules) ?? checkSubprotocol(headers, rules);
+}
+
+/**
+ * Refuses a request with several `Host` headers, because a proxy and the node might each use a different header (RFC
+ * 9112, section 3.2).
+ */
+export function checkSingleHost(rawHeaders: readonly string[]): HttpRejection | null {
+  const hosts = rawHeaders.filter((name, at) => at % 2 === 0 && name.toLowerCase() === 'host');
+  if (hosts.length < 2) return null;
+  return { status: 400, code: 'INVALID_ARGUMENT', message: 'the request has more than one Host header' };
+}
+
+/** Refuses an HTTP/1.1 request without a `Host` header (RFC 9112, section 3.2). */
+export function checkHostPresent(httpVersion: string, { host }: IncomingHttpHeaders): HttpRejection | null {
+  if (httpVersion !== '1.1' || host !== undefined) return null;
+  return { status: 400, code: 'INVALID_ARGUMENT', message: 'the request has no Host header' };
+}
+
+function checkHost(header: string | undefined, rules: HeaderRules): HttpRejection | null {
+  // Accept a request without `Host`, which HTTP/1.0 allows. Load balancers' health checks omit it; browsers never do.
+  if (header === undefined) return null;
+  const host = hostOf(header);
+  if (host !== null && (isIP(host) !== 0 || host === 'localhost' || allowsHost(rules, host))) return null;
+  const named = host === null || !/^[\w.-]{1,253}$/u.test(host) ? 'the name in the Host header' : `"${host}"`;
+  return {
+    status: 403,
+    code: 'INVALID_ARGUMENT',
+    message:
+      `${named} is neither an address nor an allowed host of this node; ` +
+      'start it with that name in --allowed-hosts, or connect by IP address',
+  };
+}
+
+function allowsHost(rules: HeaderRules, host: string): boolean {
+  return (
+    rules.allowedHosts.some((allowed) => allowed.toLowerCase() === host) || rules.isOwnHost?.(host) === true
+  );
+}
+
+/**
+ * Extracts the host from a `Host` header such as `a`, `a:1` or `[::1]:1`, in lower case and without port or brackets.
+ * Returns null if the header is malformed.
+ */
+function hostOf(header: string): string | null {
+  const match = /^(?:\[([0-9a-f:.]+)\]|([^\s:/?#@[\]]+))(?::\d{1,5})?$/iu.exec(header);
+  return (match?.[1] ?? match?.[2])?.toLowerCase() ?? null;
+}
+
+function checkOrigin(
+  headers: IncomingHttpHeaders,
+  { allowedOrigins }: HeaderRules,
+  mayRead: HeaderRules['mayRead'] = () => false,
+): HttpRejection | null {
+  // Clients of WebSocket version 8, which ws still supports, send `Sec-WebSocket-Origin` instead of `Origin`.
+  const { origin: plain, 'sec-websocket-origin': old } = headers;
+  if (plain === undefined && old === undefined) return null;
+  const origins = [plain, old].flat().filter((each) => each !== undefined);
+  if (origins.every((origin) => allowedOrigins.includes(origin) || mayRead(origin))) return null;
+  return {
+    status: 403,
+    code: 'INVALID_ARGUMENT',
+    message: 'this Origin is not allowed; add it to the allowed origins if its pages may use this cluster',
+  };
+}
+
+/**
+ * Refuses the requests that a browser sends when a page of another site embeds a URL of this node as an image, script
+ * or frame. These requests have no `Origin` header, so the origin check misses them. Such a page cannot read the
+ * responses. But it could make the node take snapshots repeatedly, or learn from load errors which keys exist. Ordinary
+ * links to the node are allowed.
+ */
+function checkEmbedding(headers: IncomingHttpHeaders): HttpRejection | null {
+  const site = headers['sec-fetch-site'];
+  const isCrossOrigin = site === 'cross-site' || site === 'same-site';
+  if (!isCrossOrigin || headers.origin !== undefined || headers['sec-fetch-dest'] === 'document') return null;
+  return {
+    status: 403,
+    code: 'INVALID_ARGUMENT',
+    message: 'pages of other origins may link to this node, but not embed its responses',
+  };
+}
+
+function checkSubprotocol(headers: IncomingHttpHeaders, rules: HeaderRules): HttpRejection | null {
+  const offered = headers['sec-websocket-protocol']?.split(',').map((each) => each.trim()) ?? [];
+  if (offered.includes(rules.subprotocol)) return null;
+  return {
+    status: 400,
+    code: 'PROTOCOL_MISMATCH',
+    message: `this port needs the WebSocket subprotocol ${rules.subprotocol}`,
+  };
+}

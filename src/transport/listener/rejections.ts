@@ -1,0 +1,38 @@
+/** Builds and sends the error responses for refused requests. */
+import type { ServerResponse } from 'node:http';
+import type { HttpRejection } from './header-checks.ts';
+import type { FrameSocket } from '../sockets/frame-socket.ts';
+import { CLOSE_UNAUTHORIZED, closeWith } from '../sockets/socket-options.ts';
+
+export function sendRejection(response: ServerResponse, rejection: HttpRejection): void {
+  const headers = { 'content-type': 'application/json', 'cache-control': 'no-store', connection: 'close' };
+  if (rejection.status === 401) response.setHeader('www-authenticate', 'Bearer');
+  response.writeHead(rejection.status, headers);
+  response.end(rejectionBody(rejection));
+}
+
+/**
+ * Returns a complete HTTP error response as text, for sockets without a response object (upgrades, and data that is not
+ * HTTP). The reason is also in the status line, because WebSocket clients report that line and rarely the body.
+ */
+export function formatRawRejection(rejection: HttpRejection): string {
+  const body = rejectionBody(rejection);
+  const head = [
+    `HTTP/1.1 ${rejection.status} ${rejection.message}`,
+    'content-type: application/json',
+    `content-length: ${Buffer.byteLength(body)}`,
+    'connection: close',
+    ...(rejection.status === 401 ? ['www-authenticate: Bearer'] : []),
+  ];
+  return `${head.join('\r\n')}\r\n\r\n${body}`;
+}
+
+/** Closes an open WebSocket with the close code "Unauthorized", and sends the rejection as the close reason. */
+export function sendUnauthorizedClose(socket: FrameSocket, { code, message }: HttpRejection): void {
+  socket.on('error', () => {});
+  closeWith(socket, CLOSE_UNAUTHORIZED, `${code}: ${message}`);
+}
+
+function rejectionBody({ code, message }: HttpRejection): string {
+  return `${JSON.stringify({ code, message })}\n`;
+}

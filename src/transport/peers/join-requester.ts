@@ -1,0 +1,110 @@
+/**
+ * Asks the other nodes to admit this node to their cluster, or to report the current members. This node opens a
+ * short-lived connection to every peer, even to peers that would normally dial this node. It sends `joinRequest`, and
+ * the peer replies with `onAdmitted` or `reject` and closes the connection. The request is repeated after a pause,
+ * until `stop` is called.
+ */
+import type { Membership } from '../../raft/contract/membership.ts';
+import type { LogIndex } from '../../raft/contract/types.ts';
+import type { ErrorCode } from '../../wire/errors.ts';
+import { decodePeerFrame, encodePeerMessages } from '../../wire/messages/peer-codec.ts';
+import type { Genesis, LogHistoryMessage, JoinRequest } from '../../wire/messages/peer-protocol.ts';
+import { systemClock } from '../sockets/clock.ts';
+import type { Clock } from '../sockets/clock.ts';
+import { Dialler } from './dialler.ts';
+import { dialWebSocket } from '../sockets/dial-socket.ts';
+import type { FrameSocket } from '../sockets/frame-socket.ts';
+import { linkTuning } from './link-tuning.ts';
+import type { LinkTuning } from './link-tuning.ts';
+import { groupAddressesByPeer } from './peer-links-io.ts';
+import type { PeerLinksOptions } from './peer-links-io.ts';
+import { CLOSE_GOING_AWAY } from '../sockets/socket-options.ts';
+
+/** The pause between two requests to the same node. Retrying sooner would only get the same rejection. */
+const PAUSE_MS = 1_000;
+
+export interface JoinRequesterHandlers {
+  /** Called when a peer answers that this node is a member of its cluster. */
+  onAdmitted(genesis: Genesis, membership: Membership, index: LogIndex): void;
+  /** Called when a peer has refused the request or cannot decide it yet. */
+  onRejected(peer: string, reason: string, code: ErrorCode): void;
+  /** Called when a peer answers that it has another history than this node. */
+  onHistoryReport(peer: string, report: LogHistoryMessage): void;
+  /** Called when the server at a peer's address responds, but is not that node's peer port. */
+  onWrongServer(peer: string, reason: string): void;
+}
+
+export class JoinRequester {
+  readonly #options: PeerLinksOptions;
+  readonly #createRequest: () => JoinRequest;
+  readonly #handlers: JoinRequesterHandlers;
+  readonly #clock: Clock;
+  readonly #tuning: LinkTuning;
+  readonly #diallers: readonly Dialler[];
+  readonly #sockets = new Set<FrameSocket>();
+  #isDone = false;
+
+  constructor(options: PeerLinksOptions, createRequest: () => JoinRequest, handlers: JoinRequesterHandlers) {
+    this.#options = options;
+    this.#createRequest = createRequest;
+    this.#handlers = handlers;
+    this.#clock = options.clock ?? systemClock;
+    const backoff = { minBackoffMs: PAUSE_MS, maxBackoffMs: PAUSE_MS };
+    this.#tuning = linkTuning(options.heartbeatMs, { ...options.tuning, ...backoff });
+    const others = [...groupAddressesByPeer(options.peers)].filter(([id]) => id !== options.self.nodeId);
+    this.#diallers = others.map(([id, addresses]) => {
+      const dialler: Dialler = new Dialler(
+        {
+          id,
+          maxFrameBytes: options.maxFrameBytes,
+          random: options.random,
+          clock: this.#clock,
+          dial: options.dial ?? dialWebSocket,
+          tuning: this.#tuning,
+        },
+        addresses,
+        {
+          onOpen: (socket) => this.#sendRequest(id, socket, dialler),
+          onWrongServer: (_address, reason) => this.#handlers.onWrongServer(id, reason),
+        },
+      );
+      return dialler;
+    });
+  }
+
+  start(): void {
+    for (const dialler of this.#diallers) dialler.start();
+  }
+
+  stop(): void {
+    this.#isDone = true;
+    for (const dialler of this.#diallers) dialler.stop();
+    for (const socket of this.#sockets) socket.terminate();
+  }
+
+  #sendRequest(peer: string, socket: FrameSocket, dialler: Dialler): void {
+    const responseMs = Math.max(PAUSE_MS, this.#tuning.dialTimeoutMs);
+    const cancel = this.#clock.schedule(responseMs, () => socket.terminate());
+    this.#sockets.add(socket);
+    socket.on('message', (data) => this.#onResponse(peer, socket, data));
+    socket.on('error', () => {});
+    socket.on('close', () => {
+      cancel();
+      this.#sockets.delete(socket);
+      dialler.redial();
+    });
+    socket.send(encodePeerMessages([this.#createRequest()]));
+  }
+
+  #onResponse(peer: string, socket: FrameSocket, data: unknown): void {
+    if (this.#isDone) return;
+    const decoded = data instanceof Uint8Array ? decodePeerFrame(data, this.#options) : null;
+    const [message] = decoded?.ok === true ? decoded.value : [];
+    socket.close(CLOSE_GOING_AWAY);
+    if (message?.type === 'admitted')
+      this.#handlers.onAdmitted(message.genesis, message.membership, message.index);
+    if (message?.type === 'outline' || message?.type === 'forked')
+      this.#handlers.onHistoryReport(peer, message);
+    if (message?.type === 'reject') this.#handlers.onRejected(peer, message.message, message.code);
+  }
+}

@@ -1,0 +1,39 @@
+/**
+ * Builds the key prefixes of locks, elections and similar wait queues. Each waiter has a sequential key: a key made of
+ * the queue's prefix and the revision that created the key. The code that creates sequential keys and the code that
+ * lists them share these functions.
+ *
+ *   lock jobs/nightly     ~lock/jobs/nightly#0000000000000042
+ *   election primary      ~election/primary#0000000000000057
+ *
+ * Each prefix ends with #, which an escaped name cannot contain, so no prefix is a prefix of another. In a name, # is
+ * escaped as %23 and % as %25.
+ */
+import type { Bytes } from '../../kv/contract/operation.ts';
+import { QuorateError } from '../errors.ts';
+import { encoder } from '../bytes/text-coders.ts';
+
+export type WaitQueueKind = 'lock' | 'election' | 'semaphore' | 'barrier' | 'queue';
+
+const LONE_SURROGATE = /\p{Surrogate}/u;
+const SEQUENTIAL_SUFFIX_DIGITS = 16;
+
+/** Returns the key prefix of the wait queue of the named lock, election, semaphore, barrier or queue. */
+export function waitQueuePrefix(kind: WaitQueueKind, name: string): Bytes {
+  if (typeof name !== 'string' || name === '' || LONE_SURROGATE.test(name)) {
+    throw new QuorateError('INVALID_ARGUMENT', `the name of a ${kind} must be a non-empty string`);
+  }
+  const escaped = name.replaceAll('%', '%25').replaceAll('#', '%23');
+  return encoder.encode(`~${kind}/${escaped}#`);
+}
+
+/**
+ * Returns a waiter's key (its sequential key): the wait queue's prefix `waitQueue`, followed by the revision as 16
+ * digits.
+ */
+export function toSequentialKey(waitQueue: Bytes, revision: number): Bytes {
+  return Uint8Array.from([
+    ...waitQueue,
+    ...encoder.encode(String(revision).padStart(SEQUENTIAL_SUFFIX_DIGITS, '0')),
+  ]);
+}

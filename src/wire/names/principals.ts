@@ -1,0 +1,41 @@
+/**
+ * Creates and validates principals: the strings that identify clients, such as `cert:app` (kv/contract/principal.ts).
+ * Such a string contains only printable ASCII, so its length equals its size in bytes, and it cannot contain terminal
+ * escapes.
+ */
+import type { Principal, ClientPrincipal } from '../../kv/contract/principal.ts';
+import { networkOf } from './networks.ts';
+import { encoder } from '../bytes/text-coders.ts';
+
+/**
+ * Maximum length of a client identity such as `cert:app`, in characters; longer names are truncated. Any certificate
+ * name fits: it has at most 64 characters (X.520), and percent-encoding turns each character into at most 12.
+ */
+const MAX_PRINCIPAL_LENGTH = 800;
+const PRINCIPAL = /^(?:cert|token|address):[!-~]*$/u;
+
+export function namedPrincipal(kind: 'cert' | 'token', name: string): ClientPrincipal {
+  return `${kind}:${percentEncode(name)}`;
+}
+
+/** Returns the identity of a client that has no certificate or token. `::1` gets the same identity as `127.0.0.1`. */
+export function addressPrincipal(address: string): ClientPrincipal {
+  const network = networkOf(address);
+  return `address:${network === '::1' ? '127.0.0.1' : percentEncode(network)}`;
+}
+
+export function isPrincipal(text: string): text is Principal {
+  return text === 'node' || (text.length <= MAX_PRINCIPAL_LENGTH && PRINCIPAL.test(text));
+}
+
+/** Percent-encodes `%` and everything except visible ASCII, as in a URL, and truncates the result. */
+function percentEncode(name: string): string {
+  const text = name.replace(/[^!-$&-~]/gu, (character) =>
+    Array.from(encoder.encode(character), percentHex).join(''),
+  );
+  return text.slice(0, MAX_PRINCIPAL_LENGTH - 'address:'.length);
+}
+
+function percentHex(byte: number): string {
+  return `%${byte.toString(16).toUpperCase().padStart(2, '0')}`;
+}

@@ -1,0 +1,135 @@
+/** Generates responses of the state machine. */
+import * as fc from 'fast-check';
+import type { Arbitrary } from 'fast-check';
+import type {
+  Failure,
+  GetResult,
+  KvRecord,
+  QueryResult,
+  ReadResult,
+  OperationResponse,
+  Resolution,
+  ScanResult,
+  SessionFailure,
+  StepFailure,
+  StepResult,
+  TxnResponse,
+  WriteResponse,
+} from '../../../src/kv/contract/operation.ts';
+import { ids } from './operations.ts';
+import { bytes, count, int64, key, name, orNull } from './values.ts';
+
+export const kvRecord: Arbitrary<KvRecord> = fc.record({
+  key,
+  value: bytes,
+  createRevision: count,
+  modRevision: count,
+  version: count,
+  lease: int64,
+});
+
+const stepFailure: Arbitrary<StepFailure> = fc.oneof(
+  fc.record({ code: fc.constant('CONFLICT' as const), current: orNull(kvRecord) }),
+  fc.constant({ code: 'NOT_A_COUNTER' as const }),
+  fc.record({ code: fc.constant('COUNTER_OVERFLOW' as const), value: int64 }),
+  fc.record({ code: fc.constant('COMPACTED' as const), compactRevision: count }),
+  fc.record({ code: fc.constant('FUTURE_REVISION' as const), revision: count }),
+  fc.constant({ code: 'DUPLICATE_KEY' as const }),
+  fc.record({ code: fc.constant('LEASE_NOT_FOUND' as const), lease: int64 }),
+  fc.record({ code: fc.constant('FENCED' as const), current: orNull(count) }),
+);
+
+const failure: Arbitrary<Failure> = fc.oneof(
+  stepFailure,
+  fc.record({ code: fc.constant('TXN_FAILED' as const), at: name, cause: stepFailure }),
+  fc.record({ code: fc.constant('LEASE_EXISTS' as const), lease: int64 }),
+  fc.constant<SessionFailure>({ code: 'SESSION_EXPIRED' }),
+  fc.constant<SessionFailure>({ code: 'RESOLVED_NEVER' }),
+  fc.record({
+    code: fc.constantFrom('SEQUENCE_ACKNOWLEDGED' as const, 'TOO_MANY_UNACKNOWLEDGED' as const),
+    acknowledgedThrough: count,
+  }),
+);
+
+const readResult: Arbitrary<GetResult | ScanResult> = fc.oneof(
+  fc.record({ type: fc.constant('get' as const), records: fc.array(orNull(kvRecord), { maxLength: 3 }) }),
+  fc.record({
+    type: fc.constant('scan' as const),
+    records: fc.array(kvRecord, { maxLength: 3 }),
+    count,
+    more: fc.boolean(),
+  }),
+);
+
+const anyReadResult: Arbitrary<ReadResult> = fc.oneof(
+  readResult,
+  fc.record({ type: fc.constant('historical' as const), result: readResult, resume: orNull(key) }),
+);
+
+const writeResponse: Arbitrary<WriteResponse> = fc.oneof(
+  fc.record({ type: fc.constant('put' as const), revision: count, previous: orNull(kvRecord) }),
+  fc.record({
+    type: fc.constant('delete' as const),
+    revision: count,
+    deleted: count,
+    previous: fc.array(kvRecord, { maxLength: 2 }),
+  }),
+  fc.record({ type: fc.constant('increment' as const), revision: count, value: int64 }),
+);
+
+function txnResponseOf(step: Arbitrary<StepResult>): Arbitrary<TxnResponse> {
+  return fc.record({
+    type: fc.constant('txn' as const),
+    revision: count,
+    succeeded: fc.boolean(),
+    results: fc.array(step, { maxLength: 3 }),
+  });
+}
+
+const stepResult: Arbitrary<StepResult> = fc.oneof(writeResponse, anyReadResult);
+const txnResponse = txnResponseOf(fc.oneof(stepResult, txnResponseOf(stepResult)));
+
+export const queryResult: Arbitrary<QueryResult> = fc.oneof(
+  anyReadResult,
+  txnResponse,
+  fc.record({ type: fc.constant('failure' as const), failure }),
+);
+
+const plainResponse: Arbitrary<OperationResponse> = fc.oneof(
+  writeResponse,
+  txnResponse,
+  fc.record({
+    type: fc.constant('failure' as const),
+    revision: count,
+    failure,
+  }),
+  fc.record({ type: fc.constant('compact' as const), revision: count, compactRevision: count }),
+  fc.record({ type: fc.constant('leaseGrant' as const), revision: count, lease: int64, ttlMs: count }),
+  fc.record({ type: fc.constant('leaseRevoke' as const), revision: count, deleted: count }),
+  fc.record({ type: fc.constant('leaseExpire' as const), revision: count, expired: ids, deleted: count }),
+  fc.record({ type: fc.constant('fenceSet' as const), revision: count }),
+  fc.record({ type: fc.constant('fenceRemove' as const), revision: count, removed: fc.boolean() }),
+  fc.record({ type: fc.constant('sessionOpen' as const), revision: count, session: int64 }),
+  fc.record({
+    type: fc.constantFrom('sessionRenew' as const, 'leaseRenew' as const),
+    revision: count,
+    ttlsMs: fc.array(count, { maxLength: 3 }),
+  }),
+  fc.record({ type: fc.constant('sessionClose' as const), revision: count, closed: fc.boolean() }),
+  fc.record({ type: fc.constant('sessionExpire' as const), revision: count, expired: ids }),
+);
+
+export const response: Arbitrary<OperationResponse> = fc.oneof(
+  { weight: 8, arbitrary: plainResponse },
+  {
+    weight: 1,
+    arbitrary: fc.record({
+      type: fc.constant('resolve' as const),
+      revision: count,
+      resolution: fc.oneof(
+        fc.record({ type: fc.constant('applied' as const), response: plainResponse }),
+        fc.constant<Resolution>({ type: 'never' }),
+      ),
+    }),
+  },
+);

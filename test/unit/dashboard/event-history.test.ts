@@ -1,0 +1,126 @@
+import { expect, test } from 'vitest';
+import { mergeEvents } from '../../../src/dashboard/data/events.ts';
+import { toLoadSeries } from '../../../src/dashboard/data/load.ts';
+import { EventHistory } from '../../../src/dashboard/data/event-history.ts';
+import {
+  parseEventsReport,
+  type NodeEvent,
+  type EventsReport,
+} from '../../../src/dashboard/data/events-report.ts';
+import { toLeaderPeriods } from '../../../src/dashboard/data/leader-periods.ts';
+
+function event(node: string, at: number, message: string, about: NodeEvent['about'] = {}): NodeEvent {
+  return { node, at, level: 'info', message, about };
+}
+
+/** n1 is the leader and is killed at 1,000, and n2 is the leader from 1,300 on. */
+const FAILOVER: readonly NodeEvent[] = [
+  event('n2', 100, 'ready', { event: 'ready', leader: 'n1', term: 1 }),
+  event('n3', 130, 'ready', { event: 'ready', leader: 'n1', term: 1 }),
+  event('n3', 1_001, 'link down', { event: 'link-down', peer: 'n1' }),
+  event('n2', 1_003, 'link down', { event: 'link-down', peer: 'n1' }),
+  event('n2', 1_005, 'the leader is lost', { event: 'leader-lost', leader: 'n1', term: 1 }),
+  event('n3', 1_200, 'the leader is lost', { event: 'leader-lost', leader: 'n1', term: 1 }),
+  event('n2', 1_300, 'n2 leads', { event: 'leader', leader: 'n2', term: 2, leaderlessMs: 295 }),
+  event('n3', 1_310, 'n2 leads', { event: 'leader', leader: 'n2', term: 2, leaderlessMs: 110 }),
+];
+
+test('a failover that several nodes report is shown once, with the newest event first', () => {
+  expect(mergeEvents(FAILOVER).map(({ text }) => text)).toEqual([
+    'n2 leads after 295 ms without a leader (term 2)',
+    'The leader n1 was lost',
+    'n2 and n3: connection to n1 closed',
+    'n2 and n3: ready',
+  ]);
+});
+
+function lost(term: number, at: number): NodeEvent {
+  return event('n1', at, 'the leader is lost', { event: 'leader-lost', leader: `n${term}`, term });
+}
+
+test('two leaders that are lost within a second are shown as two events', () => {
+  expect(mergeEvents([lost(2, 0), lost(3, 900)]).map(({ text }) => text)).toEqual([
+    'The leader n3 was lost',
+    'The leader n2 was lost',
+  ]);
+});
+
+test('the timeline shows all leaders, and the time without one', () => {
+  expect(toLeaderPeriods(FAILOVER, { leader: 'n2', term: 2, from: 1_298 })).toEqual([
+    { leader: 'n1', term: 1, from: 100, to: 1_005 },
+    { leader: 'n2', term: 2, from: 1_298, to: null },
+  ]);
+});
+
+test('the timeline does not end a leadership when only one follower loses contact with the leader', () => {
+  const events = [
+    event('n3', 0, 'n1 leads', { event: 'leader', leader: 'n1', term: 1 }),
+    event('n3', 1_000, 'the leader is lost', { event: 'leader-lost', leader: 'n1', term: 1 }),
+    event('n1', 53_000, 'the leader is lost', { event: 'leader-lost', leader: 'n1', term: 1 }),
+    event('n2', 53_010, 'n2 leads', { event: 'leader', leader: 'n2', term: 2 }),
+  ];
+  expect(toLeaderPeriods(events, null)[0]).toEqual({ leader: 'n1', term: 1, from: 0, to: 53_000 });
+});
+
+test('if a follower briefly loses its leader, the timeline shows that leader until a later leadership transfer', () => {
+  const events = [
+    event('n3', 0, 'n1 leads', { event: 'leader', leader: 'n1', term: 1 }),
+    event('n3', 3_000, 'the leader is lost', { event: 'leader-lost', leader: 'n1', term: 1 }),
+    event('n3', 3_020, 'n1 leads', { event: 'leader', leader: 'n1', term: 1 }),
+    event('n1', 53_000, 'the leader is transferring leadership', {
+      event: 'leader-transfer',
+      leader: 'n1',
+      term: 1,
+    }),
+    event('n2', 53_010, 'n2 leads', { event: 'leader', leader: 'n2', term: 2 }),
+  ];
+  expect(toLeaderPeriods(events, null)[0]).toEqual({ leader: 'n1', term: 1, from: 0, to: 53_000 });
+});
+
+test('a leader that was elected before all stored events is still shown on the timeline', () => {
+  expect(toLeaderPeriods([], { leader: 'n3', term: 9, from: -1e9 })).toEqual([
+    { leader: 'n3', term: 9, from: -1e9, to: null },
+  ]);
+});
+
+test('a leader that one follower lost and found again remains the leader', () => {
+  const doubted = [
+    ...FAILOVER,
+    event('n3', 2_000, 'the leader is lost', { event: 'leader-lost', leader: 'n2', term: 2 }),
+  ];
+  expect(toLeaderPeriods(doubted, { leader: 'n2', term: 2, from: 1_300 }).at(-1)?.to).toBeNull();
+});
+
+function told(uptimeMs: number, sentAt: number, heardAt: number, messages: readonly string[]): EventsReport {
+  const events = messages.map((message) => ({ atMs: uptimeMs - 1, level: 'info', message }));
+  const report = parseEventsReport({ uptimeMs, events, load: [], bucketsMs: [1] }, 'n1', {
+    sentAt,
+    receivedAt: heardAt,
+  });
+  if (report === null) throw new Error('that is such a response');
+  return report;
+}
+
+test('a slow answer is not mistaken for a restart, and the events of a restarted node are fetched from the start', () => {
+  const past = new EventHistory();
+  expect(past.add('n1', told(5_000, 10_000, 10_010, ['a']), 10_010)).toBe(true);
+  expect(past.sinceMs('n1')).toBe(5_000);
+  expect(past.add('n1', told(7_900, 11_000, 12_990, ['b']), 12_990)).toBe(true);
+  expect(past.add('n1', told(900, 14_000, 14_010, ['not all of it']), 14_010)).toBe(false);
+  expect(past.sinceMs('n1')).toBe(0);
+  expect(past.add('n1', told(950, 14_050, 14_060, ['c']), 14_060)).toBe(true);
+  expect(past.events.map(({ message }) => message)).toEqual(['a', 'b', 'c']);
+});
+
+test('request counts of nodes whose sampling intervals are offset are added up without loss or double counting', () => {
+  const samples = [
+    { from: 0, to: 1_000, reads: [10], writes: [] },
+    { from: 500, to: 1_500, reads: [], writes: [0, 0, 4] },
+  ];
+  const load = toLoadSeries(samples, [1, 2, 5], { from: 0, to: 2_000, steps: 2 });
+  expect(load.reads).toEqual([10, 0]);
+  expect(load.writes).toEqual([2, 2]);
+  expect(load.p50).toEqual([1, 5]);
+  expect(load.p99).toEqual([5, 5]);
+  expect(toLoadSeries([], [1], { from: 0, to: 1_000, steps: 1 }).p50).toEqual([null]);
+});

@@ -1,0 +1,262 @@
+import { expect, test } from 'vitest';
+import { ClusterTracker } from '../../../src/dashboard/data/cluster.ts';
+import { summarizeHealth } from '../../../src/dashboard/data/health-summary.ts';
+import { diagnose } from '../../../src/health/diagnose.ts';
+import { clusterReportOf } from '../../../src/health/report.ts';
+import type { ParsedStatus, StatusMember } from '../../../src/health/status.ts';
+import { clusterOf, reportOf } from './reports.ts';
+
+const AT_RISK = 'if one more node fails';
+const DEAD_LEADER: Partial<ParsedStatus> = { leader: null, term: 4 };
+
+test.each<[string, ClusterTracker, string, string, readonly string[]]>([
+  [
+    'all is well',
+    clusterOf(reportOf('n1'), reportOf('n2'), reportOf('n3')),
+    'good',
+    'Serves, and tolerates one more failure',
+    [],
+  ],
+  [
+    'a follower is dead',
+    clusterOf(reportOf('n1', {}, ['n3']), reportOf('n2', {}, ['n3']), null),
+    'warn',
+    'Serves, but tolerates no further failure',
+    [AT_RISK, 'n3 is not reachable'],
+  ],
+  [
+    'the leader has just died',
+    clusterOf(null, reportOf('n2', DEAD_LEADER, ['n1']), reportOf('n3', {}, ['n1'])),
+    'bad',
+    'Does not serve: the nodes are electing a leader',
+    ['there is no leader', 'n1 is not reachable'],
+  ],
+  [
+    'the next one leads',
+    clusterOf(
+      null,
+      reportOf('n2', { leader: 'n2', term: 5 }, ['n1']),
+      reportOf('n3', { leader: 'n2', term: 5 }, ['n1']),
+    ),
+    'warn',
+    'Serves, but tolerates no further failure',
+    [AT_RISK, 'n1 is not reachable'],
+  ],
+  [
+    'a majority is dead',
+    clusterOf(null, reportOf('n2', DEAD_LEADER, ['n1', 'n3']), null),
+    'bad',
+    'Does not serve: only 1 of 3 nodes is up, and 2 are needed',
+    ['no majority', 'n1 is not reachable', 'n3 is not reachable'],
+  ],
+  [
+    'everybody is silent',
+    clusterOf(null, null, null),
+    'bad',
+    'No node answers this page',
+    ['no majority', 'n1', 'n2', 'n3'],
+  ],
+  [
+    'a node recovers',
+    clusterOf(
+      reportOf('n1'),
+      reportOf('n2'),
+      reportOf('n3', { phase: 'recovering', waitingFor: 'what it has lost' }),
+    ),
+    'warn',
+    'Serves, but tolerates no further failure',
+    [AT_RISK, 'n3 is recovering: what it has lost'],
+  ],
+  [
+    'a node hears no leader',
+    clusterOf(reportOf('n1'), reportOf('n2'), reportOf('n3', { leader: null })),
+    'warn',
+    'Serves, but tolerates no further failure',
+    [AT_RISK, 'n3 has no leader'],
+  ],
+  [
+    'two followers have lost their link',
+    clusterOf(reportOf('n1'), reportOf('n2', {}, ['n3']), reportOf('n3')),
+    'warn',
+    'Serves, and tolerates one more failure',
+    ['n3 sees the connection to n2 as open, n2 does not'],
+  ],
+  [
+    'the disks are full',
+    clusterOf(
+      reportOf('n1', { rejectsGrowth: true, shortOfSpace: ['n1'], freeBytes: 5 * 2 ** 20 }),
+      reportOf('n2'),
+      reportOf('n3'),
+    ),
+    'bad',
+    'Serves reads, but refuses writes: the disks are full',
+    ['disks are full, n1 (5 MiB left)'],
+  ],
+  [
+    'a certificate expires soon, and another one has ended',
+    clusterOf(
+      reportOf('n1', { certificateValidMs: 2 * 86_400_000 }),
+      reportOf('n2', { certificateValidMs: 0 }),
+      reportOf('n3', { certificateValidMs: 30 * 86_400_000 }),
+    ),
+    'bad',
+    'Serves, and tolerates one more failure',
+    ['the certificate of n2 has expired', 'the certificate of n1 expires in 2 d'],
+  ],
+  ['nobody has answered yet', new ClusterTracker(), 'warn', 'Asking the nodes …', []],
+])('%s', (_, cluster, tone, headline, findings) => {
+  const verdict = summarizeHealth(cluster);
+  expect([verdict.tone, verdict.headline]).toEqual([tone, expect.stringContaining(headline)]);
+  expect(verdict.findings.map(({ what }) => what)).toEqual(
+    findings.map((each) => expect.stringContaining(each)),
+  );
+});
+
+test('a node that the browser cannot reach counts as running if others are connected with it', () => {
+  const cluster = clusterOf(reportOf('n1'), reportOf('n2'), reportOf('n3'));
+  cluster.recordFailure('n3', 'silent', 2_000);
+  // A single occurrence is not reported.
+  expect(summarizeHealth(cluster).findings).toEqual([]);
+  cluster.recordFailure('n3', 'silent', 3_000);
+  const { tone, findings } = summarizeHealth(cluster);
+  expect(tone).toBe('good');
+  expect(findings).toMatchObject([
+    { cause: 'node-out-of-reach', nodes: ['n3'], what: expect.stringContaining('connected to n1, n2') },
+  ]);
+});
+
+test('a page asks for an access token at first, and again after its token has been revoked', () => {
+  const cluster = new ClusterTracker();
+  cluster.recordFailure(null, 'locked', 0);
+  expect(cluster.needsToken).toBe(true);
+  cluster.recordHomeStatus(reportOf('n1'), 1_000);
+  expect(cluster.needsToken).toBe(false);
+  cluster.recordFailure('n1', 'locked', 2_000);
+  expect(cluster.needsToken).toBe(true);
+  for (const id of ['n2', 'n3']) cluster.recordFailure(id, 'locked', 2_000);
+  expect(summarizeHealth(cluster)).toMatchObject({
+    headline: expect.stringContaining('access token'),
+    findings: [],
+  });
+});
+
+test('a page whose first request fails says so instead of waiting forever', () => {
+  const cluster = new ClusterTracker();
+  cluster.recordFailure(null, 'rejecting', 0);
+  expect(summarizeHealth(cluster)).toMatchObject({
+    tone: 'bad',
+    headline: 'This node does not answer the status request of the page',
+  });
+  cluster.recordHomeStatus(reportOf('n1'), 1_000);
+  // Its report about the other nodes is used until they answer themselves.
+  expect(summarizeHealth(cluster)).toMatchObject({ tone: 'good', findings: [] });
+});
+
+function membersWith(parts: Readonly<Record<string, string>>): StatusMember[] {
+  return Object.entries(parts).map(([id, role]) => ({
+    id,
+    role,
+    peer: `${id}.example:7401`,
+    client: `${id}.example:7400`,
+    linked: role === 'voter',
+  }));
+}
+
+test('a silent learner does not reduce the reported fault tolerance, and a removed node is no longer listed', () => {
+  const founders = { n1: 'voter', n2: 'voter', n3: 'voter' };
+  const cluster = clusterOf(
+    reportOf('n1', { members: membersWith({ ...founders, n4: 'learner' }) }),
+    reportOf('n2'),
+    reportOf('n3'),
+  );
+  cluster.recordFailure('n4', 'silent', 2_000);
+  const joining = summarizeHealth(cluster);
+  expect(joining).toMatchObject({
+    tone: 'good',
+    spare: 1,
+    headline: 'Serves, and tolerates one more failure',
+  });
+  expect(joining.findings).toMatchObject([
+    {
+      cause: 'node-joining',
+      what: expect.stringContaining('n4 is a new member and not a voter yet: it does not answer'),
+    },
+  ]);
+
+  const members = membersWith({ n1: 'voter', n2: 'voter', n4: 'voter' });
+  for (const id of ['n1', 'n2', 'n4'])
+    cluster.recordStatus(id, reportOf(id, { members, appliedIndex: 20 }), 3_000);
+  cluster.recordFailure('n3', 'silent', 4_000);
+  expect(cluster.members.map(({ id }) => id)).toEqual(['n1', 'n2', 'n4']);
+  expect([...cluster.addresses.keys()]).not.toContain('n3');
+});
+
+test('a page that is opened after a node has failed does not show that node as running', () => {
+  const cluster = new ClusterTracker();
+  cluster.recordHomeStatus(reportOf('n1', {}, ['n3']), 0);
+  cluster.recordStatus('n2', reportOf('n2', {}, ['n3']), 0);
+  const { spare, findings } = summarizeHealth(cluster);
+  expect(spare).toBe(0);
+  expect(findings).toMatchObject([{ cause: 'quorum-at-risk' }, { cause: 'node-gone', nodes: ['n3'] }]);
+});
+
+test('the leader of the newest term is shown, although an isolated former leader still claims to lead', () => {
+  const others = { leader: 'n2', term: 5 };
+  const cluster = clusterOf(
+    reportOf('n1', {}, ['n2', 'n3']),
+    reportOf('n2', others, ['n1']),
+    reportOf('n3', others, ['n1']),
+  );
+  expect(summarizeHealth(cluster)).toMatchObject({ leader: 'n2', term: 5, tone: 'warn' });
+});
+
+test('a node is shown as behind only for entries that were already committed at its previous report', () => {
+  const cluster = clusterOf(
+    reportOf('n1', { commitIndex: 50 }),
+    reportOf('n2', { commitIndex: 50, appliedIndex: 40 }),
+  );
+  expect(cluster.members[1]?.behind).toBe(0);
+  cluster.recordStatus('n2', reportOf('n2', { commitIndex: 70, appliedIndex: 43 }), 2_000);
+  // A node that has just started catches up, and the page does not need to report that.
+  expect(cluster.members[1]?.behind).toBe(0);
+  cluster.recordStatus('n2', reportOf('n2', { commitIndex: 70, appliedIndex: 65 }), 3_000);
+  expect(cluster.members[1]?.behind).toBe(5);
+});
+
+test('the address of a node is remembered when no other node is connected with it any more', () => {
+  const cluster = clusterOf(reportOf('n1', {}, ['n2']), null, reportOf('n3', {}, ['n2']));
+  expect(Object.fromEntries(cluster.addresses)).toEqual({ n2: 'n2.example:7400', n3: 'n3.example:7400' });
+});
+
+test('a node of another cluster at the address of a member is named, and its status is not used', () => {
+  const own = { clusterId: 'new' };
+  const cluster = new ClusterTracker();
+  cluster.recordHomeStatus(reportOf('n1', own, ['n3']), 0);
+  cluster.recordStatus('n2', reportOf('n2', own, ['n3']), 0);
+  cluster.recordStatus('n3', reportOf('n3', { clusterId: 'old', term: 99, leader: null }), 0);
+  const verdict = summarizeHealth(cluster);
+  expect(verdict).toMatchObject({
+    leader: 'n1',
+    findings: [
+      {
+        cause: 'two-clusters',
+        nodes: ['n3'],
+        what: expect.stringContaining('belongs to another cluster, old'),
+      },
+      { cause: 'quorum-at-risk' },
+    ],
+  });
+});
+
+test('the page has the findings of the commands, for the same statuses', () => {
+  const changes = { version: '2.0.0', wallClock: { nowMs: 60_000, adjustedByMs: 0 } };
+  const rest = { version: '1.0.0', wallClock: { nowMs: 0, adjustedByMs: 0 } };
+  const requestTime = { fromMs: 0, untilMs: 2 };
+  const statuses = [reportOf('n1', rest), reportOf('n2', rest), reportOf('n3', changes)];
+  const cluster = clusterOf();
+  for (const status of statuses) cluster.recordStatus(status.id, status, 1_000, requestTime);
+  const nodes = statuses.map((status) => ({ id: status.id, client: '', status, error: null, requestTime }));
+  const { findings } = summarizeHealth(cluster);
+  expect(findings).toEqual(diagnose(clusterReportOf(nodes)).findings);
+  expect(findings.map(({ cause }) => cause)).toEqual(['clock-off', 'versions-differ']);
+});

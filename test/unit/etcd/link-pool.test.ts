@@ -1,0 +1,28 @@
+import { Socket } from 'node:net';
+import { expect, test } from 'vitest';
+
+import { LinkPool } from '../../../src/etcd/link/link-pool.ts';
+import type { NodeLink } from '../../../src/etcd/link/node-link.ts';
+import type { Principal } from '../../../src/kv/contract/principal.ts';
+import { MeasuredWork } from '../../../src/server/scheduling/measured-work.ts';
+import { hostClock, newScheduler } from '../../support/scheduler.ts';
+import { clientPort } from '../../support/client-port.ts';
+
+test('when a proxy sends calls of many principals, only the links of the 256 most recent principals stay open', () => {
+  const links = new LinkPool(new MeasuredWork(newScheduler().io, hostClock).wait);
+  const proxy = new Socket();
+  const port = clientPort();
+  const linkOf = (principal: Principal): NodeLink =>
+    links.linkFor(proxy, {
+      principal,
+      connect: (adapter) => port.open({ principal, protocol: 'etcd' }, adapter),
+    });
+  const first = linkOf('token:first');
+  for (let number = 0; number < 1_000; number += 1) {
+    linkOf(`address:${number}`);
+    linkOf('token:first');
+  }
+  expect(port.count).toBe(256);
+  expect(first.isClosed).toBe(false);
+  proxy.destroy();
+});

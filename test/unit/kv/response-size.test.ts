@@ -1,0 +1,73 @@
+import { describe, expect, test } from 'vitest';
+
+import type { Operation, TxnOperation } from '../../../src/kv/contract/operation.ts';
+import { ALL, bytes, one, PAGE, remove, SCAN, Store } from './store.ts';
+
+const MIB = 1 << 20;
+const LIMIT = { code: 'RESULT_TOO_LARGE', limit: 8 * MIB } as const;
+const names = (count: number): Uint8Array[] => Array.from({ length: count }, () => bytes('large'));
+
+function putOf(key: string, value: Uint8Array, returnPrevious = false): Operation {
+  return { type: 'put', key: bytes(key), value, conditions: [], returnPrevious };
+}
+
+/** `large` has a value of 1 MiB, at revision 2. */
+function filled(): Store {
+  const store = new Store();
+  store.run(putOf('large', new Uint8Array(MIB)));
+  return store;
+}
+
+function txn(steps: TxnOperation['do']): TxnOperation {
+  return { type: 'txn', when: [], do: steps, otherwise: [] };
+}
+
+describe('a response contains at most 8 MiB of records', () => {
+  test('a get whose result exceeds the limit is refused as a whole, even if it only names one key many times', () => {
+    const { machine } = filled();
+    const most = machine.query({ type: 'get', keys: names(7) }, PAGE);
+    expect(most).toMatchObject({ type: 'get', records: Array.from({ length: 7 }, () => ({ version: 1 })) });
+    expect(machine.query({ type: 'get', keys: names(8) }, PAGE)).toEqual({ type: 'failure', failure: LIMIT });
+  });
+
+  test('a get at an earlier revision is refused if its result exceeds the limit, even if the key is now deleted', () => {
+    const store = filled();
+    store.run(remove(one('large')));
+    expect(store.historical(2, { type: 'get', keys: names(8) })).toEqual({ type: 'failure', failure: LIMIT });
+    expect(store.historical(3, { type: 'get', keys: names(8) })).toMatchObject({ type: 'historical' });
+  });
+
+  test('a single record always fits, however large it is', () => {
+    const store = new Store();
+    const value = new Uint8Array(9 * MIB);
+    store.run(putOf('a', value));
+    const keys = [bytes('absent'), bytes('a')];
+    expect(store.machine.query({ type: 'get', keys }, PAGE)).toMatchObject({ type: 'get' });
+    expect(store.response(putOf('a', value, true))).toMatchObject({ type: 'put', previous: { version: 1 } });
+    expect(store.response(remove(ALL, { returnPrevious: true }))).toMatchObject({ deleted: 1 });
+  });
+
+  test('a transaction is undone if the results of all its steps, including nested ones, exceed the limit', () => {
+    const store = filled();
+    const digest = store.machine.digest();
+    const scan = { ...SCAN, range: ALL, reverse: true } as const;
+    const get = { type: 'get', keys: names(3) } as const;
+    const write = putOf('a', bytes('1'));
+    if (write.type !== 'put') throw new Error('not a put');
+    const response = store.response(txn([write, get, txn([get, scan]), scan]));
+    expect(response).toMatchObject({ failure: { code: 'TXN_FAILED', at: 'do[3]', cause: LIMIT } });
+    expect(store.machine.digest()).toBe(digest);
+    const failure = { code: 'TXN_FAILED', at: 'do[2]', cause: LIMIT };
+    const steps = [get, get, get] as const;
+    const readOnly = { type: 'txn', when: [], do: steps, otherwise: [] } as const;
+    expect(store.machine.query(readOnly, PAGE)).toEqual({ type: 'failure', failure });
+  });
+
+  test('a delete that would return too many bytes of previous records is refused, but succeeds without them', () => {
+    const store = new Store();
+    store.run(...Array.from({ length: 8 }, (_, at) => putOf(`k${at}`, new Uint8Array(MIB))));
+    const rejected = store.response(remove(ALL, { returnPrevious: true }));
+    expect(rejected).toMatchObject({ type: 'failure', failure: LIMIT });
+    expect(store.response(remove(ALL))).toMatchObject({ deleted: 8 });
+  });
+});

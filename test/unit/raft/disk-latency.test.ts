@@ -1,0 +1,157 @@
+/**
+ * Elections with syncs that take about as long as an election timeout. No node may start an election while a vote is
+ * being written.
+ */
+import { describe, expect, test } from 'vitest';
+import type { RaftOptions } from '../../../src/raft/index.ts';
+import { DiskLatencyEstimator } from '../../../src/raft/state/disk-latency.ts';
+import { nodeId } from '../../property/raft/ids.ts';
+import { Cluster } from './cluster.ts';
+
+const OPTIONS: RaftOptions = {
+  id: nodeId('A'),
+  heartbeatMs: 50,
+  minElectionTimeoutMs: 300,
+  maxElectionTimeoutMs: 600,
+  maxWritesInFlight: 1,
+  windowMessages: 1,
+  windowBytes: 1,
+  maxAppendBytes: 1,
+  maxUncommittedBytes: 1,
+  maxTailBytes: 1,
+  random: () => 0,
+};
+
+/** Every pending write completes after this time. Then messages are delivered until nothing changes. */
+function runWithSlowDisks(cluster: Cluster, names: readonly string[], syncMs: number, rounds: number): void {
+  cluster.stallDisk(...names);
+  for (let round = 0; round < rounds; round += 1) {
+    cluster.run(syncMs);
+    for (const name of names) cluster.persistOne(name);
+    cluster.settle();
+  }
+}
+
+describe('the extra election time for slow disks', () => {
+  test('is zero while syncing a vote takes no longer than a heartbeat', () => {
+    const pace = new DiskLatencyEstimator(OPTIONS);
+    for (const tookMs of [1, 10, 50]) pace.observe(tookMs, 0);
+    expect(pace.excessLatencyMs(0)).toBe(0);
+  });
+
+  test('follows the slowest recent sync, and decreases by 100 ms per second', () => {
+    const pace = new DiskLatencyEstimator(OPTIONS);
+    pace.observe(450, 1_000);
+    pace.observe(2, 1_000);
+    expect(pace.excessLatencyMs(1_000)).toBe(400);
+    expect(pace.excessLatencyMs(3_000)).toBe(200);
+    pace.observe(300, 3_000);
+    expect(pace.excessLatencyMs(3_000)).toBe(250);
+    pace.observe(100, 3_000);
+    expect(pace.excessLatencyMs(3_000)).toBe(250);
+    expect(pace.excessLatencyMs(60_000)).toBe(0);
+  });
+
+  test('is at most one election timeout, however long a disk was stuck', () => {
+    const pace = new DiskLatencyEstimator(OPTIONS);
+    pace.observe(3_600_000, 0);
+    expect(pace.excessLatencyMs(0)).toBe(600);
+  });
+});
+
+describe('the election timeout', () => {
+  test('of a node with a leader does not depend on its own disk, so it detects a dead leader as early as usual', () => {
+    for (const syncMs of [0, 150, 250]) {
+      const cluster = new Cluster('ABC').start();
+      cluster.stallDisk('A');
+      cluster.deliver({ type: 'voteResponse', from: nodeId('B'), to: nodeId('A'), term: 1, granted: false });
+      cluster.run(syncMs);
+      cluster.persistOne('A');
+      const heardAt = cluster.now;
+      cluster.deliver({
+        type: 'append',
+        from: nodeId('C'),
+        to: nodeId('A'),
+        term: 1,
+        prev: { index: 0, term: 0 },
+        entries: [],
+        commit: 0,
+        readSeq: 0,
+        sentAt: 0,
+      });
+      expect(cluster.wakeAt('A') - heardAt, `syncs of ${syncMs} ms`).toBe(300);
+    }
+  });
+
+  test('of a candidate begins when its vote is on disk, and is extended by the duration of that write', () => {
+    const cluster = new Cluster('AB').start();
+    cluster.stallDisk('A');
+    cluster.run(300);
+    cluster.cut('B>A');
+    cluster.run(400);
+    expect(cluster.status('A')).toMatchObject({ role: 'candidate', term: 1 });
+    cluster.persistOne('A');
+    cluster.run(1_000);
+    expect(cluster.told(/A (?:is|starts a pre-vote|has)|vote request/u)).toMatchInlineSnapshot(`
+      "  300 A starts a pre-vote for term 1
+        300 A → B term 1: pre-vote request, log ends at 0@0
+        300 A is a candidate in term 1
+        400 B → A term 1: pre-vote request, log ends at 0@0 (lost)
+        700 A has on disk write #1: term 1, vote for A
+        700 A → B term 1: vote request, log ends at 0@0
+       1100 B → A term 2: pre-vote request, log ends at 0@0 (lost)
+       1700 A starts a pre-vote for term 2
+       1700 A → B term 2: pre-vote request, log ends at 0@0"
+    `);
+  });
+
+  test('of a voter begins when its vote is on disk, so it starts no election before that', () => {
+    const cluster = new Cluster('ABC').start();
+    cluster.stallDisk('B');
+    cluster.crash('C');
+    cluster.run(300);
+    cluster.crash('A');
+    cluster.run(500);
+    expect(cluster.status('B')).toMatchObject({ role: 'follower', term: 1 });
+    cluster.persistOne('B');
+    cluster.run(1_600);
+    expect(cluster.told(/B (?:is|starts a pre-vote|has)/u)).toMatchInlineSnapshot(`
+      "  800 B has on disk write #1: term 1, vote for A
+       2400 B starts a pre-vote for term 2"
+    `);
+  });
+
+  test('of a candidate grows if nodes grant its pre-vote but are slow to persist their votes, so it still wins', () => {
+    const cluster = new Cluster('ABC').start();
+    cluster.stallDisk('B', 'C');
+    cluster.run(300);
+    runWithSlowDisks(cluster, ['B', 'C'], 350, 2);
+    expect(cluster.told(/A (?:is|starts a pre-vote|leads)|[BC] has|: vote granted/u)).toMatchInlineSnapshot(`
+      "  300 A starts a pre-vote for term 1
+        300 A is a candidate in term 1
+        600 A starts a pre-vote for term 2
+        600 A is a candidate in term 2
+        650 B has on disk write #1: term 1, vote for A
+        650 C has on disk write #1: term 1, vote for A
+       1000 B has on disk write #2: term 2, vote for A
+       1000 C has on disk write #2: term 2, vote for A
+       1000 B → A term 2: vote granted
+       1000 A leads term 2
+       1000 C → A term 2: vote granted"
+    `);
+  });
+});
+
+describe.each([250, 450, 800])('where every sync takes %i ms', (syncMs) => {
+  test.each(['ABC', 'ABCDE'])('the nodes %s elect a leader, and that leader stays', (letters) => {
+    const names = letters.split('');
+    const cluster = new Cluster(letters, { maxWritesInFlight: 1 }).start();
+    runWithSlowDisks(cluster, names, syncMs, 12);
+    const terms = cluster.told(/leads term/u);
+    expect(terms).toMatch(/ [A-E] leads term \d+$/u);
+    const leader = names.find((name) => cluster.status(name).role === 'leader');
+    runWithSlowDisks(cluster, names, syncMs, 20);
+    expect(cluster.told(/leads term/u)).toBe('');
+    expect(cluster.status(leader ?? '').role).toBe('leader');
+  });
+});

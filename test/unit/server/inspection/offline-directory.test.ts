@@ -1,0 +1,17 @@
+import { expect, test } from 'vitest';
+
+import { openOfflineDirectory, checkStart } from '../../../../src/server/inspection/offline-directory.ts';
+import { openFolder } from '../../storage/fixtures.ts';
+import { survivor } from './survivor.ts';
+
+test('an inspection reports a node that waits to recover lost data, with the reason', async () => {
+  const folder = await survivor();
+  const directory = await openFolder(folder);
+  await directory.replaceWithEmpty('a block is gone');
+  await directory.close();
+  await using place = await openOfflineDirectory(folder);
+  expect(await checkStart(place)).toMatchObject({
+    verdict: 'rejected',
+    error: { code: 'RECOVERING', message: expect.stringContaining('a block is gone') },
+  });
+});

@@ -1,0 +1,40 @@
+import { expect, test } from 'vitest';
+import { SnapshotNodes } from './snapshot-nodes.ts';
+
+/** The amount that an idle node writes in ten seconds. It may write two of these at once after a pause. */
+const MUCH_BYTES = 80 * 1024 * 1024;
+const LONG_MS = 5_000;
+
+test.each([
+  { isAwaited: false, isShort: false, isLongWrite: true },
+  { isAwaited: true, isShort: false, isLongWrite: false },
+  { isAwaited: false, isShort: true, isLongWrite: false },
+])(
+  'after much background work, a snapshot is delayed: $isLongWrite (requested: $isAwaited, disk short: $isShort)',
+  async (given) => {
+    const nodes = new SnapshotNodes();
+    const node = nodes.node('n1');
+    node.isShort = given.isShort;
+    node.makingPace.waitMs();
+    node.makingPace.consume(MUCH_BYTES);
+    const held = given.isAwaited ? node.snapshots.take(node.machine.appliedIndex, 'node') : null;
+    const begunAt = nodes.clock.now();
+    node.write(20);
+    await nodes.until(() => node.made.length === 1);
+    expect(nodes.clock.now() - begunAt > LONG_MS).toBe(given.isLongWrite);
+    (await held)?.release();
+  },
+);
+
+test('a lost snapshot is replaced at once', async () => {
+  const nodes = new SnapshotNodes();
+  const node = nodes.node('n1');
+  node.write(20);
+  await nodes.until(() => node.made.length === 1);
+  node.makingPace.consume(MUCH_BYTES);
+  const begunAt = nodes.clock.now();
+  for (const manifest of node.made) node.store.markDamaged(manifest);
+  node.write(1);
+  await nodes.until(() => node.made.length === 2);
+  expect(nodes.clock.now() - begunAt).toBeLessThan(LONG_MS);
+});

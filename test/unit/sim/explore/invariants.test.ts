@@ -1,0 +1,78 @@
+import { expect, test } from 'vitest';
+import type { Message } from '../../../../src/raft/index.ts';
+import type { NodeState } from '../../../../src/sim/explore/states.ts';
+import { EMPTY_DISK } from '../../../../src/sim/explore/states.ts';
+import {
+  checkLogMatching,
+  checkDurableBeforeSend,
+  checkCommit,
+  checkElection,
+  EMPTY_HISTORY,
+} from '../../../../src/sim/explore/invariants.ts';
+import { nodeId } from '../../../property/raft/ids.ts';
+
+const [A, B] = [nodeId('nodeA'), nodeId('nodeB')];
+
+function node(log: readonly string[], seen: Partial<NodeState> = {}): NodeState {
+  return {
+    number: 0,
+    id: A,
+    fingerprint: '',
+    term: 1,
+    leads: false,
+    openWrites: 0,
+    committed: 0,
+    last: { index: log.length, term: 1 },
+    log,
+    onDisk: log,
+    origin: EMPTY_DISK,
+    history: [],
+    next: new Map(),
+    ...seen,
+  };
+}
+
+test('two leaders of one term are detected, and two leaders of two terms are valid', () => {
+  const memory = checkElection(EMPTY_HISTORY, node(['1']), [1]);
+  expect(() => checkElection(memory, node(['1']), [1])).toThrow('Election Safety');
+  expect(checkElection(memory, node(['1']), [2]).led).toEqual([1, 2]);
+});
+
+test('a leader that lacks a committed entry is a violation, unless its term is older than the commit', () => {
+  const memory = { led: [], committed: ['2'], committedIn: [2] };
+  expect(() => checkElection(memory, node(['1']), [3])).toThrow('Leader Completeness');
+  expect(checkElection(memory, node(['1']), [1]).led).toEqual([1]);
+});
+
+test('committing an entry that is not on a majority of disks, or a second entry at one index, is a violation', () => {
+  const nodes = [node(['1', '1=2']), node(['1']), node([])];
+  expect(() => checkCommit(EMPTY_HISTORY, node(['1', '1=2'], { committed: 2 }), nodes)).toThrow('majority');
+  const memory = checkCommit(EMPTY_HISTORY, node(['1', '1=2'], { committed: 1 }), nodes);
+  expect(memory.committed).toEqual(['1']);
+  expect(() => checkCommit(memory, node(['2'], { committed: 1 }), nodes)).toThrow('State Machine Safety');
+});
+
+test('two logs that have the same term at an index but differ up to that index are a violation', () => {
+  expect(() => checkLogMatching(['1', '1=1', '2'], ['1', '1=2', '2'])).toThrow('Log Matching');
+  expect(() => checkLogMatching(['1', '1=1'], ['1', '1=2'])).toThrow('Log Matching');
+  expect(() => checkLogMatching(['1', '1=1', '2'], ['1', '2', '3'])).not.toThrow();
+});
+
+test('sending a vote, a vote request or an acknowledgement before its state is on disk is a violation', () => {
+  const onDisk = { ...EMPTY_DISK, hardState: { term: 1, votedFor: B } };
+  const response = { type: 'voteResponse', from: A, to: B, term: 1, granted: true } as const;
+  const vote = {
+    type: 'vote',
+    from: A,
+    to: B,
+    term: 1,
+    last: { index: 0, term: 0 },
+    reason: 'election',
+  } as const;
+  const result = { accepted: true, match: 1 } as const;
+  const ack: Message = { type: 'appendResponse', from: A, to: B, term: 1, result, readSeq: 0, sentAt: 0 };
+  expect(() => checkDurableBeforeSend(response, onDisk)).not.toThrow();
+  expect(() => checkDurableBeforeSend({ ...response, term: 2 }, onDisk)).toThrow('a vote is sent');
+  expect(() => checkDurableBeforeSend(vote, onDisk)).toThrow('a candidate requests votes');
+  expect(() => checkDurableBeforeSend(ack, onDisk)).toThrow('an acknowledgement');
+});

@@ -1,0 +1,51 @@
+import { expect, test } from 'vitest';
+import { asMemberId } from '../../../../src/wire/names/member-id.ts';
+import { Availability } from '../../../../src/sim/invariants/service/availability.ts';
+
+const [A, B, C] = [asMemberId('n1'), asMemberId('n2'), asMemberId('n3')];
+
+test('each node of a healthy majority is due for a probe half the time limit after recovery or its last response', () => {
+  const service = new Availability(800);
+  service.setHealthy([A, B], 1_000);
+  expect(service.nodesToProbe(1_399)).toEqual([]);
+  expect(service.nodesToProbe(1_400)).toEqual([A, B]);
+  service.onServed(A, 1_450);
+  expect(service.nodesToProbe(1_500)).toEqual([B]);
+  expect(service.nodesToProbe(1_850)).toEqual([A, B]);
+});
+
+test('a node of a healthy majority that answers no probe in time is a violation, even if the others answer', () => {
+  const service = new Availability(800);
+  service.setHealthy([A, B], 1_000);
+  service.onServed(A, 1_500);
+  service.check(1_799);
+  expect(() => service.check(1_800)).toThrow(
+    /a healthy majority serves is broken by n2 .* n1, n2 had no faults, but completed no client's write/,
+  );
+});
+
+test('the deadline for responses restarts when the healthy majority changes, and does not apply without one', () => {
+  const service = new Availability(800);
+  service.setHealthy([A, B], 1_000);
+  service.setHealthy([B, C], 1_700);
+  service.onServed(A, 1_750);
+  service.check(2_499);
+  expect(() => service.check(2_500)).toThrow(/broken by n2/);
+  service.setHealthy([], 2_500);
+  service.check(9_000);
+  expect(service.nodesToProbe(9_000)).toEqual([]);
+});
+
+test('after the final healing every node is probed, and one that does not answer is a violation', () => {
+  const service = new Availability(800);
+  service.setHealthy([A, B], 1_000);
+  service.beginFinalCheck([A, B, C]);
+  expect(service.nodesToProbe(1_000)).toEqual([A, B, C]);
+  service.onServed(A, 1_100);
+  service.onServed(C, 1_100);
+  service.check(9_000);
+  expect(() => service.checkAll(1_800)).toThrow(/every node serves after healing is broken by n2/);
+  service.onServed(B, 1_900);
+  service.checkAll(1_900);
+  expect(service.nodesToProbe(9_000)).toEqual([]);
+});

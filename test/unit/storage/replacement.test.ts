@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest';
+import { newIdentity, type IdentityRecord } from '../../../src/storage/directory/identity.ts';
+import { hasOtherVoters } from '../../../src/storage/directory/replacement.ts';
+import { memberId } from '../../../src/wire/names/member-id.ts';
+
+const LONE = '1'.repeat(32);
+const OTHER = '2'.repeat(32);
+
+/** A node of the cluster that n1 formed alone, after n2 was admitted as a learner. */
+function memberOfTwo(nodeId: string, incarnation: string): IdentityRecord {
+  const genesis = {
+    clusterId: 'c'.repeat(32),
+    clusterName: 'test',
+    voters: [{ id: 'n1', incarnation: LONE }],
+  };
+  const lists = { voters: [memberId('n1', LONE)], outgoing: [], learners: [memberId('n2', OTHER)] };
+  const fresh = newIdentity(nodeId, () => Buffer.from(incarnation, 'hex'));
+  return { ...fresh, genesis, membership: { index: 5, membership: lists } };
+}
+
+test('a learner can get lost data back from other nodes, but the only voter cannot', () => {
+  expect(hasOtherVoters(memberOfTwo('n2', OTHER), true)).toBe(true);
+  expect(hasOtherVoters(memberOfTwo('n1', LONE), true)).toBe(false);
+});
