@@ -59,7 +59,7 @@ test('a stream answers each message before the next one is sent', async () => {
   stream.write(JSON.stringify({ ID: idIn(response) }));
   const lines = await new Promise<AsyncIterator<unknown>>((resolve, reject) => {
     stream.once('error', reject);
-    stream.once('response', (response) => resolve(response[Symbol.asyncIterator]()));
+    stream.once('response', (incoming) => resolve(incoming[Symbol.asyncIterator]()));
   });
   expect(parsed(await lines.next())).toMatchObject({ result: { ID: idIn(response), TTL: '60' } });
   stream.write('{"ID": "5"}');

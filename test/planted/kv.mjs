@@ -199,9 +199,8 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
       },
       {
         file: 'src/kv/state/new-cluster.ts',
-        find: "state.restore({ type: 'scalars', appliedIndex, clusterTimeMs, revision, compactRevision: revision, origin });",
-        replace: `for (const { prefix } of fences.list()) fences.remove(keyText(prefix));
-  state.restore({ type: 'scalars', appliedIndex, clusterTimeMs, revision, compactRevision: revision, origin });`,
+        find: 'state.restore({',
+        replace: 'for (const { prefix } of fences.list()) fences.remove(keyText(prefix)); state.restore({',
       },
     ],
     finder: { test: 'test/unit/kv/new-cluster.test.ts' },

@@ -164,7 +164,7 @@ export class Keyspace<In, Out> {
     const operation: Operation = { type: 'increment', key: this.#view.key(key), by, ...fenced };
     const response = this.#calls
       .write(options, operation)
-      .then((response) => writeResponseOf('increment', response));
+      .then((received) => writeResponseOf('increment', received));
     return toIncrementResult(await withFenceInError(fenced.fence, response));
   }
 

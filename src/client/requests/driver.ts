@@ -240,7 +240,7 @@ export class EngineDriver {
     );
     for (const frame of frames) this.#send(frame);
     for (const connection of closes) this.#sockets.get(connection)?.close();
-    for (const dial of dials) this.#dial(dial);
+    for (const request of dials) this.#dial(request);
     this.#wakeAt(wakeAt);
     if (warning !== null) this.#platform.warn?.(warning);
     if (this.#engine.failure !== null) this.onFailure(this.#engine.failure);

@@ -3,8 +3,8 @@ export class InvariantError extends Error {
   override readonly name = 'InvariantError';
 }
 
-export function invariant(holds: boolean, invariant: string): asserts holds {
-  if (!holds) throw new InvariantError(invariant);
+export function invariant(holds: boolean, message: string): asserts holds {
+  if (!holds) throw new InvariantError(message);
 }
 
 /** Makes a switch exhaustive: a new variant does not compile until it is handled. */

@@ -98,14 +98,14 @@ export class AdmissionControl {
   #checkCapacity(
     { connection, principal }: RequestSender,
     bytes: number,
-    isKeepAlive = false,
+    forKeepAlive = false,
   ): string | null {
-    const maxInFlight = (isKeepAlive ? 2 : 1) * this.#maxInFlight;
+    const maxInFlight = (forKeepAlive ? 2 : 1) * this.#maxInFlight;
     if (this.#requests.inFlight(connection) >= maxInFlight) {
       return `this connection has ${maxInFlight} requests in flight, which is its limit`;
     }
-    const forSmall = isKeepAlive || bytes <= SMALL_BYTES ? SMALL_REQUEST_HEADROOM : 0;
-    const max = this.#maxOpenRequestBytes * (1 + forSmall + (isKeepAlive ? RENEWAL_HEADROOM : 0));
+    const forSmall = forKeepAlive || bytes <= SMALL_BYTES ? SMALL_REQUEST_HEADROOM : 0;
+    const max = this.#maxOpenRequestBytes * (1 + forSmall + (forKeepAlive ? RENEWAL_HEADROOM : 0));
     const exceeded = this.#requests.memory.exceededLimit(principal, bytes, max);
     if (exceeded === null) return null;
     if (exceeded === 'pool')

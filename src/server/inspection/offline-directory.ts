@@ -17,7 +17,7 @@ import { genesisMembership } from '../cluster/genesis-members.ts';
 
 export type { IdentityRecord };
 
-/** Whether a node could start from the directory, as decided by the checks in recovery.ts and snapshot-alignment.ts. */
+/** Whether a node could start from the directory, as decided by the checks in recovery.ts and log-opening.ts. */
 export type StartCheck =
   | { readonly verdict: 'sound' }
   /** The node would start, after repairing the damage that `how` describes, such as a damaged snapshot. */

@@ -56,7 +56,7 @@ export async function replay(
     warn,
   );
   // If the snapshot conflicts with the log, the node had fetched the snapshot from a peer to replace that log. Ignore
-  // the log then, because the node would delete it at its next start (snapshot-alignment.ts).
+  // the log then, because the node would delete it at its next start (log-opening.ts).
   if (await conflictsWithLog(last, engine))
     return { machine, snapshotIndex: last.index, committedIndex: last.index, lastIndex: last.index, damage };
   const committedIndex = Math.max(last.index, state?.commitHint ?? 0);

@@ -134,10 +134,7 @@ function maskDigest(digest: string): string {
   return createHash('sha256').update(digest).digest('hex').slice(0, 32);
 }
 
-function tablesStatus({
-  tableOccupancies: tableOccupancies,
-  clusterTimeMs,
-}: NodeCore['machine']): TablesStatus {
+function tablesStatus({ tableOccupancies, clusterTimeMs }: NodeCore['machine']): TablesStatus {
   const { lastFencedWrite, ...uses } = tableOccupancies;
   if (lastFencedWrite === null) return { ...uses, lastFencedWrite };
   const { prefix, principal, atMs } = lastFencedWrite;

@@ -18,13 +18,10 @@ export function buildLoopOptions(
   { tap, rules, coreTuning: changes }: NodeHost,
   meters: NodeMetrics,
 ): NodeLoopOptions {
-  const {
-    maxEntryBytes,
-    minOpenLimit,
-    initialOpenLimit,
-    maxProposedBytes,
-    maxOpenRequestBytes: maxOpenRequestBytes,
-  } = coreTuning(settings.memoryBytes, changes);
+  const { maxEntryBytes, minOpenLimit, initialOpenLimit, maxProposedBytes, maxOpenRequestBytes } = coreTuning(
+    settings.memoryBytes,
+    changes,
+  );
   return {
     identity: {
       self,

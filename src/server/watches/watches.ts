@@ -9,7 +9,7 @@
  * beyond what was sent. Only a watch's position is stored, so a stalled watch buffers nothing and delays no other
  * watch. A watch fails when its position is compacted out of history.
  */
-import type { Change, ChangePosition } from '../../kv/records/changes.ts';
+import type { ChangePosition } from '../../kv/records/changes.ts';
 import { type TextRange, textRange } from '../../kv/tables/key-text.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Millis } from '../../raft/contract/types.ts';
@@ -27,7 +27,7 @@ import { type EventBatch, type RevisionChanges, toWatchMessage, EventBatchCache 
 import * as costs from './costs.ts';
 import { isSingleKey } from './range-index.ts';
 import { compactedRejection, checkNewWatch, type WatchMessage } from './rejections.ts';
-import { readHistoryChunk, WatchGroups } from './watch-groups.ts';
+import { canShareRecipients, readHistoryChunk, type Recipients, WatchGroups } from './watch-groups.ts';
 import { ProgressTimers } from './progress-timers.ts';
 import { UnsentChanges } from './unsent-changes.ts';
 import type { ServerWatch } from './watch.ts';
@@ -36,26 +36,6 @@ import { groupByConnection, WatchTable } from './watch-table.ts';
 
 /** Returns why the principal of a connection may not watch these keys, or null if it may. */
 type AuthorizeWatch = (connection: ConnectionId, keys: TextRange) => RequestRejection | null;
-
-/** Up-to-date watches that get the same changes. One message to each connection serves all of them. */
-interface Recipients {
-  readonly changes: readonly Change[];
-  readonly previous: boolean;
-  /**
-   * True if `changes` has every change that its revision made to the watched keys. False if only part of a large
-   * revision was read. The watches then read that revision from history instead of receiving `changes`.
-   */
-  readonly isWhole: boolean;
-  readonly watches: ServerWatch[];
-}
-
-function canShareRecipients(
-  { changes, previous, isWhole, watches }: Recipients,
-  ...others: readonly [readonly Change[], boolean, boolean]
-): boolean {
-  const isSame = changes === others[0] && previous === others[1] && isWhole === others[2];
-  return isSame && watches.length < costs.MAX_WATCHES_PER_STEP;
-}
 
 interface WatchesParts {
   readonly view: LeaderView;

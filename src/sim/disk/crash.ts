@@ -36,7 +36,7 @@ export function crash(device: DiskDevice, inFlight: readonly InFlightWrite[], ho
   if (how === 'power cut') journal.sync();
 }
 
-function drawSurvivors({ streams: streams, faults }: DiskDevice, count: number): readonly boolean[] {
+function drawSurvivors({ streams, faults }: DiskDevice, count: number): readonly boolean[] {
   const first = streams.crash.below(count + 1);
   const each = Array.from({ length: count }, () => streams.crash.chance(50));
   return faults.unsynced === 'prefix' ? each.map((_, i) => i < first) : each;
@@ -64,7 +64,7 @@ function survivingChange(
 
 /** Returns a torn version of the write, as after a power failure: each sector has old, new or random bytes. */
 function tearWrite(
-  { streams: streams, image, counts }: DiskDevice,
+  { streams, image, counts }: DiskDevice,
   change: Extract<DiskChange, { kind: 'overwrite' | 'replace' }>,
   content: Uint8Array,
 ): DiskChange {

@@ -67,7 +67,7 @@ function applyDamage(device: DiskDevice, damage: Damage): boolean {
   }
 }
 
-function flipInRecord({ image, streams: streams }: DiskDevice, of: 'record' | 'newest block'): boolean {
+function flipInRecord({ image, streams }: DiskDevice, of: 'record' | 'newest block'): boolean {
   if (image.records.size < MIN_RECORDS) return false;
   // The database's last record holds the term and vote. The record before it is the newest block of log entries.
   const newest = image.records.size - 2;
@@ -78,7 +78,7 @@ function flipInRecord({ image, streams: streams }: DiskDevice, of: 'record' | 'n
   return true;
 }
 
-function flipInFile({ image, streams: streams }: DiskDevice, isMeant: (name: string) => boolean): boolean {
+function flipInFile({ image, streams }: DiskDevice, isMeant: (name: string) => boolean): boolean {
   const files = [...image.files].filter(([name, content]) => content.length > 0 && isMeant(name));
   if (files.length === 0) return false;
   const [name, content] = streams.damage.pick(files);
@@ -100,7 +100,7 @@ function drawPosition({ damage }: DiskDevice['streams'], count: number): number 
   return damage.chance(50) ? count - 1 - damage.below(Math.min(3, count)) : damage.below(count);
 }
 
-function loseRecord({ image, streams: streams }: DiskDevice): boolean {
+function loseRecord({ image, streams }: DiskDevice): boolean {
   if (image.records.size < MIN_RECORDS) return false;
   const record = image.records.at(drawPosition(streams, image.records.size));
   if (record !== undefined) image.records.delete(keyText(record.key));
@@ -113,7 +113,7 @@ function recentBatches({ entries }: DiskDevice['journal']): DiskDevice['journal'
   return entries.slice(replacedAt + 1).filter(({ change }) => change.kind === 'batch');
 }
 
-function loseBatch({ journal, streams: streams }: DiskDevice): boolean {
+function loseBatch({ journal, streams }: DiskDevice): boolean {
   const batches = recentBatches(journal).slice(0, -1);
   if (batches.length === 0) return false;
   const lost = streams.damage.pick(batches);
@@ -198,7 +198,7 @@ export function endsInUnrecordedEntries(device: DiskDevice): boolean {
   return last?.kind === 'batch' && last.puts.length > 1 && countBatchesAboveWatermark(device) > 0;
 }
 
-function loseFile({ image, journal, streams: streams }: DiskDevice): boolean {
+function loseFile({ image, journal, streams }: DiskDevice): boolean {
   const names = [...image.files.keys()];
   if (names.length === 0) return false;
   image.files.delete(streams.damage.pick(names));

@@ -28,7 +28,7 @@ export class Symmetry {
    * Returns the hash of the state under one permutation of the node names. The hashes of nodes and messages are summed,
    * so that their order does not affect the result.
    */
-  #keyOf({ nodes, inFlight: inFlight }: GlobalState, renaming: NodePermutation, rest: StateHash): number {
+  #keyOf({ nodes, inFlight }: GlobalState, renaming: NodePermutation, rest: StateHash): number {
     let { high, low } = rest;
     for (const node of nodes) {
       const hash = renaming.node(node.number) ?? renaming.hashNode(node.number, node.fingerprint);

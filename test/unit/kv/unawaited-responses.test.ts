@@ -10,7 +10,7 @@ const VALUE = 'x'.repeat(1_000);
 /** Returns a machine that keeps only the newest block of values in memory. */
 function machineOutsideMemory(): StateMachine {
   const spill = { budgetBytes: 0, cold: new MemoryBlocks() };
-  return createStateMachine(undefined, { keySeed: 0, blockBytes: 4_096, spill: spill });
+  return createStateMachine(undefined, { keySeed: 0, blockBytes: 4_096, spill });
 }
 
 const txn = (...steps: Extract<Operation, { type: 'txn' }>['do']): Operation => ({

@@ -36,8 +36,8 @@ export async function txn(
   request: schema.TxnRequest,
   call: CallContext,
 ): Promise<PartialMessage<schema.TxnResponse>> {
-  const error = validateTxn(request);
-  if (error !== null) throw error;
+  const invalid = validateTxn(request);
+  if (invalid !== null) throw invalid;
   const operation = toTxnOperation(request, []);
   const { response: reply, term } = await executeTxn(operation, isSerializable(request), call).catch(
     (error: unknown) => {

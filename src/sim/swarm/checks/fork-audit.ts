@@ -99,7 +99,7 @@ export class ForkAudit {
     ];
     this.#due = new Map(leaders.map(({ node, lastCommitted }) => [node, lastCommitted]));
     const sinceMs = new Map<string, number>();
-    for (const { invariant, node, detail: detail } of problems) {
+    for (const { invariant, node, detail } of problems) {
       const key = `${invariant} ${node.id}`;
       const firstMs = this.#sinceMs.get(key) ?? nowMs;
       sinceMs.set(key, firstMs);

@@ -73,7 +73,7 @@ function paramOf(condition: Condition): string {
 function write(
   operation: Operation,
   sent: KeyRequestParts,
-  responseOf: (revision: number, json: unknown) => OperationResponse,
+  parseResponse: (revision: number, json: unknown) => OperationResponse,
 ): ProtocolRequest {
   const serve = async (arrival: IncomingRequest): Promise<ResponseMessage> => {
     const response = await send(sent, arrival).catch((error: unknown) => {
@@ -81,7 +81,7 @@ function write(
       throw new QuorateError(error.code, error.message, { outcome: 'unknown' });
     });
     const json: unknown = JSON.parse(bodyOf(response).toString());
-    return toWriteResponse(responseOf(Number(fieldOf(json, 'revision')), json));
+    return toWriteResponse(parseResponse(Number(fieldOf(json, 'revision')), json));
   };
   return { meaning: { type: 'write', operation }, serve };
 }

@@ -80,7 +80,7 @@ test('in the search without a log, a lease may end at any time, and keys without
 test('a report of the search names the lease, its end and the deleted keys', () => {
   const verdict = checkBlackBox([...WRITES, read(3, 4, null, null), read(4, 4, X, null)]);
   if (verdict.type !== 'illegal') throw new Error('what went does not come back');
-  const { refutation: refutation } = verdict;
+  const { refutation } = verdict;
   expect(refutation.report).toContain('put x = 1 on lease 7');
   expect(refutation.report).toContain('time #-1  revoke lease 7');
   expect(refutation.report).toContain('x is absent, y is absent, there is no lease 7');
