@@ -1,5 +1,5 @@
-import type { MembershipAt } from './contract/membership.ts';
-import { takeEntriesToApply, onApplyFetched } from './replication/apply.ts';
+import type { Membership, MembershipAt } from './contract/membership.ts';
+import { hasEntriesToApply, takeEntriesToApply, onApplyFetched } from './replication/apply.ts';
 import { invariant, unreachable } from './contract/assert.ts';
 import { startElectionTimer } from './elections/campaign-timer.ts';
 import type { RaftState } from './state/raft-state.ts';
@@ -26,7 +26,6 @@ import { reconfigure, takeMembershipChange } from './members/reconfigure.ts';
 import { onPeerFetched, Replication, cancelCompactedFetches } from './replication/replication.ts';
 import { onPullFetched, fetchForPull } from './elections/serve-pull.ts';
 import { HeartbeatGaps } from './state/heartbeat-gaps.ts';
-import { checkState } from './invariants/state-invariants.ts';
 import { type RaftStatus, raftStatusOf, uncommittedBytes } from './status.ts';
 import { nextWakeAt } from './elections/deadlines.ts';
 import {
@@ -36,15 +35,9 @@ import {
   transferLeadership,
   checkTransferOutcome,
 } from './elections/leadership-transfer.ts';
-import {
-  type PreviousState,
-  checkExpensiveInvariants,
-  checkTransition,
-  newPreviousState,
-  captureState,
-} from './invariants/transition-invariants.ts';
+import { StepChecker } from './invariants/step-checker.ts';
 import { newFollower } from './elections/role-transitions.ts';
-import type { LogIndex, LogOutline, Millis, TermRun, WriteSeq } from './contract/types.ts';
+import type { LogIndex, LogOutline, Millis, Term, TermRun, WriteSeq } from './contract/types.ts';
 import { WriteQueue } from './log/write-queue.ts';
 
 /**
@@ -55,13 +48,13 @@ import { WriteQueue } from './log/write-queue.ts';
  */
 export class Raft {
   readonly #core: RaftState;
-  readonly #before: PreviousState;
-  readonly #checksAllInvariants: boolean;
+  /** Null in production. */
+  readonly #checker: StepChecker | null;
+  #needsDrain = true;
 
   private constructor(core: RaftState) {
     this.#core = core;
-    this.#before = newPreviousState(core);
-    this.#checksAllInvariants = core.options.checkInvariants === 'all';
+    this.#checker = core.options.checkInvariants === 'none' ? null : new StepChecker(core);
   }
 
   /**
@@ -88,17 +81,16 @@ export class Raft {
   /** Processes one input and updates the state. Call `step` any number of times, then call `drain` for the output. */
   step(input: RaftInput, now: Millis): void {
     const core = this.#core;
-    captureState(this.#before, core);
-    if (input.type === 'paused') onPaused(core, input.forMs, now);
-    checkTransferOutcome(core, now);
-    if (core.role.kind === 'leader') checkQuorum(core, core.role, now);
-    if (core.role.kind === 'leader') stepDownIfStalled(core, core.role, now);
-    handleInput(core, input, now);
-    checkTransferOutcome(core, now);
-    stepDownIfRemoved(core, now);
-    checkTransition(this.#before, core);
-    checkState(core);
-    if (this.#checksAllInvariants) checkExpensiveInvariants(this.#before, core);
+    this.#checker?.beforeStep();
+    if (input.type === 'applied') onApplied(core, input.through);
+    else stepWithTimers(core, input, now);
+    this.#needsDrain ||= input.type !== 'applied' || hasEntriesToApply(core);
+    this.#checker?.afterStep();
+  }
+
+  /** Whether `drain` may have output. While this is false, the `wakeAt` of the last drain is still valid. */
+  get needsDrain(): boolean {
+    return this.#needsDrain;
   }
 
   /** Returns everything that is safe to send, persist or apply now. Later calls do not return the same items again. */
@@ -118,6 +110,7 @@ export class Raft {
     core.outbox = [];
     core.results = [];
     core.regressedPeers = [];
+    this.#needsDrain = false;
     return {
       persist,
       messages,
@@ -132,7 +125,23 @@ export class Raft {
     };
   }
 
-  /** Size of the leader's uncommitted payloads, in bytes. Cheaper than reading the same field from `status()`. */
+  /** The newest membership in the log. This getter and the next four are fields of `status()`, without its copying. */
+  get membership(): Membership {
+    return this.#core.log.membership;
+  }
+
+  get committed(): LogIndex {
+    return this.#core.committed;
+  }
+
+  get durableTerm(): Term {
+    return this.#core.writes.durable.term;
+  }
+
+  get leaderHeardAt(): Millis {
+    return this.#core.leaderContactAt;
+  }
+
   get uncommittedBytes(): number {
     return uncommittedBytes(this.#core);
   }
@@ -192,7 +201,19 @@ export class Raft {
   }
 }
 
-function handleInput(core: RaftState, input: RaftInput, now: Millis): void {
+type TimedInput = Exclude<RaftInput, { type: 'applied' }>;
+
+function stepWithTimers(core: RaftState, input: TimedInput, now: Millis): void {
+  if (input.type === 'paused') onPaused(core, input.forMs, now);
+  checkTransferOutcome(core, now);
+  if (core.role.kind === 'leader') checkQuorum(core, core.role, now);
+  if (core.role.kind === 'leader') stepDownIfStalled(core, core.role, now);
+  handleInput(core, input, now);
+  checkTransferOutcome(core, now);
+  stepDownIfRemoved(core, now);
+}
+
+function handleInput(core: RaftState, input: TimedInput, now: Millis): void {
   switch (input.type) {
     case 'wake':
       return core.role.kind === 'leader' ? undefined : onElectionTimer(core, now);
@@ -202,8 +223,6 @@ function handleInput(core: RaftState, input: RaftInput, now: Millis): void {
       return dispatchMessage(core, input.message, now);
     case 'persisted':
       return onPersisted(core, input.through, now);
-    case 'applied':
-      return onApplied(core, input.through);
     case 'compacted':
       return onCompacted(core, input.base);
     case 'propose':
@@ -231,6 +250,10 @@ function handleInput(core: RaftState, input: RaftInput, now: Millis): void {
 function onPersisted(core: RaftState, through: WriteSeq, now: Millis): void {
   const { inFlight, oldestIssuedAt } = core.writes;
   core.writes.acknowledge(through);
+  invariant(
+    core.writes.durable.index <= core.log.lastIndex,
+    'the durable index must not exceed the last index',
+  );
   const hasAdvanced = core.writes.inFlight < inFlight;
   if (hasAdvanced && oldestIssuedAt !== null) core.diskLatency.observe(now - oldestIssuedAt, now);
   onVoteDurable(core, now);
@@ -238,7 +261,9 @@ function onPersisted(core: RaftState, through: WriteSeq, now: Millis): void {
 }
 
 function onApplied(core: RaftState, through: LogIndex): void {
+  invariant(through <= core.applying, 'an applied entry must have been passed to the state machine');
   core.applied = Math.max(core.applied, through);
+  evictTail(core);
 }
 
 function onCompacted(core: RaftState, base: LogIndex): void {
@@ -269,15 +294,11 @@ function takeWrite(core: RaftState, now: Millis): LogWrite | null {
 }
 
 /**
- * Evicts applied and durable entries from memory, down to `maxTailBytes`. A node that does not lead keeps only a
- * quarter of that, because it replicates no entries. If it is elected, it reads older entries from disk.
+ * Evicts applied entries, which are also durable, from memory, down to `maxTailBytes`. A node that does not lead keeps
+ * only a quarter of that, because it replicates no entries. If it is elected, it reads older entries from disk.
  */
-function evictTail({ log, applied, writes, options, role }: RaftState): void {
-  const { maxTailBytes } = options;
-  log.evict(
-    Math.min(applied, writes.durable.index),
-    role.kind === 'leader' ? maxTailBytes : maxTailBytes / 4,
-  );
+function evictTail({ log, applied, options, role }: RaftState): void {
+  log.evict(applied, role.kind === 'leader' ? options.maxTailBytes : options.maxTailBytes / 4);
 }
 
 function takeLeadershipChange(core: RaftState): LeadershipStatus | null {
@@ -290,7 +311,7 @@ function takeLeadershipChange(core: RaftState): LeadershipStatus | null {
   return core.announced;
 }
 
-function createRaftState(
+export function createRaftState(
   options: RaftOptions,
   durable: DurableState,
   restoredThrough: LogIndex,

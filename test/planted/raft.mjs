@@ -44,8 +44,8 @@ export const RAFT = [
     name: 'raft-commit-from-unmatched-heartbeat',
     harm: 'A follower commits its whole log instead of the part that this leader has matched. It applies entries that were never committed.',
     file: 'src/raft/replication/follower.ts',
-    find: 'core.committed = Math.max(core.committed, Math.min(message.commit, follower.accepted));',
-    replace: 'core.committed = Math.max(core.committed, Math.min(message.commit, core.log.lastIndex));',
+    find: 'commitThrough(core, Math.min(message.commit, follower.accepted));',
+    replace: 'commitThrough(core, Math.min(message.commit, core.log.lastIndex));',
     finder: { test: 'test/unit/raft/log-repair.test.ts' },
   },
   {
@@ -237,9 +237,8 @@ export const RAFT = [
     name: 'raft-snapshot-base-by-index',
     harm: "A follower compares only the index, not the term, of the leader's first entry with its own log. It commits entries of another branch.",
     file: 'src/raft/replication/follower.ts',
-    find: 'if (logMatchesAt(core, message.base)) core.committed = Math.max(core.committed, message.base.index);',
-    replace:
-      'if (message.base.index <= core.log.lastIndex) core.committed = Math.max(core.committed, message.base.index);',
+    find: 'if (logMatchesAt(core, message.base)) commitThrough(core, message.base.index);',
+    replace: 'if (message.base.index <= core.log.lastIndex) commitThrough(core, message.base.index);',
     finder: { test: 'test/unit/raft/compaction.test.ts' },
   },
   {

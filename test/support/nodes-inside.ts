@@ -7,6 +7,7 @@ import { machineHost } from '../../src/server/node/machine-host.ts';
 
 const HOST = {
   ...machineHost,
+  coreTuning: { checkInvariants: 'cheap' } as const,
   scrubPace: { bytesPerSecond: 64 * 1024 * 1024, initialDelayMs: 200, intervalMs: 200, retryIntervalMs: 200 },
 };
 

@@ -26,7 +26,11 @@ import type {
  * 2. Send `messages`. Any of them may be lost.
  * 3. Apply the entries in `apply` in order. Then pass an `applied` input.
  * 4. Read each range in `fetches` from storage, and pass the entries in a `fetched` input.
- * 5. Pass a `wake` input no later than `wakeAt`. If the process was paused, pass a `paused` input before any other.
+ * 5. Once the `wakeAt` of the last drain has come, pass a `wake` input before the next drain. Everything that depends
+ *    on time is covered by `wakeAt`, so an earlier `wake` is harmless but never needed. If the process was paused, pass
+ *    a `paused` input before any other.
+ * 6. Drain again while `raft.needsDrain` is true. Every input sets it, except an `applied` input after which no entry
+ *    waits to be applied.
  *
  * Log indexes are ordered: base (the last compacted index) ≤ applied ≤ committed ≤ last, and durable ≤ last.
  */
@@ -273,10 +277,11 @@ export interface RaftOptions {
    */
   readonly termId?: TermId;
   /**
-   * Which invariants are checked after every step: the cheap ones, or all of them (tests and the simulator).
+   * Which invariants of the whole state are checked after every step (invariants/README.md). Production uses `none`.
+   * `all` also scans every entry in memory.
    * @default 'cheap'
    */
-  readonly checkInvariants?: 'all' | 'cheap';
+  readonly checkInvariants?: 'all' | 'cheap' | 'none';
   /** Called during a step with the reason of each decision about elections and leadership. */
   readonly explain?: DecisionLogger | undefined;
 }

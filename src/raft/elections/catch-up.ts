@@ -1,3 +1,4 @@
+import { invariant } from '../contract/assert.ts';
 import type { CatchUpState, RaftState, PreCandidate } from '../state/raft-state.ts';
 import { entryBytes } from '../log/entry-tail.ts';
 import type { Entry } from '../contract/entry.ts';
@@ -39,8 +40,8 @@ import type { MemberId, Millis, LogPosition } from '../contract/types.ts';
  * 3. A may remove entries that it acknowledged to the current leader but that could not be committed yet, because they
  *    precede the leader's no-op. That leader would still count A's acknowledgement. So whenever A removes entries, it
  *    starts a new term in the same write. A's next response to that leader makes the leader step down.
- * 4. A's log only becomes more up to date (Raft §5.4.1), so A's earlier votes remain valid. transition-invariants.ts
- *    checks this invariant.
+ * 4. A's log only becomes more up to date (Raft §5.4.1), so A's earlier votes remain valid. `storePulledEntries`
+ *    asserts this.
  *
  * A starts fetching no earlier than its second pre-vote round without a leader (`MIN_LEADERLESS_ROUNDS`), and only if a
  * newer log would win it a quorum. A has one pull request in flight at a time, and starts over in the next round if a
@@ -120,13 +121,18 @@ function bufferAndPullMore(core: RaftState, catchUp: CatchUpState): void {
   sendPull(core, catchUp);
 }
 
-function storePulledEntries(core: RaftState, entries: readonly Entry[], now: Millis): void {
+export function storePulledEntries(core: RaftState, entries: readonly Entry[], now: Millis): void {
+  const { last } = core.log;
   const truncates = entries.some(({ index, term }) => (core.log.termAt(index) ?? term) !== term);
   if (truncates) {
     becomeFollower(core, core.term + 1, null, now);
     becomePreCandidate(core, now).hasSentRequests = true;
   }
   storeEntries(core, entries);
+  invariant(
+    core.log.isAtLeast(last),
+    'without a leader, the log must not become less up to date (Raft §5.4.1)',
+  );
 }
 
 function sendPull(core: RaftState, catchUp: CatchUpState): void {

@@ -8,7 +8,13 @@ import { tryCatchUp } from './catch-up.ts';
 import type { Campaign, Candidate, RaftState } from '../state/raft-state.ts';
 import type { PreVote, PreVoteResponse, TimeoutNow, Vote, VoteResponse } from '../contract/message.ts';
 import { isVoter, tallyVotes, votersOf } from '../members/quorum.ts';
-import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './role-transitions.ts';
+import {
+  becomeCandidate,
+  becomeFollower,
+  becomeLeader,
+  becomePreCandidate,
+  castVote,
+} from './role-transitions.ts';
 import type { MemberId, Millis, LogPosition } from '../contract/types.ts';
 
 /**
@@ -190,7 +196,7 @@ export function onVote(core: RaftState, message: Vote, now: Millis): void {
   );
   if (rejection !== null) return rejectVote(core, peer);
   const follower = role.kind === 'follower' ? role : becomeFollower(core, core.term, null, now);
-  core.votedFor = message.from;
+  castVote(core, message.from);
   follower.voteOwedTo = message.from;
   restartElectionTimer(core, now);
 }

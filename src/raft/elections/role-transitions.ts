@@ -49,6 +49,12 @@ export function becomeFollower(core: RaftState, term: Term, leader: MemberId | n
   return follower;
 }
 
+/** Records this node's vote in the current term. Only a new term clears it. */
+export function castVote(core: RaftState, candidate: MemberId): void {
+  invariant(core.votedFor === null || core.votedFor === candidate, 'the vote must not change within a term');
+  core.votedFor = candidate;
+}
+
 /**
  * Starts a pre-vote round, which changes no durable state. Forgets the old leader, so that this node can grant the
  * pre-votes of other nodes.

@@ -2,7 +2,7 @@ import { invariant } from '../contract/assert.ts';
 import type { RaftState, Leader } from '../state/raft-state.ts';
 import { membersOf } from '../members/quorum.ts';
 
-/** Checks the cheap invariants of the current state. Runs after every step, in production too. */
+/** Checks the cheap invariants of the current state. */
 export function checkState(core: RaftState): void {
   const { log, writes } = core;
   invariant(log.baseIndex <= core.applied, 'the last compacted index must not exceed the applied index');
@@ -32,7 +32,7 @@ function checkLeadership(core: RaftState, leader: Leader): void {
   invariant(leader.noopIndex <= core.log.lastIndex, 'the log of a leader must contain its no-op entry');
 }
 
-/** Checks the expensive invariants of the current state. Used only in tests and the simulator. */
+/** Checks the expensive invariants of the current state. */
 export function checkExpensiveStateInvariants(core: RaftState): void {
   checkTail(core);
   if (core.role.kind === 'leader') checkPeers(core, core.role);

@@ -2,64 +2,42 @@ import { invariant } from '../contract/assert.ts';
 import type { RaftState } from '../state/raft-state.ts';
 import type { Role } from '../contract/io.ts';
 import { quorumValue } from '../members/quorum.ts';
-import { checkExpensiveStateInvariants } from './state-invariants.ts';
 import type { LogIndex, MemberId, Term } from '../contract/types.ts';
 
-/**
- * A copy of parts of the state, taken before a step so that `checkTransition` can compare it with the state after the
- * step. Each node reuses one such object for all steps.
- */
+/** A copy of parts of the state, taken before a step so that it can be compared with the state after the step. */
 export interface PreviousState {
-  term: Term;
-  votedFor: MemberId | null;
-  leader: MemberId | null;
-  role: Role;
-  committed: LogIndex;
-  committedTerm: Term | null;
-  base: LogIndex;
-  handedOut: LogIndex;
-  applied: LogIndex;
-  lastIndex: LogIndex;
-  lastTerm: Term;
+  readonly term: Term;
+  readonly votedFor: MemberId | null;
+  readonly leader: MemberId | null;
+  readonly role: Role;
+  readonly committed: LogIndex;
+  readonly committedTerm: Term | null;
+  readonly base: LogIndex;
+  readonly handedOut: LogIndex;
+  readonly applied: LogIndex;
+  readonly lastIndex: LogIndex;
+  readonly lastTerm: Term;
 }
 
-export function newPreviousState(core: RaftState): PreviousState {
-  return captureState(
-    {
-      term: 0,
-      votedFor: null,
-      leader: null,
-      role: 'follower',
-      committed: 0,
-      committedTerm: 0,
-      base: 0,
-      handedOut: 0,
-      applied: 0,
-      lastIndex: 0,
-      lastTerm: 0,
-    },
-    core,
-  );
-}
-
-export function captureState(before: PreviousState, core: RaftState): PreviousState {
-  before.term = core.term;
-  before.votedFor = core.votedFor;
-  before.leader = core.leader;
-  before.role = core.role.kind;
-  before.committed = core.committed;
-  before.committedTerm = core.log.termAt(core.committed);
-  before.base = core.log.baseIndex;
-  before.handedOut = core.applying;
-  before.applied = core.applied;
-  before.lastIndex = core.log.lastIndex;
-  before.lastTerm = core.log.lastTerm;
-  return before;
+export function captureState(core: RaftState): PreviousState {
+  return {
+    term: core.term,
+    votedFor: core.votedFor,
+    leader: core.leader,
+    role: core.role.kind,
+    committed: core.committed,
+    committedTerm: core.log.termAt(core.committed),
+    base: core.log.baseIndex,
+    handedOut: core.applying,
+    applied: core.applied,
+    lastIndex: core.log.lastIndex,
+    lastTerm: core.log.lastTerm,
+  };
 }
 
 /**
  * Checks the invariants of one step: for example, the term and the commit index never decrease, and committed entries
- * never change. Runs in production too.
+ * never change.
  */
 export function checkTransition(before: PreviousState, core: RaftState): void {
   invariant(core.term >= before.term, 'the term must not decrease');
@@ -78,13 +56,8 @@ export function checkTransition(before: PreviousState, core: RaftState): void {
   if (core.term === before.term) checkSameTerm(before, core);
 }
 
-/** Checks the expensive invariants after a step. Used only in tests and the simulator. */
-export function checkExpensiveInvariants(before: PreviousState, core: RaftState): void {
-  checkExpensiveStateInvariants(core);
-  checkCommit(before, core);
-}
-
-function checkCommit(before: PreviousState, { role, committed, log, id, writes }: RaftState): void {
+/** Checks that a leader has committed only entries that are durable on a quorum. */
+export function checkCommit(before: PreviousState, { role, committed, log, id, writes }: RaftState): void {
   if (role.kind !== 'leader' || committed === before.committed) return;
   const quorumIndex = quorumValue(log.membership, (each) =>
     each === id ? writes.durable.index : (role.peers.get(each)?.maxMatch ?? 0),

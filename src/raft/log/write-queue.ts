@@ -66,6 +66,12 @@ export class WriteQueue {
    * writes in order, so the log will be durable up to `lastIndex` after this write, even if the write has no entries.
    */
   issue(hardState: HardState, lastIndex: LogIndex, now: Millis): WriteSeq {
+    const { term, votedFor } = this.#lastHardState;
+    invariant(hardState.term >= term, 'the term must not decrease');
+    invariant(
+      hardState.term > term || votedFor === null || hardState.votedFor === votedFor,
+      'the vote must not change within a term',
+    );
     this.#issued += 1;
     this.#lastHardState = hardState;
     this.#inFlight.push({ seq: this.#issued, hardState, issuedAt: now, lastIndex });

@@ -15,9 +15,13 @@ const APPLY_FETCH_SIZE_FACTOR = 8;
  */
 export function takeEntriesToApply(core: RaftState, fetches: LogFetch[]): readonly Entry[] {
   const ready = takeAvailableEntries(core);
-  if (core.applying === lastApplicableIndex(core)) return ready;
-  fetchEntriesToApply(core, fetches);
+  if (hasEntriesToApply(core)) fetchEntriesToApply(core, fetches);
   return ready;
+}
+
+/** Whether some committed and durable entries have not been passed to the state machine yet. */
+export function hasEntriesToApply(core: RaftState): boolean {
+  return core.applying < lastApplicableIndex(core);
 }
 
 function lastApplicableIndex(core: RaftState): number {

@@ -1,6 +1,7 @@
 import type { RaftState, Follower } from '../state/raft-state.ts';
 import { recordLeaderContact } from '../elections/leader-contact.ts';
 import type { Append, InstallSnapshot } from '../contract/message.ts';
+import { commitThrough } from '../state/commit.ts';
 import { storeEntries } from '../state/store-entries.ts';
 import type { MemberId, Millis, LogPosition } from '../contract/types.ts';
 
@@ -32,7 +33,7 @@ export function onAppend(core: RaftState, message: Append, now: Millis): void {
   follower.accepted = Math.max(follower.accepted, matched, core.committed);
   // Commit only up to `accepted`, the last index known to match the leader's log. Later entries may be from another
   // leader. `accepted` is the "index of last new entry" in Figure 2 of the Raft paper.
-  core.committed = Math.max(core.committed, Math.min(message.commit, follower.accepted));
+  commitThrough(core, Math.min(message.commit, follower.accepted));
   if (!isSkippable && !canDeferResponse(core, follower, message, now)) follower.ackOwed = true;
   follower.readSeq = Math.max(follower.readSeq, message.readSeq);
   recordSendTime(core, follower, message.sentAt, now);
@@ -47,7 +48,7 @@ export function onInstallSnapshot(core: RaftState, message: InstallSnapshot, now
   if (isOutdated(core, message.sentAt)) return;
   const follower = recordLeaderContact(core, message.from, now);
   if (follower === null) return;
-  if (logMatchesAt(core, message.base)) core.committed = Math.max(core.committed, message.base.index);
+  if (logMatchesAt(core, message.base)) commitThrough(core, message.base.index);
   else follower.snapshotOffered = true;
   follower.accepted = Math.max(follower.accepted, core.committed);
   follower.ackOwed = true;

@@ -2,6 +2,7 @@ import { invariant } from '../contract/assert.ts';
 import type { RaftState, Leader } from '../state/raft-state.ts';
 import type { RaftInput, ProposalRejectionReason } from '../contract/io.ts';
 import type { AppendRejected, AppendResponse } from '../contract/message.ts';
+import { commitThrough } from '../state/commit.ts';
 import type { Progress } from '../state/progress.ts';
 import { quorumValue } from '../members/quorum.ts';
 import { advanceMembershipChange } from '../members/reconfigure.ts';
@@ -125,7 +126,7 @@ export function advanceCommit(core: RaftState, leader: Leader, now: Millis): voi
     leader.progressAt = now;
   }
   if (index <= core.committed || index < leader.noopIndex) return;
-  core.committed = index;
+  commitThrough(core, index);
   leader.uncommitted.commit(index);
   releaseConfirmedReads(core, leader);
   advanceMembershipChange(core, leader, now);

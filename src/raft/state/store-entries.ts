@@ -1,3 +1,4 @@
+import { invariant } from '../contract/assert.ts';
 import type { RaftState } from './raft-state.ts';
 import type { Entry } from '../contract/entry.ts';
 import type { LogIndex } from '../contract/types.ts';
@@ -17,11 +18,15 @@ export function storeEntries(core: RaftState, entries: readonly Entry[]): void {
     const term = core.log.termAt(entry.index);
     if (term === entry.term) continue;
     if (term !== null) truncateFrom(core, entry.index);
+    invariant(entry.term <= core.term, 'the term of an entry must not exceed the current term');
     core.log.append(entry);
   }
 }
 
-function truncateFrom(core: RaftState, index: LogIndex): void {
+/** Removes the entries from `index` on. Nothing else truncates the log. */
+export function truncateFrom(core: RaftState, index: LogIndex): void {
+  invariant(index > core.committed, 'a committed entry must not change (State Machine Safety)');
+  invariant(core.role.kind !== 'leader', 'a leader must only append to its log (Leader Append-Only)');
   core.log.truncateFrom(index);
   core.writes.truncateFrom(index);
 }

@@ -13,7 +13,7 @@ export interface CoreTuning {
   readonly budgets?: SchedulerOptions['budgets'];
   readonly maxUncommittedBytes: number;
   readonly maxTailBytes: number;
-  readonly checkInvariants: 'all' | 'cheap';
+  readonly checkInvariants: 'all' | 'cheap' | 'none';
   readonly minOpenLimit: number;
   readonly initialOpenLimit: number;
   readonly maxProposedBytes: number;
@@ -64,6 +64,7 @@ export const CORE_LIMITS: AllTuning = {
    * are read from disk, which is slower.
    */
   maxTailBytes: 16 * 1024 * 1024,
+  /** Tests and the simulator check Raft's whole state after every step. `machineHost` turns that off. */
   checkInvariants: 'cheap',
   /**
    * The lower bound for the node's limits of open (unanswered) reads and open writes, which adapt to the load. Any

@@ -73,6 +73,7 @@ export const machineHost: NodeHost = {
   },
   bind: (settings, handlers) => bindPorts(settings, handlers),
   dialPeer: dialWebSocket,
+  coreTuning: { checkInvariants: 'none' },
 };
 
 /** Returns a `NodeHost` for this machine whose connections use TLS and authenticate every peer and client. */

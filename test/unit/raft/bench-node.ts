@@ -28,6 +28,24 @@ export interface Bench {
 /** Election timeouts that never collide: A 300 ms, B 400, C 500, D and E 550. */
 const TIMEOUT_DRAW: Readonly<Record<string, number>> = { A: 0, B: 1 / 3, C: 2 / 3, D: 5 / 6, E: 5 / 6 };
 
+export function benchOptions(name: string): RaftOptions {
+  const draw = TIMEOUT_DRAW[name] ?? 0;
+  return {
+    id: nodeId(name),
+    heartbeatMs: 50,
+    minElectionTimeoutMs: 300,
+    maxElectionTimeoutMs: 600,
+    maxWritesInFlight: 8,
+    windowMessages: 8,
+    windowBytes: 100_000,
+    maxAppendBytes: 10_000,
+    maxUncommittedBytes: 10_000,
+    maxTailBytes: 10_000,
+    random: () => Math.ceil(draw * 2 ** 32),
+    checkInvariants: 'all',
+  };
+}
+
 /** A core with a disk that completes writes on command. */
 export class BenchNode {
   readonly name: string;
@@ -66,22 +84,7 @@ export class BenchNode {
   }
 
   boot(): void {
-    const draw = TIMEOUT_DRAW[this.name] ?? 0;
-    const options: RaftOptions = {
-      id: nodeId(this.name),
-      heartbeatMs: 50,
-      minElectionTimeoutMs: 300,
-      maxElectionTimeoutMs: 600,
-      maxWritesInFlight: 8,
-      windowMessages: 8,
-      windowBytes: 100_000,
-      maxAppendBytes: 10_000,
-      maxUncommittedBytes: 10_000,
-      maxTailBytes: 10_000,
-      random: () => Math.ceil(draw * 2 ** 32),
-      checkInvariants: 'all',
-      ...this.#options,
-    };
+    const options = { ...benchOptions(this.name), ...this.#options };
     this.applied = [];
     const restoredThrough = this.disk.snapshot.last.index;
     this.#raft = Raft.restore(options, this.disk.recover(), this.#bench.now, restoredThrough);
@@ -109,7 +112,7 @@ export class BenchNode {
     for (const input of held) this.step(input);
   }
 
-  /** Passes the inputs to the core, and drains it once. */
+  /** Passes the inputs to the core, and drains it once if it asks for that. */
   step(...inputs: readonly RaftInput[]): void {
     if (this.#held !== null) {
       this.#held.push(...inputs);
@@ -119,7 +122,8 @@ export class BenchNode {
     const forMs = this.#pauses.takePauseMs(this.#bench.now);
     if (forMs > 0) this.#raft.step({ type: 'paused', forMs }, this.#bench.now);
     for (const input of inputs) this.#raft.step(input, this.#bench.now);
-    this.#drain();
+    if (this.#raft.needsDrain) this.#drain();
+    else this.#pauses.expectTurnAt(this.wakeAt);
   }
 
   /** Completes all pending writes, unless the disk is stalled. Returns whether there were any. */

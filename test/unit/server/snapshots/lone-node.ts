@@ -68,7 +68,11 @@ export class LoneNode {
       },
     });
     const say = (_data: object, message: string): void => void this.said.push(message);
-    const host: NodeHost = { ...machineHost, clock: hostClock(clock) };
+    const host: NodeHost = {
+      ...machineHost,
+      clock: hostClock(clock),
+      coreTuning: { checkInvariants: 'cheap' },
+    };
     const log = { error: say, warn: say, info: say, debug: say };
     this.life = new CoreLifecycle({
       settings,

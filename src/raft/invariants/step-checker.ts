@@ -1,0 +1,27 @@
+import type { RaftState } from '../state/raft-state.ts';
+import { checkExpensiveStateInvariants, checkState } from './state-invariants.ts';
+import { captureState, checkCommit, checkTransition, type PreviousState } from './transition-invariants.ts';
+
+/** Checks the whole state of a node after each step. Only tests and the simulator create one. */
+export class StepChecker {
+  readonly #core: RaftState;
+  #before: PreviousState;
+
+  constructor(core: RaftState) {
+    this.#core = core;
+    this.#before = captureState(core);
+  }
+
+  beforeStep(): void {
+    this.#before = captureState(this.#core);
+  }
+
+  afterStep(): void {
+    const core = this.#core;
+    checkTransition(this.#before, core);
+    checkState(core);
+    if (core.options.checkInvariants !== 'all') return;
+    checkExpensiveStateInvariants(core);
+    checkCommit(this.#before, core);
+  }
+}
