@@ -33,7 +33,7 @@ export const NEXT_VERSION: readonly Edit[] = [
     file: 'src/server/cluster/peers.ts',
     find: "import { BootstrapRunner } from './bootstrap-runner.ts';",
     replace: `import { cluster } from '../../wire/log/envelope.ts';
-import { BootstrapRunner } from './founding.ts';`,
+import { BootstrapRunner } from './bootstrap-runner.ts';`,
   },
   {
     file: 'src/server/cluster/peers.ts',
@@ -60,7 +60,7 @@ import { BootstrapRunner } from './founding.ts';`,
     file: 'src/wire/log/envelope.ts',
     find: 'if (format !== ENVELOPE_FORMAT) throw new Error(`unknown envelope format ${format}`);',
     replace:
-      'if (format !== ENVELOPE_FORMAT && format !== INVENTED_FORMAT) throw new Error(`envelope format ${format} is not known here`);',
+      'if (format !== ENVELOPE_FORMAT && format !== INVENTED_FORMAT) throw new Error(`unknown envelope format ${format}`);',
   },
   {
     file: 'src/wire/messages/peer-codec.ts',

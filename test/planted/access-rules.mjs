@@ -2,7 +2,8 @@
 export const ACCESS_RULES = [
   {
     name: 'server-rules-anyone-administers',
-    harm: 'Members, transfers, snapshots and the status need no right. Every named principal saves all keys.',
+    effect:
+      'Members, transfers, snapshots and the status need no right. Every named principal saves all keys.',
     file: 'src/server/http/backend.ts',
     find: 'const denial = this.#owner.rules?.rules.rightsOf(sender.principal)?.check([right]) ?? null;',
     replace:
@@ -11,7 +12,8 @@ export const ACCESS_RULES = [
   },
   {
     name: 'server-rules-compare-is-no-read',
-    harm: 'Comparisons of a transaction need no right to read. A principal finds out hidden values by comparing.',
+    effect:
+      'Comparisons of a transaction need no right to read. A principal finds out hidden values by comparing.',
     file: 'src/ops/access.ts',
     find: '...step.when.map(({ target }) => toReadAccess(target)),',
     replace: '',
@@ -19,7 +21,8 @@ export const ACCESS_RULES = [
   },
   {
     name: 'server-rules-conflict-shows-record',
-    harm: 'A write with a condition needs no right to read. A principal that may only write learns the present record from the CONFLICT.',
+    effect:
+      'A write with a condition needs no right to read. A principal that may only write learns the present record from the CONFLICT.',
     file: 'src/ops/access.ts',
     find: "return 'conditions' in write && write.conditions.length > 0;",
     replace: 'return false;',
@@ -27,7 +30,8 @@ export const ACCESS_RULES = [
   },
   {
     name: 'server-rules-fence-of-any-lock',
-    harm: 'A write with a fence needs no right on the lock. A principal writes as the holder of a lock that it cannot take.',
+    effect:
+      'A write with a fence needs no right on the lock. A principal writes as the holder of a lock that it cannot take.',
     file: 'src/ops/access.ts',
     find: "if (write.fence !== undefined) touches.push({ does: 'read', key: write.fence.waitQueue, isPrefix: true });",
     replace: '',
@@ -35,7 +39,7 @@ export const ACCESS_RULES = [
   },
   {
     name: 'server-rules-lease-shows-keys',
-    harm: 'A lease is shown to every principal, with the names of its keys.',
+    effect: 'A lease is shown to every principal, with the names of its keys.',
     file: 'src/server/clients/connections.ts',
     find: 'return principal === found.lease.principal || this.#rightsOf(principal) === null;',
     replace: 'return true;',
@@ -43,7 +47,8 @@ export const ACCESS_RULES = [
   },
   {
     name: 'server-rules-previous-is-no-read',
-    harm: 'Previous values need no right to read. A principal that may only write reads the value that it replaces.',
+    effect:
+      'Previous values need no right to read. A principal that may only write reads the value that it replaces.',
     file: 'src/ops/access.ts',
     find: "if ('returnPrevious' in write && write.returnPrevious) return true;",
     replace: '',
@@ -51,7 +56,7 @@ export const ACCESS_RULES = [
   },
   {
     name: 'server-rules-reads-unchecked',
-    harm: 'Reads need no rights. A principal reads every key.',
+    effect: 'Reads need no rights. A principal reads every key.',
     file: 'src/server/authorization/request-checks.ts',
     find: 'return checkSizes(query, limits) ?? rights?.check(requiredRightsForQuery(query)) ?? null;',
     replace: 'return checkSizes(query, limits) ?? rights?.check([]) ?? null;',
@@ -59,15 +64,16 @@ export const ACCESS_RULES = [
   },
   {
     name: 'server-rules-second-branch-free',
-    harm: 'The second branch of a transaction needs no rights. A principal reads and writes everything with a comparison that fails.',
+    effect:
+      'The second branch of a transaction needs no rights. A principal reads and writes everything with a comparison that fails.',
     file: 'src/ops/access.ts',
     find: '...step.otherwise.flatMap(touchedKeysOf),',
     replace: '',
     finder: { test: 'test/property/server/authorization.property.test.ts' },
   },
   {
-    name: 'server-rules-ticket-of-one-key',
-    harm: 'A ticket needs the right to write one key, but creates another one behind it.',
+    name: 'server-rules-sequential-put-checks-one-key',
+    effect: 'A ticket needs the right to write one key, but creates another one behind it.',
     file: 'src/ops/put.ts',
     find: "({ key, sequential }) => [{ does: 'write', key, isPrefix: sequential }]",
     replace: "({ key }) => [{ does: 'write', key }]",
@@ -75,7 +81,8 @@ export const ACCESS_RULES = [
   },
   {
     name: 'server-rules-token-of-any-lock',
-    harm: 'Verifying a fencing token needs no right on the lock. A principal learns whether any lock is held.',
+    effect:
+      'Verifying a fencing token needs no right on the lock. A principal learns whether any lock is held.',
     file: 'src/server/authorization/required-rights.ts',
     find: 'return [readRight(rangeOfPrefix(query.waitQueue))];',
     replace: 'return NOTHING;',
@@ -83,7 +90,7 @@ export const ACCESS_RULES = [
   },
   {
     name: 'server-rules-waiting-read-answered',
-    harm: 'A read that has waited is answered after the access rules have taken its right away.',
+    effect: 'A read that has waited is answered after the access rules have taken its right away.',
     file: 'src/server/clients/connections.ts',
     find: 'this.#rulesSince = now;',
     replace: 'this.#rulesSince = Math.min(this.#rulesSince, now);',
@@ -91,7 +98,7 @@ export const ACCESS_RULES = [
   },
   {
     name: 'server-rules-watch-goes-on',
-    harm: 'A watch continues after the access rules have taken its right away.',
+    effect: 'A watch continues after the access rules have taken its right away.',
     file: 'src/server/clients/connections.ts',
     find: 'this.watches.recheckRights();',
     replace: '',
@@ -99,7 +106,7 @@ export const ACCESS_RULES = [
   },
   {
     name: 'server-rules-watch-of-any-range',
-    harm: 'A watch needs no rights. A principal gets the changes of every key.',
+    effect: 'A watch needs no rights. A principal gets the changes of every key.',
     file: 'src/server/authorization/required-rights.ts',
     find: 'return [readRight(keys)];',
     replace: 'return NOTHING;',
@@ -107,7 +114,7 @@ export const ACCESS_RULES = [
   },
   {
     name: 'server-rules-writes-unchecked',
-    harm: 'Writes need no rights. A principal changes every key.',
+    effect: 'Writes need no rights. A principal changes every key.',
     file: 'src/server/authorization/request-checks.ts',
     find: 'return checkOperation(operation, level) ?? rights?.check(requiredRights(operation)) ?? null;',
     replace: 'return checkOperation(operation, level) ?? rights?.check([]) ?? null;',

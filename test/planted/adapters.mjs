@@ -2,7 +2,8 @@
 export const ADAPTERS = [
   {
     name: 'adapter-etcd-header-ahead-of-records',
-    harm: 'A range that needs several reads has the revision of the last one in its header. A client that watches from there misses changes.',
+    effect:
+      'A range that needs several reads has the revision of the last one in its header. A client that watches from there misses changes.',
     file: 'src/etcd/calls/kv/revision-reader.ts',
     find: 'if (this.revision === 0) this.revision = revision;',
     replace: 'this.revision = revision;',
@@ -10,7 +11,8 @@ export const ADAPTERS = [
   },
   {
     name: 'adapter-etcd-range-always-local',
-    harm: 'Every range is read from the state of one node. A client of etcd does not see a write that was acknowledged before.',
+    effect:
+      'Every range is read from the state of one node. A client of etcd does not see a write that was acknowledged before.',
     file: 'src/etcd/calls/kv/range.ts',
     find: 'isSerializable: request.serializable',
     replace: 'isSerializable: true',
@@ -18,7 +20,7 @@ export const ADAPTERS = [
   },
   {
     name: 'adapter-http-condition-dropped',
-    harm: 'A PUT with ifRevision is unconditional. It overwrites the write of another client.',
+    effect: 'A PUT with ifRevision is unconditional. It overwrites the write of another client.',
     file: 'src/server/http/params.ts',
     find: "if (modRevision !== null) conditions.push({ type: 'revision', modRevision });",
     replace: '',
@@ -26,7 +28,8 @@ export const ADAPTERS = [
   },
   {
     name: 'adapter-http-revision-of-creation',
-    harm: "A GET gives a key's first revision as its last one. A conditional write with that revision never succeeds.",
+    effect:
+      "A GET gives a key's first revision as its last one. A conditional write with that revision never succeeds.",
     file: 'src/server/http/kv.ts',
     find: "headers['quorate-mod-revision'] = record.modRevision;",
     replace: "headers['quorate-mod-revision'] = record.createRevision;",

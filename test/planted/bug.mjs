@@ -9,8 +9,8 @@
  * and property tests do. `nothing` gives the reason why the bug has no finder.
  * @typedef {{ readonly simulator: Partial<Options> } | { readonly test: string } | { readonly nothing: string }} Finder
  *
- * `harm` says what the bug does to a user. `also` has further edits, for a bug that needs more than one.
- * @typedef {Edit & { readonly name: string, readonly harm: string, readonly also?: readonly Edit[] }} Mistake
+ * `effect` says what the bug does to a user. `also` has further edits, for a bug that needs more than one.
+ * @typedef {Edit & { readonly name: string, readonly effect: string, readonly also?: readonly Edit[] }} Mistake
  * @typedef {Mistake & { readonly finder: Finder }} Bug
  */
 

@@ -3,7 +3,8 @@
 /** @type {import('./bug.mjs').Mistake} */
 export const LOCAL_READS = {
   name: 'canary-local-reads',
-  harm: 'Canary: a node answers linearizable reads at once from its own state, like local reads. A disconnected leader, or a node that is behind, returns old values.',
+  effect:
+    'Canary: a node answers linearizable reads at once from its own state, like local reads. A disconnected leader, or a node that is behind, returns old values.',
   file: 'src/server/reads/read-path.ts',
   find: 'this.#unconfirmed.push(request); }',
   replace: 'this.#respond(request, 0); }',
@@ -12,7 +13,8 @@ export const LOCAL_READS = {
 /** @type {import('./bug.mjs').Mistake} */
 export const NO_CHECK_QUORUM = {
   name: 'canary-no-check-quorum',
-  harm: 'Canary: a leader without connections never steps down: neither because no quorum answers (CheckQuorum) nor because its entries make no progress, which would have the same effect a second later.',
+  effect:
+    'Canary: a leader without connections never steps down: neither because no quorum answers (CheckQuorum) nor because its entries make no progress, which would have the same effect a second later.',
   file: 'src/raft/replication/leader.ts',
   find: 'if (now < leader.quorumDeadline) return;',
   replace: 'if (now < Infinity) return;',

@@ -1,8 +1,9 @@
 /** Planted bugs in the SDK. @type {readonly import('./bug.mjs').Bug[]} */
 export const CLIENT = [
   {
-    name: 'client-answers-by-kind',
-    harm: "The SDK assigns a response to the newest request of a matching type, not to the request that it names. Principals get each other's values.",
+    name: 'client-responses-matched-by-kind',
+    effect:
+      "The SDK assigns a response to the newest request of a matching type, not to the request that it names. Principals get each other's values.",
     file: 'src/client/engine/requests.ts',
     find: 'const inFlight = this.#open.inFlight(link, message.id);',
     replace: `const waiting = this.#open.allInFlight(link);
@@ -10,16 +11,18 @@ export const CLIENT = [
     finder: { simulator: { snapshots: 'never' } },
   },
   {
-    name: 'client-cache-age-from-answer',
-    harm: 'The age of a near-cache is measured from the response with the revision instead of from the request. A write that was acknowledged in between is missing in a cache that claims to contain it.',
+    name: 'client-cache-age-from-response',
+    effect:
+      'The age of a near-cache is measured from the response with the revision instead of from the request. A write that was acknowledged in between is missing in a cache that claims to contain it.',
     file: 'src/client/watch/cache-age.ts',
     find: 'this.#open = { sentAt, revision };',
-    replace: 'this.#open = { sentAt: this.#calls.driver.now(), revision };',
+    replace: 'this.#open = { sentAt: this.#calls.driver.instant(), revision };',
     finder: { test: 'test/unit/client/near-cache.test.ts' },
   },
   {
     name: 'client-deadline-has-five-seconds',
-    harm: 'A call with a short deadline takes up to five seconds. The principal gets its timeout error too late.',
+    effect:
+      'A call with a short deadline takes up to five seconds. The principal gets its timeout error too late.',
     file: 'src/client/engine/state/request.ts',
     find: 'deadline: now + timeoutMs,',
     replace: 'deadline: now + Math.max(timeoutMs, 5_000),',
@@ -27,7 +30,8 @@ export const CLIENT = [
   },
   {
     name: 'client-gives-up-and-stays',
-    harm: 'A client that stops waiting for a lock stays in the queue, so no client behind it ever gets the lock.',
+    effect:
+      'A client that stops waiting for a lock stays in the queue, so no client behind it ever gets the lock.',
     file: 'src/client/coordination/lock-handle.ts',
     find: 'await calls.waitAtMost(lease.end(), CLEANUP_LIMITS); if (!lease.lost.aborted && !isLeaseOrSessionGone(error)) throw error;',
     replace: `if (!lease.lost.aborted && !isLeaseOrSessionGone(error)) throw error;
@@ -36,7 +40,7 @@ export const CLIENT = [
   },
   {
     name: 'client-job-done-without-fence',
-    harm: 'A worker that was paused for too long completes a job that another worker has taken over.',
+    effect: 'A worker that was paused for too long completes a job that another worker has taken over.',
     file: 'src/client/coordination/queue.ts',
     find: 'await this.#store.delete(this.entry.key, { ...options, fence: this });',
     replace: 'await this.#store.delete(this.entry.key, options);',
@@ -44,15 +48,17 @@ export const CLIENT = [
   },
   {
     name: 'client-outage-is-overload',
-    harm: 'While no node is reachable, the SDK assumes that its queue moves as slowly as before. New requests are refused as overload instead of being served a moment later.',
+    effect:
+      'While no node is reachable, the SDK assumes that its queue moves as slowly as before. New requests are refused as overload instead of being served a moment later.',
     file: 'src/client/engine/queues/queue-wait-estimator.ts',
     find: 'return isKnown && !this.#isStalled(now) ? (waiting * elapsedMs) / this.#dequeued : waiting / DEFAULT_DEQUEUES_PER_MS;',
     replace: 'return isKnown ? (waiting * elapsedMs) / this.#dequeued : waiting / DEFAULT_DEQUEUES_PER_MS;',
     finder: { test: 'test/unit/client/overload.test.ts' },
   },
   {
-    name: 'client-refusal-settles-all',
-    harm: 'A write that is refused because of overload is reported as not applied, although an earlier attempt may have been applied. The principal repeats it, and it takes effect twice.',
+    name: 'client-rejection-settles-all',
+    effect:
+      'A write that is refused because of overload is reported as not applied, although an earlier attempt may have been applied. The principal repeats it, and it takes effect twice.',
     file: 'src/client/engine/requests.ts',
     find: 'else this.#markUnknown(request);',
     replace: `else this.#markUnknown(request);
@@ -61,7 +67,8 @@ export const CLIENT = [
   },
   {
     name: 'client-resends-lost-write',
-    harm: 'When a connection breaks, the SDK sends writes again on another one, as if they were reads. Writes that were already applied take effect twice.',
+    effect:
+      'When a connection breaks, the SDK sends writes again on another one, as if they were reads. Writes that were already applied take effect twice.',
     file: 'src/client/engine/requests.ts',
     find: 'if (mayApplyTwice(request) || !this.#retry) {',
     replace: 'if (!this.#retry) {',
@@ -69,7 +76,8 @@ export const CLIENT = [
   },
   {
     name: 'client-resends-unknown-write',
-    harm: 'The SDK sends a write again after a node has reported an unknown result. An increment counts twice.',
+    effect:
+      'The SDK sends a write again after a node has reported an unknown result. An increment counts twice.',
     file: 'src/client/engine/requests.ts',
     find: "const safe = !mayApplyTwice(request) || error.outcome === 'not-applied';",
     replace: "const safe = !mayApplyTwice(request) || error.outcome !== 'applied';",
@@ -77,7 +85,8 @@ export const CLIENT = [
   },
   {
     name: 'client-session-acknowledges-what-is-open',
-    harm: 'A client acknowledges all numbers below the one that it sends, including those without a response. The results of these writes can no longer be found out.',
+    effect:
+      'A client acknowledges all numbers below the one that it sends, including those without a response. The results of these writes can no longer be found out.',
     file: 'src/client/engine/state/sequence-window.ts',
     find: 'return this.#through === 0 ? null : sequence - Math.min(this.#through, sequence - 1);',
     replace: 'return sequence === 1 ? null : 1;',
@@ -85,7 +94,8 @@ export const CLIENT = [
   },
   {
     name: 'client-session-lets-go-of-unknown',
-    harm: 'A write with an unknown result counts as settled, so the cluster deletes its response before the client can ask for it.',
+    effect:
+      'A write with an unknown result counts as settled, so the cluster deletes its response before the client can ask for it.',
     file: 'src/client/engine/sessions/session-writes.ts',
     find: 'slot.unknown();',
     replace: 'slot.settled();',
@@ -93,7 +103,8 @@ export const CLIENT = [
   },
   {
     name: 'client-session-new-number-for-a-retry',
-    harm: 'A write that is sent again gets a new number, so it counts as another write and takes effect twice.',
+    effect:
+      'A write that is sent again gets a new number, so it counts as another write and takes effect twice.',
     file: 'src/client/engine/requests.ts',
     find: 'const delayMs = request.attempts === 1 ? 0 : retryDelayMs(request.attempts, this.#random);',
     replace: `request.slot = null;
@@ -109,7 +120,8 @@ export const CLIENT = [
   },
   {
     name: 'client-session-repeats-after-its-end',
-    harm: 'A write of a session that has expired is sent again in the next session, although it may have been applied in the first one.',
+    effect:
+      'A write of a session that has expired is sent again in the next session, although it may have been applied in the first one.',
     file: 'src/client/engine/sessions/session-writes.ts',
     find: "return request.outcomeUnknown ? 'final' : 'renumber';",
     replace: "return 'renumber';",
@@ -117,23 +129,26 @@ export const CLIENT = [
   },
   {
     name: 'client-timeout-says-not-applied',
-    harm: 'A write without a response is reported as not applied when its deadline passes. The principal repeats it, and it takes effect twice.',
+    effect:
+      'A write without a response is reported as not applied when its deadline passes. The principal repeats it, and it takes effect twice.',
     file: 'src/client/engine/state/failures.ts',
     find: "return isWrite(request) && (request.outcomeUnknown || request.phase.at === 'inFlight') ? 'unknown' : 'not-applied';",
     replace: "return isWrite(request) && request.attempts > 1 ? 'unknown' : 'not-applied';",
     finder: { simulator: { snapshots: 'never', load: 'light' } },
   },
   {
-    name: 'client-turn-without-ticket',
-    harm: 'A client takes a lock when no other client is before it in the queue, without checking that it is still in the queue itself.',
+    name: 'client-lock-without-own-key',
+    effect:
+      'A client takes a lock when no other client is before it in the queue, without checking that it is still in the queue itself.',
     file: 'src/client/coordination/wait-queue.ts',
     find: "const [own, before] = last.entries; if (own?.key !== mine) throw new QuorateError('LEASE_NOT_FOUND', `the sequential key ${mine} is gone`);",
     replace: 'const before = last.entries.find(({ key }) => key !== mine);',
     finder: { test: 'test/unit/client/coordination/lock.test.ts' },
   },
   {
-    name: 'client-watch-credit-only-when-heard',
-    harm: 'Credit is only returned when a node sends something. A loop that is slower than its node uses up its credit and then receives nothing more.',
+    name: 'client-watch-credit-only-when-delivered',
+    effect:
+      'Credit is only returned when a node sends something. A loop that is slower than its node uses up its credit and then receives nothing more.',
     file: 'src/client/engine/watches.ts',
     find: 'if (watch !== undefined) this.#giveCredit(watch);',
     replace: '',
@@ -141,7 +156,8 @@ export const CLIENT = [
   },
   {
     name: 'client-watch-keeps-cut-revision',
-    harm: 'When a node is lost in the middle of a revision, the SDK keeps the events that it has received. The next node sends the revision from its beginning, so events arrive twice.',
+    effect:
+      'When a node is lost in the middle of a revision, the SDK keeps the events that it has received. The next node sends the revision from its beginning, so events arrive twice.',
     file: 'src/client/engine/state/open-watch.ts',
     find: 'this.#partial = null; }',
     replace: '}',
@@ -149,7 +165,8 @@ export const CLIENT = [
   },
   {
     name: 'client-watch-skips-cut-revision',
-    harm: 'When a node is lost in the middle of a revision, the watch continues after that revision. All of its events are missing.',
+    effect:
+      'When a node is lost in the middle of a revision, the watch continues after that revision. All of its events are missing.',
     file: 'src/client/engine/state/open-watch.ts',
     find: 'this.attachment = null;',
     replace: 'this.attachment = null; if (this.#partial !== null) this.next = this.#partial.revision + 1;',
@@ -157,7 +174,8 @@ export const CLIENT = [
   },
   {
     name: 'client-watch-stream-begins-late',
-    harm: "The events after a snapshot begin with later writes. Writes that happened while the snapshot's pages were read are missing.",
+    effect:
+      "The events after a snapshot begin with later writes. Writes that happened while the snapshot's pages were read are missing.",
     file: 'src/client/watch/watch.ts',
     find: 'this.#open(plan, from, Infinity);',
     replace: `const late = (await this.#calls.readRevisionBeforeWrites(plan.range.start, plan.limits)) + 1;
@@ -166,7 +184,8 @@ export const CLIENT = [
   },
   {
     name: 'client-takes-first-cluster',
-    harm: 'A new client uses the cluster that answers first, which may be a forgotten node from before a restore.',
+    effect:
+      'A new client uses the cluster that answers first, which may be a forgotten node from before a restore.',
     file: 'src/client/engine/connections.ts',
     find: 'this.#settlesAt = options.clusterId === null ? Infinity : null;',
     replace: 'this.#settlesAt = null;',
@@ -174,7 +193,8 @@ export const CLIENT = [
   },
   {
     name: 'client-accepts-older-history',
-    harm: 'A client goes on with a cluster that has lost writes which the client has seen, and keeps its locks.',
+    effect:
+      'A client goes on with a cluster that has lost writes which the client has seen, and keeps its locks.',
     file: 'src/client/engine/requests.ts',
     find: 'request.seenBefore = this.#history.revision;',
     replace: 'request.seenBefore = 0;',
@@ -182,7 +202,8 @@ export const CLIENT = [
   },
   {
     name: 'client-writes-before-checking',
-    harm: 'After an outage a client writes to a cluster that has lost its earlier writes, and learns that only from the response.',
+    effect:
+      'After an outage a client writes to a cluster that has lost its earlier writes, and learns that only from the response.',
     file: 'src/client/engine/requests.ts',
     find: "if (link === null || (this.#history.state === 'verifying' && isWrite(request))) break;",
     replace: 'if (link === null) break;',

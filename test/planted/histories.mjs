@@ -9,7 +9,8 @@ function simulated(kinds, size) {
 export const HISTORIES = [
   {
     name: 'history-empty-founders-found',
-    harm: 'Founders that have lost their directories found a second cluster without init, and serve an empty store.',
+    effect:
+      'Founders that have lost their directories found a second cluster without init, and serve an empty store.',
     file: 'src/server/cluster/bootstrap-runner.ts',
     find: "this.#step({ type: 'start', stored });",
     replace: "this.#step({ type: 'start', stored }); this.attemptInit(0);",
@@ -24,7 +25,8 @@ export const HISTORIES = [
   },
   {
     name: 'history-fork-not-detected',
-    harm: 'A node with another history follows the leader. It loses acknowledged writes, or serves a different state.',
+    effect:
+      'A node with another history follows the leader. It loses acknowledged writes, or serves a different state.',
     file: 'src/server/cluster/forks.ts',
     find: 'const index = findForkPoint(own, report.outline);',
     replace: 'const index = own.lastIndex < 0 ? 0 : null;',
@@ -39,7 +41,8 @@ export const HISTORIES = [
   },
   {
     name: 'history-term-ids-not-compared',
-    harm: 'Two histories that have reached the same term look alike, so a node appends to a different past.',
+    effect:
+      'Two histories that have reached the same term look alike, so a node appends to a different past.',
     file: 'src/server/node/node-core.ts',
     find: 'termId: randomUint32(host),',
     replace: 'termId: 0,',
@@ -47,7 +50,8 @@ export const HISTORIES = [
   },
   {
     name: 'history-lone-copy-goes-on',
-    harm: 'An old copy of the first node, from when it was alone, leads beside the others under the same cluster id.',
+    effect:
+      'An old copy of the first node, from when it was alone, leads beside the others under the same cluster id.',
     file: 'src/server/cluster/peers.ts',
     find: 'const response = isOwnCluster ? this.forks.respondToJoin(request, ordinary) : ordinary();',
     replace: 'const response = ordinary();',
@@ -55,7 +59,8 @@ export const HISTORIES = [
   },
   {
     name: 'history-ready-before-vote-is-committed',
-    harm: 'A replaced node is ready before its vote is committed. Replacing the next node then leaves no majority.',
+    effect:
+      'A replaced node is ready before its vote is committed. Replacing the next node then leaves no majority.',
     file: 'src/server/status/readiness.ts',
     find: 'return isSettled && membership.voters.includes(id);',
     replace: 'return membership.voters.includes(id);',

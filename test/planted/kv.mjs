@@ -2,7 +2,8 @@
 export const KV = [
   {
     name: 'kv-absent-value-differs',
-    harm: 'The comparison "value is not X" is true for an absent key, so a conditional write succeeds where etcd and the documentation refuse it.',
+    effect:
+      'The comparison "value is not X" is true for an absent key, so a conditional write succeeds where etcd and the documentation refuse it.',
     file: 'src/kv/records/compare.ts',
     find: "return operand.type !== 'value' && satisfiesOperator(operator, compareNumbers(0, numericOperand(operand)));",
     replace:
@@ -10,8 +11,8 @@ export const KV = [
     finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
-    name: 'kv-caller-fills-table',
-    harm: 'One principal can use all sessions, leases and fences, and other principals get none.',
+    name: 'kv-principal-fills-table',
+    effect: 'One principal can use all sessions, leases and fences, and other principals get none.',
     file: 'src/kv/tables/principal-quotas.ts',
     find: 'return own < weight * free ? null : { code, principal, own, free, limit: this.#maxRows };',
     replace: 'return free > 0 ? null : { code, principal, own, free, limit: this.#maxRows };',
@@ -19,7 +20,8 @@ export const KV = [
   },
   {
     name: 'kv-change-reads-the-present',
-    harm: 'The value of an old change is read from the present state. A watch that catches up gets the newest value repeatedly, and none of the earlier ones.',
+    effect:
+      'The value of an old change is read from the present state. A watch that catches up gets the newest value repeatedly, and none of the earlier ones.',
     file: 'src/kv/records/changes.ts',
     find: 'const later = this.#later ?? this.#firstLater(); if (later !== null) return this.#history.events.recordBefore(later, key); return this.#records.read(this.#records.rowOf(this.text), key);',
     replace: `const row = this.#records.find(this.text);
@@ -27,8 +29,9 @@ export const KV = [
     finder: { simulator: { locks: 'never' } },
   },
   {
-    name: 'kv-cleanup-eats-floor',
-    harm: 'Cleaning up also deletes the events of the oldest readable revision. A watch that begins there misses a deletion.',
+    name: 'kv-cleanup-removes-compact-revision',
+    effect:
+      'Cleaning up also deletes the events of the oldest readable revision. A watch that begins there misses a deletion.',
     file: 'src/kv/history/history.ts',
     find: 'while (events.front < end && events.revision(events.front) < this.#compactRevision) {',
     replace: 'while (events.front < end && events.revision(events.front) <= this.#compactRevision) {',
@@ -36,7 +39,8 @@ export const KV = [
   },
   {
     name: 'kv-cold-block-freed-with-first',
-    harm: 'A block outside of memory is freed with the first of its values that is deleted, and the others are lost.',
+    effect:
+      'A block outside of memory is freed with the first of its values that is deleted, and the others are lost.',
     file: 'src/kv/rows/value-blocks.ts',
     find: 'if (block.liveBytes === 0 && number !== this.#openNumber) this.#drop(number, block);',
     replace: `const isDone = block.content === null || block.liveBytes === 0;
@@ -45,7 +49,8 @@ export const KV = [
   },
   {
     name: 'kv-compacts-the-future',
-    harm: 'A compaction above the present revision is accepted. Nothing can be read until the store has reached that revision.',
+    effect:
+      'A compaction above the present revision is accepted. Nothing can be read until the store has reached that revision.',
     file: 'src/kv/operations/perform.ts',
     find: `if (revision > state.revision + 1)
     return fail(state, { code: 'FUTURE_REVISION', revision: state.revision });`,
@@ -54,7 +59,8 @@ export const KV = [
   },
   {
     name: 'kv-conflict-takes-revision',
-    harm: 'A write with a failed condition uses up a revision, so a client that counts revisions expects a change that does not exist.',
+    effect:
+      'A write with a failed condition uses up a revision, so a client that counts revisions expects a change that does not exist.',
     file: 'src/kv/operations/perform.ts',
     find: "if (!areConditionsMet(conditions, current)) return conflictResponse(state, row, key); const lease = wanted === 'keep' ? leaseOf(records, row) : wanted;",
     replace: `if (!areConditionsMet(conditions, current)) {
@@ -66,15 +72,16 @@ export const KV = [
   },
   {
     name: 'kv-delete-keeps-revision',
-    harm: 'A delete has the revision of the write before it, so reads and watches by revision miss it.',
+    effect: 'A delete has the revision of the write before it, so reads and watches by revision miss it.',
     file: 'src/kv/operations/perform.ts',
     find: 'records.remove(text, row, state.revisionOfChange());',
     replace: 'records.remove(text, row, state.revision);',
     finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
-    name: 'kv-digest-without-floor',
-    harm: 'The digest does not include the oldest readable revision. Replicas that differ in it seem equal, and the wrong one is never repaired.',
+    name: 'kv-digest-without-compact-revision',
+    effect:
+      'The digest does not include the oldest readable revision. Replicas that differ in it seem equal, and the wrong one is never repaired.',
     file: 'src/kv/digest/state-hash.ts',
     find: 'numbers.setFloat64(16, compactRevision, true);',
     replace: '',
@@ -82,7 +89,8 @@ export const KV = [
   },
   {
     name: 'kv-entry-shares-revision',
-    harm: 'All operations of one log entry have the same revision. Writes of several clients cannot be distinguished, and a later condition on the revision matches all of them.',
+    effect:
+      'All operations of one log entry have the same revision. Writes of several clients cannot be distinguished, and a later condition on the revision matches all of them.',
     file: 'src/kv/entry/apply-progress.ts',
     find: 'this.#valueMode = valueMode; this.#changed = false;',
     replace: 'this.#valueMode = valueMode; if (ordinal === 0) this.#changed = false;',
@@ -90,7 +98,8 @@ export const KV = [
   },
   {
     name: 'kv-failed-txn-keeps-half',
-    harm: 'A transaction with a failed step is not rolled back, so a transfer debits one account and never credits the other.',
+    effect:
+      'A transaction with a failed step is not rolled back, so a transfer debits one account and never credits the other.',
     file: 'src/kv/operations/txn.ts',
     find: 'yield* state.rollBack(start);',
     replace: '',
@@ -98,7 +107,8 @@ export const KV = [
   },
   {
     name: 'kv-far-pointer-overshoots',
-    harm: 'The search in the history of a frequently changed key skips too many events, so reads of the past return later values.',
+    effect:
+      'The search in the history of a frequently changed key skips too many events, so reads of the past return later values.',
     file: 'src/kv/history/event-ring.ts',
     find: 'const back = far >= boundary ? far : this.previous(number);',
     replace: 'const back = far > 0 ? far : this.previous(number);',
@@ -106,7 +116,8 @@ export const KV = [
   },
   {
     name: 'kv-fence-holds-while-free',
-    harm: 'A token stays valid after its lease has ended, as long as no other client has taken the lock. External resources get a wrong answer about the token.',
+    effect:
+      'A token stays valid after its lease has ended, as long as no other client has taken the lock. External resources get a wrong answer about the token.',
     file: 'src/kv/fences/fence.ts',
     find: 'return currentTokenOf(state, keyText(waitQueue)) === token;',
     replace:
@@ -115,7 +126,8 @@ export const KV = [
   },
   {
     name: 'kv-fence-ignored-in-txn',
-    harm: 'Fences are checked for single writes, but not for the steps of a transaction. A client that has lost the lock can still write with one.',
+    effect:
+      'Fences are checked for single writes, but not for the steps of a transaction. A client that has lost the lock can still write with one.',
     file: 'src/kv/operations/perform.ts',
     find: 'return write(state, withSequentialSuffix(state, operation));',
     replace: 'return barred(state, operation) ?? write(state, withSequentialSuffix(state, operation));',
@@ -140,7 +152,8 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-fence-older-token-passes',
-    harm: "Tokens are compared in the wrong direction, so earlier ones are accepted. A client that was paused beyond the end of its lease overwrites its successor's data.",
+    effect:
+      "Tokens are compared in the wrong direction, so earlier ones are accepted. A client that was paused beyond the end of its lease overwrites its successor's data.",
     file: 'src/kv/fences/fence.ts',
     find: 'return currentTokenOf(state, keyText(waitQueue)) === token;',
     replace: 'return (currentTokenOf(state, keyText(waitQueue)) ?? 0) >= token;',
@@ -148,7 +161,8 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-fence-range-looks-at-start',
-    harm: 'For a range deletion, only the first key is compared with the fenced prefixes. A deletion that begins before a fenced prefix also deletes the keys in it.',
+    effect:
+      'For a range deletion, only the first key is compared with the fenced prefixes. A deletion that begins before a fenced prefix also deletes the keys in it.',
     file: 'src/kv/fences/fence-table.ts',
     find: 'for (const { prefix, waitQueue } of this.#rows.values()) if (inRange(prefix, range)) waitQueues.add(waitQueue);',
     replace: '',
@@ -156,7 +170,8 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-fence-shorter-prefix-wins',
-    harm: 'If a key is in two fenced prefixes, the shorter one counts. A part that is assigned to another lock still requires the token of the first.',
+    effect:
+      'If a key is in two fenced prefixes, the shorter one counts. A part that is assigned to another lock still requires the token of the first.',
     file: 'src/kv/fences/fence-table.ts',
     find: 'this.#lengths = [...new Set(lengths)].toSorted((left, right) => right - left);',
     replace: 'this.#lengths = [...new Set(lengths)].toSorted((left, right) => left - right);',
@@ -164,7 +179,8 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-fence-token-is-last-put',
-    harm: 'The token is the revision of the last put of a ticket instead of the first. A client that writes to its ticket loses its lock.',
+    effect:
+      'The token is the revision of the last put of a ticket instead of the first. A client that writes to its ticket loses its lock.',
     file: 'src/kv/fences/fence.ts',
     find: "import { keyText, textRange } from '../tables/key-text.ts';",
     replace: "import { keyText, textBytes, textRange } from '../tables/key-text.ts';",
@@ -179,7 +195,8 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-fence-verify-accepts-older',
-    harm: 'Verifying a token succeeds although there is a newer one. A resource accepts requests of a client that has lost the lock.',
+    effect:
+      'Verifying a token succeeds although there is a newer one. A resource accepts requests of a client that has lost the lock.',
     file: 'src/kv/fences/fence.ts',
     find: "return { type: 'fenceVerify', holds: current === query.token, current };",
     replace: "return { type: 'fenceVerify', holds: current !== null && current >= query.token, current };",
@@ -187,7 +204,8 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-fences-end-with-restore',
-    harm: 'A restored cluster has the records of the old one, but not its fenced prefixes. Clients can write there without the lock.',
+    effect:
+      'A restored cluster has the records of the old one, but not its fenced prefixes. Clients can write there without the lock.',
     file: 'src/kv/state/new-cluster.ts',
     find: "import type { KvState } from './state.ts';",
     replace: "import { keyText } from '../tables/key-text.ts'; import type { KvState } from './state.ts';",
@@ -207,7 +225,8 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-fences-not-in-snapshot',
-    harm: 'Snapshots do not contain the fenced prefixes. A node that starts from one accepts writes that all others refuse.',
+    effect:
+      'Snapshots do not contain the fenced prefixes. A node that starts from one accepts writes that all others refuse.',
     file: 'src/kv/state/capture.ts',
     find: 'fences: [this.#fences],',
     replace: 'fences: [],',
@@ -215,7 +234,8 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-full-page-is-last',
-    harm: 'A page that ends because of its size is marked as the last one, so a scan silently ends too early.',
+    effect:
+      'A page that ends because of its size is marked as the last one, so a scan silently ends too early.',
     file: 'src/kv/records/reads.ts',
     find: "return { type: 'scan', records: found, count: found.length, more: found.length < texts.length };",
     replace: "return { type: 'scan', records: found, count: found.length, more: texts.length > maxRecords };",
@@ -223,7 +243,8 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-lease-keys-end-apart',
-    harm: 'When a lease ends, each of its keys is deleted at a separate revision, so reads and watches see a part of them.',
+    effect:
+      'When a lease ends, each of its keys is deleted at a separate revision, so reads and watches see a part of them.',
     file: 'src/kv/leases/lease.ts',
     find: 'if (size > 0) state.deferWork(records.removeKeys(keys, state.revisionOfChange()));',
     replace: `for (const text of [...keys].toSorted()) {
@@ -234,7 +255,8 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-lease-of-anybody',
-    harm: 'With access rules, a principal can use the leases of others. It ends them, and with them deletes keys that it may not write.',
+    effect:
+      'With access rules, a principal can use the leases of others. It ends them, and with them deletes keys that it may not write.',
     file: 'src/kv/leases/lease.ts',
     find: 'return state.principal === lease.owner.principal ? lease : null;',
     replace: 'return lease;',
@@ -242,7 +264,8 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-lease-put-stays-attached',
-    harm: 'A key that is put without a lease stays attached to its earlier lease, and is deleted when that ends.',
+    effect:
+      'A key that is put without a lease stays attached to its earlier lease, and is deleted when that ends.',
     file: 'src/kv/records/record-table.ts',
     find: 'this.#leases.detach(from, text);',
     replace: 'if (to !== NO_LEASE) this.#leases.detach(from, text);',
@@ -250,7 +273,8 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-lease-renewal-adds-up',
-    harm: 'A renewal adds the TTL to the remaining time, so a lease outlives its owner by the sum of its renewals.',
+    effect:
+      'A renewal adds the TTL to the remaining time, so a lease outlives its owner by the sum of its renewals.',
     file: 'src/kv/leases/lease.ts',
     find: 'state.tables.leases.renew(id, state.clusterTimeMs + lease.ttlMs);',
     replace: 'state.tables.leases.renew(id, lease.deadlineMs + lease.ttlMs);',
@@ -258,7 +282,7 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-lease-renewed-ends',
-    harm: 'A lease ends although it was renewed after the leader had found it expired.',
+    effect: 'A lease ends although it was renewed after the leader had found it expired.',
     file: 'src/kv/leases/lease.ts',
     find: 'if (lease === null || lease.deadlineMs > state.clusterTimeMs) continue;',
     replace: 'if (lease === null) continue;',
@@ -266,7 +290,8 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-moved-value-keeps-offset',
-    harm: 'A value that was moved to another block is read at its old position, so a key has the value of another key.',
+    effect:
+      'A value that was moved to another block is read at its old position, so a key has the value of another key.',
     file: 'src/kv/rows/record-layout.ts',
     find: `const { block, offset } = values.add(value);
   fields.setUint32(at + VALUE_OFFSET, offset, true);`,
@@ -274,16 +299,18 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
     finder: { simulator: { watches: 'never', minutes: 0.2 } },
   },
   {
-    name: 'kv-past-forgets-gone-keys',
-    harm: 'A scan of the past only returns keys that still exist. Keys that were deleted since then are missing in backups and in later pages.',
+    name: 'kv-historical-read-omits-deleted-keys',
+    effect:
+      'A scan of the past only returns keys that still exist. Keys that were deleted since then are missing in backups and in later pages.',
     file: 'src/kv/records/historical-reads.ts',
     find: 'const deleted = yield* history.deletedKeys(within, reverse, max);',
     replace: 'const deleted = yield* history.deletedKeys(within, reverse, 0);',
     finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
-    name: 'kv-past-one-revision-early',
-    harm: 'A read at a revision returns the state before it, so a write is missing in a read at its own revision.',
+    name: 'kv-historical-read-one-revision-early',
+    effect:
+      'A read at a revision returns the state before it, so a write is missing in a read at its own revision.',
     file: 'src/kv/history/event-ring.ts',
     find: 'if (this.revision(middle) <= revision) low = middle + 1;',
     replace: 'if (this.revision(middle) < revision) low = middle + 1;',
@@ -291,7 +318,8 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-replaced-value-freed',
-    harm: 'A replaced value is freed at once, although the history still refers to it. When its block is deleted, a read of the past crashes the node.',
+    effect:
+      'A replaced value is freed at once, although the history still refers to it. When its block is deleted, a read of the past crashes the node.',
     file: 'src/kv/records/record-table.ts',
     find: 'this.#rows.write(row, record, hash, event);',
     replace: 'this.#rows.releaseValue(row); this.#rows.write(row, record, hash, event);',
@@ -299,7 +327,8 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-restore-repeats-revisions',
-    harm: 'A restored cluster continues the revisions of the old one. A token or revision from after the backup is used again for another write.',
+    effect:
+      'A restored cluster continues the revisions of the old one. A token or revision from after the backup is used again for another write.',
     file: 'src/server/backups/restored-directories.ts',
     find: 'if (isClockPlausible) return ofTime;',
     replace: 'if (isClockPlausible) return old + 1;',
@@ -307,7 +336,7 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-restore-constant-jump',
-    harm: 'Two restores of one backup issue the same revisions and tokens.',
+    effect: 'Two restores of one backup issue the same revisions and tokens.',
     file: 'src/server/backups/restored-directories.ts',
     find: 'if (isClockPlausible) return ofTime;',
     replace: 'if (isClockPlausible) return old + 1e12;',
@@ -315,7 +344,8 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-restore-repeats-ids',
-    harm: 'A restored cluster generates the lease ids of the old one. A client renews or revokes the lease of another.',
+    effect:
+      'A restored cluster generates the lease ids of the old one. A client renews or revokes the lease of another.',
     file: 'src/kv/entry/apply-progress.ts',
     find: 'let id = this.#origin.idOffset + (BigInt',
     replace: 'let id = (BigInt',
@@ -323,7 +353,7 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-restore-accepts-old-token',
-    harm: 'A token that was replaced after the backup is valid again in the restored cluster.',
+    effect: 'A token that was replaced after the backup is valid again in the restored cluster.',
     file: 'src/kv/fences/fence.ts',
     find: 'return token > state.origin.revision ? token : null;',
     replace: 'return token;',
@@ -331,7 +361,8 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-restore-ends-leases-at-once',
-    harm: 'A restored cluster gives a lock away while its holder in the old cluster still counts on its lease.',
+    effect:
+      'A restored cluster gives a lock away while its holder in the old cluster still counts on its lease.',
     file: 'src/kv/leases/lease-table.ts',
     find: 'this.renew(id, clusterTimeMs + row.ttlMs);',
     replace: 'this.renew(id, clusterTimeMs);',
@@ -339,7 +370,8 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-restore-renews-old-leases',
-    harm: 'A lease that had ended after the backup can be renewed in the restored cluster, and blocks its lock for ever.',
+    effect:
+      'A lease that had ended after the backup can be renewed in the restored cluster, and blocks its lock for ever.',
     file: 'src/kv/leases/lease.ts',
     find: 'return lease?.isInherited === true ? null : lease;',
     replace: 'return lease;',
@@ -347,7 +379,8 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-session-acknowledged-by-others',
-    harm: "A write of another principal in a session is refused, but its acknowledgements count. The session's owner can no longer find out the results of its writes.",
+    effect:
+      "A write of another principal in a session is refused, but its acknowledgements count. The session's owner can no longer find out the results of its writes.",
     file: 'src/kv/sessions/session.ts',
     find: 'const { session: id, sequence } = request; const { sessions } = state.tables;',
     replace: `const { session: id, sequence } = request;
@@ -364,16 +397,17 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
     finder: { test: 'test/unit/kv/session-owners.test.ts' },
   },
   {
-    name: 'kv-session-caller-not-in-snapshot',
-    harm: 'Snapshots contain sessions without their principals. A restored node refuses a session that the other nodes accept.',
+    name: 'kv-session-principal-not-in-snapshot',
+    effect:
+      'Snapshots contain sessions without their principals. A restored node refuses a session that the other nodes accept.',
     file: 'src/kv/restore.ts',
     find: 'sessions.open(row);',
     replace: "sessions.open({ ...row, principal: 'node' });",
     finder: { test: 'test/unit/kv/principal-quotas.test.ts' },
   },
   {
-    name: 'kv-session-forgets-refusals',
-    harm: 'A session does not store rejections, so a late copy of a refused request takes effect.',
+    name: 'kv-session-forgets-rejections',
+    effect: 'A session does not store rejections, so a late copy of a refused request takes effect.',
     file: 'src/kv/operations/perform.ts',
     find: 'if (isInSession) state.tables.sessions.storeResponse(session, request.sequence, response);',
     replace:
@@ -382,7 +416,8 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-session-open-to-others',
-    harm: "Another client that knows a session's id can resolve its future writes as never applied, so all of them fail.",
+    effect:
+      "Another client that knows a session's id can resolve its future writes as never applied, so all of them fail.",
     file: 'src/kv/sessions/session.ts',
     find: 'if (isSameOwner(principal, owner)) return session;',
     replace: 'if (isSameOwner(principal, principal)) return session;',
@@ -390,15 +425,16 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-session-renewed-ends',
-    harm: 'A session ends although it was renewed after the leader had found it expired.',
+    effect: 'A session ends although it was renewed after the leader had found it expired.',
     file: 'src/kv/sessions/session.ts',
     find: 'return session !== null && session.deadlineMs <= state.clusterTimeMs && sessions.close(id);',
     replace: 'return session !== null && sessions.close(id);',
     finder: { test: 'test/unit/kv/sessions.test.ts' },
   },
   {
-    name: 'kv-session-reply-not-in-digest',
-    harm: 'The digest does not include the responses in sessions. Two nodes that answer a repeated request differently seem equal.',
+    name: 'kv-session-response-not-in-digest',
+    effect:
+      'The digest does not include the responses in sessions. Two nodes that answer a repeated request differently seem equal.',
     file: 'src/kv/sessions/session-table.ts',
     find: 'this.#digest.addResponse(stored);',
     replace: '',
@@ -406,7 +442,8 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-session-resolve-leaves-no-mark',
-    harm: 'Resolving a request as never applied is not recorded, so a late copy of the request takes effect.',
+    effect:
+      'Resolving a request as never applied is not recorded, so a late copy of the request takes effect.',
     file: 'src/kv/sessions/session.ts',
     find: 'sessions.storeResponse(id, sequence, null);',
     replace: '',
@@ -414,7 +451,7 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-session-runs-acknowledged',
-    harm: 'A copy of a request takes effect again if its response was just acknowledged.',
+    effect: 'A copy of a request takes effect again if its response was just acknowledged.',
     file: 'src/kv/sessions/session.ts',
     find: `sessions.acknowledge(id, Math.min(request.acknowledgedThrough, sequence - 1));
   const { acknowledgedThrough } = session;
@@ -426,23 +463,25 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-stale-version-passes',
-    harm: 'A put with a condition on version n also succeeds at a later version. Two clients both succeed, and one update is lost.',
+    effect:
+      'A put with a condition on version n also succeeds at a later version. Two clients both succeed, and one update is lost.',
     file: 'src/kv/operations/perform.ts',
     find: 'return current?.version === condition.version;',
     replace: 'return current !== null && current.version >= condition.version;',
     finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
-    name: 'kv-taken-back-key-has-no-past',
-    harm: "Rolling back a transaction that created a key deletes the key's earlier history.",
+    name: 'kv-rolled-back-key-has-no-history',
+    effect: "Rolling back a transaction that created a key deletes the key's earlier history.",
     file: 'src/kv/records/record-table.ts',
     find: 'if (previous !== 0) this.#history.addTombstone(text, previous);',
     replace: '',
     finder: { simulator: { snapshots: 'never', minutes: 0.1 } },
   },
   {
-    name: 'kv-ticket-order-of-text',
-    harm: 'The numbers of tickets are not padded, so 1000 sorts before 999. A later client gets the lock first.',
+    name: 'kv-sequential-keys-in-text-order',
+    effect:
+      'The numbers of tickets are not padded, so 1000 sorts before 999. A later client gets the lock first.',
     file: 'src/kv/operations/sequential-key.ts',
     find: 'const DIGITS = 16;',
     replace: '',
@@ -457,7 +496,8 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-txn-deletes-what-it-put',
-    harm: 'A transaction can delete a key that it has put. One revision then has two events for the key, and reads and watches disagree.',
+    effect:
+      'A transaction can delete a key that it has put. One revision then has two events for the key, and reads and watches disagree.',
     file: 'src/kv/operations/txn.ts',
     find: 'return this.#put.some((text) => inRange(text, range));',
     replace: "return this.#put.length > 128 && inRange('', range);",
@@ -473,7 +513,7 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   },
   {
     name: 'kv-txn-steps-have-revisions',
-    harm: 'Each change of a transaction has a separate revision, so reads and watches see a part of it.',
+    effect: 'Each change of a transaction has a separate revision, so reads and watches see a part of it.',
     file: 'src/kv/entry/apply-progress.ts',
     find: 'if (this.#changed) return this.#revision;',
     replace: 'if (this.#changed && this.#revision < 0) return this.#revision;',

@@ -2,7 +2,8 @@
 export const RAFT = [
   {
     name: 'raft-aba-over-ack',
-    harm: 'A truncation does not reduce what pending writes will confirm. If the log was rewritten in the meantime, entries count as durable that are not, and an acknowledged write is lost in a crash.',
+    effect:
+      'A truncation does not reduce what pending writes will confirm. If the log was rewritten in the meantime, entries count as durable that are not, and an acknowledged write is lost in a crash.',
     file: 'src/raft/log/write-queue.ts',
     find: 'for (const write of this.#inFlight) write.lastIndex = Math.min(write.lastIndex, index - 1);',
     replace: '',
@@ -10,7 +11,8 @@ export const RAFT = [
   },
   {
     name: 'raft-ack-before-fsync',
-    harm: 'A follower acknowledges entries that are only in memory. An acknowledged write is lost in a power cut.',
+    effect:
+      'A follower acknowledges entries that are only in memory. An acknowledged write is lost in a power cut.',
     file: 'src/raft/replication/follower.ts',
     find: 'const match = Math.min(writes.durable.index, role.accepted);',
     replace: 'const match = role.accepted;',
@@ -18,7 +20,8 @@ export const RAFT = [
   },
   {
     name: 'raft-ack-before-term-is-durable',
-    harm: 'A follower acknowledges entries of a term that is not durable. After a crash it accepts an older leader, which replaces them.',
+    effect:
+      'A follower acknowledges entries of a term that is not durable. After a crash it accepts an older leader, which replaces them.',
     file: 'src/raft/replication/follower.ts',
     find: "if (role.kind !== 'follower' || leader === null || writes.durable.term !== core.term) return;",
     replace: "if (role.kind !== 'follower' || leader === null) return;",
@@ -26,7 +29,8 @@ export const RAFT = [
   },
   {
     name: 'raft-ack-beyond-accepted',
-    harm: 'A follower acknowledges its whole log instead of the part that this leader has matched. Entries that the leader never sent count as copies, and a write without a majority is acknowledged.',
+    effect:
+      'A follower acknowledges its whole log instead of the part that this leader has matched. Entries that the leader never sent count as copies, and a write without a majority is acknowledged.',
     file: 'src/raft/replication/follower.ts',
     find: 'const match = Math.min(writes.durable.index, role.accepted);',
     replace: 'const match = writes.durable.index;',
@@ -34,7 +38,8 @@ export const RAFT = [
   },
   {
     name: 'raft-apply-before-durable',
-    harm: "Committed entries are applied before they are on the node's own disk. After a power cut the state machine is ahead of its log.",
+    effect:
+      "Committed entries are applied before they are on the node's own disk. After a power cut the state machine is ahead of its log.",
     file: 'src/raft/replication/apply.ts',
     find: 'return Math.min(core.committed, core.writes.durable.index);',
     replace: 'return core.committed;',
@@ -42,7 +47,8 @@ export const RAFT = [
   },
   {
     name: 'raft-commit-from-unmatched-heartbeat',
-    harm: 'A follower commits its whole log instead of the part that this leader has matched. It applies entries that were never committed.',
+    effect:
+      'A follower commits its whole log instead of the part that this leader has matched. It applies entries that were never committed.',
     file: 'src/raft/replication/follower.ts',
     find: 'commitThrough(core, Math.min(message.commit, follower.accepted));',
     replace: 'commitThrough(core, Math.min(message.commit, core.log.lastIndex));',
@@ -50,7 +56,8 @@ export const RAFT = [
   },
   {
     name: 'raft-commit-old-term-by-count',
-    harm: 'A leader commits entries of earlier terms by counting copies (Raft §5.4.2). The next leader can replace an acknowledged write.',
+    effect:
+      'A leader commits entries of earlier terms by counting copies (Raft §5.4.2). The next leader can replace an acknowledged write.',
     file: 'src/raft/replication/leader.ts',
     find: 'if (index <= core.committed || index < leader.noopIndex) return;',
     replace: 'if (index <= core.committed) return;',
@@ -58,7 +65,8 @@ export const RAFT = [
   },
   {
     name: 'raft-compacted-peer-probed-again',
-    harm: 'A leader whose log begins after the last entry that it shares with a follower keeps probing at the beginning of its log. The follower is never offered a snapshot, and never catches up.',
+    effect:
+      'A leader whose log begins after the last entry that it shares with a follower keeps probing at the beginning of its log. The follower is never offered a snapshot, and never catches up.',
     file: 'src/raft/replication/leader.ts',
     find: 'peer.becomeProbe((meeting?.index ?? 0) + 1);',
     replace: 'peer.becomeProbe((meeting?.index ?? core.log.baseIndex) + 1);',
@@ -66,7 +74,8 @@ export const RAFT = [
   },
   {
     name: 'raft-compaction-forgets-base-term',
-    harm: 'A compaction deletes the term of the last removed entry. A follower whose log ends exactly there is refused as if its log were different.',
+    effect:
+      'A compaction deletes the term of the last removed entry. A follower whose log ends exactly there is refused as if its log were different.',
     file: 'src/raft/log/term-runs.ts',
     find: 'this.#runs.splice(0, this.#runAt(base) + 1 - MAX_TERM_RUNS);',
     replace: 'this.#runs.splice(0, this.#runAt(base) + 1, { from: base, term: 0, id: 0 });',
@@ -74,7 +83,8 @@ export const RAFT = [
   },
   {
     name: 'raft-durable-survives-truncation',
-    harm: 'A truncation does not lower the durable index. The entries that replace the truncated ones are acknowledged before they are durable.',
+    effect:
+      'A truncation does not lower the durable index. The entries that replace the truncated ones are acknowledged before they are durable.',
     file: 'src/raft/log/write-queue.ts',
     find: 'if (this.#durable.index >= index) this.#durable = { term, votedFor, index: index - 1 };',
     replace: 'if (this.#durable.index < 0) this.#durable = { term, votedFor, index: index - 1 };',
@@ -82,7 +92,8 @@ export const RAFT = [
   },
   {
     name: 'raft-fetch-without-fence',
-    harm: 'Entries that were read from disk for one follower are sent to another one, without checking that they continue its log. Followers receive gaps and make no progress.',
+    effect:
+      'Entries that were read from disk for one follower are sent to another one, without checking that they continue its log. Followers receive gaps and make no progress.',
     file: 'src/raft/replication/replication.ts',
     find: 'if (fetched?.[0]?.index === next) return toEntryBatch(fetched);',
     replace: 'if (fetched !== null) return toEntryBatch(fetched);',
@@ -97,7 +108,8 @@ export const RAFT = [
   },
   {
     name: 'raft-forgotten-match-kept',
-    harm: 'A leader still counts what a peer had acknowledged before it lost its disk. It commits entries with too few copies.',
+    effect:
+      'A leader still counts what a peer had acknowledged before it lost its disk. It commits entries with too few copies.',
     file: 'src/raft/state/progress.ts',
     find: 'this.#match = 0;',
     replace: '',
@@ -105,7 +117,8 @@ export const RAFT = [
   },
   {
     name: 'raft-judges-before-it-listens',
-    harm: 'A process that was paused handles its timers before it has read the messages that arrived in the meantime.',
+    effect:
+      'A process that was paused handles its timers before it has read the messages that arrived in the meantime.',
     file: 'src/raft/elections/process-pause.ts',
     find: 'if (pausedMs < heartbeatMs) return;',
     replace: 'if (pausedMs < maxElectionTimeoutMs * heartbeatMs) return;',
@@ -113,7 +126,8 @@ export const RAFT = [
   },
   {
     name: 'raft-large-append-deposes',
-    harm: 'While a large append is being sent, the leader does not count answers of its followers, and steps down.',
+    effect:
+      'While a large append is being sent, the leader does not count answers of its followers, and steps down.',
     file: 'src/raft/elections/link-events.ts',
     find: 'progress.contactAt = now;',
     replace: '',
@@ -121,7 +135,8 @@ export const RAFT = [
   },
   {
     name: 'raft-leader-match-before-fsync',
-    harm: 'A leader counts its own copy before it is durable. A write is acknowledged that only one disk has.',
+    effect:
+      'A leader counts its own copy before it is durable. A write is acknowledged that only one disk has.',
     file: 'src/raft/replication/leader.ts',
     find: 'id === core.id ? core.writes.durable.index : (leader.peers.get(id)?.match ?? 0),',
     replace: 'id === core.id ? core.log.lastIndex : (leader.peers.get(id)?.match ?? 0),',
@@ -129,7 +144,8 @@ export const RAFT = [
   },
   {
     name: 'raft-no-check-quorum',
-    harm: 'A leader without connections stays leader. It accepts reads and writes that it cannot answer until it is connected again.',
+    effect:
+      'A leader without connections stays leader. It accepts reads and writes that it cannot answer until it is connected again.',
     file: 'src/raft/replication/leader.ts',
     find: 'if (now < leader.quorumDeadline) return;',
     replace: 'if (now < Infinity) return;',
@@ -143,7 +159,8 @@ export const RAFT = [
   },
   {
     name: 'raft-pre-vote-bumps-term',
-    harm: 'A pre-vote raises the terms of its receivers, so candidates are always refused, and no leader is elected any more.',
+    effect:
+      'A pre-vote raises the terms of its receivers, so candidates are always refused, and no leader is elected any more.',
     file: 'src/raft/dispatch.ts',
     find: "case 'preVote': return true;",
     replace: "case 'preVote': becomeFollower(core, message.term, null, now); return true;",
@@ -151,7 +168,8 @@ export const RAFT = [
   },
   {
     name: 'raft-pre-vote-wants-everybody',
-    harm: 'A node waits for the pre-votes of all others. With one node down there is no leader, although there is a majority.',
+    effect:
+      'A node waits for the pre-votes of all others. With one node down there is no leader, although there is a majority.',
     file: 'src/raft/elections/election.ts',
     find: "if (result === 'won') becomeCandidate(core, 'election', grantingPeers(core, votes), now);",
     replace: `const haveAll = votes.size >= votersOf(core.log.membership).length;
@@ -160,7 +178,8 @@ export const RAFT = [
   },
   {
     name: 'raft-pulled-suffix-acknowledged',
-    harm: 'Entries that were fetched from a voter are acknowledged to the next leader before that leader has matched them. Copies of other entries are counted.',
+    effect:
+      'Entries that were fetched from a voter are acknowledged to the next leader before that leader has matched them. Copies of other entries are counted.',
     file: 'src/raft/replication/follower.ts',
     find: 'follower.accepted = Math.max(follower.accepted, matched, core.committed);',
     replace: 'follower.accepted = Math.max(follower.accepted, matched, core.log.lastIndex);',
@@ -168,7 +187,8 @@ export const RAFT = [
   },
   {
     name: 'raft-quorum-sort',
-    harm: 'The quorum sorts numbers as text. With 9, 10 and 11 it considers 11 to be on a majority, and acknowledges a write that one node has.',
+    effect:
+      'The quorum sorts numbers as text. With 9, 10 and 11 it considers 11 to be on a majority, and acknowledges a write that one node has.',
     file: 'src/raft/members/quorum.ts',
     find: 'const values = ids.map(valueOf).toSorted((a, b) => b - a);',
     replace: 'const values = ids.map(valueOf).toSorted();',
@@ -176,7 +196,8 @@ export const RAFT = [
   },
   {
     name: 'raft-read-barrier-reused',
-    harm: 'All read barriers of a term have the same number, so a response to an earlier read confirms a later one. A leader that was replaced without noticing returns old values.',
+    effect:
+      'All read barriers of a term have the same number, so a response to an earlier read confirms a later one. A leader that was replaced without noticing returns old values.',
     file: 'src/raft/state/read-barriers.ts',
     find: 'this.#latest += 1;',
     replace: 'this.#latest = 1;',
@@ -184,7 +205,8 @@ export const RAFT = [
   },
   {
     name: 'raft-read-before-noop',
-    harm: 'A new leader answers reads before an entry of its term is committed. It does not know yet what is committed, and returns old values.',
+    effect:
+      'A new leader answers reads before an entry of its term is committed. It does not know yet what is committed, and returns old values.',
     file: 'src/raft/replication/leader.ts',
     find: 'role.reads.add(ref, Math.max(core.committed, role.noopIndex));',
     replace: 'role.reads.add(ref, core.committed);',
@@ -192,7 +214,8 @@ export const RAFT = [
   },
   {
     name: 'raft-read-without-quorum',
-    harm: 'A leader answers reads without confirming its leadership. If it was replaced without noticing, it returns old values.',
+    effect:
+      'A leader answers reads without confirming its leadership. If it was replaced without noticing, it returns old values.',
     file: 'src/raft/replication/leader.ts',
     find: `const confirmed = quorumValue(core.log.membership, (id) =>
     id === core.id ? leader.reads.latest : (leader.peers.get(id)?.readSeq ?? 0),
@@ -202,7 +225,8 @@ export const RAFT = [
   },
   {
     name: 'raft-replacement-skips-joint',
-    harm: 'Members are compared only by name when voters change, so a new directory replaces another one without joint consensus.',
+    effect:
+      'Members are compared only by name when voters change, so a new directory replaces another one without joint consensus.',
     file: 'src/raft/members/reconfigure.ts',
     find: 'return left.length === right.length && left.every((id, at) => id === right[at]);',
     replace:
@@ -211,7 +235,8 @@ export const RAFT = [
   },
   {
     name: 'raft-replacement-without-quorum',
-    harm: 'While voters change, a majority of the new ones decides alone: a node takes the place of another without a majority of the old voters.',
+    effect:
+      'While voters change, a majority of the new ones decides alone: a node takes the place of another without a majority of the old voters.',
     file: 'src/raft/members/quorum.ts',
     find: 'return Math.min(majorityValue(membership.voters, valueOf), majorityValue(membership.outgoing, valueOf));',
     replace: 'return majorityValue(membership.voters, valueOf);',
@@ -219,7 +244,8 @@ export const RAFT = [
   },
   {
     name: 'raft-same-term-vote-reset',
-    harm: 'Stepping down deletes the vote even if the term stays the same. The node votes twice in one term, and there are two leaders.',
+    effect:
+      'Stepping down deletes the vote even if the term stays the same. The node votes twice in one term, and there are two leaders.',
     file: 'src/raft/elections/role-transitions.ts',
     find: 'if (term > core.term) core.votedFor = null;',
     replace: 'core.votedFor = null;',
@@ -227,7 +253,8 @@ export const RAFT = [
   },
   {
     name: 'raft-snapshot-applied-twice',
-    harm: 'After a start from a snapshot, all entries of the log are applied, including those that the snapshot contains. They take effect twice.',
+    effect:
+      'After a start from a snapshot, all entries of the log are applied, including those that the snapshot contains. They take effect twice.',
     file: 'src/raft/raft.ts',
     find: 'applying: restoredThrough, applied: restoredThrough,',
     replace: 'applying: durable.base.index, applied: durable.base.index,',
@@ -235,7 +262,8 @@ export const RAFT = [
   },
   {
     name: 'raft-snapshot-base-by-index',
-    harm: "A follower compares only the index, not the term, of the leader's first entry with its own log. It commits entries of another branch.",
+    effect:
+      "A follower compares only the index, not the term, of the leader's first entry with its own log. It commits entries of another branch.",
     file: 'src/raft/replication/follower.ts',
     find: 'if (logMatchesAt(core, message.base)) commitThrough(core, message.base.index);',
     replace: 'if (message.base.index <= core.log.lastIndex) commitThrough(core, message.base.index);',
@@ -243,7 +271,8 @@ export const RAFT = [
   },
   {
     name: 'raft-snapshot-commit-forgotten',
-    harm: 'A node that restarts from a snapshot uses only the commit index in its log, which can be lower than what the state machine has applied.',
+    effect:
+      'A node that restarts from a snapshot uses only the commit index in its log, which can be lower than what the state machine has applied.',
     file: 'src/raft/raft.ts',
     find: 'committed: Math.max(durable.commitHint, restoredThrough),',
     replace: 'committed: durable.commitHint,',
@@ -251,7 +280,8 @@ export const RAFT = [
   },
   {
     name: 'raft-stale-reject-below-match',
-    harm: "A late rejection lowers a follower's next index below its match index. The leader sends entries again that the follower has, and its state is inconsistent.",
+    effect:
+      "A late rejection lowers a follower's next index below its match index. The leader sends entries again that the follower has, and its state is inconsistent.",
     file: 'src/raft/state/progress.ts',
     find: 'return prevIndex <= this.#match || prevIndex >= this.#next;',
     replace: 'return prevIndex >= this.#next;',
@@ -266,7 +296,8 @@ export const RAFT = [
   },
   {
     name: 'raft-truncate-on-overlap',
-    harm: 'A late append removes matching entries and everything after them, instead of only conflicting ones. A node loses its copy of acknowledged writes.',
+    effect:
+      'A late append removes matching entries and everything after them, instead of only conflicting ones. A node loses its copy of acknowledged writes.',
     file: 'src/raft/state/store-entries.ts',
     find: 'if (term === entry.term) continue;',
     replace: '',
@@ -274,7 +305,8 @@ export const RAFT = [
   },
   {
     name: 'raft-two-step-vote-write',
-    harm: 'The vote is written first, and its term only with the next write. After a crash in between, the node votes again in the same term.',
+    effect:
+      'The vote is written first, and its term only with the next write. After a crash in between, the node votes again in the same term.',
     file: 'src/raft/raft.ts',
     find: 'const hardState = hasChanged ? { term: core.term, votedFor: core.votedFor } : lastHardState;',
     replace: `const term = lastHardState.votedFor === core.votedFor ? core.term : lastHardState.term;
@@ -283,7 +315,8 @@ export const RAFT = [
   },
   {
     name: 'raft-vote-before-fsync',
-    harm: 'A vote is sent before it is durable. After a power cut the node votes again, and one term has two leaders.',
+    effect:
+      'A vote is sent before it is durable. After a power cut the node votes again, and one term has two leaders.',
     file: 'src/raft/elections/election.ts',
     find: 'if (core.role.voteOwedTo === null || !isVoteDurable(core, core.role.voteOwedTo)) return;',
     replace: 'if (core.role.voteOwedTo === null) return;',
@@ -291,7 +324,8 @@ export const RAFT = [
   },
   {
     name: 'raft-vote-request-before-fsync',
-    harm: 'A candidate requests votes before its own vote is durable. After a crash it can lead the same term twice, and replicas apply different writes.',
+    effect:
+      'A candidate requests votes before its own vote is durable. After a crash it can lead the same term twice, and replicas apply different writes.',
     file: 'src/raft/elections/election.ts',
     find: 'if (core.role.hasSentRequests || !isVoteDurable(core, core.id)) return;',
     replace: 'if (core.role.hasSentRequests) return;',
@@ -299,7 +333,8 @@ export const RAFT = [
   },
   {
     name: 'raft-vote-without-log-check',
-    harm: 'A node votes for the first candidate, however old its log is (Raft §5.4.1). A new leader lacks acknowledged writes and removes them from all nodes.',
+    effect:
+      'A node votes for the first candidate, however old its log is (Raft §5.4.1). A new leader lacks acknowledged writes and removes them from all nodes.',
     file: 'src/raft/elections/election.ts',
     find: 'if (log.isUpToDate(theirs)) return null;',
     replace: 'if (log.last.index >= 0) return null;',
@@ -307,7 +342,8 @@ export const RAFT = [
   },
   {
     name: 'raft-window-never-freed',
-    harm: 'After a rejection or a new link, lost appends still count as in flight. The window stays full, and a follower that was disconnected receives nothing more.',
+    effect:
+      'After a rejection or a new link, lost appends still count as in flight. The window stays full, and a follower that was disconnected receives nothing more.',
     file: 'src/raft/state/progress.ts',
     find: 'this.#window = new InflightWindow(this.#limits.windowMessages, this.#limits.windowBytes);',
     replace: '',
@@ -315,7 +351,8 @@ export const RAFT = [
   },
   {
     name: 'raft-write-ack-covers-newcomers',
-    harm: 'An acknowledgement of the disk counts for the whole current log instead of for the entries of that write. Later entries count as durable before they are.',
+    effect:
+      'An acknowledgement of the disk counts for the whole current log instead of for the entries of that write. Later entries count as durable before they are.',
     file: 'src/raft/raft.ts',
     find: 'core.writes.acknowledge(through);',
     replace: 'core.writes.acknowledge(through, core.log.lastIndex);',

@@ -1,8 +1,9 @@
 /** Planted bugs in the server. @type {readonly import('./bug.mjs').Bug[]} */
 export const SERVER = [
   {
-    name: 'server-age-from-answer',
-    harm: "The age of a state is measured from the leader's response instead of from the request. A bounded read is older than stated by a round trip.",
+    name: 'server-age-from-response',
+    effect:
+      "The age of a state is measured from the leader's response instead of from the request. A bounded read is older than stated by a round trip.",
     file: 'src/server/reads/read-path.ts',
     find: 'this.#updateBoundedReads(pending.requestedAt, index, now);',
     replace: 'this.#updateBoundedReads(now, index, now);',
@@ -10,7 +11,8 @@ export const SERVER = [
   },
   {
     name: 'server-backup-misses-newest-writes',
-    harm: 'Saving a snapshot can return one that was begun earlier. Writes that were acknowledged before the backup are missing.',
+    effect:
+      'Saving a snapshot can return one that was begun earlier. Writes that were acknowledged before the backup are missing.',
     file: 'src/server/snapshots/on-demand.ts',
     find: 'if (request.id !== null || manifest.last.index < request.through) continue;',
     replace: 'if (request.id !== null) continue;',
@@ -18,7 +20,8 @@ export const SERVER = [
   },
   {
     name: 'server-bounded-ignores-applied',
-    harm: 'A bounded read does not wait until the node has applied the index that the leader has confirmed. The result is older than stated.',
+    effect:
+      'A bounded read does not wait until the node has applied the index that the leader has confirmed. The result is older than stated.',
     file: 'src/server/reads/bounded-reads.ts',
     find: 'const reached = this.#unappliedProofs.filter(({ index }) => index <= applied);',
     replace: 'const reached = this.#unappliedProofs;',
@@ -26,7 +29,8 @@ export const SERVER = [
   },
   {
     name: 'server-close-forgets-snapshots',
-    harm: "A node closes its directory while a snapshot's chunk is still being written. The next process that opens it shares the file with the old one.",
+    effect:
+      "A node closes its directory while a snapshot's chunk is still being written. The next process that opens it shares the file with the old one.",
     file: 'src/server/node/node-core.ts',
     find: 'await this.#snapshotStore.idle();',
     replace: '',
@@ -34,7 +38,8 @@ export const SERVER = [
   },
   {
     name: 'server-cluster-time-goes-back',
-    harm: 'A new leader continues cluster time from the last timestamp that it has applied instead of the highest in its log.',
+    effect:
+      'A new leader continues cluster time from the last timestamp that it has applied instead of the highest in its log.',
     file: 'src/server/leader/cluster-clock.ts',
     find: 'this.#last = this.highestTimestamp;',
     replace: 'this.#last = this.#applied;',
@@ -42,7 +47,8 @@ export const SERVER = [
   },
   {
     name: 'server-compacts-past-kept-snapshot',
-    harm: 'The log is trimmed up to the newest snapshot instead of the oldest one. If the newest is damaged, the node cannot start from the older one.',
+    effect:
+      'The log is trimmed up to the newest snapshot instead of the oldest one. If the newest is damaged, the node cannot start from the older one.',
     file: 'src/server/snapshots/retention.ts',
     find: 'const oldest = store.manifests.findLast(({ id }) => withLog.has(id));',
     replace: 'const oldest = store.manifests.find(({ id }) => withLog.has(id));',
@@ -50,7 +56,8 @@ export const SERVER = [
   },
   {
     name: 'server-deletion-under-way-for-ever',
-    harm: 'A leader delays all writes during a large deletion, and continues to do so after its end. Writes only succeed when another node leads.',
+    effect:
+      'A leader delays all writes during a large deletion, and continues to do so after its end. Writes only succeed when another node leads.',
     file: 'src/server/writes/long-writes.ts',
     find: 'const isInLog = term === this.#view.term && index > this.#machine.appliedIndex;',
     replace: 'const isInLog = term === this.#view.term && index > 0;',
@@ -58,7 +65,8 @@ export const SERVER = [
   },
   {
     name: 'server-displaced-write-answered',
-    harm: "A write that was replaced in the log by another leader's entry gets the response to that entry. An acknowledged write is lost.",
+    effect:
+      "A write that was replaced in the log by another leader's entry gets the response to that entry. An acknowledged write is lost.",
     file: 'src/server/writes/appended-writes.ts',
     find: 'this.#waiters = this.#byIndex.get(index)?.find((group) => group.term === term)?.waiters ?? null;',
     replace: `const places = this.#byIndex.get(index) ?? [];
@@ -68,7 +76,8 @@ export const SERVER = [
   },
   {
     name: 'server-old-state-kept-while-installing',
-    harm: 'A node builds the state of a fetched snapshot before it has released its old one. If the keys fill half of its heap, it aborts at every start.',
+    effect:
+      'A node builds the state of a fetched snapshot before it has released its old one. If the keys fill half of its heap, it aborts at every start.',
     file: 'src/server/node/core-lifecycle.ts',
     find: 'this.#closeCore(this.#core); this.#enqueue(() => this.#install(manifest));',
     replace:
@@ -76,8 +85,9 @@ export const SERVER = [
     finder: { test: 'test/unit/server/snapshots/installing.test.ts' },
   },
   {
-    name: 'server-first-reply-for-all',
-    harm: 'All clients with a write in the same log entry get the response to its first write. They get wrong values and revisions as soon as two clients write at once.',
+    name: 'server-first-response-for-all',
+    effect:
+      'All clients with a write in the same log entry get the response to its first write. They get wrong values and revisions as soon as two clients write at once.',
     file: 'src/server/writes/appended-writes.ts',
     find: 'const request = this.#waiters?.get(ordinal); if (request === undefined) return; this.#waiters?.delete(ordinal); this.#callbacks.respond(request, this.#current.term, response);',
     replace: `if (ordinal > 0 || this.#waiters === null) return;
@@ -87,7 +97,8 @@ export const SERVER = [
   },
   {
     name: 'server-forwarded-write-may-not-apply',
-    harm: 'A forwarded write is considered as certainly not applied. At its deadline the client gets "not applied" for a write that the leader commits.',
+    effect:
+      'A forwarded write is considered as certainly not applied. At its deadline the client gets "not applied" for a write that the leader commits.',
     file: 'src/server/writes/write-forwarder.ts',
     find: 'for (const request of group) request.mayApply = true;',
     replace: '',
@@ -95,7 +106,8 @@ export const SERVER = [
   },
   {
     name: 'server-full-disks-stay-full',
-    harm: 'After disks were full, writes that grow the store are refused forever, although there is space again.',
+    effect:
+      'After disks were full, writes that grow the store are refused forever, although there is space again.',
     file: 'src/server/space/shortage-tracker.ts',
     find: 'this.#rejection = null;',
     replace: '',
@@ -103,7 +115,8 @@ export const SERVER = [
   },
   {
     name: 'server-installs-what-it-has',
-    harm: "A snapshot is installed although the missing entries have arrived through the log in the meantime. The node's state goes back.",
+    effect:
+      "A snapshot is installed although the missing entries have arrived through the log in the meantime. The node's state goes back.",
     file: 'src/server/snapshots/fetcher.ts',
     find: 'return this.#options.machine.appliedIndex >= snapshotLastIndex(id);',
     replace: 'return snapshotLastIndex(id) < 0;',
@@ -111,7 +124,8 @@ export const SERVER = [
   },
   {
     name: 'server-learner-promoted-behind',
-    harm: 'A learner gets a vote as soon as it is connected. A majority that needs it has to wait until it has caught up.',
+    effect:
+      'A learner gets a vote as soon as it is connected. A majority that needs it has to wait until it has caught up.',
     file: 'src/server/leader/learner-promoter.ts',
     find: 'const ready = peers.find(({ id, match, linkUp }) => learners.includes(id) && linkUp && match >= committed);',
     replace:
@@ -125,8 +139,9 @@ export const SERVER = [
     },
   },
   {
-    name: 'server-lost-question-never-asked-again',
-    harm: 'If a request for a read index is lost with the link to the leader, the node waits for its response forever. It serves no linearizable reads until it restarts.',
+    name: 'server-lost-read-index-not-retried',
+    effect:
+      'If a request for a read index is lost with the link to the leader, the node waits for its response forever. It serves no linearizable reads until it restarts.',
     file: 'src/server/reads/read-path.ts',
     find: 'this.#pending = null; this.#bounded.onReadIndexFailed();',
     replace: 'this.#bounded.onReadIndexFailed();',
@@ -134,7 +149,8 @@ export const SERVER = [
   },
   {
     name: 'server-missed-write-offered-again',
-    harm: 'A write that is applied before its position in the log is known counts as lost and is proposed again. An increment counts twice.',
+    effect:
+      'A write that is applied before its position in the log is known counts as lost and is proposed again. An increment counts twice.',
     file: 'src/server/writes/appended-writes.ts',
     find: 'if (index <= this.#current.index) return this.#callbacks.missed(request);',
     replace: 'if (index <= this.#current.index) return this.#callbacks.lost([request]);',
@@ -142,7 +158,8 @@ export const SERVER = [
   },
   {
     name: 'server-older-copy-believed',
-    harm: 'A node whose disk has had fewer writes than other nodes remember is accepted. It runs on an older copy of its directory, and votes as if it had kept its promises.',
+    effect:
+      'A node whose disk has had fewer writes than other nodes remember is accepted. It runs on an older copy of its directory, and votes as if it had kept its promises.',
     file: 'src/server/cluster/rollback-detector.ts',
     find: "if (message.type === 'durableWrites' && message.writes >= remembered) {",
     replace: "if (message.type === 'durableWrites') {",
@@ -157,7 +174,8 @@ export const SERVER = [
   },
   {
     name: 'server-peer-reads-unconfirmed',
-    harm: "A leader answers other nodes' requests for a read index without confirming its leadership. If it was replaced, reads return old values.",
+    effect:
+      "A leader answers other nodes' requests for a read index without confirming its leadership. If it was replaced, reads return old values.",
     file: 'src/server/reads/read-path.ts',
     find: "this.#requestReadIndex( { type: 'peer', peer, link: this.#view.linkIdOf(peer), batch, requestedAt: now }, now, );",
     replace: `const index = this.#raft.status().committed;
@@ -165,8 +183,9 @@ export const SERVER = [
     finder: { test: 'test/unit/server/node-loop-leading.test.ts' },
   },
   {
-    name: 'server-placed-write-may-not-apply',
-    harm: 'A write in the leader\'s log is considered as certainly not applied. At its deadline the client gets "not applied", repeats it, and it takes effect twice.',
+    name: 'server-appended-write-may-not-apply',
+    effect:
+      'A write in the leader\'s log is considered as certainly not applied. At its deadline the client gets "not applied", repeats it, and it takes effect twice.',
     file: 'src/server/writes/write-path.ts',
     find: 'request.mayApply = true;',
     replace: '',
@@ -174,7 +193,8 @@ export const SERVER = [
   },
   {
     name: 'server-quarantined-node-serves',
-    harm: 'A node that knows that its state is wrong disconnects its clients, but serves new ones from that state.',
+    effect:
+      'A node that knows that its state is wrong disconnects its clients, but serves new ones from that state.',
     file: 'src/server/node/core-lifecycle.ts',
     find: 'return this.#guard.isQuarantined || this.stallReason !== null ? null : this.#core;',
     replace: 'return this.stallReason !== null ? null : this.#core;',
@@ -182,7 +202,8 @@ export const SERVER = [
   },
   {
     name: 'server-read-before-applied',
-    harm: "A follower answers a linearizable read when it knows the leader's index, without waiting until it has applied it. A client does not see its own write.",
+    effect:
+      "A follower answers a linearizable read when it knows the leader's index, without waiting until it has applied it. A client does not see its own write.",
     file: 'src/server/reads/read-path.ts',
     find: 'if (index > this.#machine.appliedIndex) this.#awaitApply(index, requests);',
     replace:
@@ -190,8 +211,9 @@ export const SERVER = [
     finder: { simulator: { snapshots: 'never' } },
   },
   {
-    name: 'server-read-joins-open-question',
-    harm: 'A read that arrives while a request to the leader is pending uses its response, although the index can be older than the read. It returns an old value.',
+    name: 'server-read-joins-pending-read-index',
+    effect:
+      'A read that arrives while a request to the leader is pending uses its response, although the index can be older than the read. It returns an old value.',
     file: 'src/server/reads/read-path.ts',
     find: 'if (leader === null || this.#pending !== null) return;',
     replace: `if (leader === null) return;
@@ -203,7 +225,8 @@ export const SERVER = [
   },
   {
     name: 'server-restore-believes-checksum-alone',
-    harm: 'Chunks of a snapshot file are only checked as a whole. A restore does not report which chunk is damaged, and uses its contents.',
+    effect:
+      'Chunks of a snapshot file are only checked as a whole. A restore does not report which chunk is damaged, and uses its contents.',
     file: 'src/server/backups/read-backup.ts',
     find: 'if (isValidChunk(this.manifest, index, chunk, SNAPSHOT_CHUNK_BYTES)) {',
     replace: 'if (chunk.length === to - from) {',
@@ -211,7 +234,8 @@ export const SERVER = [
   },
   {
     name: 'server-second-entry-forgotten',
-    harm: 'If the writes of one turn need several log entries, all of them are assigned to the first entry. Clients get the responses to other writes.',
+    effect:
+      'If the writes of one turn need several log entries, all of them are assigned to the first entry. Clients get the responses to other writes.',
     file: 'src/server/writes/write-path.ts',
     find: 'this.#onAppended(proposal, settled.term, settled.first + offset, ordinal);',
     replace: 'this.#onAppended(proposal, settled.term, settled.first, ordinal);',
@@ -219,7 +243,8 @@ export const SERVER = [
   },
   {
     name: 'server-slow-client-stays-slow',
-    harm: 'A client that has not read for a while and then continues gets no more events, and its reads time out.',
+    effect:
+      'A client that has not read for a while and then continues gets no more events, and its reads time out.',
     file: 'src/server/clients/client-port.ts',
     find: "this.#post({ type: 'clientSlow', connection, isSlow: false });",
     replace: '',
@@ -227,7 +252,8 @@ export const SERVER = [
   },
   {
     name: 'server-snapshot-before-its-term',
-    harm: "A node keeps a fetched snapshot before the snapshot's term is durable. After a restart it accepts a leader that was replaced before these entries were committed.",
+    effect:
+      "A node keeps a fetched snapshot before the snapshot's term is durable. After a restart it accepts a leader that was replaced before these entries were committed.",
     file: 'src/server/snapshots/fetcher.ts',
     find: 'if (this.#options.durableTerm() < manifest.term) return;',
     replace: '',
@@ -235,7 +261,8 @@ export const SERVER = [
   },
   {
     name: 'server-states-compared-anywhere',
-    harm: "The nodes' states are compared by their last reports, even if these are of different log positions.",
+    effect:
+      "The nodes' states are compared by their last reports, even if these are of different log positions.",
     file: 'src/server/integrity/state-comparison.ts',
     find: 'const reports = this.#reports.get(voter)?.find(({ at }) => at.index === index);',
     replace: 'const reports = this.#reports.get(voter)?.at(-1);',
@@ -243,7 +270,8 @@ export const SERVER = [
   },
   {
     name: 'server-unknown-write-offered-again',
-    harm: 'When the link to the leader breaks, forwarded writes without a known position are sent again instead of being answered as unknown. Those that the leader had proposed are applied twice.',
+    effect:
+      'When the link to the leader breaks, forwarded writes without a known position are sent again instead of being answered as unknown. Those that the leader had proposed are applied twice.',
     file: 'src/server/writes/write-path.ts',
     find: "for (const request of this.#forwarding.abandonBatches(peer)) this.#failUnknown(request, 'UNAVAILABLE', message);",
     replace: 'this.#retryLost([...this.#forwarding.abandonBatches(peer)]);',
@@ -251,7 +279,7 @@ export const SERVER = [
   },
   {
     name: 'server-watch-filter-inverted',
-    harm: 'Watches of deletions receive puts, and watches of puts receive deletions.',
+    effect: 'Watches of deletions receive puts, and watches of puts receive deletions.',
     file: 'src/server/watches/watch-groups.ts',
     find: "return filter === 'all' || (filter === 'deletes') === isDeletion;",
     replace: "return filter === 'all' || (filter === 'deletes') !== isDeletion;",
@@ -259,7 +287,8 @@ export const SERVER = [
   },
   {
     name: 'server-watch-gap-after-credit',
-    harm: 'A watch without credit skips the change that could not be sent. It continues after that change when it has credit again.',
+    effect:
+      'A watch without credit skips the change that could not be sent. It continues after that change when it has credit again.',
     file: 'src/server/watches/watches.ts',
     find: 'watch.at = at;',
     replace: 'watch.at = at + 1;',
@@ -267,7 +296,7 @@ export const SERVER = [
   },
   {
     name: 'server-watch-half-a-revision',
-    harm: 'Each change is sent as a separate batch, so a watch receives a transaction in parts.',
+    effect: 'Each change is sent as a separate batch, so a watch receives a transaction in parts.',
     file: 'src/server/watches/event-batches.ts',
     find: 'if (changes[at]?.revision === changes[start]?.revision) continue;',
     replace: '',
@@ -275,7 +304,8 @@ export const SERVER = [
   },
   {
     name: 'server-watch-outlives-leader',
-    harm: 'A node without a leader keeps its watches. They receive nothing, although other nodes have newer events.',
+    effect:
+      'A node without a leader keeps its watches. They receive nothing, although other nodes have newer events.',
     file: 'src/server/clients/no-leader-timeout.ts',
     find: "return clients.watches.failBatch('NO_QUORUM', rejection);",
     replace: 'return true;',
@@ -283,7 +313,7 @@ export const SERVER = [
   },
   {
     name: 'server-watch-part-drops-event',
-    harm: "If a revision's events need a second message, the first event of that message is missing.",
+    effect: "If a revision's events need a second message, the first event of that message is missing.",
     file: 'src/server/watches/event-batches.ts',
     find: '({ position } = change);',
     replace: '({ position } = change); continue;',
@@ -291,15 +321,17 @@ export const SERVER = [
   },
   {
     name: 'server-watch-progress-ahead',
-    harm: 'An idle watch is told that it has received everything, even if it waits for credit. A client that continues at another node from there misses events.',
+    effect:
+      'An idle watch is told that it has received everything, even if it waits for credit. A client that continues at another node from there misses events.',
     file: 'src/server/watches/watches.ts',
     find: 'if (watch.at !== null || !this.#canReceive(watch)) continue;',
     replace: '',
     finder: { test: 'test/unit/server/watches/watches.test.ts' },
   },
   {
-    name: 'server-watch-skips-the-floor',
-    harm: 'A watch from the oldest readable revision begins after it, and misses a deletion at that revision.',
+    name: 'server-watch-skips-compact-revision',
+    effect:
+      'A watch from the oldest readable revision begins after it, and misses a deletion at that revision.',
     file: 'src/server/watches/watches.ts',
     find: 'const at = from > revision ? null : changes.positionOf(from);',
     replace:
@@ -307,8 +339,9 @@ export const SERVER = [
     finder: { test: 'test/unit/server/watches/watches.test.ts' },
   },
   {
-    name: 'server-watch-told-twice',
-    harm: 'A watch that has caught up from history follows new changes before the others have been sent the earlier ones, and receives those twice.',
+    name: 'server-watch-notified-twice',
+    effect:
+      'A watch that has caught up from history follows new changes before the others have been sent the earlier ones, and receives those twice.',
     file: 'src/server/watches/watches.ts',
     find: 'if (watch.at === changes.end && !this.#unsent.hasAny) watch.at = null;',
     replace: 'if (watch.at === changes.end) watch.at = null;',
@@ -316,7 +349,8 @@ export const SERVER = [
   },
   {
     name: 'server-wrong-minority-wins',
-    harm: 'Two nodes with the same state count as a majority in a cluster of any size. Two wrong nodes replace the state of the others.',
+    effect:
+      'Two nodes with the same state count as a majority in a cluster of any size. Two wrong nodes replace the state of the others.',
     file: 'src/server/integrity/state-comparison.ts',
     find: 'const majority = states.find((ids) => 2 * ids.length > voters.length);',
     replace: 'const majority = states.find((ids) => ids.length > 1);',

@@ -2,7 +2,7 @@
 export const STORAGE = [
   {
     name: 'storage-check-skips-last-block',
-    harm: 'When the log is checked again, damage in its last block is not detected.',
+    effect: 'When the log is checked again, damage in its last block is not detected.',
     file: 'src/storage/log/log-check.ts',
     find: 'const next = verifyRecord(record, verifiedTo);',
     replace: `const isLast = records !== null && records.length < PAGE_RECORDS && record === records.at(-2);
@@ -11,7 +11,8 @@ export const STORAGE = [
   },
   {
     name: 'storage-cut-entry-returns',
-    harm: 'If a write that truncated the log is lost and later ones are not, the truncated entries count as part of the log, and the vote after them is lost.',
+    effect:
+      'If a write that truncated the log is lost and later ones are not, the truncated entries count as part of the log, and the vote after them is lost.',
     file: 'src/storage/log/log-scan.ts',
     find: 'if (writes <= this.#writes) {',
     replace: 'if (writes === this.#writes) {',
@@ -19,7 +20,8 @@ export const STORAGE = [
   },
   {
     name: 'storage-full-disk-tried-again',
-    harm: 'A batch that failed because the disk was full is repeated until there is space. LevelDB then acknowledges it and all later ones, and loses them.',
+    effect:
+      'A batch that failed because the disk was full is repeated until there is space. LevelDB then acknowledges it and all later ones, and loses them.',
     file: 'src/storage/log/log-store.ts',
     find: 'this.#engine.write({ deletes, puts }, (error) => { this.#deleteEpoch += epochStep; if (error === null) this.#onBatchDurable(state, truncation, compacted, isSmall); else this.#fail(error); this.#finish(done); if (error === null && compacted !== null) this.#onCompacted(compacted.base.index); });',
     replace: `const attempt = (): void => {
@@ -37,7 +39,8 @@ export const STORAGE = [
   },
   {
     name: 'storage-genesis-not-awaited',
-    harm: 'A genesis record counts as saved before it is durable. After a crash, a founder does not know its cluster.',
+    effect:
+      'A genesis record counts as saved before it is durable. After a crash, a founder does not know its cluster.',
     file: 'src/storage/data-directory.ts',
     find: 'await this.#parts.handle.files.replace(IDENTITY_FILE, encodeIdentity(identity));',
     replace: 'void this.#parts.handle.files.replace(IDENTITY_FILE, encodeIdentity(identity));',
@@ -45,7 +48,8 @@ export const STORAGE = [
   },
   {
     name: 'storage-identity-before-watermark',
-    harm: 'The identity is created before the watermark. A crash in between leaves a directory without a watermark, which is refused forever.',
+    effect:
+      'The identity is created before the watermark. A crash in between leaves a directory without a watermark, which is refused forever.',
     file: 'src/storage/data-directory.ts',
     find: `await files.replace(WATERMARK_FILE, initialWatermarkFile(chainStart(identity.incarnation)));
   await files.replace(IDENTITY_FILE, encodeIdentity(identity));`,
@@ -55,7 +59,7 @@ export const STORAGE = [
   },
   {
     name: 'storage-inspection-writes',
-    harm: 'An inspection writes to the inspected directory, so examining damage changes it.',
+    effect: 'An inspection writes to the inspected directory, so examining damage changes it.',
     file: 'src/storage/offline/offline-directory.ts',
     find: 'this.files = new OverlayFiles(new NodeFileEngine(folder));',
     replace: 'this.files = new NodeFileEngine(folder);',
@@ -63,7 +67,8 @@ export const STORAGE = [
   },
   {
     name: 'storage-loss-cut-as-torn',
-    harm: 'Only the watermark, which lags behind, determines the end of the log. A damaged block after it is removed like an incomplete write, although it was acknowledged.',
+    effect:
+      'Only the watermark, which lags behind, determines the end of the log. A damaged block after it is removed like an incomplete write, although it was acknowledged.',
     file: 'src/storage/log/recovery.ts',
     find: "matches: ({ scan }) => scan.stop.kind === 'damaged',",
     replace:
@@ -89,7 +94,8 @@ export const STORAGE = [
   },
   {
     name: 'storage-lost-batches-accepted',
-    harm: 'The counts of writes are not compared, so a database that has lost its last batches opens without an error. The node votes twice.',
+    effect:
+      'The counts of writes are not compared, so a database that has lost its last batches opens without an error. The node votes twice.',
     file: 'src/storage/log/recovery.ts',
     find: 'matches: ({ watermark, record }) => (record?.writes ?? 0) < (watermark?.writes ?? 0),',
     replace: 'matches: ({ watermark, record }) => record === null && (watermark?.writes ?? 0) > 0,',
@@ -97,7 +103,8 @@ export const STORAGE = [
   },
   {
     name: 'storage-renewal-keeps-incarnation',
-    harm: 'A node that has lost its data rejoins as the same member, and votes again in terms in which it has voted.',
+    effect:
+      'A node that has lost its data rejoins as the same member, and votes again in terms in which it has voted.',
     file: 'src/storage/data-directory.ts',
     find: 'this.#identity = await createIdentity(handle, options.nodeId, options.randomBytes, replaces);',
     replace: `const incarnation = Buffer.from(this.#identity.incarnation, 'hex');
@@ -106,7 +113,8 @@ export const STORAGE = [
   },
   {
     name: 'storage-rot-is-served',
-    harm: 'A block with a wrong checksum is used if its numbers are plausible. A flipped bit changes a value, and replicas differ.',
+    effect:
+      'A block with a wrong checksum is used if its numbers are plausible. A flipped bit changes a value, and replicas differ.',
     file: 'src/storage/log/block-codec.ts',
     find: "if (state.kind !== 'valid') return state;",
     replace: "if (state.kind === 'unsupported') return state;",
@@ -114,7 +122,8 @@ export const STORAGE = [
   },
   {
     name: 'storage-small-batches-unrecorded',
-    harm: 'Small batches never advance the watermark. If a disk loses them, the node does not notice, and votes and acknowledges as if it had them.',
+    effect:
+      'Small batches never advance the watermark. If a disk loses them, the node does not notice, and votes and acknowledges as if it had them.',
     file: 'src/storage/log/watermark.ts',
     find: 'this.#unrecorded += isSmall ? 1 : LARGE_BATCH_POINTS;',
     replace: 'this.#unrecorded += isSmall ? 0 : LARGE_BATCH_POINTS;',
@@ -122,7 +131,8 @@ export const STORAGE = [
   },
   {
     name: 'storage-state-record-only-with-votes',
-    harm: 'The state record is only written when the term or vote changes. The end of the log is no longer recorded, and every restart reports a loss.',
+    effect:
+      'The state record is only written when the term or vote changes. The end of the log is no longer recorded, and every restart reports a loss.',
     file: 'src/storage/log/log-store.ts',
     find: '{ key: stateKey(state.end.index), value: encodeState(state) },',
     replace:
@@ -131,7 +141,8 @@ export const STORAGE = [
   },
   {
     name: 'storage-tables-unchecked',
-    harm: 'LevelDB opens its tables without a check before. Some kinds of damage end the process, again after each restart.',
+    effect:
+      'LevelDB opens its tables without a check before. Some kinds of damage end the process, again after each restart.',
     file: 'src/storage/disk/local-disk.ts',
     find: 'else await this.#checkLogFiles(options.onHarmlessDamage);',
     replace: '',
@@ -139,7 +150,8 @@ export const STORAGE = [
   },
   {
     name: 'storage-truncated-block-stays',
-    harm: 'A truncation in the middle of a block leaves the next block in the database. Replaced entries return in reads and after a restart.',
+    effect:
+      'A truncation in the middle of a block leaves the next block in the database. Replaced entries return in reads and after a restart.',
     file: 'src/storage/log/log-store.ts',
     find: 'const deletes = await keysFrom(this.#engine, block.previous.index + 1);',
     replace: 'const deletes = await keysFrom(this.#engine, block.end.index + 2);',
@@ -147,7 +159,8 @@ export const STORAGE = [
   },
   {
     name: 'storage-truncated-entries-cached',
-    harm: 'The cache keeps a block after a truncation in it. A follower that is behind receives entries that are no longer in the log.',
+    effect:
+      'The cache keeps a block after a truncation in it. A follower that is behind receives entries that are no longer in the log.',
     file: 'src/storage/log/log-reader.ts',
     find: 'for (const block of this.#cache.values()) if (block.end.index >= from) this.#evict(block);',
     replace:
@@ -156,16 +169,18 @@ export const STORAGE = [
   },
   {
     name: 'storage-truncation-ends-the-process',
-    harm: 'A truncated log is mistaken for a failed write. A healthy node ends each time its entries are replaced.',
+    effect:
+      'A truncated log is mistaken for a failed write. A healthy node ends each time its entries are replaced.',
     file: 'src/storage/log/log-store.ts',
     find: 'else this.#fail(error);',
     replace:
-      "else this.#fail(error); if (truncation !== null) this.#fail(new Error('the log was truncation'));",
+      "else this.#fail(error); if (truncation !== null) this.#fail(new Error('the log was truncated'));",
     finder: { simulator: { extras: 'never', load: 'light' } },
   },
   {
     name: 'storage-trusted-before-wrong-is-gone',
-    harm: 'A node considers its state as correct again before the wrong snapshots are deleted. After a crash in between, it starts from one of them.',
+    effect:
+      'A node considers its state as correct again before the wrong snapshots are deleted. After a crash in between, it starts from one of them.',
     file: 'src/storage/data-directory.ts',
     find: 'await this.#wrapDiskErrors(() => this.#snapshots.deleteAllExcept(new Set([snapshot.id]))); await this.#save({ distrusted: null });',
     replace: `await this.#save({ distrusted: null });
@@ -174,7 +189,8 @@ export const STORAGE = [
   },
   {
     name: 'storage-vote-forgotten',
-    harm: 'A write without a vote of its own stores the term and deletes the earlier vote. After a crash the node votes again in that term, and two leaders can be elected.',
+    effect:
+      'A write without a vote of its own stores the term and deletes the earlier vote. After a crash the node votes again in that term, and two leaders can be elected.',
     file: 'src/storage/log/log-store.ts',
     find: 'hardState: write.hardState ?? this.#state.hardState,',
     replace: 'hardState: write.hardState ?? { term: this.#state.hardState.term, votedFor: null },',
@@ -182,7 +198,8 @@ export const STORAGE = [
   },
   {
     name: 'storage-watermark-lowered-late',
-    harm: 'A truncation does not wait until the watermark is lowered. A crash in between looks like a loss, and the node never starts again.',
+    effect:
+      'A truncation does not wait until the watermark is lowered. A crash in between looks like a loss, and the node never starts again.',
     file: 'src/storage/log/watermark.ts',
     find: 'this.#whenIdle(() => this.#sync(done));',
     replace: 'this.#whenIdle(() => { this.#sync(() => {}); done(); });',
@@ -190,7 +207,8 @@ export const STORAGE = [
   },
   {
     name: 'storage-watermark-runs-ahead',
-    harm: 'The watermark includes a batch before it is written. After a power cut the node finds less than the watermark says, and never starts again.',
+    effect:
+      'The watermark includes a batch before it is written. After a power cut the node finds less than the watermark says, and never starts again.',
     file: 'src/storage/log/log-store.ts',
     find: 'const epochStep = deletes.length > 0 ? 1 : 0;',
     replace: `const epochStep = deletes.length > 0 ? 1 : 0;

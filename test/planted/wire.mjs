@@ -2,7 +2,8 @@
 export const WIRE = [
   {
     name: 'wire-hint-reads-as-match',
-    harm: "The hint in a follower's rejection is decoded as an acknowledgement. The leader counts entries of another branch, and commits writes without a majority.",
+    effect:
+      "The hint in a follower's rejection is decoded as an acknowledgement. The leader counts entries of another branch, and commits writes without a majority.",
     file: 'src/wire/messages/peer-codec.ts',
     find: 'from.isAtList ? { accepted: false, ...rejected.read(from) } : { accepted: true, match: count.read(from) },',
     replace:
@@ -11,7 +12,8 @@ export const WIRE = [
   },
   {
     name: 'wire-read-only-ignores-otherwise',
-    harm: 'A transaction counts as read-only if only its first branch is. The writes of the other branch are executed outside of the log, on one node.',
+    effect:
+      'A transaction counts as read-only if only its first branch is. The writes of the other branch are executed outside of the log, on one node.',
     file: 'src/wire/operations/txn-check.ts',
     find: 'return [...txn.do, ...txn.otherwise].every(isReadOnlyStep);',
     replace: 'return txn.do.every(isReadOnlyStep);',
@@ -19,7 +21,8 @@ export const WIRE = [
   },
   {
     name: 'wire-slice-has-one-term',
-    harm: 'All entries that are sent or stored together get the term of the first one. Different logs seem equal, and votes use a wrong last term.',
+    effect:
+      'All entries that are sent or stored together get the term of the first one. Different logs seem equal, and votes use a wrong last term.',
     file: 'src/wire/log/entry-codec.ts',
     find: 'setUint53(view, at + 9, entry.term);',
     replace: 'setUint53(view, at + 9, entries[0]?.term ?? entry.term);',
@@ -27,7 +30,8 @@ export const WIRE = [
   },
   {
     name: 'wire-version-condition-reads-as-revision',
-    harm: 'The decoder confuses "only at version n" with "only at revision n". Conditional writes fail without a reason, or succeed by accident.',
+    effect:
+      'The decoder confuses "only at version n" with "only at revision n". Conditional writes fail without a reason, or succeed by accident.',
     file: 'src/wire/operations/condition-codec.ts',
     find: "return { type: 'version', version: number };",
     replace: "return { type: 'revision', modRevision: number };",

@@ -58,7 +58,7 @@ const DETAIL_ROWS: readonly (readonly string[])[] = [
   ],
   ['`limit`', 'bytes or count', '`…_TOO_LARGE`, where known', 'The limit.'],
   ['`actual`', 'bytes or count', '`…_TOO_LARGE`, where known', 'The requested size or number.'],
-  ['`compact revision`', 'revision', '`COMPACTED`', 'The oldest revision that can be read.'],
+  ['`compactRevision`', 'revision', '`COMPACTED`', 'The oldest revision that can be read.'],
   ['`revision`', 'revision', '`FUTURE_REVISION`', 'The present revision of the store.'],
   ['`ageMs`', 'ms', '`TOO_STALE`', 'The maximum age of the state; missing if the node does not know it.'],
   ['`at`', '', "a transaction's", 'The position of the failed operation, such as `do[1].otherwise[0]`.'],
