@@ -73,7 +73,7 @@ export const ACCESS_RULES = [
   },
   {
     name: 'server-rules-sequential-put-checks-one-key',
-    effect: 'A ticket needs the right to write one key, but creates another one behind it.',
+    effect: 'A sequential put needs the right to write one key, but creates another one behind it.',
     file: 'src/ops/put.ts',
     find: "({ key, sequential }) => [{ does: 'write', key, isPrefix: sequential }]",
     replace: "({ key }) => [{ does: 'write', key }]",

@@ -108,7 +108,7 @@ export const KV = [
   {
     name: 'kv-far-pointer-overshoots',
     effect:
-      'The search in the history of a frequently changed key skips too many events, so reads of the past return later values.',
+      'The search in the history of a frequently changed key skips too many events, so historical reads return later values.',
     file: 'src/kv/history/event-ring.ts',
     find: 'const back = far >= boundary ? far : this.previous(number);',
     replace: 'const back = far > 0 ? far : this.previous(number);',
@@ -180,7 +180,7 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   {
     name: 'kv-fence-token-is-last-put',
     effect:
-      'The token is the revision of the last put of a ticket instead of the first. A client that writes to its ticket loses its lock.',
+      'The token is the revision of the last put of a sequential key instead of the first. A client that writes to its key loses its lock.',
     file: 'src/kv/fences/fence.ts',
     find: "import { keyText, textRange } from '../tables/key-text.ts';",
     replace: "import { keyText, textBytes, textRange } from '../tables/key-text.ts';",
@@ -301,7 +301,7 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   {
     name: 'kv-historical-read-omits-deleted-keys',
     effect:
-      'A scan of the past only returns keys that still exist. Keys that were deleted since then are missing in backups and in later pages.',
+      'A historical scan only returns keys that still exist. Keys that were deleted since then are missing in backups and in later pages.',
     file: 'src/kv/records/historical-reads.ts',
     find: 'const deleted = yield* history.deletedKeys(within, reverse, max);',
     replace: 'const deleted = yield* history.deletedKeys(within, reverse, 0);',
@@ -319,7 +319,7 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   {
     name: 'kv-replaced-value-freed',
     effect:
-      'A replaced value is freed at once, although the history still refers to it. When its block is deleted, a read of the past crashes the node.',
+      'A replaced value is freed at once, although the history still refers to it. When its block is deleted, a historical read crashes the node.',
     file: 'src/kv/records/record-table.ts',
     find: 'this.#rows.write(row, record, hash, event);',
     replace: 'this.#rows.releaseValue(row); this.#rows.write(row, record, hash, event);',
@@ -481,7 +481,7 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   {
     name: 'kv-sequential-keys-in-text-order',
     effect:
-      'The numbers of tickets are not padded, so 1000 sorts before 999. A later client gets the lock first.',
+      'The numbers of sequential keys are not padded, so 1000 sorts before 999. A later client gets the lock first.',
     file: 'src/kv/operations/sequential-key.ts',
     find: 'const DIGITS = 16;',
     replace: '',
