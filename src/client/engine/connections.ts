@@ -65,7 +65,7 @@ export class ConnectionPool {
   readonly #outbox: FrameBatcher;
   readonly #events: ConnectionEvents;
   readonly #endpoints = new Map<string, Endpoint>();
-  readonly #groupByConnection = new Map<ConnectionId, Endpoint>();
+  readonly #byConnection = new Map<ConnectionId, Endpoint>();
   /** Maps each member's address to its id, according to the latest membership report. */
   #memberIds: ReadonlyMap<string, string> = new Map();
   #dials: DialRequest[] = [];
@@ -124,12 +124,12 @@ export class ConnectionPool {
 
   /** Returns the state of an established connection; undefined if its handshake is incomplete or it has closed. */
   linkOf(connection: ConnectionId): NodeConnection | undefined {
-    const phase = this.#groupByConnection.get(connection)?.phase;
+    const phase = this.#byConnection.get(connection)?.phase;
     return phase?.kind === 'open' ? phase.link : undefined;
   }
 
   opened(connection: ConnectionId): void {
-    if (!this.#groupByConnection.has(connection)) return;
+    if (!this.#byConnection.has(connection)) return;
     const { min, max } = CLIENT_PROTOCOL;
     const { clientName: client } = this.#options;
     const { clusterId } = this.view;
@@ -151,8 +151,8 @@ export class ConnectionPool {
   }
 
   #unregister(connection: ConnectionId): Endpoint | undefined {
-    const endpoint = this.#groupByConnection.get(connection);
-    this.#groupByConnection.delete(connection);
+    const endpoint = this.#byConnection.get(connection);
+    this.#byConnection.delete(connection);
     this.#outbox.forget(connection);
     return endpoint;
   }
@@ -167,7 +167,7 @@ export class ConnectionPool {
   }
 
   onWelcome(connection: ConnectionId, welcome: WelcomeMessage, now: Millis): void {
-    const endpoint = this.#groupByConnection.get(connection);
+    const endpoint = this.#byConnection.get(connection);
     if (endpoint === undefined) return;
     if (endpoint.phase.kind === 'open') {
       return this.drop(connection, protocolViolation(endpoint.phase.link, 'sent a second welcome'), now);
@@ -302,7 +302,7 @@ export class ConnectionPool {
   #dial(endpoint: Endpoint, now: Millis): void {
     const connection = this.#nextConnection++;
     endpoint.phase = { kind: 'dialing', connection, deadline: now + DIAL_TIMEOUT_MS };
-    this.#groupByConnection.set(connection, endpoint);
+    this.#byConnection.set(connection, endpoint);
     this.#dials.push({ connection, address: endpoint.address });
   }
 
@@ -334,8 +334,8 @@ export class ConnectionPool {
   }
 
   closeAll(): void {
-    this.#closes.push(...this.#groupByConnection.keys());
-    this.#groupByConnection.clear();
+    this.#closes.push(...this.#byConnection.keys());
+    this.#byConnection.clear();
     this.#endpoints.clear();
     this.#dials = [];
   }

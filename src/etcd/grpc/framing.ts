@@ -39,7 +39,7 @@ class MessageBuffer {
   #buffer: Uint8Array = NO_BYTES;
   /** The number of buffered bytes that `next` has not returned yet. */
   length = 0;
-  #hasTooManyCalls = false;
+  #hasOverflowed = false;
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
@@ -47,8 +47,8 @@ class MessageBuffer {
 
   push(chunk: Uint8Array): void {
     const length = this.length + chunk.length;
-    this.#hasTooManyCalls ||= length > this.#maxBytes + MAX_BACKLOG_BYTES;
-    if (this.#hasTooManyCalls) return;
+    this.#hasOverflowed ||= length > this.#maxBytes + MAX_BACKLOG_BYTES;
+    if (this.#hasOverflowed) return;
     if (this.length === 0) {
       this.#buffer = chunk;
     } else {
@@ -79,7 +79,7 @@ class MessageBuffer {
    * too large, or if too much is buffered.
    */
   next(): Uint8Array | null {
-    if (this.#hasTooManyCalls) throw etcdError('tooManyRequests');
+    if (this.#hasOverflowed) throw etcdError('tooManyRequests');
     if (this.length < PREFIX_BYTES) return null;
     const end = PREFIX_BYTES + checkedMessageLength(this.#buffer, this.#maxBytes);
     if (this.length < end) return null;

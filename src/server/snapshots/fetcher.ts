@@ -87,7 +87,7 @@ export class SnapshotFetcher {
   readonly #options: FetcherOptions;
   #phase: FetchPhase = IDLE;
   #lastProgressAt: Millis = 0;
-  #lastSentAt: Millis = Number.NEGATIVE_INFINITY;
+  #lastBehindAt: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(options: FetcherOptions) {
     this.#options = options;
@@ -95,7 +95,7 @@ export class SnapshotFetcher {
 
   /** Whether this node needs a snapshot to catch up. */
   get isBehind(): boolean {
-    return this.#options.clock.now() - this.#lastSentAt < BEHIND_EXPIRY_MS;
+    return this.#options.clock.now() - this.#lastBehindAt < BEHIND_EXPIRY_MS;
   }
 
   /**
@@ -106,7 +106,7 @@ export class SnapshotFetcher {
     const { clock, installer, send, explain } = this.#options;
     const phase = this.#phase;
     const now = clock.now();
-    this.#lastSentAt = now;
+    this.#lastBehindAt = now;
     if (phase.type === 'opening' || phase.type === 'complete' || phase.type === 'halted') return;
     // A fully received snapshot is installed only once this node has persisted the snapshot's term. Check again now.
     if (phase.type === 'receiving') this.#advance(phase);

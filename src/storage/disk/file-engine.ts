@@ -152,8 +152,8 @@ function writeAll(
   });
 }
 
-function closeIfUnused({ descriptor, writes, isClosing: isSessionGone }: OpenFile): void {
-  if (isSessionGone && writes === 0) closeSync(descriptor);
+function closeIfUnused({ descriptor, writes, isClosing }: OpenFile): void {
+  if (isClosing && writes === 0) closeSync(descriptor);
 }
 
 async function nullIfMissing<T>(attempt: Promise<T>): Promise<T | null> {

@@ -11,7 +11,7 @@ export class WatchLog implements Disposable {
   /** The reports of each watch, in the order of the requests. */
   readonly reports: Json[][] = [];
   readonly #stream: Stream<Fields, WatchResponse>;
-  readonly #idOf = new Map<bigint, Json[]>();
+  readonly #byId = new Map<bigint, Json[]>();
   readonly #ended: Promise<never>;
   #progressed: (() => void) | null = null;
 
@@ -55,10 +55,10 @@ export class WatchLog implements Disposable {
     if (created) {
       const report: Json[] = [{ id: String(id), canceled, cancel_reason }];
       this.reports.push(report);
-      if (!canceled) this.#idOf.set(id, report);
+      if (!canceled) this.#byId.set(id, report);
     } else if (id === -1n) this.#progressed?.();
-    else if (canceled) this.#idOf.get(id)?.push({ compact_revision });
-    else this.#idOf.get(id)?.push(...events.map((event) => Event.toJson(event)));
+    else if (canceled) this.#byId.get(id)?.push({ compact_revision });
+    else this.#byId.get(id)?.push(...events.map((event) => Event.toJson(event)));
   }
 
   [Symbol.dispose](): void {

@@ -217,7 +217,7 @@ export class SimulatedNode {
     const { now } = this.#world.time;
     raft.step({ type: 'wake' }, now);
     const { wakeAt, ...said } = raft.drain(now);
-    const nothing = { persist: null, messages: [], apply: [], fetches: [], settled: [], forgetful: [] };
+    const nothing = { persist: null, messages: [], apply: [], fetches: [], results: [], regressedPeers: [] };
     const silence = { ...nothing, snapshotFrom: null, members: null, leadership: null };
     check(
       JSON.stringify(said) === JSON.stringify(silence),

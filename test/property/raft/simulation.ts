@@ -67,7 +67,7 @@ class Simulation implements World {
   /** One-way links that lose all messages, as "from>to". */
   readonly #cut = new Set<string>();
   readonly #readsBegun = new Map<number, number>();
-  #checkDiskLatency: MemberId | null = null;
+  #slowDisk: MemberId | null = null;
   #healed = false;
   /** The term of the first leader with new work after the faults were repaired. */
   #healedTerm: number | null = null;
@@ -124,7 +124,7 @@ class Simulation implements World {
 
   diskDelayMs(id: MemberId): number {
     if (this.#healed) return 1;
-    return this.#checkDiskLatency === id
+    return this.#slowDisk === id
       ? this.random.between(200, 2_500)
       : this.random.between(0, this.#mood.maxDiskMs);
   }
@@ -237,7 +237,7 @@ class Simulation implements World {
     if (kind === 5 && this.#mood.linkEvents) this.#hint();
     if (kind === 6) {
       this.#cut.clear();
-      this.#checkDiskLatency = random.chance(50) ? node.id : null;
+      this.#slowDisk = random.chance(50) ? node.id : null;
     }
   }
 
@@ -278,7 +278,7 @@ class Simulation implements World {
     this.note(() => 'everything is healed');
     this.#healed = true;
     this.#cut.clear();
-    this.#checkDiskLatency = null;
+    this.#slowDisk = null;
     for (const node of this.#nodes.values()) {
       node.start();
       for (const peer of this.#ids) if (peer !== node.id) node.step({ type: 'link', peer, up: true });

@@ -202,7 +202,7 @@ export class World {
     switch (action.type) {
       case 'announce':
         process.announced = action.genesis;
-        for (const end of process.slots.values()) this.#recheckCredentials(place, end);
+        for (const end of process.slots.values()) this.#judgeAgain(place, end);
         break;
       case 'store':
         if (process.storing !== null) throw new Error('two writes in flight');
@@ -269,7 +269,7 @@ export class World {
     return false;
   }
 
-  #recheckCredentials(place: Place, end: End): void {
+  #judgeAgain(place: Place, end: End): void {
     if (end.hello !== null && end.phase !== 'ended') this.#judge(place, end, end.hello);
   }
 
