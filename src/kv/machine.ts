@@ -176,13 +176,13 @@ class KvStateMachine implements StateMachine {
   query(query: SessionQuery, limits: PageLimits): SessionResult;
   query(query: AnyQuery, limits: PageLimits): AnyQueryResult;
   query(query: AnyQuery, limits: PageLimits): AnyQueryResult {
-    return runToCompletion(this.#runQuery(query, limits));
+    return runToCompletion(this.#runQuery(query, limits, 0));
   }
 
   queryInSteps(query: Query, limits: PageLimits): Resumable<QueryResult>;
-  queryInSteps(query: AnyQuery, limits: PageLimits): Resumable<AnyQueryResult>;
-  queryInSteps(query: AnyQuery, limits: PageLimits): Resumable<AnyQueryResult> {
-    const work = this.#runQuery(query, limits);
+  queryInSteps(query: AnyQuery, limits: PageLimits, clusterTimeMs?: number): Resumable<AnyQueryResult>;
+  queryInSteps(query: AnyQuery, limits: PageLimits, clusterTimeMs = 0): Resumable<AnyQueryResult> {
+    const work = this.#runQuery(query, limits, clusterTimeMs);
     return 'next' in work ? this.#assertUnchangedBetweenSteps(work) : work;
   }
 
@@ -196,11 +196,11 @@ class KvStateMachine implements StateMachine {
     }
   }
 
-  #runQuery(query: AnyQuery, limits: PageLimits): Resumable<AnyQueryResult> {
+  #runQuery(query: AnyQuery, limits: PageLimits, clusterTimeMs: number): Resumable<AnyQueryResult> {
     this.#state.unfinished.finish();
-    if (isLeaseQuery(query)) return runLeaseQuery(this.#state, query, limits);
+    if (isLeaseQuery(query)) return runLeaseQuery(this.#state, query, limits, clusterTimeMs);
     if (isFenceQuery(query)) return runFenceQuery(this.#state, query, limits);
-    if (isSessionQuery(query)) return runSessionQuery(this.#state, query, limits);
+    if (isSessionQuery(query)) return runSessionQuery(this.#state, query, limits, clusterTimeMs);
     const view = this.#state.view();
     return query.type === 'txn' ? runReadTxn(view, query) : runRead(view, query, limits);
   }

@@ -118,9 +118,11 @@ export interface StateMachine {
   /**
    * Like `query`, but for a transaction or a read of a past revision it returns a generator, which works in steps of
    * about 2 µs. No log entry may be applied until the generator has finished.
+   *
+   * The remaining time of leases and sessions is measured from `clusterTimeMs`, if that is later than the last entry.
    */
   queryInSteps(query: Query, limits: PageLimits): Resumable<QueryResult>;
-  queryInSteps(query: AnyQuery, limits: PageLimits): Resumable<AnyQueryResult>;
+  queryInSteps(query: AnyQuery, limits: PageLimits, clusterTimeMs?: number): Resumable<AnyQueryResult>;
 
   /** A summary of the stored history. The leader passes it to `dueCompactRevision` to decide what to compact. */
   readonly history: HistoryInfo;

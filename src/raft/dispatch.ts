@@ -186,7 +186,7 @@ function rejectStaleTerm(core: RaftState, message: Message): void {
       core.outbox.push({ type: 'preVoteResponse', ...head, granted: false, ahead: null });
       return;
     case 'vote':
-      core.outbox.push({ type: 'voteResponse', ...head, granted: false });
+      core.outbox.push({ type: 'voteResponse', ...head, granted: false, clusterTime: null });
       return;
     case 'append':
     case 'installSnapshot':

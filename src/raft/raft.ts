@@ -25,6 +25,7 @@ import { DiskLatencyEstimator } from './state/disk-latency.ts';
 import { reconfigure, takeMembershipChange } from './members/reconfigure.ts';
 import { onPeerFetched, Replication, cancelCompactedFetches } from './replication/replication.ts';
 import { onPullFetched, fetchForPull } from './elections/serve-pull.ts';
+import { knownClusterTimeMs, recordClusterTime } from './state/cluster-time.ts';
 import { HeartbeatGaps } from './state/heartbeat-gaps.ts';
 import { type RaftStatus, raftStatusOf, uncommittedBytes } from './status.ts';
 import { nextWakeAt } from './elections/deadlines.ts';
@@ -123,6 +124,20 @@ export class Raft {
       leadership: takeLeadershipChange(core),
       wakeAt,
     };
+  }
+
+  /**
+   * The newest cluster time that this node has counted as the leader, or heard from a leader or a voter; 0 if it knows
+   * none. A new leader must continue from at least this value (state/cluster-time.ts).
+   */
+  get clusterTimeMs(): Millis {
+    return knownClusterTimeMs(this.#core);
+  }
+
+  /** Sets the cluster time that the next appends carry. Does nothing unless this node leads. */
+  advanceClusterTime(ms: Millis): void {
+    const core = this.#core;
+    if (core.role.kind === 'leader') recordClusterTime(core, core.term, ms);
   }
 
   /** The newest membership in the log. This getter and the next four are fields of `status()`, without its copying. */
@@ -335,6 +350,7 @@ export function createRaftState(
     leaderContactAt: -Infinity,
     leaderContactTerm: 0,
     leaderSentAt: -Infinity,
+    clusterTime: null,
     campaign: { reason: 'timeout', at: Infinity },
     graceUntil: -Infinity,
     leaderlessRounds: 0,

@@ -41,7 +41,7 @@ export const SERVER = [
     effect:
       'A new leader continues cluster time from the last timestamp that it has applied instead of the highest in its log.',
     file: 'src/server/leader/cluster-clock.ts',
-    find: 'this.#last = this.highestTimestamp;',
+    find: 'this.#last = Math.max(this.highestTimestamp, inheritedMs);',
     replace: 'this.#last = this.#applied;',
     finder: { simulator: { snapshots: 'never' } },
   },

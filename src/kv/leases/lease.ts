@@ -107,20 +107,26 @@ function fail(state: LeaseTableState, failure: Failure): FailureResponse {
   return { type: 'failure', revision: state.revision, failure };
 }
 
-export function runLeaseQuery(state: LeaseTableState, query: LeaseQuery, limits: PageLimits): LeaseResult {
+export function runLeaseQuery(
+  state: LeaseTableState,
+  query: LeaseQuery,
+  limits: PageLimits,
+  clusterTimeMs: number,
+): LeaseResult {
   const { leases } = state.tables;
+  const nowMs = Math.max(state.clusterTimeMs, clusterTimeMs);
   if (query.type === 'leaseInspect') {
     const lease = leases.find(query.id);
     if (lease === null) return { type: 'leaseInspect', lease: null, keys: [] };
     const texts = smallestKeys(lease.keys, limits.maxPageRecords);
-    return { type: 'leaseInspect', lease: toLeaseInfo(state, lease), keys: texts.map(textBytes) };
+    return { type: 'leaseInspect', lease: toLeaseInfo(lease, nowMs), keys: texts.map(textBytes) };
   }
   const { limit, after } = query;
   const max = limit === 0 ? limits.maxPageRecords : Math.min(limit, limits.maxPageRecords);
   // Fetch one id more than the page holds, to find out whether the list continues.
   const ids = leases.idsAfter(after, max + 1);
   const found = ids.slice(0, max).map((id) => leases.find(id));
-  const infos = found.filter((lease) => lease !== null).map((lease) => toLeaseInfo(state, lease));
+  const infos = found.filter((lease) => lease !== null).map((lease) => toLeaseInfo(lease, nowMs));
   return { type: 'leaseList', leases: infos, more: ids.length > max };
 }
 
@@ -141,10 +147,7 @@ function smallestKeys(texts: Iterable<string>, max: number): readonly string[] {
   return found.toSorted().slice(0, max);
 }
 
-function toLeaseInfo(
-  { clusterTimeMs }: LeaseTableState,
-  { id, ttlMs, deadlineMs, owner, keys }: StoredLease,
-): LeaseInfo {
-  const remainingMs = Math.max(0, deadlineMs - clusterTimeMs);
+function toLeaseInfo({ id, ttlMs, deadlineMs, owner, keys }: StoredLease, nowMs: number): LeaseInfo {
+  const remainingMs = Math.max(0, deadlineMs - nowMs);
   return { id, principal: owner.principal, ttlMs, remainingMs, keyCount: keys.size };
 }

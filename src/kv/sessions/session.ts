@@ -157,17 +157,18 @@ function reject(state: SessionTableState, failure: SessionFailure | QuotaFailure
 }
 
 export function runSessionQuery(
-  { clusterTimeMs, tables: { sessions } }: SessionTableState,
+  state: SessionTableState,
   { after, limit }: SessionQuery,
   { maxPageRecords }: PageLimits,
+  clusterTimeMs: number,
 ): SessionResult {
+  const { sessions } = state.tables;
+  const nowMs = Math.max(state.clusterTimeMs, clusterTimeMs);
   const max = limit === 0 ? maxPageRecords : Math.min(limit, maxPageRecords);
   // Fetch one session more than the page holds, to find out whether the list continues.
   const numbers = sessions.numbersAfter(after, max + 1);
   const found = numbers.slice(0, max).map((number) => sessions.findByNumber(number));
-  const infos = found
-    .filter((session) => session !== null)
-    .map((session) => toSessionInfo(session, clusterTimeMs));
+  const infos = found.filter((session) => session !== null).map((session) => toSessionInfo(session, nowMs));
   return { type: 'sessionList', sessions: infos, more: numbers.length > max };
 }
 

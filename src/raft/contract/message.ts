@@ -1,5 +1,5 @@
 import type { Entry } from './entry.ts';
-import type { LogIndex, MemberId, Millis, LogPosition, ReadSeq, Term } from './types.ts';
+import type { ClusterTimeReading, LogIndex, MemberId, Millis, LogPosition, ReadSeq, Term } from './types.ts';
 
 /**
  * The Raft messages between nodes. Every message, including a rejection, carries a term, so that a peer in an older
@@ -56,6 +56,8 @@ export interface Vote extends MessageHeader {
 export interface VoteResponse extends MessageHeader {
   readonly type: 'voteResponse';
   readonly granted: boolean;
+  /** In a grant, the newest cluster time that the voter knows. The candidate may have missed it, or restarted. */
+  readonly clusterTime: ClusterTimeReading | null;
 }
 
 /**
@@ -73,6 +75,8 @@ export interface Append extends MessageHeader {
    * clock.
    */
   readonly sentAt: Millis;
+  /** The leader's cluster time, from which its successor continues (state/cluster-time.ts). */
+  readonly clusterTimeMs: Millis;
 }
 
 export interface AppendResponse extends MessageHeader {

@@ -79,3 +79,9 @@ export interface LogOutline {
   /** Whether the node leads or follows, and has heard from its majority or its leader within an election timeout. */
   readonly hasLeader: boolean;
 }
+
+/** The cluster time that the leader of `term` has read from its clock (state/cluster-time.ts). */
+export interface ClusterTimeReading {
+  readonly term: Term;
+  readonly ms: Millis;
+}

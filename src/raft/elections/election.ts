@@ -5,6 +5,7 @@ import {
   yieldCampaign,
 } from './campaign-timer.ts';
 import { tryCatchUp } from './catch-up.ts';
+import { recordClusterTime } from '../state/cluster-time.ts';
 import type { Campaign, Candidate, RaftState } from '../state/raft-state.ts';
 import type { PreVote, PreVoteResponse, TimeoutNow, Vote, VoteResponse } from '../contract/message.ts';
 import { isVoter, tallyVotes, votersOf } from '../members/quorum.ts';
@@ -210,12 +211,20 @@ function checkVoteAvailable({ role, votedFor, leader }: RaftState, candidate: Me
 }
 
 function rejectVote(core: RaftState, to: MemberId): void {
-  core.outbox.push({ type: 'voteResponse', from: core.id, to, term: core.term, granted: false });
+  core.outbox.push({
+    type: 'voteResponse',
+    from: core.id,
+    to,
+    term: core.term,
+    granted: false,
+    clusterTime: null,
+  });
 }
 
 export function onVoteResponse(core: RaftState, message: VoteResponse, now: Millis): void {
   if (core.role.kind !== 'candidate' || !core.role.hasSentRequests) return;
   explainResponse(core, message, 'vote');
+  if (message.clusterTime !== null) recordClusterTime(core, message.clusterTime.term, message.clusterTime.ms);
   core.role.votes.set(message.from, message.granted);
   countVotes(core, core.role, now);
 }
@@ -322,6 +331,7 @@ export function sendElectionMessages(core: RaftState): void {
         to: core.role.voteOwedTo,
         term: core.term,
         granted: true,
+        clusterTime: core.clusterTime,
       });
       core.role.voteOwedTo = null;
       return;

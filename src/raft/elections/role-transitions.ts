@@ -1,6 +1,7 @@
 import { invariant } from '../contract/assert.ts';
 import { UncommittedEntries } from '../state/uncommitted-entries.ts';
 import type { Candidate, RaftState, Follower, Leader, PreCandidate } from '../state/raft-state.ts';
+import { knownClusterTimeMs, recordClusterTime } from '../state/cluster-time.ts';
 import { Progress } from '../state/progress.ts';
 import { membersOf } from '../members/quorum.ts';
 import { ReadBarriers } from '../state/read-barriers.ts';
@@ -119,7 +120,10 @@ export function becomeLeader(core: RaftState, now: Millis): Leader {
     'the vote of a leader for itself must be durable',
   );
   const noopIndex = core.log.lastIndex + 1;
+  const inheritedMs = knownClusterTimeMs(core);
   core.log.append({ kind: 'noop', index: noopIndex, term: core.term, termId: core.options.termId ?? 0 });
+  // The no-op makes readings of earlier terms unusable, so the append that carries it must have one of this term.
+  recordClusterTime(core, core.term, inheritedMs);
   const role: Leader = {
     kind: 'leader',
     noopIndex,

@@ -2,6 +2,7 @@ import type { RaftState, Follower } from '../state/raft-state.ts';
 import { recordLeaderContact } from '../elections/leader-contact.ts';
 import type { Append, InstallSnapshot } from '../contract/message.ts';
 import { commitThrough } from '../state/commit.ts';
+import { recordClusterTime } from '../state/cluster-time.ts';
 import { storeEntries } from '../state/store-entries.ts';
 import type { MemberId, Millis, LogPosition } from '../contract/types.ts';
 
@@ -27,6 +28,7 @@ export function onAppend(core: RaftState, message: Append, now: Millis): void {
   if (!logMatchesAt(core, message.prev)) return rejectAppend(core, message);
   const isSkippable = canSkipResponse(core, follower, message, now);
   storeEntries(core, message.entries);
+  recordClusterTime(core, message.term, message.clusterTimeMs);
   const matched = message.prev.index + message.entries.length;
   // `accepted` is the index up to which this log matches the leader's log. It is at least this node's commit index,
   // because the leader has all committed entries (Leader Completeness).

@@ -1,3 +1,4 @@
+import { knownClusterTimeMs } from '../state/cluster-time.ts';
 import type { Entry } from '../contract/entry.ts';
 import type { LogFetch } from '../contract/io.ts';
 import type { LogIndex, MemberId, Millis } from '../contract/types.ts';
@@ -105,6 +106,7 @@ export class Replication {
       commit: committed,
       readSeq: this.#leader.reads.latest,
       sentAt: this.#now,
+      clusterTimeMs: knownClusterTimeMs(this.#core),
     });
     if (peer.inFlight === 0) peer.busySince = this.#now;
     peer.recordSent(prev.index + entries.length, bytes);

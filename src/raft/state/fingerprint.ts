@@ -8,7 +8,7 @@ import type { Millis } from '../contract/types.ts';
  * as no disk loses data. Times are relative to `now`, and ages are capped where they no longer affect any decision.
  *
  * The outbox and the unwritten entries are left out. They are empty directly after `drain`, which is when fingerprints
- * are taken.
+ * are taken. Cluster time is left out too, because no decision depends on it.
  */
 export function fingerprintOf(core: RaftState, now: Millis): string {
   const age = createAgeFunction(core, now);

@@ -8,6 +8,7 @@ import type { Progress } from './progress.ts';
 import type { ReadBarriers } from './read-barriers.ts';
 import type { HeartbeatGaps } from './heartbeat-gaps.ts';
 import type {
+  ClusterTimeReading,
   LogIndex,
   MemberId,
   Millis,
@@ -49,6 +50,8 @@ export interface RaftState {
    * it.
    */
   leaderSentAt: Millis;
+  /** The newest cluster time that this node has counted or heard. It is not stored on disk (cluster-time.ts). */
+  clusterTime: ClusterTimeReading | null;
   /** When this node next asks for pre-votes unless it leads, and why. */
   campaign: Campaign;
   /** Election and quorum timeouts are ignored until this time, because this process was paused (process-pause.ts). */

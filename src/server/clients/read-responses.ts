@@ -2,6 +2,7 @@
 import type { AnyQueryResult } from '../../kv/contract/operation.ts';
 import type { Resumable } from '../../kv/entry/unfinished-entry.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
+import type { Raft } from '../../raft/raft.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { ClientConnections } from './connections.ts';
 import type { NodeLoopOptions } from '../loop/loop-io.ts';
@@ -13,6 +14,7 @@ const NOT_SENT: AnyQueryResult = { type: 'get', records: [] };
 export function createReadResponses(
   clients: () => ClientConnections,
   machine: StateMachine,
+  raft: Pick<Raft, 'clusterTimeMs'>,
   { limits, tap }: Pick<NodeLoopOptions, 'limits' | 'tap'>,
 ): ReadResponses {
   return {
@@ -26,7 +28,7 @@ export function createReadResponses(
       // A query changes nothing, and the caller has finished the last entry. So the state survives an exception here.
       let work: Resumable<AnyQueryResult>;
       try {
-        work = machine.queryInSteps(request.query, limits);
+        work = machine.queryInSteps(request.query, limits, raft.clusterTimeMs);
       } catch (error) {
         return fail(error);
       }

@@ -4,9 +4,11 @@ import { peekClusterTime } from '../../wire/log/envelope.ts';
 
 /**
  * Cluster time is a millisecond counter that the leader writes into log entries as a timestamp. A new leader continues
- * from the highest timestamp in its log, and advances it by its own monotonic clock. The time of day is not used.
+ * from the highest timestamp in its log, or from the old leader's last heartbeat if that is higher
+ * (raft/state/cluster-time.ts). It advances the time by its own monotonic clock. The time of day is not used.
  *
- *   timestamps of the old leader           … 5,000  5,120
+ *   timestamps of the old leader           … 3,000  4,000
+ *   its last heartbeat                              5,120
  *   a new leader is elected at now = 77             5,120   (the anchor)
  *   it appends an entry at now = 90                 5,133
  *
@@ -71,8 +73,9 @@ export class ClusterClock {
     this.#tail.splice(0, kept === -1 ? this.#tail.length : kept);
   }
 
-  leadershipBegan(now: Millis): void {
-    this.#last = this.highestTimestamp;
+  /** Starts the clock. `inheritedMs` is the cluster time that this node or its voters last heard from the old leader. */
+  leadershipBegan(now: Millis, inheritedMs: Millis): void {
+    this.#last = Math.max(this.highestTimestamp, inheritedMs);
     this.#anchor = { stamp: this.#last, at: now };
   }
 
@@ -85,7 +88,7 @@ export class ClusterClock {
     if (this.#anchor !== null) this.#anchor = { stamp: this.#anchor.stamp, at: this.#anchor.at + ms };
   }
 
-  /** Returns the cluster time for an entry that this leader appends now. It is never lower than any in the log. */
+  /** Returns the cluster time for an entry or a heartbeat of this leader. It is never lower than any in the log. */
   stamp(now: Millis): Millis {
     if (this.#anchor === null)
       throw new Error('cluster time was requested for a new entry, but this node is not the leader');

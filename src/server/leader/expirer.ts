@@ -25,10 +25,10 @@ export const EXPIRY_CHECK_INTERVAL_MS = 50;
 const MAX_LEASE_EXPIRY_ITEMS = 8_192;
 const MAX_SESSIONS_PER_EXPIRY = 256;
 /**
- * While there are leases, the leader writes the cluster time to the log at least this often. A new leader continues
- * from the last time in the log, so a failover prolongs every lease by the time since that entry.
+ * While there are leases, the leader writes the cluster time to the log at least this often. Heartbeats carry the
+ * time in between, but only in memory. So a restart of all nodes prolongs every lease by the time since the last entry.
  */
-export const TIME_CHECKPOINT_INTERVAL_MS = 250;
+export const TIME_CHECKPOINT_INTERVAL_MS = 10_000;
 
 /**
  * Proposes an operation. The callback `onAppended` gets the index of its entry, or null if it was not added to the log.

@@ -95,7 +95,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
     shortOfMemory: core?.loop.space.membersShortOf('memory').map(nameOf) ?? [],
     rejectsGrowth: (core?.loop.space.rejection ?? null) !== null,
     values: { budgetBytes: settings.memoryBudgetBytes, ...(core?.machine.values ?? NO_VALUES) },
-    tables: core === null ? null : tablesStatus(core.machine),
+    tables: core === null ? null : tablesStatus(core),
     openRequests: core?.loop.openRequests ?? 0,
     connections: sources.connections,
     members: members.map((member) => memberStatus(member, sources, now)),
@@ -134,10 +134,11 @@ function maskDigest(digest: string): string {
   return createHash('sha256').update(digest).digest('hex').slice(0, 32);
 }
 
-function tablesStatus({ tableOccupancies, clusterTimeMs }: NodeCore['machine']): TablesStatus {
-  const { lastFencedWrite, ...uses } = tableOccupancies;
+function tablesStatus({ machine, raft }: NodeCore): TablesStatus {
+  const { lastFencedWrite, ...uses } = machine.tableOccupancies;
   if (lastFencedWrite === null) return { ...uses, lastFencedWrite };
   const { prefix, principal, atMs } = lastFencedWrite;
+  const clusterTimeMs = Math.max(machine.clusterTimeMs, raft.clusterTimeMs);
   return {
     ...uses,
     lastFencedWrite: { prefix: Buffer.from(prefix).toString(), principal, msAgo: clusterTimeMs - atMs },

@@ -119,7 +119,7 @@ export class NodeLoop {
       view: this.#view,
       ports,
       machine,
-      responses: createReadResponses(() => this.#clients, machine, options),
+      responses: createReadResponses(() => this.#clients, machine, raft, options),
       options,
     });
     this.#peerHandlers = {
@@ -265,6 +265,7 @@ export class NodeLoop {
     this.#pausedMs = 0;
     this.#raft.step({ type: 'wake' }, now);
     this.#outages.turn(now);
+    if (this.#view.isLeader) this.#raft.advanceClusterTime(this.#clock.stamp(now));
     this.#ports.scheduler.beginTurn(now);
     if (this.#applier.isBehind) this.#apply([], now, () => this.#betweenEntries(now));
     this.#reads.turn(now, pausedMs);
@@ -352,7 +353,8 @@ export class NodeLoop {
     this.#view.update(leadership, now);
     this.#transfers.leadershipChanged(now);
     if (led && (!this.#view.isLeader || leadership.term !== term)) this.#clock.leadershipEnded();
-    if (this.#view.isLeader && (!led || leadership.term !== term)) this.#clock.leadershipBegan(now);
+    if (this.#view.isLeader && (!led || leadership.term !== term))
+      this.#clock.leadershipBegan(now, this.#raft.clusterTimeMs);
     this.#reads.requeuePendingReads();
     this.#writes.routeWaiting();
     // Notify clients of the leadership change. Skip the message if there was no leader before and there is still none:

@@ -6,7 +6,13 @@ import type { Principal } from '../../kv/contract/principal.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { MemberRecord, Membership } from '../../raft/contract/membership.ts';
 import type { AppendRejected, AppendResponse, Message } from '../../raft/contract/message.ts';
-import type { LogOutline, MemberId, LogPosition, TermRun } from '../../raft/contract/types.ts';
+import type {
+  ClusterTimeReading,
+  LogOutline,
+  MemberId,
+  LogPosition,
+  TermRun,
+} from '../../raft/contract/types.ts';
 import { isPrincipal } from '../names/principals.ts';
 import type { EncodedRequest } from '../log/envelope.ts';
 import { decodeEntries, encodeEntries } from '../log/entry-codec.ts';
@@ -86,6 +92,8 @@ const appendResult: Shape<AppendResponse['result']> = {
     from.isAtList ? { accepted: false, ...rejected.read(from) } : { accepted: true, match: count.read(from) },
 };
 
+const clusterTime: Shape<ClusterTimeReading> = record<ClusterTimeReading>({ term: count, ms: count });
+
 const head = { from: memberId, to: memberId, term: count };
 
 const raftMessage: Shape<Message> = variants<Message>({
@@ -95,10 +103,18 @@ const raftMessage: Shape<Message> = variants<Message>({
     tag: 3,
     fields: { ...head, last: position, reason: oneOf<'election' | 'transfer'>('election', 'transfer') },
   },
-  voteResponse: { tag: 4, fields: { ...head, granted: bool } },
+  voteResponse: { tag: 4, fields: { ...head, granted: bool, clusterTime: nullable(clusterTime) } },
   append: {
     tag: 5,
-    fields: { ...head, prev: position, entries, commit: count, readSeq: count, sentAt: count },
+    fields: {
+      ...head,
+      prev: position,
+      entries,
+      commit: count,
+      readSeq: count,
+      sentAt: count,
+      clusterTimeMs: count,
+    },
   },
   appendResponse: { tag: 6, fields: { ...head, result: appendResult, readSeq: count, sentAt: count } },
   timeoutNow: { tag: 7, fields: { ...head, last: position } },

@@ -85,7 +85,12 @@ const raftMessage: Arbitrary<Message> = fc.oneof(
     last: position,
     reason: fc.constantFrom('election' as const, 'transfer' as const),
   }),
-  fc.record({ type: fc.constant('voteResponse' as const), ...head, granted: fc.boolean() }),
+  fc.record({
+    type: fc.constant('voteResponse' as const),
+    ...head,
+    granted: fc.boolean(),
+    clusterTime: fc.option(fc.record({ term: count, ms: count })),
+  }),
   fc.record({
     type: fc.constant('append' as const),
     ...head,
@@ -94,6 +99,7 @@ const raftMessage: Arbitrary<Message> = fc.oneof(
     commit: count,
     readSeq: count,
     sentAt: count,
+    clusterTimeMs: count,
   }),
   fc.record({
     type: fc.constant('appendResponse' as const),

@@ -347,7 +347,14 @@ test('a snapshot offer or an append with an impossible log position is counted a
   cluster.compact('B', 6);
   const head = { from: a, to: b, term: 1, readSeq: 0, sentAt: 600 };
   cluster.deliver({ type: 'installSnapshot', ...head, base: { index: 9, term: 2 } });
-  cluster.deliver({ type: 'append', ...head, prev: { index: 9, term: 0 }, entries: [], commit: 0 });
+  cluster.deliver({
+    type: 'append',
+    ...head,
+    prev: { index: 9, term: 0 },
+    entries: [],
+    commit: 0,
+    clusterTimeMs: 0,
+  });
   expect(cluster.status('B')).toMatchObject({ malformed: 2, last: { index: 6, term: 1 } });
 });
 

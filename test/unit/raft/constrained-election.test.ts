@@ -96,7 +96,16 @@ test('a node that fetched entries from a voter acknowledges to a leader only wha
   cluster.run(1);
   expect(cluster.disk('A').entries).toHaveLength(3);
   const [from, to] = [cluster.status('E').id, cluster.status('A').id];
-  const head = { type: 'append', from, to, term: 2, commit: 0, readSeq: 0, sentAt: 600 } as const;
+  const head = {
+    type: 'append',
+    from,
+    to,
+    term: 2,
+    commit: 0,
+    readSeq: 0,
+    sentAt: 600,
+    clusterTimeMs: 0,
+  } as const;
   cluster.story();
   cluster.say('E leads term 2 and has another entry at 2');
   cluster.deliver({ ...head, prev: { index: 1, term: 1 }, entries: [] });
@@ -128,6 +137,7 @@ test('a voter does not send the entries that it read from disk for a candidate i
     commit: 0,
     readSeq: 0,
     sentAt: 600,
+    clusterTimeMs: 0,
   });
   cluster.respondToFetches('B');
   expect(cluster.told(/—|B reads|B → A/u)).toMatchInlineSnapshot(`

@@ -64,7 +64,14 @@ describe('the election timeout', () => {
     for (const syncMs of [0, 150, 250]) {
       const cluster = new Cluster('ABC').start();
       cluster.stallDisk('A');
-      cluster.deliver({ type: 'voteResponse', from: nodeId('B'), to: nodeId('A'), term: 1, granted: false });
+      cluster.deliver({
+        type: 'voteResponse',
+        from: nodeId('B'),
+        to: nodeId('A'),
+        term: 1,
+        granted: false,
+        clusterTime: null,
+      });
       cluster.run(syncMs);
       cluster.persistOne('A');
       const heardAt = cluster.now;
@@ -78,6 +85,7 @@ describe('the election timeout', () => {
         commit: 0,
         readSeq: 0,
         sentAt: 0,
+        clusterTimeMs: 0,
       });
       expect(cluster.wakeAt('A') - heardAt, `syncs of ${syncMs} ms`).toBe(300);
     }

@@ -125,7 +125,7 @@ test("a node votes once per term, and repeats that vote only while the candidate
 test('a node that already has the term on disk still persists its vote in that term and then sends it', () => {
   const cluster = new Cluster('ABC').start();
   const [a, b] = [cluster.status('A').id, cluster.status('B').id];
-  cluster.deliver({ type: 'voteResponse', from: a, to: b, term: 1, granted: false });
+  cluster.deliver({ type: 'voteResponse', from: a, to: b, term: 1, granted: false, clusterTime: null });
   cluster.settle();
   cluster.deliver({
     type: 'vote',
@@ -151,7 +151,14 @@ test('a node that already has the term on disk still persists its vote in that t
 test('a candidate counts its own vote when that vote is on disk, not when an older write completes', () => {
   const cluster = new Cluster('A').start();
   cluster.stallDisk('A');
-  cluster.deliver({ type: 'voteResponse', from: nodeId('B'), to: nodeId('A'), term: 1, granted: false });
+  cluster.deliver({
+    type: 'voteResponse',
+    from: nodeId('B'),
+    to: nodeId('A'),
+    term: 1,
+    granted: false,
+    clusterTime: null,
+  });
   cluster.run(300);
   cluster.persistOne('A');
   cluster.say('the term before is on disk, the own vote is not');

@@ -104,7 +104,14 @@ test('a higher term cancels an early campaign, and the election timeout applies 
   const timeoutAt = cluster.wakeAt('B');
   cluster.linkDown('B', 'A');
   expect(cluster.wakeAt('B')).toBe(366);
-  cluster.deliver({ type: 'voteResponse', from: nodeId('C'), to: nodeId('B'), term: 2, granted: false });
+  cluster.deliver({
+    type: 'voteResponse',
+    from: nodeId('C'),
+    to: nodeId('B'),
+    term: 2,
+    granted: false,
+    clusterTime: null,
+  });
   cluster.settle();
   expect(cluster.wakeAt('B')).toBe(timeoutAt);
 });

@@ -115,6 +115,7 @@ test('a node whose disk hangs starts no election, because its vote could not bec
     commit: 0,
     readSeq: 0,
     sentAt: 0,
+    clusterTimeMs: 0,
   });
   cluster.run(2_000);
   // The first timeout comes before the write counts as stuck. No later one starts a pre-vote.

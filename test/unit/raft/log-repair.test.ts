@@ -142,5 +142,5 @@ test('the first message of a leader is answered, even if it only contains a comm
 
 function fromLeader(cluster: Cluster): Omit<Append, 'prev' | 'entries' | 'commit'> {
   const [to, from] = [cluster.status('A').id, cluster.status('B').id];
-  return { type: 'append', from, to, term: 2, readSeq: 0, sentAt: 0 };
+  return { type: 'append', from, to, term: 2, readSeq: 0, sentAt: 0, clusterTimeMs: 0 };
 }

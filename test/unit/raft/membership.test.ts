@@ -68,7 +68,14 @@ test('in joint consensus, a node needs both majorities to be elected, and then c
 
 test('truncating a membership entry restores the previous membership, even if its entry was compacted', () => {
   const cluster = new Cluster('ABC').start();
-  const head = { type: 'append', from: nodeId('B'), to: nodeId('A'), readSeq: 0, sentAt: 0 } as const;
+  const head = {
+    type: 'append',
+    from: nodeId('B'),
+    to: nodeId('A'),
+    readSeq: 0,
+    sentAt: 0,
+    clusterTimeMs: 0,
+  } as const;
   const entries = [
     change(1, members('AB', 'ABC')),
     change(2, members('AB')),
@@ -96,6 +103,7 @@ test('a membership takes effect when it is appended, and a truncation can undo s
     commit: 0,
     readSeq: 0,
     sentAt: 0,
+    clusterTimeMs: 0,
   } as const;
   cluster.deliver({
     ...head,

@@ -283,7 +283,16 @@ test('invalid messages are counted and ignored, and cause no exception', () => {
   const response = { type: 'appendResponse', from: b, to: a, term: 1, readSeq: 0, sentAt: 0 } as const;
   cluster.deliver({ ...response, result: { accepted: true, match: 99 } });
   cluster.deliver({ ...response, readSeq: 99, result: { accepted: true, match: 1 } });
-  const append = { type: 'append', from: a, to: b, term: 1, commit: 1, readSeq: 0, sentAt: 0 } as const;
+  const append = {
+    type: 'append',
+    from: a,
+    to: b,
+    term: 1,
+    commit: 1,
+    readSeq: 0,
+    sentAt: 0,
+    clusterTimeMs: 0,
+  } as const;
   const prev = { index: 1, term: 1 };
   cluster.deliver({ ...append, prev, entries: [{ kind: 'noop', index: 3, term: 1, termId: 0 }] });
   cluster.deliver({ ...append, prev, entries: [{ kind: 'noop', index: 2, term: 2, termId: 0 }] });
@@ -296,7 +305,16 @@ test('a node stores nothing from a leader that has another entry at a committed 
   const cluster = new Cluster('AB').start();
   cluster.run(300);
   const [a, b] = [cluster.status('A').id, cluster.status('B').id];
-  const append = { type: 'append', from: a, to: b, term: 2, commit: 2, readSeq: 0, sentAt: 0 } as const;
+  const append = {
+    type: 'append',
+    from: a,
+    to: b,
+    term: 2,
+    commit: 2,
+    readSeq: 0,
+    sentAt: 0,
+    clusterTimeMs: 0,
+  } as const;
   const [first, second] = [1, 2].map((index) => ({ kind: 'noop', index, term: 2, termId: 0 }) as const);
   if (first === undefined || second === undefined) expect.unreachable('there are two entries');
   cluster.deliver({ ...append, prev: { index: 0, term: 0 }, entries: [first, second] });

@@ -107,7 +107,10 @@ test.each([40, 2])(
     } as const;
     while (bench.machine.appliedIndex < entries.length - 4) {
       const commit = Math.min(entries.length, bench.raft.status().committed + atOnce);
-      bench.hear({ type: 'raft', message: { ...message, commit, readSeq: 0, sentAt: 20 } }, 20);
+      bench.hear(
+        { type: 'raft', message: { ...message, commit, readSeq: 0, sentAt: 20, clusterTimeMs: 0 } },
+        20,
+      );
       bench.loop.turn(20);
       for (const { seq } of bench.writes.splice(0)) bench.loop.step({ type: 'persisted', through: seq }, 20);
     }

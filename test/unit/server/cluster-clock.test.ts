@@ -4,7 +4,7 @@ import { ClusterClock } from '../../../src/server/leader/cluster-clock.ts';
 test('a new leader continues cluster time from the highest timestamp in its log, and never turns it back', () => {
   const clock = new ClusterClock(5_000, 3);
   clock.appended(4, 5_120);
-  clock.leadershipBegan(77);
+  clock.leadershipBegan(77, 0);
   expect(clock.stamp(77)).toBe(5_120);
   expect(clock.stamp(90)).toBe(5_133);
   expect(clock.stamp(80)).toBe(5_133);
@@ -16,13 +16,13 @@ test('the timestamp of a truncated entry no longer counts towards cluster time',
   const clock = new ClusterClock(0, 0);
   clock.appended(1, 100);
   clock.applied(1, 100);
-  clock.leadershipBegan(0);
+  clock.leadershipBegan(0, 0);
   clock.appended(2, clock.stamp(500));
   clock.leadershipEnded();
   // In the meantime, another leader has continued from 100 and reached 300.
   clock.truncated(2);
   clock.appended(2, 300);
-  clock.leadershipBegan(2_000);
+  clock.leadershipBegan(2_000, 0);
   expect(clock.stamp(2_000)).toBe(300);
 });
 
@@ -44,13 +44,13 @@ test('a leader that was isolated and restarted does not end leases of its succes
   // 4,450 at that entry, and failed.
   const clock = new ClusterClock(5_000, 3);
   clock.appended(3, 4_450);
-  clock.leadershipBegan(70);
+  clock.leadershipBegan(70, 0);
   expect(clock.stamp(80)).toBe(4_460);
 });
 
 test('time during which the leader was paused does not count', () => {
   const clock = new ClusterClock(100, 1);
-  clock.leadershipBegan(0);
+  clock.leadershipBegan(0, 0);
   expect(clock.stamp(10)).toBe(110);
   clock.excludeOutage(60_000);
   expect(clock.stamp(60_020)).toBe(120);

@@ -182,12 +182,25 @@ describe('a lease on a leader', () => {
     expect(node.has('k')).toBe(false);
   });
 
-  it('makes the leader log the cluster time a few times per second, until no lease is left', () => {
+  it('has a remaining time that decreases although nothing is written', () => {
     const node = new Node();
-    node.grant(2_000);
+    node.grant(8_000);
+    node.pass(5_000);
+    const query = { type: 'leaseInspect', id: FIRST_LEASE } as const;
+    node.bench.say(
+      { type: 'read', id: 9, timeoutMs: 100, level: 'linearizable', minRevision: 0, query },
+      node.now,
+    );
+    node.settle();
+    expect(node.bench.responses().at(-1)).toMatchObject({ result: { lease: { remainingMs: 3_000 } } });
+  });
+
+  it('makes the leader log the cluster time every ten seconds, until no lease is left', () => {
+    const node = new Node();
+    node.grant(35_000);
     node.took('leaseRenew');
-    node.pass(1_900);
-    expect(node.took('leaseRenew')).toBeGreaterThanOrEqual(6);
+    node.pass(34_900);
+    expect(node.took('leaseRenew')).toBe(3);
     node.pass(300);
     node.took('leaseRenew');
     node.pass(20_000);
@@ -312,7 +325,14 @@ it('a former leader ends no leases or sessions, and neither does a follower', ()
   bench.settle(610);
   bench.acknowledge(2, 620);
   expect(bench.responses()).toMatchObject([{ id: 1, response: { type: 'leaseGrant' } }]);
-  const heartbeat = { prev: { index: 2, term: 1 }, entries: [], commit: 2, readSeq: 0, sentAt: 640 };
+  const heartbeat = {
+    prev: { index: 2, term: 1 },
+    entries: [],
+    commit: 2,
+    readSeq: 0,
+    sentAt: 640,
+    clusterTimeMs: 0,
+  };
   bench.hearRaft({ type: 'append', from: N2, to: bench.loop.view.self, term: 2, ...heartbeat }, 640);
   bench.writes.length = 0;
   for (let now = 700; now < 900; now += 10) bench.loop.turn(now);

@@ -195,7 +195,7 @@ export class Bench {
     this.loop.step({ type: 'peerUp', peer: N2, client: '' }, now);
     this.settle(now);
     this.hearRaft({ type: 'preVoteResponse', from: N2, to: N1, term: 1, granted: true, ahead: null }, now);
-    this.hearRaft({ type: 'voteResponse', from: N2, to: N1, term: 1, granted: true }, now);
+    this.hearRaft({ type: 'voteResponse', from: N2, to: N1, term: 1, granted: true, clusterTime: null }, now);
     this.acknowledge(1, now);
   }
 
@@ -236,7 +236,14 @@ export class Bench {
 }
 
 export function heartbeat(now: number, term: number) {
-  const at = { prev: { index: 0, term: 0 }, entries: [], commit: 0, readSeq: 0, sentAt: now };
+  const at = {
+    prev: { index: 0, term: 0 },
+    entries: [],
+    commit: 0,
+    readSeq: 0,
+    sentAt: now,
+    clusterTimeMs: 0,
+  };
   return { type: 'append' as const, from: N2, to: N1, term, ...at };
 }
 

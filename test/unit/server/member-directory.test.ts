@@ -8,7 +8,7 @@ const N3 = asMemberId('n3');
 function append(bench: Bench, entries: readonly Entry[], commit: number): void {
   const { last } = bench.raft.status();
   const message = { type: 'append', from: N2, to: N1, term: 1, prev: last, entries, commit } as const;
-  bench.hearRaft({ ...message, readSeq: 0, sentAt: 10 }, 10);
+  bench.hearRaft({ ...message, readSeq: 0, sentAt: 10, clusterTimeMs: 0 }, 10);
 }
 
 test('a joining node accepts clients once its log lists it as a member, and reports only committed members', () => {

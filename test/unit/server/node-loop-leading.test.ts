@@ -248,7 +248,16 @@ describe('a leader', () => {
     const head = { from: N2, to: N1, term: 2 };
     bench.hearRaft({ type: 'vote', ...head, last, reason: 'transfer' }, 612);
     bench.hearRaft(
-      { type: 'append', ...head, prev: last, entries: [], commit: 1, readSeq: 0, sentAt: 0 },
+      {
+        type: 'append',
+        ...head,
+        prev: last,
+        entries: [],
+        commit: 1,
+        readSeq: 0,
+        sentAt: 0,
+        clusterTimeMs: 0,
+      },
       613,
     );
     expect(bench.sent('forward')).toHaveLength(1);
@@ -265,7 +274,16 @@ describe('a leader', () => {
     const head = { from: N2, to: N1, term: 2 };
     bench.hearRaft({ type: 'vote', ...head, last, reason: 'transfer' }, 612);
     bench.hearRaft(
-      { type: 'append', ...head, prev: last, entries: [], commit: 1, readSeq: 0, sentAt: 0 },
+      {
+        type: 'append',
+        ...head,
+        prev: last,
+        entries: [],
+        commit: 1,
+        readSeq: 0,
+        sentAt: 0,
+        clusterTimeMs: 0,
+      },
       613,
     );
     bench.hear(forward(4), 650);

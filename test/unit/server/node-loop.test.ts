@@ -11,7 +11,7 @@ import { isCoreReady } from '../../../src/server/node/describe-node.ts';
 function told(bench: Bench, now: number, term: number, entries: readonly Entry[], commit: number): void {
   const { last } = bench.raft.status();
   const message = { type: 'append', from: N2, to: N1, term, prev: last, entries, commit } as const;
-  bench.hearRaft({ ...message, readSeq: 0, sentAt: now }, now);
+  bench.hearRaft({ ...message, readSeq: 0, sentAt: now, clusterTimeMs: 0 }, now);
 }
 
 const add = (key: number) => ({ type: 'increment', key: Uint8Array.of(key), by: 1n }) as const;
@@ -32,7 +32,10 @@ describe('entries that the last leader committed without informing anyone', () =
     let now = 20;
     while (bench.raft.status().role === 'follower') now = bench.settle(now);
     bench.hearRaft({ type: 'preVoteResponse', from: N2, to: N1, term: 2, granted: true, ahead: null }, now);
-    bench.hearRaft({ type: 'voteResponse', from: N2, to: N1, term: 2, granted: true }, now);
+    bench.hearRaft(
+      { type: 'voteResponse', from: N2, to: N1, term: 2, granted: true, clusterTime: null },
+      now,
+    );
     expect(bench.raft.status()).toMatchObject({ role: 'leader', applied: 2 });
     expect(isCoreReady({ isBehind: false, raft: bench.raft })).toBe(false);
     const response = { type: 'appendResponse', from: N2, to: N1, term: 2, readSeq: 0, sentAt: now } as const;
@@ -84,7 +87,7 @@ describe('a follower', () => {
     const append = (entries: readonly Entry[], at: number): void => {
       const prev = { index: (entries[0]?.index ?? 6) - 1, term: entries[0]?.index === 1 ? 0 : 1 };
       const message = { type: 'append', from: N2, to: N1, term: 1, prev, entries, commit: 5 } as const;
-      bench.hearRaft({ ...message, readSeq: 0, sentAt: at }, at);
+      bench.hearRaft({ ...message, readSeq: 0, sentAt: at, clusterTimeMs: 0 }, at);
     };
     const entries = [1, 2, 3, 4, 5].map((index) => ({ kind: 'noop', index, term: 1, termId: 0 }) as const);
     append([], 20);

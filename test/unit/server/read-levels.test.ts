@@ -38,7 +38,7 @@ describe('a read with bounded staleness on a follower', () => {
     const bench = informed(1);
     expect(bench.responses()).toEqual([]);
     const entries = [{ kind: 'noop', index: 1, term: 1, termId: 0 }] as const;
-    const at = { prev: { index: 0, term: 0 }, entries, commit: 1, readSeq: 0, sentAt: 50 };
+    const at = { prev: { index: 0, term: 0 }, entries, commit: 1, readSeq: 0, sentAt: 50, clusterTimeMs: 0 };
     bench.hearRaft({ type: 'append', from: N2, to: bench.loop.view.self, term: 1, ...at }, 50);
     expect(bench.responses()).toMatchObject([{ type: 'readResponse', id: 1, ageMs: 41 }]);
   });

@@ -9,7 +9,14 @@ import { ManualClock } from '../transport/manual-clock.ts';
 
 const VOTE: PeerMessage = {
   type: 'raft',
-  message: { type: 'voteResponse', from: nodeId('n2'), to: nodeId('n1'), term: 3, granted: true },
+  message: {
+    type: 'voteResponse',
+    from: nodeId('n2'),
+    to: nodeId('n1'),
+    term: 3,
+    granted: true,
+    clusterTime: null,
+  },
 };
 
 /** n1 with `writes` writes on its disk. */

@@ -23,7 +23,14 @@ function ask(bench: Bench, to: string | null, now: number): readonly TransferOut
 }
 
 function follow(bench: Bench, from: typeof N2, now: number): void {
-  const at = { prev: { index: 1, term: 1 }, entries: [], commit: 1, readSeq: 0, sentAt: now };
+  const at = {
+    prev: { index: 1, term: 1 },
+    entries: [],
+    commit: 1,
+    readSeq: 0,
+    sentAt: now,
+    clusterTimeMs: 0,
+  };
   bench.hearRaft({ type: 'append', from, to: N1, term: 2, ...at }, now);
 }
 

@@ -198,7 +198,7 @@ export const RAFT_MESSAGES: OneOfEach<Message> = {
   preVote: { type: 'preVote', ...head, last },
   preVoteResponse: { type: 'preVoteResponse', ...head, granted: false, ahead: last },
   vote: { type: 'vote', ...head, last, reason: 'transfer' },
-  voteResponse: { type: 'voteResponse', ...head, granted: false },
+  voteResponse: { type: 'voteResponse', ...head, granted: true, clusterTime: { term: 2, ms: 5_120 } },
   append: {
     type: 'append',
     ...head,
@@ -216,6 +216,7 @@ export const RAFT_MESSAGES: OneOfEach<Message> = {
     commit: 12,
     readSeq: 4,
     sentAt: 2 ** 35,
+    clusterTimeMs: 2 ** 36,
   },
   appendResponse: {
     type: 'appendResponse',

@@ -3,13 +3,14 @@
  * the committed log and the simulator's exact time of each commit. Two kinds of time do not count:
  *
  * - Time with faults, because expiring a lease needs working disks and links.
- * - Time without a working leader: between two commits of different terms, or between two commits that are far apart.
- *   While leases exist, a working leader commits an entry with its current time ("time" below) several times a second.
+ * - Time without a working leader: between two commits of different terms, or while an entry takes long to commit.
  *
- *   committed at (ms)   1,000              1,250   1,500 │ 2,300      │ 2,550   3,400
- *   entry               renewal, TTL 1 s   time    time  │ new leader │ time    expiry
+ *   committed at (ms)   1,000              1,500 │ 2,300                   3,400
+ *   entry               renewal, TTL 1 s   put   │ no-op of a new leader   expiry
  *
  *   2,400 ms since the renewal − 800 ms without a leader − 1,000 ms TTL = 600 ms late: allowed
+ *
+ * test/property/sim/quiet-leases.test.ts checks long leases through failovers in a cluster that writes nothing else.
  */
 import type { Operation, OperationResponse } from '../../../kv/contract/operation.ts';
 import type { CommittedEntry } from '../../linearizability/index.ts';
@@ -23,6 +24,11 @@ export interface TimedEntry extends CommittedEntry {
   readonly atMs: number;
 }
 
+/** A committed entry with the time at which its leader began to write it. A no-op has no requests. */
+export interface ProposedEntry extends TimedEntry {
+  readonly proposedAtMs: number;
+}
+
 export interface LeaseExpiryStats {
   /** The number of leases that ended because they were not renewed. */
   readonly ended: number;
@@ -34,12 +40,8 @@ export interface LeaseExpiryStats {
 }
 
 export const MAX_LATE_MS = 1_000;
-/**
- * A gap between two commits that is longer than this counts as time without a leader. While leases exist, a working
- * leader commits a timestamp entry at a fixed interval. This value is larger than that interval plus a disk sync and a
- * round trip.
- */
-const MAX_COMMIT_GAP_MS = 400;
+/** A commit that takes longer than this, a slow disk sync plus a round trip, counts as time without a leader. */
+const MAX_COMMIT_MS = 400;
 
 /**
  * A lease's time to live, and the time of its last grant or renewal on two clocks. `atMs` is the simulator's time.
@@ -56,7 +58,7 @@ interface LeaseRenewal {
  * `behindMs` returns how much time a slow leader clock may have lost in an interval. @throws InvariantViolation
  */
 export function checkLeaseExpiry(
-  log: readonly TimedEntry[],
+  log: readonly ProposedEntry[],
   faultFreeMs: (fromMs: number, toMs: number) => number,
   behindMs: (fromMs: number, toMs: number) => number,
 ): LeaseExpiryStats {
@@ -114,10 +116,11 @@ class TimeWithLeader {
     return this.#ms;
   }
 
-  committed(entry: TimedEntry): void {
+  committed(entry: ProposedEntry): void {
     const last = this.#last;
     this.#last = entry;
-    if (last?.term !== entry.term || entry.atMs - last.atMs > MAX_COMMIT_GAP_MS) return;
-    this.#ms += this.#faultFreeMs(last.atMs, entry.atMs);
+    if (last?.term !== entry.term) return;
+    const untilMs = entry.atMs - entry.proposedAtMs > MAX_COMMIT_MS ? entry.proposedAtMs : entry.atMs;
+    if (untilMs > last.atMs) this.#ms += this.#faultFreeMs(last.atMs, untilMs);
   }
 }

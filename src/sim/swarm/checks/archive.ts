@@ -1,6 +1,6 @@
 import type { Entry, MembershipEntry } from '../../../raft/contract/entry.ts';
 import type { Membership } from '../../../raft/contract/membership.ts';
-import type { MemberId } from '../../../raft/contract/types.ts';
+import type { LogIndex, MemberId, Term } from '../../../raft/contract/types.ts';
 import type { Observation } from '../../invariants/model/invariant.ts';
 import type { ArchivedEntry } from './final-checks.ts';
 
@@ -12,6 +12,9 @@ export class CommittedArchive {
   readonly #confirmed = new Set<MemberId>();
   /** The membership entries that any node has written beyond the last committed entry. */
   #proposed: readonly MembershipEntry[] = [];
+
+  /** When each entry that is not committed yet was first written, by index. A later term replaces an earlier one. */
+  readonly #written = new Map<LogIndex, { readonly term: Term; readonly atMs: number }>();
 
   /** All committed entries from index 1 on, each with the time at which it was first applied. */
   get committed(): readonly ArchivedEntry[] {
@@ -42,13 +45,22 @@ export class CommittedArchive {
     return this.#founders.includes(member) || this.#confirmed.has(member);
   }
 
+  /** Notes when entries are first written to a log, which their leader does before or as it sends them. */
+  recordWritten(entries: readonly Entry[], now: number): void {
+    for (const { index, term } of entries) {
+      if (index > this.#committed.length && term > (this.#written.get(index)?.term ?? 0))
+        this.#written.set(index, { term, atMs: now });
+    }
+  }
+
   /**
    * Stores an entry when the first node applies it, and ignores later calls for the same index. Other checks verify
    * that all nodes apply the same entries.
    */
   add(entry: Entry, now: number): void {
     if (entry.index !== this.#committed.length + 1) return;
-    this.#committed.push({ entry, atMs: now });
+    this.#committed.push({ entry, proposedAtMs: this.#written.get(entry.index)?.atMs ?? now, atMs: now });
+    this.#written.delete(entry.index);
     this.#proposed = this.#proposed.filter(({ index }) => index > entry.index);
     if (entry.kind !== 'membership') return;
     this.#membership = entry.membership;

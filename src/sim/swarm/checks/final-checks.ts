@@ -3,7 +3,7 @@ import type { Entry } from '../../../raft/contract/entry.ts';
 import { decodeEnvelope } from '../../../wire/log/envelope.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import { checkLeaseExpiry } from '../../invariants/service/lease-expiry.ts';
-import type { LeaseExpiryStats, TimedEntry } from '../../invariants/service/lease-expiry.ts';
+import type { LeaseExpiryStats, ProposedEntry } from '../../invariants/service/lease-expiry.ts';
 import { checkReplicas, findSessionFullRejections } from '../../invariants/service/replicas.ts';
 import type { ReplicaState } from '../../invariants/service/replicas.ts';
 import { checkWatches } from '../../invariants/service/watches.ts';
@@ -18,9 +18,10 @@ import type { LockChecker } from '../../invariants/service/locks.ts';
 import { COUNT, WAIT_QUEUE_RANGE } from '../../workload/requests/lock-keys.ts';
 import { parseCount } from '../../workload/lock-holder.ts';
 
-/** An entry of the log with the time at which it was first applied. */
+/** An entry of the log with the times at which it was first written and first applied. */
 export interface ArchivedEntry {
   readonly entry: Entry;
+  readonly proposedAtMs: number;
   readonly atMs: number;
 }
 
@@ -53,11 +54,12 @@ export function runFinalChecks(
   { history, committed, nodes, faultFree, watchers, hasRecovered }: RunRecord,
   nowMs: number,
 ): LeaseExpiryStats {
-  const log = committed.flatMap(({ entry, atMs }): TimedEntry[] => {
-    if (entry.kind !== 'command') return [];
-    const { index, term } = entry;
-    return [{ index, term, atMs, ...decodeEnvelope(entry.data) }];
+  const entries = committed.map(({ entry, ...times }): ProposedEntry => {
+    const content =
+      entry.kind === 'command' ? decodeEnvelope(entry.data) : { clusterTimeMs: 0, requests: [] };
+    return { index: entry.index, term: entry.term, ...times, ...content };
   });
+  const log = entries.filter((_, place) => committed[place]?.entry.kind === 'command');
   const { sessionLimits } = plan;
   const { verdict, report } = checkLinearizability(history, log, {
     maxSessions: sessionLimits.maxSessions,
@@ -71,7 +73,7 @@ export function runFinalChecks(
   checkReplicas(log, replicas, nowMs, { sessionLimits });
   checkWatches(log, watchers, { nowMs, dueMs: hasRecovered ? nowMs - NOTIFIED_WITHIN_MS : 0, sessionLimits });
   return checkLeaseExpiry(
-    log,
+    entries,
     (fromMs, toMs) => faultFree.reduce((sum, each) => sum + overlapMs(each, fromMs, toMs), 0),
     (fromMs, toMs) => behindMs(plan, fromMs, toMs),
   );

@@ -55,6 +55,7 @@ export class SingleHistoryChecks {
   observe(observation: Observation, nowMs: number): void {
     this.#invariants.observe(observation, nowMs);
     this.liveness.observe(observation, nowMs);
+    if (observation.type === 'persist') this.archive.recordWritten(observation.write.append, nowMs);
     if (observation.type === 'applied') this.archive.add(observation.entry, nowMs);
   }
 

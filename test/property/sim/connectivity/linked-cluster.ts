@@ -3,6 +3,7 @@
  * parts and checks all invariants, with no other faults than those of the test.
  */
 import type { EngineDriver } from '../../../../src/client/requests/driver.ts';
+import type { Operation } from '../../../../src/kv/contract/operation.ts';
 import { HEALTHY_DISK, type LatencyRange } from '../../../../src/sim/disk/index.ts';
 import { Kernel } from '../../../../src/sim/kernel/kernel.ts';
 import { RandomSource } from '../../../../src/sim/kernel/random.ts';
@@ -39,6 +40,8 @@ const STORY_LINES = 120;
 const CALL = { timeoutMs: 60_000, signal: undefined };
 
 export interface Premises {
+  /** Leaves out the clients that read and write all the time. @default false */
+  readonly isQuiet?: boolean;
   /** @default the timing that belongs to E_MS */
   readonly timing?: RaftTiming;
   /** The duration of syncs by the position of the node. @default as on a healthy disk */
@@ -101,7 +104,7 @@ export class LinkedCluster implements SimulationContext {
   constructor(
     seed: number,
     size: number,
-    { timing = TIMING, syncMs, freeBytes, lifeSize, scrubPace }: Premises = {},
+    { timing = TIMING, syncMs, freeBytes, lifeSize, scrubPace, isQuiet = false }: Premises = {},
   ) {
     const drawn = { ...drawPlan(seed, { size }), timing, clients: 2, spares: 0 };
     const plan = lifeSize === undefined ? drawn : { ...drawn, ...LIFE_SIZE, ...lifeSize };
@@ -138,11 +141,15 @@ export class LinkedCluster implements SimulationContext {
         sessionTtlMs: 60_000,
       },
     );
-    this.#hire(endpoints, hostsOf(plan).clients, timing.maxElectionTimeoutMs);
+    if (!isQuiet) this.#hire(endpoints, hostsOf(plan).clients, timing.maxElectionTimeoutMs);
   }
 
   get ids(): readonly string[] {
     return this.nodes.map(({ id }) => id);
+  }
+
+  get committed(): CommittedArchive['committed'] {
+    return this.#archive.committed;
   }
 
   get nowMs(): number {
@@ -236,6 +243,12 @@ export class LinkedCluster implements SimulationContext {
     );
     while (rejections[0] === undefined) await this.run(100);
     return rejections[0];
+  }
+
+  /** The additional client sends a write, and does not wait for its response. */
+  send(operation: Operation): void {
+    this.kernel.expectMicrotasks();
+    this.#loader.call({ kind: 'write', operation: encodeOperation(operation) }, CALL).catch(this.kernel.fail);
   }
 
   /** Stops a node gracefully. */

@@ -67,7 +67,7 @@ test('a node that has installed a snapshot is not ready before it knows the curr
   expect(isCoreReady(node.core)).toBe(false);
   const [from, to] = [memberNamed('n2'), memberNamed('n1')];
   const message = { type: 'append', from, to, term: 1, prev: { index: 20, term: 1 }, entries: [] } as const;
-  const said = { ...message, commit: 20, readSeq: 0, sentAt: node.clock.now() };
+  const said = { ...message, commit: 20, readSeq: 0, sentAt: node.clock.now(), clusterTimeMs: 0 };
   node.life.post({ type: 'peerMessages', peer: from, messages: [{ type: 'raft', message: said }] });
   expect(isCoreReady(node.core)).toBe(true);
 });
@@ -92,7 +92,15 @@ test('a node whose log conflicts with a fetched snapshot uses the snapshot only 
     { length: 25 },
     (_, i) => ({ kind: 'noop', index: i + 1, term: 2, termId: 0 }) as const,
   );
-  say({ type: 'append', ...head, term: 2, prev: { index: 0, term: 0 }, entries, commit: 0 });
+  say({
+    type: 'append',
+    ...head,
+    term: 2,
+    prev: { index: 0, term: 0 },
+    entries,
+    commit: 0,
+    clusterTimeMs: 0,
+  });
   const before = node.core;
   const tell = (): void => {
     behind.tell();

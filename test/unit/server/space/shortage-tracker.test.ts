@@ -52,7 +52,8 @@ function shortLeaderOfFive(): Bench {
   const response = { to: N1, term: 1, granted: true };
   for (const from of [N2, N3])
     bench.hearRaft({ type: 'preVoteResponse', from, ...response, ahead: null }, 600);
-  for (const from of [N2, N3]) bench.hearRaft({ type: 'voteResponse', from, ...response }, 600);
+  for (const from of [N2, N3])
+    bench.hearRaft({ type: 'voteResponse', from, ...response, clusterTime: null }, 600);
   bench.acknowledge(1, 600);
   says(bench, N2, true, 610);
   looks(bench, true, 610);

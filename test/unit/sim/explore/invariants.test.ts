@@ -60,7 +60,14 @@ test('two logs that have the same term at an index but differ up to that index a
 
 test('sending a vote, a vote request or an acknowledgement before its state is on disk is a violation', () => {
   const onDisk = { ...EMPTY_DISK, hardState: { term: 1, votedFor: B } };
-  const response = { type: 'voteResponse', from: A, to: B, term: 1, granted: true } as const;
+  const response = {
+    type: 'voteResponse',
+    from: A,
+    to: B,
+    term: 1,
+    granted: true,
+    clusterTime: null,
+  } as const;
   const vote = {
     type: 'vote',
     from: A,

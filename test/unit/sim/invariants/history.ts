@@ -129,7 +129,7 @@ export class History {
   }
 
   grantsVote(from: string, to: string, term: number): this {
-    return this.#sends({ type: 'voteResponse', ...head(from, to, term), granted: true });
+    return this.#sends({ type: 'voteResponse', ...head(from, to, term), granted: true, clusterTime: null });
   }
 
   appends(
@@ -146,6 +146,7 @@ export class History {
       commit: body.commit ?? 0,
       readSeq: 0,
       sentAt: 0,
+      clusterTimeMs: 0,
     });
   }
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Operation } from '../../../../src/kv/contract/operation.ts';
 import { checkLeaseExpiry } from '../../../../src/sim/invariants/service/lease-expiry.ts';
-import type { TimedEntry } from '../../../../src/sim/invariants/service/lease-expiry.ts';
+import type { ProposedEntry } from '../../../../src/sim/invariants/service/lease-expiry.ts';
 import { request } from '../../kv/store.ts';
 
 const TTL_MS = 1_000;
@@ -20,10 +20,11 @@ function expiry(term: number): Operation {
 /** A log with one operation per entry, given with its commit time, which is also its stamp, and its term. */
 function logOf(
   ...entries: readonly (readonly [atMs: number, term: number, operation: Operation])[]
-): TimedEntry[] {
+): ProposedEntry[] {
   return entries.map(([atMs, term, operation], at) => ({
     index: at + 1,
     term,
+    proposedAtMs: atMs,
     atMs,
     clusterTimeMs: atMs,
     requests: [request(operation)],
@@ -59,9 +60,15 @@ test('after a renewal, the delay of an expiry is measured from the new end of th
 
 test('time in which nothing can be committed, or a failover runs, does not count towards the delay of an expiry', () => {
   const stuck = logOf([0, 1, GRANT], [5_000, 1, MARK], ...marks(5_000, 6_000), [6_050, 1, expiry(1)]);
-  expect(checkLeaseExpiry(stuck, allCalm, soundClocks).maxLateMs).toBe(50);
+  const slow = stuck.map((entry) => (entry.index === 2 ? { ...entry, proposedAtMs: 0 } : entry));
+  expect(checkLeaseExpiry(slow, allCalm, soundClocks).maxLateMs).toBe(50);
   const failover = logOf([0, 1, GRANT], [300, 2, MARK], ...marks(300, 1_300, 2), [1_400, 2, expiry(2)]);
   expect(checkLeaseExpiry(failover, allCalm, soundClocks).maxLateMs).toBe(100);
+});
+
+test('time in which a leader has nothing to write counts towards the delay of an expiry', () => {
+  const log = logOf([0, 1, GRANT], [2_050, 1, expiry(1)]);
+  expect(() => checkLeaseExpiry(log, allCalm, soundClocks)).toThrow('ended 1050.0 ms late');
 });
 
 test('time during injected faults does not count towards the delay of an expiry', () => {

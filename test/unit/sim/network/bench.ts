@@ -108,7 +108,7 @@ export function frame(text: string): Uint8Array {
 export function raftFrame(term: number): Uint8Array {
   const [from, to] = [asMemberId('a'), asMemberId('b')];
   return encodePeerMessages([
-    { type: 'raft', message: { type: 'voteResponse', from, to, term, granted: true } },
+    { type: 'raft', message: { type: 'voteResponse', from, to, term, granted: true, clusterTime: null } },
   ]);
 }
 

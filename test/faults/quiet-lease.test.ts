@@ -1,0 +1,42 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+
+import { startCluster } from '../support/cluster.ts';
+import { milliseconds, report } from '../support/report.ts';
+
+const TTL_MS = 15_000;
+const KILLS = 4;
+/** How long each leader leads without a write. Only heartbeats carry this time to its successor. */
+const QUIET_MS = 2_000;
+const MAX_LATE_MS = 1_000;
+const LOOK_EVERY_MS = 20;
+
+test('a lease that is not renewed ends on time while one leader after the other is killed', {
+  tags: ['long'],
+  timeout: 120_000,
+}, async () => {
+  await using cluster = await startCluster({ nodes: 3 });
+  const db = await cluster.connect();
+  const sentAt = performance.now();
+  const { id } = await db.leases.grant({ ttlMs: TTL_MS });
+  const grantedAt = performance.now();
+  let failoversMs = 0;
+  for (let kill = 0; kill < KILLS; kill += 1) {
+    await sleep(QUIET_MS);
+    const leader = await cluster.leader();
+    const killedAt = performance.now();
+    await cluster.kill9(leader);
+    const lease = await db.leases.get(id);
+    failoversMs += performance.now() - killedAt;
+    if (lease === undefined) break;
+    expect(lease.remainingMs).toBeLessThan(TTL_MS - (killedAt - grantedAt) + failoversMs + MAX_LATE_MS);
+    await cluster.restart(leader);
+  }
+  while ((await db.leases.get(id)) !== undefined) await sleep(LOOK_EVERY_MS);
+  const endedAt = performance.now();
+  report(
+    `${milliseconds(endedAt - grantedAt - TTL_MS)} late, with failovers of ${milliseconds(failoversMs)}`,
+  );
+  expect(endedAt - sentAt).toBeGreaterThanOrEqual(TTL_MS);
+  expect(endedAt - grantedAt).toBeLessThan(TTL_MS + failoversMs + MAX_LATE_MS);
+});
