@@ -53,9 +53,10 @@ const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) =>
     generateMask: (mask) => mask.fill(0),
   });
   const end = new CloseReason();
-  // Listen only once `ws` does. An earlier listener would swallow a rejection that arrives together with the upgrade.
+  // Listen only once `ws` does: an earlier listener would swallow a rejection that arrives together with the upgrade.
+  // Go ahead of its listener, so that bytes are reported before the frame that they complete.
   socket.on('upgrade', ({ socket: tcp }) =>
-    socket.once('open', () => tcp.on('data', () => events.onBytes())),
+    socket.once('open', () => tcp.prependListener('data', () => events.onBytes())),
   );
   socket.on('unexpected-response', (_request, { statusCode = 0, statusMessage = '' }) => {
     const rejection = REJECTIONS[statusCode];

@@ -52,21 +52,17 @@ function idsOf(members: readonly TopologyMember[]): string {
  * Returns the id of the leader that the connected nodes report for the highest term. Returns null if they report none,
  * or if the reported leader itself says that it does not lead in that term.
  */
-export function reportedLeader(links: Iterable<NodeConnection>): string | null {
+export function reportedLeader(links: readonly NodeConnection[]): string | null {
   let term = -1;
   let leader: string | null = null;
-  const denied = new Set<string>();
-  for (const { nodeId, view } of links) {
-    if (view.term > term) {
-      term = view.term;
-      leader = view.leader;
-      denied.clear();
-    } else if (view.term === term) {
-      leader ??= view.leader;
-    }
-    if (view.term === term && view.leader !== nodeId) denied.add(nodeId);
+  for (const { view } of links) {
+    if (view.term > term) ({ term, leader } = view);
+    else if (view.term === term) leader ??= view.leader;
   }
-  return leader !== null && denied.has(leader) ? null : leader;
+  const isDenied = links.some(
+    ({ nodeId, view }) => nodeId === leader && view.term === term && view.leader !== leader,
+  );
+  return isDenied ? null : leader;
 }
 
 /**

@@ -68,6 +68,8 @@ export class ConnectionPool {
   readonly #byConnection = new Map<ConnectionId, Endpoint>();
   /** Maps each member's address to its id, according to the latest membership report. */
   #memberIds: ReadonlyMap<string, string> = new Map();
+  /** The established connections, in the order of their endpoints. */
+  #links: readonly NodeConnection[] = [];
   #dials: DialRequest[] = [];
   #closes: ConnectionId[] = [];
   #nextConnection: ConnectionId = 1;
@@ -102,24 +104,32 @@ export class ConnectionPool {
    * Returns an error if the addresses lead to two clusters, unless the program has named one by its id; otherwise null.
    */
   conflict(): QuorateError | null {
-    const endpoints = [...this.#endpoints.values()];
-    if (this.#hasTwoLeaders) return twoClustersError(endpoints, this.view.clusterId);
-    const isOther = endpoints.some(({ failure }) => failure?.code === 'WRONG_CLUSTER');
-    return isOther && this.#options.clusterId === null
-      ? twoClustersError(endpoints, this.view.clusterId)
-      : null;
+    const isConflict = this.#hasTwoLeaders || (this.#options.clusterId === null && this.#hasOtherCluster());
+    return isConflict ? twoClustersError([...this.#endpoints.values()], this.view.clusterId) : null;
+  }
+
+  #hasOtherCluster(): boolean {
+    for (const { failure } of this.#endpoints.values()) if (failure?.code === 'WRONG_CLUSTER') return true;
+    return false;
   }
 
   get endpoints(): Iterable<Endpoint> {
     return this.#endpoints.values();
   }
 
-  *links(): Generator<NodeConnection> {
-    for (const { phase } of this.#endpoints.values()) if (phase.kind === 'open') yield phase.link;
+  get links(): readonly NodeConnection[] {
+    return this.#links;
+  }
+
+  /** Must be called whenever an endpoint enters or leaves the phase `open`. */
+  #collectLinks(): void {
+    this.#links = [...this.#endpoints.values()].flatMap(({ phase }) =>
+      phase.kind === 'open' ? phase.link : [],
+    );
   }
 
   leader(): string | null {
-    return reportedLeader(this.links());
+    return reportedLeader(this.#links);
   }
 
   /** Returns the state of an established connection; undefined if its handshake is incomplete or it has closed. */
@@ -161,7 +171,8 @@ export class ConnectionPool {
     const { phase } = endpoint;
     if (phase.kind === 'open' && phase.link.leaving && phase.link.inFlight === 0) endpoint.onClosed(now);
     else endpoint.failed(failure, now, this.#random);
-    this.#hasTwoLeaders &&= hasTwoLeaders([...this.links()]);
+    this.#collectLinks();
+    this.#hasTwoLeaders &&= hasTwoLeaders(this.#links);
     if (!this.#isKnown(endpoint)) this.#endpoints.delete(endpoint.address);
     if (phase.kind === 'open') this.#events.linkLost(phase.link, failure, now);
   }
@@ -182,10 +193,11 @@ export class ConnectionPool {
     this.view.clusterId = welcome.clusterId;
     this.view.limits = welcome.limits;
     if (this.#settlesAt === Infinity) this.#settlesAt = now + this.#seedsMs;
-    if (this.links().next().done === true) this.#events.connected();
+    if (this.#links.length === 0) this.#events.connected();
     const { nodeId, limits, topology } = welcome;
     const link = new NodeConnection(connection, { nodeId, limits, view: topology }, now);
     endpoint.onWelcome(link);
+    this.#collectLinks();
     this.#applyTopology(topology, now);
   }
 
@@ -208,7 +220,7 @@ export class ConnectionPool {
   }
 
   #applyTopology(topology: Topology, now: Millis): void {
-    this.#hasTwoLeaders = hasTwoLeaders([...this.links()]);
+    this.#hasTwoLeaders = hasTwoLeaders(this.#links);
     if (this.view.update(topology) && this.#options.discover) this.#discover(topology, now);
     for (const endpoint of this.#endpoints.values())
       if (!this.#isKnown(endpoint)) this.#removeEndpoint(endpoint, now);
@@ -293,7 +305,7 @@ export class ConnectionPool {
    * shorter ping interval, so sending a request can make a ping due.
    */
   sendDuePings(now: Millis): void {
-    for (const link of this.links()) {
+    for (const link of this.#links) {
       const nonce = link.ping(now);
       if (nonce !== null) this.#outbox.add(link.connection, { type: 'ping', nonce });
     }
@@ -312,7 +324,7 @@ export class ConnectionPool {
   }
 
   #isConnectedTo(nodeId: string): boolean {
-    for (const link of this.links()) if (link.nodeId === nodeId && !link.leaving) return true;
+    for (const link of this.#links) if (link.nodeId === nodeId && !link.leaving) return true;
     return false;
   }
 
@@ -337,6 +349,7 @@ export class ConnectionPool {
     this.#closes.push(...this.#byConnection.keys());
     this.#byConnection.clear();
     this.#endpoints.clear();
+    this.#collectLinks();
     this.#dials = [];
   }
 

@@ -11,7 +11,7 @@ import type { ClientLimits, ServerMessage, TopologyMember } from '../../wire/mes
 import { QuorateError } from '../../wire/errors.ts';
 import { ConnectionPool, type ConnectionPoolOptions, type DialRequest } from './connections.ts';
 import { toEndpointStatus, type EndpointStatus } from './state/endpoint.ts';
-import type { ConnectionId, NodeConnection } from './state/node-connection.ts';
+import type { ConnectionId } from './state/node-connection.ts';
 import type { WatchId, WatchUpdate, WatchParams } from './state/open-watch.ts';
 import { type OutgoingFrame, FrameBatcher } from './state/frame-batcher.ts';
 import type { ResultReceiver, PendingRequest, RequestResult } from './state/request.ts';
@@ -29,12 +29,16 @@ import * as failures from './state/failures.ts';
 
 export interface EngineOptions extends ConnectionPoolOptions, RequestTrackerOptions {}
 
-export interface EngineOutput {
+/** What the engine has for the program: the results of requests, and the updates of watches. */
+export interface EngineResults {
+  readonly settled: readonly RequestResult[];
+  readonly news: readonly WatchUpdate[];
+}
+
+export interface EngineOutput extends EngineResults {
   readonly dials: readonly DialRequest[];
   readonly frames: readonly OutgoingFrame[];
   readonly closes: readonly ConnectionId[];
-  readonly settled: readonly RequestResult[];
-  readonly news: readonly WatchUpdate[];
   /** Set once, when a client that has begun to work meets a second cluster. It keeps to its own. */
   readonly warning: QuorateError | null;
   /** When to call `drain` again if no event arrives earlier; Infinity if no timer is needed. */
@@ -184,10 +188,19 @@ export class Engine {
     this.failure = failure;
     this.#requests.closeAll(failure);
     this.watches.closeAll(failure);
-    const links = [...this.#connections.links()];
+    const { links } = this.#connections;
     const link = links.find(({ nodeId }) => nodeId === this.#leader) ?? links[0];
     if (link !== undefined && failure === null) this.#requests.closeSession(link);
     this.#connections.closeAll();
+  }
+
+  /**
+   * If a request has been settled, takes the results ahead of `drain`, which must still follow. Otherwise returns null,
+   * and also if the client has failed: `drain` then has to close the sockets first.
+   */
+  takeResults(): EngineResults | null {
+    if (!this.#requests.hasSettled || this.failure !== null) return null;
+    return { settled: this.#requests.take(), news: this.watches.take() };
   }
 
   drain(now: Millis): EngineOutput {
@@ -292,12 +305,14 @@ export class Engine {
     if (leader !== null && leader !== this.#leader) this.#requests.leaderFound();
     this.#leader = leader;
     this.#requests.endDelays(now);
-    const routes = computeRoutes(this.#connections.links(), leader, now);
-    if (now >= this.#graceUntil) this.#requests.resendUnanswered(this.#connections.links(), routes, now);
+    const { links } = this.#connections;
+    const routes = computeRoutes(links, leader, now);
+    if (now >= this.#graceUntil) this.#requests.resendUnanswered(links, routes, now);
     this.#requests.dispatch(routes, now);
-    this.watches.dispatch(this.#connections.links(), routes, now);
+    this.#requests.waiting.measureRate(now);
+    this.watches.dispatch(links, routes, now);
     // A watch has no deadline. It would wait for ever for a cluster that another one has replaced.
-    const conflict = this.#connections.links().next().done === true ? this.#connections.conflict() : null;
+    const conflict = links.length === 0 ? this.#connections.conflict() : null;
     if (conflict !== null) this.watches.failWaiting(conflict);
   }
 
@@ -328,7 +343,7 @@ export class Engine {
   }
 
   #queuedTimeoutError(request: PendingRequest, now: Millis): QuorateError {
-    const links: NodeConnection[] = [...this.#connections.links()];
+    const { links } = this.#connections;
     const bestError = lacksSession(request) ? (this.#requests.sessions?.bestError ?? null) : null;
     if (bestError !== null && links.length > 0) return failures.noSession(bestError);
     const unreached = this.#unreachableError(now);
@@ -339,7 +354,7 @@ export class Engine {
 
   /** Returns an error that says why no node is reachable; null if at least one node is. */
   #unreachableError(now: Millis): QuorateError | null {
-    const links: NodeConnection[] = [...this.#connections.links()];
+    const { links } = this.#connections;
     if (links.length === 0) return this.#connections.unreachable();
     return links.every((link) => link.isSuspect(now)) ? failures.allNodesUnresponsive(links) : null;
   }

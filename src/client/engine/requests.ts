@@ -349,6 +349,10 @@ export class RequestTracker {
     this.#outbox.add(link.connection, toClientMessage(request, CLEANUP_TIMEOUT_MS), request.bytes);
   }
 
+  get hasSettled(): boolean {
+    return this.#settled.length > 0;
+  }
+
   take(): readonly RequestResult[] {
     const settled = this.#settled;
     this.#settled = [];

@@ -5,7 +5,7 @@ import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { CallLimits } from '../arguments/checked-options.ts';
 import type { DialRequest } from '../engine/connections.ts';
-import { Engine, type EngineOptions, type EngineStatus } from '../engine/engine.ts';
+import { Engine, type EngineOptions, type EngineResults, type EngineStatus } from '../engine/engine.ts';
 import { alreadyAbortedError, queueFull } from '../engine/state/failures.ts';
 import type { ConnectionId } from '../engine/state/node-connection.ts';
 import type { WatchId, WatchUpdate, WatchParams } from '../engine/state/open-watch.ts';
@@ -235,9 +235,8 @@ export class EngineDriver {
 
   #flush(): void {
     this.#rejection = null;
-    const { dials, frames, closes, settled, news, warning, wakeAt } = this.#engine.drain(
-      this.#platform.now(),
-    );
+    const output = this.#engine.drain(this.#platform.now());
+    const { dials, frames, closes, warning, wakeAt } = output;
     for (const frame of frames) this.#send(frame);
     for (const connection of closes) this.#sockets.get(connection)?.close();
     for (const request of dials) this.#dial(request);
@@ -245,6 +244,10 @@ export class EngineDriver {
     if (warning !== null) this.#platform.warn?.(warning);
     if (this.#engine.failure !== null) this.onFailure(this.#engine.failure);
     // Settle the callers' promises only after the I/O above, because callers may react by starting new requests.
+    this.#deliver(output);
+  }
+
+  #deliver({ settled, news }: EngineResults): void {
     for (const settlement of settled) settle(settlement);
     if (news.length === 0) return;
     // If some calls have just completed, notify the watchers only at the end of the event-loop turn. The callers can
@@ -291,7 +294,11 @@ export class EngineDriver {
     const decoded = decodeServerFrame(bytes, { maxFrameBytes: MAX_SERVER_FRAME_BYTES });
     if (!decoded.ok) return this.#malformed(connection, decoded.reason);
     this.#engine.received(connection, decoded.value, this.#platform.now());
-    this.#flush();
+    const results = this.#engine.takeResults();
+    if (results === null) return this.#flush();
+    // A caller that gets its response usually sends the next request. One flush at the end of the turn serves both.
+    this.#deliver(results);
+    this.#scheduleFlush();
   }
 
   #malformed(connection: ConnectionId, reason: string): void {

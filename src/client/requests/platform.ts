@@ -69,7 +69,8 @@ export interface ClientSocket {
 export interface SocketEvents {
   opened(): void;
   /**
-   * Called when any bytes have arrived, even an incomplete frame. Never called in browsers, which cannot detect this.
+   * Called when any bytes have arrived, before `frame` if they complete one. Never called in browsers, which cannot
+   * detect this.
    */
   onBytes(): void;
   /** Called with each complete binary frame. The socket must not reuse or modify `bytes` afterwards. */

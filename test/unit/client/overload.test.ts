@@ -38,6 +38,19 @@ test('requests beyond the capacity of the cluster are refused at once, and the o
   expect(count('OVERLOADED not-applied')).toBeGreaterThan(0.7 * ids.length);
 });
 
+test('the pace of a program that awaits each request is not taken for the capacity of the cluster', () => {
+  const bench = EngineBench.threeNodes();
+  for (let count = 0; count < 100; count += 1) {
+    const id = bench.submit(READ);
+    bench.now += 5;
+    // As in the driver, one drain follows the response and the next request.
+    bench.engine.received(bench.connection('a:1'), [answered(id)], bench.now);
+  }
+  const burst = Array.from({ length: 1_000 }, () => bench.engine.submit(READ, PATIENCE_MS, bench.now));
+  bench.drain();
+  expect(burst.filter((id) => bench.result(id) !== undefined)).toEqual([]);
+});
+
 test('of many unanswered reads, only as many as the retry budget allows move to other nodes, and none is lost', () => {
   const bench = new EngineBench();
   bench.submit({ kind: 'connect' });

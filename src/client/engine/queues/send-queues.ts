@@ -61,10 +61,10 @@ export class SendQueues {
    * `hasNumber` returns whether the session has a free sequence number for another write.
    */
   *queues(hasNumber: () => boolean): Generator<Iterable<PendingRequest>> {
-    yield this.#urgentLane;
+    if (this.#urgentLane.size > 0) yield this.#urgentLane;
     do yield mergeByArrival(this.#leaderLane, this.#unnumberedLane, hasNumber);
     while (this.order.releaseUnblocked(this.#unnumberedLane));
-    yield this.#anyLane;
+    if (this.#anyLane.size > 0) yield this.#anyLane;
   }
 
   /** Whether any queued write is waiting for a session to open or for a free sequence number. */
@@ -161,10 +161,15 @@ export class SendQueues {
     this.#dequeued += 1;
   }
 
-  /** Queues the requests whose retry delay is over, and updates the measured rate at which the queue empties. */
-  advance(now: Millis, budget: RetryBudget): void {
+  /** Updates the measured rate at which the queue empties. Call it after all requests that can be sent have left. */
+  measureRate(now: Millis): void {
     this.#waitEstimator.update(this.#dequeued, this.#queued, now);
     this.#dequeued = 0;
+  }
+
+  /** Queues the requests whose retry delay is over. */
+  advance(now: Millis, budget: RetryBudget): void {
+    if (this.#delayed.size === 0 && !this.needsRetryToken) return;
     for (const request of this.#open.dueBy(now)) {
       if (request.lane === this.#delayed) this.#endDelay(request);
     }

@@ -66,6 +66,7 @@ export class PendingRequests {
 
   /** Returns the requests whose retry timer or deadline is due at `now`, sorted by id. */
   dueBy(now: Millis): PendingRequest[] {
+    if (this.nextDue > now) return [];
     const due = this.#deadlines.dueBy(now).flatMap((slot) => this.#slots[slot] ?? []);
     return due.toSorted((a, b) => a.id - b.id);
   }

@@ -21,14 +21,17 @@ export interface Routes {
   readonly writeLink: NodeConnection | null;
 }
 
-export function computeRoutes(all: Iterable<NodeConnection>, leaderId: string | null, now: Millis): Routes {
-  const links = [...all];
+export function computeRoutes(
+  links: readonly NodeConnection[],
+  leaderId: string | null,
+  now: Millis,
+): Routes {
   const usable = links.filter((link) => !link.leaving && !link.isSuspect(now));
   const leader = usable.find((link) => link.nodeId === leaderId) ?? null;
   return {
     links: usable,
     leader,
-    term: Math.max(0, ...links.map(({ view }) => (view.leader === null ? 0 : view.term))),
+    term: links.reduce((term, { view }) => (view.leader === null ? term : Math.max(term, view.term)), 0),
     writeLink: leader ?? usable.find((link) => usable.length === 1 || link.forwardsWrites) ?? null,
   };
 }
