@@ -423,8 +423,8 @@ export class Listener {
     this.#chunkGuard.identified.add(socket);
     if (this.#http.remove(socket)) this.#admit(socket, this.#pending);
     this.#webSockets.add(webSocket, request, () => this.#pending.remove(socket));
-    trackPartialMessages(webSocket, socket);
     this.#options.onConnection(webSocket, request);
+    if (webSocket.listenerCount('unfinished') > 0) trackPartialMessages(webSocket, socket);
   }
 
   #checkHttp2Request(request: AnyRequest): HttpRejection | null {

@@ -62,6 +62,10 @@ export class FrameAssembler {
     return frame;
   }
 
+  get isIncomplete(): boolean {
+    return this.#pieces.length > 0;
+  }
+
   /** Returns true if a piece has arrived since the last call and the frame is still incomplete. */
   takeProgress(): boolean {
     const hasGrown = this.#hasGrown;

@@ -56,12 +56,12 @@ export interface LinkOwner<Link> {
   /** Called on an incoming connection after this node has accepted the peer's hello, and before it sends its own. */
   onHelloAccepted(link: Link, hello: PeerHello): void;
   onUp(hello: PeerHello): void;
-  onMessages(link: Link, onMessages: readonly PeerMessage[]): void;
+  onMessages(link: Link, messages: readonly PeerMessage[]): void;
   /** Reports the settings that differ between the two nodes but do not prevent the connection, one sentence each. */
   onSettingsMismatch(hello: PeerHello, sentences: readonly string[]): void;
   handleJoinRequest(link: Link, request: JoinRequest): PeerMessage;
   /** Called when this node has refused the peer. */
-  onPeerRejected(hello: PeerHello, onPeerRejected: HandshakeRejected): void;
+  onPeerRejected(hello: PeerHello, rejection: HandshakeRejected): void;
   /** Called when the peer has refused this node. */
   onRejectedByPeer(link: Link, rejection: RejectMessage): void;
   onInvalidFrame(link: Link, reason: string): void;

@@ -17,8 +17,9 @@ export interface LinkTuning extends OutboxLimits {
   readonly minBackoffMs: number;
   readonly maxBackoffMs: number;
   /**
-   * A connection is closed if no frame arrives for this many heartbeat intervals. Under packet loss the limit is up to
-   * three times as high (src/raft/state/heartbeat-gaps.ts).
+   * A connection is closed if no frame arrives for this many heartbeat intervals, which is noticed up to
+   * `HEALTHY_TICK_HEARTBEATS` later. Under packet loss the limit is up to three times as high
+   * (src/raft/state/heartbeat-gaps.ts).
    */
   readonly maxSilentHeartbeats: number;
   /**
@@ -72,6 +73,12 @@ export const LINK_TUNING: LinkTuning = {
   bufferedBytesSoft: 16 * MIB,
   bufferedBytesHard: 32 * MIB,
 };
+
+/**
+ * While all connections are healthy, they are checked and pinged once in this many heartbeat intervals; otherwise in
+ * each. Every check and every ping wakes an idle process.
+ */
+export const HEALTHY_TICK_HEARTBEATS = 2;
 
 /** Returns how long to wait for a peer's next handshake message. Argument and result are in heartbeat intervals. */
 export function handshakeTimeoutHeartbeats(tuning: LinkTuning, roundTripHeartbeats: number): number {

@@ -27,7 +27,6 @@ export type EnqueueResult = 'queued' | 'dropped' | 'overflow';
 export class Outbox {
   readonly #limits: OutboxLimits;
   #messages: PeerMessage[] = [];
-  #sizes: number[] = [];
   #bytes = 0;
 
   constructor(limits: OutboxLimits) {
@@ -47,35 +46,31 @@ export class Outbox {
     const waiting = this.#bytes + inSocket;
     if (waiting > this.#limits.bufferedBytesHard) return message.type === 'raft' ? 'dropped' : 'overflow';
     if (waiting > this.#limits.bufferedBytesSoft && carriesEntries(message)) return 'dropped';
-    const bytes = estimatedBytes(message);
     this.#messages.push(message);
-    this.#sizes.push(bytes);
-    this.#bytes += bytes;
+    this.#bytes += estimatedBytes(message);
     return 'queued';
   }
 
   /** Empties the outbox and returns its messages in order, grouped into frames. */
   takeFrames(): readonly (readonly PeerMessage[])[] {
-    const [messages, sizes] = [this.#messages, this.#sizes];
+    const messages = this.#messages;
+    if (messages.length === 0) return [];
     const whole = this.#bytes <= this.#limits.frameBytesTarget;
     this.#messages = [];
-    this.#sizes = [];
     this.#bytes = 0;
-    if (messages.length === 0) return [];
-    return whole ? [messages] : splitIntoFrames(messages, sizes, this.#limits.frameBytesTarget);
+    return whole ? [messages] : splitIntoFrames(messages, this.#limits.frameBytesTarget);
   }
 }
 
 function splitIntoFrames(
   messages: readonly PeerMessage[],
-  sizes: readonly number[],
   bytesTarget: number,
 ): readonly (readonly PeerMessage[])[] {
   const frames: PeerMessage[][] = [];
   let open: PeerMessage[] = [];
   let openBytes = 0;
-  messages.forEach((message, at) => {
-    const bytes = sizes[at] ?? 0;
+  for (const message of messages) {
+    const bytes = estimatedBytes(message);
     if (open.length > 0 && openBytes + bytes > bytesTarget) {
       frames.push(open);
       open = [];
@@ -83,7 +78,7 @@ function splitIntoFrames(
     }
     open.push(message);
     openBytes += bytes;
-  });
+  }
   return [...frames, open];
 }
 

@@ -16,7 +16,7 @@ import type { FramePiece } from './frame-pieces.ts';
 import type { FrameSocket } from '../sockets/frame-socket.ts';
 import type { HandshakeRejected } from './handshake.ts';
 import type { LinkCounters, LinkCloseReason, LinkOwner, RemoteEnd, RejectMessage } from './link-owner.ts';
-import { handshakeTimeoutHeartbeats } from './link-tuning.ts';
+import { handshakeTimeoutHeartbeats, HEALTHY_TICK_HEARTBEATS } from './link-tuning.ts';
 import { Outbox } from './outbox.ts';
 import { CLOSE_GOING_AWAY, CLOSE_POLICY, closeWith } from '../sockets/socket-options.ts';
 
@@ -40,7 +40,7 @@ interface PeerLinkParts {
   readonly socket: FrameSocket;
   readonly remote: RemoteEnd;
   readonly owner: LinkOwner<PeerLink>;
-  readonly maxResponseTicks: number;
+  readonly maxResponseHeartbeats: number;
 }
 
 export class PeerLink {
@@ -64,14 +64,15 @@ export class PeerLink {
    * How long to wait for the peer's next handshake message, in heartbeat intervals. The actual timeout is the larger of
    * this value and the idle timeout of an established connection.
    */
-  #maxResponseTicks: number;
-  #silentTicks = 0;
-  #stalledTicks = 0;
-  #sentSinceTick = false;
+  #maxResponseHeartbeats: number;
+  /** 0 if a frame has arrived since the last tick. The interval in which it arrived then counts as one heartbeat. */
+  #silentHeartbeats = 0;
+  #stalledHeartbeats = 0;
+  #framesSinceTick = 0;
 
-  constructor({ socket, remote, owner, maxResponseTicks }: PeerLinkParts) {
+  constructor({ socket, remote, owner, maxResponseHeartbeats }: PeerLinkParts) {
     this.remote = remote;
-    this.#maxResponseTicks = maxResponseTicks;
+    this.#maxResponseHeartbeats = maxResponseHeartbeats;
     this.#socket = socket;
     this.#owner = owner;
     this.#outbox = new Outbox(owner.tuning);
@@ -96,9 +97,14 @@ export class PeerLink {
     return this.#phase.name === 'up';
   }
 
-  /** Whether the connection is up and has received a frame within about the last heartbeat interval. */
+  /** Whether the connection is up and has received a frame within about the last two ticks. */
   get isRecentlyActive(): boolean {
-    return this.isUp && this.#silentTicks <= 1;
+    return this.isUp && this.#silentHeartbeats <= 1 + HEALTHY_TICK_HEARTBEATS;
+  }
+
+  /** Whether no timeout is near and no large frame is arriving, so that the next tick may come later. */
+  get isHealthy(): boolean {
+    return this.isRecentlyActive && this.#stalledHeartbeats === 0 && !this.#partial.isIncomplete;
   }
 
   /** The unsent bytes in the outbox and in the socket's buffer. */
@@ -116,39 +122,40 @@ export class PeerLink {
   }
 
   flush(): void {
-    if (!this.isUp) return;
+    if (this.#outbox.bytes === 0 || !this.isUp) return;
     for (const messages of this.#outbox.takeFrames()) this.#sendFrame(messages);
   }
 
   /**
-   * Checks the timeouts, and sends a ping if the connection is idle. Called once per heartbeat interval. The idle
-   * timeout counts these calls instead of elapsed time, so that a pause of this process is not blamed on the peer.
+   * Checks the timeouts, and sends a ping if the connection is idle. `heartbeats` is the planned time since the last
+   * call. The timeouts add these up instead of reading the clock, so that a pause of this process is not blamed on the
+   * peer.
    */
-  tick(): void {
+  tick(heartbeats: number): void {
     if (this.#hasEnded()) return;
     const { maxStalledHeartbeats, bufferedBytesHard } = this.#owner.tuning;
-    this.#silentTicks += 1;
+    this.#silentHeartbeats += this.#silentHeartbeats === 0 ? 1 : heartbeats;
     // `>` and not `>=`: the first tick may come right after the last frame, so it does not count as a full interval.
-    if (this.#silentTicks > this.#maxSilentTicks()) return this.terminate('silent');
-    this.#stalledTicks = this.bufferedBytes > bufferedBytesHard ? this.#stalledTicks + 1 : 0;
-    if (this.#stalledTicks > maxStalledHeartbeats) return this.terminate('stalled');
+    if (this.#silentHeartbeats > this.#maxSilentHeartbeats()) return this.terminate('silent');
+    this.#stalledHeartbeats = this.bufferedBytes > bufferedBytesHard ? this.#stalledHeartbeats + 1 : 0;
+    if (this.#stalledHeartbeats > maxStalledHeartbeats) return this.terminate('stalled');
     if (this.#partial.takeProgress()) {
       // A large frame from the peer is still arriving, and the peer's heartbeats and responses are queued behind it.
       // Each node could therefore conclude that the other has failed. As a sign of life, send an `arriving` message to
       // the peer, and also deliver one to this node as if the peer had sent it.
       this.#sendFrame(ARRIVING);
       this.#owner.onMessages(this, ARRIVING);
-    } else if (this.#phase.name !== 'greeting' && !this.#sentSinceTick) {
+    } else if (this.#phase.name !== 'greeting' && this.#framesSinceTick < heartbeats) {
       // Ping an idle connection, even while this node still waits for the last handshake message. The peer considers
       // the connection up as soon as it has sent that message, so its idle timeout is already running.
       this.#sendFrame(PING);
     }
-    this.#sentSinceTick = false;
+    this.#framesSinceTick = 0;
   }
 
-  #maxSilentTicks(): number {
+  #maxSilentHeartbeats(): number {
     const usual = this.#owner.tuning.maxSilentHeartbeats * this.#owner.timeoutMultiplier();
-    return this.isUp ? usual : Math.max(usual, this.#maxResponseTicks);
+    return this.isUp ? usual : Math.max(usual, this.#maxResponseHeartbeats);
   }
 
   /**
@@ -181,9 +188,9 @@ export class PeerLink {
     if (this.#phase.name === 'ended') return;
     if (!isBinary || !(data instanceof Uint8Array)) return this.#closeAsInvalid('a text frame');
     if (this.#phase.name === 'greeting') {
-      this.#maxResponseTicks = handshakeTimeoutHeartbeats(this.#owner.tuning, this.#silentTicks);
+      this.#maxResponseHeartbeats = handshakeTimeoutHeartbeats(this.#owner.tuning, this.#silentHeartbeats);
     }
-    this.#silentTicks = 0;
+    this.#silentHeartbeats = 0;
     this.counters.framesReceived += 1;
     this.counters.bytesReceived += data.length;
     this.#read(data, 'whole');
@@ -303,7 +310,7 @@ export class PeerLink {
 
   #sendFrame(messages: readonly PeerMessage[]): void {
     const frame = encodePeerMessages(messages);
-    this.#sentSinceTick = true;
+    this.#framesSinceTick += 1;
     if (frame.length > MAX_WHOLE_FRAME_BYTES) {
       for (const piece of splitFrame(frame)) this.#sendFrame([piece]);
       return;
@@ -319,6 +326,6 @@ function isPiece(message: PeerMessage): message is FramePiece {
   return message.type === 'piece';
 }
 
-function isPayload(message: PeerMessage): boolean {
-  return !['ping', 'reject', 'hello', 'piece'].includes(message.type);
+function isPayload({ type }: PeerMessage): boolean {
+  return type !== 'ping' && type !== 'piece' && type !== 'reject' && type !== 'hello';
 }

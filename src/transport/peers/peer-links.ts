@@ -19,7 +19,7 @@ import {
   createHello,
 } from './handshake.ts';
 import type { LinkCloseReason, LinkOwner, RemoteEnd } from './link-owner.ts';
-import { handshakeTimeoutHeartbeats, linkTuning } from './link-tuning.ts';
+import { handshakeTimeoutHeartbeats, HEALTHY_TICK_HEARTBEATS, linkTuning } from './link-tuning.ts';
 import type { LinkTuning } from './link-tuning.ts';
 import { PeerLink } from './peer-link.ts';
 import { groupAddressesByPeer } from './peer-links-io.ts';
@@ -75,7 +75,7 @@ export class PeerLinks {
   #level: number;
   #state: 'new' | 'running' | 'closed' = 'new';
   #cancelTick: Cancel = () => {};
-  #ticks = 0;
+  #windowHeartbeats = 0;
   #rejected = 0;
   #invalidFrames = 0;
   #messagesDropped = 0;
@@ -105,7 +105,7 @@ export class PeerLinks {
       throw new Error(`cannot start the peer links: they are already ${this.#state}`);
     this.#state = 'running';
     for (const slot of this.#slots.values()) slot.dialler?.start();
-    this.#cancelTick = this.#clock.schedule(this.#options.heartbeatMs, this.#tick);
+    this.#scheduleTick(1);
   }
 
   /** Takes over an incoming connection. `certified` is the node id in the peer's certificate; null without TLS. */
@@ -247,12 +247,12 @@ export class PeerLinks {
     const options = { id, maxFrameBytes, random, clock: this.#clock, tuning: this.#tuning, dial };
     const handlers = {
       onOpen: (socket: FrameSocket, roundTripMs: number) => {
-        const maxResponseTicks = handshakeTimeoutHeartbeats(
+        const maxResponseHeartbeats = handshakeTimeoutHeartbeats(
           this.#tuning,
           roundTripMs / this.#options.heartbeatMs,
         );
         const other = { dialled: id, certified: null };
-        slot.link = this.#connect(socket, other, maxResponseTicks);
+        slot.link = this.#connect(socket, other, maxResponseHeartbeats);
       },
       onWrongServer: (address: Endpoint, reason: string) =>
         this.#warn(wrongServerWarning(id, address, reason)),
@@ -271,20 +271,32 @@ export class PeerLinks {
     return slot;
   }
 
-  #connect(socket: FrameSocket, other: RemoteEnd, maxResponseTicks: number): PeerLink {
-    const link = new PeerLink({ socket, remote: other, owner: this.#owner, maxResponseTicks });
+  #connect(socket: FrameSocket, other: RemoteEnd, maxResponseHeartbeats: number): PeerLink {
+    const link = new PeerLink({ socket, remote: other, owner: this.#owner, maxResponseHeartbeats });
     this.#connections.set(socket, link);
     socket.on('close', () => this.#connections.delete(socket));
     return link;
   }
 
-  readonly #tick = (): void => {
-    this.#cancelTick = this.#clock.schedule(this.#options.heartbeatMs, this.#tick);
-    this.#ticks += 1;
-    for (const link of this.#connections.values()) link.tick();
-    if (this.#ticks % REPLACEMENT_WINDOW_HEARTBEATS > 0) return;
+  #scheduleTick(heartbeats: number): void {
+    this.#cancelTick = this.#clock.schedule(heartbeats * this.#options.heartbeatMs, () =>
+      this.#tick(heartbeats),
+    );
+  }
+
+  #tick(heartbeats: number): void {
+    let isHealthy = this.#owner.timeoutMultiplier() === 1;
+    for (const link of this.#connections.values()) {
+      link.tick(heartbeats);
+      isHealthy &&= link.isHealthy;
+    }
+    // A handler of a closed connection may have closed this object.
+    if (this.#state === 'running') this.#scheduleTick(isHealthy ? HEALTHY_TICK_HEARTBEATS : 1);
+    this.#windowHeartbeats += heartbeats;
+    if (this.#windowHeartbeats < REPLACEMENT_WINDOW_HEARTBEATS) return;
+    this.#windowHeartbeats = 0;
     for (const slot of this.#slots.values()) slot.replacements = 0;
-  };
+  }
 
   #createLinkOwner(): LinkOwner<PeerLink> {
     const { self, maxFrameBytes } = this.#options;
@@ -298,9 +310,9 @@ export class PeerLinks {
           hello,
         ),
       createHello: (peer) => createHello({ self, genesis: this.#genesis }, peer),
-      onHelloAccepted: (link, hello) => this.#onHelloAccepted(link, this.#toReplayedRequest(hello.nodeId)),
+      onHelloAccepted: (link, hello) => this.#onHelloAccepted(link, this.#slotOf(hello.nodeId)),
       onUp: (hello) => {
-        this.#toReplayedRequest(hello.nodeId).dialler?.resetBackoff();
+        this.#slotOf(hello.nodeId).dialler?.resetBackoff();
         this.#handlers.onUp(hello.nodeId, hello);
       },
       onMessages: (link, messages) => this.#handlers.onMessages(peerOf(link) ?? '', messages),
@@ -353,7 +365,7 @@ export class PeerLinks {
   /**
    * Returns the state kept for a peer whose hello was accepted. It always exists, because only members are accepted.
    */
-  #toReplayedRequest(id: string): PeerSlot {
+  #slotOf(id: string): PeerSlot {
     const slot = this.#slots.get(id);
     if (slot === undefined) throw new Error(`accepted a hello from ${id}, which is not a known peer`);
     return slot;

@@ -79,10 +79,10 @@ test('a closed socket is reported at once on both sides, and the link is restore
   expect(clock.now() - cutAt).toBeLessThanOrEqual(600);
 });
 
-test('a silent network is detected on both sides after 10 heartbeats, and a repaired one is used within 600 ms', async () => {
+test('a silent network is detected on both sides after 10 to 12 heartbeats, and a repaired one is used within 600 ms', async () => {
   await using network = await pair();
   const { n1, n2, clock, net } = network;
-  await beat(clock, 2);
+  await beat(clock, 3);
   await until(
     'the last pings',
     () => heard(n2, 'n1') === sent(n1, 'n2') && heard(n1, 'n2') === sent(n2, 'n1'),
@@ -90,7 +90,7 @@ test('a silent network is detected on both sides after 10 heartbeats, and a repa
   net.silence();
   await beat(clock, 10);
   expect([n1.links.isUp('n2'), n2.links.isUp('n1')]).toEqual([true, true]);
-  await beat(clock, 1);
+  await beat(clock, 2);
   expect(n1.told).toEqual(['up n2', 'down n2 silent']);
   expect(n2.told).toEqual(['up n1', 'down n1 silent']);
   // Long enough for the pauses between attempts to reach their maximum.
@@ -102,13 +102,13 @@ test('a silent network is detected on both sides after 10 heartbeats, and a repa
   expect(clock.now() - healedAt).toBeLessThanOrEqual(600);
 });
 
-test('an idle link sends one ping per heartbeat, and a busy one none', async () => {
+test('an idle link sends one ping in two heartbeats, and a busy one none', async () => {
   await using network = await pair();
   const { n1, n2, clock } = network;
   await beat(clock, 1);
   const idle = sent(n1, 'n2');
   await beat(clock, 10);
-  expect(sent(n1, 'n2') - idle).toBe(10);
+  expect(sent(n1, 'n2') - idle).toBe(5);
   const busy = sent(n1, 'n2');
   for (let batch = 0; batch < 10; batch += 1) {
     n1.links.send('n2', question(batch));
