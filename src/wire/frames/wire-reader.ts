@@ -19,13 +19,17 @@ export class InvalidFrameError extends Error {
  */
 const MAX_DEPTH = 16;
 
+const TRUNCATED = 'the frame is truncated';
+
+/** Converts the bytes of one number. Most frames have a few numbers, and a `DataView` of each frame costs more. */
+const SCRATCH = new DataView(new ArrayBuffer(8));
+
 /**
  * Reads the MessagePack values of a frame in order. Byte strings are returned as views of the frame, so they keep the
  * frame in memory unless the caller copies them. The methods throw `InvalidFrameError` for invalid input.
  */
 export class WireReader {
   readonly #bytes: Uint8Array;
-  readonly #view: DataView;
   readonly #maxElements: number;
   #elements = 0;
   /** The current nesting depth: the number of lists that were entered and not left yet. */
@@ -34,7 +38,6 @@ export class WireReader {
 
   constructor(bytes: Uint8Array, maxElements: number) {
     this.#bytes = bytes;
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     this.#maxElements = maxElements;
   }
 
@@ -74,9 +77,9 @@ export class WireReader {
    */
   peekFirstElement(): WireValue {
     const { at, elements, depth } = this;
-    const peekFirstElement = this.enterList() > 0 ? this.read() : null;
+    const first = this.enterList() > 0 ? this.read() : null;
     this.rewind(at, elements, depth);
-    return peekFirstElement;
+    return first;
   }
 
   /** If the next value is nil, consumes it and returns true. Otherwise consumes nothing and returns false. */
@@ -140,7 +143,6 @@ export class WireReader {
   }
 
   #readByTypeByte(type: number): WireValue {
-    const view = this.#view;
     switch (type) {
       case 0xc0:
         return null;
@@ -163,15 +165,15 @@ export class WireReader {
       case 0xce:
         return this.#uint32();
       case 0xcf:
-        return view.getBigUint64(this.#take(8));
+        return this.#scratch(8).getBigUint64(0);
       case 0xd0:
-        return view.getInt8(this.#take(1));
+        return this.#scratch(1).getInt8(0);
       case 0xd1:
-        return view.getInt16(this.#take(2));
+        return this.#scratch(2).getInt16(0);
       case 0xd2:
-        return view.getInt32(this.#take(4));
+        return this.#scratch(4).getInt32(0);
       case 0xd3:
-        return view.getBigInt64(this.#take(8));
+        return this.#scratch(8).getBigInt64(0);
       case 0xd9:
         return this.#text(this.#byte());
       case 0xda:
@@ -194,7 +196,7 @@ export class WireReader {
   }
 
   #float(): number {
-    const value = this.#view.getFloat64(this.#take(8));
+    const value = this.#scratch(8).getFloat64(0);
     // Accept only safe integers. Negative zero is refused too, because it would not survive being encoded again.
     if (Number.isSafeInteger(value) && !Object.is(value, -0)) return value;
     throw new InvalidFrameError('unexpected float in a frame');
@@ -216,15 +218,25 @@ export class WireReader {
   }
 
   #byte(): number {
-    return this.#bytes[this.#take(1)] ?? 0;
+    const byte = this.#bytes[this.#at];
+    if (byte === undefined) throw new InvalidFrameError(TRUNCATED);
+    this.#at += 1;
+    return byte;
   }
 
   #uint16(): number {
-    return this.#view.getUint16(this.#take(2));
+    return this.#scratch(2).getUint16(0);
   }
 
   #uint32(): number {
-    return this.#view.getUint32(this.#take(4));
+    return this.#scratch(4).getUint32(0);
+  }
+
+  /** Consumes the `count` bytes of a number, and returns `SCRATCH` with a copy of them at its start. */
+  #scratch(count: number): DataView {
+    const from = this.#take(count);
+    for (let at = 0; at < count; at += 1) SCRATCH.setUint8(at, this.#bytes[from + at] ?? 0);
+    return SCRATCH;
   }
 
   /**
@@ -234,7 +246,7 @@ export class WireReader {
   #take(count: number): number {
     const at = this.#at;
     this.#at = at + count;
-    if (this.#at > this.#bytes.length) throw new InvalidFrameError('the frame is truncated');
+    if (this.#at > this.#bytes.length) throw new InvalidFrameError(TRUNCATED);
     return at;
   }
 }

@@ -220,8 +220,11 @@ function estimateDecodeCost(message: ReceivedMessage, length: number): number {
   return peekOperationType(message.operation) === 'txn' ? txnCost : 0;
 }
 
-function withMaxElements(frameLimits: FrameLimits): FrameLimits {
-  return { maxElements: MAX_CLIENT_FRAME_ELEMENTS, ...frameLimits };
+function withMaxElements({
+  maxFrameBytes,
+  maxElements = MAX_CLIENT_FRAME_ELEMENTS,
+}: FrameLimits): FrameLimits {
+  return { maxFrameBytes, maxElements };
 }
 
 export function encodeServerMessages(messages: readonly ServerMessage[]): Uint8Array {
