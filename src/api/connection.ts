@@ -52,7 +52,7 @@ export interface ApiConnection {
 export interface ProtocolAdapter {
   /** The bytes of responses that the client has not read yet. While there are too many, the node holds back others. */
   readonly unsentBytes: number;
-  /** Takes the responses of one event-loop turn, in order. `bytes` is their estimated size; 0 for a WebSocket. */
+  /** Takes the responses of one event-loop turn, in order. `bytes` is their estimated size. */
   deliver(responses: readonly ApiResponse[], bytes: number): void;
   /** Reports that the client has fallen behind in reading its responses, or has caught up. */
   setSlow?(isSlow: boolean): void;

@@ -120,11 +120,13 @@ export class ClientMemory implements ResponseMemory {
 
   /** Sets the memory that a client holds now: `sentBytes` in its socket's send buffer, and `waitingBytes` elsewhere. */
   setUsage(reservation: Reservation, sentBytes: number, waitingBytes = reservation.waitingBytes): void {
-    if (!reservation.isOpen) return;
-    const change = sentBytes + waitingBytes - reservation.bytes;
+    const before = reservation.bytes;
+    // Usually the kernel takes each frame at once, so that the client holds nothing before and after.
+    if (!reservation.isOpen || before + sentBytes + waitingBytes === 0) return;
+    const change = sentBytes + waitingBytes - before;
     const hasProgressed =
       reservation.use === 'requests'
-        ? reservation.bytes === 0 || change < 0
+        ? before === 0 || change < 0
         : reservation.sentBytes === 0 || sentBytes < reservation.sentBytes;
     if (hasProgressed) reservation.lastProgressAt = this.#clock.now();
     this.#pools[reservation.use].reserve(reservation.account, change);

@@ -11,7 +11,6 @@ import { maxClientFrameBytes } from '../../wire/defaults.ts';
 import type { ErrorCode, QuorateError } from '../../wire/errors.ts';
 import type { InvalidRequest, ReceivedMessage } from '../../wire/messages/client-protocol.ts';
 import type { ClientMemory, Reservation } from './client-memory.ts';
-import { groupByBytes } from '../requests/group-by-bytes.ts';
 import type { HostClock } from '../host/node-host.ts';
 import type { ConnectionId, LoopEvent } from '../loop/loop-io.ts';
 import { messageBytes } from './message-bytes.ts';
@@ -251,15 +250,18 @@ export class ClientPort {
 }
 
 /** Passes a client's queued messages to its adapter, until that holds more than `maxUnsentBytes`. */
-function deliver({ info, adapter, outbox }: PortClient, maxUnsentBytes: number): void {
-  let count = 0;
-  for (const messages of groupByBytes(outbox, bytesOf, FRAME_BYTES)) {
-    if (adapter.unsentBytes > maxUnsentBytes) break;
-    // A WebSocket counts the bytes of its frames, so the estimate is not computed a second time for it.
-    adapter.deliver(messages, info.protocol === 'websocket' ? 0 : totalBytes(messages));
-    count += messages.length;
+function deliver({ adapter, outbox }: PortClient, maxUnsentBytes: number): void {
+  while (outbox.length > 0 && adapter.unsentBytes <= maxUnsentBytes) {
+    let count = 0;
+    let bytes = 0;
+    for (const message of outbox) {
+      const size = bytesOf(message);
+      if (count > 0 && bytes + size > FRAME_BYTES) break;
+      count += 1;
+      bytes += size;
+    }
+    adapter.deliver(outbox.splice(0, count), bytes);
   }
-  outbox.splice(0, count);
 }
 
 function bytesOf(message: ApiResponse): number {

@@ -93,6 +93,8 @@ export class ClusterMembers {
    * initial membership applies.
    */
   #latestCommitted: MembershipAt | null;
+  /** The membership of the genesis record, once there is one. Every write asks for its feature level. */
+  #founders: MembershipAt | null = null;
   readonly #moved = new MovedMembers();
   /** The addresses of the members that have greeted this node while it was empty, by name. */
   readonly #greeters = new Map<string, string>();
@@ -110,7 +112,9 @@ export class ClusterMembers {
 
   /** The newest committed membership; null while this node is not a member of a cluster. */
   get #committed(): MembershipAt | null {
-    return this.#latestCommitted ?? (this.#genesis === null ? null : genesisMembership(this.#genesis));
+    if (this.#latestCommitted !== null) return this.#latestCommitted;
+    this.#founders ??= this.#genesis === null ? null : genesisMembership(this.#genesis);
+    return this.#founders;
   }
 
   /** The voters of the newest committed membership. */

@@ -57,6 +57,7 @@ export interface ForkDetectorOptions {
 }
 
 interface PeerHistory {
+  readonly name: string;
   /** The peer's latest report; null until the first. */
   received: LogHistoryMessage | null;
   /** The last run of the outline that was last sent on this link. */
@@ -105,7 +106,7 @@ export class ForkDetector {
   }
 
   linkUp(peer: MemberId): void {
-    this.#links.set(peer, { received: null, lastSentRun: null, isForked: false });
+    this.#links.set(peer, { name: nameOf(peer), received: null, lastSentRun: null, isForked: false });
     this.#sendReport(peer);
   }
 
@@ -129,10 +130,10 @@ export class ForkDetector {
     if (link.received === null) return false;
     const wasForked = link.isForked;
     // This node's own log changes too, so an earlier report is compared again.
-    link.isForked = this.#compare(nameOf(peer), link.received, report !== undefined);
+    link.isForked = this.#compare(link.name, link.received, report !== undefined);
     if (link.isForked && !wasForked) this.#sendReport(peer);
     if (!link.isForked && report !== undefined && this.#options.raft() !== null)
-      this.#alarms.delete(nameOf(peer));
+      this.#alarms.delete(link.name);
     return link.isForked;
   }
 
@@ -147,10 +148,10 @@ export class ForkDetector {
     if (memberSince === null) return report?.type === 'forked' ? UNDECIDED : ordinary();
     if (report === null || outline === null) return UNDECIDED;
     if (this.#compare(nodeId, { type: 'outline', outline }, true) || report.type === 'forked') return report;
-    const respondToJoin = ordinary();
+    const response = ordinary();
     // A node that is still catching up may know of the sender's removal, but cannot see a fork beyond its own log.
-    const isFenced = respondToJoin.type === 'reject' && respondToJoin.code === 'EPOCH_FENCED';
-    return isFenced && report.outline.committed < outline.committed ? UNDECIDED : respondToJoin;
+    const isFenced = response.type === 'reject' && response.code === 'EPOCH_FENCED';
+    return isFenced && report.outline.committed < outline.committed ? UNDECIDED : response;
   }
 
   /** Judges the report with which a peer has answered this node's join request. */
@@ -164,8 +165,8 @@ export class ForkDetector {
    */
   poll(): void {
     for (const [peer, { isForked }] of this.#links) if (isForked) this.#sendReport(peer);
-    const agreeing = [...this.#links].flatMap(([peer, link]) =>
-      link.received === null || link.isForked ? [] : nameOf(peer),
+    const agreeing = [...this.#links.values()].flatMap((link) =>
+      link.received === null || link.isForked ? [] : link.name,
     );
     const now = this.#options.clock.now();
     for (const [name, { lastContactAt }] of this.#alarms) {
