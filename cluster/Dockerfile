@@ -26,7 +26,7 @@ EXPOSE 7400 7401
 HEALTHCHECK --interval=5s --timeout=3s --start-period=10s \
   CMD ["node", "-e", "fetch('http://127.0.0.1:7400/livez').then((r) => process.exit(r.ok || r.status === 426 ? 0 : 1), () => process.exit(1))"]
 
-# The process is the container's first and handles SIGTERM itself: a leader hands over before it goes.
+# The process is the container's first and handles SIGTERM itself: a leader transfers leadership before it stops.
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["node", "/app/dist/bin/quorate.js"]
 CMD ["start"]

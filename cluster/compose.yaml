@@ -2,7 +2,7 @@
 x-node: &node
   image: quorate
   restart: unless-stopped
-  # A node hands over leadership and answers open requests, which takes far less.
+  # A node transfers leadership and answers open requests, which takes far less.
   stop_grace_period: 30s
   depends_on:
     certs: { condition: service_completed_successfully }

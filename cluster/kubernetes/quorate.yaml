@@ -51,7 +51,7 @@ spec:
     metadata:
       labels: { app: quorate }
     spec:
-      # A node hands over leadership and answers open requests, which takes far less.
+      # A node transfers leadership and answers open requests, which takes far less.
       terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
@@ -108,7 +108,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
           lifecycle:
-            # Meanwhile the service stops sending new clients here. SIGTERM, which follows, hands over leadership.
+            # Meanwhile the service stops sending new clients here. SIGTERM, which follows, transfers leadership.
             preStop:
               exec: { command: [node, -e, "setTimeout(() => {}, 3_000)"] }
           securityContext:

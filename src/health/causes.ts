@@ -52,7 +52,7 @@ const TABLE = {
     check: 'fails',
     meaning: 'The nodes have different states, and none has a majority.',
   },
-  'node-contested': { level: 'critical', check: 'fails', meaning: 'Two processes run as the same node.' },
+  'node-duplicate': { level: 'critical', check: 'fails', meaning: 'Two processes run as the same node.' },
   'disk-full': {
     level: 'critical',
     check: 'fails',

@@ -252,7 +252,7 @@ export function checkStateIntegrity({ present }: ClusterFacts): readonly Finding
   const duplicates = [...new Set(present.flatMap(({ status }) => status.duplicateIds))].map((id): Finding => {
     const what = `two processes run as ${id}, one of them with a copy of its data: stop one of them`;
     return {
-      cause: 'node-contested',
+      cause: 'node-duplicate',
       nodes: [id],
       what,
       command: `pgrep -af -- '--id ${id} '   # on each machine that may run it`,

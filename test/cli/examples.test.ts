@@ -55,7 +55,7 @@ async function greetsEverybodyOnce(cluster: Cluster, db: Database): Promise<void
 async function limitsTheRate(cluster: Cluster): Promise<void> {
   await using program = example('rate-limiter', cluster);
   // One whole window, in which exactly five requests pass, and the beginning of the next one.
-  await program.prints(/(?:^|refused\n)(?:passed\n){5}(?:refused\n)+passed\n/u);
+  await program.prints(/(?:^|rejected\n)(?:passed\n){5}(?:rejected\n)+passed\n/u);
 }
 
 async function knowsWhoServes(cluster: Cluster): Promise<void> {

@@ -88,7 +88,7 @@ test('a page of another origin cannot read from a node', async () => {
   const page = await browser.newPage();
   await page.goto(`http://127.0.0.1:${port}/`);
   const status = `http://${cluster.nodes[0]?.client}/v1/status`;
-  const told = await page.evaluate(`fetch(${JSON.stringify(status)}).then(() => 'told', () => 'refused')`);
+  const told = await page.evaluate(`fetch(${JSON.stringify(status)}).then(() => 'told', () => 'rejected')`);
   await page.close();
   stranger.close();
   expect(told).toBe('rejected');

@@ -41,9 +41,9 @@ test(
     });
     const tls = cluster.backend.clientKeys ?? expect.unreachable('there is TLS');
     const ca = await readFile(path.join(tls, 'ca.crt'));
-    const responses = async (url: string): Promise<true | undefined> =>
+    const responds = async (url: string): Promise<true | undefined> =>
       (await statusCode(url, ca)) === 200 ? true : undefined;
-    await waitFor('the proxy has found a node', async () => await responses(`https://${any}/readyz`));
+    await waitFor('the proxy has found a node', async () => await responds(`https://${any}/readyz`));
     await using direct = await connect(cluster.endpoints, { tls });
     await using db = await connect(`quorates://${any}`, { tls, discover: false });
 

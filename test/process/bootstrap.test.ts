@@ -79,7 +79,7 @@ test('a copy that runs beside its original is detected and reported, and no ackn
   await original.start();
   copy.launch(startArgs(copy, 'copied', cluster.backend.peers.replace(original.peer, copy.peer)));
   await waitFor('the others say that two processes take turns', () =>
-    others.some((node) => node.log.some((line) => line.includes('contested') && line.includes('WRONG_NODE')))
+    others.some((node) => node.log.some((line) => line.includes('duplicate') && line.includes('WRONG_NODE')))
       ? true
       : undefined,
   );

@@ -1,23 +1,23 @@
 import { expect, test } from 'vitest';
 
-import { fileCircles, folderCircles, LAW, unlawfulImports } from './import-law.ts';
+import { fileCircles, folderCircles, IMPORT_RULES, forbiddenImports } from './import-rules.ts';
 import { codeFiles, foldersIn, readText } from './repository.ts';
 import { importsOf } from './syntax.ts';
 
-test('imports point one way: every import in src is one that the law of its room allows', () => {
-  expect(codeFiles('src').flatMap(unlawfulImports)).toEqual([]);
+test('imports point one way: every import in src is one that the rules of its room allow', () => {
+  expect(codeFiles('src').flatMap(forbiddenImports)).toEqual([]);
 });
 
-test('every room has a row in the law', () => {
-  expect(foldersIn('src').filter((room) => LAW[room] === undefined)).toEqual([]);
+test('every room has a row in the rules', () => {
+  expect(foldersIn('src').filter((room) => IMPORT_RULES[room] === undefined)).toEqual([]);
 });
 
-test('the law has no cycle: nobody is used by whom it uses', () => {
+test('the rules have no cycle: nobody is used by whom it uses', () => {
   const reaches = (from: string, to: string): boolean =>
-    [...(LAW[from]?.uses ?? []), ...(LAW[from]?.knows ?? [])].some(
+    [...(IMPORT_RULES[from]?.uses ?? []), ...(IMPORT_RULES[from]?.knows ?? [])].some(
       (next) => next === to || reaches(next, to),
     );
-  expect(Object.keys(LAW).filter((room) => reaches(room, room))).toEqual([]);
+  expect(Object.keys(IMPORT_RULES).filter((room) => reaches(room, room))).toEqual([]);
 });
 
 test.each(foldersIn('src'))('src/%s has no import circle, neither of files nor of folders', (room) => {
@@ -86,12 +86,12 @@ test.each([
   ],
   ['src/cli/a.ts', `import { b } from '@scope/name/deep';`, 'cli may not use the package @scope/name'],
 ])('%s: %s is refused', (path, text, complaint) => {
-  expect(unlawfulImports({ path, text })).toEqual([`${path}:1: ${complaint}`]);
+  expect(forbiddenImports({ path, text })).toEqual([`${path}:1: ${complaint}`]);
 });
 
 test('a room that nobody has decided about is refused', () => {
-  expect(unlawfulImports({ path: 'src/attic/a.ts', text: '' })).toEqual([
-    'src/attic/a.ts: no row for the room attic in the import law',
+  expect(forbiddenImports({ path: 'src/attic/a.ts', text: '' })).toEqual([
+    'src/attic/a.ts: no row for the room attic in the import rules',
   ]);
 });
 
@@ -101,5 +101,5 @@ test.each([
   ['src/client/index.ts', `import { WebSocket } from 'ws'; import os from 'node:os';`],
   ['src/server/a.ts', `import { b } from '../raft/deep/b.ts'; import { c } from './c.ts';`],
 ])('%s: %s is allowed', (path, text) => {
-  expect(unlawfulImports({ path, text })).toEqual([]);
+  expect(forbiddenImports({ path, text })).toEqual([]);
 });

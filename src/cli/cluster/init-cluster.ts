@@ -14,7 +14,7 @@ const resultSchema = v.pipe(
 
 export type InitResult = v.InferOutput<typeof resultSchema>;
 
-export interface InitOptions {
+export interface InitClusterOptions {
   readonly timeoutMs: number;
   /** How long every node must have run. @default the node's own default */
   readonly minUptimeMs?: number;
@@ -29,7 +29,10 @@ const RESPONSE_GRACE_MS = 2_000;
 const TRANSIENT_CODES: ReadonlySet<string> = new Set(['UNAVAILABLE', 'SHUTTING_DOWN', 'TIMEOUT']);
 
 /** Founds a cluster, or returns the one that exists. Waits until the deadline for nodes that are starting. */
-export async function initCluster(connection: ConnectionSettings, options: InitOptions): Promise<InitResult> {
+export async function initCluster(
+  connection: ConnectionSettings,
+  options: InitClusterOptions,
+): Promise<InitResult> {
   const untilMs = performance.now() + options.timeoutMs;
   for (;;) {
     const result = await tryInit(connection, options, untilMs);
@@ -52,7 +55,7 @@ export async function fetchEndpointStatuses(
 
 async function tryInit(
   connection: ConnectionSettings,
-  options: InitOptions,
+  options: InitClusterOptions,
   untilMs: number,
 ): Promise<InitResult | QuorateError> {
   const responses = await fetchEndpointStatuses(connection);

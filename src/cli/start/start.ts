@@ -26,14 +26,18 @@ const RETRY_EVERY_MS = 1_000;
 /** How long a node that has ended waits for its log to be written. */
 const LOG_FLUSH_MS = 1_000;
 
-export interface StartOptions {
+export interface StartCommandOptions {
   /** If true, the node exits when its parent process does. File descriptor 3 must be a pipe from the parent. */
   readonly dieWithParent: boolean;
   /** The command line that started the node. */
   readonly commandLine: string;
 }
 
-export async function runStart(input: SettingsInput, io: Io, options: StartOptions): Promise<ExitCode> {
+export async function runStart(
+  input: SettingsInput,
+  io: Io,
+  options: StartCommandOptions,
+): Promise<ExitCode> {
   const { settings } = resolveSettings({ ...input, memoryBytes: machineMemoryBytes() });
   assertEnoughMemory(settings);
   const logStream = createLogStream(io);
@@ -62,7 +66,7 @@ async function runNode(
   settings: NodeSettings,
   io: Io,
   log: Logger,
-  options: StartOptions,
+  options: StartCommandOptions,
 ): Promise<ExitCode> {
   if (options.dieWithParent) dieWithParent();
   tuneV8(divideMemory(settings.memoryBytes).garbage);

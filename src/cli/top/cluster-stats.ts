@@ -66,7 +66,7 @@ export interface NodeStats {
   readonly memoryBytes: number | null;
 }
 
-export interface LeaderChange {
+export interface ObservedLeaderChange {
   readonly leader: string;
   readonly term: number;
   readonly msAgo: number;
@@ -84,7 +84,7 @@ export interface ClusterStats {
   readonly nodes: readonly NodeStats[];
   readonly findings: readonly Finding[];
   /** The latest changes of leader, newest first. */
-  readonly leaderChanges: readonly LeaderChange[];
+  readonly leaderChanges: readonly ObservedLeaderChange[];
 }
 
 const MAX_CHANGES = 5;
@@ -139,8 +139,8 @@ function computeNodeStats(
  * Merges the leader changes that all nodes report, because a node that has just started knows only the latest change.
  * If the nodes disagree on how long a change left the cluster leaderless, the longest duration is used.
  */
-function mergeLeaderChanges(nodes: readonly NodeReport[]): readonly LeaderChange[] {
-  const byTerm = new Map<number, LeaderChange>();
+function mergeLeaderChanges(nodes: readonly NodeReport[]): readonly ObservedLeaderChange[] {
+  const byTerm = new Map<number, ObservedLeaderChange>();
   for (const { status } of nodes) {
     if (status === null) continue;
     for (const change of status.leaderChanges) {

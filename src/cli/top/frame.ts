@@ -5,7 +5,7 @@ import { formatFindings } from '../cluster/format-findings.ts';
 import { colorize } from '../terminal/format-error.ts';
 import { colorState } from '../cluster/status-table.ts';
 import { columnWidths, formatTableRow } from '../terminal/table.ts';
-import type { ClusterStats, LeaderChange, NodeStats } from './cluster-stats.ts';
+import type { ClusterStats, ObservedLeaderChange, NodeStats } from './cluster-stats.ts';
 
 const COLUMNS: readonly Column[] = [
   { name: 'NODE' },
@@ -79,7 +79,7 @@ function totalCells({ nodes, readsPerSecond, writesPerSecond }: ClusterStats): r
   ];
 }
 
-function formatLeaderChange({ leader, term, msAgo, leaderlessMs }: LeaderChange): string {
+function formatLeaderChange({ leader, term, msAgo, leaderlessMs }: ObservedLeaderChange): string {
   const before = leaderlessMs === 0 ? '' : `, after ${formatDuration(leaderlessMs)} without a leader`;
   return `${leader} took over ${formatDuration(msAgo)} ago, term ${term}${before}`;
 }

@@ -9,7 +9,7 @@ import type { ConnectionSettings } from '../cluster/http-request.ts';
 
 const responseSchema = v.looseObject({ leader: v.string(), term: v.number(), leaderlessMs: v.number() });
 
-/** Asks the leader to hand over to node `to`, and prints the result. Without `to`, the leader chooses its successor. */
+/** Asks the leader to transfer leadership to node `to`, and prints the result. Without `to`, the leader chooses. */
 export async function transferLeadership(
   out: Output,
   connection: ConnectionSettings,

@@ -50,7 +50,7 @@ function describeEvent({ message, about }: NodeEvent, reports: readonly NodeEven
     case 'leader-lost':
       return `The leader ${leader} was lost`;
     case 'leader-transfer':
-      return `The leader ${leader} is handing over`;
+      return `The leader ${leader} is transferring leadership`;
     case 'link-up':
       return `${nodes}: connected to ${peer}`;
     case 'link-down':

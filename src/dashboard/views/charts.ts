@@ -1,6 +1,6 @@
 /** Charts of request rate and latency. Dragging over a chart zooms in, and a double click resets the zoom. */
 import uPlot from 'uplot';
-import type { TimeSpan, Timeline } from './timeline-view.ts';
+import type { TimeSpan, TimelineData } from './timeline-view.ts';
 import { formatCount, formatMilliseconds, roundUp } from '../data/format.ts';
 
 const HEIGHT = 130;
@@ -55,7 +55,7 @@ export class Charts {
   }
 
   /** Draws the timeline, and returns the part of the time axis that is visible. */
-  show({ span, times, rates, latencies, changes }: Timeline): TimeSpan {
+  show({ span, times, rates, latencies, changes }: TimelineData): TimeSpan {
     this.#changes = changes;
     if (this.#zoom !== null && this.#zoom.from < span.from) this.#zoom = null;
     const shown = this.#zoom ?? span;

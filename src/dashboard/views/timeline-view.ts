@@ -29,7 +29,7 @@ export function minutesShown(knownSince: number, now: number): number {
 type SeriesValues = readonly (number | null)[];
 
 /** The data of the charts. Times are `performance.now()` times, in milliseconds. */
-export interface Timeline {
+export interface TimelineData {
   readonly span: TimeSpan;
   /** The end time of each time step. Each series in `rates` and `latencies` has one value, or null, for each step. */
   readonly times: readonly number[];
@@ -45,7 +45,7 @@ export function timelineOf(
   history: Pick<EventHistory, 'load' | 'bucketsMs' | 'knownSince'>,
   periods: readonly LeaderPeriod[],
   now: number,
-): Timeline {
+): TimelineData {
   const length = minutesShown(history.knownSince, now) * MINUTE;
   const stepMs = length / STEPS;
   const to = Math.floor((now - AXIS_LAG_MS) / stepMs) * stepMs;

@@ -86,7 +86,7 @@ export function becomeCandidate(
   core.term += 1;
   core.options.explain?.(
     { about: 'election', term: core.term },
-    `election begins: ${reason === 'transfer' ? 'the leader hands over to this node' : 'a majority granted the pre-vote'}`,
+    `election begins: ${reason === 'transfer' ? 'the leader transfers to this node' : 'a majority granted the pre-vote'}`,
   );
   if (reason === 'transfer') core.transferTerm = core.term;
   core.votedFor = core.id;

@@ -97,11 +97,11 @@ const FIELD_LIMITS: { readonly [T in keyof FieldTypes]?: (value: FieldTypes[T]) 
     renewedIds: ({ length }) =>
       length <= MAX_RENEWALS
         ? null
-        : { code: 'TOO_MANY_OPERATIONS', message: `${length} renewals in one; the most is ${MAX_RENEWALS}` },
+        : { code: 'TOO_MANY_OPERATIONS', message: `${length} renewals in one; the limit is ${MAX_RENEWALS}` },
     sessionTtlMs: (ttlMs) =>
       ttlMs <= MAX_SESSION_TTL_MS
         ? null
-        : invalidArgument(`a session of ${ttlMs} ms; the most is ${MAX_SESSION_TTL_MS} ms between renewals`),
+        : invalidArgument(`a session of ${ttlMs} ms; the limit is ${MAX_SESSION_TTL_MS} ms between renewals`),
     fencedPrefix: (prefix) => checkFencedPrefix(Buffer.from(prefix).toString('latin1')),
   };
 
@@ -152,7 +152,7 @@ function checkSizes(query: AnyQuery, limits: NodeLimits): RequestRejection | nul
   const { keys } = query;
   if (keys.length > limits.maxPageRecords) {
     const count = keys.length > MAX_KEYS_IN_READ ? `more than ${MAX_KEYS_IN_READ}` : keys.length;
-    const message = `${count} keys in one read; the most is ${limits.maxPageRecords}`;
+    const message = `${count} keys in one read; the limit is ${limits.maxPageRecords}`;
     return { code: 'REQUEST_TOO_LARGE', message };
   }
   return checkKeys(keys, limits);

@@ -100,7 +100,7 @@ class LinkWarningLog {
 
   record({ kind, peer, code, message }: LinkWarning, log: Logger, now: Millis): void {
     log.warn({ kind, peer, code }, message);
-    if (kind === 'contested' && peer !== null) this.#duplicateAt.set(peer, now);
+    if (kind === 'duplicate' && peer !== null) this.#duplicateAt.set(peer, now);
   }
 
   /** Returns the node ids that are each in use by two processes at the same time. */

@@ -2,7 +2,7 @@ import { describeMessage } from '../../raft/index.ts';
 import type { MemberId } from '../../raft/index.ts';
 import type { TransitionTable } from './transition-table.ts';
 import { EVENT_BUDGETS, type EventBudget } from './bounds.ts';
-import type { ClusterEvent, GlobalState, NodeEvent, NodeState } from './states.ts';
+import type { ExploredClusterEvent, GlobalState, ExploredNodeEvent, NodeState } from './states.ts';
 
 /**
  * A node's transition table is keyed by a number for each event. A message delivery uses the message's id, which is
@@ -16,8 +16,8 @@ const CRASH = -20;
 const REJECTED = -1_000;
 
 /** Returns all events that can happen next. Message loss needs no event: a lost message is simply never delivered. */
-export function enabledEvents(state: GlobalState, table: TransitionTable): ClusterEvent[] {
-  const events: ClusterEvent[] = [];
+export function enabledEvents(state: GlobalState, table: TransitionTable): ExploredClusterEvent[] {
+  const events: ExploredClusterEvent[] = [];
   state.nodes.forEach((_, at) => addLocalEvents(events, state, at));
   for (const number of state.inFlight) {
     const message = table.message(number);
@@ -30,10 +30,10 @@ export function enabledEvents(state: GlobalState, table: TransitionTable): Clust
   return events;
 }
 
-function addLocalEvents(events: ClusterEvent[], state: GlobalState, at: number): void {
+function addLocalEvents(events: ExploredClusterEvent[], state: GlobalState, at: number): void {
   const node = state.nodes[at];
   if (node === undefined) return;
-  const add = (key: number, what: NodeEvent, costs: EventBudget | null): void => {
+  const add = (key: number, what: ExploredNodeEvent, costs: EventBudget | null): void => {
     if (costs === null || remainingBudget(state, costs) > 0)
       events.push({ at, key, what, costs, takes: null });
   };
@@ -68,7 +68,7 @@ function rejectsForLog(rejecter: NodeState, node: NodeState): boolean {
   return theirs.term === ours.term ? theirs.index > ours.index : theirs.term > ours.term;
 }
 
-export function describeEvent(id: MemberId, { what, takes }: ClusterEvent): string {
+export function describeEvent(id: MemberId, { what, takes }: ExploredClusterEvent): string {
   switch (what.type) {
     case 'message':
       return `${describeMessage(what.message)}${takes === null ? ' (a copy stays in the network)' : ''}`;

@@ -3,7 +3,7 @@ import { TransitionTable } from './transition-table.ts';
 import type { NodeState } from './states.ts';
 import { EVENT_BUDGETS, type ExplorationBounds } from './bounds.ts';
 import { enabledEvents, describeEvent } from './events.ts';
-import type { ClusterEvent } from './states.ts';
+import type { ExploredClusterEvent } from './states.ts';
 import type { GlobalState } from './states.ts';
 import { checkLogMatching, checkCommit, checkElection, EMPTY_HISTORY } from './invariants.ts';
 import type { HistoryVariables } from './states.ts';
@@ -118,7 +118,7 @@ class Exploration {
    * Returns the cluster state after the event. Returns null if the event changes nothing, exceeds the term limit, or
    * violates an invariant. A violation is stored in `#finding`.
    */
-  #applyEvent(state: GlobalState, event: ClusterEvent): GlobalState | null {
+  #applyEvent(state: GlobalState, event: ExploredClusterEvent): GlobalState | null {
     const node = state.nodes[event.at];
     if (node === undefined) return null;
     try {

@@ -15,7 +15,7 @@ import type {
 import { termRunFrom } from '../../raft/contract/entry.ts';
 import { Raft } from '../../raft/index.ts';
 import { assertInvariant } from './invariants.ts';
-import { type ExploredDisk, EMPTY_DISK, type NodeEvent } from './states.ts';
+import { type ExploredDisk, EMPTY_DISK, type ExploredNodeEvent } from './states.ts';
 
 const ELECTION_TIMEOUT_MS = 100;
 const MAX_WAKES = 8;
@@ -77,7 +77,7 @@ export class ExploredNode {
     return news;
   }
 
-  handleEvent(what: NodeEvent): void {
+  handleEvent(what: ExploredNodeEvent): void {
     switch (what.type) {
       case 'campaign':
         return this.#campaign();

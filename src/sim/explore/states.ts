@@ -3,7 +3,7 @@ import type { Entry, HardState, MemberId, Message, LogPosition } from '../../raf
 import type { EventBudget } from './bounds.ts';
 
 /** An event that can happen to one node. */
-export type NodeEvent =
+export type ExploredNodeEvent =
   /**
    * The node's election timeout fires and its pre-vote succeeds. The pre-vote messages are not simulated, because they
    * change no persistent state.
@@ -55,7 +55,7 @@ export interface NodeState {
    * reproduces this node state.
    */
   readonly origin: ExploredDisk;
-  readonly history: readonly NodeEvent[];
+  readonly history: readonly ExploredNodeEvent[];
   readonly next: Map<number, NodeTransition>;
 }
 
@@ -69,9 +69,9 @@ export interface NodeTransition {
 }
 
 /** A possible next event in the cluster. `at` is the index of the affected node in `GlobalState.nodes`. */
-export interface ClusterEvent {
+export interface ExploredClusterEvent {
   readonly at: number;
-  readonly what: NodeEvent;
+  readonly what: ExploredNodeEvent;
   /** The key of this event in the node state's transition table, `NodeState.next`. */
   readonly key: number;
   readonly costs: EventBudget | null;
@@ -103,5 +103,5 @@ export interface GlobalState {
   readonly depth: number;
   readonly before: GlobalState | null;
   /** The event that led from the state `before` to this state; null for the initial state. */
-  readonly event: ClusterEvent | null;
+  readonly event: ExploredClusterEvent | null;
 }

@@ -5,7 +5,7 @@ import {
   type NodeTransition,
   type ExploredDisk,
   EMPTY_DISK,
-  type NodeEvent,
+  type ExploredNodeEvent,
   type NodeState,
 } from './states.ts';
 
@@ -58,7 +58,7 @@ export class TransitionTable {
    * Returns the effect of the event `what` on a node state. The result is cached under `key`.
    * @throws if the Raft core throws or an invariant is violated. The exploration reports the error as its finding.
    */
-  transition(state: NodeState, key: number, what: NodeEvent): NodeTransition {
+  transition(state: NodeState, key: number, what: ExploredNodeEvent): NodeTransition {
     const known = state.next.get(key);
     if (known !== undefined) return known;
     const transition = this.#computeTransition(state, what);
@@ -66,7 +66,7 @@ export class TransitionTable {
     return transition;
   }
 
-  #computeTransition(state: NodeState, what: NodeEvent): NodeTransition {
+  #computeTransition(state: NodeState, what: ExploredNodeEvent): NodeTransition {
     this.replays += 1;
     const node = new ExploredNode(state.id, this.#membership, state.origin);
     for (const earlier of state.history) node.handleEvent(earlier);
@@ -80,7 +80,7 @@ export class TransitionTable {
     return { to: this.#intern(node, origin, history), sent: [...new Set(numbers)], elected };
   }
 
-  #intern(node: ExploredNode, origin: ExploredDisk, history: readonly NodeEvent[]): NodeState {
+  #intern(node: ExploredNode, origin: ExploredDisk, history: readonly ExploredNodeEvent[]): NodeState {
     const fingerprint = node.fingerprint();
     const known = this.#byFingerprint.get(fingerprint);
     if (known !== undefined) return known;

@@ -4,15 +4,15 @@ export type { BlackBoxOptions, Refutation, BlackBoxVerdict } from './black-box.t
 export { describeOperation } from './history/describe.ts';
 export { UNSTATED } from './history/history.ts';
 export type {
-  ReadResponse,
+  RecordedReadResponse,
   ClientOperation,
   CommittedEntry,
   CommittedLog,
   History,
   Interval,
-  Outcome,
-  ReadOperation,
-  WriteOperation,
+  RecordedOutcome,
+  RecordedReadOperation,
+  RecordedWriteOperation,
 } from './history/history.ts';
 export type { Model, TimedCall } from './models/model.ts';
 export { counterModel } from './models/counter.ts';

@@ -12,7 +12,7 @@
 import type { Operation } from '../../kv/contract/operation.ts';
 import { NO_LEASE } from '../model/state.ts';
 import { flattenTxn } from '../model/txn.ts';
-import type { ClientOperation, History, WriteOperation } from './history/history.ts';
+import type { ClientOperation, History, RecordedWriteOperation } from './history/history.ts';
 
 /** What the history shows about one lease id. */
 interface LeaseUsage {
@@ -22,7 +22,7 @@ interface LeaseUsage {
   grants: number;
 }
 
-export function leaseEnds(history: History): WriteOperation[] {
+export function leaseEnds(history: History): RecordedWriteOperation[] {
   const lives = [...collectLeaseUsage(history)];
   const ends = lives.flatMap(([lease, { sinceMs, grants }]) =>
     Array.from({ length: Math.max(1, grants) }, () => ({ lease, sinceMs })),
@@ -34,7 +34,7 @@ export function leaseEnds(history: History): WriteOperation[] {
  * Returns a made-up `leaseRevoke` operation with an unknown outcome, which stands for the expiry of a lease. Pass a
  * different `number` for each expiry. It determines the call id, which is negative so that it differs from real ids.
  */
-export function leaseEnd(lease: bigint, sinceMs: number, number: number): WriteOperation {
+export function leaseEnd(lease: bigint, sinceMs: number, number: number): RecordedWriteOperation {
   return {
     client: 'time',
     callId: -1 - number,

@@ -7,7 +7,7 @@
  * keys get the same time limit, and other lease expirations are dropped.
  */
 import type { OperationResponse } from '../../kv/contract/operation.ts';
-import type { ClientOperation, History, WriteOperation } from './history/history.ts';
+import type { ClientOperation, History, RecordedWriteOperation } from './history/history.ts';
 import { leaseEnd, collectLeaseUsage } from './lease-ends.ts';
 import { lowerBoundOf } from './replay/lower-bound.ts';
 import type { LeaseEnd } from './replay/replay-log.ts';
@@ -52,7 +52,7 @@ export function resolveUnknownWrites(
 }
 
 interface ResolvedLeaseEnd {
-  readonly end: WriteOperation;
+  readonly end: RecordedWriteOperation;
   readonly position: number;
 }
 
@@ -82,10 +82,10 @@ function resolveLeaseEnds(
  * outcome stays unknown.
  */
 function resolveWrite(
-  write: WriteOperation,
+  write: RecordedWriteOperation,
   slot: ReplayedRequest,
   returns: EarliestReturns,
-): WriteOperation {
+): RecordedWriteOperation {
   const returnMs = returns.earliestAfter(slot.position);
   if (returnMs === Infinity) return write;
   // Record the write under a separate client name: its real client gave up and may have begun other operations, and a

@@ -39,7 +39,7 @@ import { DamagedNodes } from './faults/damaged-nodes.ts';
 import { RolledBackNodes } from './faults/directory-copies.ts';
 import { InitOperator } from './faults/init-operator.ts';
 import { MixedVersions } from './faults/mixed-versions.ts';
-import { FaultInjector } from './faults/fault-injector.ts';
+import { SimulatedFaultInjector } from './faults/fault-injector.ts';
 import { BackupRestorer } from './faults/restores.ts';
 import { MAX_RESPONSE_MS, createPlanClients } from './plan-clients.ts';
 import { aheadMs } from './plan/clock-drift.ts';
@@ -77,7 +77,7 @@ class Simulation {
   readonly #singleHistory: SingleHistoryChecks;
   readonly #forkTolerant: ForkTolerantChecks;
   readonly #forks: ForkAudit;
-  readonly #injector: FaultInjector;
+  readonly #injector: SimulatedFaultInjector;
   readonly #locks = new LockChecker(() => this.kernel.now());
   readonly #clients: AllClients;
   readonly #availability: AvailabilityAudit;
@@ -189,8 +189,8 @@ class Simulation {
     });
   }
 
-  #createInjector(): FaultInjector {
-    return new FaultInjector({
+  #createInjector(): SimulatedFaultInjector {
+    return new SimulatedFaultInjector({
       kernel: this.kernel,
       network: this.network,
       nodes: this.nodes,

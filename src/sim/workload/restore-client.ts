@@ -18,7 +18,7 @@ const PAUSE_MS = 200;
 const TTL_MS = 600;
 
 /** What a restored cluster has taken over from its backup. */
-export interface RestoredState {
+export interface InheritedState {
   readonly cluster: string;
   readonly leases: readonly LeaseInfo[];
   /** The fencing tokens of the lock's holder and waiters. */
@@ -27,7 +27,7 @@ export interface RestoredState {
 
 interface RestoreClientParts extends Pick<LeaseHolderContext, 'aheadMs'> {
   readonly driver: EngineDriver;
-  readonly inheritance: RestoredState;
+  readonly inheritance: InheritedState;
   readonly invariant: RestoreInvariants;
   readonly recording: HistorySink;
 }

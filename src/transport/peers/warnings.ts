@@ -47,5 +47,5 @@ export function wrongServerWarning(peer: string, address: Endpoint, reason: stri
 
 export function duplicateNodeWarning(peer: string): LinkWarning {
   const message = `two processes run as ${peer}, with the same data directory or a copy of it; stop one of them`;
-  return { kind: 'contested', peer, code: 'WRONG_NODE', message };
+  return { kind: 'duplicate', peer, code: 'WRONG_NODE', message };
 }

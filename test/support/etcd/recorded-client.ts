@@ -10,7 +10,7 @@ import type {
 } from '../../../src/kv/contract/operation.ts';
 import type { PartialMessage } from '../../../src/etcd/protobuf/message.ts';
 import type { KeyValue, PutResponse, RangeResponse } from '../../../src/etcd/schema/kv.ts';
-import type { ClientOperation, Outcome } from '../../../src/sim/linearizability/index.ts';
+import type { ClientOperation, RecordedOutcome } from '../../../src/sim/linearizability/index.ts';
 import { EtcdConnection, Rejection } from './connection.ts';
 import { DELETE, PUT, RANGE, type Rpc, TXN } from './methods.ts';
 
@@ -116,7 +116,7 @@ export class RecordedClient implements Disposable {
     rpc: Rpc<Request, Response>,
     request: PartialMessage<Request>,
     outputOf: (response: Response) => Output,
-  ): Promise<Outcome<Output>> {
+  ): Promise<RecordedOutcome<Output>> {
     if (this.#connection?.isOpen !== true) this.#connection = new EtcdConnection(this.#anyNode());
     try {
       return { type: 'ok', output: outputOf(await this.#connection.call(rpc, request)) };
@@ -134,7 +134,7 @@ export class RecordedClient implements Disposable {
   }
 }
 
-function returnOf({ type }: Outcome<unknown>): number {
+function returnOf({ type }: RecordedOutcome<unknown>): number {
   return type === 'unknown' ? Infinity : performance.now();
 }
 

@@ -5,15 +5,15 @@
 import type { KvRecord } from '../../../src/kv/contract/operation.ts';
 import type {
   ClientOperation,
-  ReadOperation,
-  WriteOperation,
+  RecordedReadOperation,
+  RecordedWriteOperation,
 } from '../../../src/sim/linearizability/index.ts';
 import type { Execution } from './execution.ts';
 
 export type Mutation = keyof typeof MUTATIONS;
 
-type AnsweredRead = ReadOperation & { readonly outcome: { readonly type: 'ok' } };
-type AckedWrite = WriteOperation & { readonly outcome: { readonly type: 'ok' } };
+type AnsweredRead = RecordedReadOperation & { readonly outcome: { readonly type: 'ok' } };
+type AckedWrite = RecordedWriteOperation & { readonly outcome: { readonly type: 'ok' } };
 
 /** Each function gets two numbers for its choices. It returns null if the history has nothing that it can change. */
 const MUTATIONS = {

@@ -14,7 +14,7 @@ import type {
   ScanQuery,
   TxnOperation,
 } from '../../../src/kv/contract/operation.ts';
-import type { ClientOperation, Interval, Outcome } from '../../../src/sim/linearizability/index.ts';
+import type { ClientOperation, Interval, RecordedOutcome } from '../../../src/sim/linearizability/index.ts';
 import { UNSTATED } from '../../../src/sim/linearizability/index.ts';
 import { FENCE_VERBS, fenceResponse, fenceStep } from './fence-notation.ts';
 import { LEASE_VERBS, leaseResponse, leaseStep, leaseWanted } from './lease-notation.ts';
@@ -27,7 +27,7 @@ export function parseOperation(interval: Interval, text: string, ended: boolean)
   const revision = words.takeLast(/^@(\d+)$/u);
   const failed = words.takeLast(/^(failed)$/u) !== null;
   const at = revision === null ? UNSTATED : Number(revision);
-  const outcome = <Output>(output: () => Output): Outcome<Output> => {
+  const outcome = <Output>(output: () => Output): RecordedOutcome<Output> => {
     if (!ended) return { type: 'unknown' };
     return failed ? { type: 'failed' } : { type: 'ok', output: output() };
   };

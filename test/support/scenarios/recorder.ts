@@ -4,10 +4,10 @@
  */
 import type { Operation, Query, OperationResponse, Revision } from '../../../src/kv/contract/operation.ts';
 import type {
-  ReadResponse,
+  RecordedReadResponse,
   ClientOperation,
   History,
-  Outcome,
+  RecordedOutcome,
 } from '../../../src/sim/linearizability/index.ts';
 
 export type Asked =
@@ -32,7 +32,7 @@ export interface Recorded {
 
 export type Heard =
   | { readonly type: 'writeResponse'; readonly response: OperationResponse }
-  | { readonly type: 'readResponse'; readonly response: ReadResponse }
+  | { readonly type: 'readResponse'; readonly response: RecordedReadResponse }
   | { readonly type: 'error'; readonly code: string; readonly applied: 'no' | 'unknown' };
 
 export class Recorder {
@@ -83,11 +83,11 @@ function settled(operation: ClientOperation, heard: Heard, now: number): ClientO
     return harmless ? { ...operation, returnMs: now, outcome: { type: 'failed' } } : operation;
   }
   if (operation.type === 'write' && heard.type === 'writeResponse') {
-    const outcome: Outcome<OperationResponse> = { type: 'ok', output: heard.response };
+    const outcome: RecordedOutcome<OperationResponse> = { type: 'ok', output: heard.response };
     return { ...operation, returnMs: now, outcome };
   }
   if (operation.type === 'read' && heard.type === 'readResponse') {
-    const outcome: Outcome<ReadResponse> = { type: 'ok', output: heard.response };
+    const outcome: RecordedOutcome<RecordedReadResponse> = { type: 'ok', output: heard.response };
     return { ...operation, returnMs: now, outcome };
   }
   throw new Error(`a ${operation.type} was answered by ${heard.type}`);

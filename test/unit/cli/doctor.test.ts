@@ -218,7 +218,7 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     [
       'two processes as one node',
       { n1: { duplicateIds: ['n3'] }, n2: { duplicateIds: ['n3'] } },
-      ['node-contested n3'],
+      ['node-duplicate n3'],
       {},
     ],
     ['a missing link', { n2: withoutLinksTo('n3'), n3: withoutLinksTo('n2') }, ['link-missing n2 n3'], {}],

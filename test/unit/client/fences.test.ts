@@ -91,9 +91,9 @@ test('a repeated request that removes a fence does not remove a newer one', asyn
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   await db.fences.set('jobs/', { lock: 'jobs' });
-  store.responses = ({ type }) => {
+  store.responds = ({ type }) => {
     if (type !== 'fenceRemove') return true;
-    store.responses = () => true;
+    store.responds = () => true;
     store.apply({
       type: 'fenceSet',
       prefix: Buffer.from('jobs/'),

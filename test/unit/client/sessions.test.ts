@@ -26,7 +26,7 @@ async function unheardOf(
   ask: (limits: { readonly signal: AbortSignal }) => Promise<unknown>,
 ): Promise<QuorateError> {
   const controller = new AbortController();
-  store.responses = (done) => {
+  store.responds = (done) => {
     if (done.type === type) queueMicrotask(() => controller.abort());
     return done.type !== type;
   };
@@ -44,7 +44,7 @@ test('resolve reports an unanswered write as applied with its response, or as no
   const [session, sequence] = (unheard.details.operation ?? '').split('/');
   const never = `${session}/${Number(sequence) + 1}`;
   expect(await db.resolve(never)).toEqual({ outcome: 'not-applied', error: undefined });
-  store.responses = () => true;
+  store.responds = () => true;
   expect(await failureOf(db.increment('n'))).toMatchObject({
     code: 'RESOLVED_NEVER',
     outcome: 'not-applied',
@@ -74,7 +74,7 @@ test('a write that was sent twice to an expired session has an unknown result', 
   expect(store.node.writes.filter((write) => write.sequence === Number(sequence))).toHaveLength(1);
   store.apply({ type: 'sessionClose', id: BigInt(session) });
   expect(await failureOf(db.resolve(unheard))).toMatchObject({ code: 'SESSION_EXPIRED', outcome: 'unknown' });
-  store.responses = () => true;
+  store.responds = () => true;
   // The next write was sent only once, so it is repeated in a new session automatically.
   expect(await db.increment('n')).toMatchObject({ value: 3n });
 });
@@ -83,9 +83,9 @@ test('resolving a write of an expired session fails with an explanation and the 
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   await db.increment('n');
-  store.responses = ({ type }) => {
+  store.responds = ({ type }) => {
     if (type !== 'increment') return true;
-    store.responses = () => true;
+    store.responds = () => true;
     store.apply({ type: 'sessionClose', id: store.node.writes.at(-1)?.session ?? 0n });
     store.node.conversations.at(-1)?.cut();
     return false;

@@ -44,7 +44,7 @@ export class StoreNode implements AsyncDisposable {
   /** Called when a read is to be answered. The response has the state from when the request arrived. */
   responsesRead: (response: () => void) => void = (response) => response();
   /** Returns whether the client gets a response. */
-  responses: (operation: Operation) => boolean = () => true;
+  responds: (operation: Operation) => boolean = () => true;
 
   private constructor(node: ScriptedNode) {
     this.node = node;
@@ -77,7 +77,7 @@ export class StoreNode implements AsyncDisposable {
           { session, sequence, principal: 'node', isConfined: false, operation },
           id,
         );
-        if (store.responses(decoded.value.operation)) to.say(response);
+        if (store.responds(decoded.value.operation)) to.say(response);
       },
     };
     return store;

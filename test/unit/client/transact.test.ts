@@ -201,7 +201,7 @@ test('a commit with an unknown result is not repeated, whatever the function has
   await withStore(async (db, store) => {
     store.put('a', '1');
     let commits = 0;
-    store.responses = ({ type }) => type !== 'txn';
+    store.responds = ({ type }) => type !== 'txn';
     store.beforeWrite = ({ type }) => {
       if (type === 'txn') commits += 1;
     };

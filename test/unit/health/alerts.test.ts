@@ -17,7 +17,7 @@ const EXPLAINED_BY: Readonly<Record<string, readonly FindingCause[]>> = {
   NoLeader: ['no-quorum', 'no-leader', 'not-founded', 'peers-differ'],
   WritesRejected: ['disk-full', 'memory-full'],
   HistoryForked: ['history-forked'],
-  StatesDiffer: ['state-undecided', 'node-contested'],
+  StatesDiffer: ['state-undecided', 'node-duplicate'],
   NodeDown: ['node-gone', 'node-silent', 'node-out-of-reach'],
   NoSpareNode: ['quorum-at-risk', 'two-nodes', 'one-node'],
   NodeBehind: ['node-behind', 'node-cut-off', 'node-starting', 'node-recovering'],

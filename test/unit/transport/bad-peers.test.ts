@@ -288,7 +288,7 @@ test('two processes that alternately use the same identity are reported', async 
   n2.join({});
   for (let turn = 0; turn < 4; turn += 1) await FakePeer.join(n2, 'n1');
   expect(n2.warnings.map(({ kind, peer, code }) => ({ kind, peer, code }))).toEqual([
-    { kind: 'contested', peer: 'n1', code: 'WRONG_NODE' },
+    { kind: 'duplicate', peer: 'n1', code: 'WRONG_NODE' },
   ]);
 });
 

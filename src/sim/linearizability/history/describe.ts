@@ -18,7 +18,7 @@ import type {
 import { isRead } from '../../../ops/index.ts';
 import { bytesText, NO_LEASE } from '../../model/state.ts';
 import { UNSTATED } from './history.ts';
-import type { ReadResponse, ClientOperation } from './history.ts';
+import type { RecordedReadResponse, ClientOperation } from './history.ts';
 
 const MAX_TEXT = 40;
 
@@ -78,7 +78,7 @@ function valueText(value: unknown): string {
   return typeof value === 'object' && value !== null ? `(${fieldsText(value)})` : String(value);
 }
 
-export function describeReadResponse({ revision, level, result }: ReadResponse): string {
+export function describeReadResponse({ revision, level, result }: RecordedReadResponse): string {
   return `${resultText(result)}, ${level} at ${revisionText(revision)}`;
 }
 

@@ -16,7 +16,7 @@ import type { CommittedRequest } from '../../../kv/contract/request.ts';
 
 export type History = readonly ClientOperation[];
 
-export type ClientOperation = WriteOperation | ReadOperation;
+export type ClientOperation = RecordedWriteOperation | RecordedReadOperation;
 
 export interface Interval {
   /**
@@ -34,27 +34,27 @@ export interface Interval {
   readonly returnMs: number;
 }
 
-export interface WriteOperation extends Interval {
+export interface RecordedWriteOperation extends Interval {
   readonly type: 'write';
   readonly operation: Operation;
   /**
    * The result of the write. A rejection by the state machine (CONFLICT, NOT_A_COUNTER, …) is recorded as the outcome
    * `ok` with a `failure` response.
    */
-  readonly outcome: Outcome<OperationResponse>;
+  readonly outcome: RecordedOutcome<OperationResponse>;
 }
 
-export interface ReadOperation extends Interval {
+export interface RecordedReadOperation extends Interval {
   readonly type: 'read';
   readonly query: Query;
   /** The consistency level that the client requested. */
   readonly level: ReadLevel;
   /** The lowest revision that the client accepts in the response; 0 for no minimum. */
   readonly minRevision: Revision;
-  readonly outcome: Outcome<ReadResponse>;
+  readonly outcome: RecordedOutcome<RecordedReadResponse>;
 }
 
-export type Outcome<Output> =
+export type RecordedOutcome<Output> =
   | { readonly type: 'ok'; readonly output: Output }
   /**
    * The operation was certainly not applied: it never reached the log, or its error guarantees that it had no effect.
@@ -66,7 +66,7 @@ export type Outcome<Output> =
    */
   | { readonly type: 'unknown' };
 
-export interface ReadResponse {
+export interface RecordedReadResponse {
   /** The revision of the state that was read. */
   readonly revision: Revision;
   /** The consistency level at which the node says that it served the read. */

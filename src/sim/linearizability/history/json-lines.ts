@@ -4,13 +4,13 @@
  */
 import { READ_LEVELS } from '../../../wire/messages/read-level.ts';
 import { MalformedHistory } from './validate.ts';
-import type { ReadResponse, ClientOperation, History, Outcome } from './history.ts';
+import type { RecordedReadResponse, ClientOperation, History, RecordedOutcome } from './history.ts';
 import { endMs, number, oneOf, record, text, union, JsonShapeError, withDefault } from './json-shape.ts';
 import type { JsonShape } from './json-shape.ts';
 import { operationShape, queryShape, responseShape, resultShape, unstated } from './json-tables.ts';
 
 const level = withDefault(oneOf(...READ_LEVELS), 'linearizable');
-const response = record<ReadResponse>({ revision: unstated, level, result: resultShape });
+const response = record<RecordedReadResponse>({ revision: unstated, level, result: resultShape });
 const interval = { client: text, callId: number, callMs: number, returnMs: endMs };
 
 const operations = union<'type', ClientOperation>('type', {
@@ -24,8 +24,8 @@ const operations = union<'type', ClientOperation>('type', {
   },
 });
 
-function outcomeOf<Output>(output: JsonShape<Output>): JsonShape<Outcome<Output>> {
-  return union<'type', Outcome<Output>>('type', { ok: { output }, failed: {}, unknown: {} });
+function outcomeOf<Output>(output: JsonShape<Output>): JsonShape<RecordedOutcome<Output>> {
+  return union<'type', RecordedOutcome<Output>>('type', { ok: { output }, failed: {}, unknown: {} });
 }
 
 /** Returns the operation as one line of JSON, without a line feed. */

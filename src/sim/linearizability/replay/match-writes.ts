@@ -5,14 +5,14 @@
 import type { Operation, OperationResponse, TxnStep } from '../../../kv/contract/operation.ts';
 import { responsesMatch, operationKey, sameOperation } from '../history/compare.ts';
 import { describeOperation, describeResponse, describeWrite } from '../history/describe.ts';
-import type { ClientOperation, History, WriteOperation } from '../history/history.ts';
+import type { ClientOperation, History, RecordedWriteOperation } from '../history/history.ts';
 import type { CompletedOperations } from './completed-operations.ts';
 import type { ReplayedRequest } from './replayed-request.ts';
 import type { ViolationCollector } from './violation.ts';
 import { NODE_RECORD_PREFIXES } from '../../../wire/keys/node-records.ts';
 
 export interface AckedWrite {
-  readonly write: WriteOperation;
+  readonly write: RecordedWriteOperation;
   readonly response: OperationResponse;
 }
 
@@ -141,7 +141,7 @@ export function matchUnknown(
   finished: CompletedOperations,
   findings: ViolationCollector,
 ): void {
-  const waiting = new Map<string, WriteOperation[]>();
+  const waiting = new Map<string, RecordedWriteOperation[]>();
   for (const operation of history) {
     if (operation.type === 'write' && operation.outcome.type === 'unknown') {
       pushTo(waiting, operationKey(operation.operation), operation);

@@ -8,15 +8,15 @@ import { readMatches, responsesMatch, asQueryResult } from '../history/compare.t
 import { MalformedHistory } from '../history/validate.ts';
 import { describeOperation } from '../history/describe.ts';
 import { UNSTATED } from '../history/history.ts';
-import type { ReadResponse, History, ReadOperation } from '../history/history.ts';
+import type { RecordedReadResponse, History, RecordedReadOperation } from '../history/history.ts';
 import { notModelled } from '../history/not-modelled.ts';
 import { lowerBoundOf } from './lower-bound.ts';
 import type { ReplayedRequest } from './replayed-request.ts';
 import type { ViolationCollector } from './violation.ts';
 
 export interface CompletedRead {
-  readonly read: ReadOperation;
-  readonly response: ReadResponse;
+  readonly read: RecordedReadOperation;
+  readonly response: RecordedReadResponse;
   /**
    * The revision of the returned data: the node's current revision, or the earlier revision that the read asked for.
    * null if the read failed. A read-only transaction always has the node's current revision, even if it failed.
@@ -39,7 +39,10 @@ export function completedReads(history: History): CompletedRead[] {
   return reads;
 }
 
-function dataRevisionOf({ query }: ReadOperation, { result, revision }: ReadResponse): Revision | null {
+function dataRevisionOf(
+  { query }: RecordedReadOperation,
+  { result, revision }: RecordedReadResponse,
+): Revision | null {
   // A failed read shows no state, so it has no revision to check. A transaction is checked even if it failed, because
   // its failure depends on the state at `revision`.
   if (query.type === 'txn') return revision;

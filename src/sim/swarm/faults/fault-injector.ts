@@ -26,7 +26,7 @@ import { responseLossPercent, duplicateRate } from '../plan/fault-effects.ts';
 const MAX_STOP_MS = 4_000;
 const POLL_MS = 50;
 
-export class FaultInjector {
+export class SimulatedFaultInjector {
   readonly #targets: FaultTargets;
   readonly #directories: DirectoryFaults;
   readonly #active = new Set<ActiveFault>();

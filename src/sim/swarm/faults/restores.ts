@@ -21,7 +21,7 @@ import {
   simulatedDriver,
 } from '../../workload/recording/simulated-client.ts';
 import { WAIT_QUEUE_RANGE } from '../../workload/requests/lock-keys.ts';
-import { type RestoredState, RestoreClient } from '../../workload/restore-client.ts';
+import { type InheritedState, RestoreClient } from '../../workload/restore-client.ts';
 import { NEXT_LEVEL } from '../plan/draw-fault.ts';
 
 /** The time of day at which every run begins. */
@@ -147,7 +147,7 @@ export class BackupRestorer {
     return { ...restored, images: new Map(disks.map(({ node, disk }) => [node, disk.snapshot()])) };
   }
 
-  #connect(hosts: readonly SimulatedNode[], inheritance: RestoredState): void {
+  #connect(hosts: readonly SimulatedNode[], inheritance: InheritedState): void {
     const { kernel, random, recording, aheadMs } = this.#world;
     const host = `r${this.#begun}`;
     const seeds = hosts.map(({ settings }) => formatEndpoint(settings.clientListen));
@@ -170,12 +170,12 @@ function membershipIn(backup: SimulatedBackup): Membership {
   return last?.membership ?? { voters: [], outgoing: [], learners: [] };
 }
 
-function leasesIn(machine: StateMachine): RestoredState['leases'] {
+function leasesIn(machine: StateMachine): InheritedState['leases'] {
   const result = machine.query({ type: 'leaseList', after: null, limit: PAGE.maxPageRecords }, PAGE);
   return result.type === 'leaseList' ? result.leases : [];
 }
 
-function tokensIn(machine: StateMachine): RestoredState['tokens'] {
+function tokensIn(machine: StateMachine): InheritedState['tokens'] {
   const scan = {
     type: 'scan',
     range: WAIT_QUEUE_RANGE,

@@ -18,7 +18,7 @@ export interface ClientContext {
   readonly network: Network;
 }
 
-export interface ConnectionSettings {
+export interface SimulatedClientSettings {
   readonly seeds: readonly string[];
   readonly discover: boolean;
   readonly sessions: boolean;
@@ -67,7 +67,7 @@ export function simulatedDriver(
   machine: ClientMachine,
   world: ClientContext,
   random: RandomStream,
-  { seeds, discover, sessions, sessionTtlMs, cluster }: ConnectionSettings,
+  { seeds, discover, sessions, sessionTtlMs, cluster }: SimulatedClientSettings,
 ): EngineDriver {
   return new EngineDriver(simulatedPlatform(machine, world, random), {
     seeds,

@@ -115,7 +115,7 @@ test('a client that gives up while its lease is being granted leaves no lease be
   await using other = await connect(store.node.url);
   const db = await connect(store.node.url);
   const stop = new AbortController();
-  store.responses = ({ type }) => {
+  store.responds = ({ type }) => {
     if (type === 'leaseGrant') stop.abort();
     return type !== 'leaseGrant';
   };
@@ -131,7 +131,7 @@ test('a client that gives up and is closed while its lease is being granted leav
   const db = await connect(store.node.url);
   const stop = new AbortController();
   const closed = new Promise<void>((resolve) => {
-    store.responses = ({ type }) => {
+    store.responds = ({ type }) => {
       if (type !== 'leaseGrant') return true;
       stop.abort();
       resolve(db.close());
@@ -157,7 +157,7 @@ test('a client whose time is up gets an error and leaves nothing behind', async 
 test('a lock request that is repeated after a lost response joins the queue only once', async () => {
   await withStore(async (db, store) => {
     let sequentialKeys = 0;
-    store.responses = (operation) => {
+    store.responds = (operation) => {
       if (!hasSequentialPut(operation)) return true;
       sequentialKeys += 1;
       // The first request is applied, and its response is lost.
@@ -248,7 +248,7 @@ test('a lock request that is refused with SESSION_NOT_OWNED is repeated, and get
 test('release deletes the key of a lock that the client considers lost but that still exists in the cluster', async () => {
   ignoreStalls();
   await withStore(async (db, store) => {
-    store.responses = ({ type }) => type !== 'leaseRenew';
+    store.responds = ({ type }) => type !== 'leaseRenew';
     const lock = await db.lock('jobs', { ttlMs: 200 });
     await once(lock.lost, 'abort');
     expect(await standing(db, WAIT_QUEUE, 1)).toHaveLength(1);

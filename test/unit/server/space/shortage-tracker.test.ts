@@ -216,7 +216,7 @@ function offersWhileShort(bench: Bench, fromMs: number, untilMs: number): number
 }
 
 describe('a leader that is short of space itself', () => {
-  test('hands over leadership to a node with enough space, and tries again if that node does not take over', () => {
+  test('transfers leadership to a node with enough space, and tries again if that node does not take over', () => {
     const bench = leader();
     const once = offersWhileShort(bench, 610, 610 + TRANSFER_RETRY_MS - HEARTBEAT_MS);
     // One attempt is repeated with each heartbeat for an election timeout.

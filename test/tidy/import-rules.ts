@@ -11,7 +11,7 @@ interface Room {
   readonly knows: readonly string[];
   readonly packages: readonly string[];
   readonly node: boolean;
-  /** Files with a law of their own. */
+  /** Files with rules of their own. */
   readonly files?: Readonly<Record<string, Pick<Room, 'packages' | 'node'>>>;
 }
 
@@ -35,7 +35,7 @@ interface Room {
  *
  * `health` uses only `wire`, and is used by `cli` and `dashboard`.
  */
-export const LAW: Readonly<Record<string, Room>> = {
+export const IMPORT_RULES: Readonly<Record<string, Room>> = {
   raft: { uses: [], knows: [], packages: [], node: false },
   ops: { uses: [], knows: [], packages: [], node: false },
   kv: { uses: ['ops'], knows: [], packages: [], node: false },
@@ -87,14 +87,14 @@ export const LAW: Readonly<Record<string, Room>> = {
   },
 };
 
-/** Complaints about every import of a file below src/ that the law does not allow. */
-export function unlawfulImports(file: SourceFile): readonly string[] {
+/** Complaints about every import of a file below src/ that the rules do not allow. */
+export function forbiddenImports(file: SourceFile): readonly string[] {
   const [, roomName = '', ...rest] = file.path.split('/');
-  const room = LAW[roomName];
-  if (room === undefined) return [`${file.path}: no row for the room ${roomName} in the import law`];
-  const law = { ...room, ...room.files?.[rest.join('/')] };
+  const room = IMPORT_RULES[roomName];
+  if (room === undefined) return [`${file.path}: no row for the room ${roomName} in the import rules`];
+  const rules = { ...room, ...room.files?.[rest.join('/')] };
   return importsOf(file).flatMap((each) => {
-    const complaint = judge(file, roomName, law, each);
+    const complaint = judge(file, roomName, rules, each);
     return complaint === null ? [] : [`${file.path}:${each.line}: ${complaint}`];
   });
 }
@@ -135,19 +135,19 @@ function reachedFrom(start: string, uses: ReadonlyMap<string, ReadonlySet<string
   return reached;
 }
 
-function judge(file: SourceFile, roomName: string, law: Room, each: Import): string | null {
+function judge(file: SourceFile, roomName: string, rules: Room, each: Import): string | null {
   const { specifier } = each;
-  if (specifier.startsWith('node:')) return law.node ? null : `${roomName} may not use Node (${specifier})`;
+  if (specifier.startsWith('node:')) return rules.node ? null : `${roomName} may not use Node (${specifier})`;
   if (!specifier.startsWith('.')) {
     const name = packageName(specifier);
-    return law.packages.includes(name) ? null : `${roomName} may not use the package ${name}`;
+    return rules.packages.includes(name) ? null : `${roomName} may not use the package ${name}`;
   }
   if (!specifier.endsWith('.ts')) return `write the extension .ts: ${specifier}`;
   const target = path.posix.join(path.posix.dirname(file.path), specifier);
   const [top, targetRoom = ''] = target.split('/');
   if (top !== 'src') return `src may not reach out of itself (${specifier})`;
-  if (targetRoom === roomName || law.uses.includes(targetRoom)) return null;
-  if (!law.knows.includes(targetRoom)) return `${roomName} may not import from ${targetRoom}`;
+  if (targetRoom === roomName || rules.uses.includes(targetRoom)) return null;
+  if (!rules.knows.includes(targetRoom)) return `${roomName} may not import from ${targetRoom}`;
   return each.typeOnly ? null : `${roomName} may know only the types of ${targetRoom}: use import type`;
 }
 
