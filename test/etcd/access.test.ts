@@ -48,7 +48,7 @@ const ON_OTHER_KEYS: readonly Row[] = [
   ['v3lockpb.Lock/Lock', { 1: 'other' }, 'txn'],
   ['v3lockpb.Lock/Unlock', { 1: 'other/a' }, 'delete'],
   ['v3electionpb.Election/Observe', { 1: 'other' }, 'scan'],
-  ['Maintenance/HashKV', {}, 'past'],
+  ['Maintenance/HashKV', {}, 'historical'],
   ['Lease/LeaseLeases', {}, 'leaseList'],
 ];
 

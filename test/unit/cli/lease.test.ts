@@ -47,7 +47,7 @@ test('keep-alive continues after a failed renewal, because an outage ends no lea
   await quorate(store, 'lease grant 150ms --id 7');
   const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });
   let answered = 0;
-  store.responses = ({ type }) => {
+  store.responds = ({ type }) => {
     if (type !== 'leaseRenew') return true;
     if (io.said.err() === '') return false;
     answered += 1;

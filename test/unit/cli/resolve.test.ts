@@ -11,9 +11,9 @@ async function quorate(store: StoreNode, line: string) {
 
 /** Runs a command whose response is lost. Returns the operation that its hint names. */
 async function unheard(store: StoreNode, line: string): Promise<string> {
-  store.responses = ({ type }) => type !== 'put';
+  store.responds = ({ type }) => type !== 'put';
   const lost = await quorate(store, `${line} --timeout 800ms`);
-  store.responses = () => true;
+  store.responds = () => true;
   expect(lost.code).toBe(6);
   expect(lost.err).toContain('it is unknown whether this took effect');
   return /quorate resolve (\d+\/\d+)/.exec(lost.err)?.[1] ?? '';
@@ -29,7 +29,7 @@ test('a write with an unknown result prints a resolve command, which reports the
 
 test('the suggested resolve command contains the --endpoints of the original command line', async () => {
   await using store = await StoreNode.start();
-  store.responses = ({ type }) => type !== 'put';
+  store.responds = ({ type }) => type !== 'put';
   for (const flag of [`--endpoints ${store.node.url}`, `--endpoints=${store.node.url}`]) {
     const io = fakeIo();
     expect(await runCli(`put a 1 --timeout 800ms ${flag}`.split(' '), io)).toBe(6);
@@ -43,7 +43,7 @@ test('a write that is interrupted by Ctrl-C before its response prints a resolve
   await using store = await StoreNode.start();
   const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });
   const sent = new Promise<void>((resolve) => {
-    store.responses = ({ type }) => {
+    store.responds = ({ type }) => {
       if (type === 'put') resolve();
       return type !== 'put';
     };

@@ -4,8 +4,8 @@ import type { Entry } from '../../../src/raft/contract/entry.ts';
 import type {
   CommittedLog,
   History,
-  Outcome,
-  WriteOperation,
+  RecordedOutcome,
+  RecordedWriteOperation,
 } from '../../../src/sim/linearizability/index.ts';
 import type { OperationResponse } from '../../../src/kv/contract/operation.ts';
 import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
@@ -18,11 +18,11 @@ const KEY = new TextEncoder().encode('k');
 /** Put number `n` of one key, at revision n + 1, as seen by the client and in the log. */
 function put(
   n: number,
-  outcome: Outcome<OperationResponse> = {
+  outcome: RecordedOutcome<OperationResponse> = {
     type: 'ok',
     output: { type: 'put', revision: n + 1, previous: null },
   },
-): WriteOperation {
+): RecordedWriteOperation {
   const returnMs = outcome.type === 'unknown' ? Infinity : n * 10 + 5;
   return {
     type: 'write',
@@ -35,7 +35,7 @@ function put(
   };
 }
 
-function operation(n: number): Extract<WriteOperation['operation'], { type: 'put' }> {
+function operation(n: number): Extract<RecordedWriteOperation['operation'], { type: 'put' }> {
   const value = new TextEncoder().encode(`v${n}`);
   return { type: 'put', key: KEY, value, conditions: [], returnPrevious: false };
 }
