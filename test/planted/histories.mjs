@@ -41,8 +41,7 @@ export const HISTORIES = [
   },
   {
     name: 'history-term-ids-not-compared',
-    effect:
-      'Two histories that have reached the same term look alike, so a node appends to a different log.',
+    effect: 'Two histories that have reached the same term look alike, so a node appends to a different log.',
     file: 'src/server/node/node-core.ts',
     find: 'termId: randomUint32(host),',
     replace: 'termId: 0,',

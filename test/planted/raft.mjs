@@ -47,7 +47,8 @@ export const RAFT = [
   },
   {
     name: 'raft-cluster-time-not-heard',
-    effect: 'A follower ignores the cluster time in heartbeats. In a quiet cluster, each failover prolongs all leases by up to ten seconds.',
+    effect:
+      'A follower ignores the cluster time in heartbeats. In a quiet cluster, each failover prolongs all leases by up to ten seconds.',
     file: 'src/raft/replication/follower.ts',
     find: 'recordClusterTime(core, message.term, message.clusterTimeMs);',
     replace: '',
@@ -55,7 +56,8 @@ export const RAFT = [
   },
   {
     name: 'raft-cluster-time-not-in-votes',
-    effect: 'A candidate ignores the cluster time of its voters. If it has just restarted, all leases are prolonged by up to ten seconds.',
+    effect:
+      'A candidate ignores the cluster time of its voters. If it has just restarted, all leases are prolonged by up to ten seconds.',
     file: 'src/raft/elections/election.ts',
     find: 'recordClusterTime(core, message.clusterTime.term, message.clusterTime.ms);',
     replace: 'recordClusterTime(core, message.clusterTime.term, 0);',
@@ -63,7 +65,8 @@ export const RAFT = [
   },
   {
     name: 'raft-cluster-time-of-other-term',
-    effect: "A new leader continues from a deposed leader's clock, which is ahead. Leases of the leader in between end early.",
+    effect:
+      "A new leader continues from a deposed leader's clock, which is ahead. Leases of the leader in between end early.",
     file: 'src/raft/elections/election.ts',
     find: 'recordClusterTime(core, message.clusterTime.term, message.clusterTime.ms);',
     replace: 'recordClusterTime(core, core.log.lastTerm, message.clusterTime.ms);',
