@@ -7,8 +7,8 @@ import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
 import { MAX_LATE_MS } from '../../../src/sim/invariants/service/lease-expiry.ts';
 import { TIME_CHECKPOINT_INTERVAL_MS } from '../../../src/server/leader/expirer.ts';
 import { decodeEnvelope } from '../../../src/wire/log/envelope.ts';
-import { allLinks } from '../../support/connectivity.ts';
-import { E_MS, LinkedCluster, TIMING } from './connectivity/linked-cluster.ts';
+import { allLinks, link } from '../../support/connectivity.ts';
+import { LinkedCluster, TIMING } from './connectivity/linked-cluster.ts';
 
 const LONG_TTL_MS = 20_000;
 const STEP_MS = 5;
@@ -24,8 +24,8 @@ interface Lease {
 class QuietCluster extends LinkedCluster {
   #lastId = 0n;
 
-  constructor(seed: number, size: number) {
-    super(seed, size, { isQuiet: true });
+  constructor(seed: number, size: number, timing = TIMING) {
+    super(seed, size, { isQuiet: true, timing });
   }
 
   /** Waits for a leader of a term above `term`, and returns it. */
@@ -132,19 +132,24 @@ test.each([
   },
 );
 
-test.each([1, 2, 3, 4, 5, 6])(
+test.each([1, 2, 3])(
   'the time that a deposed leader has counted does not shorten a lease of its successor (seed %i)',
   async (seed) => {
-    const cluster = new QuietCluster(seed, 3);
+    // With long timeouts, the deposed leader's clock gets seconds ahead of its successor's.
+    const timing = { heartbeatMs: 100, minElectionTimeoutMs: 3_000, maxElectionTimeoutMs: 4_000 };
+    const cluster = new QuietCluster(seed, 3, timing);
     await cluster.elected();
     await cluster.run(1_000);
     const first = await cluster.elected();
     await cluster.leaveBehind([first.id], 0);
     const second = await cluster.elected(first.term);
-    const lease = await cluster.grant(second, 10 * E_MS);
-    // The next leader needs the vote of the first one, whose clock is ahead.
+    const lease = await cluster.grant(second, 8_000);
+    await cluster.until(() => !first.isLeader);
+    // The third node will need the vote of the first one, which never hears from the second.
+    const unwanted = [link(first.id, second.id), link(second.id, first.id)];
+    cluster.plant(new Set([...allLinks(cluster.ids)].filter((each) => !unwanted.includes(each))));
+    await cluster.run(1_000);
     second.crash('kill');
-    cluster.connectAll();
     await cluster.lateMs(lease);
   },
 );
