@@ -58,6 +58,8 @@ interface AdapterHost {
    * piece, so that Raft heartbeats and other clients are not delayed.
    */
   readonly wait: (principal: Principal) => Promise<void>;
+  /** Returns the time that the principal may still use in the current event-loop turn. */
+  readonly remainingUs: (principal: Principal) => number;
   readonly schedule: Clock['schedule'];
   readonly openAccount: OpenMemoryAccount;
 }
@@ -114,20 +116,24 @@ export class EtcdAdapter {
           principal === null || principal === sender.principal ? sender.principal : SHARED_PRINCIPAL;
       return sender;
     };
-    const turn = async (): Promise<void> => await this.#host.wait(principal ?? address);
+    const { wait, remainingUs, schedule, openAccount } = this.#host;
+    const turn = (): Promise<void> => wait(principal ?? address);
     this.#server.once('session', (session) => {
-      const { schedule, openAccount } = this.#host;
       const connection = new GrpcConnection(socket, session, { schedule, openAccount, turn });
       const served = { socket, connection, admit: admitAndNote };
       connection.open(owner);
       this.#sessions.set(socket, session);
       session.setLocalWindowSize(WINDOW_BYTES);
-      session.on('stream', (stream, headers) => this.#onStream(stream, headers, served));
+      session.on(
+        'stream',
+        (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, _flags: number, rawHeaders: string[]) =>
+          this.#onStream(stream, headers, headerBytesOf(rawHeaders), served),
+      );
       session.setTimeout(RESPONSE_TIMEOUT_MS, () => {
         if (this.#links.hasUnsentResponses(socket)) socket.destroy();
       });
     });
-    const paced = new ThrottledSocket(socket, turn);
+    const paced = new ThrottledSocket(socket, { turn, remainingUs: () => remainingUs(principal ?? address) });
     const end = async (): Promise<void> => {
       const session = this.#sessions.get(socket);
       this.#sessions.delete(socket);
@@ -153,7 +159,7 @@ export class EtcdAdapter {
     if (socket.destroyed) return;
     const isAnonymous = this.#node.needsCredentials && ANONYMOUS_GATEWAY_PATHS.includes(path);
     const account = this.#host.openAccount(isAnonymous ? null : sender.principal, () => socket.destroy());
-    const callBytes = CALL_BYTES + headerBytesOf(headers);
+    const callBytes = CALL_BYTES + headerBytesOf(request.rawHeaders);
     account.setHeldBytes(callBytes);
     void serveJson(request, response, method, this.#createCall(response, socket, sender, headers), {
       maxBytes: isAnonymous ? MAX_ANONYMOUS_REQUEST_BYTES : maxJsonBytes(this.#maxRequestBytes),
@@ -161,10 +167,14 @@ export class EtcdAdapter {
     }).finally(() => account.close());
   }
 
-  #onStream(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, served: ServedConnection): void {
+  #onStream(
+    stream: ServerHttp2Stream,
+    headers: IncomingHttpHeaders,
+    headerBytes: number,
+    served: ServedConnection,
+  ): void {
     // Ignore stream errors: they mean that the client has disconnected or cancelled the call.
     stream.on('error', () => {});
-    const headerBytes = headerBytesOf(headers);
     // A few bytes of compressed headers can stand for hundreds of kilobytes.
     if (headerBytes > MAX_HEADER_BYTES || served.socket.destroyed) return void served.socket.destroy();
     void served.connection.runCall(stream, headerBytes, (meter) =>
@@ -241,10 +251,8 @@ function isFromWebPage(headers: IncomingHttpHeaders): boolean {
   return headers['origin'] !== undefined && headers[ADMIN_REQUEST_HEADER] === undefined;
 }
 
-function headerBytesOf(headers: IncomingHttpHeaders): number {
-  let bytes = 0;
-  for (const name in headers) bytes += name.length + String(headers[name]).length;
-  return bytes;
+function headerBytesOf(rawHeaders: readonly string[]): number {
+  return rawHeaders.reduce((bytes, { length }) => bytes + length, 0);
 }
 
 async function waitForClose(socket: Socket): Promise<void> {

@@ -83,7 +83,8 @@ export interface CallSender {
   readonly actions: () => ClusterActions;
   /**
    * Watches the sender's credentials during a call, and calls `end` if they expire or are revoked. Returns a function
-   * that stops watching. Undefined if the node itself closes the connection when the credentials become invalid.
+   * that stops watching. Undefined if there are no credentials, or if the node itself closes the connection when they
+   * become invalid.
    */
   readonly watchCredentials?: ((end: () => void) => () => void) | undefined;
 }

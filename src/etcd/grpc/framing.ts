@@ -18,7 +18,7 @@ export function writeLengthPrefix(
   data: Uint8Array,
   messageBytes: number = data.length - PREFIX_BYTES,
 ): Uint8Array {
-  new DataView(data.buffer, data.byteOffset).setUint32(1, messageBytes);
+  for (let at = 1; at < PREFIX_BYTES; at += 1) data[at] = messageBytes >>> (8 * (PREFIX_BYTES - 1 - at));
   return data;
 }
 
@@ -151,41 +151,55 @@ export async function* readMessages(
   }
 }
 
-/**
- * Reads the single message of a unary call. It uses stream events, because an async iterator is too expensive for such
- * short calls. The message counts as held until the call ends.
- */
+/** Reads the single message of a unary call. The message counts as held until the call ends. Throws `EtcdError`. */
 export async function readUnaryMessage(
   stream: Readable,
   maxBytes: number,
   meter: CallMeter,
 ): Promise<Uint8Array> {
   const messages = new MessageBuffer(maxBytes);
-  let message: Uint8Array | null = null;
-  let isDone = false;
-  meter.onPartialMessage(0);
-  await new Promise<void>((resolve, reject) => {
-    stream.on('data', (chunk) => {
-      if (isDone) return;
-      messages.push(requireBytes(chunk));
-      try {
-        message = messages.next();
-      } catch (error) {
-        isDone = true;
-        reject(error);
-      }
-      isDone ||= message !== null;
+  const receive = (chunk: unknown): Uint8Array | null => {
+    messages.push(requireBytes(chunk));
+    let message: Uint8Array | null = null;
+    try {
+      message = messages.next();
+    } finally {
       meter.setHeldBytes(messages.retainedBytes(message ?? NO_BYTES));
-      if (isDone) resolve();
-      else meter.onPartialMessage(messages.length);
-    });
-    stream.on('end', resolve);
-    stream.on('close', resolve);
-  });
+    }
+    if (message === null) meter.onPartialMessage(messages.length);
+    return message;
+  };
+  // Discard the data that follows the message, which Node.js would buffer up to the flow-control window.
+  stream.resume();
+  // A small message usually arrives together with the headers. Then the call needs no listeners and no timer.
+  const arrived: unknown = stream.destroyed ? null : stream.read();
+  const message = receive(arrived ?? NO_BYTES) ?? (await receiveUntilMessage(stream, receive));
   meter.onMessageComplete();
   if (message !== null) return message;
   messages.end();
   throw new EtcdError(GRPC.INTERNAL, 'the request has no message');
+}
+
+/** Passes the stream's chunks to `receive` until that returns a message. Returns null if the stream ends before. */
+async function receiveUntilMessage(
+  stream: Readable,
+  receive: (chunk: unknown) => Uint8Array | null,
+): Promise<Uint8Array | null> {
+  return await new Promise((resolve, reject) => {
+    const onData = (chunk: unknown): void => {
+      try {
+        const message = receive(chunk);
+        if (message === null) return;
+        resolve(message);
+      } catch (error) {
+        reject(error);
+      }
+      stream.off('data', onData);
+    };
+    stream.on('data', onData);
+    stream.on('end', () => resolve(null));
+    stream.on('close', () => resolve(null));
+  });
 }
 
 function requireBytes(chunk: unknown): Uint8Array {
@@ -195,7 +209,9 @@ function requireBytes(chunk: unknown): Uint8Array {
 
 /** Returns the length of the message whose prefix is at the start of `data`. */
 function readLengthPrefix(data: Uint8Array): number {
-  return new DataView(data.buffer, data.byteOffset).getUint32(1);
+  let length = 0;
+  for (let at = 1; at < PREFIX_BYTES; at += 1) length = 256 * length + (data[at] ?? 0);
+  return length;
 }
 
 function checkedMessageLength(data: Uint8Array, maxBytes: number): number {

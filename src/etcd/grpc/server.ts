@@ -12,9 +12,9 @@ const HEADERS = { ':status': 200, 'content-type': 'application/grpc' } as const;
 
 /**
  * Options for `stream.respond`. `endStream: false` is the default, but is set explicitly for speed: if it is missing,
- * Node.js adds the property to its copy of the options, which is slow.
+ * Node.js adds the property to its copy of the options, which is slow. etcd sends no `date` header.
  */
-const WITH_TRAILERS = { waitForTrailers: true, endStream: false } as const;
+const WITH_TRAILERS = { waitForTrailers: true, endStream: false, sendDate: false } as const;
 
 const EMPTY_PREFIX = new Uint8Array(PREFIX_BYTES);
 

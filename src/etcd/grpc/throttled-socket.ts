@@ -8,10 +8,14 @@ import { Duplex } from 'node:stream';
 import { replaceAuthoritySlashes } from './authority.ts';
 
 /**
- * Limits for how much data is passed to the HTTP/2 server at a time: a number of HTTP/2 frames, and a size. The last
- * frame may exceed the size limit. A gRPC call has at least two frames, so 16 frames are at most 8 calls.
+ * Limits for how much data is passed to the HTTP/2 server at a time. A piece has one frame for each `FRAME_US` that the
+ * client may still use in this turn: about 100 frames (50 calls) for a node's only client, and 16 if there are others.
+ * Pieces should be large, because Node.js often takes only one in a turn, and the calls of a turn share a log write or
+ * a read index. The last frame may exceed the size limit.
  */
-const PIECE_FRAMES = 16;
+const FRAME_US = 100;
+const MIN_PIECE_FRAMES = 16;
+const MAX_PIECE_FRAMES = 128;
 const PIECE_BYTES = 16 * 1024;
 
 /**
@@ -19,6 +23,8 @@ const PIECE_BYTES = 16 * 1024;
  * HTTP/2 server has to wait for the socket.
  */
 const MAX_UNSENT_BYTES = 32 * 1024;
+/** If Node.js writes a call's response in one event-loop turn, it writes the status at the start of the third. */
+const STATUS_DELAY_TURNS = 3;
 
 /** Constants of the HTTP/2 wire format (RFC 9113, sections 3.4, 4.1, 4.2 and 6.2). */
 const PREFACE_BYTES = 24;
@@ -30,9 +36,16 @@ const CONTINUATION_FRAME = 9;
 /** The maximum size of the headers of a call, both as sent and decompressed. HTTP/1.1 has the same limit. */
 export const MAX_HEADER_BYTES = 16 * 1024;
 
+interface ThrottleHost {
+  /** Resolves when this connection may use the event loop again. */
+  readonly turn: () => Promise<void>;
+  /** Returns the time that this connection may still use in the current event-loop turn. */
+  readonly remainingUs: () => number;
+}
+
 export class ThrottledSocket extends Duplex {
   readonly #socket: Socket;
-  readonly #turn: () => Promise<void>;
+  readonly #host: ThrottleHost;
   /** The number of bytes until the next HTTP/2 frame header. A connection begins with a preface instead of a frame. */
   #restBytes = PREFACE_BYTES;
   #hasSeenCall = false;
@@ -44,42 +57,53 @@ export class ThrottledSocket extends Duplex {
    */
   #received: Buffer = Buffer.alloc(0);
   #isReadRequested = false;
+  /** Counts down the turns until the socket is uncorked; null if it is not corked. */
+  #uncorkTimer: NodeJS.Immediate | null = null;
 
-  /**
-   * `turn` is awaited before each piece of data is passed to the HTTP/2 server, so that other work can run first. The
-   * owner must destroy this stream when `socket` has closed.
-   */
-  constructor(socket: Socket, turn: () => Promise<void>) {
+  /** The owner must destroy this stream when `socket` has closed. */
+  constructor(socket: Socket, host: ThrottleHost) {
     super({ readableHighWaterMark: 1 });
     this.#socket = socket;
-    this.#turn = turn;
+    this.#host = host;
+    this.on('resume', () => this.#requestTurn());
     socket.on('data', (chunk: Buffer) => {
       this.#received = this.#received.length === 0 ? chunk : Buffer.concat([this.#received, chunk]);
       if (this.#received.length > FRAME_HEADER_BYTES + MAX_FRAME_BYTES) socket.pause();
-      this.#pushNextPiece();
+      this.#requestTurn();
     });
     socket.resume();
   }
 
   override _read(): void {
     this.#isReadRequested = true;
-    this.#pushNextPiece();
+    this.#requestTurn();
   }
 
-  #pushNextPiece(): void {
+  #requestTurn(): void {
     if (!this.#isReadRequested) return;
-    const piece = this.#takePiece();
+    if (this.#received.length === 0) return void this.#socket.resume();
+    if (this.readableFlowing !== true) return;
+    this.#isReadRequested = false;
+    void this.#host.turn().then(() => this.#pushPiece());
+  }
+
+  #pushPiece(): void {
+    this.#isReadRequested = true;
+    // The HTTP/2 server pauses this stream while it writes. It would parse the piece later, outside of any budget.
+    if (this.readableFlowing !== true) return;
+    const frames = Math.max(MIN_PIECE_FRAMES, this.#host.remainingUs() / FRAME_US);
+    const piece = this.#takePiece(Math.min(frames, MAX_PIECE_FRAMES));
     if (this.#headerBytes > MAX_HEADER_BYTES) return void this.destroy();
     if (piece.length === 0) return void this.#socket.resume();
     this.#isReadRequested = false;
-    void this.#turn().then(() => this.push(piece));
+    this.push(piece);
   }
 
   /** Removes and returns the next few frames of the received data. Returns an empty buffer if more data is needed. */
-  #takePiece(): Buffer {
+  #takePiece(maxFrames: number): Buffer {
     const received = this.#received;
     let end = this.#restBytes;
-    for (let frames = 0; frames < PIECE_FRAMES && end < PIECE_BYTES; frames += 1) {
+    for (let frames = 0; frames < maxFrames && end < PIECE_BYTES; frames += 1) {
       if (end + FRAME_HEADER_BYTES > received.length) break;
       const payloadBytes = received.readUIntBE(end, 3);
       const payloadAt = end + FRAME_HEADER_BYTES;
@@ -102,26 +126,27 @@ export class ThrottledSocket extends Duplex {
   }
 
   /**
-   * Delays small writes briefly, so that a call's response and its gRPC status share one TCP packet. Node.js writes the
-   * status two event-loop turns after the response. A second packet would cost as much CPU time as several calls.
+   * Delays a small write until the next one, so that a call's response and its gRPC status share one TCP packet. A
+   * second packet would cost as much CPU time as several calls.
    */
   override _writev(chunks: readonly { chunk: Buffer }[], done: (error?: Error | null) => void): void {
     const socket = this.#socket;
     const data = Buffer.concat(chunks.map(({ chunk }) => chunk));
     if (socket.writableLength + data.length > MAX_UNSENT_BYTES) {
-      socket.uncork();
       socket.write(data, done);
-      return;
+      return this.#uncorkAfter(0);
     }
-    if (socket.writableCorked > 0) {
-      socket.write(data);
-      socket.uncork();
-    } else {
-      socket.cork();
-      socket.write(data);
-      setImmediate(() => setImmediate(() => socket.uncork()));
-    }
+    const isFirst = this.#uncorkTimer === null;
+    if (isFirst) socket.cork();
+    socket.write(data);
+    this.#uncorkAfter(isFirst ? STATUS_DELAY_TURNS : 0);
     done();
+  }
+
+  #uncorkAfter(turns: number): void {
+    if (this.#uncorkTimer !== null) clearImmediate(this.#uncorkTimer);
+    this.#uncorkTimer = turns === 0 ? null : setImmediate(() => this.#uncorkAfter(turns - 1));
+    if (turns === 0) this.#socket.uncork();
   }
 
   override _final(done: () => void): void {

@@ -47,17 +47,18 @@ function clampToSafeInteger(value: number): number {
   return Math.max(Number.MIN_SAFE_INTEGER, Math.min(value, Number.MAX_SAFE_INTEGER));
 }
 
+/** Splits a `bigint` into halves. Arithmetic would allocate three more of them for each id in a response. */
+const HALVES = new DataView(new ArrayBuffer(8));
+
 /** A signed 64-bit integer that is decoded as a `bigint`. Used for ids, which must not be rounded. */
 export const id64: FieldCodec<bigint> = {
   wire: 0,
   defaultValue: 0n,
   isDefault: (value) => value === 0n,
-  write: (to, value) =>
-    to.int64({
-      low: Number(BigInt.asUintN(32, value)),
-      high: Number(BigInt.asUintN(32, value >> 32n)),
-      unsigned: true,
-    }),
+  write: (to, value) => {
+    HALVES.setBigUint64(0, value);
+    return to.int64({ high: HALVES.getUint32(0), low: HALVES.getUint32(4), unsigned: true });
+  },
   read: (from) => {
     const { low, high } = from.int64();
     return (BigInt(high | 0) << 32n) | BigInt(low >>> 0);

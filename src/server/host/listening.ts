@@ -17,9 +17,10 @@ export interface AuthenticatedCall {
   readonly address: string;
   /**
    * Watches the sender's credentials during a long call: `end` is called when they expire or are revoked. Returns a
-   * function that stops watching, to be called when the call ends normally.
+   * function that stops watching, to be called when the call ends normally. Undefined without TLS, where
+   * there are no credentials.
    */
-  readonly follow: (end: () => void) => () => void;
+  readonly follow: ((end: () => void) => () => void) | undefined;
 }
 
 /**

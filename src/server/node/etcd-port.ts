@@ -11,7 +11,7 @@ import type {
   OpenMemoryAccount,
   CallSender,
 } from '../../etcd/index.ts';
-import type { ClientPrincipal } from '../../kv/contract/principal.ts';
+import type { ClientPrincipal, Principal } from '../../kv/contract/principal.ts';
 import type { ClientMemory } from '../clients/client-memory.ts';
 import type { HostClock, NodeHost } from '../host/node-host.ts';
 import type { AuthenticateCall } from '../host/listening.ts';
@@ -97,7 +97,8 @@ export class EtcdPort implements EtcdNode {
     if (this.#adapter !== null) return this.#adapter;
     const { clock, io, maxRequestBytes } = this.#deps;
     const { wait } = new MeasuredWork(io, clock);
-    const host = { schedule: clock.schedule, wait, openAccount: this.#openAccount };
+    const remainingUs = (principal: Principal): number => io.remainingUs(principal);
+    const host = { schedule: clock.schedule, wait, remainingUs, openAccount: this.#openAccount };
     this.#adapter = new EtcdAdapter(this, host, maxRequestBytes);
     return this.#adapter;
   }

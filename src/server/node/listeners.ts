@@ -42,7 +42,7 @@ export async function bindPorts(
           calls.checkRequest(request) ?? {
             principal: principals.resolve(request),
             address: principals.addressOf(request),
-            follow: (end) => calls.track(request, end),
+            follow: access === null ? undefined : (end) => calls.track(request, end),
           }
         );
       };
