@@ -160,6 +160,11 @@ class KvStateMachine implements StateMachine {
     return this.#state.tables.leases.find(id)?.owner.principal ?? null;
   }
 
+  get earliestDeadlineMs(): number {
+    const { leases, sessions } = this.#state.tables;
+    return Math.min(leases.earliestDeadlineMs, sessions.earliestDeadlineMs);
+  }
+
   leasesDue(clusterTimeMs: number, max: number): bigint[] {
     this.#state.unfinished.finish();
     return this.#state.tables.leases.due(clusterTimeMs, max);
@@ -216,6 +221,14 @@ class KvStateMachine implements StateMachine {
       eventCount: events.next - events.front,
       revisionAt: (timeMs) => times.revisionAt(timeMs),
     };
+  }
+
+  get hasCompactedEvents(): boolean {
+    return this.#state.tables.history.hasCompactedEvents;
+  }
+
+  get isFragmented(): boolean {
+    return this.#state.values.isFragmented;
   }
 
   cleanUp(maxEvents: number, before: ChangePosition = Number.POSITIVE_INFINITY): number {

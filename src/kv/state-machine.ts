@@ -93,6 +93,12 @@ export interface StateMachine {
   leaseOwner(id: bigint): Principal | null;
 
   /**
+   * A cluster time before which no lease or session is due; Infinity if there is none. After a renewal it may be too
+   * early, until `leasesDue` and `sessionsDue` are called.
+   */
+  readonly earliestDeadlineMs: number;
+
+  /**
    * Returns leases whose deadline has passed at `clusterTimeMs`, which may be later than the last applied entry's
    * timestamp. The leader proposes a `leaseExpire` for them, and calls this again once that operation is applied.
    *
@@ -138,6 +144,12 @@ export interface StateMachine {
    * - Spends about as much time again on defragmenting the storage of values (rows/value-blocks.ts).
    */
   cleanUp(maxEvents: number, before?: ChangePosition): number;
+
+  /** Whether `cleanUp` has history events to free. A snapshot in progress may still keep them. */
+  readonly hasCompactedEvents: boolean;
+
+  /** Whether `cleanUp` has values to move. Reads can cause that, too: they bring values back from disk. */
+  readonly isFragmented: boolean;
 
   /** Statistics of value storage on this node: the bytes in memory and on disk, and the number of reads from each. */
   readonly values: ValueStorageStats;

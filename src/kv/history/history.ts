@@ -178,12 +178,19 @@ export class KeyHistory {
     this.events.listener = null;
   }
 
+  /** Whether the oldest event is below the compact revision. */
+  get hasCompactedEvents(): boolean {
+    const { events } = this;
+    const { front } = events;
+    return front < events.next && events.revision(front) < this.#compactRevision;
+  }
+
   /** Frees at most `maxEvents` compacted events, except those that a snapshot needs. Returns how many were freed. */
   cleanUp(maxEvents: number): number {
     const { events } = this;
     const end = Math.min(events.next, this.#pinnedFrom ?? Infinity, events.front + maxEvents);
     let freed = 0;
-    while (events.front < end && events.revision(events.front) < this.#compactRevision) {
+    while (events.front < end && this.hasCompactedEvents) {
       const text = events.text(events.front);
       if (this.deletionEventOf(text) === events.front) this.#removeTombstone(text);
       events.dropFront();

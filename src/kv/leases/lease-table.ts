@@ -132,6 +132,10 @@ export class LeaseTable {
     });
   }
 
+  get earliestDeadlineMs(): number {
+    return this.#deadlines.earliestMs;
+  }
+
   /** Returns at most `max` lease ids greater than `after`, in ascending order. */
   idsAfter(after: bigint | null, max: number): bigint[] {
     return this.#order.after(after, max);

@@ -252,6 +252,10 @@ export class SessionTable {
     return this.#order.after(after, max);
   }
 
+  get earliestDeadlineMs(): number {
+    return this.#deadlines.earliestMs;
+  }
+
   /** Returns at most `max` sessions whose deadline has passed. */
   due(clusterTimeMs: number, max: number): bigint[] {
     let remaining = max;

@@ -22,6 +22,11 @@ export class DeadlineHeap {
     return this.#deadlineOf.size;
   }
 
+  /** A time before which no deadline passes; Infinity if there is none. It may be that of a stale entry. */
+  get earliestMs(): number {
+    return this.#heap[0]?.deadlineMs ?? Number.POSITIVE_INFINITY;
+  }
+
   set(id: bigint, deadlineMs: number): void {
     if (this.#deadlineOf.get(id) === deadlineMs) return;
     this.#deadlineOf.set(id, deadlineMs);

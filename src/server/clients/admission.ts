@@ -67,6 +67,7 @@ export class AdmissionControl {
   readonly #maxOpenRequestBytes: number;
   readonly #hardLimit: number;
   readonly #limits: Readonly<Record<ClientRequest['kind'], AdaptiveLimit>>;
+  #windowEndsAt: Millis = 0;
 
   /** `maxInFlight` is the maximum number of open requests on one connection. */
   constructor(requests: RequestTable, maxInFlight: number, limits: AdmissionLimits) {
@@ -77,9 +78,12 @@ export class AdmissionControl {
     this.#limits = { write: new AdaptiveLimit(limits), read: new AdaptiveLimit(limits) };
   }
 
-  turn(now: Millis): void {
-    this.#limits.write.turn(now);
-    this.#limits.read.turn(now);
+  /** Adapts the limits to the latencies of the last window, if that has ended. Called when requests arrive. */
+  adapt(now: Millis): void {
+    if (now < this.#windowEndsAt) return;
+    this.#windowEndsAt = now + WINDOW_MS;
+    this.#limits.write.endWindow();
+    this.#limits.read.endWindow();
   }
 
   /** Returns why a write is refused, or null if it is accepted. */
@@ -164,7 +168,6 @@ function isQueued(request: ClientRequest): boolean {
 class AdaptiveLimit {
   readonly #min: number;
   #limit: number;
-  #windowEndsAt: Millis = 0;
   /**
    * `#totalWeight` is the sum of the timeouts (in milliseconds) of all requests that finished in the current 100 ms
    * window. `#lateWeight` is the same sum for the requests that were late. Requests are weighted by their timeout so
@@ -174,7 +177,7 @@ class AdaptiveLimit {
   #lateWeight = 0;
   /** The lowest number of open requests in the current 100 ms window, sampled whenever a request finishes. */
   #open = Number.POSITIVE_INFINITY;
-  #hasFailedIo = false;
+  #hasRejected = false;
 
   constructor({ minOpenLimit, initialOpenLimit }: AdaptiveLimitOptions) {
     this.#min = minOpenLimit;
@@ -186,7 +189,7 @@ class AdaptiveLimit {
   }
 
   recordRejection(): void {
-    this.#hasFailedIo = true;
+    this.#hasRejected = true;
   }
 
   recordLatency(isLate: boolean, weight: number, open: number): void {
@@ -195,19 +198,17 @@ class AdaptiveLimit {
     this.#open = Math.min(this.#open, open);
   }
 
-  turn(now: Millis): void {
-    if (now < this.#windowEndsAt) return;
-    this.#windowEndsAt = now + WINDOW_MS;
+  endWindow(): void {
     // Keep the limit if no request has finished in this window: there is either no load or no leader.
     if (this.#totalWeight === 0) return;
     if (2 * this.#lateWeight > this.#totalWeight) {
       this.#limit = Math.max(this.#min, Math.min(this.#open, this.#limit) * DECREASE_FACTOR);
-    } else if (this.#hasFailedIo) {
+    } else if (this.#hasRejected) {
       this.#limit *= INCREASE_FACTOR;
     }
     this.#totalWeight = 0;
     this.#lateWeight = 0;
     this.#open = Number.POSITIVE_INFINITY;
-    this.#hasFailedIo = false;
+    this.#hasRejected = false;
   }
 }

@@ -43,6 +43,7 @@ import type { NodeLimits } from '../config/settings.ts';
 import type { Micros } from '../scheduling/lane.ts';
 import { Watches } from '../watches/watches.ts';
 import type { WritePath } from '../writes/write-path.ts';
+import type { Timer, TimerQueue } from '../scheduling/timer-queue.ts';
 
 /** Clients send something at least every few seconds. A client that sends nothing for this long is disconnected. */
 const IDLE_TIMEOUT_MS = 30_000;
@@ -81,6 +82,7 @@ interface ClientConnectionsParts {
   readonly ports: LoopPorts;
   readonly writes: WritePath;
   readonly reads: ReadPath;
+  readonly timers: TimerQueue;
   readonly options: ClientConnectionsOptions;
 }
 
@@ -100,12 +102,15 @@ export class ClientConnections {
   readonly #audit: RequestAuditor | null;
   readonly #admission: AdmissionControl;
   readonly #clients = new Map<ConnectionId, ConnectedClient>();
-  #idleCheckAt: Millis = 0;
+  readonly #deadlineTimer: Timer;
+  readonly #idleTimer: Timer;
   #isDraining = false;
   #rules: AccessRules | null;
   #rulesSince: Millis = Number.NEGATIVE_INFINITY;
 
-  constructor({ view, machine, ports, writes, reads, options }: ClientConnectionsParts) {
+  constructor({ view, machine, ports, writes, reads, timers, options }: ClientConnectionsParts) {
+    this.#deadlineTimer = timers.add((now) => this.#failExpired(now));
+    this.#idleTimer = timers.add((now) => this.#closeIdle(now));
     this.#view = view;
     this.#machine = machine;
     this.#ports = ports;
@@ -126,6 +131,7 @@ export class ClientConnections {
       view,
       machine,
       ports,
+      timers,
       limits: options.limits,
       authorizeWatch: (...watch) => this.#authorizeWatch(...watch),
     });
@@ -140,12 +146,9 @@ export class ClientConnections {
     return this.#clients.size;
   }
 
-  get wakeAt(): Millis {
-    return Math.min(
-      this.#requests.nextScanAt,
-      this.watches.wakeAt,
-      this.#clients.size > 0 ? this.#idleCheckAt : Number.POSITIVE_INFINITY,
-    );
+  /** Sets the time by which the latency of the requests that end in this turn is measured. */
+  beginTurn(now: Millis): void {
+    this.#requests.now = now;
   }
 
   onOpened(
@@ -161,7 +164,7 @@ export class ClientConnections {
       isHandshakeDone: false,
     });
     this.#requests.openConnection(connection);
-    if (this.#clients.size === 1) this.#idleCheckAt = now + IDLE_TIMEOUT_MS;
+    this.#idleTimer.runBy(now + IDLE_TIMEOUT_MS);
     if (isLocal && !this.members.hasSelf)
       this.#closeWithError(connection, ...notMemberRejection(this.#identity.self));
   }
@@ -225,6 +228,7 @@ export class ClientConnections {
     const client = this.#clients.get(connection);
     if (client === undefined) return;
     this.#requests.now = now;
+    this.#admission.adapt(now);
     // Never lower `lastReceivedAt`. While a slow client is paused, `lastReceivedAt` is Infinity in order to suspend the
     // idle timeout. A message that was received before the pause can still arrive here, and must not restart the
     // timeout.
@@ -304,7 +308,7 @@ export class ClientConnections {
     );
     if (this.#audit?.trackWrite(request, sender) === false)
       return this.#sendFailure(connection, message.id, 'OVERLOADED', AUDIT_BACKLOG_MESSAGE, 'not-applied');
-    this.#requests.add(request);
+    this.#track(request);
     this.#writes.route(request);
   }
 
@@ -321,8 +325,13 @@ export class ClientConnections {
     if (leaderless !== null && isLinearizable(message.level)) {
       return this.#sendFailure(connection, message.id, 'NO_QUORUM', leaderless, 'not-applied');
     }
-    this.#requests.add(request);
+    this.#track(request);
     this.#reads.admit(request, now);
+  }
+
+  #track(request: ClientRequest): void {
+    this.#requests.add(request);
+    this.#deadlineTimer.runBy(this.#requests.nextScanAt);
   }
 
   /** Runs a check, which must change nothing. If the check throws, the request is refused. */
@@ -428,10 +437,8 @@ export class ClientConnections {
     this.#ports.sendToClient(connection, toFailedMessage(this.#view, id, ...failure));
   }
 
-  /** Answers requests whose deadline has passed, and disconnects clients that have sent nothing for too long. */
-  expire(now: Millis): void {
-    this.#requests.now = now;
-    this.#admission.turn(now);
+  /** Fails the requests whose deadline has passed. */
+  #failExpired(now: Millis): void {
     for (const request of this.#requests.expired(now)) {
       const unknown = request.kind === 'write' && request.mayApply;
       const code = this.#view.leader === null ? 'NO_QUORUM' : 'TIMEOUT';
@@ -442,8 +449,12 @@ export class ClientConnections {
         : 'the deadline passed before the request could be served';
       this.fail(request, code, message, unknown ? 'unknown' : 'not-applied');
     }
-    if (this.#clients.size === 0 || now < this.#idleCheckAt) return;
-    this.#idleCheckAt = now + IDLE_TIMEOUT_MS / 2;
+    this.#deadlineTimer.runBy(this.#requests.nextScanAt);
+  }
+
+  /** Disconnects the clients that have sent nothing for too long. */
+  #closeIdle(now: Millis): void {
+    if (this.#clients.size > 0) this.#idleTimer.runBy(now + IDLE_TIMEOUT_MS / 2);
     for (const [connection, { lastReceivedAt, isLocal }] of this.#clients) {
       if (!isLocal && now - lastReceivedAt >= IDLE_TIMEOUT_MS) this.#ports.closeClient(connection);
     }

@@ -14,6 +14,7 @@ import type { Operation, Revision } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
+import { AT_ONCE, NEVER, type Timer, type TimerQueue } from '../scheduling/timer-queue.ts';
 
 /**
  * The number of compacted key changes (history events) that an idle node frees in one turn. Freeing one takes
@@ -30,6 +31,8 @@ const APPLIED_BYTES_PER_EVENT = 8;
  * more than a cluster can create.
  */
 const FREE_INTERVAL_MS = 1;
+/** When to try again to free compacted history that a watch or a snapshot in progress still needs. */
+const PINNED_RETRY_MS = 50;
 /**
  * How often the leader checks whether to compact the history. Checking more often would gain little, because the state
  * machine records the time of revisions only at this interval (kv/history/revision-times.ts).
@@ -61,63 +64,84 @@ interface AutoCompactorParts {
   readonly machine: StateMachine;
   readonly view: LeaderView;
   readonly policy: CompactionPolicy;
+  readonly timers: TimerQueue;
   readonly propose: (operation: Operation) => void;
-  readonly now: Millis;
+  /** Returns the position of the first change not yet sent to watches. History from there on is kept. */
+  readonly firstUnsent: () => ChangePosition;
 }
 
 export class AutoCompactor {
-  readonly #machine: StateMachine;
-  readonly #view: LeaderView;
-  readonly #policy: CompactionPolicy;
-  readonly #propose: (operation: Operation) => void;
+  readonly #parts: AutoCompactorParts;
+  readonly #cleanUpTimer: Timer;
+  readonly #retentionTimer: Timer;
   /** The revision after each step of applied bytes, oldest first. */
   readonly #checkpoints: { readonly bytes: number; readonly revision: Revision }[] = [];
   #nextCheckAt: Millis;
   #appliedBytes = 0;
-  #nextFreeAt: Millis = Number.POSITIVE_INFINITY;
 
-  constructor({ machine, view, policy, propose, now }: AutoCompactorParts) {
-    this.#machine = machine;
-    this.#view = view;
-    this.#policy = policy;
-    this.#propose = propose;
+  constructor(parts: AutoCompactorParts, now: Millis) {
+    this.#parts = parts;
     this.#nextCheckAt = now + COMPACTION_CHECK_INTERVAL_MS;
+    this.#cleanUpTimer = parts.timers.add((at) => this.#cleanUp(at, 0));
+    this.#retentionTimer = parts.timers.add((at) => this.#enforceRetention(at));
   }
 
-  get wakeAt(): Millis {
-    return Math.min(this.#nextFreeAt, this.#view.isLeader ? this.#nextCheckAt : Number.POSITIVE_INFINITY);
+  onLeadershipChanged(): void {
+    this.#retentionTimer.at = this.#parts.view.isLeader ? this.#nextCheckAt : NEVER;
+  }
+
+  /** Called when requests have arrived, because reads can fragment the storage of values. */
+  onRequests(): void {
+    if (this.#parts.machine.isFragmented) this.#cleanUpTimer.runBy(AT_ONCE);
   }
 
   /**
-   * Frees some compacted history, and proposes a `compact` if one is due. `firstUnsent` is the position of the first
-   * change not yet sent to watches; history from there on is kept. `appliedBytes` is the size of all entries that this
-   * loop has applied. Called once per event-loop turn, before proposals go to the Raft core.
+   * Frees some compacted history, and proposes a `compact` if history exceeds its limit of bytes. Called after entries
+   * were applied, while none is partly applied. `appliedBytes` is the size of all entries that this loop has applied.
    */
-  turn(now: Millis, firstUnsent: ChangePosition, appliedBytes = 0): void {
-    let freed = this.#machine.cleanUp(EVENTS_PER_TURN, firstUnsent);
-    let dueEvents = (appliedBytes - this.#appliedBytes) / APPLIED_BYTES_PER_EVENT;
+  onApplied(now: Millis, appliedBytes: number): void {
+    const { machine, view, propose } = this.#parts;
+    const newBytes = appliedBytes - this.#appliedBytes;
     this.#appliedBytes = appliedBytes;
+    if (machine.hasCompactedEvents || machine.isFragmented) this.#cleanUp(now, newBytes);
+    const revision = this.#revisionOverByteLimit(appliedBytes);
+    if (revision > 0 && view.isLeader && revision > machine.history.compactRevision)
+      propose({ type: 'compact', revision });
+    // With a backlog of long entries, the timer finds one of them partly applied in every turn.
+    if (this.#retentionTimer.at <= now) this.#enforceRetention(now);
+  }
+
+  #cleanUp(now: Millis, newBytes: number): void {
+    const { machine, firstUnsent } = this.#parts;
+    // `onApplied` follows when the entry is complete.
+    if (machine.isUnfinished) return;
+    const before = firstUnsent();
+    let freed = machine.cleanUp(EVENTS_PER_TURN, before);
+    let dueEvents = newBytes / APPLIED_BYTES_PER_EVENT;
     for (; freed === EVENTS_PER_TURN && dueEvents >= EVENTS_PER_TURN; dueEvents -= EVENTS_PER_TURN)
-      freed = this.#machine.cleanUp(EVENTS_PER_TURN, firstUnsent);
-    this.#nextFreeAt = freed < EVENTS_PER_TURN ? Number.POSITIVE_INFINITY : now + FREE_INTERVAL_MS;
-    const overByteLimit = this.#revisionOverByteLimit(appliedBytes);
-    if (!this.#view.isLeader) return;
-    if (overByteLimit > this.#machine.history.compactRevision)
-      this.#propose({ type: 'compact', revision: overByteLimit });
-    if (now < this.#nextCheckAt) return;
+      freed = machine.cleanUp(EVENTS_PER_TURN, before);
+    if (freed === EVENTS_PER_TURN || machine.isFragmented) this.#cleanUpTimer.at = now + FREE_INTERVAL_MS;
+    else this.#cleanUpTimer.at = machine.hasCompactedEvents ? now + PINNED_RETRY_MS : NEVER;
+  }
+
+  /** Proposes a `compact` if history is older or longer than the policy allows. */
+  #enforceRetention(now: Millis): void {
+    const { machine, policy, propose } = this.#parts;
+    if (machine.isUnfinished) return this.#retentionTimer.runBy(now);
     this.#nextCheckAt = now + COMPACTION_CHECK_INTERVAL_MS;
-    const { keptMs, keptRevisions, isFull } = this.#policy;
+    this.#retentionTimer.at = this.#nextCheckAt;
+    const { keptMs, keptRevisions, isFull } = policy;
     const kept = { keptMs: isFull() ? Math.min(keptMs, KEPT_WHEN_FULL_MS) : keptMs, keptRevisions };
-    const revision = dueCompactRevision(this.#machine.history, kept);
-    if (revision !== null) this.#propose({ type: 'compact', revision });
+    const revision = dueCompactRevision(machine.history, kept);
+    if (revision !== null) propose({ type: 'compact', revision });
   }
 
   /** Notes the revision if a step of bytes is complete. Returns a revision that has just left `keptBytes`, or 0. */
   #revisionOverByteLimit(bytes: number): Revision {
-    const { keptBytes: setting, usableDiskBytes } = this.#policy;
+    const { keptBytes: setting, usableDiskBytes } = this.#parts.policy;
     const keptBytes = Math.min(setting, Math.max(MIN_KEPT_BYTES, SHARE_OF_DISK * usableDiskBytes()));
     if (bytes - (this.#checkpoints.at(-1)?.bytes ?? -Infinity) < keptBytes / BYTE_CHECKPOINTS) return 0;
-    this.#checkpoints.push({ bytes, revision: this.#machine.revision });
+    this.#checkpoints.push({ bytes, revision: this.#parts.machine.revision });
     const firstKept = this.#checkpoints.findIndex((mark) => bytes - mark.bytes < keptBytes);
     return this.#checkpoints.splice(0, firstKept).at(-1)?.revision ?? 0;
   }

@@ -1,9 +1,11 @@
 /**
- * Expires leases and sessions. The leader regularly compares their deadlines with the current cluster time, and
- * proposes an entry that expires those that are due. At most one entry for leases and one for sessions is in progress,
- * and each has a size limit. So other writes are still served while 20,000 leases expire together.
+ * Expires leases and sessions. The leader sleeps until the earliest deadline is near, then compares the deadlines with
+ * the current cluster time, and proposes an entry that expires those that are due. At most one entry for leases and one
+ * for sessions is in progress, and each has a size limit. So other writes are still served while 20,000 leases expire
+ * together.
  *
- *   check ─► nothing due, or the process was paused: check again in 50 ms
+ *   check ─► nothing due: check again 50 ms before the earliest deadline, and from then on every 50 ms
+ *         ├► the process was paused: check again in 50 ms
  *         └► propose an entry ─► it is in the log ─► it is applied: check again at once
  *
  * A lease may be renewed before its expiry is applied, so the state machine checks the deadline again. An expiry takes
@@ -14,6 +16,7 @@ import type { StateMachine } from '../../kv/state-machine.ts';
 import type { LogIndex, Millis, Term } from '../../raft/contract/types.ts';
 import type { ClusterClock } from './cluster-clock.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
+import { NEVER, type Timer, type TimerQueue } from '../scheduling/timer-queue.ts';
 
 export const EXPIRY_CHECK_INTERVAL_MS = 50;
 /**
@@ -42,14 +45,15 @@ interface ExpirerParts {
   readonly machine: StateMachine;
   readonly view: LeaderView;
   readonly clock: ClusterClock;
+  readonly timers: TimerQueue;
   readonly propose: Propose;
+  /** Returns true if the cluster has other members, so that the leader runs for each heartbeat. */
+  readonly hasPeers: () => boolean;
 }
 
 export class Expirer {
-  readonly #machine: StateMachine;
-  readonly #view: LeaderView;
-  readonly #clock: ClusterClock;
-  readonly #propose: Propose;
+  readonly #parts: ExpirerParts;
+  readonly #timer: Timer;
   readonly #tasks: readonly RecurringProposal[];
   #term: Term | null = null;
   #nextCheckAt: Millis = 0;
@@ -60,11 +64,10 @@ export class Expirer {
    */
   #hasSkipped = false;
 
-  constructor({ machine, view, clock, propose }: ExpirerParts) {
-    this.#machine = machine;
-    this.#view = view;
-    this.#clock = clock;
-    this.#propose = propose;
+  constructor(parts: ExpirerParts) {
+    const { machine, timers } = parts;
+    this.#parts = parts;
+    this.#timer = timers.add((now, pausedMs) => this.#check(now, pausedMs));
     const finders: readonly FindDueOperation[] = [
       (timeMs, term) =>
         toExpiryOperation('leaseExpire', machine.leasesDue(timeMs, MAX_LEASE_EXPIRY_ITEMS), term),
@@ -75,48 +78,58 @@ export class Expirer {
     this.#tasks = finders.map((findDue) => new RecurringProposal(findDue));
   }
 
-  get wakeAt(): Millis {
-    if (this.#term === null || !this.#hasDeadlines) return Number.POSITIVE_INFINITY;
-    const hasFinishedTask = this.#tasks.some((task) => task.isDone(this.#machine.appliedIndex));
-    return hasFinishedTask && !this.#hasSkipped ? 0 : this.#nextCheckAt;
+  onLeadershipChanged(now: Millis): void {
+    const { view } = this.#parts;
+    const term = view.isLeader ? view.term : null;
+    if (term === this.#term) return;
+    this.#term = term;
+    this.#nextCheckAt = now;
+    this.#timer.at = term === null ? NEVER : now;
+    for (const task of this.#tasks) task.reset();
   }
 
-  get #hasDeadlines(): boolean {
-    return this.#machine.leaseCount > 0 || this.#machine.sessionCount > 0;
+  /** Called after entries were applied. They may have set an earlier deadline, or completed an expiry. */
+  onApplied(now: Millis, appliedIndex: LogIndex): void {
+    if (this.#term === null) return;
+    const continues = !this.#hasSkipped && this.#tasks.some((task) => task.isDone(appliedIndex));
+    this.#timer.runBy(continues ? now : now + EXPIRY_CHECK_INTERVAL_MS);
   }
 
-  /**
-   * Proposes the expiry of leases and sessions that are due. Called once per event-loop turn, before proposals go to
-   * the Raft core. `pausedMs` is how long the process was paused since the last turn.
-   */
-  turn(now: Millis, pausedMs: Millis): void {
-    const term = this.#view.isLeader ? this.#view.term : null;
-    if (term !== this.#term) {
-      this.#term = term;
-      this.#nextCheckAt = now;
-      for (const task of this.#tasks) task.reset();
-    }
+  /** Proposes the expiry of leases and sessions that are due. */
+  #check(now: Millis, pausedMs: Millis): void {
+    const { machine, clock, propose, hasPeers } = this.#parts;
+    const term = this.#term;
     if (term === null) return;
-    const { appliedIndex, isUnfinished } = this.#machine;
     // Postpone the check for expired leases while a large log entry is being applied.
-    if (isUnfinished) return;
+    if (machine.isUnfinished) return this.#timer.runBy(now);
     const due = now >= this.#nextCheckAt;
     if (due) {
       this.#nextCheckAt = now + EXPIRY_CHECK_INTERVAL_MS;
       this.#hasSkipped = pausedMs >= EXPIRY_CHECK_INTERVAL_MS && !this.#hasSkipped;
     }
-    if (this.#hasSkipped || !this.#hasDeadlines) return;
-    const timeMs = this.#clock.stamp(now);
+    if (this.#hasSkipped) return this.#timer.runBy(this.#nextCheckAt);
+    const timeMs = clock.stamp(now);
     for (const task of this.#tasks) {
-      if (task.isDone(appliedIndex) || (due && task.isIdle)) task.run(timeMs, term, this.#propose);
+      if (task.isDone(machine.appliedIndex) || (due && task.isIdle)) task.run(timeMs, term, propose);
     }
+    // A pause is measured from the time at which the loop should have run. Leases must not age in it, so a leader
+    // without heartbeats keeps running.
+    if (machine.leaseCount > 0 && !hasPeers()) this.#timer.runBy(this.#nextCheckAt);
+    // Cluster time never runs faster than this node's clock, so the timer is never late. It is one interval early, so
+    // that a pause around the deadline is long enough to be noticed.
+    const dueMs = Math.min(machine.earliestDeadlineMs, this.#timeCheckpointDueMs);
+    this.#timer.runBy(Math.max(this.#nextCheckAt, now + dueMs - timeMs - EXPIRY_CHECK_INTERVAL_MS));
+  }
+
+  /** The cluster time at which the next time checkpoint is due; infinite without leases. */
+  get #timeCheckpointDueMs(): Millis {
+    const { leaseCount, clusterTimeMs } = this.#parts.machine;
+    return leaseCount === 0 ? NEVER : clusterTimeMs + TIME_CHECKPOINT_INTERVAL_MS;
   }
 
   /** Returns an empty lease renewal, which only writes the cluster time to the log, or null if none is due. */
   #timeCheckpoint(timeMs: Millis): Operation | null {
-    const { leaseCount, clusterTimeMs } = this.#machine;
-    if (leaseCount === 0 || timeMs < clusterTimeMs + TIME_CHECKPOINT_INTERVAL_MS) return null;
-    return { type: 'leaseRenew', ids: [] };
+    return timeMs < this.#timeCheckpointDueMs ? null : { type: 'leaseRenew', ids: [] };
   }
 }
 

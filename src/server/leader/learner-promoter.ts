@@ -12,6 +12,7 @@ import type { PeerStatus, RaftStatus } from '../../raft/status.ts';
 import type { LogIndex, MemberId, Millis } from '../../raft/contract/types.ts';
 import { nameOf } from '../../wire/names/member-id.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
+import { NEVER, type Timer, type TimerQueue } from '../scheduling/timer-queue.ts';
 
 /**
  * The interval between checks of the learners. A learner counts as caught up if it has every entry that was committed
@@ -19,46 +20,54 @@ import type { LeaderView } from '../loop/leader-view.ts';
  */
 const CHECK_INTERVAL_MS: Millis = 500;
 
+interface LearnerPromoterParts {
+  readonly raft: Raft;
+  readonly view: LeaderView;
+  readonly timers: TimerQueue;
+  readonly explain: DecisionLogger | undefined;
+}
+
 export class LearnerPromoter {
-  readonly #raft: Raft;
-  readonly #view: LeaderView;
-  readonly #explain: DecisionLogger | undefined;
-  #hasLearners = false;
+  readonly #parts: LearnerPromoterParts;
+  readonly #timer: Timer;
+  /** The commit index at the previous check. */
   #committed: LogIndex = Number.POSITIVE_INFINITY;
-  #nextCheckAt: Millis = Number.POSITIVE_INFINITY;
 
-  constructor(raft: Raft, view: LeaderView, explain?: DecisionLogger) {
-    this.#explain = explain;
-    this.#raft = raft;
-    this.#view = view;
+  constructor(parts: LearnerPromoterParts) {
+    this.#parts = parts;
+    this.#timer = parts.timers.add((now) => this.#check(now));
   }
 
-  get wakeAt(): Millis {
-    return this.#view.isLeader ? this.#nextCheckAt : Number.POSITIVE_INFINITY;
+  onMembersChanged(now: Millis): void {
+    this.#restart(now + CHECK_INTERVAL_MS);
   }
 
-  membersChanged({ learners }: Membership, now: Millis): void {
-    this.#hasLearners = learners.length > 0;
+  onLeadershipChanged(now: Millis): void {
+    this.#restart(now);
+  }
+
+  #restart(firstAt: Millis): void {
+    const { raft, view } = this.#parts;
     this.#committed = Number.POSITIVE_INFINITY;
-    this.#nextCheckAt = this.#hasLearners ? now + CHECK_INTERVAL_MS : Number.POSITIVE_INFINITY;
+    this.#timer.at = view.isLeader && raft.membership.learners.length > 0 ? firstAt : NEVER;
   }
 
-  /** Proposes the promotion or removal of a learner if one is due. Called once per event-loop turn. */
-  turn(now: Millis): void {
-    if (!this.#hasLearners || !this.#view.isLeader || now < this.#nextCheckAt) return;
-    this.#nextCheckAt = now + CHECK_INTERVAL_MS;
-    const status = this.#raft.status();
-    const next = nextMembership(status, this.#committed, (id) => this.#view.linkIdOf(id) !== null);
+  /** Proposes the promotion or removal of a learner if one is due. */
+  #check(now: Millis): void {
+    const { raft, view, explain } = this.#parts;
+    this.#timer.runBy(now + CHECK_INTERVAL_MS);
+    const status = raft.status();
+    const next = nextMembership(status, this.#committed, (id) => view.linkIdOf(id) !== null);
     this.#committed = status.committed;
     if (next === null || !status.mayReconfigure) return;
     const isPromotion = next.voters !== status.membership.voters;
-    this.#explain?.(
+    explain?.(
       { about: 'members' },
       isPromotion
         ? 'a learner has caught up: it becomes a voter'
         : 'removing a learner: the voter with the same name is back',
     );
-    this.#raft.step({ type: 'reconfigure', membership: next }, now);
+    raft.step({ type: 'reconfigure', membership: next }, now);
   }
 }
 

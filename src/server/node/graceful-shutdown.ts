@@ -8,6 +8,7 @@ import type { Millis } from '../../raft/contract/types.ts';
 import type { ClientConnections } from '../clients/connections.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
 import type { LoopPorts } from '../loop/loop-io.ts';
+import type { Timer, TimerQueue } from '../scheduling/timer-queue.ts';
 
 /** The longest duration of an orderly stop. Clients that are still connected after it are disconnected. */
 const GRACE_MS = 3_000;
@@ -22,7 +23,7 @@ const LINGER_MS = 100;
  */
 const TRANSFER_INTERVAL_MS = 100;
 
-type ShutdownPhase = 'running' | 'transferring' | 'draining' | 'stopped';
+type ShutdownPhase = 'transferring' | 'draining' | 'stopped';
 
 /**
  * The request id (`ref`) of the leadership transfers that a stopping node starts. It must differ from the ids in
@@ -35,64 +36,41 @@ interface GracefulShutdownParts {
   readonly view: LeaderView;
   readonly clients: ClientConnections;
   readonly ports: LoopPorts;
+  readonly timers: TimerQueue;
 }
 
 export class GracefulShutdown {
-  readonly #raft: Raft;
-  readonly #view: LeaderView;
-  readonly #clients: ClientConnections;
-  readonly #ports: LoopPorts;
-  #phase: ShutdownPhase = 'running';
-  #deadline: Millis = Number.POSITIVE_INFINITY;
+  readonly #parts: GracefulShutdownParts;
+  readonly #timer: Timer;
+  readonly #deadline: Millis;
+  #phase: ShutdownPhase = 'transferring';
   /** The node keeps running until this time, because followers may still forward requests to their former leader. */
   #lingerUntil: Millis = 0;
   #isTransferring = false;
   #nextTransferAt: Millis = 0;
 
-  constructor({ raft, view, clients, ports }: GracefulShutdownParts) {
-    this.#raft = raft;
-    this.#view = view;
-    this.#clients = clients;
-    this.#ports = ports;
-  }
-
-  get wakeAt(): Millis {
-    if (this.#phase === 'stopped') return Number.POSITIVE_INFINITY;
-    if (this.#phase !== 'draining') return this.#deadline;
-    const lingers = this.#clients.connectionCount === 0;
-    const leads = this.#view.isLeader && !this.#isTransferring;
-    const never = Number.POSITIVE_INFINITY;
-    return Math.min(
-      lingers ? this.#lingerUntil : never,
-      leads ? this.#nextTransferAt : never,
-      this.#deadline,
-    );
-  }
-
-  begin(now: Millis): void {
-    if (this.#phase !== 'running') return;
+  /** Begins the shutdown. */
+  constructor(parts: GracefulShutdownParts, now: Millis) {
+    this.#parts = parts;
+    this.#timer = parts.timers.add((at) => this.#retryTransfer(at));
     this.#deadline = now + GRACE_MS;
-    if (this.#view.isLeader) {
-      this.#phase = 'transferring';
-      this.#transferLeadership(now);
-    } else {
-      this.#drain();
-    }
+    if (parts.view.isLeader) this.#transferLeadership(now);
+    else this.#drain();
   }
 
-  /**
-   * Starts another leadership transfer if this node is still, or again, the leader while it waits for its clients to
-   * disconnect. Called once per event-loop turn.
-   */
-  turn(now: Millis): void {
-    const leads = this.#phase === 'draining' && this.#view.isLeader;
-    if (leads && !this.#isTransferring && now >= this.#nextTransferAt) this.#transferLeadership(now);
+  /** Whether this node is still, or again, the leader while it waits for its clients to disconnect. */
+  get #needsTransfer(): boolean {
+    return this.#phase === 'draining' && this.#parts.view.isLeader && !this.#isTransferring;
+  }
+
+  #retryTransfer(now: Millis): void {
+    if (this.#needsTransfer && now >= this.#nextTransferAt) this.#transferLeadership(now);
   }
 
   #transferLeadership(now: Millis): void {
     this.#isTransferring = true;
     this.#nextTransferAt = now + TRANSFER_INTERVAL_MS;
-    this.#raft.step({ type: 'transfer', ref: TRANSFER_REF, to: null }, now);
+    this.#parts.raft.step({ type: 'transfer', ref: TRANSFER_REF, to: null }, now);
   }
 
   /** Handles the end of a leadership transfer. Even if the transfer has failed, tells clients to disconnect. */
@@ -105,15 +83,19 @@ export class GracefulShutdown {
 
   #drain(): void {
     this.#phase = 'draining';
-    this.#clients.sayGoodbye();
+    this.#parts.clients.sayGoodbye();
   }
 
+  /** Stops the node if its clients have left or its time is up. Called at the end of each turn. */
   finishIfDrained(now: Millis): void {
-    if (this.#phase === 'running' || this.#phase === 'stopped') return;
-    const drained =
-      this.#phase === 'draining' && this.#clients.connectionCount === 0 && now >= this.#lingerUntil;
-    if (!drained && now < this.#deadline) return;
+    if (this.#phase === 'stopped') return;
+    const isDrained = this.#phase === 'draining' && this.#parts.clients.connectionCount === 0;
+    const stopAt = isDrained ? Math.min(this.#lingerUntil, this.#deadline) : this.#deadline;
+    if (now < stopAt) {
+      this.#timer.at = this.#needsTransfer ? Math.min(this.#nextTransferAt, stopAt) : stopAt;
+      return;
+    }
     this.#phase = 'stopped';
-    this.#ports.stopped();
+    this.#parts.ports.stopped();
   }
 }

@@ -137,7 +137,6 @@ export class NodeCore implements RunningCore {
       timerFired: (...late) => this.meters.wakes.observe(...late),
       flush: () => {
         this.#flush();
-        this.#advanceSnapshots();
         this.#checkWriteStall();
       },
       fatal: (error) => this.#effects.failed(toLoopError(error)),
@@ -162,9 +161,7 @@ export class NodeCore implements RunningCore {
 
   /** Takes a snapshot that contains everything that is applied now. Rejects with the errors of `Snapshots.take`. */
   takeSnapshot(principal: Principal): Promise<PinnedSnapshot> {
-    const taking = this.#snapshots.take(this.machine.appliedIndex, principal);
-    this.#advanceSnapshots();
-    return taking;
+    return this.#snapshots.take(this.machine.appliedIndex, principal);
   }
 
   /** Stops making snapshots of the state and sending them to peers. Called when the state is known to be wrong. */
@@ -180,12 +177,6 @@ export class NodeCore implements RunningCore {
   refetchSnapshot(from: MemberId, least: LogIndex): void {
     this.#snapshots.refetch(from, least);
     this.post({ type: 'transferToAny' });
-  }
-
-  #advanceSnapshots(): void {
-    if (this.machine.isUnfinished) return;
-    const { appliedBytes: bytes, replayMs } = this.loop;
-    this.#snapshots.turn({ bytes, replayMs }, () => this.#appliedState());
   }
 
   /** True while this node needs a snapshot because the leader has compacted the entries that it lacks. */
@@ -239,6 +230,8 @@ export class NodeCore implements RunningCore {
     const drawName = (): string => randomUint32(host).toString(16).padStart(8, '0');
     return new Snapshots(
       {
+        timers: this.loop.timers,
+        appliedState: () => this.#appliedState(),
         store,
         machine: this.machine,
         clock: host.clock,
@@ -261,7 +254,7 @@ export class NodeCore implements RunningCore {
         // ended.
         isShortOfDisk: () => isDiskLow(this.#effects.freeBytes() ?? Infinity, diskReserveBytes, true),
         isShortOfMemory: () => this.loop.space.isShortOfMemory,
-        durableTerm: () => this.raft.status().durableTerm,
+        durableTerm: () => this.raft.durableTerm,
         isUnconfirmed: () => this.#effects.isStateDisputed(),
         agreedIndex: () => this.#effects.agreedIndex(),
       },
@@ -310,7 +303,8 @@ export class NodeCore implements RunningCore {
       closeClient: (connection) => this.#effects.closeClient(connection),
       stopped: () => this.#effects.stopped(),
       usableDiskBytes: () => (this.#effects.freeBytes() ?? Infinity) - diskReserveBytes,
-      applied: () => this.#advanceSnapshots(),
+      applied: () =>
+        this.#snapshots.onEntryApplied({ bytes: this.loop.appliedBytes, replayMs: this.loop.replayMs }),
       reportDigest: this.#effects.reportDigest,
       explain: this.#explain,
       audit: this.#audit,

@@ -7,6 +7,9 @@
  * One call of `turn` (an event-loop turn) handles all events since the last call, so proposals, messages and syncs are
  * batched. The loop uses no promise, timer, clock or socket. It requests slow work, such as a disk write, through
  * `LoopPorts`, and the result arrives as an event.
+ *
+ * A turn asks no component whether it has work. A component is told of the events that concern it, and sets a timer
+ * (scheduling/timer-queue.ts) or queues a task (scheduling/scheduler.ts) for what it must do later.
  */
 import type { Entry } from '../../raft/contract/entry.ts';
 import type {
@@ -15,6 +18,7 @@ import type {
   RaftOutput,
   RaftResult,
 } from '../../raft/contract/io.ts';
+import { membersOf } from '../../raft/members/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Millis, LogPosition } from '../../raft/contract/types.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
@@ -39,6 +43,8 @@ import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import { ShortageTracker } from '../space/shortage-tracker.ts';
 import { GracefulShutdown } from './graceful-shutdown.ts';
 import { WritePath } from '../writes/write-path.ts';
+import { AT_ONCE, type Timer, TimerQueue } from '../scheduling/timer-queue.ts';
+import type { WriteResponses } from '../writes/write-batches.ts';
 
 /** The most times that one call of `turn` drains the Raft core. The limit keeps `turn` from delaying other work. */
 const MAX_ROUNDS = 8;
@@ -52,8 +58,10 @@ interface NodeLoopParts {
 }
 
 export class NodeLoop {
+  readonly timers = new TimerQueue();
   readonly space: ShortageTracker;
   readonly #raft: Raft;
+  readonly #raftTimer: Timer;
   readonly #machine: StateMachine;
   readonly #ports: LoopPorts;
   readonly #meters: NodeMetrics;
@@ -62,7 +70,6 @@ export class NodeLoop {
   readonly #writes: WritePath;
   readonly #reads: ReadPath;
   readonly #clients: ClientConnections;
-  readonly #shutdown: GracefulShutdown;
   readonly #transfers: TransferRequests;
   readonly #compactor: AutoCompactor;
   readonly #expirer: Expirer;
@@ -72,11 +79,18 @@ export class NodeLoop {
   readonly #tap: LoopObserver | undefined;
   readonly #applier: Applier;
   readonly #peerHandlers: PeerMessageHandlers;
+  /** Null until the node is told to stop. */
+  #shutdown: GracefulShutdown | null = null;
+  /** True if entries were applied that the watches and the compactor have not been told of. */
+  #hasApplied = false;
   /** The sum of the pauses of this process since the last turn. */
   #pausedMs: Millis = 0;
 
   constructor({ raft, machine, ports, options, now }: NodeLoopParts) {
+    const { timers } = this;
     this.#raft = raft;
+    this.#raftTimer = timers.add((at) => raft.step({ type: 'wake' }, at));
+    this.#raftTimer.runBy(AT_ONCE);
     this.#machine = machine;
     this.#ports = ports;
     // An earlier loop of this node may have queued tasks in the turn in which it halted.
@@ -84,7 +98,6 @@ export class NodeLoop {
     this.#meters = options.meters;
     this.#tap = options.tap;
     this.#view = new LeaderView(options.identity.self, now);
-    this.#leaderless = new NoLeaderTimeout(this.#view, 2 * options.maxElectionTimeoutMs);
     this.#clock = new ClusterClock(options.clusterTimeMs, raft.status().last.index);
     this.#outages = new OutageTracker({
       raft,
@@ -92,18 +105,25 @@ export class NodeLoop {
       maxElectionTimeoutMs: options.maxElectionTimeoutMs,
       now,
     });
-    const responses = {
-      respond: (...args: Parameters<ClientConnections['respondToWrite']>) =>
-        this.#clients.respondToWrite(...args),
-      failed: (...args: Parameters<ClientConnections['fail']>) => this.#clients.fail(...args),
+    const responses: WriteResponses = {
+      respond: (request, term, response) => this.#clients.respondToWrite(request, term, response),
+      failed: (...failure) => this.#clients.fail(...failure),
     };
-    this.space = new ShortageTracker({ raft, machine, view: this.#view, limits: options.limits, ports });
+    this.space = new ShortageTracker({
+      raft,
+      machine,
+      view: this.#view,
+      limits: options.limits,
+      ports,
+      timers,
+    });
     this.#writes = new WritePath({
       raft,
       view: this.#view,
       clock: this.#clock,
       ports,
       responses,
+      timers,
       options: {
         machine,
         noSpaceReason: (operation) => this.space.rejectionOf(operation),
@@ -114,12 +134,14 @@ export class NodeLoop {
       },
     });
     this.#applier = new Applier({ machine, writes: this.#writes.appended, ports, options });
+    // Before the clients, whose timers then run later: a bounded read fails as too stale, and not with a timeout.
     this.#reads = new ReadPath({
       raft,
       view: this.#view,
       ports,
       machine,
       responses: createReadResponses(() => this.#clients, machine, raft, options),
+      timers,
       options,
     });
     this.#peerHandlers = {
@@ -136,35 +158,52 @@ export class NodeLoop {
       ports,
       writes: this.#writes,
       reads: this.#reads,
+      timers,
       options: {
         ...options,
         members: new MemberDirectory(this.#view, options.identity, raft),
       },
     });
-    this.#promoter = new LearnerPromoter(raft, this.#view, ports.explain);
-    this.#shutdown = new GracefulShutdown({ raft, view: this.#view, clients: this.#clients, ports });
+    this.#leaderless = new NoLeaderTimeout(
+      {
+        view: this.#view,
+        timers,
+        writes: this.#writes,
+        reads: this.#reads,
+        clients: this.#clients,
+        afterMs: 2 * options.maxElectionTimeoutMs,
+      },
+      now,
+    );
+    this.#promoter = new LearnerPromoter({ raft, view: this.#view, timers, explain: ports.explain });
     this.#transfers = new TransferRequests({
       raft,
       view: this.#view,
       space: this.space,
       maxSilentMs: options.maxElectionTimeoutMs,
     });
-    this.#compactor = new AutoCompactor({
-      machine,
-      view: this.#view,
-      policy: {
-        ...options.history,
-        isFull: () => this.space.rejection !== null,
-        usableDiskBytes: () => ports.usableDiskBytes(),
+    this.#compactor = new AutoCompactor(
+      {
+        machine,
+        view: this.#view,
+        policy: {
+          ...options.history,
+          isFull: () => this.space.rejection !== null,
+          usableDiskBytes: () => ports.usableDiskBytes(),
+        },
+        timers,
+        propose: (operation) => this.#writes.proposeInternal(operation),
+        firstUnsent: () => this.#clients.watches.firstUnsent,
       },
-      propose: (operation) => this.#writes.proposeInternal(operation),
       now,
-    });
+    );
     this.#expirer = new Expirer({
       machine,
       view: this.#view,
       clock: this.#clock,
+      timers,
       propose: (...own) => this.#writes.proposeInternal(...own),
+      hasPeers: () => membersOf(raft.membership).length > 1,
     });
   }
 
@@ -210,6 +249,7 @@ export class NodeLoop {
       case 'clientOpened':
         return this.#clients.onOpened(event, now);
       case 'clientMessages':
+        this.#compactor.onRequests();
         return this.#clients.receive(event.connection, event.messages, this.#leaderless.rejection(now), now);
       case 'clientClosed':
         return this.#clients.onClosed(event.connection);
@@ -242,7 +282,17 @@ export class NodeLoop {
       case 'rules':
         return this.#clients.setRules(event.rules, now);
       case 'stop':
-        return this.#shutdown.begin(now);
+        this.#shutdown ??= new GracefulShutdown(
+          {
+            raft: this.#raft,
+            view: this.#view,
+            clients: this.#clients,
+            ports: this.#ports,
+            timers: this.timers,
+          },
+          now,
+        );
+        return;
       case 'transfer':
         return this.#transfers.begin(event, now);
       case 'transferToAny':
@@ -261,64 +311,44 @@ export class NodeLoop {
    * be called again.
    */
   turn(now: Millis): Millis {
+    const { scheduler } = this.#ports;
+    const longReads = this.#reads.long;
     const pausedMs = this.#pausedMs;
     this.#pausedMs = 0;
-    this.#raft.step({ type: 'wake' }, now);
     this.#outages.turn(now);
     if (this.#view.isLeader) this.#raft.advanceClusterTime(this.#clock.stamp(now));
-    this.#ports.scheduler.beginTurn(now);
-    if (this.#applier.isBehind) this.#apply([], now, () => this.#betweenEntries(now));
-    this.#reads.turn(now, pausedMs);
-    this.#clients.expire(now);
-    if (!this.#machine.isUnfinished)
-      this.#compactor.turn(now, this.#clients.watches.firstUnsent, this.#applier.bytes);
-    this.#expirer.turn(now, pausedMs);
-    this.#promoter.turn(now);
-    this.#shutdown.turn(now);
-    this.space.turn(now);
-    let coreWakeAt = now;
-    for (let round = 0; round < MAX_ROUNDS; round += 1) {
+    this.#clients.beginTurn(now);
+    scheduler.beginTurn(now);
+    if (this.#applier.isBehind) this.#apply([], now, () => this.#serveState(now, 'changed'));
+    this.timers.runDue(now, pausedMs);
+    this.#drainRaft(now);
+    const hasTasks = scheduler.hasWork || longReads.blocksApply;
+    if ((this.#hasApplied || hasTasks) && !this.#machine.isUnfinished) {
+      this.#serveState(now, this.#hasApplied ? 'changed' : 'unchanged');
+      this.#hasApplied = false;
+      longReads.turn(now, this.#applier);
+    }
+    this.#shutdown?.finishIfDrained(now);
+    this.#tap?.turned();
+    const isBusy = this.#applier.isBehind || scheduler.hasWork || longReads.blocksApply;
+    return isBusy ? now : Math.max(now, this.timers.nextAt);
+  }
+
+  /**
+   * Passes the new writes and reads to the Raft core, and handles its output. That may release more writes and reads,
+   * for example after a change of leader.
+   */
+  #drainRaft(now: Millis): void {
+    for (let round = 0; ; round += 1) {
       this.#writes.flush(now);
       this.#reads.flush(now);
+      if (!this.#raft.needsDrain) return;
+      if (round === MAX_ROUNDS || (round > 0 && this.#applier.isBehind))
+        return this.#raftTimer.runBy(AT_ONCE);
       const output = this.#raft.drain(now);
+      this.#raftTimer.at = output.wakeAt;
       this.#dispatch(output, now);
-      coreWakeAt = output.wakeAt;
-      if (this.#applier.isBehind) break;
-      if (output.apply.length === 0 && output.results.length === 0 && output.leadership === null) break;
-      // The Raft core has just delivered entries, results or a leadership change. Handling them may have created more
-      // work, so run again at once.
-      coreWakeAt = now;
     }
-    if (
-      this.#isRelyingOnLeader &&
-      !this.#leaderless.rejectWaiting(now, this.#writes, this.#reads, this.#clients)
-    )
-      coreWakeAt = now;
-    if (!this.#machine.isUnfinished) this.#serveReadsAndWatches(now);
-    this.#reads.runLongReads(now, this.#applier);
-    this.#shutdown.finishIfDrained(now);
-    this.#tap?.turned();
-    return Math.max(now, this.#nextTurn(coreWakeAt, now));
-  }
-
-  /** True if there are open requests or watches, which must be failed if the cluster has no leader for too long. */
-  get #isRelyingOnLeader(): boolean {
-    return this.#clients.openRequests + this.#clients.watches.count > 0;
-  }
-
-  #nextTurn(coreWakeAt: Millis, now: Millis): Millis {
-    return Math.min(
-      coreWakeAt,
-      this.#writes.wakeAt,
-      this.#reads.wakeAt,
-      this.#clients.wakeAt,
-      this.#isRelyingOnLeader ? this.#leaderless.rejectsAt(now) : Number.POSITIVE_INFINITY,
-      this.#shutdown.wakeAt,
-      this.#compactor.wakeAt,
-      this.#expirer.wakeAt,
-      this.#promoter.wakeAt,
-      this.#applier.isBehind || this.#ports.scheduler.hasWork ? now : Number.POSITIVE_INFINITY,
-    );
   }
 
   #dispatch(output: RaftOutput, now: Millis): void {
@@ -341,7 +371,7 @@ export class NodeLoop {
   #membersChanged(members: EffectiveMembership, now: Millis): void {
     this.#ports.explain?.({ about: 'members' }, describeMembers(members));
     this.#ports.membersChanged(members);
-    this.#promoter.membersChanged(members.membership, now);
+    this.#promoter.onMembersChanged(now);
     if (this.#clients.members.applyMembership(members)) this.#clients.publishTopology();
   }
 
@@ -355,6 +385,10 @@ export class NodeLoop {
     if (led && (!this.#view.isLeader || leadership.term !== term)) this.#clock.leadershipEnded();
     if (this.#view.isLeader && (!led || leadership.term !== term))
       this.#clock.leadershipBegan(now, this.#raft.clusterTimeMs);
+    this.#leaderless.onLeadershipChanged(now);
+    this.#expirer.onLeadershipChanged(now);
+    this.#compactor.onLeadershipChanged();
+    this.#promoter.onLeadershipChanged(now);
     this.#reads.requeuePendingReads();
     this.#writes.routeWaiting();
     // Notify clients of the leadership change. Skip the message if there was no leader before and there is still none:
@@ -373,33 +407,31 @@ export class NodeLoop {
       case 'transferred':
         this.#writes.routeWaiting();
         this.#transfers.onTransferEnded(settled, now);
-        return this.#shutdown.onTransferEnded(settled, now);
+        return this.#shutdown?.onTransferEnded(settled, now);
     }
   }
 
   /**
-   * Does the work that needs a whole state. With a backlog of transactions every turn ends in the middle of an entry,
-   * and compacted history would otherwise stay in memory until the backlog is gone.
+   * Does the work that needs a whole state: serves watches and waiting reads, and frees compacted history. With a
+   * backlog of transactions every turn ends in the middle of an entry, so it also runs between two entries.
    */
-  #betweenEntries(now: Millis): void {
-    this.#serveReadsAndWatches(now);
-    this.#compactor.turn(now, this.#clients.watches.firstUnsent, this.#applier.bytes);
-  }
-
-  /** Serves watches and waiting reads. */
-  #serveReadsAndWatches(now: Millis): void {
-    this.#clients.watches.beforeServing();
-    this.#ports.scheduler.runStateTasks();
-    this.#clients.watches.afterServing(now);
+  #serveState(now: Millis, state: 'changed' | 'unchanged'): void {
+    const { watches } = this.#clients;
+    if (state === 'changed') watches.onApplied();
+    if (this.#ports.scheduler.runStateTasks()) watches.afterTasks();
+    if (state === 'changed') this.#compactor.onApplied(now, this.#applier.bytes);
   }
 
   #apply(entries: readonly Entry[], now: Millis, resumed?: () => void): void {
     const before = this.#meters.stages.enter('apply');
-    if (this.#reads.blocksApply) this.#applier.enqueue(entries);
+    if (this.#reads.long.blocksApply) this.#applier.enqueue(entries);
     else this.#applier.apply(entries, resumed);
     this.#meters.stages.enter(before);
-    this.#clock.applied(this.#machine.appliedIndex, this.#machine.clusterTimeMs);
-    this.#raft.step({ type: 'applied', through: this.#machine.appliedIndex }, now);
+    this.#hasApplied = true;
+    const { appliedIndex, clusterTimeMs } = this.#machine;
+    this.#clock.applied(appliedIndex, clusterTimeMs);
+    this.#raft.step({ type: 'applied', through: appliedIndex }, now);
     this.#reads.applied(now);
+    this.#expirer.onApplied(now, appliedIndex);
   }
 }

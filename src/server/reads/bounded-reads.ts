@@ -13,6 +13,7 @@
  */
 import type { LogIndex, Millis } from '../../raft/contract/types.ts';
 import type { ReadRequest } from '../requests/request-table.ts';
+import { AT_ONCE, NEVER, type Timer, type TimerQueue } from '../scheduling/timer-queue.ts';
 
 export interface BoundedReadPorts {
   respond(request: ReadRequest, ageMs: Millis): void;
@@ -38,17 +39,19 @@ interface WaitingRead {
 
 export class BoundedReads {
   readonly #ports: BoundedReadPorts;
+  readonly #timer: Timer;
   #provenAt: Millis | null = null;
   /** Read indexes from the leader that are not applied yet. At most two are kept: the oldest and the newest. */
   #unappliedProofs: readonly FreshnessProof[] = [];
   #waiting: WaitingRead[] = [];
-  /** True if the last call of `turn` postponed refusing stale reads. This prevents two postponements in a row. */
+  /** True if the last call of `#rejectLate` postponed refusing stale reads. This prevents two postponements in a row. */
   #hasPostponed = false;
   /** When the last read index request was sent; -Infinity if no response to that request can be expected. */
   #requestedAt = Number.NEGATIVE_INFINITY;
   #needsReadIndex = false;
 
-  constructor(ports: BoundedReadPorts) {
+  constructor(ports: BoundedReadPorts, timers: TimerQueue) {
+    this.#timer = timers.add((now, pausedMs) => this.#rejectLate(now, pausedMs));
     this.#ports = ports;
   }
 
@@ -57,8 +60,9 @@ export class BoundedReads {
     return this.#needsReadIndex;
   }
 
-  get wakeAt(): Millis {
-    if (this.#waiting.length === 0) return Number.POSITIVE_INFINITY;
+  /** When the first waiting read must be refused. */
+  get #rejectAt(): Millis {
+    if (this.#waiting.length === 0) return NEVER;
     return this.#waiting.reduce((at, { until }) => Math.min(at, until), this.#ports.leaderTimeoutAt());
   }
 
@@ -67,6 +71,12 @@ export class BoundedReads {
     const ageMs = this.#ageMs(now);
     if (ageMs !== null && ageMs <= boundMs) return this.#ports.respond(request, ageMs);
     this.#waiting.push({ request, boundMs, until: Math.min(now + boundMs, request.deadline) });
+    this.#timer.runBy(AT_ONCE);
+  }
+
+  /** Called when the leader has changed or disconnected, which can make `leaderTimeoutAt` earlier. */
+  onLeaderChanged(): void {
+    if (this.#waiting.length > 0) this.#timer.runBy(AT_ONCE);
   }
 
   /**
@@ -78,7 +88,9 @@ export class BoundedReads {
   }
 
   onReadIndexReceived(requestedAt: Millis, index: LogIndex, applied: LogIndex, now: Millis): void {
-    this.#unappliedProofs = [...this.#unappliedProofs.slice(0, 1), { requestedAt, index }];
+    const [oldest] = this.#unappliedProofs;
+    const newest = { requestedAt, index };
+    this.#unappliedProofs = oldest === undefined ? [newest] : [oldest, newest];
     this.applied(applied, now);
   }
 
@@ -89,23 +101,25 @@ export class BoundedReads {
   }
 
   applied(applied: LogIndex, now: Millis): void {
+    if (this.#unappliedProofs.length === 0) return;
     const reached = this.#unappliedProofs.filter(({ index }) => index <= applied);
     if (reached.length === 0) return;
     this.#unappliedProofs = this.#unappliedProofs.filter(({ index }) => index > applied);
     for (const { requestedAt } of reached)
       this.#provenAt = Math.max(this.#provenAt ?? requestedAt, requestedAt);
-    this.#serveWaiting(now);
+    if (this.#waiting.length > 0) this.#serveWaiting(now);
     if (this.#waiting.length > 0) this.#needsReadIndex = true;
   }
 
   /**
-   * Refuses the reads that cannot be answered in time. If the process was paused since the last call, the rejection is
+   * Refuses the reads that cannot be answered in time. If the process was paused since the last turn, the rejection is
    * postponed to the next call, because the leader's response may be waiting unread in the socket.
    */
-  turn(now: Millis, pausedMs: Millis): void {
-    const isDue = now >= this.wakeAt;
+  #rejectLate(now: Millis, pausedMs: Millis): void {
+    const isDue = now >= this.#rejectAt;
     this.#hasPostponed = isDue && pausedMs > 0 && !this.#hasPostponed;
     if (isDue && !this.#hasPostponed) this.#serveWaiting(now);
+    this.#timer.runBy(this.#rejectAt);
   }
 
   #serveWaiting(now: Millis): void {

@@ -18,11 +18,12 @@ import { readLevelName } from '../../wire/messages/read-level.ts';
 import type { ResponseThrottle } from './response-throttle.ts';
 import { BoundedReads } from './bounded-reads.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
-import type { ApplyBacklog } from './long-reads.ts';
+import type { LongReads } from './long-reads.ts';
 import type { LoopPorts, NodeLoopOptions } from '../loop/loop-io.ts';
 import type { ReadRequest } from '../requests/request-table.ts';
 import { type ReadResponses, type ReadMachine, StateReads } from './state-reads.ts';
 import { MIN_SWEEP_LENGTH, RequestQueue } from '../requests/request-queue.ts';
+import { NEVER, type Timer, type TimerQueue } from '../scheduling/timer-queue.ts';
 
 const UNKNOWN_AGE = -1;
 
@@ -48,10 +49,13 @@ interface ReadPathParts {
   readonly ports: LoopPorts;
   readonly machine: ReadMachine;
   readonly responses: ReadResponses;
+  readonly timers: TimerQueue;
   readonly options: Pick<NodeLoopOptions, 'heartbeatMs'>;
 }
 
 export class ReadPath {
+  readonly throttle: ResponseThrottle;
+  readonly long: LongReads;
   readonly #raft: Raft;
   readonly #view: LeaderView;
   readonly #ports: LoopPorts;
@@ -73,9 +77,11 @@ export class ReadPath {
   readonly #requesters = new SequenceMap<ReadIndexRequester>();
   #nextRef: RequestRef = 1;
   #nextBatch: number;
-  #notBefore: Millis = 0;
+  /** Set after a request for a read index was refused. No new request is made until it is due. */
+  readonly #backoffTimer: Timer;
 
-  constructor({ raft, view, ports, machine, responses, options }: ReadPathParts) {
+  constructor({ raft, view, ports, machine, responses, timers, options }: ReadPathParts) {
+    this.#backoffTimer = timers.add((now) => this.flush(now));
     this.#raft = raft;
     this.#view = view;
     this.#nextBatch = view.firstBatch;
@@ -87,37 +93,22 @@ export class ReadPath {
       ports,
       resubmitRead: (...late) => this.#respondLate(...late),
     });
+    this.throttle = this.#state.throttle;
+    this.long = this.#state.long;
     this.#heartbeatMs = options.heartbeatMs;
-    this.#bounded = new BoundedReads({
-      respond: (request, ageMs) => this.#respond(request, ageMs),
-      rejectTooStale: (request, ageMs) => responses.rejectTooStale(request, ageMs),
-      leaderTimeoutAt: () => this.#leaderTimeoutAt(),
-    });
-  }
-
-  get throttle(): ResponseThrottle {
-    return this.#state.throttle;
-  }
-
-  /** True while a long read is in progress. No entry may be applied then, so that the read sees a single state. */
-  get blocksApply(): boolean {
-    return this.#state.blocksApply;
-  }
-
-  get wakeAt(): Millis {
-    if (this.#state.blocksApply) return 0;
-    const idle = !this.#needsReadIndex || this.#pending !== null;
-    const requestAt = idle || this.#notBefore === 0 ? Number.POSITIVE_INFINITY : this.#notBefore;
-    return Math.min(requestAt, this.#bounded.wakeAt);
+    this.#bounded = new BoundedReads(
+      {
+        respond: (request, ageMs) => this.#respond(request, ageMs),
+        rejectTooStale: (request, ageMs) => responses.rejectTooStale(request, ageMs),
+        leaderTimeoutAt: () => this.#leaderTimeoutAt(),
+      },
+      timers,
+    );
   }
 
   /** The number of read batches that wait for the Raft core, for the leader, or for their read index to be applied. */
   get pendingCount(): number {
     return this.#requesters.size + this.#confirmed.length + (this.#pending === null ? 0 : 1);
-  }
-
-  get #needsReadIndex(): boolean {
-    return this.#unconfirmed.length > 0 || this.#bounded.needsReadIndex;
   }
 
   /**
@@ -149,45 +140,24 @@ export class ReadPath {
     );
   }
 
-  /**
-   * Serves waiting bounded reads. Call this before request deadlines are checked, so that such a read fails as too
-   * stale and not with a general timeout. `pausedMs` is how long the process was paused since the last turn.
-   */
-  turn(now: Millis, pausedMs: Millis): void {
-    this.#bounded.turn(now, pausedMs);
-  }
-
-  /** Continues long reads. Called at the end of each event-loop turn, after all other work. */
-  runLongReads(now: Millis, entries: ApplyBacklog): void {
-    this.#state.runLongReads(now, entries);
-  }
-
+  /** Requests one read index for all reads that have arrived since the last request. */
   flush(now: Millis): void {
-    if (now < this.#notBefore) return;
-    // The retry delay is over, so clear it. Otherwise `wakeAt` would stay in the past while the reads wait for a
-    // leader, and the event loop would spin.
-    this.#notBefore = 0;
-    if (!this.#needsReadIndex) return;
     const isWanted = this.#bounded.needsReadIndex;
+    if ((!isWanted && this.#unconfirmed.length === 0) || this.#backoffTimer.at !== NEVER) return;
     if (this.#view.isLeader) {
-      const requests = this.#takeUnconfirmed();
+      const requests = this.#unconfirmed.takeAll();
       if (requests.length > 0 || isWanted)
         this.#requestReadIndex({ type: 'clients', requests, requestedAt: now }, now);
       return;
     }
     const leader = this.#view.reachableLeader;
     if (leader === null || this.#pending !== null) return;
-    const requests = this.#takeUnconfirmed();
+    const requests = this.#unconfirmed.takeAll();
     if (requests.length === 0 && !isWanted) return;
     const batch = this.#nextBatch++;
     this.#pending = { peer: leader, batch, requestedAt: now, requests };
     this.#bounded.onReadIndexRequested(now);
     this.#ports.sendToPeer(leader, { type: 'readIndex', batch });
-  }
-
-  #takeUnconfirmed(): ReadRequest[] {
-    this.#notBefore = 0;
-    return this.#unconfirmed.takeAll();
   }
 
   #requestReadIndex(requester: ReadIndexRequester, now: Millis): void {
@@ -230,7 +200,7 @@ export class ReadPath {
   #resolve(requests: readonly ReadRequest[], index: LogIndex | null, now: Millis): void {
     if (index !== null) return this.#respondAt(index, requests);
     for (const request of requests) this.#unconfirmed.push(request);
-    this.#notBefore = now + this.#heartbeatMs;
+    this.#backoffTimer.at = now + this.#heartbeatMs;
   }
 
   #respondAt(index: LogIndex, requests: readonly ReadRequest[]): void {
@@ -253,7 +223,7 @@ export class ReadPath {
   #leaderTimeoutAt(): Millis {
     if (this.#view.isLeader) return Number.POSITIVE_INFINITY;
     if (this.#view.reachableLeader === null) return Number.NEGATIVE_INFINITY;
-    return this.#raft.status().leaderHeardAt + LEADER_TIMEOUT_HEARTBEATS * this.#heartbeatMs;
+    return this.#raft.leaderHeardAt + LEADER_TIMEOUT_HEARTBEATS * this.#heartbeatMs;
   }
 
   /**
@@ -266,11 +236,13 @@ export class ReadPath {
       this.#pending = null;
       this.#bounded.onReadIndexFailed();
     }
-    this.#notBefore = 0;
+    this.#backoffTimer.at = NEVER;
+    this.#bounded.onLeaderChanged();
   }
 
   peerDown(peer: MemberId): void {
     if (this.#pending?.peer === peer) this.requeuePendingReads();
+    else this.#bounded.onLeaderChanged();
   }
 
   /** Answers the reads that were waiting for the entries that have just been applied. */

@@ -8,7 +8,7 @@ import type { Resumable } from '../../kv/entry/unfinished-entry.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { ReadLevel } from '../../wire/messages/client-protocol.ts';
 import { ResponseThrottle } from './response-throttle.ts';
-import { type ApplyBacklog, LongReads } from './long-reads.ts';
+import { LongReads } from './long-reads.ts';
 import type { LoopPorts } from '../loop/loop-io.ts';
 import type { ReadRequest } from '../requests/request-table.ts';
 import { RequestQueue } from '../requests/request-queue.ts';
@@ -37,7 +37,7 @@ interface StateReadsParts {
 
 export class StateReads {
   readonly throttle: ResponseThrottle;
-  readonly #long: LongReads;
+  readonly long: LongReads;
   readonly #machine: ReadMachine;
   readonly #responses: ReadResponses;
   /**
@@ -52,13 +52,8 @@ export class StateReads {
     this.#responses = responses;
     const resubmit = (request: ReadRequest): void => resubmitRead(request, scheduler.now);
     this.throttle = new ResponseThrottle(scheduler.reads, responseMemory, resubmit);
-    this.#long = new LongReads(scheduler, resubmit);
+    this.long = new LongReads(scheduler, resubmit);
     this.#resubmitRead = resubmitRead;
-  }
-
-  /** True while a long read is in progress. No entry may be applied then, so that the read sees a single state. */
-  get blocksApply(): boolean {
-    return this.#long.blocksApply;
   }
 
   respond(request: ReadRequest, level: ReadLevel, ageMs: Millis): void {
@@ -68,7 +63,7 @@ export class StateReads {
     const work = this.#responses.execute(request, level, ageMs);
     const respond = (result: AnyQueryResult): Micros =>
       this.#responses.respond(request, level, ageMs, result);
-    if ('next' in work) this.#long.submit({ request, work, respond });
+    if ('next' in work) this.long.submit({ request, work, respond });
     else respond(work);
   }
 
@@ -77,13 +72,7 @@ export class StateReads {
    * queue is exempt from the budget of the lane `reads`: it runs in the lane `longReads`.
    */
   #mayRespond(request: ReadRequest): boolean {
-    return this.#long.isResubmitting ? !this.throttle.isBlocked(request) : this.throttle.mayRespond(request);
-  }
-
-  /** Continues long reads. Called at the end of each event-loop turn, after all other work. */
-  runLongReads(now: Millis, entries: ApplyBacklog): void {
-    if (this.#machine.isUnfinished) return;
-    this.#long.turn(now, entries);
+    return this.long.isResubmitting ? !this.throttle.isBlocked(request) : this.throttle.mayRespond(request);
   }
 
   /** Resubmits the reads whose `minRevision` has been reached. Called after entries were applied. */

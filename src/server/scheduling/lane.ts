@@ -28,11 +28,18 @@ export interface LaneTask {
   run(sliceUs: Micros): 'done' | 'more' | 'nextTurn';
 }
 
+/** Is told when a lane is used, so that it need not look at the lane in every turn. */
+export interface LaneObserver {
+  onCharged(): void;
+  onTaskAdded(): void;
+}
+
 export interface LaneOptions {
   readonly budget: LaneBudget;
   readonly weights?: PrincipalWeights | undefined;
   /** Returns true if the tasks of a principal must not run now. The owner calls `wake` when that may have changed. */
   readonly isBlocked?: (principal: Principal) => boolean;
+  readonly observer?: LaneObserver;
 }
 
 /** A principal's part of a turn is served in this many slices, so that waiting principals alternate within a turn. */
@@ -106,6 +113,7 @@ export class Lane {
   }
 
   charge(principal: Principal, costUs: Micros): void {
+    this.#options.observer?.onCharged();
     this.#spentUs += costUs;
     this.#spentBy.set(principal, (this.#spentBy.get(principal) ?? 0) + costUs);
     if (this.#tasks.size > 0) this.#tasks.charge(principal, costUs);
@@ -117,6 +125,7 @@ export class Lane {
    */
   add(task: LaneTask, kind?: 'urgent'): void {
     this.#tasks.add(task.principal, weightOf(this.#options.weights, task.principal), task, kind);
+    this.#options.observer?.onTaskAdded();
     this.#isIdle = false;
   }
 

@@ -3,12 +3,12 @@
  * lane its part of an event-loop turn. So a turn is bounded, and no kind of work can starve another. Raft needs no
  * lane: its messages, heartbeats and votes are handled in full in every turn.
  *
- *   Node.js event loop ─► io ─► events ─► NodeLoop.turn: background, Raft, apply, notify, reads, catchUp, longReads
+ *   Node.js event loop ─► io ─► events ─► NodeLoop.turn: background, timers, Raft, apply, notify, reads, catchUp, longReads
  */
 import type { Principal, PrincipalWeights } from '../../kv/contract/principal.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import { IoLane, type IoLaneOptions } from './io-lane.ts';
-import { Lane, type LaneBudget, type Micros } from './lane.ts';
+import { Lane, type LaneBudget, type LaneObserver, type Micros } from './lane.ts';
 
 type LaneName = 'io' | 'background' | 'apply' | 'notify' | 'reads' | 'catchUp' | 'longReads';
 
@@ -63,19 +63,27 @@ export class Scheduler {
   readonly longReads: Lane;
   /** The lanes of `NodeLoop` that queue tasks. */
   readonly #queuing: readonly Lane[];
+  /** True if a lane of `NodeLoop` was charged since its budget was renewed. */
+  #hasCharges = false;
+  /** False while no lane of `NodeLoop` has a task. A turn then looks at none of them. */
+  #mayHaveTasks = false;
   #hasRenewedReads = false;
   #now: Millis = 0;
 
   constructor({ clock, weights, hasMemoryFor, budgets }: SchedulerOptions) {
     const turn = { ...TURN, ...budgets };
     this.io = new IoLane({ clock, weights, alone: turn.io, shared: SHARED_IO });
-    this.background = new Lane({ budget: turn.background });
-    this.apply = new Lane({ budget: turn.apply });
-    this.notify = new Lane({ budget: turn.notify });
+    const observer: LaneObserver = {
+      onCharged: () => void (this.#hasCharges = true),
+      onTaskAdded: () => void (this.#mayHaveTasks = true),
+    };
+    this.background = new Lane({ budget: turn.background, observer });
+    this.apply = new Lane({ budget: turn.apply, observer });
+    this.notify = new Lane({ budget: turn.notify, observer });
     const isBlocked = (principal: Principal): boolean => !hasMemoryFor(principal);
-    this.reads = new Lane({ budget: turn.reads, weights, isBlocked });
-    this.catchUp = new Lane({ budget: turn.catchUp, weights, isBlocked });
-    this.longReads = new Lane({ budget: turn.longReads, weights });
+    this.reads = new Lane({ budget: turn.reads, weights, isBlocked, observer });
+    this.catchUp = new Lane({ budget: turn.catchUp, weights, isBlocked, observer });
+    this.longReads = new Lane({ budget: turn.longReads, weights, observer });
     this.#queuing = [this.background, this.notify, this.reads, this.catchUp, this.longReads];
   }
 
@@ -86,29 +94,38 @@ export class Scheduler {
 
   /** True if a task of `NodeLoop` could run, so that the loop should run again at once. */
   get hasWork(): boolean {
-    return this.#queuing.some(({ hasWork }) => hasWork);
+    return this.#mayHaveTasks && this.#queuing.some(({ hasWork }) => hasWork);
   }
 
   /** Begins a turn of `NodeLoop`, and runs the tasks that do not read the state machine. */
   beginTurn(now: Millis): void {
     this.#now = now;
+    this.#mayHaveTasks &&= this.#queuing.some(({ isEmpty }) => !isEmpty);
+    this.#hasRenewedReads = !this.#mayHaveTasks;
+    if (!this.#hasCharges && !this.#mayHaveTasks) return;
     this.background.resetBudget();
     this.apply.resetBudget();
     this.notify.resetBudget();
     this.catchUp.resetBudget();
     this.longReads.resetBudget();
-    this.#hasRenewedReads = false;
-    this.background.runTasks();
+    // If tasks wait, `runStateTasks` renews `reads`, so that waiting reads use the budget before new ones do.
+    if (this.#mayHaveTasks) return this.background.runTasks();
+    this.reads.resetBudget();
+    this.#hasCharges = false;
   }
 
-  /** Runs the tasks that read the state machine. Call it only while no entry is partly applied. */
-  runStateTasks(): void {
-    // Renew `reads` here and not in `beginTurn`, so that waiting reads use the budget before new ones do.
+  /**
+   * Runs the tasks that read the state machine. Call it only while no entry is partly applied. Returns false if there
+   * was certainly none.
+   */
+  runStateTasks(): boolean {
+    if (!this.#mayHaveTasks) return false;
     if (!this.#hasRenewedReads) this.reads.resetBudget();
     this.#hasRenewedReads = true;
     this.notify.runTasks();
     this.reads.runTasks();
     this.catchUp.runTasks();
+    return true;
   }
 
   /** Called when clients have read responses, so that tasks that wait for memory are tried again. */

@@ -134,9 +134,9 @@ export class SnapshotFetcher {
 
   /**
    * Abandons the download and deletes partial snapshots that are no longer needed. A snapshot is not needed once this
-   * node has applied all its entries, for example from the log of a new leader. Called between event-loop turns.
+   * node has applied all its entries, for example from the log of a new leader.
    */
-  turn(): void {
+  discardObsolete(): void {
     const phase = this.#phase;
     if (phase.type === 'receiving' && this.#hasApplied(phase.manifest.id)) this.#phase = IDLE;
     if (this.#phase.type !== 'idle' && this.#phase.type !== 'requested') return;
@@ -216,7 +216,7 @@ export class SnapshotFetcher {
    * write is in progress. Finishes the snapshot once all chunks are written.
    */
   #advance(phase: ReceivingPhase): void {
-    if (this.#hasApplied(phase.manifest.id)) return this.turn();
+    if (this.#hasApplied(phase.manifest.id)) return this.discardObsolete();
     try {
       this.#requestParts(phase);
       if (phase.writing) return;

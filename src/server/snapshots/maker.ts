@@ -165,12 +165,19 @@ export class SnapshotMaker {
     this.#compactRevisionKnown = newest?.compactRevision ?? NEVER;
   }
 
-  /**
-   * Begins a snapshot, or a dry run that measures one, if due. Called between event-loop turns, when no entry is half
-   * applied.
-   */
-  turn(log: AppliedLogTotals, applied: () => AppliedLogState): void {
+  /** Whether a snapshot or a dry run is in progress. */
+  get isRunning(): boolean {
+    return this.#current !== null;
+  }
+
+  /** Records the totals of the applied log. Returns true if a snapshot is due by them. */
+  recordLog(log: AppliedLogTotals): boolean {
     this.#log = log;
+    return this.#isLogLong;
+  }
+
+  /** Begins a snapshot, or a dry run that measures one, if due. Call it only while no entry is partly applied. */
+  beginIfDue(applied: () => AppliedLogState): void {
     const { store, isAwaited, machine, durableTerm, committedAtStart } = this.#options;
     if (machine.appliedIndex < committedAtStart) return;
     if (this.#current !== null && this.#pinsTooMuchMemory(this.#current)) return this.#abandon(this.#current);
@@ -203,7 +210,7 @@ export class SnapshotMaker {
     return isShortOfMemory() && machine.history.compactRevision > facts.compactRevision;
   }
 
-  /** Ends a snapshot without a pause. It is still due, so the next turn begins another one. */
+  /** Ends a snapshot without a pause. It is still due, so the next review begins another one. */
   #abandon({ id }: SnapshotInProgress): void {
     const { store, failed, explain } = this.#options;
     explain?.(

@@ -14,8 +14,17 @@ import { type AppliedLogState, type AppliedLogTotals, SnapshotMaker } from './ma
 import { type PinnedSnapshot, SnapshotsOnDemand } from './on-demand.ts';
 import { SnapshotRetention } from './retention.ts';
 import { SnapshotSource } from './source.ts';
+import { AT_ONCE, type Timer, type TimerQueue } from '../scheduling/timer-queue.ts';
+
+/** How often snapshots are reviewed while one is wanted, made or fetched, or while disk space is low. */
+const ACTIVE_REVIEW_MS = 50;
+/** How often they are reviewed otherwise. Free disk space is measured at this interval. */
+const IDLE_REVIEW_MS = 1_000;
 
 export interface SnapshotsOptions {
+  readonly timers: TimerQueue;
+  /** Returns the position, term and membership of the state as it is now. */
+  readonly appliedState: () => AppliedLogState;
   readonly store: SnapshotStore;
   readonly machine: StateMachine;
   readonly clock: HostClock;
@@ -63,6 +72,9 @@ export class Snapshots {
   #fetcher: SnapshotFetcher;
   readonly #retention: SnapshotRetention;
   readonly #onDemand: SnapshotsOnDemand;
+  readonly #timer: Timer;
+  /** True if each applied entry leads to a review. Otherwise only the entry that makes a snapshot due does. */
+  #isActive = true;
   #halted = false;
   #isDistrusted = false;
   /** True if the log is damaged: a snapshot is made as soon as possible, and the log before it is then deleted. */
@@ -71,6 +83,8 @@ export class Snapshots {
   constructor(options: SnapshotsOptions, effects: SnapshotsEffects) {
     this.#options = options;
     this.#send = effects.send.bind(effects);
+    this.#timer = options.timers.add(() => this.review());
+    this.#timer.runBy(AT_ONCE);
     // While the nodes' states differ and this node's may be the wrong one, send only snapshots that a majority has
     // confirmed. Otherwise a wrong state could spread to a majority.
     const isTrusted = ({ last }: SnapshotManifest): boolean =>
@@ -112,10 +126,24 @@ export class Snapshots {
     });
   }
 
-  turn(log: AppliedLogTotals, applied: () => AppliedLogState): void {
-    if (this.#options.isShortOfDisk()) this.#retention.freeSpace();
-    this.#fetcher.turn();
-    this.#maker.turn(log, applied);
+  /** Called after each applied entry, so that all nodes make their regular snapshots at the same entries. */
+  onEntryApplied(log: AppliedLogTotals): void {
+    if (this.#maker.recordLog(log) || this.#isActive) this.review();
+  }
+
+  /** Begins a snapshot if one is due, and deletes those that are no longer needed. */
+  review(): void {
+    const { machine, store, clock, isShortOfDisk, appliedState } = this.#options;
+    // The next applied entry repeats the review.
+    if (machine.isUnfinished) return void (this.#isActive = true);
+    const isShort = isShortOfDisk();
+    if (isShort) this.#retention.freeSpace();
+    this.#fetcher.discardObsolete();
+    this.#maker.beginIfDue(appliedState);
+    const isWanted =
+      store.hasLostSnapshot || this.#replacesLog || this.#onDemand.isAwaited || this.#source.hasWaitingPeers;
+    this.#isActive = isShort || isWanted || this.#maker.isRunning || this.#fetcher.isBehind;
+    this.#timer.at = clock.now() + (this.#isActive ? ACTIVE_REVIEW_MS : IDLE_REVIEW_MS);
   }
 
   /**
@@ -129,7 +157,9 @@ export class Snapshots {
         'the state of this node differs from that of another one, and there is no majority for either';
       throw new QuorateError('CORRUPT', message);
     }
-    return await this.#onDemand.take(through, principal);
+    const taking = this.#onDemand.take(through, principal);
+    this.review();
+    return await taking;
   }
 
   get isBehind(): boolean {
@@ -138,6 +168,7 @@ export class Snapshots {
 
   requestSnapshot(leader: MemberId): void {
     if (!this.#isDistrusted) this.#fetcher.requestSnapshot(leader);
+    this.#isActive = true;
   }
 
   /** Replaces a damaged log with a snapshot of the current state. If no such snapshot exists yet, one is made first. */
@@ -146,6 +177,7 @@ export class Snapshots {
     const exists = (store.manifests[0]?.last.index ?? 0) >= machine.appliedIndex;
     if (exists) this.#retention.replaceLog();
     else this.#replacesLog = true;
+    this.#timer.runBy(AT_ONCE);
   }
 
   /** Stops making and sending snapshots, because this node's state is wrong. Existing snapshots stay on disk. */
@@ -176,9 +208,10 @@ export class Snapshots {
     for (const message of messages) {
       if (this.#isDistrusted && message.type === 'snapshotRequest')
         this.#send(peer, { type: 'snapshot', manifest: null });
-      else if (message.type === 'snapshotRequest')
+      else if (message.type === 'snapshotRequest') {
         this.#source.onSnapshotRequest(peer, message.partialIds, message.minIndex);
-      else if (message.type === 'partRequest') this.#source.onPartRequest(peer, message.id, message.part);
+        this.#timer.runBy(AT_ONCE);
+      } else if (message.type === 'partRequest') this.#source.onPartRequest(peer, message.id, message.part);
       else if (message.type === 'snapshot') this.#fetcher.onManifest(peer, message.manifest);
       else if (message.type === 'part') this.#fetcher.onPart(peer, message.id, message.part, message.bytes);
     }

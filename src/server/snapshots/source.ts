@@ -77,6 +77,10 @@ export class SnapshotSource {
     return [...this.#waiting.values()].some((minIndex) => minIndex <= appliedIndex);
   }
 
+  get hasWaitingPeers(): boolean {
+    return this.#waiting.size > 0;
+  }
+
   /** Offers a newly completed snapshot to the peers that wait for one. */
   onSnapshotMade(): void {
     const waiting = [...this.#waiting];

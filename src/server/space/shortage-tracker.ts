@@ -21,6 +21,7 @@ import { RESOURCES, type Resource } from '../../wire/messages/peer-protocol.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
 import type { LoopPorts } from '../loop/loop-io.ts';
 import type { NodeLimits } from '../config/settings.ts';
+import { AT_ONCE, type Timer, type TimerQueue } from '../scheduling/timer-queue.ts';
 
 /**
  * How often the decision to refuse writes or transfer leadership is reviewed while a node is short of space. It matches
@@ -54,6 +55,7 @@ interface ShortageTrackerParts {
   readonly view: LeaderView;
   readonly limits: NodeLimits;
   readonly ports: Pick<LoopPorts, 'sendToPeer'>;
+  readonly timers: TimerQueue;
 }
 
 export class ShortageTracker {
@@ -71,11 +73,12 @@ export class ShortageTracker {
   /** The disconnected voters, each with the time at which it was first found disconnected. */
   readonly #goneSince = new Map<MemberId, Millis>();
   #rejection: string | null = null;
-  /** When to decide again whether to refuse writes or transfer leadership; infinite while no node is short of space. */
-  #reviewAt: Millis = Number.POSITIVE_INFINITY;
+  /** Set while a node is short of space. */
+  readonly #reviewTimer: Timer;
   #nextTransferAt: Millis = 0;
 
-  constructor({ raft, machine, view, limits, ports }: ShortageTrackerParts) {
+  constructor({ raft, machine, view, limits, ports, timers }: ShortageTrackerParts) {
+    this.#reviewTimer = timers.add((now) => this.#review(now));
     this.#raft = raft;
     this.#machine = machine;
     this.#view = view;
@@ -109,7 +112,7 @@ export class ShortageTracker {
 
   /** Whether the other nodes that are connected and have enough space form a majority without this node. */
   get hasQuorumWithoutSelf(): boolean {
-    return quorumValue(this.#raft.status().membership, (id) => (this.#canStore(id) ? 1 : 0)) === 1;
+    return quorumValue(this.#raft.membership, (id) => (this.#canStore(id) ? 1 : 0)) === 1;
   }
 
   /** Whether the peer is connected to this node. */
@@ -125,10 +128,10 @@ export class ShortageTracker {
   reportOwn(of: Resource, isShort: boolean): void {
     if (isShort) this.#own.add(of);
     else this.#own.delete(of);
-    for (const peer of membersOf(this.#raft.status().membership)) {
+    for (const peer of membersOf(this.#raft.membership)) {
       if (peer !== this.#view.self) this.#ports.sendToPeer(peer, { type: 'space', of, isShort });
     }
-    this.#reviewAt = 0;
+    this.#reviewTimer.runBy(AT_ONCE);
   }
 
   onPeerReport(peer: MemberId, of: Resource, isShort: boolean): void {
@@ -137,7 +140,7 @@ export class ShortageTracker {
     else resources.delete(of);
     if (resources.size === 0) this.#shortPeers.delete(peer);
     else this.#shortPeers.set(peer, { of: resources, link: this.#view.linkIdOf(peer) });
-    this.#reviewAt = 0;
+    this.#reviewTimer.runBy(AT_ONCE);
   }
 
   /** Returns why this operation must not enter the log now, or null if it may. */
@@ -156,21 +159,16 @@ export class ShortageTracker {
     return found.type === 'get' && found.records[0] !== null;
   };
 
-  /**
-   * Decides whether to refuse writes that grow the store, and whether to transfer leadership. Called once per
-   * event-loop turn, before proposals go to the Raft core.
-   */
-  turn(now: Millis): void {
-    if (now < this.#reviewAt) return;
+  /** Decides whether to refuse writes that grow the store, and whether to transfer leadership. */
+  #review(now: Millis): void {
     this.#dropStaleReports();
     if (this.shortMembers.length === 0) {
       this.#goneSince.clear();
       this.#rejection = null;
-      this.#reviewAt = Number.POSITIVE_INFINITY;
       return;
     }
-    this.#reviewAt = now + REVIEW_EVERY_MS;
-    const { membership } = this.#raft.status();
+    this.#reviewTimer.runBy(now + REVIEW_EVERY_MS);
+    const { membership } = this.#raft;
     const gone = this.#longDisconnected(votersOf(membership), now);
     const unable = new Set([...this.shortMembers, ...gone]);
     const isFull = quorumValue(membership, (id) => (unable.has(id) ? 0 : 1)) === 0;
@@ -183,7 +181,7 @@ export class ShortageTracker {
    * restarted with a larger disk, and reports again if it is still short.
    */
   #dropStaleReports(): void {
-    const members = membersOf(this.#raft.status().membership);
+    const members = membersOf(this.#raft.membership);
     for (const [peer, { link }] of this.#shortPeers) {
       const present = this.#view.linkIdOf(peer);
       const isAnother = present !== null && present !== link;

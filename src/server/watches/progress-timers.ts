@@ -11,6 +11,7 @@
 import { IdMap } from '../../kv/tables/id-map.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { ServerWatch } from './watch.ts';
+import { NEVER, type Timer } from '../scheduling/timer-queue.ts';
 
 /** The due times of progress messages are rounded up to a multiple of this. */
 const STEP_MS = 100;
@@ -23,10 +24,12 @@ const MAX_CHECKS_PER_TURN = 1_000;
 export class ProgressTimers {
   readonly #due = new IdMap<Millis, Set<ServerWatch>>();
   readonly #dueAt = new Map<ServerWatch, Millis>();
-  #wakeAt: Millis = Number.POSITIVE_INFINITY;
+  readonly #timer: Timer;
+  #nextAt: Millis = NEVER;
 
-  get wakeAt(): Millis {
-    return this.#wakeAt;
+  /** `timer` is kept at the earliest due time. Its task must lead to a call of `takeDue`. */
+  constructor(timer: Timer) {
+    this.#timer = timer;
   }
 
   /** Schedules the watch's next progress message for `progressMs` after its last message, unless one is scheduled. */
@@ -37,7 +40,8 @@ export class ProgressTimers {
     if (bucket === undefined) this.#due.set(at, new Set([watch]));
     else bucket.add(watch);
     this.#dueAt.set(watch, at);
-    this.#wakeAt = Math.min(this.#wakeAt, at);
+    this.#nextAt = Math.min(this.#nextAt, at);
+    this.#timer.runBy(at);
   }
 
   cancel(watch: ServerWatch): void {
@@ -54,14 +58,15 @@ export class ProgressTimers {
    * have got a message meanwhile are rescheduled.
    */
   takeDue(now: Millis): readonly ServerWatch[] {
-    if (now < this.#wakeAt) return [];
+    if (now < this.#nextAt) return [];
     const candidates: ServerWatch[] = [];
-    this.#wakeAt = Number.POSITIVE_INFINITY;
+    this.#nextAt = NEVER;
     for (const [at, together] of this.#due) {
       if (at <= now) moveUpToLimit(together, candidates);
       if (together.size === 0) this.#due.delete(at);
-      else this.#wakeAt = Math.min(this.#wakeAt, at);
+      else this.#nextAt = Math.min(this.#nextAt, at);
     }
+    this.#timer.at = this.#nextAt;
     for (const watch of candidates) this.#dueAt.delete(watch);
     return candidates.filter((watch) => {
       const isDue = now - watch.lastSentAt >= watch.progressMs;

@@ -33,6 +33,7 @@ import { UnsentChanges } from './unsent-changes.ts';
 import type { ServerWatch } from './watch.ts';
 import { rangeBytesOf, WatchMemory } from './watch-memory.ts';
 import { groupByConnection, WatchTable } from './watch-table.ts';
+import type { TimerQueue } from '../scheduling/timer-queue.ts';
 
 /** Returns why the principal of a connection may not watch these keys, or null if it may. */
 type AuthorizeWatch = (connection: ConnectionId, keys: TextRange) => RequestRejection | null;
@@ -41,6 +42,7 @@ interface WatchesParts {
   readonly view: LeaderView;
   readonly machine: StateMachine;
   readonly ports: Pick<LoopPorts, 'sendToClient' | 'responseMemory' | 'scheduler'>;
+  readonly timers: TimerQueue;
   readonly limits: NodeLimits;
   /** @default () => null */
   readonly authorizeWatch?: AuthorizeWatch;
@@ -68,7 +70,7 @@ export class Watches {
   readonly #unsent: UnsentChanges;
   /** The paused job that sends new changes to up-to-date watches; null if there is none. */
   #notifyJob: Generator<Micros, void> | null = null;
-  readonly #progressTimers = new ProgressTimers();
+  readonly #progressTimers: ProgressTimers;
   /** Up-to-date watches whose clients have requested a progress message. */
   readonly #progressRequests = new Set<ServerWatch>();
   /** The bytes that this turn has sent, in total and to each connection. See `BYTES_PER_TURN`. */
@@ -82,7 +84,8 @@ export class Watches {
     run: () => (this.#recheckRights() && this.#removeClosed() ? 'done' : 'more'),
   };
 
-  constructor({ view, machine, ports, limits, authorizeWatch = () => null }: WatchesParts) {
+  constructor({ view, machine, ports, timers, limits, authorizeWatch = () => null }: WatchesParts) {
+    this.#progressTimers = new ProgressTimers(timers.add(() => ports.scheduler.notify.add(this.#notifier)));
     this.#authorizeWatch = authorizeWatch;
     this.#view = view;
     this.#machine = machine;
@@ -105,11 +108,6 @@ export class Watches {
    */
   get firstUnsent(): ChangePosition {
     return this.#unsent.firstUnsent;
-  }
-
-  /** When the next progress message is due. */
-  get wakeAt(): Millis {
-    return this.#progressTimers.wakeAt;
   }
 
   /**
@@ -172,7 +170,9 @@ export class Watches {
     if (watch.at === null) {
       this.#groups.markSynced(watch);
       this.#progressTimers.schedule(watch);
-      if (watch.isProgressRequested && this.#canReceive(watch)) this.#progressRequests.add(watch);
+      if (!watch.isProgressRequested || !this.#canReceive(watch)) return;
+      this.#progressRequests.add(watch);
+      this.#ports.scheduler.notify.add(this.#notifier);
     } else if (this.#canReceive(watch) && !this.#catchUpTasks.has(watch)) {
       const task: LaneTask = { principal: watch.principal, run: () => this.#catchUp(watch) };
       this.#catchUpTasks.set(watch, task);
@@ -276,8 +276,8 @@ export class Watches {
     );
   }
 
-  /** Queues the sending of new changes. Called before `Scheduler.runStateTasks`. */
-  beforeServing(): void {
+  /** Queues the sending of new changes. Called after entries were applied, while none is partly applied. */
+  onApplied(): void {
     if (this.count === 0) {
       this.#notifyJob = null;
       this.#unsent.skipAll();
@@ -286,16 +286,18 @@ export class Watches {
     }
   }
 
-  /** Sends progress messages, and resets the limits on bytes. Called after `Scheduler.runStateTasks`. */
-  afterServing(now: Millis): void {
-    this.#sendDueProgress(now);
+  /** Resets the limits on bytes. Called after `Scheduler.runStateTasks` has run tasks. */
+  afterTasks(): void {
     this.#history = null;
     if (this.#sentBytes === 0) return;
     this.#sentBytes = 0;
     this.#sentBytesTo = new Map();
   }
 
-  /** Sends new changes to up-to-date watches for about `sliceUs`. Resumes where the last call stopped. */
+  /**
+   * Sends new changes to up-to-date watches for about `sliceUs`, and resumes where the last call stopped. Once all are
+   * sent, it sends the progress messages that are due.
+   */
   #notifySynced(sliceUs: Micros): 'done' | 'more' {
     this.#notifyJob ??= this.#sendNewChanges();
     let spentUs = 0;
@@ -304,8 +306,11 @@ export class Watches {
       if (done === true) this.#notifyJob = null;
       else spentUs += value;
     }
-    this.#ports.scheduler.notify.charge('node', spentUs);
-    return this.#notifyJob === null ? 'done' : 'more';
+    const { notify, now } = this.#ports.scheduler;
+    notify.charge('node', spentUs);
+    if (this.#notifyJob !== null) return 'more';
+    this.#sendDueProgress(now);
+    return 'done';
   }
 
   /**
@@ -473,7 +478,6 @@ export class Watches {
    * `progressMs`. A watch that is behind gets none until it has caught up.
    */
   #sendDueProgress(now: Millis): void {
-    if (this.#unsent.hasAny) return;
     for (const watch of this.#progressRequests) {
       // Dequeue the request for a progress message even if the watch is behind or blocked by flow control, and so gets
       // no message now. `#schedule` queues the request again once the message can be sent.

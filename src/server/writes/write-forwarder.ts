@@ -69,6 +69,11 @@ export class WriteForwarder {
     return this.#batches.size;
   }
 
+  /** Whether writes wait to be forwarded. */
+  get hasWaiting(): boolean {
+    return this.#waiting.length > 0;
+  }
+
   push(request: WriteRequest): void {
     this.#waiting.push(request);
   }

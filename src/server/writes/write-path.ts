@@ -32,6 +32,7 @@ import { RequestQueue } from '../requests/request-queue.ts';
 import * as batches from './write-batches.ts';
 import type { WriteResponses, WritePathOptions } from './write-batches.ts';
 import type { InboundBatch, Proposal, ProposalOrigin } from './proposal.ts';
+import { NEVER, type Timer, type TimerQueue } from '../scheduling/timer-queue.ts';
 
 const OVERLOADED = 'the leader has too many writes that are not committed yet';
 const POSITION_TOO_LATE = "the write's entry was applied before the leader reported its position";
@@ -43,6 +44,7 @@ interface WritePathParts {
   readonly clock: ClusterClock;
   readonly ports: LoopPorts;
   readonly responses: WriteResponses;
+  readonly timers: TimerQueue;
   readonly options: WritePathOptions;
 }
 
@@ -63,9 +65,9 @@ export class WritePath {
     isObsolete: ({ origin }) => origin.type === 'client' && origin.request.settled,
     staysWith: batches.areInSameBatch,
   });
-  readonly #renewals = new RenewalBatcher();
+  readonly #renewals: RenewalBatcher;
   readonly #waiting = new RequestQueue<WriteRequest>();
-  #retryAt: Millis = Number.POSITIVE_INFINITY;
+  readonly #retryTimer: Timer;
   #nextRef: RequestRef = 1;
   readonly #proposed = new SequenceMap<readonly (readonly Proposal[])[]>();
   readonly #longWrites: LongWrites;
@@ -73,7 +75,9 @@ export class WritePath {
   /** Writes with a position in the log, until they are applied. */
   readonly appended: AppendedWrites;
 
-  constructor({ raft, view, clock, ports, responses, options }: WritePathParts) {
+  constructor({ raft, view, clock, ports, responses, timers, options }: WritePathParts) {
+    this.#retryTimer = timers.add(() => this.routeWaiting());
+    this.#renewals = new RenewalBatcher(timers, (renewals) => this.#proposals.pushAll(renewals));
     this.#raft = raft;
     this.#view = view;
     this.#clock = clock;
@@ -92,14 +96,6 @@ export class WritePath {
         ports.sendToPeer(by, { type: 'reject', code: 'FRAME_INVALID', message: POSITION_WRONG });
       },
     });
-  }
-
-  /** When the loop must run next, to retry waiting writes or to propose collected renewals. */
-  get wakeAt(): Millis {
-    return Math.min(
-      this.#waiting.length > 0 ? this.#retryAt : Number.POSITIVE_INFINITY,
-      this.#renewals.dueAt,
-    );
   }
 
   /**
@@ -146,7 +142,7 @@ export class WritePath {
    */
   proposeInternal(operation: Operation, onAppended: (index: LogIndex | null) => void = () => {}): void {
     const encoded = batches.toInternalRequest(operation);
-    if (isExpiry(encoded.operation)) this.#proposals.pushAll(this.#renewals.takeAll());
+    if (isExpiry(encoded.operation)) this.#renewals.release();
     const isLast = mayTakeLong(encoded.operation);
     this.#proposals.push({ origin: { type: 'own', onAppended }, encoded, mayTakeLong: isLast, keys: 0 });
   }
@@ -162,7 +158,7 @@ export class WritePath {
 
   /** Routes all held writes again. Called when the leader or the connection to it has changed, and on retry. */
   routeWaiting(): void {
-    this.#retryAt = Number.POSITIVE_INFINITY;
+    this.#retryTimer.at = NEVER;
     for (const request of this.#waiting.takeAll()) this.route(request);
   }
 
@@ -192,9 +188,8 @@ export class WritePath {
    * many clients share one log entry or one message.
    */
   flush(now: Millis): void {
-    if (now >= this.#retryAt) this.routeWaiting();
-    this.#flushProposals(now);
-    this.#flushForwarded(now);
+    if (this.#proposals.length > 0) this.#flushProposals(now);
+    if (this.#forwarding.hasWaiting) this.#flushForwarded(now);
   }
 
   #flushForwarded(now: Millis): void {
@@ -205,8 +200,6 @@ export class WritePath {
   }
 
   #flushProposals(now: Millis): void {
-    this.#proposals.pushAll(this.#renewals.take(now));
-    if (this.#proposals.length === 0) return;
     if (!this.#view.isLeader) {
       for (const proposal of this.#proposals.takeAll()) this.#rerouteOrReject(proposal, now);
       return;
@@ -337,7 +330,7 @@ export class WritePath {
   #retryLater(request: WriteRequest, now: Millis, reason: string): void {
     if (request.settled) return;
     this.#hold(request, reason);
-    this.#retryAt = Math.min(this.#retryAt, now + this.#options.retryMs);
+    this.#retryTimer.runBy(now + this.#options.retryMs);
   }
 
   #failUnknown(request: WriteRequest, code: ErrorCode, message: string): void {
@@ -359,12 +352,17 @@ const RENEWAL_BATCH_INTERVAL_MS = 50;
  * 50 ms.
  */
 class RenewalBatcher {
+  readonly #timer: Timer;
+  readonly #propose: (renewals: readonly Proposal[]) => void;
   #batch: Proposal[] = [];
   #notBefore: Millis = 0;
 
-  /** When the collected renewals are proposed; infinite if there are none. */
-  get dueAt(): Millis {
-    return this.#batch.length === 0 ? Number.POSITIVE_INFINITY : this.#notBefore;
+  constructor(timers: TimerQueue, propose: (renewals: readonly Proposal[]) => void) {
+    this.#propose = propose;
+    this.#timer = timers.add((now) => {
+      this.#notBefore = now + RENEWAL_BATCH_INTERVAL_MS;
+      this.release();
+    });
   }
 
   get size(): number {
@@ -373,25 +371,20 @@ class RenewalBatcher {
 
   /** Holds the proposal back if it is a renewal of leases or sessions. Returns true if it did. */
   addIfRenewal(proposal: Proposal): boolean {
-    const isAdded = isRenewal(proposal.encoded.operation);
-    if (isAdded) this.#batch.push(proposal);
-    return isAdded;
-  }
-
-  /** Removes and returns the held renewals as one batch, at most once in `RENEWAL_BATCH_INTERVAL_MS`. */
-  take(now: Millis): readonly Proposal[] {
-    if (this.#batch.length === 0 || now < this.#notBefore) return [];
-    this.#notBefore = now + RENEWAL_BATCH_INTERVAL_MS;
-    return this.takeAll();
+    if (!isRenewal(proposal.encoded.operation)) return false;
+    this.#batch.push(proposal);
+    this.#timer.runBy(this.#notBefore);
+    return true;
   }
 
   /**
-   * Removes and returns all renewals, due or not. They must be proposed before an entry that expires leases, so that
-   * renewals that arrived in time count.
+   * Proposes all renewals, due or not. They must be proposed before an entry that expires leases, so that renewals that
+   * arrived in time count.
    */
-  takeAll(): readonly Proposal[] {
-    const taken = this.#batch;
+  release(): void {
+    const batch = this.#batch;
     this.#batch = [];
-    return taken;
+    this.#timer.at = NEVER;
+    this.#propose(batch);
   }
 }

@@ -15,6 +15,7 @@ import { failed, ScriptedNode, type WatchMessage } from './scripted-node.ts';
 import { NEVER_FULL } from '../../support/client-memory.ts';
 import { newScheduler } from '../../support/scheduler.ts';
 import { serveWatches } from '../server/watches/watcher.ts';
+import { TimerQueue } from '../../../src/server/scheduling/timer-queue.ts';
 
 /**
  * One node with the real state machine and real watches, but without a cluster. Pages are small, and its time does not
@@ -24,7 +25,9 @@ export class StoreNode implements AsyncDisposable {
   readonly node: ScriptedNode;
   readonly #machine = createStateMachine();
   readonly #scheduler = newScheduler();
+  readonly #timers = new TimerQueue();
   readonly #watches = new Watches({
+    timers: this.#timers,
     view: new LeaderView(asMemberId('n1'), 0),
     machine: this.#machine,
     ports: {
@@ -103,7 +106,7 @@ export class StoreNode implements AsyncDisposable {
   /** Runs until all watches have received all events. */
   #turn(): void {
     if (!this.tellsWatches) return;
-    do serveWatches(this.#scheduler, this.#watches, 0);
+    do serveWatches(this.#scheduler, this.#timers, this.#watches, 0);
     while (this.#scheduler.hasWork);
   }
 

@@ -80,7 +80,7 @@ class BusyNode {
     const before = this.inTime;
     for (const end = this.now + ms; this.now < end; this.now += 1) {
       this.table.now = this.now;
-      this.admission.turn(this.now);
+      this.admission.adapt(this.now);
       for (const late of this.table.expired(this.now)) {
         this.table.settle(late);
         this.admission.recordLatency(late);
@@ -139,7 +139,7 @@ test('fast local reads and reads with a timeout of zero do not hide an overload 
   };
   for (let others = 0; others < 4_000; others += 1) begin('linearizable', 60_000, 0);
   for (let now = 0; now < 5_000; now += 100) {
-    admission.turn(now);
+    admission.adapt(now);
     const late = begin('linearizable', 1_000, now - 900);
     for (const request of [late, begin('local', 1_000, now), begin('linearizable', 0, now)]) {
       table.now = now;
@@ -163,7 +163,7 @@ test('very short timeouts of one client do not cause rejections for others', () 
   };
   for (let open = 0; open < 4_000; open += 1) begin(GREEDY, 60_000, 0);
   for (let now = 0; now < 5_000; now += 100) {
-    admission.turn(now);
+    admission.adapt(now);
     const impatient = [1, 2, 3].map(() => begin(MODEST, 1, now - 1));
     for (const request of [begin(GREEDY, 1_000, now - 5), ...impatient]) {
       table.now = now;
@@ -319,7 +319,7 @@ test('a few requests with short timeouts do not lower the admission limit', () =
   const node = new BusyNode();
   for (const window = 100; node.now < 20 * window; node.now += window) {
     node.table.now = node.now;
-    node.admission.turn(node.now);
+    node.admission.adapt(node.now);
     for (const patienceMs of [40, 40, 40, PATIENCE_MS]) {
       node.offer();
       const request = node.queue.pop();

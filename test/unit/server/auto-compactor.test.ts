@@ -2,12 +2,17 @@ import { expect, test } from 'vitest';
 import { createStateMachine } from '../../../src/kv/index.ts';
 import type { Operation } from '../../../src/kv/contract/operation.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
-import { EVENTS_PER_TURN, AutoCompactor } from '../../../src/server/leader/auto-compactor.ts';
+import {
+  EVENTS_PER_TURN,
+  AutoCompactor,
+  type CompactionPolicy,
+} from '../../../src/server/leader/auto-compactor.ts';
 import { LeaderView } from '../../../src/server/loop/leader-view.ts';
 import { toInternalRequest } from '../../../src/server/writes/write-batches.ts';
 import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { Bench, increment, N1, N2 } from './loop-bench.ts';
+import { TimerQueue } from '../../../src/server/scheduling/timer-queue.ts';
 
 const KEY = Uint8Array.of(1);
 
@@ -40,21 +45,33 @@ function viewOf(leads: boolean): LeaderView {
   return view;
 }
 
+function startCompactor(parts: {
+  machine: StateMachine;
+  view: LeaderView;
+  policy: CompactionPolicy;
+  propose: (operation: Operation) => void;
+}) {
+  const timers = new TimerQueue();
+  const compactor = new AutoCompactor({ ...parts, timers, firstUnsent: () => Infinity }, 0);
+  compactor.onLeadershipChanged();
+  return { timers, onApplied: (now: number, bytes = 0) => compactor.onApplied(now, bytes) };
+}
+
 test('expired history is removed in limited steps per turn, and the loop sleeps when nothing is left', () => {
   const machine = written(4_500);
-  const keeper = new AutoCompactor({
+  const compactor = startCompactor({
     machine,
     view: viewOf(false),
     policy: { keptMs: 1, keptRevisions: 1, isFull: () => false, ...NO_BYTE_LIMIT },
     propose: () => expect.unreachable('a follower decides nothing'),
-    now: 0,
   });
   apply(machine, { type: 'compact', revision: machine.revision });
   const left: number[] = [];
   for (let now = 1; now <= 5; now += 1) {
-    keeper.turn(now, Infinity);
+    if (now === 1) compactor.onApplied(now);
+    else compactor.timers.runDue(now);
     left.push(machine.history.eventCount);
-    expect(keeper.wakeAt).toBe(now < 5 ? now + 1 : Infinity);
+    expect(compactor.timers.nextAt).toBe(now < 5 ? now + 1 : Infinity);
   }
   expect(left).toEqual([3_500, 2_500, 1_500, 500, 1]);
   expect(EVENTS_PER_TURN).toBe(1_000);
@@ -62,16 +79,15 @@ test('expired history is removed in limited steps per turn, and the loop sleeps 
 
 test('a node that applies much log in a turn frees as much more of the expired history', () => {
   const machine = written(4_500);
-  const keeper = new AutoCompactor({
+  const compactor = startCompactor({
     machine,
     view: viewOf(false),
     policy: { keptMs: 1, keptRevisions: 1, isFull: () => false, ...NO_BYTE_LIMIT },
     propose: () => expect.unreachable('a follower decides nothing'),
-    now: 0,
   });
   apply(machine, { type: 'compact', revision: machine.revision });
   const left = [16_000, 16_000].map((appliedBytes, now) => {
-    keeper.turn(now, Infinity, appliedBytes);
+    compactor.onApplied(now, appliedBytes);
     return machine.history.eventCount;
   });
   expect(left).toEqual([1_500, 500]);
@@ -123,15 +139,14 @@ test('the leader compacts the history every ten seconds to the configured length
     const proposed: Operation[] = [];
     const machine = written(100);
     const kept = { keptMs: 3_600_000, keptRevisions: 30, isFull: () => false, ...NO_BYTE_LIMIT };
-    const keeper = new AutoCompactor({
+    const compactor = startCompactor({
       machine,
       view: viewOf(leads),
       policy: kept,
       propose: (each) => proposed.push(each),
-      now: 0,
     });
-    for (const now of [0, 9_999, 10_000, 10_001, 19_999]) keeper.turn(now, Infinity);
-    expect(keeper.wakeAt).toBe(leads ? 20_000 : Infinity);
+    for (const now of [0, 9_999, 10_000, 10_001, 19_999]) compactor.timers.runDue(now);
+    expect(compactor.timers.nextAt).toBe(leads ? 20_000 : Infinity);
     expect(proposed).toEqual(leads ? [{ type: 'compact', revision: 71 }] : []);
   }
 });
@@ -153,10 +168,10 @@ test.each([
     ...limit,
   };
   const propose = (operation: Operation): void => apply(machine, operation);
-  const keeper = new AutoCompactor({ machine, view: viewOf(leads), policy: terms, propose, now: 0 });
+  const compactor = startCompactor({ machine, view: viewOf(leads), policy: terms, propose });
   const spans: number[] = [];
   for (let write = 0; write < 400; write += 1) {
-    keeper.turn(0, Infinity, write * WRITE_BYTES);
+    compactor.onApplied(0, write * WRITE_BYTES);
     spans.push(machine.revision - machine.history.compactRevision);
     apply(machine, { type: 'increment', key: KEY, by: 1n });
   }
@@ -173,11 +188,11 @@ test.each([
     const machine = written(10);
     const kept = { keptMs: 3_600_000, keptRevisions: 1_000, isFull: () => isFull, ...NO_BYTE_LIMIT };
     const propose = (operation: Operation): void => apply(machine, operation);
-    const keeper = new AutoCompactor({ machine, view: viewOf(true), policy: kept, propose, now: 0 });
+    const compactor = startCompactor({ machine, view: viewOf(true), policy: kept, propose });
     const compactRevisions: number[] = [];
     for (const atMs of [10_000, afterMs, afterMs + 20_000]) {
       machine.apply(machine.appliedIndex + 1, atMs, []);
-      keeper.turn(atMs, Infinity);
+      compactor.onApplied(atMs);
       compactRevisions.push(machine.history.compactRevision);
     }
     expect(compactRevisions.map((compactRevision) => compactRevision > machine.revision)).toEqual([
@@ -185,7 +200,7 @@ test.each([
       false,
       true,
     ]);
-    keeper.turn(afterMs + 30_000, Infinity);
+    compactor.onApplied(afterMs + 30_000);
     expect(machine.history.eventCount).toBe(0);
   },
 );

@@ -19,6 +19,7 @@ import { MemoryDisk, turn } from '../../storage/memory-disk.ts';
 import { snapshotsOn } from '../../storage/memory-log.ts';
 import { CLUSTER_ID } from '../../storage/snapshot-calls.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';
+import { TimerQueue } from '../../../../src/server/scheduling/timer-queue.ts';
 
 /** The amount of log between two snapshots. `SnapshotNode.write` determines the current amount. */
 export const EVERY_BYTES = 1_000;
@@ -128,6 +129,14 @@ export class SnapshotNode {
     const open = (): Snapshots =>
       new Snapshots(
         {
+          timers: new TimerQueue(),
+          appliedState: () => ({
+            last: { index: this.machine.appliedIndex, term: this.term },
+            membershipIndex: 0,
+            terms: [],
+            term: this.term,
+            membership: this.membership,
+          }),
           store: this.store,
           machine: this.machine,
           clock: hostClock,
@@ -173,16 +182,10 @@ export class SnapshotNode {
     this.turn();
   }
 
-  /** Does what the loop does at the end of each turn. */
+  /** Does what the loop does after an entry, and when the timer of the snapshots is due. */
   turn(): void {
-    const last = { index: this.machine.appliedIndex, term: this.term };
-    this.snapshots.turn({ bytes: this.logBytes, replayMs: this.replayMs }, () => ({
-      last,
-      membershipIndex: 0,
-      terms: [],
-      term: this.term,
-      membership: this.membership,
-    }));
+    this.snapshots.onEntryApplied({ bytes: this.logBytes, replayMs: this.replayMs });
+    this.snapshots.review();
   }
 
   /** Consensus reports this repeatedly. */

@@ -42,24 +42,25 @@ function write(id: number, operation: Operation): ClientMessage {
 }
 
 /** Runs the steps one after the other, with all work that results from them. */
-function settled(bench: Bench, ...operations: readonly Operation[]): void {
-  for (const [at, operation] of operations.entries()) bench.say(write(at + 1, operation), 600);
-  while (bench.settle(600) <= 600);
+function settled(bench: Bench, now: number, ...operations: readonly Operation[]): void {
+  for (const [at, operation] of operations.entries()) bench.say(write(at + 1, operation), now);
+  while (bench.settle(now) <= now);
 }
 
 it('a watch gets all events of a large deletion even if a compaction follows before they are sent', () => {
   const bench = new Bench(['n1']);
   bench.settle(600);
   const puts = Array.from({ length: 4_000 }, (_, at) => put(`key ${at}`, ''));
-  for (let at = 0; at < puts.length; at += 500) settled(bench, ...puts.slice(at, at + 500));
+  for (let at = 0; at < puts.length; at += 500) settled(bench, 600, ...puts.slice(at, at + 500));
   const next = bench.machine.revision + 1;
-  settled(bench, compact(next));
-  while (bench.machine.history.eventCount > 0) bench.settle(600);
-  bench.say({ ...watch, id: 1_000, from: next, creditBytes: 1 << 20 }, 600);
-  bench.say(write(1, remove(ALL)), 600);
-  bench.settle(600);
+  settled(bench, 600, compact(next));
+  for (let now = 601; now < 610; now += 1) bench.settle(now);
+  expect(bench.machine.history.eventCount).toBe(0);
+  bench.say({ ...watch, id: 1_000, from: next, creditBytes: 1 << 20 }, 610);
+  bench.say(write(1, remove(ALL)), 610);
+  bench.settle(610);
   expect(bench.machine.isUnfinished).toBe(true);
-  settled(bench, compact(next + 1));
+  settled(bench, 610, compact(next + 1));
   const heard = toldTo(1_000, bench).flatMap((message) => {
     if (message.type !== 'events') return [];
     const events = decodeWatchEvents(message.events, { maxFrameBytes: 1 << 20 });

@@ -11,6 +11,7 @@ import { ALL, Store, text } from '../../kv/store.ts';
 import { NEVER_FULL } from '../../../support/client-memory.ts';
 import { newScheduler } from '../../../support/scheduler.ts';
 import type { Scheduler, SchedulerOptions } from '../../../../src/server/scheduling/scheduler.ts';
+import { TimerQueue } from '../../../../src/server/scheduling/timer-queue.ts';
 
 type WatchMessage = Extract<ClientMessage, { type: 'watch' }>;
 type Told = Extract<ServerMessage, { type: 'events' | 'progress' | 'failed' }>;
@@ -22,6 +23,7 @@ export class WatchBench {
   readonly store = new Store(createStateMachine());
   readonly watches: Watches;
   readonly #scheduler: Scheduler;
+  readonly #timers = new TimerQueue();
   /** One element for each watch that a message was sent to. */
   readonly told: { readonly connection: number; readonly id: number; readonly message: Told }[] = [];
   now = 0;
@@ -38,6 +40,7 @@ export class WatchBench {
       view,
       machine: this.store.machine,
       ports,
+      timers: this.#timers,
       limits: { ...DEFAULT_LIMITS, ...limits },
     });
   }
@@ -79,11 +82,11 @@ export class WatchBench {
   }
 
   turn(): void {
-    serveWatches(this.#scheduler, this.watches, this.now);
+    serveWatches(this.#scheduler, this.#timers, this.watches, this.now);
   }
 
   get wakeAt(): number {
-    return this.#scheduler.hasWork ? 0 : this.watches.wakeAt;
+    return this.#scheduler.hasWork ? 0 : this.#timers.nextAt;
   }
 
   /** Runs turns until no more are requested. Returns their number. */
@@ -108,11 +111,11 @@ export class WatchBench {
 }
 
 /** Does for watches what one turn of the node's loop does. */
-export function serveWatches(scheduler: Scheduler, watches: Watches, now: number): void {
+export function serveWatches(scheduler: Scheduler, timers: TimerQueue, watches: Watches, now: number): void {
   scheduler.beginTurn(now);
-  watches.beforeServing();
-  scheduler.runStateTasks();
-  watches.afterServing(now);
+  timers.runDue(now);
+  watches.onApplied();
+  if (scheduler.runStateTasks()) watches.afterTasks();
 }
 
 export function inWords(message: Told): string {
