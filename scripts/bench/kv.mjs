@@ -121,7 +121,7 @@ function cpuUs(since) {
   return user + system;
 }
 
-/** @param {{ keysOnly?: boolean, countOnly?: boolean, start?: Uint8Array }} options @returns {import('../../src/kv/contract/operation.ts').ScanQuery} */
+/** @param {{ keysOnly?: boolean, countOnly?: boolean, start?: Uint8Array }} options @returns {import('../../src/kv/contract/operation-and-query-types.ts').ScanQuery} */
 function scanOf({ keysOnly = false, countOnly = false, start = new Uint8Array(0) }) {
   const range = { start, end: new Uint8Array(0) };
   return { type: 'scan', range, limit: 0, reverse: false, keysOnly, countOnly };

@@ -9,9 +9,9 @@ const { encodeOperation } = await import(new URL('operations/operation-codec.js'
 /**
  * @typedef {import('./random.mjs').Random} Random
  * @typedef {import('../../src/wire/messages/client-protocol.ts').ClientMessage} ClientMessage
- * @typedef {import('../../src/kv/contract/operation.ts').Operation} Operation
- * @typedef {import('../../src/kv/contract/operation.ts').AnyQuery} AnyQuery
- * @typedef {import('../../src/kv/contract/operation.ts').KeyRange} KeyRange
+ * @typedef {import('../../src/kv/contract/operation-and-query-types.ts').Operation} Operation
+ * @typedef {import('../../src/kv/contract/operation-and-query-types.ts').AnyQuery} AnyQuery
+ * @typedef {import('../../src/kv/contract/operation-and-query-types.ts').KeyRange} KeyRange
  */
 
 const PREFIX = 'costly/';

@@ -9,7 +9,7 @@ const { encodeClientMessages } = await import(new URL('messages/client-codec.js'
 /** @type {typeof import('../../src/wire/operations/operation-codec.ts')} */
 const { encodeOperation } = await import(new URL('operations/operation-codec.js', dist).href);
 
-/** @typedef {import('../../src/kv/contract/operation.ts').Operation} Operation */
+/** @typedef {import('../../src/kv/contract/operation-and-query-types.ts').Operation} Operation */
 
 const TIMEOUT_MS = 30_000;
 /** The number of unanswered requests per connection. */

@@ -25,14 +25,15 @@ export interface ClientInfo {
 }
 
 /** The form of the message `events` that a client in the node's process gets. Its events are not encoded. */
-export interface WatchChanges extends Omit<Extract<ServerMessage, { type: 'events' }>, 'type' | 'events'> {
+export interface DecodedWatchEvents
+  extends Omit<Extract<ServerMessage, { type: 'events' }>, 'type' | 'events'> {
   readonly type: 'changes';
   readonly events: readonly WireWatchEvent[];
   /** The estimated size of the events, which counts against the flow-control window of each watch. */
   readonly bytes: number;
 }
 
-export type ApiResponse = ServerMessage | WatchChanges;
+export type ApiResponse = ServerMessage | DecodedWatchEvents;
 
 /** The node's end of a connection. The adapter calls these methods. */
 export interface ApiConnection {
@@ -68,4 +69,4 @@ export interface ProtocolAdapter {
 export type OpenConnection = (client: ClientInfo, adapter: ProtocolAdapter) => ApiConnection;
 
 /** `OpenConnection` for one particular client. */
-export type Connect = (adapter: ProtocolAdapter) => ApiConnection;
+export type ConnectionOpener = (adapter: ProtocolAdapter) => ApiConnection;

@@ -2,18 +2,28 @@
  * Offers a connection to the node as promises and callbacks. The HTTP and etcd adapters and the node's own tasks use
  * it. It gives each request an id, and routes each response to the code that waits for it.
  */
-import type { AnyQueryResult, Operation, OperationResponse } from '../kv/contract/operation.ts';
+import type {
+  AnyQueryResult,
+  Operation,
+  OperationResponse,
+} from '../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../wire/errors.ts';
-import { fromFailedMessage, fromFailure } from '../wire/failures.ts';
+import { errorFromFailedMessage, errorFromFailure } from '../wire/failure-to-error.ts';
 import type { ClientMessage, RequestId, ServerMessage } from '../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../wire/operations/operation-codec.ts';
-import type { ProtocolAdapter, Connect, ApiConnection, ApiResponse, WatchChanges } from './connection.ts';
+import type {
+  ProtocolAdapter,
+  ConnectionOpener,
+  ApiConnection,
+  ApiResponse,
+  DecodedWatchEvents,
+} from './connection.ts';
 
 type MessageFields<Type extends ClientMessage['type']> = Omit<
   Extract<ClientMessage, { type: Type }>,
   'type' | 'id'
 >;
-type LocalFailure = Extract<ServerMessage, { type: 'failed' }>;
+type FailedMessage = Extract<ServerMessage, { type: 'failed' }>;
 
 export interface LocalReadResponse
   extends Omit<Extract<ServerMessage, { type: 'readResponse' }>, 'type' | 'id'> {
@@ -26,7 +36,10 @@ export interface LocalWriteResponse {
 }
 
 /** A message from the node to a watch: events, a progress notification, or a failure that ends the watch. */
-export type LocalWatchMessage = Extract<ServerMessage, { type: 'progress' }> | WatchChanges | LocalFailure;
+export type LocalWatchMessage =
+  | Extract<ServerMessage, { type: 'progress' }>
+  | DecodedWatchEvents
+  | FailedMessage;
 
 /** Reads and writes. Both reject with a `QuorateError` if the node or the state machine rejects the request. */
 export interface KvClient {
@@ -49,7 +62,7 @@ export class LocalClient implements KvClient, ProtocolAdapter {
   #closedBy: QuorateError | null = null;
 
   /** If `connect` throws, every request fails with its error. */
-  constructor(connect: Connect) {
+  constructor(connect: ConnectionOpener) {
     try {
       this.connection = connect(this);
     } catch (error) {
@@ -69,10 +82,17 @@ export class LocalClient implements KvClient, ProtocolAdapter {
 
   async read({ timeoutMs, level, minRevision, query }: MessageFields<'read'>): Promise<LocalReadResponse> {
     const id = this.#nextId();
-    const response = await this.#call({ type: 'read', id, timeoutMs, level, minRevision, query });
+    const response = await this.#sendAndAwaitResponse({
+      type: 'read',
+      id,
+      timeoutMs,
+      level,
+      minRevision,
+      query,
+    });
     if (response.type !== 'readResponse') throw unexpectedResponseError('read', response);
     const { result } = response;
-    if (result.type === 'failure') throw fromFailure(result.failure);
+    if (result.type === 'failure') throw errorFromFailure(result.failure);
     return { ...response, result };
   }
 
@@ -81,25 +101,25 @@ export class LocalClient implements KvClient, ProtocolAdapter {
     const encoded = encodeOperation(operation);
     const id = this.#nextId();
     const request = { type: 'write', id, timeoutMs, session: 0n, sequence: 0, operation: encoded } as const;
-    const response = await this.#call(request);
+    const response = await this.#sendAndAwaitResponse(request);
     if (response.type !== 'writeResponse') throw unexpectedResponseError('write', response);
     const { response: reply, term } = response;
-    if (reply.type === 'failure') throw fromFailure(reply.failure);
+    if (reply.type === 'failure') throw errorFromFailure(reply.failure);
     return { response: reply, term };
   }
 
-  /** Starts a watch that passes its messages to `listener`. Returns its id, for `credit` and `cancel`. */
+  /** Starts a watch that passes its messages to `listener`. Returns its id, for `grantWatchCredit` and `cancel`. */
   watch(request: MessageFields<'watch'>, listener: (response: LocalWatchMessage) => void): RequestId {
     const id = this.#nextId();
     // Put the new properties before the spread, because V8 11 is slow at adding one after it has copied an object.
-    this.#open({ type: 'watch', id, ...request }, (response) => {
+    this.#sendWithListener({ type: 'watch', id, ...request }, (response) => {
       if (response.type === 'changes' || response.type === 'progress' || response.type === 'failed')
         listener(response);
     });
     return id;
   }
 
-  credit(id: RequestId, bytes: number): void {
+  grantWatchCredit(id: RequestId, bytes: number): void {
     if (this.#pending.has(id)) this.connection?.send([{ type: 'credit', id, bytes }]);
   }
 
@@ -123,7 +143,8 @@ export class LocalClient implements KvClient, ProtocolAdapter {
   }
 
   deliver(responses: readonly ApiResponse[], _bytes: number): void {
-    for (const response of responses) for (const id of requestIdsOf(response)) this.dispatch(id, response);
+    for (const response of responses)
+      for (const id of requestIdsOf(response)) this.routeResponse(id, response);
   }
 
   close(): void {
@@ -141,7 +162,7 @@ export class LocalClient implements KvClient, ProtocolAdapter {
   }
 
   /** Passes a response to the request `id`, unless that has ended. */
-  protected dispatch(id: RequestId, response: ApiResponse): void {
+  protected routeResponse(id: RequestId, response: ApiResponse): void {
     if (response.type === 'failed' && id === 0) return this.#onConnectionRejected(response);
     const pending = this.#pending.get(id);
     if (pending === undefined) return;
@@ -151,31 +172,33 @@ export class LocalClient implements KvClient, ProtocolAdapter {
 
   /** Fails the requests that were pending when the connection closed. */
   protected failPending(reason: QuorateError): void {
-    for (const failure of this.failuresOfPending(reason)) this.dispatch(failure.id, failure);
+    for (const failure of this.failuresOfPending(reason)) this.routeResponse(failure.id, failure);
   }
 
   /** Returns a failure for each pending request. A write gets the outcome `unknown`, because it may still commit. */
-  protected failuresOfPending(reason: QuorateError): readonly LocalFailure[] {
+  protected failuresOfPending(reason: QuorateError): readonly FailedMessage[] {
     return Array.from(this.#pending, ([id, { type }]) =>
       toFailedMessage(id, reason, type === 'write' ? 'unknown' : 'not-applied'),
     );
   }
 
   /** Handles the node's rejection of the whole connection, which precedes all requests. None of them was applied. */
-  #onConnectionRejected(response: LocalFailure): void {
-    this.#closedBy = fromFailedMessage(response);
-    for (const id of this.#pending.keys()) this.dispatch(id, { ...response, id });
+  #onConnectionRejected(response: FailedMessage): void {
+    this.#closedBy = errorFromFailedMessage(response);
+    for (const id of this.#pending.keys()) this.routeResponse(id, { ...response, id });
   }
 
-  async #call(request: Extract<ClientMessage, { type: 'read' | 'write' }>): Promise<ApiResponse> {
+  async #sendAndAwaitResponse(
+    request: Extract<ClientMessage, { type: 'read' | 'write' }>,
+  ): Promise<ApiResponse> {
     return await new Promise((resolve, reject) => {
-      this.#open(request, (response) =>
-        response.type === 'failed' ? reject(fromFailedMessage(response)) : resolve(response),
+      this.#sendWithListener(request, (response) =>
+        response.type === 'failed' ? reject(errorFromFailedMessage(response)) : resolve(response),
       );
     });
   }
 
-  #open(
+  #sendWithListener(
     request: Extract<ClientMessage, { type: PendingLocalCall['type'] }>,
     listener: PendingLocalCall['listener'],
   ): void {
@@ -208,8 +231,8 @@ export function asQuorateError(error: unknown): QuorateError {
 function toFailedMessage(
   id: RequestId,
   { code, message, details }: QuorateError,
-  outcome: LocalFailure['outcome'],
-): LocalFailure {
+  outcome: FailedMessage['outcome'],
+): FailedMessage {
   return { type: 'failed', id, code, message, outcome, details };
 }
 

@@ -21,7 +21,7 @@ import { stdoutClosed, StopSignals } from './terminal/stop-signals.ts';
 import { addTopCommand } from './top/command.ts';
 import { addMemberCommands } from './member/command.ts';
 import { addTransferCommand } from './transfer/command.ts';
-import { configureParsing, rewriteHelpCommand, toUsageError } from './command/parsing.ts';
+import { configureCommander, rewriteHelpCommand, toUsageError } from './command/commander-setup.ts';
 import { PACKAGE_VERSION } from '../server/host/package-files.ts';
 import type { RunWithClient } from './command/context.ts';
 import { addDataCommands } from './data/commands.ts';
@@ -60,7 +60,7 @@ export function buildProgram(io: Io, setExitCode: (code: number) => void): Comma
     .helpCommand('help [COMMAND]', 'help for a command')
     .addHelpText('after', PROGRAM_HELP);
   // Configure parsing before adding the commands, because they inherit the configuration when they are created.
-  configureParsing(program, io);
+  configureCommander(program, io);
   const runWithSession: RunWithClient = async (command, use) => {
     await runInterruptible((interrupt) => withClient(command, io, { interrupt, setExitCode }, use));
   };
@@ -148,7 +148,7 @@ function findCommand(commands: readonly Command[], word: string): Command | unde
 
 /** Whether errors should be printed as JSON. It scans the raw arguments, because parsing them may be what failed. */
 function wantsJson(argv: readonly string[], io: Io): boolean {
-  const line = joinArguments(argv);
+  const line = argumentsAsLines(argv);
   // Find the last `-o` or `--output` flag. Match only format names, because in `snapshot restore` the value of
   // `--output` is a folder.
   const given = [...line.matchAll(/^(?:-o=?|--output=|-o\n|--output\n)(table|json|raw)$/gm)].at(-1)?.[1];
@@ -156,11 +156,11 @@ function wantsJson(argv: readonly string[], io: Io): boolean {
 }
 
 function findEndpointsFlag(argv: readonly string[]): string | undefined {
-  return [...joinArguments(argv).matchAll(/^--endpoints[=\n](.+)$/gm)].at(-1)?.[1];
+  return [...argumentsAsLines(argv).matchAll(/^--endpoints[=\n](.+)$/gm)].at(-1)?.[1];
 }
 
 /** Returns the arguments before `--`, one on each line. */
-function joinArguments(argv: readonly string[]): string {
+function argumentsAsLines(argv: readonly string[]): string {
   return argv.slice(0, argv.includes('--') ? argv.indexOf('--') : argv.length).join('\n');
 }
 

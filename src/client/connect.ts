@@ -1,4 +1,4 @@
-import { DEFAULT_ENDPOINTS, formatEndpoint, isSecure, parseEndpoints } from '../wire/names/endpoints.ts';
+import { DEFAULT_ENDPOINTS, formatEndpoint, hasTlsScheme, parseEndpoints } from '../wire/names/endpoints.ts';
 import { QuorateError } from '../wire/errors.ts';
 import { checkConnectOptions, describeValue } from './arguments/checked-options.ts';
 import { Db } from './db.ts';
@@ -15,7 +15,7 @@ export async function connectWithPlatform(
   const { timeoutMs, signal, lazy, tls, accessToken, ...engine } = checkConnectOptions(options);
   const seeds = new Set(parseEndpoints(checkUrl(url)).map(formatEndpoint));
   // Use TLS whenever a certificate or an access token is given, so that credentials are never sent in plain text.
-  const isSafe = isSecure(url) || tls !== null || accessToken !== null;
+  const isSafe = hasTlsScheme(url) || tls !== null || accessToken !== null;
   const credentials = isSafe ? { tls: tls ?? {}, token: accessToken } : null;
   const driver = new EngineDriver(platform, { ...engine, seeds: [...seeds] }, credentials);
   if (!lazy) await awaitFirstHandshake(driver, timeoutMs, signal);

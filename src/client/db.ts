@@ -12,7 +12,11 @@ import {
   type LockOptions,
   type CoordinationContext,
 } from './coordination/lock-handle.ts';
-import { waitQueuePrefixText, sequentialKeyText, waitUntilFirst } from './coordination/wait-queue.ts';
+import {
+  waitQueuePrefixText,
+  sequentialKeyText,
+  enqueueAndWaitUntilFirst,
+} from './coordination/wait-queue.ts';
 import { lockStatus, type LockStatus } from './coordination/lock-status.ts';
 import { Queue } from './coordination/queue.ts';
 import { Semaphore } from './coordination/semaphore.ts';
@@ -23,7 +27,7 @@ import type { Lease } from './leases/lease.ts';
 import { Leases } from './leases/leases.ts';
 import type { CallOptions, LockToken, GrantOptions } from './arguments/options.ts';
 import { type CompactResult, writeResponseOf } from './requests/responses.ts';
-import { type ResolvedWrite, resolveWrite, parseWriteId } from './requests/resolve.ts';
+import { type ResolvedWrite, resolveWrite, parseWriteId } from './requests/resolve-write.ts';
 import { Sessions } from './leases/sessions.ts';
 import type { Value } from './arguments/values.ts';
 import { KeyspaceView } from './arguments/keyspace-view.ts';
@@ -98,7 +102,7 @@ export class Db extends Keyspace<Value, Uint8Array> implements AsyncDisposable {
   async lock(name: string, options: LockOptions = NO_OPTIONS): Promise<LockHandle> {
     const waitQueue = waitQueuePrefixText('lock', name);
     return await acquireWithLease(this.#context, waitQueue, options, async (attempt) => {
-      const token = await waitUntilFirst(this.#context, waitQueue, attempt.who, attempt);
+      const token = await enqueueAndWaitUntilFirst(this.#context, waitQueue, attempt.who, attempt);
       return new LockHandle(this.#context, {
         waitQueue,
         token,

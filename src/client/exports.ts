@@ -46,7 +46,7 @@ export type {
   ReadMetadata,
   ReadResult,
 } from './requests/responses.ts';
-export type { ResolvedWrite } from './requests/resolve.ts';
+export type { ResolvedWrite } from './requests/resolve-write.ts';
 export type { Sessions, SessionState } from './leases/sessions.ts';
 export type { Transaction } from './keyspace/transact.ts';
 export type {
@@ -61,7 +61,7 @@ export type {
   TxnStepResult,
 } from './keyspace/txn-types.ts';
 export type { Value } from './arguments/values.ts';
-export type { WatchStatus } from './engine/watches.ts';
+export type { WatchStatus } from './engine/watch-tracker.ts';
 export type { CacheOptions, NearCache } from './watch/near-cache.ts';
 export type { WatchBatch, WatchEvent, WatchOptions } from './watch/watch-options.ts';
 export type { Watch } from './watch/watch.ts';

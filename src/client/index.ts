@@ -11,7 +11,7 @@ import { type ClientOptions, WebSocket } from 'ws';
 import { MAX_SERVER_FRAME_BYTES } from '../wire/defaults.ts';
 import type { ErrorCode } from '../wire/errors.ts';
 import { isBytes } from '../wire/bytes/is-bytes.ts';
-import { fromTlsError } from '../wire/tls-failures.ts';
+import { errorFromTlsFailure } from '../wire/tls-failures.ts';
 import { connectWithPlatform } from './connect.ts';
 import type { Db } from './db.ts';
 import { lookup } from './dns-lookup.ts';
@@ -73,7 +73,7 @@ const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) =>
   });
   // Only record the error here. `ws` always emits `close` afterwards, and the `close` handler reports the error.
   socket.on('error', (error) => {
-    const failure = fromTlsError(error, tls.ca !== undefined);
+    const failure = errorFromTlsFailure(error, tls.ca !== undefined);
     end.record(failure?.message ?? messageOf(error), failure?.code);
   });
   socket.on('close', () => events.closed(end.reason, end.code));

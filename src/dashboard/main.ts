@@ -1,11 +1,11 @@
 /** The dashboard's entry point. Polls every node once a second and renders the results. */
 import { parseStatus } from '../health/status.ts';
 import { Charts } from './views/charts.ts';
-import { ClusterTracker, type MemberView } from './data/cluster.ts';
+import { ClusterTracker, type MemberView } from './data/cluster-tracker.ts';
 import { mergeEvents } from './data/events.ts';
 import { startKeysPanel } from './views/keys-panel.ts';
 import { NodeHttpClient } from './data/node-http-client.ts';
-import { linksView, nodesView } from './views/nodes-view.ts';
+import { connectionMatrixView, nodesView } from './views/nodes-view.ts';
 import { patchChildren } from './views/patch-dom.ts';
 import { EventHistory } from './data/event-history.ts';
 import { parseEventsReport } from './data/events-report.ts';
@@ -32,12 +32,12 @@ const inFlight = new Set<string | null>();
  */
 async function pollNode(id: string | null, address: string | null): Promise<void> {
   const fromMs = Date.now();
-  const response = await nodes.read(address, 'v1/status');
+  const response = await nodes.fetchJson(address, 'v1/status');
   const period = { fromMs, untilMs: Date.now() };
   const now = performance.now();
   const report = 'json' in response ? parseStatus(response.json) : null;
   const node = report?.id ?? id;
-  const isFirst = cluster.home === null;
+  const isFirst = cluster.homeNodeId === null;
   if (report !== null && address === null) cluster.recordHomeStatus(report, now, period);
   else if (report !== null && id !== null) cluster.recordStatus(id, report, now, period);
   else cluster.recordFailure(id, 'failure' in response ? response.failure : 'rejecting', now);
@@ -51,7 +51,7 @@ async function pollNode(id: string | null, address: string | null): Promise<void
 
 async function pollEvents(node: string, address: string | null): Promise<void> {
   const sentAt = performance.now();
-  const response = await nodes.read(address, `v1/events?sinceMs=${eventHistory.sinceMs(node)}`);
+  const response = await nodes.fetchJson(address, `v1/events?sinceMs=${eventHistory.sinceMs(node)}`);
   const receivedAt = performance.now();
   const report = 'json' in response ? parseEventsReport(response.json, node, { sentAt, receivedAt }) : null;
   if (report !== null && !eventHistory.add(node, report, receivedAt)) await pollEvents(node, address);
@@ -61,7 +61,7 @@ function pollAll(): void {
   // Send no requests while the page is hidden, as in a background tab.
   if (document.hidden) return;
   const wanted: readonly (readonly [string | null, string | null])[] = [
-    [cluster.home, null],
+    [cluster.homeNodeId, null],
     ...cluster.addresses,
   ];
   for (const [id, address] of wanted) {
@@ -87,11 +87,11 @@ function render(): void {
   patchChildren(elementById('summary'), summaryView(summary, members, since, now));
   patchChildren(elementById('findings'), findingsView(summary.findings));
   patchChildren(elementById('nodes'), nodesView(members, leader, now));
-  patchChildren(elementById('links'), linksView(members));
+  patchChildren(elementById('links'), connectionMatrixView(members));
   const minutes = minutesShown(eventHistory.knownSince, now);
   patchChildren(elementById('span'), [`The last ${minutes === 1 ? 'minute' : `${minutes} minutes`}`]);
   patchChildren(elementById('leaders'), [
-    leadersView(periods, now, charts.show(timelineOf(eventHistory, periods, now))),
+    leadersView(periods, now, charts.drawTimeline(timelineOf(eventHistory, periods, now))),
   ]);
   patchChildren(
     elementById('events'),
@@ -145,9 +145,9 @@ startKeysPanel(
   },
   async (path) => {
     const answering = cluster.members.filter(({ condition }) => condition === 'responding');
-    const node = answering.find(({ id }) => id === cluster.home) ?? answering[0];
-    const address = node === undefined || node.id === cluster.home ? null : node.address;
-    return { node: node?.id ?? '', response: await nodes.read(address, path) };
+    const node = answering.find(({ id }) => id === cluster.homeNodeId) ?? answering[0];
+    const address = node === undefined || node.id === cluster.homeNodeId ? null : node.address;
+    return { node: node?.id ?? '', response: await nodes.fetchJson(address, path) };
   },
 );
 document.addEventListener('visibilitychange', pollAll);

@@ -16,14 +16,14 @@ import { ADMIN_REQUEST_HEADER } from '../wire/versions.ts';
 import type { CallContext } from './contract/call-context.ts';
 import type { CallMeter, OpenMemoryAccount } from './contract/call-meter.ts';
 import { ANONYMOUS_GATEWAY_PATHS, ANONYMOUS_GRPC_PATHS } from './contract/anonymous-paths.ts';
-import { maxJsonBytes, rejectJson, serveJson } from './gateway/server.ts';
-import { withoutScheme } from './grpc/authority.ts';
-import { MAX_ANONYMOUS_REQUEST_BYTES, CALL_BYTES, GrpcConnection } from './grpc/connection.ts';
+import { maxJsonBytes, sendPlainTextError, serveJson } from './gateway/server.ts';
+import { withoutScheme } from './grpc/authority-header-fix.ts';
+import { MAX_ANONYMOUS_REQUEST_BYTES, CALL_BYTES, GrpcConnection } from './grpc/grpc-connection-limits.ts';
 import { MAX_HEADER_BYTES, ThrottledSocket } from './grpc/throttled-socket.ts';
-import { abortCall, rejectCall, rejectMethod, serveGrpc } from './grpc/server.ts';
-import { EtcdError, etcdError, GRPC } from './contract/status.ts';
+import { abortCall, rejectCall, rejectNonPostRequest, serveGrpc } from './grpc/server.ts';
+import { EtcdError, etcdError, GRPC } from './contract/etcd-errors.ts';
 import { LinkPool } from './link/link-pool.ts';
-import { METHODS_BY_GATEWAY_PATH, METHODS_BY_GRPC_PATH } from './methods/table.ts';
+import { METHODS_BY_GATEWAY_PATH, METHODS_BY_GRPC_PATH } from './methods/method-table.ts';
 import { ActiveCall } from './active-call.ts';
 import type { IdentifySender, EtcdNode, CallSender } from './contract/node.ts';
 
@@ -98,7 +98,7 @@ export class EtcdAdapter {
    * Serves gRPC calls on a connection whose first bytes were the HTTP/2 connection preface. `owner` is the principal
    * that the connection itself identifies; null if its calls have to bring tokens.
    */
-  serve(socket: Socket, admit: IdentifySender, owner: Principal | null): void {
+  serveGrpcConnection(socket: Socket, admit: IdentifySender, owner: Principal | null): void {
     if (socket.destroyed) return;
     // TCP keep-alive detects a client whose machine lost power and therefore never closed the connection.
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
@@ -121,7 +121,7 @@ export class EtcdAdapter {
     this.#server.once('session', (session) => {
       const connection = new GrpcConnection(socket, session, { schedule, openAccount, turn });
       const served = { socket, connection, admit: admitAndNote };
-      connection.open(owner);
+      connection.startMemoryAccounting(owner);
       this.#sessions.set(socket, session);
       session.setLocalWindowSize(WINDOW_BYTES);
       session.on(
@@ -151,10 +151,10 @@ export class EtcdAdapter {
     const [path = ''] = (request.url ?? '').split('?');
     const name = path.replace(/^\/v3(?:beta)?/u, '');
     const method = METHODS_BY_GATEWAY_PATH.get(name);
-    if (method === undefined) return rejectJson(response, 404, 'Not Found');
-    if (request.method !== 'POST') return rejectJson(response, 405, 'Method Not Allowed');
+    if (method === undefined) return sendPlainTextError(response, 404, 'Not Found');
+    if (request.method !== 'POST') return sendPlainTextError(response, 405, 'Method Not Allowed');
     if (name !== BROWSER_ALLOWED_PATH && isFromWebPage(request.headers))
-      return rejectJson(response, 403, CROSS_ORIGIN_MESSAGE);
+      return sendPlainTextError(response, 403, CROSS_ORIGIN_MESSAGE);
     const { socket, headers } = request;
     if (socket.destroyed) return;
     const isAnonymous = this.#node.needsCredentials && ANONYMOUS_GATEWAY_PATHS.includes(path);
@@ -188,7 +188,7 @@ export class EtcdAdapter {
     meter: CallMeter,
     { socket, connection, admit }: ServedConnection,
   ): void | Promise<void> {
-    if (headers[':method'] !== 'POST') return rejectMethod(stream);
+    if (headers[':method'] !== 'POST') return rejectNonPostRequest(stream);
     headers[':authority'] &&= withoutScheme(headers[':authority']);
     const sender = admit(headers);
     if ('code' in sender) return rejectCall(stream, sender);
@@ -197,7 +197,7 @@ export class EtcdAdapter {
     const path = headers[':path'] ?? '';
     const method = METHODS_BY_GRPC_PATH.get(path);
     if (connection.isAnonymous && method !== undefined && !ANONYMOUS_GRPC_PATHS.includes(path))
-      connection.identify(sender.principal);
+      connection.markAuthenticated(sender.principal);
     // REFUSED_STREAM tells the client that it may repeat the call.
     if (connection.hasTooManyCalls) return stream.close(constants.NGHTTP2_REFUSED_STREAM);
     // The node may have closed the connection to free memory.

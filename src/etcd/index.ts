@@ -1,5 +1,5 @@
 /** The entry point of the etcd adapter. */
 export { EtcdAdapter } from './adapter.ts';
-export { EtcdError, GRPC } from './contract/status.ts';
+export { EtcdError, GRPC } from './contract/etcd-errors.ts';
 export type { IdentifySender, ClusterActions, EtcdCluster, EtcdNode, CallSender } from './contract/node.ts';
 export type { OpenMemoryAccount } from './contract/call-meter.ts';

@@ -1,5 +1,5 @@
 /** Finds nodes that do not form exactly one cluster: they belong to several, or to none yet. */
-import type { Finding } from './causes.ts';
+import type { Finding } from './finding-causes.ts';
 import { type ClusterReport, type NodeReport, statusesOf } from './report.ts';
 import { isLinked, type ParsedStatus } from './status.ts';
 
@@ -92,12 +92,12 @@ export function checkInitialized({ nodes }: ClusterReport): readonly Finding[] {
 /** Describes two empty nodes that were started with different lists of peers; null if all lists name the same nodes. */
 export function describePeerMismatch([first, ...others]: readonly ParsedStatus[]): string | null {
   if (first === undefined) return null;
-  const other = others.find((status) => peersOf(status) !== peersOf(first));
+  const other = others.find((status) => formatMemberIds(status) !== formatMemberIds(first));
   if (other === undefined) return null;
-  return `the lists of peers differ: ${first.id} has ${peersOf(first)}; ${other.id} has ${peersOf(other)}`;
+  return `the lists of peers differ: ${first.id} has ${formatMemberIds(first)}; ${other.id} has ${formatMemberIds(other)}`;
 }
 
-export function peersOf({ members }: ParsedStatus): string {
+export function formatMemberIds({ members }: ParsedStatus): string {
   return members
     .map(({ id }) => id)
     .toSorted()

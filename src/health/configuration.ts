@@ -1,7 +1,7 @@
 /** Finds problems in how the cluster is operated: versions, settings, placement, certificates, access and backups. */
 import { isLoopback } from '../wire/names/networks.ts';
-import type { Finding } from './causes.ts';
-import { DEMO_CLUSTER_NAME, withMachineComment, renewCertificatesCommand } from './commands.ts';
+import type { Finding } from './finding-causes.ts';
+import { DEMO_CLUSTER_NAME, withMachineComment, renewCertificatesCommand } from './suggested-commands.ts';
 import { formatDuration } from './format.ts';
 import type { ClusterFacts, RespondingVoter } from './cluster-facts.ts';
 import { threshold } from './thresholds.ts';

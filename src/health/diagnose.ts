@@ -1,7 +1,7 @@
 /**
  * Decides from the statuses of its nodes how healthy a cluster is. Every command and the dashboard show this result.
  */
-import { type FindingCause, CAUSES, type Finding, sortBySeverity } from './causes.ts';
+import { type FindingCause, CAUSES, type Finding, sortBySeverity } from './finding-causes.ts';
 import { availableVoters, type ClusterFacts, toClusterFacts, replicatingVoters } from './cluster-facts.ts';
 import { STOP_OTHER_CLUSTER, describeTwoClusters, checkInitialized } from './cluster-identity.ts';
 import {
@@ -18,7 +18,7 @@ import { checkLinks } from './links.ts';
 import { checkClockSkew, checkMemory, checkDiskSpace, checkLatencies } from './resources.ts';
 import {
   checkMembershipChanges,
-  checkForks,
+  checkForkedHistories,
   checkUnreachableVoters,
   checkQuorum,
   checkRespondingVoters,
@@ -39,7 +39,7 @@ export interface ClusterHealth extends Pick<ClusterFacts, 'leader' | 'size' | 'n
 }
 
 const CHECKS: readonly ((facts: ClusterFacts) => readonly Finding[])[] = [
-  checkForks,
+  checkForkedHistories,
   checkQuorum,
   checkUnreachableVoters,
   checkRespondingVoters,
@@ -66,7 +66,7 @@ export function diagnose(report: ClusterReport): ClusterHealth {
   const facts = toClusterFacts(report);
   const { leader, size, needed } = facts;
   const findings = sortBySeverity(runChecks(facts));
-  const failedChecks = findings.filter((finding) => failsCheck(finding, report));
+  const failedChecks = findings.filter((finding) => failsStatusCheck(finding, report));
   const available = availableVoters(facts).length;
   const spare =
     leader === null || available < needed ? null : Math.max(0, replicatingVoters(facts).length - needed);
@@ -87,7 +87,7 @@ function runChecks(facts: ClusterFacts): readonly Finding[] {
     : CHECKS.flatMap((check) => check(facts));
 }
 
-function failsCheck({ cause, nodes }: Finding, report: ClusterReport): boolean {
+function failsStatusCheck({ cause, nodes }: Finding, report: ClusterReport): boolean {
   const { check } = CAUSES[cause];
   if (check === 'fails if the node answers')
     return statusesOf(report.nodes).some(({ id }) => nodes.includes(id));

@@ -1,6 +1,6 @@
 /** Finds pairs of nodes that are not connected, from what both of them report. */
-import type { Finding } from './causes.ts';
-import { probePeerCommand } from './commands.ts';
+import type { Finding } from './finding-causes.ts';
+import { probePeerCommand } from './suggested-commands.ts';
 import type { ClusterFacts, RespondingVoter } from './cluster-facts.ts';
 
 export function checkLinks(facts: ClusterFacts): readonly Finding[] {
@@ -18,8 +18,8 @@ function checkLinkBetween(
   one: RespondingVoter,
   other: RespondingVoter,
 ): readonly Finding[] {
-  const there = reportsLink(one, other.id);
-  const back = reportsLink(other, one.id);
+  const there = isLinkedOrUnlisted(one, other.id);
+  const back = isLinkedOrUnlisted(other, one.id);
   if (there && back) return [];
   const nodes = [one.id, other.id];
   if (there === back) {
@@ -34,6 +34,6 @@ function checkLinkBetween(
 }
 
 /** A node that does not list `to` as a member yet is not expected to be connected to it. */
-function reportsLink({ status }: RespondingVoter, to: string): boolean {
+function isLinkedOrUnlisted({ status }: RespondingVoter, to: string): boolean {
   return status.members.find(({ id }) => id === to)?.linked !== false;
 }

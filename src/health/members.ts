@@ -1,5 +1,5 @@
 /** Finds members that are missing or not working, and reports what that means for the quorum. */
-import type { Finding } from './causes.ts';
+import type { Finding } from './finding-causes.ts';
 import type { UnreachableVoter, ClusterFacts, RespondingVoter } from './cluster-facts.ts';
 import { availableVoters, isRejoining, replicatingVoters } from './cluster-facts.ts';
 import { STOP_OTHER_CLUSTER } from './cluster-identity.ts';
@@ -9,7 +9,7 @@ import {
   probePeerCommand,
   renewCertificatesCommand,
   startNodeCommand,
-} from './commands.ts';
+} from './suggested-commands.ts';
 import { formatDuration } from './format.ts';
 import { currentMembers, NO_RESPONSE, type NodeReport, statusesOf } from './report.ts';
 import { threshold } from './thresholds.ts';
@@ -152,13 +152,13 @@ export function checkMembershipChanges({ report }: ClusterFacts): readonly Findi
 
 export function checkRespondingVoters(facts: ClusterFacts): readonly Finding[] {
   return facts.present.flatMap((node) => [
-    ...checkPhase(facts, node),
+    ...checkNodeLifecyclePhase(facts, node),
     ...checkFollowsLeader(facts, node),
     ...checkReplicationLag(facts, node),
   ]);
 }
 
-function checkPhase(facts: ClusterFacts, { id, status }: RespondingVoter): readonly Finding[] {
+function checkNodeLifecyclePhase(facts: ClusterFacts, { id, status }: RespondingVoter): readonly Finding[] {
   const { phase, waitingFor, uptimeMs } = status;
   const state = `${id} is ${phase}${waitingFor === '' ? '' : `: ${waitingFor}`}`;
   if (phase === 'stalled') {
@@ -227,7 +227,7 @@ function checkReplicationLag(
 }
 
 /** Reports each node that has stopped because of a fork. If none has yet, reports any one fork. */
-export function checkForks({ report }: ClusterFacts): readonly Finding[] {
+export function checkForkedHistories({ report }: ClusterFacts): readonly Finding[] {
   const all = statusesOf(report.nodes).flatMap(({ forks }) => forks);
   const byNode = new Map(all.filter(({ stopped }) => stopped !== null).map((fork) => [fork.stopped, fork]));
   return (byNode.size > 0 ? [...byNode.values()] : all.slice(0, 1)).map(({ stopped, message }) => ({

@@ -1,19 +1,19 @@
 /** Finds problems with the disks, processors, memory and clocks of the nodes. */
-import type { Finding } from './causes.ts';
-import { COMPACT_COMMAND, DATA_DIR_PLACEHOLDER, withMachineComment } from './commands.ts';
+import type { Finding } from './finding-causes.ts';
+import { COMPACT_COMMAND, DATA_DIR_PLACEHOLDER, withMachineComment } from './suggested-commands.ts';
 import { formatDuration, formatFreeSpace, formatSize } from './format.ts';
 import type { ClusterFacts, RespondingVoter } from './cluster-facts.ts';
 import { isLowOnDisk, type ParsedStatus } from './status.ts';
 import { threshold } from './thresholds.ts';
 
 export function checkLatencies({ present }: ClusterFacts): readonly Finding[] {
-  const times = present.map((node) => syncMsOf(node)).toSorted((a, b) => a - b);
+  const times = present.map((node) => medianDiskSyncMs(node)).toSorted((a, b) => a - b);
   const middleMs = times[Math.floor((times.length - 1) / 2)] ?? 0;
   return present.flatMap((node) => [...checkDiskLatency(node, middleMs), ...checkEventLoopDelay(node)]);
 }
 
 function checkDiskLatency(node: RespondingVoter, middleMs: number): readonly Finding[] {
-  const ms = syncMsOf(node);
+  const ms = medianDiskSyncMs(node);
   const isSlower = ms >= threshold('slowSyncMs') && ms >= threshold('slowerThanOthers') * middleMs;
   if (!isSlower && ms < threshold('verySlowSyncMs')) return [];
   const { id, status } = node;
@@ -39,7 +39,7 @@ function checkEventLoopDelay(node: RespondingVoter): readonly Finding[] {
 const SCHEDULING_DELAYS_PER_SYNC = 3;
 
 /** Returns a node's median sync time in milliseconds, minus scheduling delays; 0 if there are too few samples. */
-function syncMsOf(node: RespondingVoter): number {
+function medianDiskSyncMs(node: RespondingVoter): number {
   const syncs = node.status.recent?.syncs;
   if (syncs === undefined || syncs.count < threshold('minSamples')) return 0;
   return Math.max(0, syncs.medianMs - SCHEDULING_DELAYS_PER_SYNC * eventLoopDelayMsOf(node));
@@ -54,9 +54,9 @@ function eventLoopDelayMsOf({ status: { recent } }: RespondingVoter): number {
 export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
   const { present } = facts;
   const short = present.filter(({ status }) => isLowOnDisk(status));
-  const nodes = fullVoters(facts, 'shortOfSpace');
+  const nodes = votersBlockingGrowth(facts, 'shortOfSpace');
   if (nodes.length > 0) {
-    const listed = formatNodesWith(facts, nodes, (status) => `${formatFreeSpace(status)} left`);
+    const listed = formatNodesWithDetail(facts, nodes, (status) => `${formatFreeSpace(status)} left`);
     const what = `writes that grow the store are refused: disks are full, ${listed}. Free space there, or delete keys and then their history:`;
     return [{ cause: 'disk-full', nodes, what, command: COMPACT_COMMAND }, ...checkDamagedFiles(facts)];
   }
@@ -77,7 +77,7 @@ export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
 }
 
 /** Returns the voters that are short of space or memory, if the leader refuses writes that grow the store. */
-function fullVoters(
+function votersBlockingGrowth(
   { present, absent }: ClusterFacts,
   shortOf: 'shortOfSpace' | 'shortOfMemory',
 ): readonly string[] {
@@ -88,7 +88,7 @@ function fullVoters(
   );
 }
 
-function formatNodesWith(
+function formatNodesWithDetail(
   { present }: ClusterFacts,
   ids: readonly string[],
   figure: (status: ParsedStatus) => string,
@@ -103,9 +103,9 @@ function formatNodesWith(
 /** Finds nodes that are short of memory for keys. Keys are always kept in memory, so free disk space does not help. */
 export function checkMemory(facts: ClusterFacts): readonly Finding[] {
   const short = facts.present.filter(({ id, status }) => status.shortOfMemory.includes(id));
-  const nodes = fullVoters(facts, 'shortOfMemory');
+  const nodes = votersBlockingGrowth(facts, 'shortOfMemory');
   if (nodes.length > 0) {
-    const listed = formatNodesWith(facts, nodes, formatHeapUsage);
+    const listed = formatNodesWithDetail(facts, nodes, formatHeapUsage);
     const what = `writes that grow the store are refused: memory is full of keys, ${listed}. Add memory, or delete keys and then their history:`;
     return [{ cause: 'memory-full', nodes, what, command: COMPACT_COMMAND }];
   }

@@ -2,8 +2,8 @@
  * The checks for sessions, leases and fenced prefixes (key prefixes that only a lock's holder may
  * write). Each has a limit that all clients share, so one client can leave too few for the others.
  */
-import { printable, shellQuote } from '../wire/bytes/printable.ts';
-import type { Finding } from './causes.ts';
+import { escapeControlCharacters, shellQuote } from '../wire/bytes/printable.ts';
+import type { Finding } from './finding-causes.ts';
 import type { ClusterFacts } from './cluster-facts.ts';
 import type { ParsedStatus } from './status.ts';
 import { threshold } from './thresholds.ts';
@@ -38,7 +38,7 @@ export function checkTableQuotas(facts: ClusterFacts): readonly Finding[] {
     const { count, max, largest } = tables[table];
     const free = max - count;
     if (largest === null) return [];
-    const principal = printable(largest.principal);
+    const principal = escapeControlCharacters(largest.principal);
     if (largest.count >= free) {
       const what = `${principal} has ${largest.count} of ${max} ${rows}, which is its limit: the ${free} free ones are for other principals`;
       const command = `quorate ${end} --principal ${shellQuote(principal)}   # ${as}ends all of them`;
@@ -53,7 +53,10 @@ export function checkTableQuotas(facts: ClusterFacts): readonly Finding[] {
 export function checkFencedWrites(facts: ClusterFacts): readonly Finding[] {
   const lastFencedWrite = tableUsageOf(facts)?.lastFencedWrite ?? null;
   if (lastFencedWrite === null || lastFencedWrite.msAgo >= threshold('fencedMs')) return [];
-  const [prefix, principal] = [printable(lastFencedWrite.prefix), printable(lastFencedWrite.principal)];
+  const [prefix, principal] = [
+    escapeControlCharacters(lastFencedWrite.prefix),
+    escapeControlCharacters(lastFencedWrite.principal),
+  ];
   const what = `writes under ${prefix} are refused without a fencing token: ${principal} has bound that prefix to a lock`;
   const command = `quorate fence list --principal ${shellQuote(principal)}`;
   return [{ cause: 'writes-fenced', nodes: [], what, command }];

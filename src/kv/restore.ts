@@ -6,12 +6,12 @@
  * does not know the age of its history, and may keep that history for up to one extra retention period.
  */
 import { invariant, unreachable } from './contract/assert.ts';
-import { ALL_IN_MEMORY, type MemoryOptions } from './rows/cold-blocks.ts';
+import { ALL_IN_MEMORY, type MemoryOptions } from './rows/memory-options.ts';
 import { IdMap } from './tables/id-map.ts';
-import { keyText } from './tables/key-text.ts';
+import { keyToLatin1 } from './tables/key-text.ts';
 import { NO_LEASE } from '../ops/records.ts';
-import { wrapState } from './machine.ts';
-import type { Revision } from './contract/operation.ts';
+import { stateMachineFromState } from './kv-state-machine.ts';
+import type { Revision } from './contract/operation-and-query-types.ts';
 import { EMPTY_STORE_REVISION } from './entry/apply-progress.ts';
 import { SESSION_LIMITS, type SessionLimits } from './sessions/session-table.ts';
 import type { StateMachine } from './state-machine.ts';
@@ -52,12 +52,12 @@ export class StateRestorer {
         fences.set(row);
         break;
       case 'record':
-        this.#ensureLease(row.record.lease);
+        this.#addPlaceholderLeaseIfMissing(row.record.lease);
         records.restore(row.record);
         break;
       case 'put':
       case 'delete':
-        this.#replay(row);
+        this.#replayHistoryRow(row);
         break;
       default:
         unreachable(row);
@@ -78,20 +78,20 @@ export class StateRestorer {
     sessions.storeResponse(row.session, row.sequence, row.response);
   }
 
-  #replay(row: TableRows['history']): void {
+  #replayHistoryRow(row: TableRows['history']): void {
     const { records } = this.#state.tables;
     invariant(row.revision >= this.#revision, 'the history rows of a snapshot must be in revision order');
     this.#revision = row.revision;
-    const text = keyText(row.key);
+    const text = keyToLatin1(row.key);
     if (row.type === 'delete') {
       records.remove(text, records.rowOf(text), row.revision);
       return;
     }
-    this.#ensureLease(row.lease);
+    this.#addPlaceholderLeaseIfMissing(row.lease);
     records.put(text, records.find(text), row.key, row.value, row.revision, row.lease);
   }
 
-  #ensureLease(id: bigint): void {
+  #addPlaceholderLeaseIfMissing(id: bigint): void {
     const { leases } = this.#state.tables;
     if (id === NO_LEASE || leases.find(id) !== null) return;
     leases.grant({ id, ttlMs: 0, deadlineMs: 0, isInherited: false }, 'node');
@@ -120,6 +120,6 @@ export class StateRestorer {
     for (const [id] of this.#endedLeases) leases.remove(id);
     if (scalars.compactRevision > history.compactRevision) history.compact(scalars.compactRevision);
     this.#state.restore(scalars);
-    return wrapState(this.#state);
+    return stateMachineFromState(this.#state);
   }
 }

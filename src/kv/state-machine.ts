@@ -2,9 +2,9 @@ import type { Principal } from './contract/principal.ts';
 import type { TableOccupancy } from './tables/principal-quotas.ts';
 import type { NewClusterIdentity } from './state/new-cluster.ts';
 import type { StateCapture } from './state/capture.ts';
-import type { ChangeLog, ChangePosition } from './records/changes.ts';
+import type { ChangeLog, ChangePosition } from './records/change-log.ts';
 import type { HistoryInfo } from './history/compaction.ts';
-import type { FencedWrite } from './fences/fence-table.ts';
+import type { RefusedFencedWrite } from './fences/fence-table.ts';
 import type {
   AnyQuery,
   AnyQueryResult,
@@ -19,7 +19,7 @@ import type {
   Revision,
   SessionQuery,
   SessionResult,
-} from './contract/operation.ts';
+} from './contract/operation-and-query-types.ts';
 import type { PageLimits, CommittedRequest } from './contract/request.ts';
 import type { Resumable } from './entry/unfinished-entry.ts';
 import type { ValueStorageStats } from './rows/value-blocks.ts';
@@ -180,5 +180,5 @@ export interface TableOccupancies {
   readonly sessions: TableOccupancy;
   readonly leases: TableOccupancy;
   readonly fences: TableOccupancy;
-  readonly lastFencedWrite: FencedWrite | null;
+  readonly lastFencedWrite: RefusedFencedWrite | null;
 }

@@ -9,7 +9,7 @@ import { put } from './put.ts';
 import type { Read, ReadResult } from './reads.ts';
 import type { Revision } from './records.ts';
 import { resolve, sessionClose, sessionExpire, sessionOpen, sessionRenew } from './sessions.ts';
-import type { OpSpec, PlainFieldTypes, PlainResponseFieldTypes, OpFieldValues } from './spec.ts';
+import type { OpSpec, BasicRequestFieldTypes, NonRecursiveResponseTypes, OpFieldValues } from './spec.ts';
 import { type Txn, txn } from './txn.ts';
 
 /** Every operation under its `type`, in the order of the tags. */
@@ -37,11 +37,11 @@ export type OpName = keyof Ops;
 /** The names of the operations that `defineWrite` describes. */
 export type WriteName = { [N in OpName]: Ops[N] extends { touches: unknown } ? N : never }[OpName];
 
-export interface FieldTypes extends PlainFieldTypes {
+export interface FieldTypes extends BasicRequestFieldTypes {
   steps: readonly TxnStep[];
 }
 
-export interface ResponseFieldTypes extends PlainResponseFieldTypes {
+export interface ResponseFieldTypes extends NonRecursiveResponseTypes {
   results: readonly StepResult[];
   resolution: Resolution;
 }

@@ -6,7 +6,7 @@
 import type { Bytes, Compare, Condition, Fence, KeyRange, KvRecord, Revision } from './records.ts';
 
 /** The types of a request's fields. wire/operations has their bytes, and docs/limits.md their limits. */
-export interface PlainFieldTypes {
+export interface BasicRequestFieldTypes {
   /** A key. It is not empty, and within the node's limit for keys. */
   key: Bytes;
   /** A value within the node's limit for values. */
@@ -41,7 +41,7 @@ export interface PlainFieldTypes {
 }
 
 /** The types of a response's fields. Stored data is returned only as records, because responses are limited by them. */
-export interface PlainResponseFieldTypes {
+export interface NonRecursiveResponseTypes {
   count: number;
   counts: readonly number[];
   int64: bigint;
@@ -52,18 +52,18 @@ export interface PlainResponseFieldTypes {
 }
 
 /** Maps the name of each field to its type. The types that contain other operations or responses are in index.ts. */
-export type RequestFields = Readonly<Record<string, keyof PlainFieldTypes | 'steps'>>;
+export type RequestFields = Readonly<Record<string, keyof BasicRequestFieldTypes | 'steps'>>;
 export type ResponseFields = Readonly<
-  Record<string, keyof PlainResponseFieldTypes | 'results' | 'resolution'>
+  Record<string, keyof NonRecursiveResponseTypes | 'results' | 'resolution'>
 >;
 
 /** A request may omit the fields of these types. */
-export type OptionalType = 'fence' | 'lease' | 'sequential' | 'secret';
+export type OptionalFieldType = 'fence' | 'lease' | 'sequential' | 'secret';
 
 /** The object that the fields `F` describe. */
-export type OpFieldValues<F, Types = PlainFieldTypes> = {
-  readonly [K in keyof F as F[K] extends OptionalType ? never : K]: Types[F[K] & keyof Types];
-} & { readonly [K in keyof F as F[K] extends OptionalType ? K : never]?: Types[F[K] & keyof Types] };
+export type OpFieldValues<F, Types = BasicRequestFieldTypes> = {
+  readonly [K in keyof F as F[K] extends OptionalFieldType ? never : K]: Types[F[K] & keyof Types];
+} & { readonly [K in keyof F as F[K] extends OptionalFieldType ? K : never]?: Types[F[K] & keyof Types] };
 
 /** Keys that a request reads or changes. Rights, audit, fences and the checks of transactions are derived from them. */
 export type KeyAccess =

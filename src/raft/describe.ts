@@ -14,11 +14,11 @@ export function describeEntry(entry: Entry): string {
 }
 
 export function describeMessage(message: Message): string {
-  return `${message.from} → ${message.to} term ${message.term}: ${describeContent(message)}`;
+  return `${message.from} → ${message.to} term ${message.term}: ${describeMessageBody(message)}`;
 }
 
 /** Describes a message without its sender, receiver and term. */
-export function describeContent(message: Message): string {
+export function describeMessageBody(message: Message): string {
   switch (message.type) {
     case 'preVote':
       return `pre-vote request, log ends at ${describePosition(message.last)}`;
@@ -29,7 +29,7 @@ export function describeContent(message: Message): string {
     case 'voteResponse':
       return message.granted ? 'vote granted' : 'vote refused';
     case 'append':
-      return `append after ${describePosition(message.prev)}: ${describeRange(message.entries)}, commit ${message.commit}${describeReadBarrier(message.readSeq)}`;
+      return `append after ${describePosition(message.prev)}: ${describeEntryRange(message.entries)}, commit ${message.commit}${describeReadBarrier(message.readSeq)}`;
     case 'appendResponse':
       return message.result.accepted
         ? `log matches up to ${message.result.match}${describeReadBarrier(message.readSeq)}`
@@ -41,7 +41,7 @@ export function describeContent(message: Message): string {
     case 'pull':
       return `pull request for entries after ${describePosition(message.after)}`;
     case 'pullResponse':
-      return `pull response after ${describePosition(message.prev)}: ${describeRange(message.entries)}`;
+      return `pull response after ${describePosition(message.prev)}: ${describeEntryRange(message.entries)}`;
     default:
       return unreachable(message);
   }
@@ -55,7 +55,7 @@ function describeReadBarrier(readSeq: number): string {
   return readSeq === 0 ? '' : `, read barrier ${readSeq}`;
 }
 
-function describeRange(entries: readonly Entry[]): string {
+function describeEntryRange(entries: readonly Entry[]): string {
   const first = entries[0];
   const last = entries[entries.length - 1];
   if (first === undefined || last === undefined) return 'no entries';
@@ -69,7 +69,7 @@ export function describeWrite(write: LogWrite): string {
     parts.push(`term ${term}, ${votedFor === null ? 'no vote' : `vote for ${votedFor}`}`);
   }
   if (write.truncateFrom !== null) parts.push(`cut from ${write.truncateFrom}`);
-  if (write.append.length > 0) parts.push(`append ${describeRange(write.append)}`);
+  if (write.append.length > 0) parts.push(`append ${describeEntryRange(write.append)}`);
   return `write #${write.seq}: ${parts.join('; ')}`;
 }
 

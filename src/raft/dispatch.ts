@@ -12,7 +12,7 @@ import {
   reasonToKeepLeader,
 } from './elections/election.ts';
 import { becomeFollower } from './elections/role-transitions.ts';
-import { onPull } from './elections/serve-pull.ts';
+import { onPullRequest } from './elections/serve-pull.ts';
 import { onAppend, onInstallSnapshot } from './replication/follower.ts';
 import { onAppendResponse } from './replication/leader.ts';
 import type { RaftState } from './state/raft-state.ts';
@@ -40,7 +40,7 @@ const HANDLERS: { readonly [R in Role]: MessageHandlers } = {
     appendResponse: ignore,
     installSnapshot: onInstallSnapshot,
     timeoutNow: onTimeoutNow,
-    pull: onPull,
+    pull: onPullRequest,
     pullResponse: ignore,
   },
   preCandidate: {
@@ -52,7 +52,7 @@ const HANDLERS: { readonly [R in Role]: MessageHandlers } = {
     appendResponse: ignore,
     installSnapshot: onInstallSnapshot,
     timeoutNow: ignore,
-    pull: onPull,
+    pull: onPullRequest,
     pullResponse: onPullResponse,
   },
   candidate: {
@@ -64,7 +64,7 @@ const HANDLERS: { readonly [R in Role]: MessageHandlers } = {
     appendResponse: ignore,
     installSnapshot: onInstallSnapshot,
     timeoutNow: ignore,
-    pull: onPull,
+    pull: onPullRequest,
     pullResponse: ignore,
   },
   leader: {
@@ -130,32 +130,32 @@ function handleHigherTerm(core: RaftState, message: Message, now: Millis): boole
     case 'preVote':
       return true;
     case 'preVoteResponse':
-      if (!message.granted) enterTerm(core, message, null, now);
+      if (!message.granted) becomeFollowerInNewTerm(core, message, null, now);
       return true;
     case 'vote':
-      if (message.reason === 'election' && shouldIgnoreCampaign(core, message, now)) return false;
-      enterTerm(core, message, null, now);
+      if (message.reason === 'election' && shouldIgnoreCandidate(core, message, now)) return false;
+      becomeFollowerInNewTerm(core, message, null, now);
       return true;
     case 'append':
     case 'installSnapshot':
     case 'timeoutNow':
-      enterTerm(core, message, message.from, now);
+      becomeFollowerInNewTerm(core, message, message.from, now);
       return true;
     case 'pull':
-      if (shouldIgnoreCampaign(core, message, now)) return false;
-      enterTerm(core, message, null, now);
+      if (shouldIgnoreCandidate(core, message, now)) return false;
+      becomeFollowerInNewTerm(core, message, null, now);
       return true;
     case 'voteResponse':
     case 'appendResponse':
     case 'pullResponse':
-      enterTerm(core, message, null, now);
+      becomeFollowerInNewTerm(core, message, null, now);
       return true;
     default:
       return unreachable(message);
   }
 }
 
-function enterTerm(
+function becomeFollowerInNewTerm(
   core: RaftState,
   { type, term, from: peer }: Message,
   leader: MemberId | null,
@@ -168,7 +168,7 @@ function enterTerm(
   becomeFollower(core, term, leader, now);
 }
 
-function shouldIgnoreCampaign(core: RaftState, { type, term, from: peer }: Message, now: Millis): boolean {
+function shouldIgnoreCandidate(core: RaftState, { type, term, from: peer }: Message, now: Millis): boolean {
   const reason = reasonToKeepLeader(core, peer, now);
   if (reason === null) return false;
   core.options.explain?.(

@@ -1,5 +1,5 @@
 import type { Membership, MembershipAt } from './contract/membership.ts';
-import { hasEntriesToApply, takeEntriesToApply, onApplyFetched } from './replication/apply.ts';
+import { hasEntriesToApply, takeEntriesToApply, onEntriesFetchedForApply } from './replication/apply.ts';
 import { invariant, unreachable } from './contract/assert.ts';
 import { startElectionTimer } from './elections/campaign-timer.ts';
 import type { RaftState } from './state/raft-state.ts';
@@ -17,24 +17,30 @@ import type {
   RaftOptions,
   LogWrite,
 } from './contract/io.ts';
-import { advanceCommit, checkQuorum, propose, lastQuorumContactAt, startRead } from './replication/leader.ts';
+import {
+  advanceCommit,
+  checkQuorum,
+  propose,
+  lastQuorumContactAt,
+  startReadIndex,
+} from './replication/leader.ts';
 import { onPartialMessage, onLinkChange } from './elections/link-events.ts';
 import { RaftLog } from './log/log.ts';
-import { onPaused } from './elections/process-pause.ts';
+import { onProcessPaused } from './elections/process-pause.ts';
 import { DiskLatencyEstimator } from './state/disk-latency.ts';
 import { reconfigure, takeMembershipChange } from './members/reconfigure.ts';
-import { onPeerFetched, Replication, cancelCompactedFetches } from './replication/replication.ts';
-import { onPullFetched, fetchForPull } from './elections/serve-pull.ts';
+import { onEntriesFetchedForPeer, Replication, cancelCompactedFetches } from './replication/replication.ts';
+import { sendFetchedPullEntries, requestStorageReadForPull } from './elections/serve-pull.ts';
 import { knownClusterTimeMs, recordClusterTime } from './state/cluster-time.ts';
 import { HeartbeatGaps } from './state/heartbeat-gaps.ts';
 import { type RaftStatus, raftStatusOf, uncommittedBytes } from './status.ts';
-import { nextWakeAt } from './elections/deadlines.ts';
+import { nextWakeAt } from './elections/wake-deadlines.ts';
 import {
   stepDownIfStalled,
   sendTimeoutNow,
   stepDownIfRemoved,
   transferLeadership,
-  checkTransferOutcome,
+  endTransferIfDecided,
 } from './elections/leadership-transfer.ts';
 import { StepChecker } from './invariants/step-checker.ts';
 import { newFollower } from './elections/role-transitions.ts';
@@ -73,7 +79,7 @@ export class Raft {
     restoredThrough: LogIndex = 0,
   ): Raft {
     checkOptions(options);
-    checkDurable(durable, restoredThrough);
+    checkDurableState(durable, restoredThrough);
     const core = createRaftState(options, durable, restoredThrough, now);
     startElectionTimer(core, now);
     return new Raft(core);
@@ -98,14 +104,14 @@ export class Raft {
   drain(now: Millis): RaftOutput {
     const core = this.#core;
     const fetches: LogFetch[] = [];
-    const persist = takeWrite(core, now);
+    const persist = takePendingLogWrite(core, now);
     sendElectionMessages(core);
     acknowledgeAppends(core, now);
     if (core.role.kind === 'leader') new Replication(core, core.role, now, fetches).broadcast();
     sendTimeoutNow(core, now);
-    fetchForPull(core, fetches);
+    requestStorageReadForPull(core, fetches);
     const apply: readonly Entry[] = takeEntriesToApply(core, fetches);
-    evictTail(core);
+    evictAppliedEntries(core);
     const { outbox: messages, results, regressedPeers } = core;
     const wakeAt = nextWakeAt(core, now);
     core.outbox = [];
@@ -216,19 +222,19 @@ export class Raft {
   }
 }
 
-type TimedInput = Exclude<RaftInput, { type: 'applied' }>;
+type InputExceptApplied = Exclude<RaftInput, { type: 'applied' }>;
 
-function stepWithTimers(core: RaftState, input: TimedInput, now: Millis): void {
-  if (input.type === 'paused') onPaused(core, input.forMs, now);
-  checkTransferOutcome(core, now);
+function stepWithTimers(core: RaftState, input: InputExceptApplied, now: Millis): void {
+  if (input.type === 'paused') onProcessPaused(core, input.forMs, now);
+  endTransferIfDecided(core, now);
   if (core.role.kind === 'leader') checkQuorum(core, core.role, now);
   if (core.role.kind === 'leader') stepDownIfStalled(core, core.role, now);
   handleInput(core, input, now);
-  checkTransferOutcome(core, now);
+  endTransferIfDecided(core, now);
   stepDownIfRemoved(core, now);
 }
 
-function handleInput(core: RaftState, input: TimedInput, now: Millis): void {
+function handleInput(core: RaftState, input: InputExceptApplied, now: Millis): void {
   switch (input.type) {
     case 'wake':
       return core.role.kind === 'leader' ? undefined : onElectionTimer(core, now);
@@ -243,16 +249,16 @@ function handleInput(core: RaftState, input: TimedInput, now: Millis): void {
     case 'propose':
       return propose(core, input, now);
     case 'read':
-      return startRead(core, input.ref);
+      return startReadIndex(core, input.ref);
     case 'transfer':
       return transferLeadership(core, input.ref, input.to, now);
     case 'reconfigure':
       return reconfigure(core, input, now);
     case 'fetched':
-      if (core.fetches.applyFetch === input.fetch) return onApplyFetched(core, input.entries);
+      if (core.fetches.applyFetch === input.fetch) return onEntriesFetchedForApply(core, input.entries);
       if (core.pendingPull?.fetch === input.fetch)
-        return onPullFetched(core, core.pendingPull, input.entries);
-      return onPeerFetched(core, input.fetch, input.entries);
+        return sendFetchedPullEntries(core, core.pendingPull, input.entries);
+      return onEntriesFetchedForPeer(core, input.fetch, input.entries);
     case 'link':
       return onLinkChange(core, input.peer, input.up, now);
     case 'arriving':
@@ -278,7 +284,7 @@ function onPersisted(core: RaftState, through: WriteSeq, now: Millis): void {
 function onApplied(core: RaftState, through: LogIndex): void {
   invariant(through <= core.applying, 'an applied entry must have been passed to the state machine');
   core.applied = Math.max(core.applied, through);
-  evictTail(core);
+  evictAppliedEntries(core);
 }
 
 function onCompacted(core: RaftState, base: LogIndex): void {
@@ -292,7 +298,7 @@ function onCompacted(core: RaftState, base: LogIndex): void {
  * Returns the unwritten changes to the term, vote and log as one atomic write. Returns null if nothing has changed, or
  * if too many writes are in flight.
  */
-function takeWrite(core: RaftState, now: Millis): LogWrite | null {
+function takePendingLogWrite(core: RaftState, now: Millis): LogWrite | null {
   if (core.writes.inFlight >= core.options.maxWritesInFlight) return null;
   const { lastHardState } = core.writes;
   const hasChanged = lastHardState.term !== core.term || lastHardState.votedFor !== core.votedFor;
@@ -300,7 +306,7 @@ function takeWrite(core: RaftState, now: Millis): LogWrite | null {
   const hardState = hasChanged ? { term: core.term, votedFor: core.votedFor } : lastHardState;
   const { truncateFrom, append } = core.log.takeUnwritten();
   return {
-    seq: core.writes.issue(hardState, core.log.lastIndex, now),
+    seq: core.writes.recordIssuedWrite(hardState, core.log.lastIndex, now),
     hardState: hasChanged ? hardState : null,
     truncateFrom,
     append,
@@ -312,8 +318,8 @@ function takeWrite(core: RaftState, now: Millis): LogWrite | null {
  * Evicts applied entries, which are also durable, from memory, down to `maxTailBytes`. A node that does not lead keeps
  * only a quarter of that, because it replicates no entries. If it is elected, it reads older entries from disk.
  */
-function evictTail({ log, applied, options, role }: RaftState): void {
-  log.evict(applied, role.kind === 'leader' ? options.maxTailBytes : options.maxTailBytes / 4);
+function evictAppliedEntries({ log, applied, options, role }: RaftState): void {
+  log.evictCachedEntries(applied, role.kind === 'leader' ? options.maxTailBytes : options.maxTailBytes / 4);
 }
 
 function takeLeadershipChange(core: RaftState): LeadershipStatus | null {
@@ -369,7 +375,10 @@ export function createRaftState(
   };
 }
 
-function checkDurable({ hardState, base, last, commitHint }: DurableState, restoredThrough: LogIndex): void {
+function checkDurableState(
+  { hardState, base, last, commitHint }: DurableState,
+  restoredThrough: LogIndex,
+): void {
   invariant(commitHint <= last.index, 'the stored commit index must not exceed the last index');
   invariant(base.index <= restoredThrough, 'the snapshot must cover all compacted entries');
   invariant(restoredThrough <= last.index, 'the log must reach the last index of the snapshot');

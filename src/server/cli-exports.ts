@@ -3,9 +3,9 @@
  * folder may not import `wire` directly. This file loads neither the SDK nor the node, so that usage errors are printed
  * quickly.
  */
-export { printable, shellQuote, CONTROL_CHARACTERS } from '../wire/bytes/printable.ts';
+export { escapeControlCharacters, shellQuote, CONTROL_CHARACTERS } from '../wire/bytes/printable.ts';
 export { DEFAULT_CLIENT_PORT, DEFAULT_TIMEOUT_MS, INIT_MIN_UPTIME_MS, TLS_FILES } from '../wire/defaults.ts';
-export { DEFAULT_ENDPOINTS, formatEndpoint, isSecure, parseEndpoints } from '../wire/names/endpoints.ts';
+export { DEFAULT_ENDPOINTS, formatEndpoint, hasTlsScheme, parseEndpoints } from '../wire/names/endpoints.ts';
 export { ERROR_CODES, QuorateError } from '../wire/errors.ts';
 export type { ErrorCode, ErrorDetails } from '../wire/errors.ts';
 export {
@@ -13,7 +13,7 @@ export {
   FAILOVERS_PREFIX,
   NODE_RECORD_PREFIXES,
   MAX_NODE_RECORDS,
-} from '../wire/keys/node-records.ts';
-export { nameOf } from '../wire/names/member-id.ts';
-export { fromTlsError } from '../wire/tls-failures.ts';
+} from '../wire/keys/system-key-prefixes.ts';
+export { nodeNameOf } from '../wire/names/member-id.ts';
+export { errorFromTlsFailure } from '../wire/tls-failures.ts';
 export { ADMIN_REQUEST_HEADER } from '../wire/versions.ts';

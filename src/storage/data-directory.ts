@@ -1,11 +1,11 @@
 /**
- * Creates and opens a node's data directory; folder.ts describes its files. The order of the steps matters:
+ * Creates and opens a node's data directory; folder-inspection.ts describes its files. The order of the steps matters:
  *
  * - Create: the folder, then LevelDB in `log/` (which takes the lock), then the watermark file (the count of durable
  *   writes), and last the identity file. Each step is durable before the next begins.
  * - Open: check the format and node id in the identity file, then open LevelDB (which takes the lock). Then read the
  *   identity file again, because another process may have changed it before the lock was taken.
- * - Renew, after data loss: move all files to `lost/` (replacement.ts), then create the directory again.
+ * - Renew, after data loss: move all files to `lost/` (data-loss.ts), then create the directory again.
  */
 import type { Membership, MembershipAt } from '../raft/contract/membership.ts';
 import { QuorateError } from '../wire/errors.ts';
@@ -16,12 +16,12 @@ import { chainStart } from './contract/hash-chain.ts';
 import type { DirectoryHandle, Disk, KeyValueEngine, LogStore } from './contract/interfaces.ts';
 import {
   assertLogNeverWritten,
-  diskError,
-  folderError,
+  wrapIfDiskFailure,
+  toUnusableFolderError,
   hasSnapshots,
-  inspectFolder,
+  classifyDataFolder,
   LOST_FOLDER,
-} from './directory/folder.ts';
+} from './directory/folder-inspection.ts';
 import {
   decodeIdentity,
   type IdentityRecord,
@@ -38,7 +38,7 @@ import {
   PEER_WRITE_COUNTS_FILE,
   type PeerWriteCounts,
 } from './directory/peer-write-counts.ts';
-import { hasOtherVoters, isDataLoss, readReplacedDirectory } from './directory/replacement.ts';
+import { hasOtherVoters, isDataLoss, readReplacedDirectory } from './directory/data-loss.ts';
 import { LOCAL_DISK } from './disk/local-disk.ts';
 import { openLog } from './log/log-opening.ts';
 import type { DurableLog } from './log/log-store.ts';
@@ -92,7 +92,7 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
       return await openOrCreate(handle, options, error.message);
     });
   } catch (error) {
-    throw folderError(handle.path, error);
+    throw toUnusableFolderError(handle.path, error);
   }
 }
 
@@ -106,7 +106,7 @@ async function openOrCreate(
   lost = 'its data was not usable',
 ): Promise<DataDirectory> {
   const names = await handle.list();
-  const kind = inspectFolder(handle.path, names);
+  const kind = classifyDataFolder(handle.path, names);
   const known = kind === 'ours' ? await readIdentity(handle, options.nodeId, options.levels) : null;
   if (kind === 'unfinished renewal') await handle.quarantineData();
   else if (kind !== 'ours') await assertLogNeverWritten(handle);
@@ -122,7 +122,8 @@ async function openOrCreate(
   try {
     const found = await readIdentity(handle, options.nodeId, options.levels);
     const replaces = kind === 'unfinished renewal' ? await readReplacedDirectory(handle, lost) : null;
-    const identity = found ?? (await createIdentity(handle, options.nodeId, options.randomBytes, replaces));
+    const identity =
+      found ?? (await writeInitialFiles(handle, options.nodeId, options.randomBytes, replaces));
     // The subfolder `lost/` holds unusable old data, which the node deletes when it rejoins its cluster. If the node
     // has rejoined and `lost/` still exists, a crash interrupted that step, so delete the subfolder now.
     if (identity.genesis !== null && names?.includes(LOST_FOLDER) === true)
@@ -173,10 +174,10 @@ export class DataDirectory {
     this.#identity = parts.identity;
     this.#peerWriteCounts = parts.peerWriteCounts;
     this.#warnings = [...parts.warnings];
-    this.#snapshots = this.#snapshotFiles(parts.hadSnapshots);
+    this.#snapshots = this.#createSnapshotStore(parts.hadSnapshots);
   }
 
-  #snapshotFiles(hadSnapshots: boolean): SnapshotFiles {
+  #createSnapshotStore(hadSnapshots: boolean): SnapshotFiles {
     const { handle, options } = this.#parts;
     return new SnapshotFiles({
       directory: handle,
@@ -219,12 +220,12 @@ export class DataDirectory {
       if (JSON.stringify(known) === JSON.stringify(normalizeGenesis(genesis))) return;
       throw new QuorateError('WRONG_CLUSTER', `this node belongs to cluster ${known.clusterId} already`);
     }
-    await this.#save({ genesis: normalizeGenesis(genesis) });
+    await this.#updateIdentityFile({ genesis: normalizeGenesis(genesis) });
   }
 
   /** Stores the membership, so that the next start can connect to the members before the log is read. */
   async saveMembership(membership: MembershipAt): Promise<void> {
-    await this.#save({ membership });
+    await this.#updateIdentityFile({ membership });
   }
 
   /**
@@ -234,9 +235,14 @@ export class DataDirectory {
    * Also deletes the subfolder `lost/`, which holds this node's unusable old data. That data is no longer needed: a
    * majority has committed `membership`, so that majority also has all earlier committed entries.
    */
-  async saveJoined(genesis: Genesis, membership: MembershipAt): Promise<void> {
+  async completeJoin(genesis: Genesis, membership: MembershipAt): Promise<void> {
     const memberSince = membership.index;
-    await this.#save({ genesis: normalizeGenesis(genesis), membership, memberSince, replaces: null });
+    await this.#updateIdentityFile({
+      genesis: normalizeGenesis(genesis),
+      membership,
+      memberSince,
+      replaces: null,
+    });
     await this.#wrapDiskErrors(() => this.#parts.handle.removeQuarantinedData());
   }
 
@@ -260,18 +266,18 @@ export class DataDirectory {
       this.#log = null;
       this.#engine = await handle.openLog({ createIfMissing: true });
       const replaces = await readReplacedDirectory(handle, reason);
-      this.#identity = await createIdentity(handle, options.nodeId, options.randomBytes, replaces);
-      this.#snapshots = this.#snapshotFiles(false);
+      this.#identity = await writeInitialFiles(handle, options.nodeId, options.randomBytes, replaces);
+      this.#snapshots = this.#createSnapshotStore(false);
       this.#peerWriteCounts = {};
     });
   }
 
   /**
    * Marks this node's snapshots as unusable. Called when this node's state machine has diverged from that of the
-   * majority. The mark is stored on disk until `trustOnlySnapshot` clears it.
+   * majority. The mark is stored on disk until `keepOnlyTrustedSnapshot` clears it.
    */
   async markSnapshotsUntrusted(reason: string): Promise<void> {
-    await this.#save({ distrusted: reason });
+    await this.#updateIdentityFile({ distrusted: reason });
   }
 
   /**
@@ -279,14 +285,14 @@ export class DataDirectory {
    * snapshots except `snapshot`, which must come from a node with the correct state. The caller must close the log
    * before this call.
    */
-  async trustOnlySnapshot(snapshot: SnapshotManifest): Promise<void> {
+  async keepOnlyTrustedSnapshot(snapshot: SnapshotManifest): Promise<void> {
     await this.#wrapDiskErrors(() => this.#snapshots.deleteAllExcept(new Set([snapshot.id])));
-    await this.#save({ distrusted: null });
+    await this.#updateIdentityFile({ distrusted: null });
   }
 
   /** Records for good that this directory has another history than its cluster. The data stays as it is. */
-  async saveForked(forked: ForkPoint): Promise<void> {
-    await this.#save({ forked });
+  async saveForkPoint(forked: ForkPoint): Promise<void> {
+    await this.#updateIdentityFile({ forked });
   }
 
   async savePeerWriteCounts(peerWriteCounts: PeerWriteCounts): Promise<void> {
@@ -297,7 +303,7 @@ export class DataDirectory {
   }
 
   /** Writes a change to the identity file. Calls are serialized, and each builds on the result of the previous call. */
-  async #save(change: Partial<IdentityRecord>): Promise<void> {
+  async #updateIdentityFile(change: Partial<IdentityRecord>): Promise<void> {
     const saving = this.#saving.then(() =>
       this.#wrapDiskErrors(async () => {
         const identity = { ...this.#identity, ...change };
@@ -311,7 +317,7 @@ export class DataDirectory {
 
   async #wrapDiskErrors(work: () => Promise<void>): Promise<void> {
     await work().catch((error: unknown) => {
-      throw diskError(this.#parts.handle.path, error);
+      throw wrapIfDiskFailure(this.#parts.handle.path, error);
     });
   }
 
@@ -323,7 +329,7 @@ export class DataDirectory {
   async openLog(genesisMembership: Membership): Promise<LogStore> {
     // After a failed write, LevelDB may acknowledge writes that it then loses. Only a new process may open it again.
     if (this.#log?.failure) throw this.#log.failure;
-    if (this.#log !== null && !this.#log.isReleased) throw new Error('the log is open already');
+    if (this.#log !== null && !this.#log.isClosedCleanly) throw new Error('the log is open already');
     const { handle, options } = this.#parts;
     this.#log = await openLog({
       engine: this.#engine,
@@ -334,7 +340,7 @@ export class DataDirectory {
       schedule: options.schedule,
       warn: (message) => this.#warnings.push(message),
     }).catch((error: unknown) => {
-      throw diskError(handle.path, error);
+      throw wrapIfDiskFailure(handle.path, error);
     });
     return this.#log;
   }
@@ -365,7 +371,7 @@ async function readIdentity(
   return identity;
 }
 
-async function createIdentity(
+async function writeInitialFiles(
   { files }: DirectoryHandle,
   nodeId: string,
   randomBytes: (count: number) => Uint8Array,

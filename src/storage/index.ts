@@ -1,5 +1,5 @@
 export { DataDirectory, type DataDirectoryOptions, openDataDirectory } from './data-directory.ts';
-export { takeUpToBytes } from './contract/page-limit.ts';
+export { takeUpToBytes } from './contract/take-up-to-bytes.ts';
 export type { ForkPoint, IdentityRecord } from './directory/identity.ts';
 export type {
   LogCheckCursor,
@@ -33,7 +33,7 @@ export {
   snapshotLastIndex,
 } from './snapshots/manifest.ts';
 export { assertFeatureLevel } from './contract/errors.ts';
-export { isDataLoss } from './directory/replacement.ts';
+export { isDataLoss } from './directory/data-loss.ts';
 export { isOutOfDescriptors } from './disk/descriptor-retry.ts';
 export { ScratchFile } from './disk/scratch-file.ts';
 export type { PeerWriteCounts } from './directory/peer-write-counts.ts';

@@ -33,9 +33,9 @@ export type {
   PeerLinksOptions,
   PeerLinksStats,
   PeerStats,
-} from './peers/peer-links-io.ts';
+} from './peers/peer-links-types.ts';
 export { JoinRequester } from './peers/join-requester.ts';
 export type { JoinRequesterHandlers } from './peers/join-requester.ts';
 export { TlsDialler } from './sockets/tls-dialler.ts';
 export type { PeerTrust } from './sockets/tls-dialler.ts';
-export { CLOSE_GOING_AWAY, CLOSE_POLICY, closeWith } from './sockets/socket-options.ts';
+export { CLOSE_GOING_AWAY, CLOSE_POLICY, closeWith } from './sockets/websocket-options.ts';

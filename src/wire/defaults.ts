@@ -1,6 +1,6 @@
 /**
  * Limits and defaults that both sides of a connection must agree on. Each comment gives the unit and the allowed range.
- * server/config/table.ts validates a node's settings against the same ranges.
+ * server/config/setting-definitions.ts validates a node's settings against the same ranges.
  */
 const KIB = 1024;
 const MIB = 1024 * KIB;

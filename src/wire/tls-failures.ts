@@ -24,7 +24,7 @@ export function describeCertificateError(code: string): string | null {
  * Converts a TLS error into a `QuorateError`. Returns null for other errors, which are usually network failures.
  * `isCaGiven` is false if the client has no CA certificate configured and trusts only public CAs.
  */
-export function fromTlsError(error: Error, isCaGiven = true): QuorateError | null {
+export function errorFromTlsFailure(error: Error, isCaGiven = true): QuorateError | null {
   if (QuorateError.is(error)) return error;
   const code = 'code' in error ? String(error.code) : '';
   if (!isCaGiven && UNKNOWN_ISSUER.test(code)) {

@@ -58,7 +58,7 @@ export const TOKEN_SUBPROTOCOL = 'quorate.token.';
 export const ADMIN_REQUEST_HEADER = 'quorate-request';
 
 /** Returns the highest version that both sides support, or null if there is none. */
-export function negotiate(own: VersionRange, other: VersionRange): number | null {
+export function negotiateVersion(own: VersionRange, other: VersionRange): number | null {
   const highest = Math.min(own.max, other.max);
   return highest >= Math.max(own.min, other.min) ? highest : null;
 }

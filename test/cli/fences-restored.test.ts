@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
-import type { Operation } from '../../src/kv/contract/operation.ts';
+import type { Operation } from '../../src/kv/contract/operation-and-query-types.ts';
 import { waitQueuePrefix, toSequentialKey } from '../../src/wire/keys/wait-queue-keys.ts';
 import { planCluster, startCluster, type Cluster } from '../support/cluster.ts';
 import { WireClient } from '../support/wire-client.ts';

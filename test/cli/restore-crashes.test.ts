@@ -9,7 +9,7 @@ import { expect, test } from 'vitest';
 
 import { buildMachineFaults } from '../../scripts/support/machine-faults.mjs';
 import { createStateMachine } from '../../src/kv/index.ts';
-import { openOfflineDirectory, checkStart } from '../../src/server/inspection/offline-directory.ts';
+import { openOfflineDirectory, checkNodeCanStart } from '../../src/server/inspection/offline-directory.ts';
 import { Machine } from '../support/faults/machine.ts';
 import { put, Store } from '../unit/kv/store.ts';
 import { backupOf } from '../unit/server/backups/backup-files.ts';
@@ -39,7 +39,7 @@ test('a restore that is killed at any sync leaves complete directories or none, 
       const there = (await readdir(output).catch(() => [])).filter((name) => MEMBERS.includes(name));
       for (const id of there) {
         await using place = await openOfflineDirectory(path.join(output, id));
-        expect(await checkStart(place), `${id}, killed at sync ${nth}`).toEqual({ verdict: 'sound' });
+        expect(await checkNodeCanStart(place), `${id}, killed at sync ${nth}`).toEqual({ verdict: 'sound' });
       }
       if (signal === null) {
         expect([code, there]).toEqual([0, MEMBERS]);

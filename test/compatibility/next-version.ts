@@ -7,7 +7,7 @@ import type { Edit } from '../../scripts/planted/edits.mjs';
  */
 export const NEXT_VERSION: readonly Edit[] = [
   {
-    file: 'src/client/engine/connections.ts',
+    file: 'src/client/engine/connection-pool.ts',
     find: 'endpoint.onWelcome(link);',
     replace: `endpoint.onWelcome(link);
     if (welcome.protocol >= 2) this.#outbox.add(connection, { type: 'invented' });`,
@@ -25,8 +25,8 @@ export const NEXT_VERSION: readonly Edit[] = [
   },
   {
     file: 'src/wire/messages/client-codec.ts',
-    find: 'events: { tag: 8, fields: { ids: oneOrMore(requestId), revision: count, more: bool, events: bytes } },',
-    replace: `events: { tag: 8, fields: { ids: oneOrMore(requestId), revision: count, more: bool, events: bytes } },
+    find: 'events: { tag: 8, fields: { ids: singleOrListShape(requestId), revision: count, more: bool, events: bytes }, },',
+    replace: `events: { tag: 8, fields: { ids: singleOrListShape(requestId), revision: count, more: bool, events: bytes } },
   invented: { tag: 99, fields: {} },`,
   },
   {

@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 
-import { METHODS_BY_GRPC_PATH } from '../../src/etcd/methods/table.ts';
+import { METHODS_BY_GRPC_PATH } from '../../src/etcd/methods/method-table.ts';
 import { REJECTIONS } from './fuzz/differences.ts';
 import { Fuzzer } from './fuzz/fuzzer.ts';
 import { Comparison } from './support/comparison.ts';

@@ -2,7 +2,7 @@ import type { Lease } from 'etcd3';
 import { expect, test } from 'vitest';
 
 import { waitFor } from '../../scripts/support/wait-for.mjs';
-import { FAILOVERS_PREFIX } from '../../src/wire/keys/node-records.ts';
+import { FAILOVERS_PREFIX } from '../../src/wire/keys/system-key-prefixes.ts';
 import { startCluster } from '../support/cluster.ts';
 import { EtcdClient } from './support/client.ts';
 

@@ -14,7 +14,7 @@ export const ACCESS_RULES = [
     name: 'server-rules-compare-is-no-read',
     effect:
       'Comparisons of a transaction need no right to read. A principal finds out hidden values by comparing.',
-    file: 'src/ops/access.ts',
+    file: 'src/ops/touched-keys.ts',
     find: '...step.when.map(({ target }) => toReadAccess(target)),',
     replace: '',
     finder: { test: 'test/property/server/authorization.property.test.ts' },
@@ -23,7 +23,7 @@ export const ACCESS_RULES = [
     name: 'server-rules-conflict-shows-record',
     effect:
       'A write with a condition needs no right to read. A principal that may only write learns the present record from the CONFLICT.',
-    file: 'src/ops/access.ts',
+    file: 'src/ops/touched-keys.ts',
     find: "return 'conditions' in write && write.conditions.length > 0;",
     replace: 'return false;',
     finder: { test: 'test/property/server/authorization.property.test.ts' },
@@ -32,7 +32,7 @@ export const ACCESS_RULES = [
     name: 'server-rules-fence-of-any-lock',
     effect:
       'A write with a fence needs no right on the lock. A principal writes as the holder of a lock that it cannot take.',
-    file: 'src/ops/access.ts',
+    file: 'src/ops/touched-keys.ts',
     find: "if (write.fence !== undefined) touches.push({ does: 'read', key: write.fence.waitQueue, isPrefix: true });",
     replace: '',
     finder: { test: 'test/property/server/authorization.property.test.ts' },
@@ -49,7 +49,7 @@ export const ACCESS_RULES = [
     name: 'server-rules-previous-is-no-read',
     effect:
       'Previous values need no right to read. A principal that may only write reads the value that it replaces.',
-    file: 'src/ops/access.ts',
+    file: 'src/ops/touched-keys.ts',
     find: "if ('returnPrevious' in write && write.returnPrevious) return true;",
     replace: '',
     finder: { test: 'test/property/server/authorization.property.test.ts' },
@@ -66,7 +66,7 @@ export const ACCESS_RULES = [
     name: 'server-rules-second-branch-free',
     effect:
       'The second branch of a transaction needs no rights. A principal reads and writes everything with a comparison that fails.',
-    file: 'src/ops/access.ts',
+    file: 'src/ops/touched-keys.ts',
     find: '...step.otherwise.flatMap(touchedKeysOf),',
     replace: '',
     finder: { test: 'test/property/server/authorization.property.test.ts' },

@@ -4,7 +4,7 @@ export const CLIENT = [
     name: 'client-responses-matched-by-kind',
     effect:
       "The SDK assigns a response to the newest request of a matching type, not to the request that it names. Principals get each other's values.",
-    file: 'src/client/engine/requests.ts',
+    file: 'src/client/engine/request-tracker.ts',
     find: 'const inFlight = this.#open.inFlight(link, message.id);',
     replace: `const waiting = this.#open.allInFlight(link);
     const inFlight = waiting.findLast((other) => matchesRequest(other, message));`,
@@ -59,9 +59,9 @@ export const CLIENT = [
     name: 'client-rejection-settles-all',
     effect:
       'A write that is refused because of overload is reported as not applied, although an earlier attempt may have been applied. The principal repeats it, and it takes effect twice.',
-    file: 'src/client/engine/requests.ts',
-    find: 'else this.#markUnknown(request);',
-    replace: `else this.#markUnknown(request);
+    file: 'src/client/engine/request-tracker.ts',
+    find: 'else this.#markOutcomeUnknown(request);',
+    replace: `else this.#markOutcomeUnknown(request);
     if (error.code === 'OVERLOADED') request.outcomeUnknown = false;`,
     finder: { test: 'test/unit/client/engine-sessions.test.ts' },
   },
@@ -69,7 +69,7 @@ export const CLIENT = [
     name: 'client-resends-lost-write',
     effect:
       'When a connection breaks, the SDK sends writes again on another one, as if they were reads. Writes that were already applied take effect twice.',
-    file: 'src/client/engine/requests.ts',
+    file: 'src/client/engine/request-tracker.ts',
     find: 'if (mayApplyTwice(request) || !this.#retry) {',
     replace: 'if (!this.#retry) {',
     finder: { test: 'test/unit/client/engine-liveness.test.ts' },
@@ -78,7 +78,7 @@ export const CLIENT = [
     name: 'client-resends-unknown-write',
     effect:
       'The SDK sends a write again after a node has reported an unknown result. An increment counts twice.',
-    file: 'src/client/engine/requests.ts',
+    file: 'src/client/engine/request-tracker.ts',
     find: "const safe = !mayApplyTwice(request) || error.outcome === 'not-applied';",
     replace: "const safe = !mayApplyTwice(request) || error.outcome !== 'applied';",
     finder: { test: 'test/unit/client/engine-outcomes.test.ts' },
@@ -105,13 +105,13 @@ export const CLIENT = [
     name: 'client-session-new-number-for-a-retry',
     effect:
       'A write that is sent again gets a new number, so it counts as another write and takes effect twice.',
-    file: 'src/client/engine/requests.ts',
+    file: 'src/client/engine/request-tracker.ts',
     find: 'const delayMs = request.attempts === 1 ? 0 : retryDelayMs(request.attempts, this.#random);',
     replace: `request.slot = null;
       const delayMs = request.attempts === 1 ? 0 : retryDelayMs(request.attempts, this.#random);`,
     also: [
       {
-        file: 'src/client/engine/requests.ts',
+        file: 'src/client/engine/request-tracker.ts',
         find: 'request.avoid = link;',
         replace: 'request.avoid = link; request.slot = null;',
       },
@@ -131,7 +131,7 @@ export const CLIENT = [
     name: 'client-timeout-says-not-applied',
     effect:
       'A write without a response is reported as not applied when its deadline passes. The principal repeats it, and it takes effect twice.',
-    file: 'src/client/engine/state/failures.ts',
+    file: 'src/client/engine/state/request-errors.ts',
     find: "return isWrite(request) && (request.outcomeUnknown || request.phase.at === 'inFlight') ? 'unknown' : 'not-applied';",
     replace: "return isWrite(request) && request.attempts > 1 ? 'unknown' : 'not-applied';",
     finder: { simulator: { snapshots: 'never', load: 'light' } },
@@ -149,8 +149,8 @@ export const CLIENT = [
     name: 'client-watch-credit-only-when-delivered',
     effect:
       'Credit is only returned when a node sends something. A loop that is slower than its node uses up its credit and then receives nothing more.',
-    file: 'src/client/engine/watches.ts',
-    find: 'if (watch !== undefined) this.#giveCredit(watch);',
+    file: 'src/client/engine/watch-tracker.ts',
+    find: 'if (watch !== undefined) this.#sendFlowControlCredit(watch);',
     replace: '',
     finder: { test: 'test/unit/client/engine-watches.test.ts' },
   },
@@ -177,16 +177,16 @@ export const CLIENT = [
     effect:
       "The events after a snapshot begin with later writes. Writes that happened while the snapshot's pages were read are missing.",
     file: 'src/client/watch/watch.ts',
-    find: 'this.#open(plan, from, Infinity);',
+    find: 'this.#openStream(plan, from, Infinity);',
     replace: `const late = (await this.#calls.readRevisionBeforeWrites(plan.range.start, plan.limits)) + 1;
-        this.#open(plan, late, Infinity);`,
+        this.#openStream(plan, late, Infinity);`,
     finder: { test: 'test/unit/client/watch.test.ts' },
   },
   {
     name: 'client-takes-first-cluster',
     effect:
       'A new client uses the cluster that answers first, which may be a forgotten node from before a restore.',
-    file: 'src/client/engine/connections.ts',
+    file: 'src/client/engine/connection-pool.ts',
     find: 'this.#settlesAt = options.clusterId === null ? Infinity : null;',
     replace: 'this.#settlesAt = null;',
     finder: { test: 'test/unit/client/engine-histories.test.ts' },
@@ -195,7 +195,7 @@ export const CLIENT = [
     name: 'client-accepts-older-history',
     effect:
       'A client goes on with a cluster that has lost writes which the client has seen, and keeps its locks.',
-    file: 'src/client/engine/requests.ts',
+    file: 'src/client/engine/request-tracker.ts',
     find: 'request.seenBefore = this.#history.revision;',
     replace: 'request.seenBefore = 0;',
     finder: { simulator: { load: 'light', kinds: ['older-copies'], size: 3 } },
@@ -204,7 +204,7 @@ export const CLIENT = [
     name: 'client-writes-before-checking',
     effect:
       'After an outage a client writes to a cluster that has lost its earlier writes, and learns that only from the response.',
-    file: 'src/client/engine/requests.ts',
+    file: 'src/client/engine/request-tracker.ts',
     find: "if (link === null || (this.#history.state === 'verifying' && isWrite(request))) break;",
     replace: 'if (link === null) break;',
     finder: { test: 'test/unit/client/engine-histories.test.ts' },

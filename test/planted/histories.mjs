@@ -27,7 +27,7 @@ export const HISTORIES = [
     name: 'history-fork-not-detected',
     effect:
       'A node with another history follows the leader. It loses acknowledged writes, or serves a different state.',
-    file: 'src/server/cluster/forks.ts',
+    file: 'src/server/cluster/fork-detector.ts',
     find: 'const index = findForkPoint(own, report.outline);',
     replace: 'const index = own.lastIndex < 0 ? 0 : null;',
     also: [

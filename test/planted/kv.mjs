@@ -22,7 +22,7 @@ export const KV = [
     name: 'kv-change-reads-the-present',
     effect:
       'The value of an old change is read from the present state. A watch that catches up gets the newest value repeatedly, and none of the earlier ones.',
-    file: 'src/kv/records/changes.ts',
+    file: 'src/kv/records/change-log.ts',
     find: 'const later = this.#later ?? this.#firstLater(); if (later !== null) return this.#history.events.recordBefore(later, key); return this.#records.read(this.#records.rowOf(this.text), key);',
     replace: `const row = this.#records.find(this.text);
     return row === undefined ? null : this.#records.read(row, key);`,
@@ -33,8 +33,8 @@ export const KV = [
     effect:
       'Cleaning up also deletes the events of the oldest readable revision. A watch that begins there misses a deletion.',
     file: 'src/kv/history/history.ts',
-    find: 'while (events.front < end && events.revision(events.front) < this.#compactRevision) {',
-    replace: 'while (events.front < end && events.revision(events.front) <= this.#compactRevision) {',
+    find: 'events.revision(front) < this.#compactRevision;',
+    replace: 'events.revision(front) <= this.#compactRevision;',
     finder: { simulator: { snapshots: 'never' } },
   },
   {
@@ -42,18 +42,17 @@ export const KV = [
     effect:
       'A block outside of memory is freed with the first of its values that is deleted, and the others are lost.',
     file: 'src/kv/rows/value-blocks.ts',
-    find: 'if (block.liveBytes === 0 && number !== this.#openNumber) this.#drop(number, block);',
+    find: 'if (block.liveBytes === 0 && number !== this.#openNumber) this.#freeBlock(number, block);',
     replace: `const isDone = block.content === null || block.liveBytes === 0;
-    if (isDone && number !== this.#openNumber) this.#drop(number, block);`,
+    if (isDone && number !== this.#openNumber) this.#freeBlock(number, block);`,
     finder: { simulator: { watches: 'never' } },
   },
   {
     name: 'kv-compacts-the-future',
     effect:
       'A compaction above the present revision is accepted. Nothing can be read until the store has reached that revision.',
-    file: 'src/kv/operations/perform.ts',
-    find: `if (revision > state.revision + 1)
-    return fail(state, { code: 'FUTURE_REVISION', revision: state.revision });`,
+    file: 'src/kv/operations/execute-operations.ts',
+    find: "if (revision > state.revision + 1) return failureResponse(state, { code: 'FUTURE_REVISION', revision: state.revision });",
     replace: '',
     finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
@@ -61,10 +60,10 @@ export const KV = [
     name: 'kv-conflict-takes-revision',
     effect:
       'A write with a failed condition uses up a revision, so a client that counts revisions expects a change that does not exist.',
-    file: 'src/kv/operations/perform.ts',
+    file: 'src/kv/operations/execute-operations.ts',
     find: "if (!areConditionsMet(conditions, current)) return conflictResponse(state, row, key); const lease = wanted === 'keep' ? leaseOf(records, row) : wanted;",
     replace: `if (!areConditionsMet(conditions, current)) {
-    state.revisionOfChange();
+    state.allocateRevision();
     return conflictResponse(state, row, key);
   }
   const lease = wanted === 'keep' ? leaseOf(records, row) : wanted;`,
@@ -73,8 +72,8 @@ export const KV = [
   {
     name: 'kv-delete-keeps-revision',
     effect: 'A delete has the revision of the write before it, so reads and watches by revision miss it.',
-    file: 'src/kv/operations/perform.ts',
-    find: 'records.remove(text, row, state.revisionOfChange());',
+    file: 'src/kv/operations/execute-operations.ts',
+    find: 'records.remove(text, row, state.allocateRevision());',
     replace: 'records.remove(text, row, state.revision);',
     finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
@@ -118,33 +117,34 @@ export const KV = [
     name: 'kv-fence-holds-while-free',
     effect:
       'A token stays valid after its lease has ended, as long as no other client has taken the lock. External resources get a wrong answer about the token.',
-    file: 'src/kv/fences/fence.ts',
-    find: 'return currentTokenOf(state, keyText(waitQueue)) === token;',
+    file: 'src/kv/fences/fence-operations.ts',
+    find: 'return currentTokenOf(state, keyToLatin1(waitQueue)) === token;',
     replace:
-      'const current = currentTokenOf(state, keyText(waitQueue)); return current === null || current === token;',
+      'const current = currentTokenOf(state, keyToLatin1(waitQueue)); return current === null || current === token;',
     finder: { simulator: { minutes: 0.1, extras: 'never' } },
   },
   {
     name: 'kv-fence-ignored-in-txn',
     effect:
       'Fences are checked for single writes, but not for the steps of a transaction. A client that has lost the lock can still write with one.',
-    file: 'src/kv/operations/perform.ts',
-    find: 'return write(state, withSequentialSuffix(state, operation));',
-    replace: 'return barred(state, operation) ?? write(state, withSequentialSuffix(state, operation));',
+    file: 'src/kv/operations/execute-operations.ts',
+    find: 'return checkFenceAndWrite(state, withSequentialSuffix(state, operation));',
+    replace:
+      'return barred(state, operation) ?? checkFenceAndWrite(state, withSequentialSuffix(state, operation));',
     also: [
       {
-        file: 'src/kv/operations/perform.ts',
-        find: 'function write(state: KvState, operation: WriteOperation): Resumable<WriteResponse | FailureResponse> {',
+        file: 'src/kv/operations/execute-operations.ts',
+        find: 'function checkFenceAndWrite( state: KvState, operation: WriteOperation, ): Resumable<WriteResponse | FailureResponse> {',
         replace: `function barred(state: KvState, operation: WriteOperation): FailureResponse | null {
   const fenceFailure = checkFence(state, operation);
-  return fenceFailure === null ? null : fail(state, fenceFailure);
+  return fenceFailure === null ? null : failureResponse(state, fenceFailure);
 }
 
-function write(state: KvState, operation: WriteOperation): Resumable<WriteResponse | FailureResponse> {`,
+function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumable<WriteResponse | FailureResponse> {`,
       },
       {
-        file: 'src/kv/operations/perform.ts',
-        find: 'const fenceFailure = checkFence(state, operation); if (fenceFailure !== null) return fail(state, fenceFailure);',
+        file: 'src/kv/operations/execute-operations.ts',
+        find: 'const fenceFailure = checkFence(state, operation); if (fenceFailure !== null) return failureResponse(state, fenceFailure);',
         replace: '',
       },
     ],
@@ -154,9 +154,9 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
     name: 'kv-fence-older-token-passes',
     effect:
       "Tokens are compared in the wrong direction, so earlier ones are accepted. A client that was paused beyond the end of its lease overwrites its successor's data.",
-    file: 'src/kv/fences/fence.ts',
-    find: 'return currentTokenOf(state, keyText(waitQueue)) === token;',
-    replace: 'return (currentTokenOf(state, keyText(waitQueue)) ?? 0) >= token;',
+    file: 'src/kv/fences/fence-operations.ts',
+    find: 'return currentTokenOf(state, keyToLatin1(waitQueue)) === token;',
+    replace: 'return (currentTokenOf(state, keyToLatin1(waitQueue)) ?? 0) >= token;',
     finder: { simulator: { minutes: 0.1, extras: 'never' } },
   },
   {
@@ -181,12 +181,12 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
     name: 'kv-fence-token-is-last-put',
     effect:
       'The token is the revision of the last put of a sequential key instead of the first. A client that writes to its key loses its lock.',
-    file: 'src/kv/fences/fence.ts',
-    find: "import { keyText, textRange } from '../tables/key-text.ts';",
-    replace: "import { keyText, textBytes, textRange } from '../tables/key-text.ts';",
+    file: 'src/kv/fences/fence-operations.ts',
+    find: "import { keyToLatin1, toLatin1Range } from '../tables/key-text.ts';",
+    replace: "import { keyToLatin1, textBytes, toLatin1Range } from '../tables/key-text.ts';",
     also: [
       {
-        file: 'src/kv/fences/fence.ts',
+        file: 'src/kv/fences/fence-operations.ts',
         find: 'const token = records.createRevision(records.rowOf(first));',
         replace: 'const token = records.read(records.rowOf(first), textBytes(first)).modRevision;',
       },
@@ -197,7 +197,7 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
     name: 'kv-fence-verify-accepts-older',
     effect:
       'Verifying a token succeeds although there is a newer one. A resource accepts requests of a client that has lost the lock.',
-    file: 'src/kv/fences/fence.ts',
+    file: 'src/kv/fences/fence-operations.ts',
     find: "return { type: 'fenceVerify', holds: current === query.token, current };",
     replace: "return { type: 'fenceVerify', holds: current !== null && current >= query.token, current };",
     finder: { test: 'test/unit/kv/fences.test.ts' },
@@ -245,11 +245,11 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
     name: 'kv-lease-keys-end-apart',
     effect:
       'When a lease ends, each of its keys is deleted at a separate revision, so reads and watches see a part of them.',
-    file: 'src/kv/leases/lease.ts',
-    find: 'if (size > 0) state.deferWork(records.removeKeys(keys, state.revisionOfChange()));',
+    file: 'src/kv/leases/lease-operations.ts',
+    find: 'if (size > 0) state.deferWork(records.removeKeys(keys, state.allocateRevision()));',
     replace: `for (const text of [...keys].toSorted()) {
-    state.beginChange();
-    Array.from(records.removeKeys(new Set([text]), state.revisionOfChange()));
+    state.startNewRevision();
+    Array.from(records.removeKeys(new Set([text]), state.allocateRevision()));
   }`,
     finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
@@ -257,7 +257,7 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
     name: 'kv-lease-of-anybody',
     effect:
       'With access rules, a principal can use the leases of others. It ends them, and with them deletes keys that it may not write.',
-    file: 'src/kv/leases/lease.ts',
+    file: 'src/kv/leases/lease-operations.ts',
     find: 'return state.principal === lease.owner.principal ? lease : null;',
     replace: 'return lease;',
     finder: { test: 'test/property/server/authorization.property.test.ts' },
@@ -275,7 +275,7 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
     name: 'kv-lease-renewal-adds-up',
     effect:
       'A renewal adds the TTL to the remaining time, so a lease outlives its owner by the sum of its renewals.',
-    file: 'src/kv/leases/lease.ts',
+    file: 'src/kv/leases/lease-operations.ts',
     find: 'state.tables.leases.renew(id, state.clusterTimeMs + lease.ttlMs);',
     replace: 'state.tables.leases.renew(id, lease.deadlineMs + lease.ttlMs);',
     finder: { simulator: { snapshots: 'never', minutes: 0.2 } },
@@ -283,7 +283,7 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   {
     name: 'kv-lease-renewed-ends',
     effect: 'A lease ends although it was renewed after the leader had found it expired.',
-    file: 'src/kv/leases/lease.ts',
+    file: 'src/kv/leases/lease-operations.ts',
     find: 'if (lease === null || lease.deadlineMs > state.clusterTimeMs) continue;',
     replace: 'if (lease === null) continue;',
     finder: { simulator: { snapshots: 'never', minutes: 0.2 } },
@@ -354,7 +354,7 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   {
     name: 'kv-restore-accepts-old-token',
     effect: 'A token that was replaced after the backup is valid again in the restored cluster.',
-    file: 'src/kv/fences/fence.ts',
+    file: 'src/kv/fences/fence-operations.ts',
     find: 'return token > state.origin.revision ? token : null;',
     replace: 'return token;',
     finder: { simulator: { load: 'light', kinds: ['restored-backup'] } },
@@ -372,7 +372,7 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
     name: 'kv-restore-renews-old-leases',
     effect:
       'A lease that had ended after the backup can be renewed in the restored cluster, and blocks its lock for ever.',
-    file: 'src/kv/leases/lease.ts',
+    file: 'src/kv/leases/lease-operations.ts',
     find: 'return lease?.isInherited === true ? null : lease;',
     replace: 'return lease;',
     finder: { test: 'test/unit/kv/new-cluster.test.ts' },
@@ -381,14 +381,14 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
     name: 'kv-session-acknowledged-by-others',
     effect:
       "A write of another principal in a session is refused, but its acknowledgements count. The session's owner can no longer find out the results of its writes.",
-    file: 'src/kv/sessions/session.ts',
+    file: 'src/kv/sessions/session-operations.ts',
     find: 'const { session: id, sequence } = request; const { sessions } = state.tables;',
     replace: `const { session: id, sequence } = request;
   const { sessions } = state.tables;
   sessions.acknowledge(id, Math.min(request.acknowledgedThrough, sequence - 1));`,
     also: [
       {
-        file: 'src/kv/sessions/session.ts',
+        file: 'src/kv/sessions/session-operations.ts',
         find: `sessions.acknowledge(id, Math.min(request.acknowledgedThrough, sequence - 1));
   const { acknowledgedThrough } = session;`,
         replace: 'const { acknowledgedThrough } = session;',
@@ -408,7 +408,7 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   {
     name: 'kv-session-forgets-rejections',
     effect: 'A session does not store rejections, so a late copy of a refused request takes effect.',
-    file: 'src/kv/operations/perform.ts',
+    file: 'src/kv/operations/execute-operations.ts',
     find: 'if (isInSession) state.tables.sessions.storeResponse(session, request.sequence, response);',
     replace:
       "if (isInSession && response.type !== 'failure') state.tables.sessions.storeResponse(session, request.sequence, response);",
@@ -418,7 +418,7 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
     name: 'kv-session-open-to-others',
     effect:
       "Another client that knows a session's id can resolve its future writes as never applied, so all of them fail.",
-    file: 'src/kv/sessions/session.ts',
+    file: 'src/kv/sessions/session-operations.ts',
     find: 'if (isSameOwner(principal, owner)) return session;',
     replace: 'if (isSameOwner(principal, principal)) return session;',
     finder: { test: 'test/unit/kv/session-owners.test.ts' },
@@ -426,7 +426,7 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   {
     name: 'kv-session-renewed-ends',
     effect: 'A session ends although it was renewed after the leader had found it expired.',
-    file: 'src/kv/sessions/session.ts',
+    file: 'src/kv/sessions/session-operations.ts',
     find: 'return session !== null && session.deadlineMs <= state.clusterTimeMs && sessions.close(id);',
     replace: 'return session !== null && sessions.close(id);',
     finder: { test: 'test/unit/kv/sessions.test.ts' },
@@ -444,7 +444,7 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
     name: 'kv-session-resolve-leaves-no-mark',
     effect:
       'Resolving a request as never applied is not recorded, so a late copy of the request takes effect.',
-    file: 'src/kv/sessions/session.ts',
+    file: 'src/kv/sessions/session-operations.ts',
     find: 'sessions.storeResponse(id, sequence, null);',
     replace: '',
     finder: { test: 'test/unit/kv/sessions.test.ts' },
@@ -452,7 +452,7 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
   {
     name: 'kv-session-runs-acknowledged',
     effect: 'A copy of a request takes effect again if its response was just acknowledged.',
-    file: 'src/kv/sessions/session.ts',
+    file: 'src/kv/sessions/session-operations.ts',
     find: `sessions.acknowledge(id, Math.min(request.acknowledgedThrough, sequence - 1));
   const { acknowledgedThrough } = session;
   if (sequence <= acknowledgedThrough) {`,
@@ -465,7 +465,7 @@ function write(state: KvState, operation: WriteOperation): Resumable<WriteRespon
     name: 'kv-stale-version-passes',
     effect:
       'A put with a condition on version n also succeeds at a later version. Two clients both succeed, and one update is lost.',
-    file: 'src/kv/operations/perform.ts',
+    file: 'src/kv/operations/execute-operations.ts',
     find: 'return current?.version === condition.version;',
     replace: 'return current !== null && current.version >= condition.version;',
     finder: { simulator: { minutes: 0.1, snapshots: 'never' } },

@@ -104,8 +104,8 @@ export const RAFT = [
     effect:
       'A compaction deletes the term of the last removed entry. A follower whose log ends exactly there is refused as if its log were different.',
     file: 'src/raft/log/term-runs.ts',
-    find: 'this.#runs.splice(0, this.#runAt(base) + 1 - MAX_TERM_RUNS);',
-    replace: 'this.#runs.splice(0, this.#runAt(base) + 1, { from: base, term: 0, id: 0 });',
+    find: 'this.#runs.splice(0, this.#positionOfRunContaining(base) + 1 - MAX_TERM_RUNS);',
+    replace: 'this.#runs.splice(0, this.#positionOfRunContaining(base) + 1, { from: base, term: 0, id: 0 });',
     finder: { simulator: { watches: 'never', load: 'light' } },
   },
   {
@@ -244,9 +244,7 @@ export const RAFT = [
     effect:
       'A leader answers reads without confirming its leadership. If it was replaced without noticing, it returns old values.',
     file: 'src/raft/replication/leader.ts',
-    find: `const confirmed = quorumValue(core.log.membership, (id) =>
-    id === core.id ? leader.reads.latest : (leader.peers.get(id)?.readSeq ?? 0),
-  );`,
+    find: 'const confirmed = highestValueReachedByQuorum(core.log.membership, (id) => id === core.id ? leader.reads.latest : (leader.peers.get(id)?.readSeq ?? 0), );',
     replace: 'const confirmed = leader.reads.latest;',
     finder: { test: 'test/unit/raft/read-index.test.ts' },
   },
@@ -265,8 +263,8 @@ export const RAFT = [
     effect:
       'While voters change, a majority of the new ones decides alone: a node takes the place of another without a majority of the old voters.',
     file: 'src/raft/members/quorum.ts',
-    find: 'return Math.min(majorityValue(membership.voters, valueOf), majorityValue(membership.outgoing, valueOf));',
-    replace: 'return majorityValue(membership.voters, valueOf);',
+    find: 'return Math.min( highestValueReachedByMajority(membership.voters, valueOf), highestValueReachedByMajority(membership.outgoing, valueOf), );',
+    replace: 'return highestValueReachedByMajority(membership.voters, valueOf);',
     finder: { test: 'test/unit/raft/membership.test.ts' },
   },
   {
@@ -363,7 +361,7 @@ export const RAFT = [
     effect:
       'A node votes for the first candidate, however old its log is (Raft §5.4.1). A new leader lacks acknowledged writes and removes them from all nodes.',
     file: 'src/raft/elections/election.ts',
-    find: 'if (log.isUpToDate(theirs)) return null;',
+    find: 'if (log.isCandidateUpToDate(theirs)) return null;',
     replace: 'if (log.last.index >= 0) return null;',
     finder: { simulator: { snapshots: 'never' } },
   },

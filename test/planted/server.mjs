@@ -79,9 +79,9 @@ export const SERVER = [
     effect:
       'A node builds the state of a fetched snapshot before it has released its old one. If the keys fill half of its heap, it aborts at every start.',
     file: 'src/server/node/core-lifecycle.ts',
-    find: 'this.#closeCore(this.#core); this.#enqueue(() => this.#install(manifest));',
+    find: 'this.#closeCore(this.#core); this.#enqueue(() => this.#installSnapshotAndOpen(manifest));',
     replace:
-      'const old = this.#core; this.#closeCore(old); this.#enqueue(() => this.#install(manifest).then(() => old.halt()));',
+      'const old = this.#core; this.#closeCore(old); this.#enqueue(() => this.#installSnapshotAndOpen(manifest).then(() => old.halt()));',
     finder: { test: 'test/unit/server/snapshots/installing.test.ts' },
   },
   {
@@ -273,7 +273,7 @@ export const SERVER = [
     effect:
       'When the link to the leader breaks, forwarded writes without a known position are sent again instead of being answered as unknown. Those that the leader had proposed are applied twice.',
     file: 'src/server/writes/write-path.ts',
-    find: "for (const request of this.#forwarding.abandonBatches(peer)) this.#failUnknown(request, 'UNAVAILABLE', message);",
+    find: "for (const request of this.#forwarding.abandonBatches(peer)) this.#failWithUnknownOutcome(request, 'UNAVAILABLE', message);",
     replace: 'this.#retryLost([...this.#forwarding.abandonBatches(peer)]);',
     finder: { test: 'test/unit/server/node-loop.test.ts' },
   },
@@ -307,8 +307,8 @@ export const SERVER = [
     effect:
       'A node without a leader keeps its watches. They receive nothing, although other nodes have newer events.',
     file: 'src/server/clients/no-leader-timeout.ts',
-    find: "return clients.watches.failBatch('NO_QUORUM', rejection);",
-    replace: 'return true;',
+    find: "const hasFailedAll = clients.watches.failSomeWatches('NO_QUORUM', rejection);",
+    replace: 'const hasFailedAll = true;',
     finder: { test: 'test/unit/server/watches/in-the-loop.test.ts' },
   },
   {

@@ -23,14 +23,14 @@ export const STORAGE = [
     effect:
       'A batch that failed because the disk was full is repeated until there is space. LevelDB then acknowledges it and all later ones, and loses them.',
     file: 'src/storage/log/log-store.ts',
-    find: 'this.#engine.write({ deletes, puts }, (error) => { this.#deleteEpoch += epochStep; if (error === null) this.#onBatchDurable(state, truncation, compacted, isSmall); else this.#fail(error); this.#finish(done); if (error === null && compacted !== null) this.#onCompacted(compacted.base.index); });',
+    find: 'this.#engine.write({ deletes, puts }, (error) => { this.#deleteEpoch += epochStep; if (error === null) this.#onBatchDurable(state, truncation, compacted, isSmall); else this.#stopAfterFailure(error); this.#completeWrite(done); if (error === null && compacted !== null) this.#onCompacted(compacted.base.index); });',
     replace: `const attempt = (): void => {
       this.#engine.write({ deletes, puts }, (error) => {
         if (error !== null && /no space/i.test(error.message)) return attempt();
         this.#deleteEpoch += epochStep;
         if (error === null) this.#onBatchDurable(state, truncation, compacted, isSmall);
-        else this.#fail(error);
-        this.#finish(done);
+        else this.#stopAfterFailure(error);
+        this.#completeWrite(done);
         if (error === null && compacted !== null) this.#onCompacted(compacted.base.index);
       });
     };
@@ -69,23 +69,23 @@ export const STORAGE = [
     name: 'storage-loss-cut-as-torn',
     effect:
       'Only the watermark, which lags behind, determines the end of the log. A damaged block after it is removed like an incomplete write, although it was acknowledged.',
-    file: 'src/storage/log/recovery.ts',
+    file: 'src/storage/log/recovery-checks.ts',
     find: "matches: ({ scan }) => scan.stop.kind === 'damaged',",
     replace:
       "matches: ({ scan, requiredIndex }) => scan.stop.kind === 'damaged' && scan.end.index < requiredIndex,",
     also: [
       {
-        file: 'src/storage/log/recovery.ts',
+        file: 'src/storage/log/recovery-checks.ts',
         find: "matches: ({ scan, requiredIndex }) => scan.end.index < requiredIndex || scan.stop.kind === 'gap',",
         replace: 'matches: ({ scan, requiredIndex }) => scan.end.index < requiredIndex,',
       },
       {
-        file: 'src/storage/log/recovery.ts',
-        find: 'matches: ({ scan, watermark, record }) => !isOnChain(scan, watermark?.end) || !isOnChain(scan, record?.end),',
-        replace: 'matches: ({ scan, watermark, record }) => !isOnChain(scan, watermark?.end),',
+        file: 'src/storage/log/recovery-checks.ts',
+        find: 'matches: ({ scan, watermark, record }) => !matchesScannedHashChain(scan, watermark?.end) || !matchesScannedHashChain(scan, record?.end),',
+        replace: 'matches: ({ scan, watermark, record }) => !matchesScannedHashChain(scan, watermark?.end),',
       },
       {
-        file: 'src/storage/log/recovery.ts',
+        file: 'src/storage/log/recovery-checks.ts',
         find: 'const requiredIndex = Math.max(watermark?.end.index ?? 0, record?.end.index ?? 0);',
         replace: 'const requiredIndex = watermark?.end.index ?? 0;',
       },
@@ -96,7 +96,7 @@ export const STORAGE = [
     name: 'storage-lost-batches-accepted',
     effect:
       'The counts of writes are not compared, so a database that has lost its last batches opens without an error. The node votes twice.',
-    file: 'src/storage/log/recovery.ts',
+    file: 'src/storage/log/recovery-checks.ts',
     find: 'matches: ({ watermark, record }) => (record?.writes ?? 0) < (watermark?.writes ?? 0),',
     replace: 'matches: ({ watermark, record }) => record === null && (watermark?.writes ?? 0) > 0,',
     finder: { test: 'test/unit/storage/recovery.test.ts' },
@@ -106,9 +106,9 @@ export const STORAGE = [
     effect:
       'A node that has lost its data rejoins as the same member, and votes again in terms in which it has voted.',
     file: 'src/storage/data-directory.ts',
-    find: 'this.#identity = await createIdentity(handle, options.nodeId, options.randomBytes, replaces);',
+    find: 'this.#identity = await writeInitialFiles(handle, options.nodeId, options.randomBytes, replaces);',
     replace: `const incarnation = Buffer.from(this.#identity.incarnation, 'hex');
-      this.#identity = await createIdentity(handle, options.nodeId, () => incarnation, replaces);`,
+      this.#identity = await writeInitialFiles(handle, options.nodeId, () => incarnation, replaces);`,
     finder: { test: 'test/property/sim/disk/renewal.test.ts' },
   },
   {
@@ -172,9 +172,9 @@ export const STORAGE = [
     effect:
       'A truncated log is mistaken for a failed write. A healthy node ends each time its entries are replaced.',
     file: 'src/storage/log/log-store.ts',
-    find: 'else this.#fail(error);',
+    find: 'else this.#stopAfterFailure(error);',
     replace:
-      "else this.#fail(error); if (truncation !== null) this.#fail(new Error('the log was truncated'));",
+      "else this.#stopAfterFailure(error); if (truncation !== null) this.#stopAfterFailure(new Error('the log was truncated'));",
     finder: { simulator: { extras: 'never', load: 'light' } },
   },
   {
@@ -182,8 +182,8 @@ export const STORAGE = [
     effect:
       'A node considers its state as correct again before the wrong snapshots are deleted. After a crash in between, it starts from one of them.',
     file: 'src/storage/data-directory.ts',
-    find: 'await this.#wrapDiskErrors(() => this.#snapshots.deleteAllExcept(new Set([snapshot.id]))); await this.#save({ distrusted: null });',
-    replace: `await this.#save({ distrusted: null });
+    find: 'await this.#wrapDiskErrors(() => this.#snapshots.deleteAllExcept(new Set([snapshot.id]))); await this.#updateIdentityFile({ distrusted: null });',
+    replace: `await this.#updateIdentityFile({ distrusted: null });
     await this.#wrapDiskErrors(() => this.#snapshots.deleteAllExcept(new Set([snapshot.id])));`,
     finder: { test: 'test/property/sim/disk/quarantine.test.ts' },
   },
@@ -201,8 +201,8 @@ export const STORAGE = [
     effect:
       'A truncation does not wait until the watermark is lowered. A crash in between looks like a loss, and the node never starts again.',
     file: 'src/storage/log/watermark.ts',
-    find: 'this.#whenIdle(() => this.#sync(done));',
-    replace: 'this.#whenIdle(() => { this.#sync(() => {}); done(); });',
+    find: 'this.#afterPendingWrite(() => this.#writeWatermarkFile(done));',
+    replace: 'this.#afterPendingWrite(() => { this.#writeWatermarkFile(() => {}); done(); });',
     finder: { test: 'test/unit/storage/watermark.test.ts' },
   },
   {

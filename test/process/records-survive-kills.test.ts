@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { FAILOVERS_PREFIX } from '../../src/wire/keys/node-records.ts';
+import { FAILOVERS_PREFIX } from '../../src/wire/keys/system-key-prefixes.ts';
 import { caughtUp, stateOf } from '../support/agreement.ts';
 import { startCluster, type Cluster, type Database, type Status } from '../support/cluster.ts';
 import type { Milestone } from '../support/milestones.ts';

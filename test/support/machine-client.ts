@@ -4,8 +4,8 @@ import type {
   AnyQueryResult,
   Operation,
   OperationResponse,
-} from '../../src/kv/contract/operation.ts';
-import { fromFailure } from '../../src/wire/failures.ts';
+} from '../../src/kv/contract/operation-and-query-types.ts';
+import { errorFromFailure } from '../../src/wire/failure-to-error.ts';
 import { readLevelName } from '../../src/wire/messages/read-level.ts';
 
 interface Machine {
@@ -21,12 +21,12 @@ export function machineClient(machine: Machine): KvClient {
   return {
     read: async ({ query, level }) => {
       const result = machine.query(query);
-      if (result.type === 'failure') throw fromFailure(result.failure);
+      if (result.type === 'failure') throw errorFromFailure(result.failure);
       return { term, revision: machine.revision(), level: readLevelName(level), ageMs: 0, result };
     },
     write: async ({ operation }) => {
       const response = machine.apply(operation);
-      if (response.type === 'failure') throw fromFailure(response.failure);
+      if (response.type === 'failure') throw errorFromFailure(response.failure);
       return { term, response };
     },
   };

@@ -1,4 +1,4 @@
-import type { Operation, Query } from '../../src/kv/contract/operation.ts';
+import type { Operation, Query } from '../../src/kv/contract/operation-and-query-types.ts';
 
 /** Requests in the wire protocol's format, for tests that communicate with one node. */
 const encoder = new TextEncoder();

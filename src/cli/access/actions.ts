@@ -2,11 +2,11 @@ import { readFile } from 'node:fs/promises';
 import { AccessRules, type AccessRule } from '../../server/authorization/access-rules.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
 import { parsePrincipal } from '../../server/config/principal-weights.ts';
-import { decodeTextFile } from '../../server/config/file-text.ts';
+import { decodeTextFile } from '../../server/config/decode-text-file.ts';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.ts';
 import type { Output } from '../terminal/output.ts';
 
-export async function checkRules(out: Output, file: string): Promise<void> {
+export async function validateAndPrintRules(out: Output, file: string): Promise<void> {
   const { rules } = await readRules(file);
   const rows = rules.map((rule) => {
     const { line, rights } = rule;

@@ -23,8 +23,8 @@ export function addAccessCommands(parent: Command, io: Io, setExitCode: (code: n
     .argument('<FILE>', '', parseFilePath);
   addOutputFlag(check).action(async (file: string) => {
     applyEnvVariables(check, io.env);
-    const { checkRules } = await import('./actions.ts');
-    await checkRules(createOutput(io, check.opts<AccessFlags>().output), file);
+    const { validateAndPrintRules } = await import('./actions.ts');
+    await validateAndPrintRules(createOutput(io, check.opts<AccessFlags>().output), file);
   });
   const can = access
     .command('can')

@@ -8,7 +8,7 @@ import path from 'node:path';
 import { QuorateError, TLS_FILES } from '../../server/cli-exports.ts';
 import { canSign, issueCertificate } from './certificate.ts';
 import type { CertificateWithKey } from './certificate.ts';
-import { readTextIfExists, writeAtomically } from './files.ts';
+import { readTextIfExists, writeAtomically } from './file-io.ts';
 
 /** The CA's private key, with which more certificates can be made. It is never copied to a node or client. */
 const CA_KEY_FILE = 'ca.key';

@@ -53,7 +53,7 @@ export function issueCertificate(
     by === undefined ? null : AsnConvert.parse(by.certificate.raw, x509.Certificate).tbsCertificate;
   const content = new x509.TBSCertificate({
     version: x509.Version.v3,
-    serialNumber: serialNumber(),
+    serialNumber: randomSerialNumber(),
     signature: algorithm,
     issuer: issuer?.subject ?? commonName(subject.name),
     validity: new x509.Validity({
@@ -90,7 +90,7 @@ function toDer(value: object): Buffer {
 }
 
 /** Returns a random serial number for a certificate. It is positive, as RFC 5280 requires. */
-function serialNumber(): ArrayBuffer {
+function randomSerialNumber(): ArrayBuffer {
   const bytes = new Uint8Array(randomBytes(16));
   bytes[0] = ((bytes[0] ?? 0) & 0x3f) | 0x40;
   return bytes.buffer;

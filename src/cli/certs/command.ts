@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { addOutputFlag, createOutput } from '../command/client-flags.ts';
 import type { ClientFlags } from '../command/client-flags.ts';
-import { applyEnvVariables, plainFlag, parseFilePath, integerParser } from '../command/flags.ts';
+import { applyEnvVariables, flagWithoutEnv, parseFilePath, integerParser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { CertsFlags } from './issue.ts';
 
@@ -38,22 +38,24 @@ export function addCertsCommand(parent: Command, io: Io): void {
         'Any program with such a folder can access the cluster. If the CA already exists, the certificates of the ' +
         'given nodes and clients are renewed: copy them over the old ones. The nodes load them without a restart.',
     )
-    .addOption(plainFlag('--peers <ID=HOST:PORT,…>', 'all members, as for quorate start'))
+    .addOption(flagWithoutEnv('--peers <ID=HOST:PORT,…>', 'all members, as for quorate start'))
     .requiredOption('--output <DIR>', 'parent folder: DIR/n1, DIR/n2, …, DIR/client', parseFilePath)
     .addOption(
-      plainFlag(
+      flagWithoutEnv(
         '--names <HOST,…>',
         'host names that clients use for the nodes, besides the hosts in --peers',
       ).default(''),
     )
-    .addOption(plainFlag('--clients <NAME,…>', 'make a folder for each of these clients').default('client'))
     .addOption(
-      plainFlag('--days <N>', 'validity of the certificates', integerParser(1, MAX_DAYS)).default(
+      flagWithoutEnv('--clients <NAME,…>', 'make a folder for each of these clients').default('client'),
+    )
+    .addOption(
+      flagWithoutEnv('--days <N>', 'validity of the certificates', integerParser(1, MAX_DAYS)).default(
         DEFAULT_DAYS,
       ),
     )
     .addOption(
-      plainFlag(
+      flagWithoutEnv(
         '--revoke <NAME,…>',
         "revoke all certificates of these nodes or clients; then copy DIR/revoked.txt to each node's TLS folder",
       ).conflicts('peers'),

@@ -2,14 +2,14 @@
 import { X509Certificate } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
-import { peers, hostName, listOf, name } from '../../server/config/kinds.ts';
+import { peers, hostName, listOf, name } from '../../server/config/setting-kinds.ts';
 import { QuorateError, TLS_FILES } from '../../server/cli-exports.ts';
 import type { Output } from '../terminal/output.ts';
-import { parseFlagValue } from '../command/parsing.ts';
+import { parseFlagValue } from '../command/commander-setup.ts';
 import { loadOrCreateAuthority, toPem } from './authority.ts';
 import { isServerCertificate, issueCertificate } from './certificate.ts';
 import type { CertificateSubject } from './certificate.ts';
-import { throwWriteError, readTextIfExists, writeAtomically } from './files.ts';
+import { throwWriteError, readTextIfExists, writeAtomically } from './file-io.ts';
 import { recordIssuedCertificates } from './revoke.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
@@ -23,7 +23,7 @@ export async function makeCertificates(out: Output, flags: CertsFlags): Promise<
   const { output } = flags;
   const owners = parseOwners(flags);
   await mkdir(output, { recursive: true, mode: 0o700 }).catch(throwWriteError);
-  await Promise.all(owners.map((owner) => assertSameKeyUsage(output, owner)));
+  await Promise.all(owners.map((owner) => assertCertKindUnchanged(output, owner)));
   const now = Date.now();
   const authority = await loadOrCreateAuthority(output, now);
   // A certificate must not outlive the CA that signed it.
@@ -83,7 +83,7 @@ function parseOwners({ peers: members, names, clients }: CertsFlags): readonly C
  * Throws if a node's certificate would be replaced by a client certificate, or the reverse. A node cannot start with a
  * client certificate, and nodes reject a client that presents a node certificate.
  */
-async function assertSameKeyUsage(output: string, owner: CertificateOwner): Promise<void> {
+async function assertCertKindUnchanged(output: string, owner: CertificateOwner): Promise<void> {
   const file = path.join(output, owner.name, TLS_FILES.cert);
   const text = await readTextIfExists(file);
   if (text === null) return;

@@ -5,12 +5,12 @@
 import type { X509Certificate } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
-import { parseRevoked } from '../../server/access/revoked.ts';
-import { listOf, name as nameKind } from '../../server/config/kinds.ts';
+import { parseRevokedSerials } from '../../server/access/revoked-certificates.ts';
+import { listOf, name as nameKind } from '../../server/config/setting-kinds.ts';
 import { QuorateError, TLS_FILES } from '../../server/cli-exports.ts';
 import type { Output } from '../terminal/output.ts';
-import { parseFlagValue } from '../command/parsing.ts';
-import { throwWriteError, readTextIfExists, writeAtomically } from './files.ts';
+import { parseFlagValue } from '../command/commander-setup.ts';
+import { throwWriteError, readTextIfExists, writeAtomically } from './file-io.ts';
 
 const ISSUED_FILE = 'issued.txt';
 
@@ -29,7 +29,7 @@ export async function revokeCertificates(out: Output, folder: string, revoked: s
   const issued = ((await readTextIfExists(path.join(folder, ISSUED_FILE))) ?? '').split('\n');
   const file = path.join(folder, TLS_FILES.revoked);
   const before = (await readTextIfExists(file)) ?? '';
-  const known = parseRevoked(before, file);
+  const known = parseRevokedSerials(before, file);
   const added = names.flatMap((name) => {
     const own = issued.filter((line) => line.endsWith(` ${name}`));
     if (own.length > 0) return own.filter((line) => !known.has(line.slice(0, line.indexOf(' '))));

@@ -8,7 +8,7 @@ import { request as requestSecurely } from 'node:https';
 import { lookup } from '../../client/dns-lookup.ts';
 import type { ConnectOptions } from '../../client/index.ts';
 import { readTlsFolder } from '../../client/tls-folder.ts';
-import { ERROR_CODES, isSecure, ADMIN_REQUEST_HEADER, QuorateError } from '../../server/cli-exports.ts';
+import { ERROR_CODES, hasTlsScheme, ADMIN_REQUEST_HEADER, QuorateError } from '../../server/cli-exports.ts';
 import type { ErrorCode, ErrorDetails } from '../../server/cli-exports.ts';
 
 export interface ConnectionSettings {
@@ -42,7 +42,7 @@ export function sendHttpRequest(
     ...(accessToken === undefined ? {} : { authorization: `Bearer ${accessToken}` }),
   };
   const options = { method, signal, headers, lookup, agent: false } as const;
-  if (tls === undefined && accessToken === undefined && !isSecure(endpoints)) {
+  if (tls === undefined && accessToken === undefined && !hasTlsScheme(endpoints)) {
     return request(`http://${client}${path}`, options, onResponse).end();
   }
   const { ca, cert, key } = tls === undefined ? {} : readTlsFolder(tls);
@@ -74,13 +74,13 @@ function parseErrorBody(text: string): Pick<QuorateError, 'code' | 'message' | '
     const outcome = 'outcome' in value && value.outcome === 'unknown' ? 'unknown' : 'not-applied';
     return code === undefined
       ? null
-      : { code, message: String(value.message), outcome, details: extractHint(value) };
+      : { code, message: String(value.message), outcome, details: hintDetailsOf(value) };
   } catch {
     return null;
   }
 }
 
-function extractHint(error: object): ErrorDetails {
+function hintDetailsOf(error: object): ErrorDetails {
   const details = 'details' in error ? error.details : null;
   const hasHint = typeof details === 'object' && details !== null && 'hint' in details;
   return hasHint ? { hint: String(details.hint) } : {};

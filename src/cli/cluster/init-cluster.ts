@@ -1,10 +1,10 @@
 /** Sends `init` to one of the endpoints, after it has checked that none of them belongs to a cluster. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
-import { describePeerMismatch, peersOf } from '../../health/cluster-identity.ts';
+import { describePeerMismatch, formatMemberIds } from '../../health/cluster-identity.ts';
 import { DEFAULT_ENDPOINTS, formatEndpoint, parseEndpoints, QuorateError } from '../../server/cli-exports.ts';
 import type { ConnectionSettings } from './http-request.ts';
-import { type StatusResult, fetchNodeStatus, fetchBody } from './status.ts';
+import { type StatusResult, fetchNodeStatus, fetchResponseBody } from './fetch-status.ts';
 
 const resultSchema = v.pipe(
   v.string(),
@@ -77,7 +77,7 @@ async function tryInit(
   try {
     return v.parse(
       resultSchema,
-      await fetchBody(connection, target, `/v1/init?timeoutMs=${timeoutMs}${uptime}`, signal, 'POST'),
+      await fetchResponseBody(connection, target, `/v1/init?timeoutMs=${timeoutMs}${uptime}`, signal, 'POST'),
     );
   } catch (cause) {
     if (QuorateError.is(cause)) return cause;
@@ -123,7 +123,7 @@ function chooseInitEndpoint(
     silent.length > 0 &&
     responses.length > first.status.members.length
   ) {
-    const message = `no cluster was founded: ${first.status.id} has only the peers ${peersOf(first.status)}, and further endpoints do not answer (${tried})`;
+    const message = `no cluster was founded: ${first.status.id} has only the peers ${formatMemberIds(first.status)}, and further endpoints do not answer (${tried})`;
     const hint =
       'if they are members of its cluster, start them and do not run init; otherwise leave them out of --endpoints';
     return new QuorateError('UNAVAILABLE', message, { details: { hint } });

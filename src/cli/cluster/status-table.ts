@@ -1,5 +1,5 @@
 /** Prints the nodes of a cluster as a table, then the reason for each node that is not serving, then the findings. */
-import type { Finding } from '../../health/causes.ts';
+import type { Finding } from '../../health/finding-causes.ts';
 import { formatFreeSpace, formatSize } from '../../health/format.ts';
 import { type ClusterReport, type NodeReport, displayStateOf } from '../../health/report.ts';
 import { isLowOnDisk, type ParsedStatus } from '../../health/status.ts';

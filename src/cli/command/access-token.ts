@@ -1,10 +1,10 @@
 /** `access-token`: prints a new token, and adds its hash to the file that the nodes read. */
 import { appendFile } from 'node:fs/promises';
 import { formatTokenLine, newToken } from '../../server/access/tokens.ts';
-import { name as nameKind } from '../../server/config/kinds.ts';
+import { name as nameKind } from '../../server/config/setting-kinds.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
 import type { Output } from '../terminal/output.ts';
-import { parseFlagValue } from './parsing.ts';
+import { parseFlagValue } from './commander-setup.ts';
 
 export async function createAccessToken(out: Output, name: string, file: string): Promise<void> {
   const holder = parseFlagValue('NAME', nameKind, name);

@@ -4,7 +4,7 @@ import { addAbortSignal } from 'node:stream';
 import type { Command } from 'commander';
 import { DEFAULT_ENDPOINTS, DEFAULT_TIMEOUT_MS, QuorateError } from '../../server/cli-exports.ts';
 import { applyEnvVariables, parseDuration, parseFilePath, envFlag, choiceParser } from './flags.ts';
-import { withCliHint, hasColor } from '../terminal/format-error.ts';
+import { withCliUnavailableHint, hasColor } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
 import { readAll } from '../terminal/io.ts';
 import { FORMATS, Output } from '../terminal/output.ts';
@@ -109,7 +109,7 @@ export async function withClient(
     const printNotice = (line: string): void => void io.stderr.write(`${line}\n`);
     await use({ db, out, stdin, printNotice, interrupt: signal, setExitCode });
   } catch (error) {
-    throw withCliHint(error);
+    throw withCliUnavailableHint(error);
   } finally {
     signal.removeEventListener('abort', close);
     await db.close();

@@ -17,7 +17,7 @@ export function envFlag(
   parse?: (text: string) => unknown,
   named?: string,
 ): Option {
-  const option = plainFlag(flags, about, parse);
+  const option = flagWithoutEnv(flags, about, parse);
   const name = (option.long ?? '').replace(/^--/, '');
   const variable = named ?? `QUORATE_${name.replaceAll('-', '_').toUpperCase()}`;
   variables.set(option, variable);
@@ -38,7 +38,7 @@ export function ignoreEnvIf(
 }
 
 /** Defines a flag that has no environment variable. */
-export function plainFlag(flags: string, about: string, parse?: (text: string) => unknown): Option {
+export function flagWithoutEnv(flags: string, about: string, parse?: (text: string) => unknown): Option {
   const option = new Option(flags, about);
   if (parse !== undefined) option.argParser(parse);
   return option;

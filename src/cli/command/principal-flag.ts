@@ -1,13 +1,13 @@
 /** The flag `--principal NAME`, which selects all sessions, leases or fenced prefixes that one principal owns. */
 import type { Command, Option } from 'commander';
-import { plainFlag } from './flags.ts';
+import { flagWithoutEnv } from './flags.ts';
 
 export interface PrincipalFlag {
   readonly principal?: string;
 }
 
 export function principalFlag(what: string): Option {
-  return plainFlag('--principal <NAME>', `${what}: cert:NAME, token:NAME or address:IP`);
+  return flagWithoutEnv('--principal <NAME>', `${what}: cert:NAME, token:NAME or address:IP`);
 }
 
 /**

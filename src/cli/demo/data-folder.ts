@@ -22,10 +22,10 @@ const markerSchema = v.object({
   isFounded: v.optional(v.boolean(), true),
 });
 
-type DemoMarker = v.InferOutput<typeof markerSchema>;
+type MarkerFileContent = v.InferOutput<typeof markerSchema>;
 
 /** Returns what the folder was created for, or null if it is new. */
-export async function readMarker(folder: string): Promise<DemoMarker | null> {
+export async function readMarkerFile(folder: string): Promise<MarkerFileContent | null> {
   const names = await readdir(folder).catch((cause: NodeJS.ErrnoException): string[] => {
     if (cause.code === 'ENOENT') return [];
     throw unusableFolderError(folder, cause.code === 'ENOTDIR' ? 'it is a file' : cause.message, cause);
@@ -38,11 +38,14 @@ export async function readMarker(folder: string): Promise<DemoMarker | null> {
   return parsed.output;
 }
 
-export async function openFolder(kept: string | undefined, marker: DemoMarker): Promise<DemoFolder> {
+export async function prepareDataFolder(
+  kept: string | undefined,
+  marker: MarkerFileContent,
+): Promise<DemoFolder> {
   const folder = kept === undefined ? await createTemporaryFolder() : path.resolve(kept);
   try {
     await mkdir(folder, { recursive: true, mode: 0o700 });
-    await writeMarker(folder, marker);
+    await writeMarkerFile(folder, marker);
   } catch (cause) {
     // Clean up the temporary folder. On a full disk, the folder may have been created even though the write failed.
     if (kept === undefined) await rm(folder, { recursive: true, force: true });
@@ -51,7 +54,7 @@ export async function openFolder(kept: string | undefined, marker: DemoMarker): 
   return { path: folder, temporary: kept === undefined, isFounded: marker.isFounded };
 }
 
-export async function writeMarker(folder: string, marker: DemoMarker): Promise<void> {
+export async function writeMarkerFile(folder: string, marker: MarkerFileContent): Promise<void> {
   await writeFile(path.join(folder, MARKER_FILE), `${JSON.stringify(marker)}\n`);
 }
 
@@ -62,13 +65,13 @@ async function createTemporaryFolder(): Promise<string> {
   });
 }
 
-export async function closeFolder(folder: DemoFolder): Promise<void> {
+export async function deleteFolderIfTemporary(folder: DemoFolder): Promise<void> {
   if (folder.temporary)
     await rm(folder.path, { recursive: true, force: true, maxRetries: 10, retryDelay: 50 });
 }
 
 /** Deletes a temporary folder while the process exits. Files that nodes still have open may remain. */
-export function removeFolderSync(folder: DemoFolder): void {
+export function deleteFolderIfTemporarySync(folder: DemoFolder): void {
   if (!folder.temporary) return;
   try {
     rmSync(folder.path, { recursive: true, force: true, maxRetries: 10, retryDelay: 50 });

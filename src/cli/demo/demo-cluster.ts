@@ -1,15 +1,15 @@
 /** The nodes of a demo cluster. */
 import { initCluster } from '../cluster/init-cluster.ts';
-import { fetchClusterReport } from '../cluster/status.ts';
+import { fetchClusterReport } from '../cluster/fetch-status.ts';
 import type { ClusterReport } from '../../health/report.ts';
-import { toEnvName } from '../../server/config/names.ts';
+import { toEnvName } from '../../server/config/flag-and-env-names.ts';
 import {
   CLIENT_MEMORY_BYTES,
   clientMemoryFor,
   MEMORY_BUDGET_BYTES,
   memoryBudgetFor,
-} from '../../server/config/memory.ts';
-import { DRILLS } from '../../server/config/table.ts';
+} from '../../server/config/memory-limits.ts';
+import { DRILLS } from '../../server/config/setting-definitions.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
 import { machineMemoryBytes } from '../start/machine-memory.ts';
 import { NodeProcess } from './node-process.ts';
@@ -83,7 +83,7 @@ export class DemoCluster {
   }
 
   async leader(): Promise<NodeProcess> {
-    const { leader } = await this.report();
+    const { leader } = await this.fetchReport();
     if (leader === null) throw new QuorateError('NO_QUORUM', 'there is no leader at the moment');
     const found = this.nodes.find((node) => node.id === leader);
     if (found !== undefined) return found;
@@ -92,7 +92,7 @@ export class DemoCluster {
     });
   }
 
-  async report(): Promise<ClusterReport> {
+  async fetchReport(): Promise<ClusterReport> {
     const nodeIdsByAddress = new Map(this.nodes.map(({ client, id }) => [client, id]));
     return await fetchClusterReport({ endpoints: this.url }, STATUS_TIMEOUT_MS, nodeIdsByAddress);
   }

@@ -8,7 +8,13 @@ import { hasColor, colorize } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
 import { StopSignals } from '../terminal/stop-signals.ts';
 import { DemoCluster } from './demo-cluster.ts';
-import { closeFolder, openFolder, readMarker, removeFolderSync, writeMarker } from './data-folder.ts';
+import {
+  deleteFolderIfTemporary,
+  prepareDataFolder,
+  readMarkerFile,
+  deleteFolderIfTemporarySync,
+  writeMarkerFile,
+} from './data-folder.ts';
 import type { DemoFolder } from './data-folder.ts';
 import type { ExitStatus, NodeProcess } from './node-process.ts';
 import { assertPortsFree, assignPorts } from './ports.ts';
@@ -19,11 +25,11 @@ const DEFAULT_NODES = 3;
 const SLOW_START_MS = 3_000;
 
 export async function runDemo(flags: DemoFlags, io: Io): Promise<ExitCode> {
-  const marker = flags.data === undefined ? null : await readMarker(flags.data);
+  const marker = flags.data === undefined ? null : await readMarkerFile(flags.data);
   const nodes = resolveNodeCount(flags, marker?.nodes ?? null);
   const plans = assignPorts(nodes, flags.port ?? DEFAULT_CLIENT_PORT);
   await assertPortsFree(plans);
-  const folder = await openFolder(flags.data, marker ?? { nodes, isFounded: false });
+  const folder = await prepareDataFolder(flags.data, marker ?? { nodes, isFounded: false });
   let printNotice = (line: string): void => void io.stderr.write(`${line}\n`);
   let started = false;
   const cluster = new DemoCluster({
@@ -38,7 +44,7 @@ export async function runDemo(flags: DemoFlags, io: Io): Promise<ExitCode> {
   using stopping = new StopSignals({
     onForcedExit: () => {
       cluster.killNow();
-      removeFolderSync(folder);
+      deleteFolderIfTemporarySync(folder);
     },
   });
   try {
@@ -46,14 +52,14 @@ export async function runDemo(flags: DemoFlags, io: Io): Promise<ExitCode> {
     if ((await Promise.race([startCluster(cluster, folder, printNotice), stopping.received])) !== undefined)
       return EXIT.ok;
     started = true;
-    if (!flags.shell) return await runUntilStopped(cluster, folder, io, stopping);
+    if (!flags.shell) return await printReadyAndWaitForStop(cluster, folder, io, stopping);
     io.stderr.write(formatBanner(cluster, folder, hasColor(io.stderr, io.env)));
     const shell = new Shell(io);
     printNotice = (line) => shell.printNotice(line);
     return await runShell(shell, { cluster, folder, io, stopping, format: flags.output });
   } finally {
     printNotice = (line) => void io.stderr.write(`${line}\n`);
-    await stopCluster(cluster, folder, printNotice);
+    await stopClusterAndCleanUp(cluster, folder, printNotice);
   }
 }
 
@@ -65,7 +71,7 @@ async function startCluster(
 ): Promise<void> {
   if (!folder.isFounded) {
     await cluster.startAndInit();
-    return await writeMarker(folder.path, { nodes: cluster.nodes.length, isFounded: true });
+    return await writeMarkerFile(folder.path, { nodes: cluster.nodes.length, isFounded: true });
   }
   const printed = new Set<string>();
   const explain = async (): Promise<void> => {
@@ -119,7 +125,7 @@ async function runShell(
     // If standard input was empty, the demo was probably started in the background. Keep the cluster running.
     if (end.commands === 0 && io.stdin.isTTY !== true) {
       io.stderr.write('no commands on standard input: running until SIGTERM\n');
-      return await runUntilStopped(cluster, folder, io, stopping);
+      return await printReadyAndWaitForStop(cluster, folder, io, stopping);
     }
     return end.code;
   } finally {
@@ -127,7 +133,7 @@ async function runShell(
   }
 }
 
-async function runUntilStopped(
+async function printReadyAndWaitForStop(
   cluster: DemoCluster,
   folder: DemoFolder,
   io: Io,
@@ -178,7 +184,7 @@ function describeExit(node: NodeProcess, { code, signal }: ExitStatus): string {
   return `${node.id} has stopped (${how}); its log is ${node.logFile}; restart ${node.id} starts it again`;
 }
 
-async function stopCluster(
+async function stopClusterAndCleanUp(
   cluster: DemoCluster,
   folder: DemoFolder,
   printNotice: (line: string) => void,
@@ -186,7 +192,7 @@ async function stopCluster(
   if (cluster.nodes.some(({ alive }) => alive)) printNotice('Stopping the nodes …');
   const late = await cluster.stop();
   if (late.length > 0) printNotice(`${late.join(', ')} did not stop in time and was killed`);
-  await closeFolder(folder);
+  await deleteFolderIfTemporary(folder);
   printNotice(
     folder.temporary ? 'Stopped; the data is removed.' : `Stopped; the data is kept in ${folder.path}.`,
   );

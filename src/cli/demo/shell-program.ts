@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
 import { diagnose } from '../../health/diagnose.ts';
-import { pollUntilConfirmed, printDiagnosis } from '../doctor/doctor.ts';
+import { pollUntilFindingsRepeat, printDiagnosis } from '../doctor/doctor.ts';
 import { printStatus } from '../cluster/status-table.ts';
 import { addOutputFlag, createOutput } from '../command/client-flags.ts';
 import type { ClientFlags } from '../command/client-flags.ts';
@@ -10,10 +10,10 @@ import type { Io } from '../terminal/io.ts';
 import { addDrillCommands } from '../drill/command.ts';
 import { Output } from '../terminal/output.ts';
 import type { OutputFormat } from '../terminal/output.ts';
-import { configureParsing } from '../command/parsing.ts';
+import { configureCommander } from '../command/commander-setup.ts';
 import type { Db } from '../../client/index.ts';
 import { DEFAULT_TIMEOUT_MS, QuorateError } from '../../server/cli-exports.ts';
-import { plainFlag } from '../command/flags.ts';
+import { flagWithoutEnv } from '../command/flags.ts';
 import { transferLeadership } from '../transfer/transfer.ts';
 import { hasColor } from '../terminal/format-error.ts';
 import type { DemoCluster } from './demo-cluster.ts';
@@ -46,9 +46,9 @@ export function buildShellProgram(context: ShellContext): Command {
   const program: Command = new Command('shell')
     .helpCommand('help [COMMAND]', 'list the commands, or show help for one')
     .configureHelp({ commandUsage: (command) => usageOf(command, program) });
-  configureParsing(program, context.io);
+  configureCommander(program, context.io);
   const run: RunWithClient = async (command, use) => {
-    const out = outputOf(command, context);
+    const out = createCommandOutput(command, context);
     const stdin = (): Promise<never> => Promise.reject(missingInputError(command.name()));
     // In the shell, Ctrl-C ends the whole demo, so single commands get no interrupt signal.
     await use({
@@ -76,7 +76,7 @@ function usageOf(command: Command, program: Command): string {
   return command === program ? 'COMMAND …' : `${command.name()} ${command.usage()}`;
 }
 
-function outputOf(command: Command, { io, format }: ShellContext): Output {
+function createCommandOutput(command: Command, { io, format }: ShellContext): Output {
   const wanted = command.opts<ClientFlags>().output ?? format;
   const terminal = createOutput(io, wanted);
   return new Output(io.stdout, { format: terminal.format, color: hasColor(io.stdout, io.env), lines: true });
@@ -94,8 +94,8 @@ function addStatusCommand(program: Command, context: ShellContext): void {
   addOutputFlag(program.command('status'))
     .summary('show the leader and the progress of all nodes')
     .action(async (_flags: object, command: Command) => {
-      const report = await context.cluster.report();
-      await printStatus(outputOf(command, context), report, diagnose(report).findings);
+      const report = await context.cluster.fetchReport();
+      await printStatus(createCommandOutput(command, context), report, diagnose(report).findings);
     });
 }
 
@@ -103,8 +103,8 @@ function addDoctorCommand(program: Command, context: ShellContext): void {
   addOutputFlag(program.command('doctor'))
     .summary('find problems of the cluster, with the command to fix each')
     .action(async (_flags: object, command: Command) => {
-      const diagnosis = await pollUntilConfirmed(() => context.cluster.report(), pause);
-      await printDiagnosis(outputOf(command, context), diagnosis);
+      const diagnosis = await pollUntilFindingsRepeat(() => context.cluster.fetchReport(), pause);
+      await printDiagnosis(createCommandOutput(command, context), diagnosis);
     });
 }
 
@@ -112,11 +112,17 @@ function addTransferCommand(program: Command, context: ShellContext): void {
   addOutputFlag(program.command('transfer'))
     .summary('make another node the leader; no request fails')
     .argument('[NODE]', 'n1, n2, …; by default the node with the newest log')
-    .addOption(plainFlag('--to <NODE>', 'same as the argument NODE'))
+    .addOption(flagWithoutEnv('--to <NODE>', 'same as the argument NODE'))
     .action(async (name: string | undefined, { to = name }: { readonly to?: string }, command: Command) => {
       const connection = { endpoints: context.cluster.url };
-      const report = await context.cluster.report();
-      await transferLeadership(outputOf(command, context), connection, report, to, DEFAULT_TIMEOUT_MS);
+      const report = await context.cluster.fetchReport();
+      await transferLeadership(
+        createCommandOutput(command, context),
+        connection,
+        report,
+        to,
+        DEFAULT_TIMEOUT_MS,
+      );
     });
 }
 

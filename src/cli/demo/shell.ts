@@ -6,7 +6,7 @@ import { EXIT, exitCodeOf } from '../terminal/exit-codes.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
 import { formatError, hasColor, colorize, toQuorateError, withHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
-import { rewriteHelpCommand, toUsageError } from '../command/parsing.ts';
+import { rewriteHelpCommand, toUsageError } from '../command/commander-setup.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
 import type { DemoCluster } from './demo-cluster.ts';
 import { SHELL_COMMANDS, buildShellProgram } from './shell-program.ts';
@@ -15,7 +15,7 @@ import { split } from 'shlex';
 
 const HISTORY_LINES = 500;
 
-export interface ShellResult {
+export interface ShellExitStatus {
   /** The exit code of the first command that failed. */
   readonly code: ExitCode;
   /** The number of commands that were run, including those that failed. */
@@ -43,16 +43,16 @@ export class Shell {
   async run(
     context: Omit<ShellContext, 'printNotice' | 'exitShell' | 'io'>,
     interrupt: () => void,
-  ): Promise<ShellResult> {
+  ): Promise<ShellExitStatus> {
     const printNotice = (line: string): void => this.printNotice(line);
     const exitShell = (): void => this.close();
-    const lines = this.#open(context.cluster, interrupt);
+    const lines = this.#openReadline(context.cluster, interrupt);
     this.#prompt();
     // Do not `await` between opening the input and this loop: lines that arrive before the loop starts are lost.
     for await (const line of lines) {
       if (this.#isClosed) break;
       this.#busy = true;
-      await this.#execute(line, { ...context, io: this.#io, printNotice, exitShell });
+      await this.#executeLine(line, { ...context, io: this.#io, printNotice, exitShell });
       this.#busy = false;
       if (this.#isClosed) break;
       this.#prompt();
@@ -63,7 +63,7 @@ export class Shell {
   }
 
   /** Opens the line reader. The prompt goes to standard error, so that standard output has only results. */
-  #open(cluster: DemoCluster, interrupt: () => void): Interface {
+  #openReadline(cluster: DemoCluster, interrupt: () => void): Interface {
     const lines = createInterface({
       input: this.#io.stdin,
       ...(this.#terminal ? { output: this.#io.stderr } : {}),
@@ -83,7 +83,7 @@ export class Shell {
     return lines;
   }
 
-  async #execute(line: string, context: ShellContext): Promise<void> {
+  async #executeLine(line: string, context: ShellContext): Promise<void> {
     try {
       const typed = splitWords(line);
       // Accept a leading `quorate`, so that the examples in the help can be pasted.
@@ -94,11 +94,11 @@ export class Shell {
       await program.parseAsync(rewriteHelpCommand(program, words), { from: 'user' });
     } catch (thrown) {
       if (thrown instanceof CommanderError && thrown.exitCode === 0) return;
-      this.#fail(thrown);
+      this.#reportCommandError(thrown);
     }
   }
 
-  #fail(thrown: unknown): void {
+  #reportCommandError(thrown: unknown): void {
     // Ignore errors after the shell has closed. Closing the demo's connection makes a running command fail.
     if (this.#isClosed) return;
     const error =

@@ -23,14 +23,14 @@ export function addDoctorCommand(parent: Command, io: Io, setExitCode: (code: Ex
     )
     .action(async (_flags: object, command: Command) => {
       const { connection, timeoutMs, out } = readClientFlags(command, io);
-      const [{ fetchReportOfAllNodes }, { pollUntilConfirmed, printDiagnosis }, { needsAction }] =
+      const [{ fetchReportOfAllNodes }, { pollUntilFindingsRepeat, printDiagnosis }, { needsAction }] =
         await Promise.all([
-          import('../cluster/status.ts'),
+          import('../cluster/fetch-status.ts'),
           import('./doctor.ts'),
-          import('../../health/causes.ts'),
+          import('../../health/finding-causes.ts'),
         ]);
       const nodeTimeoutMs = Math.min(timeoutMs, NODE_TIMEOUT_MS);
-      const diagnosis = await pollUntilConfirmed(
+      const diagnosis = await pollUntilFindingsRepeat(
         () => fetchReportOfAllNodes(connection, nodeTimeoutMs),
         setTimeout,
       );

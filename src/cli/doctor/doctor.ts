@@ -1,5 +1,5 @@
 /** `doctor`: lists what is wrong with a cluster, the worst first, each with a command that helps. */
-import { CAUSES, type Finding, needsAction } from '../../health/causes.ts';
+import { CAUSES, type Finding, needsAction } from '../../health/finding-causes.ts';
 import { describeTwoClusters } from '../../health/cluster-identity.ts';
 import { diagnose, type ClusterHealth } from '../../health/diagnose.ts';
 import { type ClusterReport, statusesOf, currentVoters } from '../../health/report.ts';
@@ -23,7 +23,7 @@ const MAX_POLLS = 12;
  * such as an election, a restart or a short load peak. If there are problems and a node has just started, polling
  * continues until that node's uptime reaches the `settledMs` threshold.
  */
-export async function pollUntilConfirmed(
+export async function pollUntilFindingsRepeat(
   poll: () => Promise<ClusterReport>,
   pause: (ms: number) => Promise<unknown>,
 ): Promise<Diagnosis> {
@@ -33,7 +33,7 @@ export async function pollUntilConfirmed(
     const { findings, leader } = diagnose(report);
     const lasting = findings.filter((finding) => !needsAction(finding) || before.has(findingKey(finding)));
     if (describeTwoClusters(report.nodes) !== null) return { report, leader, findings };
-    const isSure = lasting.length === findings.length && isSettled(report);
+    const isSure = lasting.length === findings.length && areVotersPastStartup(report);
     if (isSure || !findings.some(needsAction) || polls === MAX_POLLS)
       return { report, leader, findings: lasting };
     before = new Set(findings.map(findingKey));
@@ -41,7 +41,7 @@ export async function pollUntilConfirmed(
   }
 }
 
-function isSettled(report: ClusterReport): boolean {
+function areVotersPastStartup(report: ClusterReport): boolean {
   // Empty nodes need no time to settle beyond that in which an existing cluster greets them.
   const isEmpty = statusesOf(report.nodes).every(({ awaitsInit }) => awaitsInit);
   const settledMs = isEmpty ? INIT_MIN_UPTIME_MS : threshold('settledMs');

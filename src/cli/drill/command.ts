@@ -2,7 +2,7 @@
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import { QuorateError } from '../../server/cli-exports.ts';
-import { plainFlag, parseDuration, choiceParser } from '../command/flags.ts';
+import { flagWithoutEnv, parseDuration, choiceParser } from '../command/flags.ts';
 import type { ConnectionSettings } from '../cluster/http-request.ts';
 import { FAULT_MS, FAULTS, type FaultName } from '../../server/host/faults.ts';
 import type { RunWithClient } from '../command/context.ts';
@@ -31,13 +31,13 @@ export function addDrillCommands(
     )
     .argument('[FAULT]', FAULTS.join(' or '), choiceParser(...FAULTS))
     .addOption(
-      plainFlag(
+      flagWithoutEnv(
         '--for <TIME>',
         `duration of the fault; at most ${FAULT_MS.max / 1_000}s, default ${FAULT_MS.default / 1_000}s`,
         parseFaultDuration,
       ),
     )
-    .addOption(plainFlag('--dry-run', 'only show whether a drill is possible, and what would happen'))
+    .addOption(flagWithoutEnv('--dry-run', 'only show whether a drill is possible, and what would happen'))
     .addHelpText('after', DRILL_HELP)
     .action(async (fault: FaultName | undefined, flags: DrillFlags, command: Command) => {
       if (fault === undefined)
@@ -62,13 +62,13 @@ export function addDrillCommands(
     )
     .action(async (_flags: object, command: Command) => {
       await run(command, async ({ db, out }) => {
-        const [{ readDrills }, { readFailovers }, { printReport }] = await Promise.all([
-          import('./records.ts'),
+        const [{ readDrills }, { readFailovers }, { printFailureHistory }] = await Promise.all([
+          import('./drill-records.ts'),
           import('./failovers.ts'),
           import('./print-results.ts'),
         ]);
         const drills = await readDrills(db);
-        await printReport(out, { drills, failovers: await readFailovers(db, drills) }, Date.now());
+        await printFailureHistory(out, { drills, failovers: await readFailovers(db, drills) }, Date.now());
       });
     });
   return [drill, report];

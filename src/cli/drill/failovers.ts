@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import type { Db } from '../../client/index.ts';
 import { FAILOVERS_PREFIX } from '../../server/cli-exports.ts';
-import type { DrillRecord } from './records.ts';
+import type { DrillRecord } from './drill-records.ts';
 
 const recordSchema = v.object({
   from: v.string(),

@@ -1,12 +1,12 @@
 /** Prints one drill, or the list of all drills and failovers. */
 import { colorize } from '../terminal/format-error.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
-import { bytesToCell, toPrintableJson } from '../terminal/bytes-text.ts';
+import { bytesToPrintableText, toPrintableJson } from '../terminal/bytes-text.ts';
 import type { FaultRequest } from './fault-request.ts';
 import { computeReliability } from './failovers.ts';
 import type { FailoverRecord, ReliabilityStats } from './failovers.ts';
-import { countFailedCalls, summarizeDrills } from './records.ts';
-import type { DrillRecord, DrillMeasurements, DrillSummary } from './records.ts';
+import { countFailedCalls, summarizeDrills } from './drill-records.ts';
+import type { DrillRecord, DrillMeasurements, DrillSummary } from './drill-records.ts';
 
 /** Returns a phrase for the fault, such as `is paused for 3000 ms`. */
 export function describeFault({ fault, forMs }: Pick<DrillRecord, 'fault' | 'forMs'> | FaultRequest): string {
@@ -80,7 +80,7 @@ export interface FailureHistory {
   readonly failovers: readonly FailoverRecord[];
 }
 
-export async function printReport(
+export async function printFailureHistory(
   out: Output,
   { drills, failovers }: FailureHistory,
   now: number,
@@ -132,7 +132,7 @@ function toDrillRow({ at, fault, node, measured }: DrillRecord): OutputRow {
  * Builds a table row from a drill or failover record. The text is escaped, because any client can write such records.
  */
 function toReportRow(at: string, rest: readonly string[]): OutputRow {
-  const cells = [at.replace(/\.\d+Z$/u, 'Z'), ...rest].map((text) => bytesToCell(Buffer.from(text)));
+  const cells = [at.replace(/\.\d+Z$/u, 'Z'), ...rest].map((text) => bytesToPrintableText(Buffer.from(text)));
   return { json: null, raw: cells.join('\t'), cells };
 }
 

@@ -18,7 +18,7 @@ const MAX_IN_FLIGHT = 1_000;
 const TTL_MS = 10_000;
 const PREFIX = '~drill-probe/';
 
-export interface WriteCheckResult {
+export interface LostAndDuplicateWrites {
   /**
    * The keys of acknowledged writes that were lost: the key is missing, or its revision is not the acknowledged one.
    */
@@ -51,7 +51,7 @@ export class ProbeClient {
     this.#db = db;
     this.#lease = lease;
     this.#prefix = `${PREFIX}${lease.id}/`;
-    this.#timer = setInterval(() => this.#tick(), PROBE_INTERVAL_MS);
+    this.#timer = setInterval(() => this.#sendWriteAndRead(), PROBE_INTERVAL_MS);
   }
 
   static async start(db: Db): Promise<ProbeClient> {
@@ -62,26 +62,26 @@ export class ProbeClient {
     return this.#acknowledged.size;
   }
 
-  #tick(): void {
+  #sendWriteAndRead(): void {
     const now = performance.now();
     this.pausedMs = Math.max(this.pausedMs, Math.round(now - this.#tickedAt) - PROBE_INTERVAL_MS);
     this.#tickedAt = now;
     if (this.#open.size >= MAX_IN_FLIGHT) return;
     this.#count += 1;
     const key = `${this.#prefix}${String(this.#count).padStart(6, '0')}`;
-    this.#track(this.writes, async () => {
+    this.#startTimedCall(this.writes, async () => {
       const { revision } = await this.#db.put(key, '', { lease: this.#lease });
       this.#acknowledged.set(key, revision);
       this.#newest = key;
     });
     const newest = this.#newest;
     if (newest === null) return;
-    this.#track(this.reads, async () => {
+    this.#startTimedCall(this.reads, async () => {
       if ((await this.#db.get(newest)) === undefined) this.stale += 1;
     });
   }
 
-  #track(calls: ProbeCall[], run: () => Promise<void>): void {
+  #startTimedCall(calls: ProbeCall[], run: () => Promise<void>): void {
     const call: Promise<unknown> = timeCall(run)
       .then((result) => calls.push(result))
       .finally(() => this.#open.delete(call));
@@ -95,7 +95,7 @@ export class ProbeClient {
   }
 
   /** Compares the acknowledged writes with what the cluster contains now. */
-  async verifyWrites(): Promise<WriteCheckResult> {
+  async verifyWrites(): Promise<LostAndDuplicateWrites> {
     const found = new Map<string, number>();
     const twice: string[] = [];
     for await (const { key, modRevision, version } of this.#db.scan({ prefix: this.#prefix })) {
@@ -109,7 +109,7 @@ export class ProbeClient {
   }
 
   /** Stops the probe and deletes its keys by revoking their lease. */
-  async remove(): Promise<void> {
+  async stopAndDeleteKeys(): Promise<void> {
     clearInterval(this.#timer);
     await this.#lease.end();
   }

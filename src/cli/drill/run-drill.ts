@@ -8,7 +8,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { QuorateError } from '../../server/cli-exports.ts';
 import { unhealthyReason } from '../../health/diagnose.ts';
-import { fetchClusterReport, fetchNodeStatus } from '../cluster/status.ts';
+import { fetchClusterReport, fetchNodeStatus } from '../cluster/fetch-status.ts';
 import { type ClusterReport, type NodeReport, currentVoters } from '../../health/report.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 import type { ConnectionSettings } from '../cluster/http-request.ts';
@@ -16,8 +16,8 @@ import { measureClientImpact, longestGapBefore } from './client-impact.ts';
 import { injectFault, checkDrillAllowed } from './fault-request.ts';
 import type { FaultRequest } from './fault-request.ts';
 import { ProbeClient } from './probe-client.ts';
-import { startTimeOfKey } from './records.ts';
-import type { DrillRecord, DrillMeasurements } from './records.ts';
+import { startTimeOfKey } from './drill-records.ts';
+import type { DrillRecord, DrillMeasurements } from './drill-records.ts';
 import { describeFault, printDrill } from './print-results.ts';
 import type { CommandContext } from '../command/context.ts';
 
@@ -76,14 +76,14 @@ async function injectAndMeasure(
 ): Promise<DrillResult> {
   const probe = await ProbeClient.start(db);
   try {
-    await sleepOrThrow(BASELINE_MS, interrupt, 'not-applied');
+    await sleepUnlessInterrupted(BASELINE_MS, interrupt, 'not-applied');
     const { key, ...facts } = await injectFault(connection, leader.client, faultRequest);
     const faultAt = performance.now();
     const end = new AbortController();
-    const watching = watchElection(connection, report, faultAt, end.signal);
+    const watching = measureElection(connection, report, faultAt, end.signal);
     let problem: string | null = null;
     try {
-      await sleepOrThrow(faultRequest.forMs + AFTER_FAULT_MS, interrupt, 'applied');
+      await sleepUnlessInterrupted(faultRequest.forMs + AFTER_FAULT_MS, interrupt, 'applied');
       problem = await waitForRecovery(connection, interrupt);
     } catch (error) {
       if (interrupt?.aborted === true) printNotice(`${leader.id} recovers by itself at the end of the drill`);
@@ -96,7 +96,7 @@ async function injectAndMeasure(
     await db.put(key, JSON.stringify({ ...facts, measured }), { ifPresent: true });
     return { record: { at: startTimeOfKey(key), ...facts, measured }, problem };
   } finally {
-    await probe.remove();
+    await probe.stopAndDeleteKeys();
   }
 }
 
@@ -112,7 +112,7 @@ async function waitForRecovery(
   for (;;) {
     const problem = unhealthyReason(await fetchClusterReport(connection, STATUS_TIMEOUT_MS));
     if (problem === null || performance.now() > until) return problem;
-    await sleepOrThrow(RECOVERY_POLL_MS, interrupt, 'applied');
+    await sleepUnlessInterrupted(RECOVERY_POLL_MS, interrupt, 'applied');
   }
 }
 
@@ -120,7 +120,7 @@ async function waitForRecovery(
  * Sleeps for `ms`. If the user interrupts, rejects with an ABORTED error that carries `outcome`, which tells the user
  * whether the drill's fault was already injected.
  */
-async function sleepOrThrow(
+async function sleepUnlessInterrupted(
   ms: number,
   interrupt: AbortSignal | null,
   outcome: QuorateError['outcome'],
@@ -196,7 +196,7 @@ interface ElectionTiming {
 }
 
 /** Polls the status of the other nodes until one of them reports a new leader, or `end` aborts. */
-async function watchElection(
+async function measureElection(
   connection: ConnectionSettings,
   { nodes, leader, term }: ClusterReport,
   faultAt: number,

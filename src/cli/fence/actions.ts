@@ -2,13 +2,13 @@
 import type { Db, FencedPrefixInfo } from '../../client/index.ts';
 import { keyBytes } from '../../client/arguments/keys.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
-import { bytesToCell, bytesToJson } from '../terminal/bytes-text.ts';
-import { removeInBatches, filterByPrincipal } from '../terminal/principal-rows.ts';
+import { bytesToPrintableText, bytesToJson } from '../terminal/bytes-text.ts';
+import { removeInBatches, filterByPrincipal } from '../terminal/filter-and-remove.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 
 export async function setFence(db: Db, out: Output, prefix: string, lock: string): Promise<void> {
   await db.fences.set(prefix, { lock });
-  const sentence = `writes under ${bytesToCell(keyBytes(prefix, undefined))} now need the token of the lock`;
+  const sentence = `writes under ${bytesToPrintableText(keyBytes(prefix, undefined))} now need the token of the lock`;
   await out.printOne({ json: { prefix, lock }, raw: prefix, cells: [sentence] });
 }
 
@@ -25,14 +25,18 @@ async function* toFenceRows(fences: AsyncIterable<FencedPrefixInfo>): AsyncGener
     yield {
       json: { prefix: bytesToJson(prefixBytes), waitQueue: bytesToJson(waitQueueBytes), principal },
       raw: Buffer.concat([prefixBytes, Buffer.from('\t'), waitQueueBytes]),
-      cells: [bytesToCell(prefixBytes), bytesToCell(waitQueueBytes), bytesToCell(Buffer.from(principal))],
+      cells: [
+        bytesToPrintableText(prefixBytes),
+        bytesToPrintableText(waitQueueBytes),
+        bytesToPrintableText(Buffer.from(principal)),
+      ],
     };
   }
 }
 
 export async function removeFence(db: Db, out: Output, prefix: string): Promise<void> {
   if (!(await db.fences.remove(prefix))) {
-    throw new QuorateError('NOT_FOUND', `${bytesToCell(keyBytes(prefix, undefined))} is not fenced`);
+    throw new QuorateError('NOT_FOUND', `${bytesToPrintableText(keyBytes(prefix, undefined))} is not fenced`);
   }
   await out.printOne({ json: { prefix }, raw: prefix, cells: ['writes no longer need a fencing token'] });
 }

@@ -3,7 +3,7 @@ import { InvalidArgumentError } from 'commander';
 import type { Command, Option } from 'commander';
 import type { LockToken } from '../../client/index.ts';
 import { principalFlag, type PrincipalFlag, selectItemOrPrincipal } from '../command/principal-flag.ts';
-import { plainFlag, utf8Parser } from '../command/flags.ts';
+import { flagWithoutEnv, utf8Parser } from '../command/flags.ts';
 import type { RunWithClient } from '../command/context.ts';
 
 /** Returns the commands that connect to a cluster. The caller adds the client flags to them. */
@@ -53,7 +53,7 @@ export function addFenceCommands(parent: Command, run: RunWithClient): readonly 
 
 /** Defines the flag `--fence`, which lets a write succeed only while the given lock holder still holds its lock. */
 export function fenceFlag(): Option {
-  return plainFlag(
+  return flagWithoutEnv(
     '--fence <KEY>',
     'only if this lock holder still holds the lock; pass $QUORATE_FENCE, which quorate lock sets',
     parseSequentialKey,

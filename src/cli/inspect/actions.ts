@@ -4,14 +4,18 @@ import { stat } from 'node:fs/promises';
 import type { Writable } from 'node:stream';
 import { loadBackupState } from '../../server/backups/new-cluster.ts';
 import { openBackup } from '../../server/backups/read-backup.ts';
-import { openOfflineDirectory, checkStart, readIdentity } from '../../server/inspection/offline-directory.ts';
+import {
+  openOfflineDirectory,
+  checkNodeCanStart,
+  readIdentity,
+} from '../../server/inspection/offline-directory.ts';
 import type { StartCheck } from '../../server/inspection/offline-directory.ts';
 import { type LogListingItem, listLog } from '../../server/inspection/log-listing.ts';
 import { replay } from '../../server/inspection/replay.ts';
 import { listSnapshots } from '../../server/inspection/snapshot-listing.ts';
 import type { SnapshotSummary } from '../../server/inspection/snapshot-listing.ts';
 import { WITHOUT_VALUES } from '../../server/inspection/offline-state.ts';
-import { nameOf, QuorateError } from '../../server/cli-exports.ts';
+import { nodeNameOf, QuorateError } from '../../server/cli-exports.ts';
 import { type NamedValues, printNamedValues } from '../terminal/named-values.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 import { manifestFields } from '../snapshot/verify-restore.ts';
@@ -31,10 +35,10 @@ export async function inspectLog(
     }
   };
   await out.printMany(['INDEX', 'TERM', 'KIND', 'BYTES', 'OPERATIONS'], lines());
-  const verdict = await checkStart(directory);
+  const verdict = await checkNodeCanStart(directory);
   if (out.format === 'json') await out.write(`${JSON.stringify(toStartCheckJson(verdict))}\n`);
   if (verdict.verdict === 'rejected') throw verdict.error;
-  stderr.write(`${describeStartCheck(verdict)}\n`);
+  stderr.write(`${describeWhetherNodeCanStart(verdict)}\n`);
   throwIfDamaged(path, damage, 'a node can still start with it, as described above');
 }
 
@@ -67,7 +71,7 @@ function toStartCheckJson(verdict: StartCheck): object {
   return { verdict: verdict.verdict, code, message };
 }
 
-function describeStartCheck(verdict: Exclude<StartCheck, { verdict: 'rejected' }>): string {
+function describeWhetherNodeCanStart(verdict: Exclude<StartCheck, { verdict: 'rejected' }>): string {
   return verdict.verdict === 'sound'
     ? 'sound: a node can start with it'
     : `a node can start with it: ${verdict.how.join('; ')}`;
@@ -93,11 +97,16 @@ export async function inspectState(
 ): Promise<void> {
   if (await isFile(path)) {
     const { machine } = await loadBackupState(path, WITHOUT_VALUES);
-    return await printNamedValues(out, stateFields(machine));
+    return await printNamedValues(out, summarizeStateMachine(machine));
   }
   await using directory = await openOfflineDirectory(path);
   const { machine, snapshotIndex, committedIndex, lastIndex, damage } = await replay(directory, uncommitted);
-  await printNamedValues(out, { ...stateFields(machine), snapshotIndex, committedIndex, lastIndex });
+  await printNamedValues(out, {
+    ...summarizeStateMachine(machine),
+    snapshotIndex,
+    committedIndex,
+    lastIndex,
+  });
   const behind = lastIndex - machine.appliedIndex;
   if (behind > 0) {
     stderr.write(`${behind} more in the log, not known to be committed; --uncommitted applies them too\n`);
@@ -107,7 +116,7 @@ export async function inspectState(
 
 type LoadedStateMachine = Awaited<ReturnType<typeof loadBackupState>>['machine'];
 
-function stateFields(machine: LoadedStateMachine): NamedValues {
+function summarizeStateMachine(machine: LoadedStateMachine): NamedValues {
   const { appliedIndex, revision, history, clusterTimeMs, keyCount, leaseCount, sessionCount } = machine;
   return {
     appliedIndex,
@@ -129,7 +138,7 @@ export async function inspectIdentity(out: Output, path: string): Promise<void> 
     incarnation,
     cluster: genesis?.clusterName ?? null,
     clusterId: genesis?.clusterId ?? null,
-    voters: membership?.membership.voters.map(nameOf) ?? genesis?.voters.map(({ id }) => id) ?? [],
+    voters: membership?.membership.voters.map(nodeNameOf) ?? genesis?.voters.map(({ id }) => id) ?? [],
   });
 }
 

@@ -1,7 +1,7 @@
 /** Defines `inspect …`, which examines the data of a stopped node. */
 import type { Command } from 'commander';
 import { addOutputFlag, createOutput } from '../command/client-flags.ts';
-import { applyEnvVariables, plainFlag, integerParser } from '../command/flags.ts';
+import { applyEnvVariables, flagWithoutEnv, integerParser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
 import type { InspectFlags } from './actions.ts';
@@ -45,9 +45,9 @@ export function addInspectCommands(parent: Command, io: Io): void {
     '<DIR>',
     (actions, out, path, flags) => actions.inspectLog(out, io.stderr, path, flags),
   )
-    .addOption(plainFlag('--from <INDEX>', 'the first entry', integerParser(1)))
-    .addOption(plainFlag('--to <INDEX>', 'the last entry', integerParser(1)))
-    .addOption(plainFlag('--keys', 'also print the keys that each entry writes or deletes'));
+    .addOption(flagWithoutEnv('--from <INDEX>', 'the first entry', integerParser(1)))
+    .addOption(flagWithoutEnv('--to <INDEX>', 'the last entry', integerParser(1)))
+    .addOption(flagWithoutEnv('--keys', 'also print the keys that each entry writes or deletes'));
 
   add(
     'state',
@@ -57,7 +57,7 @@ export function addInspectCommands(parent: Command, io: Io): void {
     '<DIR|FILE>',
     (actions, out, path, flags) => actions.inspectState(out, io.stderr, path, flags),
   ).addOption(
-    plainFlag(
+    flagWithoutEnv(
       '--uncommitted',
       'include the uncommitted rest of the log, which the cluster may have discarded',
     ),

@@ -15,7 +15,7 @@ import {
   MAX_NODE_RECORDS,
   QuorateError,
 } from '../../server/cli-exports.ts';
-import { bytesToCell, bytesToJson } from '../terminal/bytes-text.ts';
+import { bytesToPrintableText, bytesToJson } from '../terminal/bytes-text.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 
 export interface PutFlags {
@@ -140,7 +140,7 @@ function toEntryRow(entry: Entry): OutputRow {
   return {
     json: toEntryJson(entry),
     raw: Buffer.concat([key, Buffer.from('\t'), entry.value]),
-    cells: [bytesToCell(key), bytesToCell(entry.value), revision, version],
+    cells: [bytesToPrintableText(key), bytesToPrintableText(entry.value), revision, version],
   };
 }
 
@@ -153,7 +153,7 @@ function toKeyRow(entry: Entry): OutputRow {
   return {
     json: { key: bytesToJson(entry.keyBytes), ...entryMetadata(entry) },
     raw: entry.keyBytes,
-    cells: [bytesToCell(entry.keyBytes), revision, version],
+    cells: [bytesToPrintableText(entry.keyBytes), revision, version],
   };
 }
 
@@ -210,5 +210,5 @@ function entryMetadata({ createRevision, modRevision, version, lease }: Entry): 
 }
 
 function keyNotFoundError(key: string): QuorateError {
-  return new QuorateError('NOT_FOUND', `there is no key "${bytesToCell(Buffer.from(key))}"`);
+  return new QuorateError('NOT_FOUND', `there is no key "${bytesToPrintableText(Buffer.from(key))}"`);
 }

@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import type { LockToken } from '../../client/index.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
 import {
-  plainFlag,
+  flagWithoutEnv,
   parseDuration,
   envFlag,
   choiceParser,
@@ -24,20 +24,24 @@ export function addPutCommand(parent: Command, run: RunWithClient): Command {
     .description('Write a key. Without VALUE, the value is read from standard input, byte for byte.')
     .argument('<KEY>', '', utf8Parser('key'))
     .argument('[VALUE]', '', utf8Parser('value'))
-    .addOption(plainFlag('--if-absent', 'only if the key does not exist (otherwise exit code 4)'))
-    .addOption(plainFlag('--if-present', 'only if the key exists'))
+    .addOption(flagWithoutEnv('--if-absent', 'only if the key does not exist (otherwise exit code 4)'))
+    .addOption(flagWithoutEnv('--if-present', 'only if the key exists'))
     .addOption(
-      plainFlag('--if-revision <N>', 'only if the key was last modified at revision N', integerParser(1)),
+      flagWithoutEnv(
+        '--if-revision <N>',
+        'only if the key was last modified at revision N',
+        integerParser(1),
+      ),
     )
     .addOption(
-      plainFlag(
+      flagWithoutEnv(
         '--if-version <N>',
         'only if the key has this version: the number of writes since it was created',
         integerParser(1),
       ),
     )
-    .addOption(plainFlag('--lease <ID>', 'delete the key when this lease ends', parseLeaseId))
-    .addOption(plainFlag('--keep-lease', 'keep the lease of the key, if it has one'))
+    .addOption(flagWithoutEnv('--lease <ID>', 'delete the key when this lease ends', parseLeaseId))
+    .addOption(flagWithoutEnv('--keep-lease', 'keep the lease of the key, if it has one'))
     .addOption(fenceFlag())
     .addHelpText('after', PUT_EXAMPLES)
     .action(async (key: string, value: string | undefined, flags: PutFlags, command: Command) => {
@@ -79,11 +83,17 @@ export function addDeleteCommand(parent: Command, run: RunWithClient): Command {
       'Delete a key, or all keys that begin with a prefix. Prints the number of deleted keys; 0 is not an error.',
     )
     .argument('[KEY]', '', utf8Parser('key'))
-    .addOption(plainFlag('--prefix <PREFIX>', 'delete every key that begins with it', utf8Parser('prefix')))
     .addOption(
-      plainFlag('--if-revision <N>', 'only if the key was last modified at revision N', integerParser(1)),
+      flagWithoutEnv('--prefix <PREFIX>', 'delete every key that begins with it', utf8Parser('prefix')),
     )
-    .addOption(plainFlag('--yes', 'allow the empty prefix, which deletes all keys'))
+    .addOption(
+      flagWithoutEnv(
+        '--if-revision <N>',
+        'only if the key was last modified at revision N',
+        integerParser(1),
+      ),
+    )
+    .addOption(flagWithoutEnv('--yes', 'allow the empty prefix, which deletes all keys'))
     .addOption(fenceFlag())
     .addHelpText('after', DELETE_EXAMPLES)
     .action(async (key: string | undefined, flags: DeleteFlags, command: Command) => {
@@ -135,28 +145,28 @@ export function addScanCommand(parent: Command, run: RunWithClient): Command {
     .addOption(envFlag('--keys-only', 'without the values'))
     .addOption(ignoreEnvIf(envFlag('--count', 'only the number of keys'), ({ limit }) => limit !== undefined))
     .addOption(
-      plainFlag(
+      flagWithoutEnv(
         '--min-mod-revision <N>',
         'only keys last modified at this revision or later',
         integerParser(1),
       ),
     )
     .addOption(
-      plainFlag(
+      flagWithoutEnv(
         '--max-mod-revision <N>',
         'only keys last modified at this revision or earlier',
         integerParser(1),
       ),
     )
     .addOption(
-      plainFlag(
+      flagWithoutEnv(
         '--min-create-revision <N>',
         'only keys that were created at this revision or later',
         integerParser(1),
       ),
     )
     .addOption(
-      plainFlag(
+      flagWithoutEnv(
         '--max-create-revision <N>',
         'only keys that were created at this revision or earlier',
         integerParser(1),
@@ -211,7 +221,7 @@ function addReadFlags(command: Command): Command {
     .addOption(ignoreEnvIf(level, (typed) => typed['maxStaleness'] !== undefined))
     .addOption(ignoreEnvIf(bound, (typed) => typed['level'] !== undefined && typed['level'] !== 'bounded'))
     .addOption(envFlag('--min-revision <N>', 'read a state at this revision or later', integerParser(1)))
-    .addOption(plainFlag('--revision <N>', 'read the state at this revision', integerParser(1)));
+    .addOption(flagWithoutEnv('--revision <N>', 'read the state at this revision', integerParser(1)));
 }
 
 function parseInt64(text: string): bigint {

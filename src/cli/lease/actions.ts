@@ -2,10 +2,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Db, LeaseState } from '../../client/index.ts';
 import { keyBytes } from '../../client/arguments/keys.ts';
-import { RENEWALS_PER_TTL } from '../../client/engine/rules/timing.ts';
+import { RENEWALS_PER_TTL } from '../../client/engine/rules/timeouts-and-limits.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
-import { bytesToCell, bytesToJson } from '../terminal/bytes-text.ts';
-import { removeInBatches, filterByPrincipal } from '../terminal/principal-rows.ts';
+import { bytesToPrintableText, bytesToJson } from '../terminal/bytes-text.ts';
+import { removeInBatches, filterByPrincipal } from '../terminal/filter-and-remove.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 import type { CommandContext } from '../command/context.ts';
 
@@ -119,7 +119,7 @@ export async function printLease(db: Db, out: Output, id: bigint): Promise<void>
     {
       json: { ...json, keys: keys.map(bytesToJson) },
       raw,
-      cells: [...cells, keys.map(bytesToCell).join(' ')],
+      cells: [...cells, keys.map(bytesToPrintableText).join(' ')],
     },
     [...COLUMNS, 'KEY NAMES'],
   );
@@ -137,7 +137,7 @@ function toLeaseRow({
     raw: id.toString(),
     cells: [
       id.toString(),
-      bytesToCell(Buffer.from(principal)),
+      bytesToPrintableText(Buffer.from(principal)),
       `${ttlMs} ms`,
       `${remainingMs} ms`,
       String(keyCount),

@@ -2,7 +2,7 @@
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import { principalFlag, type PrincipalFlag, selectItemOrPrincipal } from '../command/principal-flag.ts';
-import { plainFlag } from '../command/flags.ts';
+import { flagWithoutEnv } from '../command/flags.ts';
 import type { RunWithClient } from '../command/context.ts';
 
 const MIN_TTL_MS = 100;
@@ -21,7 +21,9 @@ export function addLeaseCommands(parent: Command, run: RunWithClient): readonly 
       .command('grant')
       .summary('make a lease, and print its id')
       .argument('<TIME>', 'time to live, such as 30s, 500ms, 5m or 1h', parseTtl)
-      .addOption(plainFlag('--id <ID>', 'id of the lease; by default the cluster chooses one', parseLeaseId))
+      .addOption(
+        flagWithoutEnv('--id <ID>', 'id of the lease; by default the cluster chooses one', parseLeaseId),
+      )
       .action(async (ttlMs: number, { id }: { readonly id?: bigint }, command: Command) => {
         await run(
           command,
@@ -44,7 +46,7 @@ export function addLeaseCommands(parent: Command, run: RunWithClient): readonly 
           'renewal. A failed renewal is retried, because leases do not expire while the cluster is unavailable.',
       )
       .argument('<ID>', '', parseLeaseId)
-      .addOption(plainFlag('--once', 'renew it once and exit'))
+      .addOption(flagWithoutEnv('--once', 'renew it once and exit'))
       .action(async (id: bigint, { once = false }: { readonly once?: boolean }, command: Command) => {
         await run(command, async (session) => {
           const { keepAlive, renewLease } = await loadActions();

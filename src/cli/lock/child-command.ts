@@ -18,7 +18,8 @@ const KILL_AFTER_MS = 5_000;
 const POLL_MS = { first: 5, last: 500 } as const;
 
 /**
- * Starts the command, which is killed after `killInMs` unless `killIn` moves that time. Rejects with INVALID_ARGUMENT
+ * Starts the command, which is killed after `killInMs` unless `setKillDeadline` moves that time. Rejects with
+ * INVALID_ARGUMENT
  * if it cannot be started.
  */
 export async function startCommand(
@@ -30,10 +31,10 @@ export async function startCommand(
   const { detached } = group;
   const startedAtMs = performance.now();
   const watchdog = new Watchdog(group.mark);
-  watchdog.killIn(killInMs - (performance.now() - startedAtMs));
+  watchdog.setKillDeadline(killInMs - (performance.now() - startedAtMs));
   try {
     const child = spawn(file, args, { stdio: 'inherit', env: { ...env, ...group.env }, detached });
-    if (child.pid !== undefined) watchdog.watch(group.target(child.pid));
+    if (child.pid !== undefined) watchdog.setKillTarget(group.killTargetPid(child.pid));
     const command = new ChildCommand(child, group, watchdog);
     await once(child, 'spawn');
     return command;
@@ -71,12 +72,12 @@ export class ChildCommand implements Disposable {
   }
 
   /** Sends a signal to the command only, not to the processes that it started. */
-  signal(signal: NodeJS.Signals): void {
-    this.#child.kill(signal);
+  signalChildOnly(signalChildOnly: NodeJS.Signals): void {
+    this.#child.kill(signalChildOnly);
   }
 
-  signalAll(signal: NodeJS.Signals): void {
-    this.#group.signal(this.#child, signal);
+  signalAll(signalChildOnly: NodeJS.Signals): void {
+    this.#group.signal(this.#child, signalChildOnly);
   }
 
   /**
@@ -85,26 +86,26 @@ export class ChildCommand implements Disposable {
    */
   noteStopRequest(): void {
     this.#isStopRequested = true;
-    if (this.#hasExited) this.#killSoon();
+    if (this.#hasExited) this.#killAfterGracePeriod();
   }
 
   /** Sends SIGTERM to all processes, and SIGKILL after `KILL_AFTER_MS`. Called when the lock is revoked. */
-  end(): void {
+  terminateThenKill(): void {
     this.signalAll('SIGTERM');
-    this.#killSoon();
+    this.#killAfterGracePeriod();
   }
 
   /**
    * Makes the watchdog kill all processes after this time, even if this process is paused. Replaces the time before.
    */
-  killIn(delayMs: number): void {
-    this.#watchdog.killIn(delayMs);
+  setKillDeadline(delayMs: number): void {
+    this.#watchdog.setKillDeadline(delayMs);
   }
 
   /** Resolves with the command's exit code when all of its processes have ended. */
   async waitForExit(): Promise<number> {
     await this.#exited;
-    if (this.#isStopRequested) this.#killSoon();
+    if (this.#isStopRequested) this.#killAfterGracePeriod();
     for (let ms: number = POLL_MS.first; this.#group.isAlive(this.#child); ms *= 2) {
       await pause(Math.min(ms, POLL_MS.last));
     }
@@ -116,7 +117,7 @@ export class ChildCommand implements Disposable {
     return this.#child.exitCode !== null || this.#child.signalCode !== null;
   }
 
-  #killSoon(): void {
+  #killAfterGracePeriod(): void {
     this.#killing ??= setTimeout(this.#killNow, KILL_AFTER_MS);
   }
 

@@ -21,13 +21,13 @@ export interface ProcessGroup {
   /** Whether any process of the command is still running. */
   isAlive(command: ChildProcess): boolean;
   /** Returns the argument for `kill`: the process group if there is one, otherwise only the command's own process. */
-  target(pid: number): number;
+  killTargetPid(pid: number): number;
   readonly mark: ProcessMarker;
 }
 
 export function createProcessGroup(hasTerminal: boolean): ProcessGroup {
   const mark = randomUUID();
-  if (hasTerminal || process.platform === 'win32') return createMarkedGroup(mark);
+  if (hasTerminal || process.platform === 'win32') return createEnvMarkedGroup(mark);
   return {
     ...DETACHED_GROUP,
     env: { [MARKER_VARIABLE]: mark },
@@ -50,12 +50,12 @@ const DETACHED_GROUP: Omit<ProcessGroup, 'env' | 'mark'> = {
     const isLinux = readProcessInfo(process.pid) !== null;
     return isLinux ? listRunningProcesses().some(({ session }) => session === pid) : trySignal(-pid, 0);
   },
-  target: (pid) => -pid,
+  killTargetPid: (pid) => -pid,
 };
 
 const MARKER_VARIABLE = 'QUORATE_PROCESS_GROUP';
 
-function createMarkedGroup(mark: string): ProcessGroup {
+function createEnvMarkedGroup(mark: string): ProcessGroup {
   const session = readProcessInfo(process.pid)?.session;
   // Count only processes in this Unix session. A process that has left the session is a daemon and should keep running.
   const members = (): readonly number[] =>
@@ -70,7 +70,7 @@ function createMarkedGroup(mark: string): ProcessGroup {
       for (const pid of members()) if (pid !== command.pid) trySignal(pid, signal);
     },
     isAlive: () => members().length > 0,
-    target: (pid) => pid,
+    killTargetPid: (pid) => pid,
     mark: { variable: `${MARKER_VARIABLE}=${mark}`, session: session ?? null },
   };
 }

@@ -10,16 +10,16 @@ import { waitQueuePrefixText, sequentialKeyText } from '../../client/coordinatio
 import { connect } from '../../client/index.ts';
 import type { Db, LockHandle } from '../../client/index.ts';
 import { DEFAULT_ENDPOINTS, QuorateError } from '../../server/cli-exports.ts';
-import { withCliHint, toQuorateError, withHint } from '../terminal/format-error.ts';
+import { withCliUnavailableHint, toQuorateError, withHint } from '../terminal/format-error.ts';
 import { applyEnvVariables } from '../command/flags.ts';
-import { LeaseDeadline, timeToKill } from './lease-deadline.ts';
+import { LeaseExpiryKiller, msUntilSigkill } from './lease-expiry-killer.ts';
 import { startCommand } from './child-command.ts';
 import { SignalRelay } from './signal-relay.ts';
 import type { Io } from '../terminal/io.ts';
 import { credentialsOf } from '../cluster/http-request.ts';
 import type { ConnectionSettings } from '../cluster/http-request.ts';
 import { writeRejectionReason } from '../../health/diagnose.ts';
-import { fetchClusterReport } from '../cluster/status.ts';
+import { fetchClusterReport } from '../cluster/fetch-status.ts';
 
 interface LockFlags extends Partial<ConnectionSettings> {
   readonly ttl?: number;
@@ -35,7 +35,9 @@ interface LockRequest {
   readonly line: readonly string[];
 }
 
-/** The command survives an outage of a third of this, and has about 5 s to exit after SIGTERM (lease-deadline.ts). */
+/**
+ * The command survives an outage of a third of this, and has about 5 s to exit after SIGTERM (lease-expiry-killer.ts).
+ */
 const TTL_MS = 20_000;
 
 /** Returns the exit code of the command. */
@@ -64,15 +66,15 @@ export async function runUnderLock(command: Command, io: Io, request: LockReques
     };
     using running = await startCommand(request.line, env, {
       hasTerminal,
-      killInMs: timeToKill(held, flags.ttl),
+      killInMs: msUntilSigkill(held, flags.ttl),
     });
-    using deadline = new LeaseDeadline(held, flags.ttl, running);
+    using deadline = new LeaseExpiryKiller(held, flags.ttl, running);
     signals.relayTo(running);
     const code = await running.waitForExit();
     if (deadline.hasPassed) throw lockLostError(held.lost);
     return code;
   } catch (error) {
-    if (!signals.interrupt.aborted) throw withCliHint(error);
+    if (!signals.interrupt.aborted) throw withCliUnavailableHint(error);
     throw new QuorateError('ABORTED', 'interrupted', { outcome: 'not-applied', cause: error });
   } finally {
     await db?.close();
@@ -126,12 +128,16 @@ class WriteOutageNotice implements Disposable {
   readonly #over = new AbortController();
 
   constructor(stderr: Writable, what: string, connection: ConnectionSettings) {
-    // Ignore the rejection: `#watch` rejects with an abort error when this object is disposed of.
-    this.#watch(stderr, what, connection).catch(() => {});
+    // Ignore the rejection: `#pollUntilOutagePrinted` rejects with an abort error when this object is disposed of.
+    this.#pollUntilOutagePrinted(stderr, what, connection).catch(() => {});
   }
 
   /** Polls the cluster until it refuses writes, prints the reason once, and returns. */
-  async #watch(stderr: Writable, what: string, connection: ConnectionSettings): Promise<void> {
+  async #pollUntilOutagePrinted(
+    stderr: Writable,
+    what: string,
+    connection: ConnectionSettings,
+  ): Promise<void> {
     const { signal } = this.#over;
     for await (const _ of setInterval(POLL_INTERVAL_MS, undefined, { signal })) {
       const why = await fetchWriteOutageReason(connection);

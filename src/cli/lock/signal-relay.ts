@@ -28,7 +28,7 @@ export class SignalRelay implements Disposable {
   #command: ChildCommand | null = null;
   readonly #listener = (signal: NodeJS.Signals): void => {
     const command = this.#command;
-    if (signal === 'SIGTSTP') this.#pause();
+    if (signal === 'SIGTSTP') this.#suspendChildAndSelf();
     else if (signal === 'SIGCONT') command?.signalAll(signal);
     else if (command !== null) this.#relay(command, signal);
     else if (STOP_SIGNALS.has(signal)) this.#interrupt.abort();
@@ -49,12 +49,12 @@ export class SignalRelay implements Disposable {
   }
 
   #relay(command: ChildCommand, signal: NodeJS.Signals): void {
-    if (!STOP_SIGNALS.has(signal)) return command.signal(signal);
+    if (!STOP_SIGNALS.has(signal)) return command.signalChildOnly(signal);
     if (!this.#hasTerminal || !KEYBOARD_SIGNALS.has(signal)) command.signalAll(signal);
     command.noteStopRequest();
   }
 
-  #pause(): void {
+  #suspendChildAndSelf(): void {
     this.#command?.signalAll('SIGSTOP');
     process.kill(process.pid, 'SIGSTOP');
   }

@@ -59,7 +59,10 @@ require('node:readline').createInterface({ input: process.stdin }).on('close', k
 export class Watchdog implements Disposable {
   readonly #child: ChildProcess;
 
-  /** Starts the watchdog process. Call `killIn` before spawning the command, and `watch` right after spawning. */
+  /**
+   * Starts the watchdog process. Call `setKillDeadline` before spawning the command, and `setKillTarget` right after
+   * spawning.
+   */
   constructor(mark: ProcessMarker) {
     this.#child = spawn(process.execPath, ['--eval', PROGRAM], {
       stdio: ['pipe', 'ignore', 'ignore'],
@@ -73,12 +76,12 @@ export class Watchdog implements Disposable {
   }
 
   /** `target` is the process id to kill, or the negated id of the command's own session and process group. */
-  watch(target: number): void {
+  setKillTarget(target: number): void {
     this.#send({ target });
   }
 
   /** Kills the command after this time, unless this method is called again before. */
-  killIn(delayMs: number): void {
+  setKillDeadline(delayMs: number): void {
     this.#send({
       monotonicMs: Number(process.hrtime.bigint()) / 1e6 + delayMs,
       wallMs: Date.now() + delayMs,

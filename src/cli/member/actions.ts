@@ -1,9 +1,9 @@
 /** The actions of `member …`: ask the leader for a change, and watch until it is complete. */
 import { setTimeout as wait } from 'node:timers/promises';
 import * as v from 'valibot';
-import type { MemberChange } from '../../server/cluster/changes.ts';
-import { formatEndpoint, isSecure, parseEndpoints, QuorateError } from '../../server/cli-exports.ts';
-import { fetchClusterReport, fetchBody } from '../cluster/status.ts';
+import type { MemberChange } from '../../server/cluster/membership-plans.ts';
+import { formatEndpoint, hasTlsScheme, parseEndpoints, QuorateError } from '../../server/cli-exports.ts';
+import { fetchClusterReport, fetchResponseBody } from '../cluster/fetch-status.ts';
 import { memberSchema } from '../../health/status.ts';
 import { currentMembers } from '../../health/report.ts';
 import type { ClusterReport } from '../../health/report.ts';
@@ -62,7 +62,12 @@ async function fetchCommittedMembers(
     voters.find(({ id }) => id === report.leader) ??
     voters[0] ??
     report.nodes.find(({ status }) => status !== null);
-  const body = await fetchBody(connection, node?.client ?? '', '/v1/members', AbortSignal.timeout(timeoutMs));
+  const body = await fetchResponseBody(
+    connection,
+    node?.client ?? '',
+    '/v1/members',
+    AbortSignal.timeout(timeoutMs),
+  );
   return v.parse(listSchema, JSON.parse(body));
 }
 
@@ -107,7 +112,7 @@ export async function changeMembers(
   for (;;) {
     try {
       const report = await fetchClusterReport(known, Math.min(timeoutMs, NODE_TIMEOUT_MS));
-      known = { ...connection, endpoints: endpointsOf(connection, report) };
+      known = { ...connection, endpoints: urlWithReachableNodes(connection, report) };
       const members = currentMembers(report);
       const isHere = members.some(({ id }) => id === change.id);
       const voters = members.filter(({ role }) => role === 'voter').length;
@@ -118,7 +123,7 @@ export async function changeMembers(
         return await printChangeResult(out, members, change);
       }
       if (acceptedAt !== null && change.type === 'add' && !isHere && Date.now() - acceptedAt > JOIN_WAIT_MS)
-        return await printInvitation(out, members, change.id);
+        return await printJoinInstructions(out, members, change.id);
       await requestMemberChange(known, requireLeader(report).client, change, timeoutMs);
       if (acceptedAt === null && change.type === 'add' && !isChangeComplete(members, change))
         printNotice(JOINING_NOTICE.replaceAll('ID', change.id));
@@ -143,7 +148,7 @@ async function requestMemberChange(
   timeoutMs: number,
 ): Promise<void> {
   const path = `/v1/members?${type}=${encodeURIComponent(id)}`;
-  await fetchBody(connection, leader, path, AbortSignal.timeout(timeoutMs), 'POST');
+  await fetchResponseBody(connection, leader, path, AbortSignal.timeout(timeoutMs), 'POST');
 }
 
 /**
@@ -169,10 +174,10 @@ function faultToleranceWarning(voters: number): string {
  * Returns a cluster URL that lists the user's endpoints and all nodes that have answered. The user's endpoints alone
  * are not enough, because they may name only the node that is being removed.
  */
-function endpointsOf({ endpoints }: ConnectionSettings, { nodes }: ClusterReport): string {
+function urlWithReachableNodes({ endpoints }: ConnectionSettings, { nodes }: ClusterReport): string {
   const given = parseEndpoints(endpoints).map(formatEndpoint);
   const found = nodes.flatMap(({ client, status }) => (status === null ? [] : [client]));
-  return `${isSecure(endpoints) ? 'quorates' : 'quorate'}://${[...new Set([...given, ...found])].join()}`;
+  return `${hasTlsScheme(endpoints) ? 'quorates' : 'quorate'}://${[...new Set([...given, ...found])].join()}`;
 }
 
 function unreachableMemberError({ id, peer, role }: StatusMember): QuorateError {
@@ -204,7 +209,11 @@ async function printChangeResult(
   });
 }
 
-async function printInvitation(out: Output, members: readonly StatusMember[], id: string): Promise<void> {
+async function printJoinInstructions(
+  out: Output,
+  members: readonly StatusMember[],
+  id: string,
+): Promise<void> {
   const ids = members.map((member) => member.id);
   const sentence = `${id} can join now: start it like any other node, with itself and some of the members in its --peers`;
   await out.printOne({ json: { id, members: ids }, raw: ids.join(','), cells: [sentence] });

@@ -1,8 +1,8 @@
 /** The actions of the `session` commands. */
 import type { Db, SessionState } from '../../client/index.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
-import { bytesToCell } from '../terminal/bytes-text.ts';
-import { removeInBatches, filterByPrincipal } from '../terminal/principal-rows.ts';
+import { bytesToPrintableText } from '../terminal/bytes-text.ts';
+import { removeInBatches, filterByPrincipal } from '../terminal/filter-and-remove.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 
 const COLUMNS = ['SESSION', 'PRINCIPAL', 'TTL', 'REMAINING', 'RESPONSES', 'BYTES'];
@@ -21,7 +21,7 @@ async function* toSessionRows(sessions: AsyncIterable<SessionState>): AsyncGener
       raw,
       cells: [
         raw,
-        bytesToCell(Buffer.from(principal)),
+        bytesToPrintableText(Buffer.from(principal)),
         ...times,
         String(responseCount),
         String(responseBytes),

@@ -2,7 +2,7 @@ import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import { addOutputFlag } from '../command/client-flags.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
-import { applyEnvVariables, plainFlag, choiceParser, integerParser } from '../command/flags.ts';
+import { applyEnvVariables, flagWithoutEnv, choiceParser, integerParser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { SimFlags } from './flags.ts';
 
@@ -20,24 +20,24 @@ export function addSimCommand(parent: Command, io: Io, setExitCode: (code: ExitC
         'determines the cluster size, timing and faults, and always produces the same run. Each run is checked ' +
         'against invariants of Raft and of the results that clients see. Writes no files and opens no ports.',
     )
-    .addOption(plainFlag('--seed <N>', 'the first seed; default: random', integerParser(0, MAX_SEED)))
+    .addOption(flagWithoutEnv('--seed <N>', 'the first seed; default: random', integerParser(0, MAX_SEED)))
     .addOption(
-      plainFlag(
+      flagWithoutEnv(
         '--seeds <N>',
         'number of consecutive seeds to run; default: unlimited with --until, 1 with --seed, else 10',
         integerParser(1, MAX_SEEDS),
       ),
     )
-    .addOption(plainFlag('--minutes <M>', 'simulated minutes of each seed; default 2', parseMinutes))
+    .addOption(flagWithoutEnv('--minutes <M>', 'simulated minutes of each seed; default 2', parseMinutes))
     .addOption(
-      plainFlag(
+      flagWithoutEnv(
         '--nodes <N>',
         'nodes that found the cluster: 1, 3 or 5; default: chosen by the seed',
         parseClusterSize,
       ),
     )
     .addOption(
-      plainFlag(
+      flagWithoutEnv(
         '--load <LOAD>',
         'full: about 50 operations per second; light: fewer, for long runs; heavy: adds requests with 100 keys, ' +
           'clients that do not read their responses, and nearly full disks; default full',
@@ -45,66 +45,66 @@ export function addSimCommand(parent: Command, io: Io, setExitCode: (code: ExitC
       ),
     )
     .addOption(
-      plainFlag(
+      flagWithoutEnv(
         '--snapshots <WHEN>',
         'whether nodes take snapshots and compact their logs: often or never; default often',
         choiceParser('often', 'never'),
       ),
     )
     .addOption(
-      plainFlag(
+      flagWithoutEnv(
         '--reads <LEVELS>',
         'read levels: plain (linearizable and local) or every (also bounded); default: chosen by the seed',
         choiceParser('every', 'plain'),
       ),
     )
     .addOption(
-      plainFlag(
+      flagWithoutEnv(
         '--watches <WHEN>',
         'whether some clients use watches: often or never; default: same as --snapshots',
         choiceParser('often', 'never'),
       ),
     )
     .addOption(
-      plainFlag(
+      flagWithoutEnv(
         '--locks <WHEN>',
         'whether some clients take a lock and write with its token: often or never; default: same as --watches',
         choiceParser('often', 'never'),
       ),
     )
     .addOption(
-      plainFlag(
+      flagWithoutEnv(
         '--extras <WHEN>',
         'whether to include newer kinds of faults: often, or never to replay older seeds; default: same as --locks',
         choiceParser('often', 'never'),
       ),
     )
     .addOption(
-      plainFlag(
+      flagWithoutEnv(
         '--protocols <WHICH>',
         'all adds clients of the HTTP and etcd APIs; default websocket',
         choiceParser('all', 'websocket'),
       ),
     )
-    .addOption(plainFlag('--faults <KINDS>', 'comma-separated kinds of faults; default all', parseList))
+    .addOption(flagWithoutEnv('--faults <KINDS>', 'comma-separated kinds of faults; default all', parseList))
     .addOption(
-      plainFlag(
+      flagWithoutEnv(
         '--only <INDEXES>',
         'inject only these faults of the seed: numbers like 3,9, or none',
         parseFaultIndexes,
       ),
     )
     .addOption(
-      plainFlag(
+      flagWithoutEnv(
         '--until <TIME>',
         'stop starting seeds after this much real time: 90s, 10m, 2h',
         parseWallTime,
       ),
     )
-    .addOption(plainFlag('--twice', 'run every seed twice, and check that the runs are identical'))
-    .addOption(plainFlag('--fail-fast', 'stop at the first seed that violates an invariant'))
-    .addOption(plainFlag('--trace', 'print the events of every run on standard error'))
-    .addOption(plainFlag('--profile', 'report where CPU time is spent'));
+    .addOption(flagWithoutEnv('--twice', 'run every seed twice, and check that the runs are identical'))
+    .addOption(flagWithoutEnv('--fail-fast', 'stop at the first seed that violates an invariant'))
+    .addOption(flagWithoutEnv('--trace', 'print the events of every run on standard error'))
+    .addOption(flagWithoutEnv('--profile', 'report where CPU time is spent'));
   return addOutputFlag(command)
     .addHelpText('after', SIM_HELP)
     .action(async () => {

@@ -3,16 +3,16 @@ import { QuorateError } from '../../server/cli-exports.ts';
 import { FAULT_KINDS } from '../../sim/index.ts';
 import type { FaultKind } from '../../sim/index.ts';
 
-export function faultName(kind: string): string {
+export function toCliFaultName(kind: string): string {
   return kind.replaceAll(' ', '-');
 }
 
 export function parseFaultKinds(names: readonly string[]): readonly FaultKind[] {
   return names.map((name) => {
-    const kind = FAULT_KINDS.find((each) => faultName(each) === faultName(name));
+    const kind = FAULT_KINDS.find((each) => toCliFaultName(each) === toCliFaultName(name));
     if (kind !== undefined) return kind;
     throw new QuorateError('INVALID_ARGUMENT', `there is no fault "${name}"`, {
-      details: { hint: `--faults takes ${FAULT_KINDS.map(faultName).join(', ')}` },
+      details: { hint: `--faults takes ${FAULT_KINDS.map(toCliFaultName).join(', ')}` },
     });
   });
 }

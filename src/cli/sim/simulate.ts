@@ -13,7 +13,7 @@ import type { Output } from '../terminal/output.ts';
 import { StopSignals } from '../terminal/stop-signals.ts';
 import { toViolationJson, formatViolation, minimizeFailure, replayCommand } from './violation-report.ts';
 import { parseFaultKinds } from './fault-names.ts';
-import { CpuProfile } from './profile.ts';
+import { CpuProfile } from './cpu-profile.ts';
 import { ProgressPrinter } from './progress.ts';
 import { toSummaryJson, formatSummary } from './summary.ts';
 import type { SimFlags } from './flags.ts';
@@ -45,7 +45,7 @@ class SeedRunner {
     this.#flags = flags;
     this.#io = io;
     this.#out = createOutput(io, flags.output);
-    this.#options = planOptions(flags);
+    this.#options = toPlanOptions(flags);
     // The default seed is random. It has at most nine digits, so that it is easy to copy and share.
     this.#firstSeed = flags.seed ?? randomInt(1_000_000_000);
     this.#total = seedCount(flags);
@@ -157,7 +157,7 @@ class SeedRunner {
   }
 }
 
-function planOptions(flags: SimFlags): PlanOptions {
+function toPlanOptions(flags: SimFlags): PlanOptions {
   const {
     nodes,
     load,

@@ -1,8 +1,8 @@
 /** Formats the summary that `quorate sim` prints after the last seed. */
 import type { RunTotals } from '../../sim/index.ts';
 import { columnWidths, formatTableRow } from '../terminal/table.ts';
-import { faultName } from './fault-names.ts';
-import type { FolderCpuShare } from './profile.ts';
+import { toCliFaultName } from './fault-names.ts';
+import type { FolderCpuShare } from './cpu-profile.ts';
 
 export interface SimSummary {
   readonly firstSeed: number;
@@ -66,7 +66,7 @@ export function formatSummary(summary: SimSummary): string {
     ['processor time', processorTime],
     ...(tally.runs === 0 ? [] : [speed]),
   ];
-  const faults = sortByCount(tally.faults).map(([kind, count]) => [faultName(kind), String(count)]);
+  const faults = sortByCount(tally.faults).map(([kind, count]) => [toCliFaultName(kind), String(count)]);
   const situations = sortByCount(tally.situations).map(([name, count]) => [name, String(count)]);
   const shares = (cpuShares ?? []).map(({ folder, percent }) => [folder, `${percent.toFixed(1)} %`]);
   return [

@@ -10,7 +10,7 @@ import {
 } from '../../sim/index.ts';
 import type { SimFlags } from './flags.ts';
 import { columnWidths, formatTableRow } from '../terminal/table.ts';
-import { faultName } from './fault-names.ts';
+import { toCliFaultName } from './fault-names.ts';
 
 /** Maximum number of reruns used to find out which faults make a seed fail. Each rerun simulates the whole seed. */
 const MAX_MINIMISE_RUNS = 40;
@@ -183,7 +183,7 @@ function toFaultCells(index: number, { atMs, forMs, spec }: ScheduledFault): rea
     String(index),
     formatSeconds(atMs),
     formatSeconds(forMs),
-    faultName(kind),
+    toCliFaultName(kind),
     typeof target === 'number' ? `n${target + 1}` : (target ?? ''),
     formatFaultDetails(particulars),
   ];

@@ -62,7 +62,7 @@ export async function createSnapshotFile(file: string): Promise<FileHandle> {
 }
 
 /** Writes all pieces to the file and syncs it. Rejects with IO_FAILED, or with the error of `pieces`. */
-export async function writeAll(target: FileHandle, pieces: AsyncIterable<unknown>): Promise<void> {
+export async function writeAllAndSync(target: FileHandle, pieces: AsyncIterable<unknown>): Promise<void> {
   for await (const piece of pieces) {
     if (piece instanceof Uint8Array) await target.writeFile(piece).catch(throwWriteError);
   }

@@ -6,7 +6,7 @@ import { addEndpointsFlag, addOutputFlag, createOutput, readClientFlags } from '
 import type { ClientFlags } from '../command/client-flags.ts';
 import {
   applyEnvVariables,
-  plainFlag,
+  flagWithoutEnv,
   parseDuration,
   parseFilePath,
   envFlag,
@@ -78,20 +78,20 @@ function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible
       ),
     )
     .addOption(
-      plainFlag(
+      flagWithoutEnv(
         '--data <DIR>',
         'read the data directory of a stopped node instead of the cluster, without changing it',
       ).conflicts(['endpoints', 'timeout', 'every']),
     )
     .addOption(
-      plainFlag(
+      flagWithoutEnv(
         '--every <TIME>',
         'keep running, and save a snapshot at this interval, such as 30m, 6h or 1d; FILE is then a folder',
         parseInterval,
       ),
     )
     .addOption(
-      plainFlag(
+      flagWithoutEnv(
         '--keep <COUNT>',
         `with --every: how many snapshots to keep; default ${DEFAULT_KEEP}`,
         integerParser(1),
@@ -149,10 +149,10 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
     .requiredOption('--peers <ID=HOST:PORT,…>', 'all members of the new cluster, as for quorate start')
     .requiredOption('--output <DIR>', 'parent folder: DIR/n1, DIR/n2, …', parseFilePath)
     .addOption(
-      plainFlag('--cluster <NAME>', 'name of the new cluster, as for quorate start').default('restored'),
+      flagWithoutEnv('--cluster <NAME>', 'name of the new cluster, as for quorate start').default('restored'),
     )
     .addOption(
-      plainFlag(
+      flagWithoutEnv(
         '--bump-revision <N>',
         "begin at least N revisions above the snapshot; needed only if the clock gives no revision above the snapshot's",
         integerParser(1),

@@ -4,7 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import { QuorateError } from '../../server/cli-exports.ts';
 import { sendHttpRequest, readErrorResponse } from '../cluster/http-request.ts';
 import type { ConnectionSettings } from '../cluster/http-request.ts';
-import { writeAll } from './atomic-save.ts';
+import { writeAllAndSync } from './atomic-save.ts';
 
 /**
  * Minimum idle timeout of the download. While a node prepares the snapshot, it sends only one keep-alive byte per
@@ -33,7 +33,7 @@ export async function downloadSnapshot(
   try {
     const response = await requestSnapshot(connection, client, timeoutMs, interrupt);
     if (response.statusCode !== 200) throw await readErrorResponse(response, { hint: OLD_VERSION_HINT });
-    await writeAll(target, response);
+    await writeAllAndSync(target, response);
   } catch (cause) {
     if (QuorateError.is(cause) || interrupt.aborted) throw cause;
     const why = cause instanceof Error ? cause.message : String(cause);

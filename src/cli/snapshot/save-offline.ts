@@ -14,7 +14,7 @@ import { QuorateError } from '../../server/cli-exports.ts';
 import type { ErrorCode } from '../../server/cli-exports.ts';
 import { withHint } from '../terminal/format-error.ts';
 import type { Output } from '../terminal/output.ts';
-import { createSnapshotFile, invalidTargetError, saveAtomically, writeAll } from './atomic-save.ts';
+import { createSnapshotFile, invalidTargetError, saveAtomically, writeAllAndSync } from './atomic-save.ts';
 import type { StateOptions } from '../../server/snapshots/chunks.ts';
 
 export interface OfflineSaveOptions {
@@ -34,10 +34,10 @@ export async function saveFromDataDirectory(
     if (await isInsideFolder(data, beside))
       throw invalidTargetError(file, `it is in ${data}, which this command must not change`);
     description = await withScratchFile(path.dirname(beside), async (options) => {
-      const copy = await readDataDirectory(data, options, interrupt);
+      const copy = await salvageDataDirectory(data, options, interrupt);
       try {
         await using target = await createSnapshotFile(beside);
-        await writeAll(target, stopOnAbort(encodeStateAsBackup(copy.machine, copy.origin), interrupt));
+        await writeAllAndSync(target, stopOnAbort(encodeStateAsBackup(copy.machine, copy.origin), interrupt));
         return describeContents(copy);
       } finally {
         copy.machine.close();
@@ -47,7 +47,7 @@ export async function saveFromDataDirectory(
   stderr.write(description);
 }
 
-async function readDataDirectory(
+async function salvageDataDirectory(
   data: string,
   options: StateOptions,
   interrupt: AbortSignal,

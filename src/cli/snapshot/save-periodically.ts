@@ -7,7 +7,7 @@ import { formatError, toQuorateError, withHint } from '../terminal/format-error.
 import type { Output } from '../terminal/output.ts';
 import { saveSnapshot } from './save.ts';
 import type { SaveOptions } from './save.ts';
-import { deleteOldSnapshots, newestSnapshotTime, scheduledFileName } from './scheduled-files.ts';
+import { deleteOldSnapshots, newestSnapshotTime, periodicSnapshotName } from './periodic-snapshot-files.ts';
 
 export interface BackupSchedule {
   readonly everyMs: number;
@@ -46,7 +46,7 @@ export async function savePeriodically(
   };
   while (await sleepUnlessAborted(waitMs, interrupt)) {
     const begunAt = Date.now();
-    const name = scheduledFileName(begunAt);
+    const name = periodicSnapshotName(begunAt);
     const started = performance.now();
     try {
       await saveSnapshot(out, { ...options, file: path.join(folder, name) });

@@ -1,6 +1,6 @@
 /** `snapshot save`: downloads a snapshot from one of the nodes. */
 import { QuorateError } from '../../server/cli-exports.ts';
-import { fetchClusterReport } from '../cluster/status.ts';
+import { fetchClusterReport } from '../cluster/fetch-status.ts';
 import type { ClusterReport } from '../../health/report.ts';
 import type { Output } from '../terminal/output.ts';
 import type { ConnectionSettings } from '../cluster/http-request.ts';

@@ -4,10 +4,10 @@ import type { Writable } from 'node:stream';
 import { restoreNewCluster, loadBackupState } from '../../server/backups/new-cluster.ts';
 import type { SnapshotManifest } from '../../server/backups/new-cluster.ts';
 import { WITHOUT_VALUES } from '../../server/inspection/offline-state.ts';
-import { name, peers } from '../../server/config/kinds.ts';
-import { nameOf, QuorateError } from '../../server/cli-exports.ts';
+import { name, peers } from '../../server/config/setting-kinds.ts';
+import { nodeNameOf, QuorateError } from '../../server/cli-exports.ts';
 import { type NamedValues, printNamedValues } from '../terminal/named-values.ts';
-import { parseFlagValue } from '../command/parsing.ts';
+import { parseFlagValue } from '../command/commander-setup.ts';
 
 export async function verifySnapshot(out: Output, file: string): Promise<void> {
   const { machine, manifest } = await loadBackupState(file, WITHOUT_VALUES);
@@ -18,7 +18,7 @@ export async function verifySnapshot(out: Output, file: string): Promise<void> {
 export function manifestFields({ last, membership, ...manifest }: SnapshotManifest): NamedValues {
   const { clusterId, revision, compactRevision, digest, bytes, chunks } = manifest;
   const { index, term } = last;
-  const voters = membership.voters.map(nameOf);
+  const voters = membership.voters.map(nodeNameOf);
   return { clusterId, index, term, revision, compactRevision, digest, voters, bytes, chunks: chunks.length };
 }
 

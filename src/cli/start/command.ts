@@ -4,9 +4,9 @@
 import { Option } from 'commander';
 import type { Command } from 'commander';
 import type { SettingsInput } from '../../server/config/sources.ts';
-import { toFlagName, toEnvName } from '../../server/config/names.ts';
-import { SETTINGS } from '../../server/config/table.ts';
-import type { SettingRow } from '../../server/config/rows.ts';
+import { toFlagName, toEnvName } from '../../server/config/flag-and-env-names.ts';
+import { SETTINGS } from '../../server/config/setting-definitions.ts';
+import type { SettingRow } from '../../server/config/setting-types.ts';
 import { addOutputFlag, createOutput } from '../command/client-flags.ts';
 import type { ClientFlags } from '../command/client-flags.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';

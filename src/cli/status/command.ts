@@ -34,7 +34,7 @@ export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: Ex
         { printStatus },
         { TWO_CLUSTERS_HINT },
       ] = await Promise.all([
-        import('../cluster/status.ts'),
+        import('../cluster/fetch-status.ts'),
         import('../../health/diagnose.ts'),
         import('../cluster/status-table.ts'),
         import('../../health/cluster-identity.ts'),

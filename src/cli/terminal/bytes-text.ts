@@ -1,5 +1,5 @@
 /** Formats keys and values, which may be arbitrary bytes, for terminals and for JSON. */
-import { printable, CONTROL_CHARACTERS } from '../../server/cli-exports.ts';
+import { escapeControlCharacters, CONTROL_CHARACTERS } from '../../server/cli-exports.ts';
 
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
@@ -18,15 +18,15 @@ export function bytesToJson(bytes: Uint8Array): string | { readonly b64: string 
 }
 
 /** Formats bytes for one line of a terminal: control characters are escaped, and invalid UTF-8 is shown as base64. */
-export function bytesToCell(bytes: Uint8Array): string {
+export function bytesToPrintableText(bytes: Uint8Array): string {
   const text = tryDecodeUtf8(bytes);
   if (text === null) return `b64:${Buffer.from(bytes).toString('base64')}`;
-  return printable(text);
+  return escapeControlCharacters(text);
 }
 
 /** Escapes control characters except line breaks. Used for error messages, which may quote text from other clients. */
-export function escapeMultiline(text: string): string {
-  return text.split('\n').map(printable).join('\n');
+export function escapeKeepingNewlines(text: string): string {
+  return text.split('\n').map(escapeControlCharacters).join('\n');
 }
 
 /** Matches an ANSI style sequence, as `colorize` in format-error.ts adds for colours and bold text. */
@@ -36,7 +36,7 @@ const STYLE = new RegExp(`(${String.fromCharCode(0x1b)}\\[\\d+m)`, 'u');
 export function escapeKeepingStyles(text: string): string {
   return text
     .split(STYLE)
-    .map((part) => (STYLE.test(part) ? part : printable(part)))
+    .map((part) => (STYLE.test(part) ? part : escapeControlCharacters(part)))
     .join('');
 }
 

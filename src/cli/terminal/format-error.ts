@@ -1,7 +1,7 @@
 /** Formats errors as readable text or as JSON. */
 import { styleText } from 'node:util';
 import { QuorateError } from '../../server/cli-exports.ts';
-import { toPrintableJson, escapeMultiline } from './bytes-text.ts';
+import { toPrintableJson, escapeKeepingNewlines } from './bytes-text.ts';
 import type { OutputStream } from './io.ts';
 
 /**
@@ -14,10 +14,10 @@ export function formatError(error: QuorateError, json: boolean, color = false, e
     const { hint, ...facts } = details;
     return `${toPrintableJson({ code, message, outcome, retryable, ...facts, hint })}\n`;
   }
-  const lines = [`${colorize(color, 'red', `error[${code}]:`)} ${escapeMultiline(message)}`];
+  const lines = [`${colorize(color, 'red', `error[${code}]:`)} ${escapeKeepingNewlines(message)}`];
   if (outcome === 'unknown' && code !== 'INTERNAL') lines.push('it is unknown whether this took effect');
   const hint = hintOf(error, endpoints);
-  if (hint !== undefined) lines.push(`${colorize(color, 'cyan', 'hint:')} ${escapeMultiline(hint)}`);
+  if (hint !== undefined) lines.push(`${colorize(color, 'cyan', 'hint:')} ${escapeKeepingNewlines(hint)}`);
   return `${lines.join('\n')}\n`;
 }
 
@@ -58,7 +58,7 @@ const HINTS: Partial<Record<QuorateError['code'], string>> = {
 };
 
 /** Replaces the SDK's hint for UNAVAILABLE with one that names the flags of the command line. */
-export function withCliHint(thrown: unknown): unknown {
+export function withCliUnavailableHint(thrown: unknown): unknown {
   if (!QuorateError.is(thrown) || thrown.code !== 'UNAVAILABLE') return thrown;
   const { cause } = thrown;
   const runs = QuorateError.is(cause) && (cause.code === 'NO_QUORUM' || cause.code === 'RECOVERING');

@@ -16,17 +16,17 @@ export function columnWidths(
   lines: readonly (readonly string[])[],
   width = Number.POSITIVE_INFINITY,
 ): number[] {
-  const widths = neededWidths(lines);
+  const widths = untruncatedColumnWidths(lines);
   if (width === Number.POSITIVE_INFINITY) return widths.map((each) => Math.min(each, MAX_PADDED_WIDTH));
   return shrinkToFit(widths, width);
 }
 
 /** Returns the width of a table in which no cell is cut. */
 export function tableWidth(lines: readonly (readonly string[])[]): number {
-  return lineWidth(neededWidths(lines));
+  return lineWidth(untruncatedColumnWidths(lines));
 }
 
-function neededWidths(lines: readonly (readonly string[])[]): number[] {
+function untruncatedColumnWidths(lines: readonly (readonly string[])[]): number[] {
   const widths: number[] = [];
   for (const cells of lines) {
     cells.forEach((cell, column) => {

@@ -1,5 +1,5 @@
 /** Polls the status and metrics of all nodes for `quorate top`, and computes rates from two consecutive polls. */
-import type { Finding } from '../../health/causes.ts';
+import type { Finding } from '../../health/finding-causes.ts';
 import { diagnose } from '../../health/diagnose.ts';
 import {
   type ClusterReport,
@@ -8,7 +8,7 @@ import {
   statusesOf,
   currentVoters,
 } from '../../health/report.ts';
-import { fetchClusterReport, fetchBody } from '../cluster/status.ts';
+import { fetchClusterReport, fetchResponseBody } from '../cluster/fetch-status.ts';
 import type { ConnectionSettings } from '../cluster/http-request.ts';
 import { type NodeCounters, parseCounters, type RequestRates, ratesBetween } from './counters.ts';
 
@@ -43,7 +43,7 @@ async function fetchCounters(
   timeoutMs: number,
 ): Promise<NodeCounters | null> {
   try {
-    const metrics = await fetchBody(connection, client, '/metrics', AbortSignal.timeout(timeoutMs));
+    const metrics = await fetchResponseBody(connection, client, '/metrics', AbortSignal.timeout(timeoutMs));
     return parseCounters(metrics, performance.now());
   } catch {
     // The metrics request failed, so show no metrics for this node. If the node is down, the next refresh shows that.

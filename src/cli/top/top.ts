@@ -8,7 +8,7 @@ import { toQuorateError } from '../terminal/format-error.ts';
 import type { Io, OutputStream } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
 import { StopSignals } from '../terminal/stop-signals.ts';
-import { renderFrame } from './frame.ts';
+import { renderFrame } from './render-frame.ts';
 import { KeyboardInput } from './keyboard.ts';
 import { type ClusterStats, computeClusterStats, type ClusterSample, pollCluster } from './cluster-stats.ts';
 
@@ -41,7 +41,7 @@ export async function runTop(io: Io, out: Output, options: TopOptions): Promise<
     const show = async (stats: ClusterStats): Promise<void> => await printStats(out, stats);
     return await pollUntilStopped(options, { showsFirstPoll: false, show }, stopping.received);
   }
-  const screen = new Screen(io.stdout);
+  const screen = new AlternateScreen(io.stdout);
   const restore = (): void => screen.restore();
   let last: readonly string[] = [];
   const show = (stats: ClusterStats): void => {
@@ -141,7 +141,7 @@ const HOME = '\u001b[H';
 const ERASE_LINE = '\u001b[K';
 const ERASE_BELOW = '\u001b[J';
 
-export class Screen {
+export class AlternateScreen {
   readonly #stream: OutputStream;
   #isActive = false;
 

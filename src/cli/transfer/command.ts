@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { addClientFlags, readClientFlags } from '../command/client-flags.ts';
-import { plainFlag } from '../command/flags.ts';
+import { flagWithoutEnv } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 
 /** Longest wait for one node's status. It is short because a running node answers at once. */
@@ -14,7 +14,7 @@ export function addTransferCommand(parent: Command, io: Io): Command {
         'milliseconds but do not fail. The transfer is refused, and nothing changes, if the target is behind, ' +
         'recovering or unreachable, or if there is no other node.',
     )
-    .addOption(plainFlag('--to <NODE>', 'the new leader; by default the node with the newest log'))
+    .addOption(flagWithoutEnv('--to <NODE>', 'the new leader; by default the node with the newest log'))
     .addHelpText(
       'after',
       '\nExamples:\n  quorate transfer\n  quorate transfer --to n2\n  quorate transfer -o json | jq .leaderlessMs',
@@ -22,7 +22,7 @@ export function addTransferCommand(parent: Command, io: Io): Command {
     .action(async ({ to }: { readonly to?: string }, command: Command) => {
       const { connection, timeoutMs, out } = readClientFlags(command, io);
       const [{ fetchClusterReport }, { transferLeadership }] = await Promise.all([
-        import('../cluster/status.ts'),
+        import('../cluster/fetch-status.ts'),
         import('./transfer.ts'),
       ]);
       const report = await fetchClusterReport(connection, Math.min(timeoutMs, NODE_TIMEOUT_MS));

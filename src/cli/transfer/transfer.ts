@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import { QuorateError } from '../../server/cli-exports.ts';
 import { writeRejectionReason, unhealthyReason } from '../../health/diagnose.ts';
-import { fetchBody } from '../cluster/status.ts';
+import { fetchResponseBody } from '../cluster/fetch-status.ts';
 import type { ClusterReport } from '../../health/report.ts';
 import type { Output } from '../terminal/output.ts';
 import type { ConnectionSettings } from '../cluster/http-request.ts';
@@ -58,7 +58,10 @@ async function requestTransfer(
 ): Promise<v.InferOutput<typeof responseSchema>> {
   const signal = AbortSignal.timeout(timeoutMs);
   try {
-    return v.parse(responseSchema, JSON.parse(await fetchBody(connection, client, path, signal, 'POST')));
+    return v.parse(
+      responseSchema,
+      JSON.parse(await fetchResponseBody(connection, client, path, signal, 'POST')),
+    );
   } catch (cause) {
     if (QuorateError.is(cause)) throw cause;
     const hint = 'quorate status shows the current leader';

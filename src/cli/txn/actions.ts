@@ -113,7 +113,7 @@ type TxnStepResult = TxnResult['results'][number];
 function toResultJson(result: TxnStepResult): unknown {
   if (result === undefined) return null;
   if (typeof result === 'number') return result;
-  if (isList(result)) return result.map(toResultJson);
+  if (isArrayResult(result)) return result.map(toResultJson);
   if ('keyBytes' in result) return toEntryJson(result);
   if ('entries' in result) return { entries: result.entries.map(toEntryJson), more: result.more };
   if ('succeeded' in result) return { ...result, results: result.results.map(toResultJson) };
@@ -124,6 +124,6 @@ function toResultJson(result: TxnStepResult): unknown {
 }
 
 /** A type guard for array results, because `Array.isArray` does not narrow to a readonly array. */
-function isList(result: TxnStepResult): result is Extract<TxnStepResult, readonly unknown[]> {
+function isArrayResult(result: TxnStepResult): result is Extract<TxnStepResult, readonly unknown[]> {
   return Array.isArray(result);
 }

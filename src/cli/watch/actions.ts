@@ -2,7 +2,7 @@
 import type { Entry, WatchBatch, WatchEvent } from '../../client/index.ts';
 import { keyBytes } from '../../client/arguments/keys.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
-import { bytesToCell, bytesToJson, toPrintableJson } from '../terminal/bytes-text.ts';
+import { bytesToPrintableText, bytesToJson, toPrintableJson } from '../terminal/bytes-text.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 import { toEntryJson } from '../keys/actions.ts';
 import type { CommandContext } from '../command/context.ts';
@@ -65,13 +65,18 @@ function formatBatch({ type, revision, events }: WatchBatch): string {
   return events
     .map(({ type: verb, key, entry, previous }) => {
       const what = type === 'snapshot' ? 'is' : verb;
-      const value = entry === undefined ? [] : [bytesToCell(entry.value)];
-      const cells = [String(revision), what.padEnd(6), bytesToCell(keyBytes(key, undefined)), ...value];
+      const value = entry === undefined ? [] : [bytesToPrintableText(entry.value)];
+      const cells = [
+        String(revision),
+        what.padEnd(6),
+        bytesToPrintableText(keyBytes(key, undefined)),
+        ...value,
+      ];
       return `${[...cells, ...previousValueCells(previous)].join('  ')}\n`;
     })
     .join('');
 }
 
 function previousValueCells(previous: Entry | undefined): readonly string[] {
-  return previous === undefined ? [] : [`(was ${bytesToCell(previous.value)})`];
+  return previous === undefined ? [] : [`(was ${bytesToPrintableText(previous.value)})`];
 }

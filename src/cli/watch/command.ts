@@ -1,7 +1,7 @@
 /** Defines `watch`, for the command line and the shell of `demo`. */
 import type { Command } from 'commander';
 import { QuorateError } from '../../server/cli-exports.ts';
-import { plainFlag, choiceParser, utf8Parser, integerParser } from '../command/flags.ts';
+import { flagWithoutEnv, choiceParser, utf8Parser, integerParser } from '../command/flags.ts';
 import type { WatchFlags } from './actions.ts';
 import type { RunWithClient } from '../command/context.ts';
 
@@ -15,12 +15,14 @@ export function addWatchCommand(parent: Command, run: RunWithClient): Command {
         '--timeout applies only to starting the watch.',
     )
     .argument('[PREFIX]', 'watch the keys with this prefix; default: all keys', utf8Parser('prefix'))
-    .addOption(plainFlag('--key <KEY>', 'watch only this key', utf8Parser('key')))
-    .addOption(plainFlag('--from <N>', 'from this revision on; default: from now on', integerParser(1)))
-    .addOption(plainFlag('--snapshot', 'first print the existing keys, then their changes'))
-    .addOption(plainFlag('--filter <WHICH>', 'only puts or only deletes', choiceParser('puts', 'deletes')))
-    .addOption(plainFlag('--previous', 'also print the previous value'))
-    .addOption(plainFlag('--limit <N>', 'stop after this many revisions', integerParser(1)))
+    .addOption(flagWithoutEnv('--key <KEY>', 'watch only this key', utf8Parser('key')))
+    .addOption(flagWithoutEnv('--from <N>', 'from this revision on; default: from now on', integerParser(1)))
+    .addOption(flagWithoutEnv('--snapshot', 'first print the existing keys, then their changes'))
+    .addOption(
+      flagWithoutEnv('--filter <WHICH>', 'only puts or only deletes', choiceParser('puts', 'deletes')),
+    )
+    .addOption(flagWithoutEnv('--previous', 'also print the previous value'))
+    .addOption(flagWithoutEnv('--limit <N>', 'stop after this many revisions', integerParser(1)))
     .addHelpText('after', WATCH_EXAMPLES)
     .action(async (prefix: string | undefined, flags: WatchFlags, command: Command) => {
       const { key, from, snapshot } = flags;

@@ -11,7 +11,7 @@ import type {
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { parseReadLevel } from '../../wire/messages/read-level.ts';
-import { REVISION_BOUNDS, type RevisionBound } from '../../wire/operations/revision-bounds.ts';
+import { REVISION_BOUNDS, type RevisionFilterFieldName } from '../../wire/operations/revision-bounds.ts';
 import type {
   CallOptions,
   ConnectOptions,
@@ -100,7 +100,7 @@ function checkIsObject(options: unknown, kind: keyof typeof OPTION_NAMES | null)
  * Throws unless `given` is an object whose field names are all in `fields`. `what` is the name of the object in the
  * error message.
  */
-export function checkFields(what: string, given: object, fields: readonly string[]): void {
+export function checkNoUnknownFields(what: string, given: object, fields: readonly string[]): void {
   if (typeof given !== 'object' || given === null || Array.isArray(given)) {
     throw invalidArgument(`${what} is an object, not ${describeValue(given)}`);
   }
@@ -110,7 +110,7 @@ export function checkFields(what: string, given: object, fields: readonly string
   }
 }
 
-export function toCallLimits(options: CallOptions, defaultTimeoutMs: number): CallLimits {
+export function toTimeoutAndSignal(options: CallOptions, defaultTimeoutMs: number): TimeoutAndSignal {
   checkIsObject(options, null);
   const { timeoutMs = defaultTimeoutMs, signal } = options;
   if (signal !== undefined && !isSignal(signal))
@@ -171,7 +171,7 @@ export function checkConnectOptions(options: ConnectOptions): CheckedConnectOpti
     throw invalidArgument(`clusterId must be a string of at most ${MAX_NAME_LENGTH} characters`);
   }
   return {
-    ...toCallLimits(options, DEFAULT_TIMEOUT_MS),
+    ...toTimeoutAndSignal(options, DEFAULT_TIMEOUT_MS),
     tls: checkTls(options.tls),
     accessToken: checkAccessToken(options.accessToken),
     lazy: checkBoolean('lazy', options.lazy, false),
@@ -246,7 +246,7 @@ export function checkScanOptions({
 
 /** Converts revision bounds to a filter, in which 0 means unbounded. Returns undefined if no bound is given. */
 export function toRevisionFilter(bounds: RevisionBounds): RevisionFilter | undefined {
-  const bound = (name: RevisionBound): number =>
+  const bound = (name: RevisionFilterFieldName): number =>
     bounds[name] === undefined ? 0 : checkInteger(name, bounds[name], 1);
   if (REVISION_BOUNDS.every((name) => bounds[name] === undefined)) return undefined;
   return {
@@ -316,7 +316,7 @@ function invalidArgument(message: string): QuorateError {
   return new QuorateError('INVALID_ARGUMENT', message);
 }
 
-export interface CallLimits {
+export interface TimeoutAndSignal {
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
 }

@@ -97,12 +97,12 @@ export function keyText(bytes: Uint8Array): string {
   try {
     return strictDecoder.decode(bytes);
   } catch {
-    return escapedText(bytes);
+    return decodeWithSurrogateEscapes(bytes);
   }
 }
 
 /** Decodes bytes that are not valid UTF-8: valid sequences become text, and each other byte a lone surrogate. */
-function escapedText(bytes: Uint8Array): string {
+function decodeWithSurrogateEscapes(bytes: Uint8Array): string {
   let text = '';
   let at = 0;
   while (at < bytes.length) {

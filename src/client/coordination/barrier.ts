@@ -1,5 +1,5 @@
 import { MAX_TXN_OPERATIONS } from '../../wire/operations/txn-check.ts';
-import { type CallLimits, checkOptionNames, checkInteger } from '../arguments/checked-options.ts';
+import { type TimeoutAndSignal, checkOptionNames, checkInteger } from '../arguments/checked-options.ts';
 import {
   type AcquireAttempt,
   acquireWithLease,
@@ -80,7 +80,7 @@ export class Barrier {
       );
       const mine = sequentialKeyText(this.#waitQueue, revision);
       try {
-        await this.#waitForDeletion(mine, attempt);
+        await this.#waitOrOpenBarrier(mine, attempt);
         // This program's key at the barrier was deleted, either because the barrier opened or because the lease
         // expired. If the lease expired, `revoke` throws. Otherwise the barrier opened.
         await lease.revoke();
@@ -92,12 +92,12 @@ export class Barrier {
     });
   }
 
-  async #waitForDeletion(mine: string, { lease, deadline }: AcquireAttempt): Promise<void> {
+  async #waitOrOpenBarrier(mine: string, { lease, deadline }: AcquireAttempt): Promise<void> {
     const { store } = this.#context;
     for (;;) {
       const own = await deadline.retryIfOverloaded((limits) => store.read(mine, limits));
       if (own.entry === undefined) return;
-      const sequentialKeys = await deadline.retryIfOverloaded((limits) => this.#sequentialKeys(limits));
+      const sequentialKeys = await deadline.retryIfOverloaded((limits) => this.#scanWaiterKeys(limits));
       const last = sequentialKeys[this.#parties - 1];
       if (last === undefined) {
         await deadline.waitForChange({ in: mine, from: own.revision + 1, filter: 'deletes' }, lease.lost);
@@ -142,7 +142,11 @@ export class Barrier {
    * deletes the keys of all parties in one revision, whereas an expired or revoked lease deletes only one key. So this
    * method checks whether `sequentialKey` was deleted together with other keys.
    */
-  async #wasDeletedWithOthers(sequentialKey: string, taken: number, limits: CallLimits): Promise<boolean> {
+  async #wasDeletedWithOthers(
+    sequentialKey: string,
+    taken: number,
+    limits: TimeoutAndSignal,
+  ): Promise<boolean> {
     const { store, calls } = this.#context;
     if ((await store.read(sequentialKey, limits)).entry !== undefined) return false;
     const terms = { from: taken + 1, filter: 'deletes', ...limits } as const;
@@ -165,7 +169,7 @@ export class Barrier {
   }
 
   /** Returns the keys of the programs that wait at the barrier, oldest first. Returns at most `parties` keys. */
-  async #sequentialKeys(limits: CallLimits): Promise<readonly string[]> {
+  async #scanWaiterKeys(limits: TimeoutAndSignal): Promise<readonly string[]> {
     const range = { prefix: this.#waitQueue };
     const terms = { limit: this.#parties, keysOnly: true, ...limits };
     const keys: string[] = [];

@@ -11,7 +11,7 @@ import {
   type LockOptions,
   type CoordinationContext,
 } from './lock-handle.ts';
-import { waitQueuePrefixText, sequentialKeyText, waitUntilFirst } from './wait-queue.ts';
+import { waitQueuePrefixText, sequentialKeyText, enqueueAndWaitUntilFirst } from './wait-queue.ts';
 
 /**
  * A leader election among client programs:
@@ -36,7 +36,7 @@ export class Election {
   async campaign(value: Value, options: Omit<LockOptions, 'who'> = {}): Promise<Leadership> {
     checkOptionNames('campaign', options);
     return await acquireWithLease(this.#context, this.#waitQueue, options, async (attempt) => {
-      const token = await waitUntilFirst(this.#context, this.#waitQueue, value, attempt);
+      const token = await enqueueAndWaitUntilFirst(this.#context, this.#waitQueue, value, attempt);
       const sequentialKey = sequentialKeyText(this.#waitQueue, token);
       return new Leadership(this.#context, {
         waitQueue: this.#waitQueue,

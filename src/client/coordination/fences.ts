@@ -1,5 +1,5 @@
 /** Manages fenced key prefixes. Every write under a fenced prefix must carry the current fencing token of a lock. */
-import type { Operation, OwnedFence } from '../../wire/messages/client-protocol.ts';
+import type { Operation, FencedPrefixWithCreator } from '../../wire/messages/client-protocol.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
 import { checkOptionNames } from '../arguments/checked-options.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
@@ -59,7 +59,7 @@ export class Fences {
     let after: Uint8Array | null = null;
     for (;;) {
       const response = await this.#calls.read(options, () => ({ type: 'fenceList', after }));
-      const { fences, more }: { fences: readonly OwnedFence[]; more: boolean } = readResponseOf(
+      const { fences, more }: { fences: readonly FencedPrefixWithCreator[]; more: boolean } = readResponseOf(
         'fenceList',
         response,
       ).result;

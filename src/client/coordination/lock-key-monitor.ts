@@ -4,7 +4,7 @@
  */
 import { QuorateError } from '../../wire/errors.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
-import { RENEWALS_PER_TTL, WATCH_PROGRESS_MS } from '../engine/rules/timing.ts';
+import { RENEWALS_PER_TTL, WATCH_PROGRESS_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { Lease } from '../leases/lease.ts';
 import { keyOrRangeToWire } from '../arguments/ranges.ts';
@@ -18,7 +18,7 @@ const MAX_WATCHES = 256;
 
 const NO_OP = (): void => {};
 
-export interface SequentialKey {
+export interface LockHolderKey {
   readonly key: string;
   /** The revision at which `key` was created. */
   readonly revision: number;
@@ -38,7 +38,7 @@ export class LockKeyMonitor {
    * Monitors `sequentialKey`, the key that represents a held lock. If the key is deleted, revokes the lease and aborts
    * `lease.lost`. Monitoring stops when the lease is lost or the returned function is called.
    */
-  monitor(sequentialKey: SequentialKey, lease: Lease): () => void {
+  monitor(sequentialKey: LockHolderKey, lease: Lease): () => void {
     // Skip monitoring if the lease is already lost: the `lost` signal has told the lock's holder.
     if (lease.lost.aborted) return NO_OP;
     let undo = NO_OP;
@@ -66,7 +66,7 @@ export class LockKeyMonitor {
     };
     const watch = (from: number): void => {
       if (this.#watches >= MAX_WATCHES) return schedulePoll();
-      undo = this.#watch(sequentialKey.key, from, onDeleted, (error) => {
+      undo = this.#watchForDeletion(sequentialKey.key, from, onDeleted, (error) => {
         if (error.code === 'COMPACTED') void poll();
         else if (error.code !== 'CLOSED') schedulePoll();
       });
@@ -80,7 +80,12 @@ export class LockKeyMonitor {
    * Calls `onDeleted` when the key is deleted, and `ended` if the watch fails, for example after compaction. Returns a
    * function that closes the watch.
    */
-  #watch(key: string, from: number, onDeleted: () => void, ended: (error: QuorateError) => void): () => void {
+  #watchForDeletion(
+    key: string,
+    from: number,
+    onDeleted: () => void,
+    ended: (error: QuorateError) => void,
+  ): () => void {
     const range = keyOrRangeToWire(key, undefined);
     const terms = { range, from, filter: 'deletes', previous: false, progressMs: WATCH_PROGRESS_MS } as const;
     const stream = this.#calls.driver.watch(terms, Infinity, (news) => {

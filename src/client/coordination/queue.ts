@@ -1,5 +1,5 @@
 import { QuorateError } from '../../wire/errors.ts';
-import { type CallLimits, checkOptionNames } from '../arguments/checked-options.ts';
+import { type TimeoutAndSignal, checkOptionNames } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import type { Value } from '../arguments/values.ts';
@@ -10,7 +10,7 @@ import {
   type LockOptions,
   type CoordinationContext,
 } from './lock-handle.ts';
-import { waitQueuePrefixText, sequentialKeyText, waitUntilFirst } from './wait-queue.ts';
+import { waitQueuePrefixText, sequentialKeyText, enqueueAndWaitUntilFirst } from './wait-queue.ts';
 
 /**
  * Number of queue items that a worker reads at first when it looks for an unclaimed item. Each worker claims only one
@@ -76,7 +76,7 @@ export class Queue {
     const { store } = this.#context;
     return await acquireWithLease(this.#context, this.#waitQueue, options, async (attempt) => {
       const { lease, deadline, who } = attempt;
-      const token = await waitUntilFirst(this.#context, this.#workers, who, attempt);
+      const token = await enqueueAndWaitUntilFirst(this.#context, this.#workers, who, attempt);
       const leave = {
         delete: sequentialKeyText(this.#workers, token),
         fence: { waitQueue: this.#workers, token },
@@ -108,7 +108,7 @@ export class Queue {
    * takes one round trip. Speed matters here, because only one worker at a time can look for an item.
    */
   async #findUnclaimed(
-    limits: CallLimits,
+    limits: TimeoutAndSignal,
   ): Promise<{ readonly revision: number; readonly item: string | null }> {
     const first = { scan: { prefix: this.#items }, keysOnly: true, limit: FIRST_SCAN_LIMIT } as const;
     const query = { do: [{ scan: { prefix: this.#claims }, keysOnly: true }, first] } as const;
@@ -125,7 +125,7 @@ export class Queue {
    * item that a worker releases during the scans. That is harmless, because `take` then watches the queue and looks
    * again.
    */
-  async #scanForUnclaimed(limits: CallLimits): Promise<string | null> {
+  async #scanForUnclaimed(limits: TimeoutAndSignal): Promise<string | null> {
     const { store } = this.#context;
     const taken = new Set<string>();
     const terms = { keysOnly: true, ...limits };

@@ -6,7 +6,7 @@ import {
   type LockOptions,
   type CoordinationContext,
 } from './lock-handle.ts';
-import { waitQueuePrefixText, sequentialKeyText, waitUntilFirst } from './wait-queue.ts';
+import { waitQueuePrefixText, sequentialKeyText, enqueueAndWaitUntilFirst } from './wait-queue.ts';
 
 /**
  * A lock that several programs can hold at once: `await using permit = await db.semaphore('exports', 3).acquire()`.
@@ -35,7 +35,7 @@ export class Semaphore {
   /** Waits for a permit. Programs get permits in the order in which they called `acquire`. */
   async acquire(options: LockOptions = {}): Promise<LockHandle> {
     return await acquireWithLease(this.#context, this.#waitQueue, options, async (attempt) => {
-      const token = await waitUntilFirst(this.#context, this.#next, attempt.who, attempt);
+      const token = await enqueueAndWaitUntilFirst(this.#context, this.#next, attempt.who, attempt);
       await this.#waitForPermit(attempt);
       const first = { waitQueue: this.#next, token };
       const permit = { put: this.#held, value: attempt.who, sequential: true, lease: attempt.lease } as const;

@@ -2,8 +2,8 @@
 import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { type RequestSender, CLEANUP_LIMITS } from '../requests/request-sender.ts';
-import { type CallLimits, MAX_TIMEOUT_MS } from '../arguments/checked-options.ts';
-import { OVERLOADED_RETRY_MS, WATCH_PROGRESS_MS } from '../engine/rules/timing.ts';
+import { type TimeoutAndSignal, MAX_TIMEOUT_MS } from '../arguments/checked-options.ts';
+import { OVERLOADED_RETRY_MS, WATCH_PROGRESS_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { Key } from '../arguments/keys.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { type Range, keyOrRangeToWire } from '../arguments/ranges.ts';
@@ -26,7 +26,7 @@ export interface WaitOptions extends CallOptions {
 }
 
 /** Describes the change to wait for: in which keys, from which revision on, and of which type. */
-export interface AwaitedChange {
+export interface KeyChangeFilter {
   readonly in: Key | Range;
   readonly from: number;
   readonly filter: WatchFilter;
@@ -54,7 +54,7 @@ export class WaitDeadline {
    * Runs a request, and retries it as long as it fails with OVERLOADED. Without the retries, a program that waits for a
    * lock would lose its position among the waiting programs.
    */
-  async retryIfOverloaded<T>(send: (limits: CallLimits) => Promise<T>): Promise<T> {
+  async retryIfOverloaded<T>(send: (limits: TimeoutAndSignal) => Promise<T>): Promise<T> {
     for (;;) {
       try {
         return await send(this.limits());
@@ -66,7 +66,7 @@ export class WaitDeadline {
   }
 
   /** Returns the remaining timeout and the signal for the next request. Throws TIMEOUT after the deadline. */
-  limits(): CallLimits {
+  limits(): TimeoutAndSignal {
     const leftMs = this.#until - this.#calls.driver.now();
     if (leftMs > 0) return { timeoutMs: Math.min(leftMs, MAX_TIMEOUT_MS), signal: this.#signal };
     const message = `${this.#waitQueue} was not free within ${this.#timeoutMs} ms`;
@@ -74,7 +74,7 @@ export class WaitDeadline {
   }
 
   /** Returns the timeout and signal for a cleanup request, which must run even after the deadline or an abort. */
-  cleanupLimits(): CallLimits {
+  cleanupLimits(): TimeoutAndSignal {
     const isLate = this.#until - this.#calls.driver.now() < CLEANUP_LIMITS.timeoutMs;
     return isLate || this.#signal?.aborted === true ? CLEANUP_LIMITS : this.limits();
   }
@@ -84,7 +84,7 @@ export class WaitDeadline {
    * aborted, or if revision `from` was compacted. The caller must therefore read the keys again afterwards. Throws if
    * `lost`, the signal that reports the loss of the caller's lease, aborts.
    */
-  async waitForChange({ in: target, from, filter }: AwaitedChange, lost?: AbortSignal): Promise<void> {
+  async waitForChange({ in: target, from, filter }: KeyChangeFilter, lost?: AbortSignal): Promise<void> {
     lost?.throwIfAborted();
     const { timeoutMs, signal } = this.limits();
     if (signal?.aborted === true) return;

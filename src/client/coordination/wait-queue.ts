@@ -27,14 +27,14 @@ export function sequentialKeyText(waitQueue: string, token: number): string {
  * Joins the wait queue whose keys have the prefix `waitQueue`, by creating a key there. Waits until that key is the
  * oldest in the queue, and returns its creation revision, which is the fencing token.
  */
-export async function waitUntilFirst(
+export async function enqueueAndWaitUntilFirst(
   { store }: CoordinationContext,
   waitQueue: string,
   value: Value,
   { lease, deadline }: AcquireAttempt,
 ): Promise<number> {
   const enqueue = { put: waitQueue, value, sequential: true, lease } as const;
-  const take = { do: [enqueue, scanLastTwoKeys({ prefix: waitQueue })] } as const;
+  const take = { do: [enqueue, lastTwoKeysScanStep({ prefix: waitQueue })] } as const;
   const taken = await deadline.retryIfOverloaded((limits) => store.txn(take, limits));
   const token = taken.revision;
   const mine = sequentialKeyText(waitQueue, token);
@@ -46,13 +46,15 @@ export async function waitUntilFirst(
     lease.lost.throwIfAborted();
     if (before === undefined) return token;
     await deadline.waitForChange({ in: before.key, from: revision + 1, filter: 'deletes' }, lease.lost);
-    const query = { do: [scanLastTwoKeys({ start: waitQueue, end: `${mine}\0` })] } as const;
+    const query = { do: [lastTwoKeysScanStep({ start: waitQueue, end: `${mine}\0` })] } as const;
     const seen = await deadline.retryIfOverloaded((limits) => store.txn(query, limits));
     ({ revision } = seen);
     [last] = seen.results;
   }
 }
 
-function scanLastTwoKeys<R extends Range>(range: R): { scan: R; reverse: true; limit: 2; keysOnly: true } {
+function lastTwoKeysScanStep<R extends Range>(
+  range: R,
+): { scan: R; reverse: true; limit: 2; keysOnly: true } {
   return { scan: range, reverse: true, limit: 2, keysOnly: true };
 }

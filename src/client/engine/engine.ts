@@ -9,23 +9,23 @@
  */
 import type { ClientLimits, ServerMessage, TopologyMember } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { ConnectionPool, type ConnectionPoolOptions, type DialRequest } from './connections.ts';
+import { ConnectionPool, type ConnectionPoolOptions, type DialRequest } from './connection-pool.ts';
 import { toEndpointStatus, type EndpointStatus } from './state/endpoint.ts';
 import type { ConnectionId } from './state/node-connection.ts';
 import type { WatchId, WatchUpdate, WatchParams } from './state/open-watch.ts';
 import { type OutgoingFrame, FrameBatcher } from './state/frame-batcher.ts';
 import type { ResultReceiver, PendingRequest, RequestResult } from './state/request.ts';
-import { RequestTracker, type RequestTrackerOptions } from './requests.ts';
+import { RequestTracker, type RequestTrackerOptions } from './request-tracker.ts';
 import type { RandomFunction } from './rules/retry-policy.ts';
 import { computeRoutes } from './state/routing.ts';
 import { RollbackDetector } from './state/rollback-detector.ts';
 import type { SessionStatus } from './sessions/session-manager.ts';
-import { lacksSession } from './sessions/session-writes.ts';
-import { LATE_TIMER_GRACE_MS, type Millis, PROCESS_PAUSE_MS } from './rules/timing.ts';
-import { WatchTracker } from './watches.ts';
+import { needsSequenceNumber } from './sessions/session-writes.ts';
+import { LATE_TIMER_GRACE_MS, type Millis, PROCESS_PAUSE_MS } from './rules/timeouts-and-limits.ts';
+import { WatchTracker } from './watch-tracker.ts';
 import { needsLeader, type RequestPayload } from './rules/request-payload.ts';
 
-import * as failures from './state/failures.ts';
+import * as failures from './state/request-errors.ts';
 
 export interface EngineOptions extends ConnectionPoolOptions, RequestTrackerOptions {}
 
@@ -116,20 +116,20 @@ export class Engine {
   }
 
   submit(payload: RequestPayload, timeoutMs: Millis, now: Millis, receiver: ResultReceiver = null): number {
-    this.#start(timeoutMs);
+    this.#startIfLazy(timeoutMs);
     const id = this.#requests.submit(payload, timeoutMs, now, receiver);
     if (this.#phase === 'closed') this.#requests.closeAll(this.failure);
     return id;
   }
 
   watch(terms: WatchParams, timeoutMs: Millis, now: Millis): WatchId {
-    this.#start(timeoutMs);
+    this.#startIfLazy(timeoutMs);
     const id = this.watches.open(terms, timeoutMs, now);
     if (this.#phase === 'closed') this.watches.closeAll(this.failure);
     return id;
   }
 
-  #start(timeoutMs: Millis): void {
+  #startIfLazy(timeoutMs: Millis): void {
     if (this.#phase !== 'lazy') return;
     this.#phase = 'running';
     this.#connections.capSeedWait(timeoutMs);
@@ -154,7 +154,7 @@ export class Engine {
 
   received(connection: ConnectionId, messages: readonly ServerMessage[], now: Millis): void {
     this.#handleProcessPause(now);
-    for (const message of messages) this.#receive(connection, message, now);
+    for (const message of messages) this.#handleServerMessage(connection, message, now);
     this.#connections.linkOf(connection)?.onBytes(now);
   }
 
@@ -205,12 +205,12 @@ export class Engine {
 
   drain(now: Millis): EngineOutput {
     this.#handleProcessPause(now);
-    this.#expire(now);
+    this.#expireRequestsAndWatches(now);
     // A closed client requests no wake-up, because the timer would keep the process running.
     this.#wakeAt = Infinity;
-    const warning = this.#phase === 'running' ? this.#advance(now) : null;
+    const warning = this.#phase === 'running' ? this.#advanceConnections(now) : null;
     if (this.#phase === 'running') {
-      this.#dispatch(now);
+      this.#dispatchRequestsAndWatches(now);
       this.#connections.sendDuePings(now);
       const requestsWakeAt = this.#requests.wakeAt(now);
       const wakeAt = Math.min(this.#connections.wakeAt(now), requestsWakeAt, this.watches.wakeAt(now));
@@ -232,7 +232,7 @@ export class Engine {
    * Advances the connections. If they lead to two clusters, closes a new client, or returns the warning for an older
    * one.
    */
-  #advance(now: Millis): QuorateError | null {
+  #advanceConnections(now: Millis): QuorateError | null {
     const wasSettled = this.#connections.isSettled;
     this.#connections.advance(now, now < this.#graceUntil);
     const conflict = this.#connections.isSettled && !this.#hasWarned ? this.#connections.conflict() : null;
@@ -251,7 +251,7 @@ export class Engine {
     return { clusterId, term, leader: this.#connections.leader(), members, endpoints, session, conflict };
   }
 
-  #receive(connection: ConnectionId, message: ServerMessage, now: Millis): void {
+  #handleServerMessage(connection: ConnectionId, message: ServerMessage, now: Millis): void {
     if (message.type === 'welcome') return this.#connections.onWelcome(connection, message, now);
     if (message.type === 'failed' && message.id === 0) {
       return this.#connections.rejected(connection, message, now);
@@ -293,7 +293,7 @@ export class Engine {
     }
   }
 
-  #dispatch(now: Millis): void {
+  #dispatchRequestsAndWatches(now: Millis): void {
     const rejection = this.#connections.rejectedByAll();
     if (rejection !== null) {
       this.#requests.failWaiting(rejection);
@@ -333,29 +333,32 @@ export class Engine {
     this.#wakeAt = now;
   }
 
-  #expire(now: Millis): void {
+  #expireRequestsAndWatches(now: Millis): void {
     const isInGrace = now < this.#graceUntil;
     // If the client's own cluster has no leader and another cluster answers, it was probably replaced by that one.
     const cause = (): QuorateError | null => (this.#leader === null ? this.#connections.conflict() : null);
     this.#requests.expire(now, isInGrace, (request) => this.#queuedTimeoutError(request, now), cause);
     if (!isInGrace)
-      this.watches.expire(now, () => cause() ?? this.#unreachableError(now) ?? failures.watchStartTimeout());
+      this.watches.expire(
+        now,
+        () => cause() ?? this.#unreachableError(now) ?? failures.watchStartTimeoutError(),
+      );
   }
 
   #queuedTimeoutError(request: PendingRequest, now: Millis): QuorateError {
     const { links } = this.#connections;
-    const bestError = lacksSession(request) ? (this.#requests.sessions?.bestError ?? null) : null;
-    if (bestError !== null && links.length > 0) return failures.noSession(bestError);
+    const bestError = needsSequenceNumber(request) ? (this.#requests.sessions?.bestError ?? null) : null;
+    if (bestError !== null && links.length > 0) return failures.noSessionError(bestError);
     const unreached = this.#unreachableError(now);
     if (unreached !== null) return unreached;
     const leaderless = needsLeader(request.payload) && this.#connections.leader() === null;
-    return leaderless ? failures.noLeaderError(links) : failures.notSent(request, now);
+    return leaderless ? failures.noLeaderError(links) : failures.queueTimeoutError(request, now);
   }
 
   /** Returns an error that says why no node is reachable; null if at least one node is. */
   #unreachableError(now: Millis): QuorateError | null {
     const { links } = this.#connections;
     if (links.length === 0) return this.#connections.unreachable();
-    return links.every((link) => link.isSuspect(now)) ? failures.allNodesUnresponsive(links) : null;
+    return links.every((link) => link.isSuspect(now)) ? failures.allNodesUnresponsiveError(links) : null;
   }
 }

@@ -4,7 +4,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import { isReadOnly } from '../../wire/operations/txn-check.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
 import {
-  type CallLimits,
+  type TimeoutAndSignal,
   checkOptionNames,
   toConditions,
   checkBoolean,
@@ -32,7 +32,7 @@ import type {
   ScanOptions,
   TransactOptions,
 } from '../arguments/options.ts';
-import { queryAtRevision, recordsOf } from '../requests/historical-reads.ts';
+import { queryAtRevision, recordsOf } from '../requests/read-queries-and-pages.ts';
 import type { Range } from '../arguments/ranges.ts';
 import {
   readResponseOf,
@@ -47,7 +47,7 @@ import {
   type ReadResult,
   writeResponseOf,
 } from '../requests/responses.ts';
-import { countPages, scanPages, type ScanPlan } from '../requests/scan.ts';
+import { countKeysInRange, iterateScanEntries, type ScanPlan } from '../requests/scan.ts';
 import { transact, type Transaction } from './transact.ts';
 import { type AnyTxn, toTxn } from './txn-encode.ts';
 import { copySteps, txnResult } from './txn-results.ts';
@@ -131,7 +131,7 @@ export class Keyspace<In, Out> {
   ): Promise<readonly (Entry<Out> | undefined)[]> {
     checkOptionNames('read', options);
     if (checkArray('keys', keys).length === 0) return [];
-    return this.#entries(await this.#get(() => this.#keys(keys), options));
+    return this.#entriesOfResponse(await this.#get(() => this.#encodeKeys(keys), options));
   }
 
   /** Deletes a key, or atomically deletes all keys in a range. */
@@ -175,7 +175,7 @@ export class Keyspace<In, Out> {
    */
   scan(range: Range, options: ScanOptions = NO_OPTIONS): AsyncIterable<Entry<Out>> {
     const entries = (): AsyncIterator<Entry<Out>> =>
-      scanPages(() => {
+      iterateScanEntries(() => {
         checkOptionNames('scan', options);
         const limits = this.#calls.limits(options);
         return this.#planScan(range, options, checkScanOptions(options), () => limits);
@@ -187,7 +187,7 @@ export class Keyspace<In, Out> {
   async count(range: Range, options: CountOptions = NO_OPTIONS): Promise<number> {
     checkOptionNames('count', options);
     const limits = this.#calls.deadline(options);
-    return await countPages(this.#planScan(range, options, checkScanOptions(options), limits));
+    return await countKeysInRange(this.#planScan(range, options, checkScanOptions(options), limits));
   }
 
   /**
@@ -258,8 +258,10 @@ export class Keyspace<In, Out> {
     return await transact(body, maxAttempts, {
       view: this.#view,
       read: async (keys, atRevision) => {
-        const response = asReadResponse(await this.#get(() => this.#keys(keys), { ...limits(), atRevision }));
-        return { revision: atRevision ?? response.revision, entries: this.#entries(response) };
+        const response = asReadResponse(
+          await this.#get(() => this.#encodeKeys(keys), { ...limits(), atRevision }),
+        );
+        return { revision: atRevision ?? response.revision, entries: this.#entriesOfResponse(response) };
       },
       pause: async (maxMs) => await this.#calls.pause(maxMs * this.#calls.driver.random(), limits()),
       commit: async ({ when, do: writes }) => {
@@ -277,13 +279,13 @@ export class Keyspace<In, Out> {
     });
   }
 
-  #keys(keys: readonly Key[]): readonly Uint8Array[] {
+  #encodeKeys(keys: readonly Key[]): readonly Uint8Array[] {
     if (keys.length <= MAX_KEYS_IN_READ) return keys.map((key) => this.#view.key(key));
     const message = `read too large: ${keys.length} keys, limit ${MAX_KEYS_IN_READ}`;
     throw new QuorateError('REQUEST_TOO_LARGE', message);
   }
 
-  #entries(response: ResponseMessage): readonly (Entry<Out> | undefined)[] {
+  #entriesOfResponse(response: ResponseMessage): readonly (Entry<Out> | undefined)[] {
     return recordsOf(response).map((record) => this.#view.entryOrNone(record));
   }
 
@@ -291,7 +293,7 @@ export class Keyspace<In, Out> {
     range: Range,
     options: ReadOptions,
     scanned: CheckedScanOptions,
-    limits: () => CallLimits,
+    limits: () => TimeoutAndSignal,
   ): ScanPlan {
     return {
       range: this.#view.range(range),

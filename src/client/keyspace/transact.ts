@@ -6,7 +6,7 @@
  * 3. If a key has changed, the function runs again after a backoff, until the attempts or the time are used up.
  */
 import { QuorateError } from '../../wire/errors.ts';
-import { checkFields, checkInt64, toLeaseField, checkArray } from '../arguments/checked-options.ts';
+import { checkNoUnknownFields, checkInt64, toLeaseField, checkArray } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { keyText } from '../arguments/keys.ts';
 import type { Key } from '../arguments/keys.ts';
@@ -118,7 +118,7 @@ export class Transaction<In = Value, Out = Uint8Array> {
     const missing = [...new Set(texts.filter((text) => !this.#writes.has(text)))];
     const found = new Map<string, Entry<Out> | undefined>();
     if (missing.length > 0) {
-      const entries = await this.#fetch(missing);
+      const entries = await this.#readAtSnapshot(missing);
       missing.forEach((text, index) => {
         found.set(text, entries[index]);
         this.#read.set(text, entries[index]?.modRevision ?? 0);
@@ -132,25 +132,28 @@ export class Transaction<In = Value, Out = Uint8Array> {
 
   /** Buffers a put. Like every put, it detaches the key from its lease unless `lease` or `keepLease` is given. */
   put(key: Key, value: In, options: LeaseOptions = {}): void {
-    checkFields('a put in a transaction', options, ['lease', 'keepLease']);
+    checkNoUnknownFields('a put in a transaction', options, ['lease', 'keepLease']);
     toLeaseField(options);
     // Copy the value, because the caller may change it before the transaction is committed.
     const bytes = new Uint8Array(this.#view.value(value));
-    this.#write(key, { type: 'put', value: bytes, leaseOptions: { ...options } });
+    this.#bufferWrite(key, { type: 'put', value: bytes, leaseOptions: { ...options } });
   }
 
   delete(key: Key): void {
-    this.#write(key, { type: 'delete' });
+    this.#bufferWrite(key, { type: 'delete' });
   }
 
   /** Adds to a counter without reading it, so that concurrent increments do not conflict. */
   increment(key: Key, by: bigint = 1n): void {
     const earlier = this.#writes.get(this.#view.name(key));
     if (earlier !== undefined && earlier.type !== 'increment') throw setAndIncrementError(key);
-    this.#write(key, { type: 'increment', by: checkInt64('by', checkInt64('by', by) + (earlier?.by ?? 0n)) });
+    this.#bufferWrite(key, {
+      type: 'increment',
+      by: checkInt64('by', checkInt64('by', by) + (earlier?.by ?? 0n)),
+    });
   }
 
-  #write(key: Key, write: BufferedWrite): void {
+  #bufferWrite(key: Key, write: BufferedWrite): void {
     this.#checkOpen();
     const text = this.#view.name(key);
     if (write.type !== 'increment' && this.#writes.get(text)?.type === 'increment')
@@ -170,7 +173,7 @@ export class Transaction<In = Value, Out = Uint8Array> {
   }
 
   /** Reads keys from the cluster. The first read determines the snapshot revision, so other reads wait for it. */
-  async #fetch(keys: readonly string[]): Promise<readonly (Entry<Out> | undefined)[]> {
+  async #readAtSnapshot(keys: readonly string[]): Promise<readonly (Entry<Out> | undefined)[]> {
     if (this.#snapshot === null) {
       const first = this.#readAt(keys, undefined);
       this.#snapshot = first.then(({ revision }) => revision);

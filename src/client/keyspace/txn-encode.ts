@@ -14,7 +14,7 @@ import { REVISION_BOUNDS } from '../../wire/operations/revision-bounds.ts';
 import {
   DELETE_OPTIONS,
   PUT_OPTIONS,
-  checkFields,
+  checkNoUnknownFields,
   toConditions,
   toRevisionFilter,
   checkBoolean,
@@ -27,7 +27,7 @@ import {
   checkInteger,
 } from '../arguments/checked-options.ts';
 import { toFenceField } from '../arguments/fence.ts';
-import { queryAtRevision } from '../requests/historical-reads.ts';
+import { queryAtRevision } from '../requests/read-queries-and-pages.ts';
 import type { CountStep, GetManyStep, GetStep, ScanStep, Txn, TxnCompare, TxnStep } from './txn-types.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 
@@ -51,7 +51,7 @@ const STEP_FIELDS: Readonly<Record<string, readonly string[]>> = {
 export type AnyTxn<In> = Txn<readonly TxnStep<In>[], readonly TxnStep<In>[], In>;
 
 export function toTxn<In>(txn: AnyTxn<In>, view: KeyspaceView<In, unknown>): TxnOperation {
-  checkFields('a transaction', txn, TXN_FIELDS);
+  checkNoUnknownFields('a transaction', txn, TXN_FIELDS);
   return {
     type: 'txn',
     when: checkArray('when', txn.when ?? []).map((compare) => toCompare(compare, view)),
@@ -61,7 +61,7 @@ export function toTxn<In>(txn: AnyTxn<In>, view: KeyspaceView<In, unknown>): Txn
 }
 
 function toCompare<In>(compare: TxnCompare<In>, view: KeyspaceView<In, unknown>): Compare {
-  checkFields('a compare', compare, ['key', ...RANGE_FIELDS, ...OPERANDS, 'operator']);
+  checkNoUnknownFields('a compare', compare, ['key', ...RANGE_FIELDS, ...OPERANDS, 'operator']);
   const operator = compare.operator ?? '=';
   if (!OPERATORS.has(operator)) throw invalidArgument('operator must be =, !=, < or >');
   return { target: toCompareTarget(compare, view), operator, operand: operandOf(compare, view) };
@@ -99,20 +99,21 @@ function toStep<In>(step: TxnStep<In>, view: KeyspaceView<In, unknown>): WireSte
       type: 'put',
       key: view.key(step.put),
       value,
-      ...toGuardFields(step),
+      ...toPutDeleteOptionFields(step),
       ...toLeaseField(step),
       ...sequentialOptionOf(step),
     };
   }
-  if ('delete' in step) return { type: 'delete', target: view.target(step.delete), ...toGuardFields(step) };
+  if ('delete' in step)
+    return { type: 'delete', target: view.target(step.delete), ...toPutDeleteOptionFields(step) };
   if ('increment' in step) {
     const by = checkInt64('by', step.by ?? 1n);
     return { type: 'increment', key: view.key(step.increment), by, ...toFenceField(step) };
   }
-  return 'txn' in step ? toTxn(step.txn, view) : toRead(step, view);
+  return 'txn' in step ? toTxn(step.txn, view) : toReadStep(step, view);
 }
 
-function toGuardFields(step: Parameters<typeof toConditions>[0]): {
+function toPutDeleteOptionFields(step: Parameters<typeof toConditions>[0]): {
   readonly conditions: ReturnType<typeof toConditions>;
   readonly returnPrevious: boolean;
   readonly fence?: Fence;
@@ -121,11 +122,11 @@ function toGuardFields(step: Parameters<typeof toConditions>[0]): {
   return { conditions: toConditions(step), returnPrevious, ...toFenceField(step) };
 }
 
-function toRead(
+function toReadStep(
   step: GetStep | GetManyStep | ScanStep | CountStep,
   view: KeyspaceView<never, unknown>,
 ): WireStep {
-  const read = toCurrentRead(step, view);
+  const read = toLatestRevisionQuery(step, view);
   if ('count' in step) return read;
   return queryAtRevision(
     checkAtRevision(step.atRevision),
@@ -134,7 +135,7 @@ function toRead(
   );
 }
 
-function toCurrentRead(
+function toLatestRevisionQuery(
   step: GetStep | GetManyStep | ScanStep | CountStep,
   view: KeyspaceView<never, unknown>,
 ): GetQuery | ScanQuery {
@@ -158,7 +159,7 @@ function checkStepFields(step: TxnStep<unknown>): void {
   if (verb === undefined || more.length > 0) {
     throw invalidArgument(`a step needs one of ${Object.keys(STEP_FIELDS).join(', ')}`);
   }
-  checkFields(`the ${verb} step`, step, [verb, ...(STEP_FIELDS[verb] ?? [])]);
+  checkNoUnknownFields(`the ${verb} step`, step, [verb, ...(STEP_FIELDS[verb] ?? [])]);
 }
 
 function invalidArgument(message: string): QuorateError {

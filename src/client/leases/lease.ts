@@ -1,6 +1,6 @@
 import { QuorateError } from '../../wire/errors.ts';
 import { MAX_TIMEOUT_MS } from '../arguments/checked-options.ts';
-import { RENEWALS_PER_TTL } from '../engine/rules/timing.ts';
+import { RENEWALS_PER_TTL } from '../engine/rules/timeouts-and-limits.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import type { ClockReading } from '../requests/platform.ts';
 
@@ -50,7 +50,7 @@ export class Lease implements AsyncDisposable {
     this.ttlMs = ttlMs;
     this.#context = context;
     this.#sentAt = sentAt;
-    this.#renewIn(this.#untilRenewalMs);
+    this.#scheduleRenewal(this.#untilRenewalMs);
   }
 
   /**
@@ -83,7 +83,7 @@ export class Lease implements AsyncDisposable {
 
   /** Revokes the lease, which deletes its keys. Returns the number of deleted keys. */
   async revoke(options: CallOptions = {}): Promise<number> {
-    this.#end();
+    this.#stopRenewing();
     return await this.#context.revoke(this.id, options);
   }
 
@@ -106,7 +106,7 @@ export class Lease implements AsyncDisposable {
   /** Stops renewing the lease, without revoking it, and aborts the `lost` signal with `reason`. */
   abandon(reason: QuorateError): void {
     if (this.#ended) return;
-    this.#end();
+    this.#stopRenewing();
     this.#lost.abort(reason);
   }
 
@@ -115,7 +115,7 @@ export class Lease implements AsyncDisposable {
     return { id: String(this.id), ttlMs: this.ttlMs };
   }
 
-  #end(): void {
+  #stopRenewing(): void {
     this.#ended = true;
     this.#cancelTimer();
     this.#context.ended(this);
@@ -129,7 +129,7 @@ export class Lease implements AsyncDisposable {
     return this.remainingMs - this.ttlMs + this.ttlMs / RENEWALS_PER_TTL;
   }
 
-  #renewIn(delayMs: number): void {
+  #scheduleRenewal(delayMs: number): void {
     this.#isRenewing = false;
     this.#cancelTimer = this.#context.schedule(
       Math.max(1, Math.min(delayMs, this.remainingMs)),
@@ -146,7 +146,7 @@ export class Lease implements AsyncDisposable {
       await this.#context.renew(this.id, { timeoutMs });
       this.#sentAt = sentAt;
       this.#failure = null;
-      if (!this.#ended) this.#renewIn(this.#untilRenewalMs);
+      if (!this.#ended) this.#scheduleRenewal(this.#untilRenewalMs);
     } catch (error) {
       this.#onRenewalFailed(error);
     }
@@ -162,7 +162,7 @@ export class Lease implements AsyncDisposable {
       return this.abandon(notRenewedError(this.id, failure));
     }
     this.#failure = failure;
-    this.#renewIn(this.ttlMs / RETRIES_PER_TTL);
+    this.#scheduleRenewal(this.ttlMs / RETRIES_PER_TTL);
   }
 }
 

@@ -1,7 +1,7 @@
 /** Implements `db.leases`, which grants, reads, renews and revokes leases by id, and `db.lease`. */
 import type { LeaseInfo, Operation } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { fromFailure } from '../../wire/failures.ts';
+import { errorFromFailure } from '../../wire/failure-to-error.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
 import { checkOptionNames, checkInt64, checkLeaseId, checkInteger } from '../arguments/checked-options.ts';
@@ -10,7 +10,7 @@ import { Lease } from './lease.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
 import type { CallOptions, GrantOptions } from '../arguments/options.ts';
 import { readResponseOf, writeResponseOf } from '../requests/responses.ts';
-import { resolveWrite, parseWriteId } from '../requests/resolve.ts';
+import { resolveWrite, parseWriteId } from '../requests/resolve-write.ts';
 
 /** A lease that the SDK does not renew. It can be passed as the `lease` option of a put. */
 export interface GrantedLease {
@@ -67,11 +67,11 @@ export class Leases {
   /** Grants a lease and renews it until it is revoked. `db.lease` calls this. */
   async grantRenewed(options: GrantOptions): Promise<Lease> {
     if (this.#ended !== null) throw closedError();
-    return await this.#track(this.#grantUnexpired(options));
+    return await this.#trackPending(this.#grantRetryingIfExpired(options));
   }
 
   /** Awaits `work` and tracks it meanwhile, so that a closing client (`revokeAll`) waits for it. */
-  async #track<T>(work: Promise<T>): Promise<T> {
+  async #trackPending<T>(work: Promise<T>): Promise<T> {
     this.#pending.add(work);
     try {
       return await work;
@@ -84,7 +84,7 @@ export class Leases {
    * Grants a lease that the SDK renews. If the request takes longer than the lease's time to live, for example during
    * an election, the new lease may already have expired. This method then revokes it and requests another.
    */
-  async #grantUnexpired(options: GrantOptions): Promise<Lease> {
+  async #grantRetryingIfExpired(options: GrantOptions): Promise<Lease> {
     checkOptionNames('grant', options);
     const limits = this.#calls.deadline(options);
     for (;;) {
@@ -103,7 +103,7 @@ export class Leases {
     const { id } = await this.grant(options).catch((error: unknown) => {
       // The grant may have been applied despite the error, so revoke the lease in the background. If the revocation
       // fails too, the lease expires by itself.
-      void this.#track(Promise.allSettled([this.#revokeIfGranted(error)]));
+      void this.#trackPending(Promise.allSettled([this.#revokeIfGranted(error)]));
       throw error;
     });
     const lease = new Lease(
@@ -112,7 +112,7 @@ export class Leases {
         now: () => this.#calls.driver.instant(),
         schedule: (delayMs, run) => this.#calls.driver.schedule(delayMs, run),
         renew: (...call) => this.renew(...call),
-        revoke: (...call) => this.#track(this.revoke(...call)),
+        revoke: (...call) => this.#trackPending(this.revoke(...call)),
         ended: (ended) => {
           this.#renewing.delete(ended);
           if (this.#renewing.size === 0) this.#cancelCheck?.();
@@ -184,7 +184,7 @@ export class Leases {
     const work = { kind: 'repeat', operation: encodeOperation(operation) } as const;
     const response = await this.#calls.driver.call(work, this.#calls.limits(options));
     const ttlMs = writeResponseOf('leaseRenew', response).ttlsMs[0] ?? 0;
-    if (ttlMs === 0) throw fromFailure({ code: 'LEASE_NOT_FOUND', lease });
+    if (ttlMs === 0) throw errorFromFailure({ code: 'LEASE_NOT_FOUND', lease });
     return ttlMs;
   }
 

@@ -3,16 +3,16 @@ import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/cli
 import type { ClientLimits } from '../../wire/messages/client-protocol.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { CallLimits } from '../arguments/checked-options.ts';
-import type { DialRequest } from '../engine/connections.ts';
+import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
+import type { DialRequest } from '../engine/connection-pool.ts';
 import { Engine, type EngineOptions, type EngineResults, type EngineStatus } from '../engine/engine.ts';
-import { alreadyAbortedError, queueFull } from '../engine/state/failures.ts';
+import { alreadyAbortedError, queueFullError } from '../engine/state/request-errors.ts';
 import type { ConnectionId } from '../engine/state/node-connection.ts';
 import type { WatchId, WatchUpdate, WatchParams } from '../engine/state/open-watch.ts';
 import type { OutgoingFrame } from '../engine/state/frame-batcher.ts';
-import { type ResponseMessage, settle } from '../engine/state/request.ts';
-import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timing.ts';
-import type { WatchStatus } from '../engine/watches.ts';
+import { type ResponseMessage, settleCallerPromise } from '../engine/state/request.ts';
+import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timeouts-and-limits.ts';
+import type { WatchStatus } from '../engine/watch-tracker.ts';
 import { operationNameOf } from '../engine/rules/request-payload.ts';
 import type { RequestPayload } from '../engine/rules/request-payload.ts';
 import {
@@ -109,15 +109,15 @@ export class EngineDriver {
    * While tracing is on, this method always returns null. The engine then refuses each call separately, so that each
    * call appears in the trace.
    */
-  rejection({ timeoutMs }: CallLimits): Promise<never> | null {
+  rejection({ timeoutMs }: TimeoutAndSignal): Promise<never> | null {
     if (this.#engine.admits(timeoutMs, this.#platform.now()) || this.#platform.trace?.isOn() === true)
       return null;
-    this.#rejection ??= handledRejection(queueFull());
+    this.#rejection ??= handledRejection(queueFullError());
     return this.#rejection;
   }
 
   /** Sends a request and returns its response. Unlike `start`, it offers no `cancel`, and so allocates less. */
-  call(work: RequestPayload, limits: CallLimits): Promise<ResponseMessage> {
+  call(work: RequestPayload, limits: TimeoutAndSignal): Promise<ResponseMessage> {
     if (limits.signal !== undefined || this.#platform.trace?.isOn() === true)
       return this.start(work, limits).response;
     this.#scheduleFlush();
@@ -126,14 +126,14 @@ export class EngineDriver {
     });
   }
 
-  start(work: RequestPayload, limits: CallLimits): CancellableCall {
+  start(work: RequestPayload, limits: TimeoutAndSignal): CancellableCall {
     const { trace } = this.#platform;
     const call = this.#begin(work, limits);
     if (trace?.isOn() !== true) return call;
     return { ...call, response: trace.run({ operation: operationNameOf(work) }, () => call.response) };
   }
 
-  #begin(work: RequestPayload, { timeoutMs, signal }: CallLimits): CancellableCall {
+  #begin(work: RequestPayload, { timeoutMs, signal }: TimeoutAndSignal): CancellableCall {
     if (signal?.aborted === true)
       return { response: Promise.reject(alreadyAbortedError(signal)), cancel: () => {} };
     let id = 0;
@@ -204,7 +204,7 @@ export class EngineDriver {
 
   async #close(): Promise<void> {
     this.#engine.close();
-    this.#flush();
+    this.#drainEngine();
     this.#notifyWatchers();
     if (this.#sockets.size === 0) return;
     await new Promise<void>((resolve) => {
@@ -228,27 +228,27 @@ export class EngineDriver {
     this.#flushPlanned = true;
     this.#platform.endOfTurn(() => {
       this.#flushPlanned = false;
-      this.#flush();
+      this.#drainEngine();
       this.#notifyWatchers();
     });
   }
 
-  #flush(): void {
+  #drainEngine(): void {
     this.#rejection = null;
     const output = this.#engine.drain(this.#platform.now());
     const { dials, frames, closes, warning, wakeAt } = output;
     for (const frame of frames) this.#send(frame);
     for (const connection of closes) this.#sockets.get(connection)?.close();
     for (const request of dials) this.#dial(request);
-    this.#wakeAt(wakeAt);
+    this.#setWakeTimer(wakeAt);
     if (warning !== null) this.#platform.warn?.(warning);
     if (this.#engine.failure !== null) this.onFailure(this.#engine.failure);
     // Settle the callers' promises only after the I/O above, because callers may react by starting new requests.
-    this.#deliver(output);
+    this.#deliverResults(output);
   }
 
-  #deliver({ settled, news }: EngineResults): void {
-    for (const settlement of settled) settle(settlement);
+  #deliverResults({ settled, news }: EngineResults): void {
+    for (const settlement of settled) settleCallerPromise(settlement);
     if (news.length === 0) return;
     // If some calls have just completed, notify the watchers only at the end of the event-loop turn. The callers can
     // then send their next requests first. Notifying a hundred watchers takes about a millisecond.
@@ -275,42 +275,42 @@ export class EngineDriver {
     const socket = dial(this.#platform, this.#credentials, address, {
       opened: () => {
         this.#engine.opened(connection);
-        this.#flush();
+        this.#drainEngine();
       },
       onBytes: () => this.#engine.onBytes(connection, this.#platform.now()),
-      frame: (bytes) => this.#received(connection, bytes),
-      malformed: (reason) => this.#malformed(connection, reason),
+      frame: (bytes) => this.#onFrameReceived(connection, bytes),
+      malformed: (reason) => this.#dropMalformedConnection(connection, reason),
       closed: (reason, code = 'UNAVAILABLE') => {
         this.#sockets.delete(connection);
         this.#engine.lost(connection, new QuorateError(code, reason), this.#platform.now());
-        this.#flush();
+        this.#drainEngine();
         if (this.#sockets.size === 0) this.#lastSocketClosed?.();
       },
     });
     this.#sockets.set(connection, socket);
   }
 
-  #received(connection: ConnectionId, bytes: Uint8Array): void {
+  #onFrameReceived(connection: ConnectionId, bytes: Uint8Array): void {
     const decoded = decodeServerFrame(bytes, { maxFrameBytes: MAX_SERVER_FRAME_BYTES });
-    if (!decoded.ok) return this.#malformed(connection, decoded.reason);
+    if (!decoded.ok) return this.#dropMalformedConnection(connection, decoded.reason);
     this.#engine.received(connection, decoded.value, this.#platform.now());
     const results = this.#engine.takeResults();
-    if (results === null) return this.#flush();
+    if (results === null) return this.#drainEngine();
     // A caller that gets its response usually sends the next request. One flush at the end of the turn serves both.
-    this.#deliver(results);
+    this.#deliverResults(results);
     this.#scheduleFlush();
   }
 
-  #malformed(connection: ConnectionId, reason: string): void {
+  #dropMalformedConnection(connection: ConnectionId, reason: string): void {
     this.#engine.drop(connection, new QuorateError('FRAME_INVALID', reason), this.#platform.now());
-    this.#flush();
+    this.#drainEngine();
   }
 
   /**
    * Sets the timer that wakes the engine. If the timer is already set for an earlier time, it is left alone, because
    * one needless wake-up is cheaper than resetting the timer.
    */
-  #wakeAt(wakeAt: number): void {
+  #setWakeTimer(wakeAt: number): void {
     if (wakeAt >= this.#timerAt && wakeAt !== Infinity) return;
     this.#cancelTimer();
     this.#timerAt = wakeAt;
@@ -318,7 +318,7 @@ export class EngineDriver {
     const delayMs = Math.min(MAX_TIMER_MS, Math.max(0, Math.ceil(wakeAt - this.#platform.now())));
     this.#cancelTimer = this.#platform.schedule(delayMs, () => {
       this.#timerAt = Infinity;
-      this.#flush();
+      this.#drainEngine();
     });
   }
 }
@@ -332,7 +332,7 @@ function handledRejection(rejection: QuorateError): Promise<never> {
 
 type OnAbort = (reason: unknown) => void;
 
-interface SharedListener {
+interface SharedAbortListener {
   readonly calls: Set<OnAbort>;
   readonly listener: () => void;
 }
@@ -342,7 +342,7 @@ interface SharedListener {
  * signal has more than ten listeners. The listener is removed when the last of these calls has completed.
  */
 class AbortListeners {
-  readonly #watched = new Map<AbortSignal, SharedListener>();
+  readonly #watched = new Map<AbortSignal, SharedAbortListener>();
 
   /** Calls `onAbort` when the signal aborts. The returned function unregisters the callback. */
   watch(signal: AbortSignal, onAbort: OnAbort): () => void {
@@ -350,11 +350,11 @@ class AbortListeners {
     calls.add(onAbort);
     return () => {
       calls.delete(onAbort);
-      if (calls.size === 0) this.#end(signal);
+      if (calls.size === 0) this.#removeAbortListener(signal);
     };
   }
 
-  #begin(signal: AbortSignal): SharedListener {
+  #begin(signal: AbortSignal): SharedAbortListener {
     const calls = new Set<OnAbort>();
     const listener = (): void => {
       for (const onAbort of calls) onAbort(signal.reason);
@@ -365,7 +365,7 @@ class AbortListeners {
     return watched;
   }
 
-  #end(signal: AbortSignal): void {
+  #removeAbortListener(signal: AbortSignal): void {
     const watched = this.#watched.get(signal);
     if (watched === undefined) return;
     this.#watched.delete(signal);

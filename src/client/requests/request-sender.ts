@@ -2,10 +2,10 @@
 import type { AnyQuery, Operation, Query } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
-import { toCallLimits, type CallLimits, checkReadOptions } from '../arguments/checked-options.ts';
+import { toTimeoutAndSignal, type TimeoutAndSignal, checkReadOptions } from '../arguments/checked-options.ts';
 import type { CancellableCall, EngineDriver } from './driver.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
-import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timing.ts';
+import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { RequestPayload } from '../engine/rules/request-payload.ts';
 import type { CallOptions, ReadOptions } from '../arguments/options.ts';
 import { asReadResponse } from './responses.ts';
@@ -17,7 +17,7 @@ const FIRST_KEY = Uint8Array.of(0);
  * The timeout and signal for cleanup requests, such as revoking a lease. They are independent of the caller's deadline
  * and signal, so that cleanup still runs after a timeout or an abort.
  */
-export const CLEANUP_LIMITS: CallLimits = { timeoutMs: CLEANUP_TIMEOUT_MS, signal: undefined };
+export const CLEANUP_LIMITS: TimeoutAndSignal = { timeoutMs: CLEANUP_TIMEOUT_MS, signal: undefined };
 
 export class RequestSender {
   readonly driver: EngineDriver;
@@ -34,16 +34,19 @@ export class RequestSender {
    * `make` builds the operation, and is not called if the write is refused.
    */
   writeDeferrable(options: CallOptions, make: () => Operation): Promise<ResponseMessage> {
-    return this.#start(options, (limits) => this.driver.rejection(limits) ?? this.#write(make(), limits));
+    return this.#runRejectingOnThrow(
+      options,
+      (limits) => this.driver.rejection(limits) ?? this.#write(make(), limits),
+    );
   }
 
   write(options: CallOptions, operation: Operation): Promise<ResponseMessage> {
-    return this.#start(options, (limits) => this.#write(operation, limits));
+    return this.#runRejectingOnThrow(options, (limits) => this.#write(operation, limits));
   }
 
   /** Sends a read. `make` builds the query, and is not called if the client is overloaded and refuses the read. */
   read(options: ReadOptions, make: () => AnyQuery): Promise<ResponseMessage> {
-    return this.#start(
+    return this.#runRejectingOnThrow(
       options,
       (limits) => this.driver.rejection(limits) ?? this.driver.call(toReadPayload(options, make()), limits),
     );
@@ -53,9 +56,9 @@ export class RequestSender {
    * Calls `begin` and turns an exception into a rejected promise. This is not an async function, because an async
    * function would keep its variables in memory until the response arrives.
    */
-  #start(
+  #runRejectingOnThrow(
     options: CallOptions,
-    begin: (limits: CallLimits) => Promise<ResponseMessage>,
+    begin: (limits: TimeoutAndSignal) => Promise<ResponseMessage>,
   ): Promise<ResponseMessage> {
     try {
       return begin(this.limits(options));
@@ -64,12 +67,12 @@ export class RequestSender {
     }
   }
 
-  #write(operation: Operation, limits: CallLimits): Promise<ResponseMessage> {
+  #write(operation: Operation, limits: TimeoutAndSignal): Promise<ResponseMessage> {
     return this.driver.call({ kind: 'write', operation: encodeOperation(operation) }, limits);
   }
 
   /** Returns the store's current revision, by a linearizable read of `key`. */
-  async readRevision(key: Uint8Array, limits: CallLimits): Promise<number> {
+  async readRevision(key: Uint8Array, limits: TimeoutAndSignal): Promise<number> {
     const query = { type: 'get', keys: [key.length === 0 ? FIRST_KEY : key] } as const;
     return asReadResponse(await this.startRead({}, query, limits).response).revision;
   }
@@ -79,7 +82,7 @@ export class RequestSender {
    * therefore get higher revisions than the result. Otherwise a program could start a watch, write a key, and never see
    * that write in the watch.
    */
-  async readRevisionBeforeWrites(key: Uint8Array, limits: CallLimits): Promise<number> {
+  async readRevisionBeforeWrites(key: Uint8Array, limits: TimeoutAndSignal): Promise<number> {
     const release = this.driver.holdWrites();
     try {
       return await this.readRevision(key, limits);
@@ -88,12 +91,12 @@ export class RequestSender {
     }
   }
 
-  startRead(options: ReadOptions, query: Query, limits: CallLimits): CancellableCall {
+  startRead(options: ReadOptions, query: Query, limits: TimeoutAndSignal): CancellableCall {
     return this.driver.start(toReadPayload(options, query), limits);
   }
 
   /** Waits until `work` settles, the timeout passes or the signal aborts. Rejects only if `work` rejects. */
-  async waitAtMost(work: Promise<unknown>, { timeoutMs, signal }: CallLimits): Promise<void> {
+  async waitAtMost(work: Promise<unknown>, { timeoutMs, signal }: TimeoutAndSignal): Promise<void> {
     if (signal?.aborted === true) return;
     const undo: (() => void)[] = [];
     try {
@@ -108,19 +111,19 @@ export class RequestSender {
   }
 
   /** Sleeps for `pauseMs`, or until the timeout passes or the signal aborts if that happens sooner. */
-  async pause(pauseMs: number, { timeoutMs, signal }: CallLimits): Promise<void> {
+  async pause(pauseMs: number, { timeoutMs, signal }: TimeoutAndSignal): Promise<void> {
     await this.waitAtMost(new Promise(() => {}), { timeoutMs: Math.min(pauseMs, timeoutMs), signal });
   }
 
-  limits(options: CallOptions): CallLimits {
-    return toCallLimits(options, this.timeoutMs);
+  limits(options: CallOptions): TimeoutAndSignal {
+    return toTimeoutAndSignal(options, this.timeoutMs);
   }
 
   /**
    * Starts one deadline for a call that makes several requests. The returned function gives the remaining timeout and
    * the signal for the next request, and throws TIMEOUT after the deadline.
    */
-  deadline(options: CallOptions): () => CallLimits {
+  deadline(options: CallOptions): () => TimeoutAndSignal {
     const { timeoutMs, signal } = this.limits(options);
     const deadline = this.driver.now() + timeoutMs;
     return () => {

@@ -1,7 +1,7 @@
 /** Converts the nodes' responses to the results that SDK methods return. */
 import type { AnyQueryResult, ReadLevel, OperationResponse } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { fromFailure } from '../../wire/failures.ts';
+import { errorFromFailure } from '../../wire/failure-to-error.ts';
 import type { ResponseMessage, ReadResponse } from '../engine/state/request.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
@@ -61,12 +61,12 @@ export function writeResponseOf<T extends OperationResponse['type']>(
 ): Extract<OperationResponse, { type: T }> {
   if (message.type !== 'writeResponse') throw unexpectedResponse(type);
   const { response } = message;
-  if (response.type === 'failure') throw fromFailure(response.failure);
-  if (isResponse(type, response)) return response;
+  if (response.type === 'failure') throw errorFromFailure(response.failure);
+  if (isWriteResponseOfType(type, response)) return response;
   throw unexpectedResponse(type);
 }
 
-function isResponse<T extends OperationResponse['type']>(
+function isWriteResponseOfType<T extends OperationResponse['type']>(
   type: T,
   response: OperationResponse,
 ): response is Extract<OperationResponse, { type: T }> {
@@ -84,12 +84,12 @@ export function readResponseOf<T extends QueryResultType>(
   response: ResponseMessage,
 ): TypedReadResponse<T> {
   if (response.type === 'readResponse' && response.result.type === 'failure')
-    throw fromFailure(response.result.failure);
-  if (response.type === 'readResponse' && isResponseWith(type, response)) return response;
+    throw errorFromFailure(response.result.failure);
+  if (response.type === 'readResponse' && isReadResponseOfType(type, response)) return response;
   throw unexpectedResponse(type);
 }
 
-function isResponseWith<T extends QueryResultType>(
+function isReadResponseOfType<T extends QueryResultType>(
   type: T,
   response: ReadResponse,
 ): response is TypedReadResponse<T> {

@@ -6,8 +6,8 @@ import type { Bytes, KeyRange, Query } from '../../wire/messages/client-protocol
 import type { CheckedReadOptions, CheckedScanOptions } from '../arguments/checked-options.ts';
 import type { CancellableCall } from './driver.ts';
 import type { Entry } from '../arguments/entry.ts';
-import { queryAtRevision, pageOf } from './historical-reads.ts';
-import type { RecordPage } from './historical-reads.ts';
+import { queryAtRevision, pageOf } from './read-queries-and-pages.ts';
+import type { RecordPage } from './read-queries-and-pages.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 
 export interface ScanPlan {
@@ -23,7 +23,7 @@ interface PageFetch {
 }
 
 /** Yields the entries of a scan. `plan` is not called until the loop starts, so invalid arguments throw in the loop. */
-export async function* scanPages<Out>(
+export async function* iterateScanEntries<Out>(
   plan: () => ScanPlan,
   view: KeyspaceView<never, Out>,
 ): AsyncGenerator<Entry<Out>, void, undefined> {
@@ -66,7 +66,7 @@ export async function* fetchPages({
  * Counts the keys in a range. This can take several requests, because a node examines only a limited number of keys per
  * request if the query has a filter or an earlier revision.
  */
-export async function countPages({ range, terms, fetch }: ScanPlan): Promise<number> {
+export async function countKeysInRange({ range, terms, fetch }: ScanPlan): Promise<number> {
   const { minRevision, atRevision } = terms;
   let at = atRevision;
   let count = 0;

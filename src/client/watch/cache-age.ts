@@ -29,7 +29,7 @@ export class CacheAgeTracker {
     this.#calls = calls;
     this.#key = key;
     this.#everyMs = everyMs;
-    void this.#probe();
+    void this.#probeCurrentRevision();
   }
 
   /** An upper bound of the cached copy's age in milliseconds; Infinity until the initial load is complete. */
@@ -58,7 +58,7 @@ export class CacheAgeTracker {
     this.#cancelTimer();
   }
 
-  async #probe(): Promise<void> {
+  async #probeCurrentRevision(): Promise<void> {
     const sentAt = this.#calls.driver.instant();
     try {
       const revision = await this.#calls.readRevision(this.#key, this.#calls.limits({}));
@@ -72,6 +72,6 @@ export class CacheAgeTracker {
 
   #scheduleProbe(): void {
     if (this.#isClosed) return;
-    this.#cancelTimer = this.#calls.driver.schedule(this.#everyMs, () => void this.#probe());
+    this.#cancelTimer = this.#calls.driver.schedule(this.#everyMs, () => void this.#probeCurrentRevision());
   }
 }

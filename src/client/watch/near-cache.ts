@@ -3,7 +3,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
 import { checkOptionNames, checkInteger } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
-import type { WatchStatus } from '../engine/watches.ts';
+import type { WatchStatus } from '../engine/watch-tracker.ts';
 import { compareKeys } from '../arguments/keys.ts';
 import type { Key } from '../arguments/keys.ts';
 import type { CallOptions } from '../arguments/options.ts';
@@ -67,7 +67,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   /** Starts loading the range, and resolves when the initial load is complete. Called by `db.cache`. */
   async load(options: CallOptions): Promise<void> {
     const { timeoutMs, signal } = options;
-    void this.#follow(timeoutMs);
+    void this.#runWatchLoop(timeoutMs);
     try {
       await this.waitFor(1, { timeoutMs, signal });
     } catch (error) {
@@ -190,7 +190,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
    * Keeps the cache up to date with a watch. If the watch fails, starts a new watch from a new snapshot. `fillMs` is
    * the timeout for the first snapshot.
    */
-  async #follow(fillMs: number | undefined): Promise<void> {
+  async #runWatchLoop(fillMs: number | undefined): Promise<void> {
     while (this.#end === null) {
       this.#loading = new Map();
       this.#requestedAt = this.#calls.driver.instant();
@@ -203,12 +203,12 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
         for await (const batch of this.#watch) this.#applyBatch(batch);
         this.#closeWith(new QuorateError('CLOSED', 'the client was closed'));
       } catch (error) {
-        await this.#afterFailure(error);
+        await this.#closeOrWaitBeforeRetry(error);
       }
     }
   }
 
-  async #afterFailure(error: unknown): Promise<void> {
+  async #closeOrWaitBeforeRetry(error: unknown): Promise<void> {
     if (!QuorateError.is(error))
       return this.#closeWith(new QuorateError('INTERNAL', String(error), { cause: error }));
     if (error.code === 'COMPACTED') return;

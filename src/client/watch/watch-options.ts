@@ -9,7 +9,7 @@ import {
   checkInteger,
 } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
-import { WATCH_PROGRESS_MS } from '../engine/rules/timing.ts';
+import { WATCH_PROGRESS_MS } from '../engine/rules/timeouts-and-limits.ts';
 
 export interface WatchOptions {
   /**

@@ -2,12 +2,12 @@ import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { WireWatchEvent as WireEvent } from '../../wire/messages/watch-events.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
-import { type CallLimits, checkReadOptions, checkScanOptions } from '../arguments/checked-options.ts';
+import { type TimeoutAndSignal, checkReadOptions, checkScanOptions } from '../arguments/checked-options.ts';
 import type { WatchStream } from '../requests/driver.ts';
 import type { WatchUpdate } from '../engine/state/open-watch.ts';
-import type { WatchStatus } from '../engine/watches.ts';
+import type { WatchStatus } from '../engine/watch-tracker.ts';
 import type { Key } from '../arguments/keys.ts';
-import type { RecordPage } from '../requests/historical-reads.ts';
+import type { RecordPage } from '../requests/read-queries-and-pages.ts';
 import type { Range } from '../arguments/ranges.ts';
 import { fetchPages } from '../requests/scan.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
@@ -20,13 +20,13 @@ import {
   type WatchOptions,
 } from './watch-options.ts';
 
-interface WatchPlan extends CheckedWatchOptions {
+interface ResolvedWatchParams extends CheckedWatchOptions {
   readonly range: KeyRange;
-  readonly limits: CallLimits;
+  readonly limits: TimeoutAndSignal;
 }
 
-interface WatchStart {
-  readonly plan: WatchPlan;
+interface StartedWatch {
+  readonly plan: ResolvedWatchParams;
   /** The first revision whose changes are reported. */
   readonly from: number;
   readonly snapshot: { readonly first: RecordPage; readonly rest: AsyncIterable<RecordPage> } | null;
@@ -51,7 +51,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
   readonly #view: KeyspaceView<never, Out>;
   readonly #queue = new AsyncQueue<QueuedBatch<Out>>();
   readonly #closed = new AbortController();
-  readonly #started: Promise<WatchStart>;
+  readonly #started: Promise<StartedWatch>;
   readonly #batches: AsyncGenerator<WatchBatch<Out>, void, undefined>;
   /** Whether the client was already closed when the watch was created. If so, the loop throws CLOSED. */
   readonly #wasClientClosed: boolean;
@@ -69,10 +69,10 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
     this.#calls = calls;
     this.#view = view;
     this.#wasClientClosed = calls.driver.isClosed;
-    this.#started = this.#begin(target, options);
+    this.#started = this.#startWatch(target, options);
     // Avoid an unhandled rejection. If the start fails, the loop and `started()` report the error.
     this.#started.catch(() => {});
-    this.#batches = this.#run();
+    this.#batches = this.#generateBatches();
   }
 
   /**
@@ -113,7 +113,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
     };
   }
 
-  async #begin(target: Key | Range, options: WatchOptions): Promise<WatchStart> {
+  async #startWatch(target: Key | Range, options: WatchOptions): Promise<StartedWatch> {
     const checked = checkWatchOptions(options);
     const { timeoutMs } = this.#calls.limits(options);
     const limits = { timeoutMs, signal: this.#closed.signal };
@@ -123,7 +123,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
     const { start } = plan.range;
     const from =
       plan.from === 'now' ? (await this.#calls.readRevisionBeforeWrites(start, limits)) + 1 : plan.from;
-    this.#open(plan, from);
+    this.#openStream(plan, from);
     return { plan, from, snapshot: null };
   }
 
@@ -132,7 +132,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
     else this.#release = this.#calls.driver.onAbort(signal, () => this.close());
   }
 
-  async #beginSnapshot(plan: WatchPlan): Promise<WatchStart> {
+  async #beginSnapshot(plan: ResolvedWatchParams): Promise<StartedWatch> {
     const rest = fetchPages({
       range: plan.range,
       terms: { ...checkReadOptions({}), ...checkScanOptions({}) },
@@ -143,7 +143,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
     return { plan, from: first.revision + 1, snapshot: { first, rest } };
   }
 
-  #open(plan: WatchPlan, from: number, timeoutMs = plan.limits.timeoutMs): void {
+  #openStream(plan: ResolvedWatchParams, from: number, timeoutMs = plan.limits.timeoutMs): void {
     if (this.#closed.signal.aborted) return;
     const { range, filter, previous, progressMs, yieldsProgress } = plan;
     const terms = { range, from, filter, previous, progressMs };
@@ -160,7 +160,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
         return this.#queue.fail(news.error);
       case 'changes': {
         const { revision, bytes } = news;
-        const events = news.events.map((event) => this.#event(event));
+        const events = news.events.map((event) => this.#toWatchEvent(event));
         return this.#queue.push({ batch: { type: 'changes', revision, events }, bytes });
       }
       case 'progress': {
@@ -176,7 +176,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
     }
   }
 
-  #event(event: WireEvent): WatchEvent<Out> {
+  #toWatchEvent(event: WireEvent): WatchEvent<Out> {
     const previous = this.#view.entryOrNone(event.previous);
     if (event.type === 'delete') {
       return { type: 'delete', key: this.#view.nameOf(event.key), entry: undefined, previous };
@@ -185,7 +185,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
     return { type: 'put', key: entry.key, entry, previous };
   }
 
-  async *#run(): AsyncGenerator<WatchBatch<Out>, void, undefined> {
+  async *#generateBatches(): AsyncGenerator<WatchBatch<Out>, void, undefined> {
     try {
       const { plan, from, snapshot } = await this.#started;
       if (snapshot !== null) {
@@ -196,7 +196,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
         }
         // Subscribe to the changes after the snapshot, without a timeout. The option `timeoutMs` limits only the start
         // of a watch, and this watch started when it delivered the snapshot.
-        this.#open(plan, from, Infinity);
+        this.#openStream(plan, from, Infinity);
       }
       for (;;) {
         const queued = await this.#queue.next();

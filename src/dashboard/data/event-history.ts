@@ -5,13 +5,13 @@ import type { LoadSample, NodeEvent, EventsReport } from './events-report.ts';
 const RETENTION_MS = 310_000;
 const MAX_EVENTS = 1_000;
 
-interface NodeCursor {
+interface NodePollCursor {
   readonly startedWithin: EventsReport['startedWithin'];
   readonly sinceMs: number;
 }
 
 export class EventHistory {
-  readonly #sources = new Map<string, NodeCursor>();
+  readonly #sources = new Map<string, NodePollCursor>();
   #events: readonly NodeEvent[] = [];
   #load: readonly LoadSample[] = [];
   #bucketsMs: readonly number[] = [];

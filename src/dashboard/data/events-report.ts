@@ -59,18 +59,18 @@ export function parseEventsReport(
     .map((sample) => ({
       from: at(sample['atMs']) - (asNumber(sample['forMs']) ?? 0),
       to: at(sample['atMs']),
-      reads: countsOf(sample['reads']),
-      writes: countsOf(sample['writes']),
+      reads: asNumberArray(sample['reads']),
+      writes: asNumberArray(sample['writes']),
     }));
   return {
     startedWithin: [sentAt - uptimeMs, receivedAt - uptimeMs],
     uptimeMs,
     events,
     load,
-    bucketsMs: countsOf(fields['bucketsMs']),
+    bucketsMs: asNumberArray(fields['bucketsMs']),
   };
 }
 
-function countsOf(value: unknown): readonly number[] {
+function asNumberArray(value: unknown): readonly number[] {
   return asArray(value).map((each) => asNumber(each) ?? 0);
 }

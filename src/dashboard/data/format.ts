@@ -47,7 +47,7 @@ export function formatList(names: readonly string[]): string {
 }
 
 /** Rounds up to 1, 2 or 5 times a power of ten, and to at least 10. */
-export function roundUp(value: number): number {
+export function roundUpToAxisLimit(value: number): number {
   const power = 10 ** Math.floor(Math.log10(Math.max(10, value)));
   return power * ([1, 2, 5].find((each) => each * power >= value) ?? 10);
 }

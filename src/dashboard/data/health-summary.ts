@@ -1,7 +1,7 @@
 /** Words the result of `diagnose` as the headline of the page. */
-import { type FindingCause, CAUSES, type Finding, type Severity } from '../../health/causes.ts';
+import { type FindingCause, CAUSES, type Finding, type Severity } from '../../health/finding-causes.ts';
 import { diagnose, type ClusterHealth } from '../../health/diagnose.ts';
-import type { ClusterTracker, PollFailure } from './cluster.ts';
+import type { ClusterTracker, PollFailure } from './cluster-tracker.ts';
 
 export type StatusTone = 'good' | 'warn' | 'bad';
 

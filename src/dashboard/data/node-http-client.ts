@@ -1,5 +1,5 @@
 /** Sends all HTTP requests of the page, with the access token if the user has entered one. */
-import type { PollFailure } from './cluster.ts';
+import type { PollFailure } from './cluster-tracker.ts';
 import { asObject } from './json.ts';
 
 export type FetchResult = { readonly json: unknown } | { readonly failure: PollFailure };
@@ -21,7 +21,7 @@ export class NodeHttpClient {
   }
 
   /** Fetches JSON from a node. `address` is the node's HOST:PORT, or null for the node that served this page. */
-  async read(address: string | null, path: string): Promise<FetchResult> {
+  async fetchJson(address: string | null, path: string): Promise<FetchResult> {
     try {
       const response = await fetch(urlOf(address, path), {
         signal: AbortSignal.timeout(TIMEOUT_MS),

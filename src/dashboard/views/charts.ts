@@ -1,7 +1,7 @@
 /** Charts of request rate and latency. Dragging over a chart zooms in, and a double click resets the zoom. */
 import uPlot from 'uplot';
 import type { TimeSpan, TimelineData } from './timeline-view.ts';
-import { formatCount, formatMilliseconds, roundUp } from '../data/format.ts';
+import { formatCount, formatMilliseconds, roundUpToAxisLimit } from '../data/format.ts';
 
 const HEIGHT = 130;
 /** The uPlot sync key. Charts with the same key share their cursor. */
@@ -24,7 +24,7 @@ const RATES: ChartSpec = {
   title: 'Requests a second',
   lines: ['reads', 'writes'],
   text: (value) => formatCount(Math.round(value)),
-  scale: { range: (_, __, max) => [0, roundUp(max)] },
+  scale: { range: (_, __, max) => [0, roundUpToAxisLimit(max)] },
 };
 const LATENCIES: ChartSpec = {
   title: 'Time to answer',
@@ -47,19 +47,19 @@ export class Charts {
   /** `changed` is called when the user zooms in or resets the zoom. */
   constructor(parent: HTMLElement, changed: () => void) {
     this.#changed = changed;
-    this.#rates = this.#chart(parent, RATES);
-    this.#latencies = this.#chart(parent, LATENCIES);
+    this.#rates = this.#createChart(parent, RATES);
+    this.#latencies = this.#createChart(parent, LATENCIES);
     new ResizeObserver(() => {
-      for (const chart of this.#all) chart.setSize({ width: parent.clientWidth, height: HEIGHT });
+      for (const chart of this.#allCharts) chart.setSize({ width: parent.clientWidth, height: HEIGHT });
     }).observe(parent);
   }
 
   /** Draws the timeline, and returns the part of the time axis that is visible. */
-  show({ span, times, rates, latencies, changes }: TimelineData): TimeSpan {
+  drawTimeline({ span, times, rates, latencies, changes }: TimelineData): TimeSpan {
     this.#changes = changes;
     if (this.#zoom !== null && this.#zoom.from < span.from) this.#zoom = null;
     const shown = this.#zoom ?? span;
-    const seconds = times.map(secondsOf);
+    const seconds = times.map(toEpochSeconds);
     const most = LATENCY_MS[1];
     const drawn = latencies.map((line) => line.map((ms) => (ms === null ? null : Math.min(ms, most))));
     for (const [chart, lines] of [
@@ -70,17 +70,17 @@ export class Charts {
         chart.setData([seconds, ...lines.map((line) => [...line])], false);
         // Reset the legend. New data shifts the chart under a stationary cursor, so the legend would be stale.
         chart.setLegend({ idxs: [] }, false);
-        chart.setScale('x', { min: secondsOf(shown.from), max: secondsOf(shown.to) });
+        chart.setScale('x', { min: toEpochSeconds(shown.from), max: toEpochSeconds(shown.to) });
       });
     }
     return shown;
   }
 
-  get #all(): readonly uPlot[] {
+  get #allCharts(): readonly uPlot[] {
     return [this.#rates, this.#latencies];
   }
 
-  #chart(parent: HTMLElement, { title, lines, text, scale, splits }: ChartSpec): uPlot {
+  #createChart(parent: HTMLElement, { title, lines, text, scale, splits }: ChartSpec): uPlot {
     const axis = {
       stroke: cssColourGetter('--quiet'),
       grid: { stroke: cssColourGetter('--edge'), width: 1 },
@@ -121,39 +121,42 @@ export class Charts {
           y: false,
           sync: { key: CURSOR },
           drag: { setScale: false },
-          bind: { dblclick: () => () => this.#show(null) },
+          bind: { dblclick: () => () => this.#setZoom(null) },
         },
-        hooks: { setSelect: [(chart) => this.#selected(chart)], draw: [(chart) => this.#drawChanges(chart)] },
+        hooks: {
+          setSelect: [(chart) => this.#zoomToSelection(chart)],
+          draw: [(chart) => this.#drawLeaderChanges(chart)],
+        },
       },
       [[], [], []],
       parent,
     );
   }
 
-  #selected(chart: uPlot): void {
+  #zoomToSelection(chart: uPlot): void {
     const { left, width } = chart.select;
     if (width === 0) return;
     const [from, to] = [left, left + width].map(
       (position) => 1_000 * chart.posToVal(position, 'x') - performance.timeOrigin,
     );
-    for (const each of this.#all) each.setSelect({ left: 0, top: 0, width: 0, height: 0 }, false);
-    if (from !== undefined && to !== undefined) this.#show({ from, to });
+    for (const each of this.#allCharts) each.setSelect({ left: 0, top: 0, width: 0, height: 0 }, false);
+    if (from !== undefined && to !== undefined) this.#setZoom({ from, to });
   }
 
-  #show(zoom: TimeSpan | null): null {
+  #setZoom(zoom: TimeSpan | null): null {
     this.#zoom = zoom;
     this.#changed();
     return null;
   }
 
   /** Draws a dashed vertical line at each change of leader. */
-  #drawChanges(chart: uPlot): void {
+  #drawLeaderChanges(chart: uPlot): void {
     const { ctx, bbox, scales } = chart;
     ctx.save();
     ctx.strokeStyle = cssColourGetter('--quiet')();
     ctx.setLineDash([4, 4]);
     ctx.beginPath();
-    for (const second of this.#changes.map(secondsOf)) {
+    for (const second of this.#changes.map(toEpochSeconds)) {
       if (second <= (scales['x']?.min ?? 0) || second >= (scales['x']?.max ?? 0)) continue;
       const position = chart.valToPos(second, 'x', true);
       ctx.moveTo(position, bbox.top);
@@ -165,7 +168,7 @@ export class Charts {
 }
 
 /** Converts a `performance.now()` time to seconds since 1970, the unit of the time axis. */
-function secondsOf(at: number): number {
+function toEpochSeconds(at: number): number {
   return (performance.timeOrigin + at) / 1_000;
 }
 

@@ -1,5 +1,5 @@
 /** The panel in which the user browses keys by prefix and views their values. */
-import { keysPath, keysView, parseKeyPage, valuePath, valueView } from './keys.ts';
+import { listKeysUrlPath, keysView, parseKeyPage, readValueUrlPath, valueView } from './key-browser-view.ts';
 import type { FetchResult } from '../data/node-http-client.ts';
 import { patchChildren } from './patch-dom.ts';
 import { el, type VirtualNode } from './virtual-dom.ts';
@@ -36,10 +36,11 @@ export function startKeysPanel(
   form.addEventListener('submit', (event) => {
     event.preventDefault();
     patchChildren(value, []);
-    void show(keys, keysPath(prefix.value), (json, node) => keysView(parseKeyPage(json), node));
+    void show(keys, listKeysUrlPath(prefix.value), (json, node) => keysView(parseKeyPage(json), node));
   });
   keys.addEventListener('click', ({ target }) => {
     const key = target instanceof HTMLElement ? target.dataset['key'] : undefined;
-    if (key !== undefined) void show(value, valuePath(key), (json, node) => valueView(json, node, key));
+    if (key !== undefined)
+      void show(value, readValueUrlPath(key), (json, node) => valueView(json, node, key));
   });
 }

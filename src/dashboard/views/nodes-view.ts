@@ -1,5 +1,5 @@
 import { isLinked, type ParsedStatus } from '../../health/status.ts';
-import type { MemberView } from '../data/cluster.ts';
+import type { MemberView } from '../data/cluster-tracker.ts';
 import { el, type VirtualNode, type VirtualElement } from './virtual-dom.ts';
 import { formatBytes, formatCount, formatDuration } from '../data/format.ts';
 
@@ -85,7 +85,7 @@ function capitalised(word: string): string {
 }
 
 /** Returns the connection matrix: each row shows to which other nodes one node reports a connection. */
-export function linksView(members: readonly MemberView[]): readonly VirtualNode[] {
+export function connectionMatrixView(members: readonly MemberView[]): readonly VirtualNode[] {
   const heads = members.map(({ id }) => el('th', { scope: 'col' }, id));
   return [
     el('thead', {}, el('tr', {}, el('td', {}), ...heads)),

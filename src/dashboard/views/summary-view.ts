@@ -1,5 +1,5 @@
-import { CAUSES, type Finding, needsAction, type Severity } from '../../health/causes.ts';
-import type { MemberView } from '../data/cluster.ts';
+import { CAUSES, type Finding, needsAction, type Severity } from '../../health/finding-causes.ts';
+import type { MemberView } from '../data/cluster-tracker.ts';
 import { el, type VirtualNode, type VirtualElement } from './virtual-dom.ts';
 import type { StatusTone, HealthSummary } from '../data/health-summary.ts';
 import { formatDuration } from '../data/format.ts';

@@ -1,5 +1,5 @@
 /** Prepares the timeline of the last few minutes, which shows the leaders, request rate, latency and events. */
-import { toLoadSeries } from '../data/load.ts';
+import { toLoadSeries } from '../data/load-series.ts';
 import type { EventHistory } from '../data/event-history.ts';
 import type { ClusterEvent } from '../data/events.ts';
 import type { LeaderPeriod } from '../data/leader-periods.ts';

@@ -1,15 +1,15 @@
-import type { WatchChanges } from '../../api/connection.ts';
+import type { DecodedWatchEvents } from '../../api/connection.ts';
 import type { LocalWatchMessage } from '../../api/local-client.ts';
-import type { KeyRange } from '../../kv/contract/operation.ts';
+import type { KeyRange } from '../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { fromFailedMessage } from '../../wire/failures.ts';
+import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
 import type { WireWatchEvent } from '../../wire/messages/watch-events.ts';
 import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
 import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
 import type { Event } from '../schema/kv.ts';
 import type { WatchCreateRequest, WatchResponse } from '../schema/watch.ts';
 import type { CallContext } from '../contract/call-context.ts';
-import { toEtcdError, GRPC } from '../contract/status.ts';
+import { toEtcdError, GRPC } from '../contract/etcd-errors.ts';
 import type { StreamFailure } from './stream-failure.ts';
 import { toKeyValue, RECORD_BYTES } from './kv/key-ranges.ts';
 
@@ -77,10 +77,10 @@ export class ActiveWatch {
    * node reports the revision before that start, which the store may not have yet.
    */
   get headerRevision(): number {
-    return this.#hasBegun ? this.#revision : this.#requestedAt;
+    return this.#hasReachedStartRevision ? this.#revision : this.#requestedAt;
   }
 
-  get #hasBegun(): boolean {
+  get #hasReachedStartRevision(): boolean {
     return this.#revision <= this.#requestedAt || this.#revision >= this.#request.start_revision;
   }
 
@@ -150,7 +150,7 @@ export class ActiveWatch {
       case 'changes':
         return this.#onChanges(message);
       case 'failed':
-        return this.#onFailure(fromFailedMessage(message));
+        return this.#onFailure(errorFromFailedMessage(message));
     }
   }
 
@@ -159,7 +159,7 @@ export class ActiveWatch {
     this.#revision = revision;
     if (this.#onCreated !== null)
       this.#sendCreateResponse(this.headerRevision, { watch_id: this.id, created: true });
-    else if (!this.#resolveProgressWaiters() && this.#hasBegun)
+    else if (!this.#resolveProgressWaiters() && this.#hasReachedStartRevision)
       void this.#stream.send(revision, { watch_id: this.id });
   }
 
@@ -169,16 +169,16 @@ export class ActiveWatch {
     this.#onCreated = null;
   }
 
-  #onChanges({ revision, more, events: received, bytes }: WatchChanges): void {
+  #onChanges({ revision, more, events: received, bytes }: DecodedWatchEvents): void {
     if (more && !this.#request.fragment) return this.#bufferEvents(received, bytes);
     const events = this.#bufferedEvents.concat(received.map(toEtcdEvent));
     this.#releaseBufferedEvents();
     if (!more) this.#revision = revision;
     this.#eventRevision = revision;
     const { filters } = this.#request;
-    if (filters.includes('NOPUT') && filters.includes('NODELETE')) return this.#grantCredit(bytes);
+    if (filters.includes('NOPUT') && filters.includes('NODELETE')) return this.#recordConsumedBytes(bytes);
     const response = { watch_id: this.id, fragment: more, events };
-    void this.#stream.send(revision, response).then(() => this.#grantCredit(bytes));
+    void this.#stream.send(revision, response).then(() => this.#recordConsumedBytes(bytes));
   }
 
   /**
@@ -188,7 +188,7 @@ export class ActiveWatch {
   #bufferEvents(events: readonly WireWatchEvent[], bytes: number): void {
     for (const event of events) this.#bufferedEvents.push(toEtcdEvent(event));
     this.#release.push(this.#stream.call.link.reserveRequestBytes(bytes + RECORD_BYTES * events.length));
-    this.#grantCredit(bytes);
+    this.#recordConsumedBytes(bytes);
   }
 
   #releaseBufferedEvents(): void {
@@ -201,10 +201,10 @@ export class ActiveWatch {
    * Records that `bytes` of events were consumed. Once half of the flow-control window is consumed, tells the node that
    * it may send that much more. Most events are small, so a message for each event would be wasteful.
    */
-  #grantCredit(bytes: number): void {
+  #recordConsumedBytes(bytes: number): void {
     this.#consumedBytes += bytes;
     if (this.#consumedBytes < WINDOW_BYTES / 2) return;
-    this.#stream.call.link.credit(this.#nodeWatchId, this.#consumedBytes);
+    this.#stream.call.link.grantWatchCredit(this.#nodeWatchId, this.#consumedBytes);
     this.#consumedBytes = 0;
   }
 

@@ -4,7 +4,7 @@
  * users and roles are refused.
  */
 import { type CallContext, responseHeader } from '../contract/call-context.ts';
-import { etcdError } from '../contract/status.ts';
+import { etcdError } from '../contract/etcd-errors.ts';
 import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
 import type * as schema from '../schema/auth.ts';
 

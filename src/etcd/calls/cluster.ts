@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import { QuorateError } from '../../wire/errors.ts';
 import { type CallContext, responseHeader } from '../contract/call-context.ts';
 import type { EtcdMember } from '../contract/node.ts';
-import { EtcdError, etcdError, GRPC } from '../contract/status.ts';
+import { EtcdError, etcdError, GRPC } from '../contract/etcd-errors.ts';
 import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
 import type * as schema from '../schema/cluster.ts';
 import { currentRevision } from './revision.ts';
@@ -44,7 +44,7 @@ export async function addMember(
   const [url = ''] = peerURLs;
   const name = nodeNameFromUrl(url);
   if (name === null || peerURLs.length !== 1) throw etcdError('invalidUrls');
-  await runAsLeader(call, async (actions) => {
+  await changeMembersIfLeader(call, async (actions) => {
     if (call.node.cluster().members.some((each) => each.name === name)) throw etcdError('memberExists');
     await actions.addMember(name, call.timeoutMs);
   });
@@ -58,7 +58,7 @@ export async function removeMember(
   call: CallContext,
 ): Promise<MembersResponseDraft> {
   call.actions().requireAdminRight('members');
-  await runAsLeader(
+  await changeMembersIfLeader(
     call,
     async (actions) => await actions.removeMember(requireMember(call, id).name, call.timeoutMs),
   );
@@ -131,7 +131,7 @@ function nodeNameFromUrl(url: string): string | null {
  * Runs the membership change `act` if this node is the leader. Otherwise throws an error that makes the client retry on
  * another node.
  */
-async function runAsLeader(
+async function changeMembersIfLeader(
   call: CallContext,
   act: (actions: ReturnType<CallContext['actions']>) => Promise<void>,
 ): Promise<void> {

@@ -2,9 +2,9 @@
 import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
 import type * as schema from '../schema/lock.ts';
 import { type CallContext, responseHeader } from '../contract/call-context.ts';
-import { EtcdError, etcdError, GRPC } from '../contract/status.ts';
+import { EtcdError, etcdError, GRPC } from '../contract/etcd-errors.ts';
 import { watchChanges } from '../link/watch-changes.ts';
-import { executeWrite } from './kv/kv.ts';
+import { executeWrite } from './kv/put-delete-compact.ts';
 import {
   joinQueue,
   readFirstWaiter,
@@ -14,7 +14,7 @@ import {
   queueKeyRange,
   waitUntilFirst,
 } from './wait-queue.ts';
-import { compareCreateRevision, toKeyValue, toKeyRangeOrEmpty } from './kv/key-ranges.ts';
+import { createRevisionEquals, toKeyValue, toKeyRangeOrEmpty } from './kv/key-ranges.ts';
 
 type AsyncResponse<Type> = Promise<PartialMessage<MessageOf<Type>>>;
 
@@ -51,7 +51,7 @@ async function setLeaderValue(
     'txn',
     {
       type: 'txn',
-      when: [compareCreateRevision(key, rev)],
+      when: [createRevisionEquals(key, rev)],
       do: [{ type: 'put', key, value, conditions: [], returnPrevious: false, lease }],
       otherwise: [],
     },

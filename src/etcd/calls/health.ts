@@ -1,6 +1,6 @@
 /** `grpc.health.v1.Health/Check`, which load balancers and Kubernetes use. */
 import type { CallContext } from '../contract/call-context.ts';
-import { EtcdError, GRPC } from '../contract/status.ts';
+import { EtcdError, GRPC } from '../contract/etcd-errors.ts';
 import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
 import type { HealthCheckRequest, HealthCheckResponse } from '../schema/auth.ts';
 

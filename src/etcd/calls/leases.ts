@@ -1,14 +1,14 @@
 /** Implements etcd's `Lease` service. etcd measures a lease's TTL in seconds, and Quorate in milliseconds. */
-import type { LeaseInfo } from '../../kv/contract/operation.ts';
+import type { LeaseInfo } from '../../kv/contract/operation-and-query-types.ts';
 import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
 import type * as schema from '../schema/lease.ts';
-import { etcdError } from '../contract/status.ts';
+import { etcdError } from '../contract/etcd-errors.ts';
 import { type CallContext, responseHeader } from '../contract/call-context.ts';
 import { PENDING_BYTES } from '../link/node-link.ts';
-import { type QueryResponse, runQuery } from './run-query.ts';
+import { type QueryResponse, runLeaseOrFenceQuery } from './run-query.ts';
 import { StreamFailure } from './stream-failure.ts';
-import { executeWrite } from './kv/kv.ts';
-import { sortInSteps } from './kv/long-lists.ts';
+import { executeWrite } from './kv/put-delete-compact.ts';
+import { sortInSteps } from './kv/incremental-map-sort.ts';
 
 /** Minimum TTL in seconds. As in etcd, a shorter TTL is raised to this value without an error. */
 const MIN_TTL = 2;
@@ -95,7 +95,11 @@ export async function timeToLive(
   { ID: id, keys: wantsKeys }: MessageOf<typeof schema.LeaseTimeToLiveRequest>,
   call: CallContext,
 ): Promise<PartialMessage<MessageOf<typeof schema.LeaseTimeToLiveResponse>>> {
-  const { result, ...response } = await runQuery('leaseInspect', { type: 'leaseInspect', id }, call);
+  const { result, ...response } = await runLeaseOrFenceQuery(
+    'leaseInspect',
+    { type: 'leaseInspect', id },
+    call,
+  );
   const header = responseHeader(call, response);
   if (result.lease === null) return { header, ID: id, TTL: -1 };
   const { remainingMs, ttlMs } = result.lease;
@@ -116,7 +120,7 @@ export async function listLeases(
   const leases: LeaseInfo[] = [];
   let after: bigint | null = null;
   for (;;) {
-    const { result, ...response }: QueryResponse<'leaseList'> = await runQuery(
+    const { result, ...response }: QueryResponse<'leaseList'> = await runLeaseOrFenceQuery(
       'leaseList',
       { type: 'leaseList', after, limit: 0 },
       call,

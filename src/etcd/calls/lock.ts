@@ -2,7 +2,7 @@
 import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
 import type * as schema from '../schema/lock.ts';
 import type { CallContext } from '../contract/call-context.ts';
-import { deleteRange } from './kv/kv.ts';
+import { deleteRange } from './kv/put-delete-compact.ts';
 import { joinQueue, waitUntilFirst } from './wait-queue.ts';
 
 export async function lock(

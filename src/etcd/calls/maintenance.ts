@@ -1,7 +1,7 @@
 /** Implements etcd's `Maintenance` service. */
 import { createHash } from 'node:crypto';
 import { type CallContext, responseHeader } from '../contract/call-context.ts';
-import { EtcdError, etcdError, GRPC } from '../contract/status.ts';
+import { EtcdError, etcdError, GRPC } from '../contract/etcd-errors.ts';
 import { ETCD_VERSION } from '../contract/version.ts';
 import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
 import { UNKNOWN_VALUE } from '../protobuf/types.ts';

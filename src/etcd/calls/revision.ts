@@ -5,15 +5,15 @@ type ReadContext = Pick<CallContext, 'link' | 'timeoutMs'>;
 
 /** Returns the revision of the newest acknowledged write, or a later one. */
 export async function currentRevision(call: ReadContext): Promise<number> {
-  return await revisionAt('linearizable', call);
+  return await readRevisionAtLevel('linearizable', call);
 }
 
 /** Returns the latest revision that this node has applied, which may be behind the leader's. */
 export async function localRevision(call: CallContext): Promise<number> {
-  return await revisionAt('local', call);
+  return await readRevisionAtLevel('local', call);
 }
 
-async function revisionAt(
+async function readRevisionAtLevel(
   level: Exclude<ReadLevel, 'bounded'>,
   { link, timeoutMs }: ReadContext,
 ): Promise<number> {

@@ -1,5 +1,10 @@
 /** Linearizable queries that are not about ranges of keys. */
-import type { FenceQuery, FenceResult, LeaseQuery, LeaseResult } from '../../kv/contract/operation.ts';
+import type {
+  FenceQuery,
+  FenceResult,
+  LeaseQuery,
+  LeaseResult,
+} from '../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { CallContext } from '../contract/call-context.ts';
 import { hasType } from './kv/has-type.ts';
@@ -12,7 +17,7 @@ export interface QueryResponse<Type extends LeaseOrFenceResult['type']> {
   readonly term: number;
 }
 
-export async function runQuery<Type extends LeaseOrFenceResult['type']>(
+export async function runLeaseOrFenceQuery<Type extends LeaseOrFenceResult['type']>(
   type: Type,
   query: LeaseQuery | FenceQuery,
   { link, timeoutMs }: CallContext,

@@ -6,19 +6,19 @@
  *   NAME/694d8257011f3310   created at revision 12   holds the lock
  *   NAME/694d8257011f3315   created at revision 15   waits until the key above is deleted
  */
-import type { Bytes } from '../../kv/contract/operation.ts';
+import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import { KEY_BYTES_HARD_LIMIT } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
 import { KeyValue, RangeRequest, type RangeResponse } from '../schema/kv.ts';
 import type { CallContext } from '../contract/call-context.ts';
-import { EtcdError, etcdError, GRPC } from '../contract/status.ts';
+import { EtcdError, etcdError, GRPC } from '../contract/etcd-errors.ts';
 import { watchChanges } from '../link/watch-changes.ts';
-import { runQuery } from './run-query.ts';
-import { executeWrite } from './kv/kv.ts';
+import { runLeaseOrFenceQuery } from './run-query.ts';
+import { executeWrite } from './kv/put-delete-compact.ts';
 import { grantLease } from './leases.ts';
 import { readRange } from './kv/range.ts';
-import { compareCreateRevision } from './kv/key-ranges.ts';
+import { createRevisionEquals } from './kv/key-ranges.ts';
 
 /** TTL in seconds of the lease that is granted for a waiter's key if the client supplies no lease. */
 const LEASE_TTL = 60;
@@ -48,7 +48,7 @@ export async function joinQueue(
     'txn',
     {
       type: 'txn',
-      when: [compareCreateRevision(key, 0)],
+      when: [createRevisionEquals(key, 0)],
       do: [{ type: 'put', key, value, conditions: [], returnPrevious: false, lease }],
       otherwise: [
         { type: 'scan', range: target, limit: 1, reverse: false, keysOnly: false, countOnly: false },
@@ -66,7 +66,11 @@ export async function joinQueue(
 /** Whether the waiter's key still exists, and was created in this cluster and not restored from a backup. */
 export async function isStillQueued({ key, rev }: Waiter, call: CallContext): Promise<boolean> {
   if (rev <= 0 || key.length > KEY_BYTES_HARD_LIMIT) return false;
-  const { result } = await runQuery('fenceVerify', { type: 'fenceVerify', waitQueue: key, token: rev }, call);
+  const { result } = await runLeaseOrFenceQuery(
+    'fenceVerify',
+    { type: 'fenceVerify', waitQueue: key, token: rev },
+    call,
+  );
   return result.holds;
 }
 
@@ -140,7 +144,7 @@ export async function leaveQueue(
   { key, rev }: Pick<Waiter, 'key' | 'rev'>,
   call: CallContext,
 ): Promise<{ readonly revision: number; readonly term: number }> {
-  const isOwn = compareCreateRevision(key, rev);
+  const isOwn = createRevisionEquals(key, rev);
   return await executeWrite(
     'txn',
     {

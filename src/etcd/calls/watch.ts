@@ -3,7 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 import { QuorateError } from '../../wire/errors.ts';
 import type { PartialMessage } from '../protobuf/message.ts';
 import type { WatchCreateRequest, WatchRequest, WatchResponse } from '../schema/watch.ts';
-import { etcdError } from '../contract/status.ts';
+import { etcdError } from '../contract/etcd-errors.ts';
 import { type CallContext, responseHeader } from '../contract/call-context.ts';
 import { isReversedRange, toKeyRangeOrEmpty } from './kv/key-ranges.ts';
 import { PENDING_BYTES } from '../link/node-link.ts';
@@ -24,7 +24,7 @@ export async function watch(
 ): Promise<void> {
   const watches = new WatchMultiplexer(send, call);
   try {
-    await Promise.race([watches.receive(requests), watches.failure.promise]);
+    await Promise.race([watches.processRequests(requests), watches.failure.promise]);
     // The client has closed its side of the stream. Keep sending events until it cancels the call.
     await Promise.race([waitForAbort(call.signal), watches.failure.promise]);
   } catch (error) {
@@ -81,7 +81,7 @@ class WatchMultiplexer implements WatchStream {
     this.call = call;
   }
 
-  async receive(requests: AsyncIterable<WatchRequest>): Promise<void> {
+  async processRequests(requests: AsyncIterable<WatchRequest>): Promise<void> {
     let last = Promise.resolve();
     let waiting = 0;
     for await (const received of requests) {
@@ -95,7 +95,7 @@ class WatchMultiplexer implements WatchStream {
       const previous = last;
       last = (async () => {
         await previous;
-        await this.#serve(request, now);
+        await this.#handleRequest(request, now);
         waiting -= 1;
       })().finally(release);
       last.catch((error: unknown) => this.failure.fail(error));
@@ -104,11 +104,11 @@ class WatchMultiplexer implements WatchStream {
     await last;
   }
 
-  async #serve(request: WatchRequest, now: Promise<number> | null): Promise<void> {
+  async #handleRequest(request: WatchRequest, now: Promise<number> | null): Promise<void> {
     if (request.create_request !== undefined && now !== null)
-      await this.#create(request.create_request, await now);
-    if (request.cancel_request !== undefined) await this.#cancel(request.cancel_request.watch_id);
-    if (request.progress_request !== undefined) await this.#requestProgress();
+      await this.#createWatch(request.create_request, await now);
+    if (request.cancel_request !== undefined) await this.#cancelWatch(request.cancel_request.watch_id);
+    if (request.progress_request !== undefined) await this.#onProgressRequest();
   }
 
   async send(revision: number, response: PartialMessage<WatchResponse>): Promise<void> {
@@ -134,13 +134,14 @@ class WatchMultiplexer implements WatchStream {
    * Creates a watch without waiting for the node's response. etcd clients expect the `created` responses in the order
    * of their requests. The responses keep that order, because the node answers watch requests in the order of arrival.
    */
-  async #create(request: WatchCreateRequest, now: number): Promise<void> {
+  async #createWatch(request: WatchCreateRequest, now: number): Promise<void> {
     const { range_end: end, start_revision: start, watch_id: wantedId } = request;
     const key = request.key.length === 0 ? FIRST_KEY : request.key;
-    if (isReversedRange(key, end)) return await this.#reject(now, 'mvcc: watcher range is empty');
-    if (start < 0) return await this.#reject(now, etcdError('compacted').message);
+    if (isReversedRange(key, end))
+      return await this.#rejectCreateRequest(now, 'mvcc: watcher range is empty');
+    if (start < 0) return await this.#rejectCreateRequest(now, etcdError('compacted').message);
     if (wantedId !== 0n && this.#open.has(watchMapKey(wantedId)))
-      return await this.#reject(now, 'mvcc: duplicate watch ID provided on the WatchStream');
+      return await this.#rejectCreateRequest(now, 'mvcc: duplicate watch ID provided on the WatchStream');
     // Do not create the watch if the stream has closed meanwhile, because nothing would cancel it.
     if (this.#isClosed) return;
     const created = new ActiveWatch(wantedId === 0n ? this.#allocateId() : wantedId, request, this);
@@ -149,7 +150,7 @@ class WatchMultiplexer implements WatchStream {
   }
 
   /** Handles a progress request. Requests that arrive while another is pending share a single response. */
-  async #requestProgress(): Promise<void> {
+  async #onProgressRequest(): Promise<void> {
     await this.#createsDone;
     if (this.#isProgressPending) return;
     this.#isProgressPending = true;
@@ -178,7 +179,7 @@ class WatchMultiplexer implements WatchStream {
     }
   }
 
-  async #reject(revision: number, reason: string): Promise<void> {
+  async #rejectCreateRequest(revision: number, reason: string): Promise<void> {
     await this.#createsDone;
     void this.send(revision, watchRejection(reason));
   }
@@ -190,7 +191,7 @@ class WatchMultiplexer implements WatchStream {
   }
 
   /** Cancels a watch. If no watch has this id, no response is sent. */
-  async #cancel(id: bigint): Promise<void> {
+  async #cancelWatch(id: bigint): Promise<void> {
     await this.#createsDone;
     const found = this.#open.get(watchMapKey(id));
     if (found === undefined) return;

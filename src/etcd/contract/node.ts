@@ -1,8 +1,8 @@
 /** The interfaces that a Quorate node provides to the etcd adapter. */
 import type { IncomingHttpHeaders } from 'node:http2';
-import type { Connect } from '../../api/connection.ts';
+import type { ConnectionOpener } from '../../api/connection.ts';
 import type { Principal } from '../../kv/contract/principal.ts';
-import type { EtcdError } from './status.ts';
+import type { EtcdError } from './etcd-errors.ts';
 
 export interface EtcdNode {
   /** Returns the numeric cluster id and member id that etcd clients see. They never change and are never 0. */
@@ -79,7 +79,7 @@ export interface CallSender {
   readonly principal: Principal;
   readonly address: string;
   /** Opens a connection to the node that has this sender's identity. */
-  readonly connect: Connect;
+  readonly connect: ConnectionOpener;
   readonly actions: () => ClusterActions;
   /**
    * Watches the sender's credentials during a call, and calls `end` if they expire or are revoked. Returns a function

@@ -1,5 +1,5 @@
 /** Parses a request body that consists of a sequence of JSON objects. */
-import { etcdError } from '../contract/status.ts';
+import { etcdError } from '../contract/etcd-errors.ts';
 import { MAX_DEPTH, MAX_FIELDS, MalformedMessage, TooManyFields } from '../protobuf/wire.ts';
 import type { Json } from '../protobuf/types.ts';
 
@@ -98,8 +98,8 @@ class JsonSplitter {
       else if (byte === QUOTE) this.#isInString = false;
       return false;
     }
-    if (isInWord(byte)) this.#wordAt ??= at;
-    else this.#endWord(at);
+    if (isUnquotedTokenByte(byte)) this.#wordAt ??= at;
+    else this.#endUnquotedToken(at);
     if (byte === OPEN || byte === OPEN_LIST) this.#depth += 1;
     else if (byte === CLOSE || byte === CLOSE_LIST) this.#depth -= 1;
     else if (this.#depth === 0) throw new MalformedMessage('expected a JSON object');
@@ -109,7 +109,7 @@ class JsonSplitter {
     return this.#depth <= 0;
   }
 
-  #endWord(end: number): void {
+  #endUnquotedToken(end: number): void {
     if (this.#wordAt !== null && end - this.#wordAt >= LONG_DIGITS) this.#longWords.push([this.#wordAt, end]);
     this.#wordAt = null;
     if (this.#longWords.length > this.#fields) throw new MalformedMessage('expected a comma between values');
@@ -135,7 +135,7 @@ class JsonSplitter {
     this.length = 0;
     this.#depth = 0;
     this.#fields = 0;
-    return parse(text);
+    return parseJsonMessage(text);
   }
 
   /** Returns the object's text, with quotes around the integers that `JSON.parse` may round. */
@@ -156,12 +156,12 @@ function isSpace(byte: number): boolean {
   return byte === 0x20 || (byte >= 0x09 && byte <= 0x0d);
 }
 
-function isInWord(byte: number): boolean {
+function isUnquotedTokenByte(byte: number): boolean {
   const isBracket = byte === OPEN || byte === CLOSE || byte === OPEN_LIST || byte === CLOSE_LIST;
   return !isBracket && byte !== QUOTE && byte !== COMMA && byte !== COLON && !isSpace(byte);
 }
 
-function parse(text: string): Json {
+function parseJsonMessage(text: string): Json {
   try {
     const json: Json = JSON.parse(text);
     return json;

@@ -1,7 +1,7 @@
 /** etcd's JSON gateway: each gRPC method has a URL path, and its requests and responses are sent as JSON. */
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http';
 import type { CallContext } from '../contract/call-context.ts';
-import { EtcdError, toEtcdError, GRPC } from '../contract/status.ts';
+import { EtcdError, toEtcdError, GRPC } from '../contract/etcd-errors.ts';
 import type { MessageFormat, EtcdMethod, EncodedParts } from '../methods/method.ts';
 import { totalLength, stringifyInSteps } from '../protobuf/large-message.ts';
 import { MalformedMessage } from '../protobuf/wire.ts';
@@ -74,7 +74,7 @@ function disableIdleTimeout(request: IncomingMessage): void {
 }
 
 /** Sends a plain-text HTTP error for a request that matches no etcd method. */
-export function rejectJson(response: ServerResponse, status: number, message: string): void {
+export function sendPlainTextError(response: ServerResponse, status: number, message: string): void {
   response.writeHead(status, { ...HEADERS, 'content-type': 'text/plain; charset=utf-8' });
   response.end(message);
 }
@@ -126,7 +126,10 @@ async function writeStreamMessage(
   if (response.destroyed) return;
   if (!response.headersSent) response.writeHead(200, HEADERS);
   // Send the message as a single HTTP chunk unless it is very large, because some clients parse each chunk separately.
-  await link.writeTo(response, totalLength(parts) <= MAX_CHUNK_BYTES ? [Buffer.concat(parts)] : parts);
+  await link.writeResponseInOrder(
+    response,
+    totalLength(parts) <= MAX_CHUNK_BYTES ? [Buffer.concat(parts)] : parts,
+  );
 }
 
 /** The largest message that is copied into a single HTTP chunk. Copying this many bytes takes about 10 ms. */

@@ -1,7 +1,7 @@
 /** gRPC message framing. Each message in an HTTP/2 stream is prefixed by a compression flag and a four-byte length. */
 import type { Readable } from 'node:stream';
 import type { CallMeter } from '../contract/call-meter.ts';
-import { EtcdError, etcdError, GRPC } from '../contract/status.ts';
+import { EtcdError, etcdError, GRPC } from '../contract/etcd-errors.ts';
 
 export const PREFIX_BYTES = 5;
 /**

@@ -2,7 +2,7 @@
 import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { CallContext } from '../contract/call-context.ts';
 import type { CallMeter } from '../contract/call-meter.ts';
-import { EtcdError, toEtcdError, GRPC } from '../contract/status.ts';
+import { EtcdError, toEtcdError, GRPC } from '../contract/etcd-errors.ts';
 import type { MessageFormat, EtcdMethod, EncodedParts } from '../methods/method.ts';
 import { encodeInSteps, totalLength } from '../protobuf/large-message.ts';
 import { MalformedMessage } from '../protobuf/wire.ts';
@@ -73,13 +73,13 @@ export function abortCall(stream: ServerHttp2Stream, error: EtcdError): void {
 }
 
 /** Answers a request that is not a POST, and so is no gRPC call. */
-export function rejectMethod(stream: ServerHttp2Stream): void {
+export function rejectNonPostRequest(stream: ServerHttp2Stream): void {
   if (!stream.destroyed) stream.respond({ ':status': 405, allow: 'POST' }, { endStream: true });
-  closeSoon(stream);
+  drainAndCloseStream(stream);
 }
 
 /** Closes a stream whose response is complete. The client could otherwise keep its sending side open for ever. */
-function closeSoon(stream: ServerHttp2Stream): void {
+function drainAndCloseStream(stream: ServerHttp2Stream): void {
   if (stream.readableEnded) return;
   // Discard further data, which Node.js would buffer up to the flow-control window.
   stream.resume();
@@ -115,7 +115,7 @@ async function writeMessage(
   { link }: CallContext,
 ): Promise<void> {
   sendHeaders(stream);
-  await link.writeTo(stream, parts);
+  await link.writeResponseInOrder(stream, parts);
 }
 
 interface GrpcStatus {
@@ -142,12 +142,12 @@ function finishCall(
   if (message !== '') status['grpc-message'] = percentEncode(message);
   if (!stream.headersSent && last === undefined) {
     stream.respond({ ...HEADERS, ...status }, { endStream: true });
-    return closeSoon(stream);
+    return drainAndCloseStream(stream);
   }
   sendHeaders(stream);
   stream.on('wantTrailers', () => {
     stream.sendTrailers(status);
-    closeSoon(stream);
+    drainAndCloseStream(stream);
   });
   if (last !== undefined) stream.on('close', last.call.link.reserveUnsent(last.data.length));
   stream.end(last?.data);

@@ -5,7 +5,7 @@
  */
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import { replaceAuthoritySlashes } from './authority.ts';
+import { replaceAuthoritySlashes } from './authority-header-fix.ts';
 
 /**
  * Limits for how much data is passed to the HTTP/2 server at a time. A piece has one frame for each `FRAME_US` that the
@@ -36,7 +36,7 @@ const CONTINUATION_FRAME = 9;
 /** The maximum size of the headers of a call, both as sent and decompressed. HTTP/1.1 has the same limit. */
 export const MAX_HEADER_BYTES = 16 * 1024;
 
-interface ThrottleHost {
+interface EventLoopBudget {
   /** Resolves when this connection may use the event loop again. */
   readonly turn: () => Promise<void>;
   /** Returns the time that this connection may still use in the current event-loop turn. */
@@ -45,7 +45,7 @@ interface ThrottleHost {
 
 export class ThrottledSocket extends Duplex {
   readonly #socket: Socket;
-  readonly #host: ThrottleHost;
+  readonly #host: EventLoopBudget;
   /** The number of bytes until the next HTTP/2 frame header. A connection begins with a preface instead of a frame. */
   #restBytes = PREFACE_BYTES;
   #hasSeenCall = false;
@@ -61,38 +61,38 @@ export class ThrottledSocket extends Duplex {
   #uncorkTimer: NodeJS.Immediate | null = null;
 
   /** The owner must destroy this stream when `socket` has closed. */
-  constructor(socket: Socket, host: ThrottleHost) {
+  constructor(socket: Socket, host: EventLoopBudget) {
     super({ readableHighWaterMark: 1 });
     this.#socket = socket;
     this.#host = host;
-    this.on('resume', () => this.#requestTurn());
+    this.on('resume', () => this.#scheduleNextPush());
     socket.on('data', (chunk: Buffer) => {
       this.#received = this.#received.length === 0 ? chunk : Buffer.concat([this.#received, chunk]);
       if (this.#received.length > FRAME_HEADER_BYTES + MAX_FRAME_BYTES) socket.pause();
-      this.#requestTurn();
+      this.#scheduleNextPush();
     });
     socket.resume();
   }
 
   override _read(): void {
     this.#isReadRequested = true;
-    this.#requestTurn();
+    this.#scheduleNextPush();
   }
 
-  #requestTurn(): void {
+  #scheduleNextPush(): void {
     if (!this.#isReadRequested) return;
     if (this.#received.length === 0) return void this.#socket.resume();
     if (this.readableFlowing !== true) return;
     this.#isReadRequested = false;
-    void this.#host.turn().then(() => this.#pushPiece());
+    void this.#host.turn().then(() => this.#pushNextFrames());
   }
 
-  #pushPiece(): void {
+  #pushNextFrames(): void {
     this.#isReadRequested = true;
     // The HTTP/2 server pauses this stream while it writes. It would parse the piece later, outside of any budget.
     if (this.readableFlowing !== true) return;
     const frames = Math.max(MIN_PIECE_FRAMES, this.#host.remainingUs() / FRAME_US);
-    const piece = this.#takePiece(Math.min(frames, MAX_PIECE_FRAMES));
+    const piece = this.#takeNextFrames(Math.min(frames, MAX_PIECE_FRAMES));
     if (this.#headerBytes > MAX_HEADER_BYTES) return void this.destroy();
     if (piece.length === 0) return void this.#socket.resume();
     this.#isReadRequested = false;
@@ -100,7 +100,7 @@ export class ThrottledSocket extends Duplex {
   }
 
   /** Removes and returns the next few frames of the received data. Returns an empty buffer if more data is needed. */
-  #takePiece(maxFrames: number): Buffer {
+  #takeNextFrames(maxFrames: number): Buffer {
     const received = this.#received;
     let end = this.#restBytes;
     for (let frames = 0; frames < maxFrames && end < PIECE_BYTES; frames += 1) {

@@ -3,7 +3,7 @@
  * connection, client identity and client address.
  */
 import type { Socket } from 'node:net';
-import type { Connect } from '../../api/connection.ts';
+import type { ConnectionOpener } from '../../api/connection.ts';
 import type { Principal } from '../../kv/contract/principal.ts';
 import { NodeLink } from './node-link.ts';
 
@@ -14,7 +14,7 @@ interface LinkClient {
    * and one TCP connection.
    */
   readonly address?: string;
-  readonly connect: Connect;
+  readonly connect: ConnectionOpener;
 }
 
 /**

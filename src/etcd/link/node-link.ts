@@ -3,7 +3,7 @@
  * they do not block the event loop, and tells the node how much memory the client's calls hold.
  */
 import type { Writable } from 'node:stream';
-import type { Connect, ApiResponse } from '../../api/connection.ts';
+import type { ConnectionOpener, ApiResponse } from '../../api/connection.ts';
 import { asQuorateError, CLOSED, requestIdsOf, LocalClient } from '../../api/local-client.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 
@@ -14,7 +14,7 @@ export const PENDING_BYTES = 2 * 1024;
 const RESPONSES_PER_PIECE = 8;
 
 interface NodeLinkOptions {
-  readonly connect: Connect;
+  readonly connect: ConnectionOpener;
   readonly turn: () => Promise<void>;
   /** Called when the node disconnects the client to free memory. */
   readonly onTerminate?: () => void;
@@ -84,7 +84,7 @@ export class NodeLink extends LocalClient {
    * `unsentBytes` until it has been sent, and the promise resolves then. The parts are written one at a time, because
    * Node.js's HTTP/2 would otherwise copy all of them in one event-loop turn.
    */
-  async writeTo(stream: Writable, parts: readonly Uint8Array[]): Promise<void> {
+  async writeResponseInOrder(stream: Writable, parts: readonly Uint8Array[]): Promise<void> {
     const held = parts.map((part) => ({ part, release: this.reserveUnsent(part.length + PENDING_BYTES) }));
     const previous = this.#written.get(stream);
     let flushed = Promise.resolve();
@@ -92,7 +92,7 @@ export class NodeLink extends LocalClient {
       await previous;
       for (const { part, release } of held) {
         await flushed;
-        flushed = write(stream, part).then(release);
+        flushed = writeAndAwaitFlush(stream, part).then(release);
       }
     };
     const written = writeAll();
@@ -134,7 +134,7 @@ export class NodeLink extends LocalClient {
     // again.
     this.#unsentBytes += bytes;
     this.#dispatched = this.#dispatched
-      .then(() => this.#dispatchInPieces(responses))
+      .then(() => this.#dispatchInBatches(responses))
       .catch((error: unknown) => this.disconnect(asQuorateError(error)))
       .then(() => this.#addUnsent(-bytes));
   }
@@ -150,36 +150,37 @@ export class NodeLink extends LocalClient {
   }
 
   protected override failPending(reason: QuorateError): void {
-    this.#dispatched = this.#dispatched.then(() => this.#failInPieces(reason));
+    this.#dispatched = this.#dispatched.then(() => this.#failPendingGradually(reason));
   }
 
-  async #failInPieces(reason: QuorateError): Promise<void> {
+  async #failPendingGradually(reason: QuorateError): Promise<void> {
     for (const failure of this.failuresOfPending(reason)) {
-      this.dispatch(failure.id, failure);
+      this.routeResponse(failure.id, failure);
       await this.turn();
     }
   }
 
-  async #dispatchInPieces(responses: readonly ApiResponse[]): Promise<void> {
-    await this.#nextPiece();
+  async #dispatchInBatches(responses: readonly ApiResponse[]): Promise<void> {
+    await this.#waitForDispatchTurn();
     let count = 0;
     for (const response of responses) {
       for (const id of requestIdsOf(response)) {
-        this.dispatch(id, response);
+        this.routeResponse(id, response);
         count += 1;
-        if (response.type === 'changes' || count % RESPONSES_PER_PIECE === 0) await this.#nextPiece();
+        if (response.type === 'changes' || count % RESPONSES_PER_PIECE === 0)
+          await this.#waitForDispatchTurn();
       }
     }
   }
 
-  async #nextPiece(): Promise<void> {
+  async #waitForDispatchTurn(): Promise<void> {
     if (this.#encoding.size > 0) await Promise.allSettled(this.#encoding);
     await this.turn();
   }
 }
 
 /** Resolves when the stream has sent the data, or will never send it. */
-async function write(stream: Writable, data: Uint8Array): Promise<void> {
+async function writeAndAwaitFlush(stream: Writable, data: Uint8Array): Promise<void> {
   if (stream.destroyed || stream.writableEnded) return;
   await new Promise((resolve) => {
     stream.write(data, resolve);

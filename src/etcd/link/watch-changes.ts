@@ -1,6 +1,6 @@
 import type { LocalWatchMessage } from '../../api/local-client.ts';
-import type { KeyRange } from '../../kv/contract/operation.ts';
-import { fromFailedMessage } from '../../wire/failures.ts';
+import type { KeyRange } from '../../kv/contract/operation-and-query-types.ts';
+import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
 import type { WireWatchEvent } from '../../wire/messages/watch-events.ts';
 import type { NodeLink } from './node-link.ts';
 
@@ -34,10 +34,10 @@ export async function* watchChanges(
           wake = resolve;
         });
       } else if (message.type === 'failed') {
-        throw fromFailedMessage(message);
+        throw errorFromFailedMessage(message);
       } else if (message.type === 'changes') {
         yield* message.events;
-        link.credit(watchId, message.bytes);
+        link.grantWatchCredit(watchId, message.bytes);
       }
     }
   } finally {

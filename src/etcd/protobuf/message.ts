@@ -37,7 +37,7 @@ interface FieldDefinition<T> {
 }
 
 type FieldDefinitions = Readonly<Record<string, FieldDefinition<unknown>>>;
-type ValuesOf<F extends FieldDefinitions> = {
+type DecodedFieldsOf<F extends FieldDefinitions> = {
   readonly [Name in keyof F]: F[Name] extends FieldDefinition<infer T> ? T : never;
 };
 
@@ -62,7 +62,7 @@ export function repeated<T>(
 
 export type MessageOf<M> = M extends MessageType<infer T> ? T : never;
 
-export function message<F extends FieldDefinitions>(fields: F): MessageType<ValuesOf<F>> {
+export function message<F extends FieldDefinitions>(fields: F): MessageType<DecodedFieldsOf<F>> {
   return new MessageType(() => fields);
 }
 
@@ -87,14 +87,14 @@ export class MessageType<T> implements FieldCodec<T, PartialMessage<T>> {
     this.#fields = fields;
   }
 
-  get #rows(): FieldTable {
+  get #fieldTable(): FieldTable {
     this.#table ??= buildFieldTable(this.#fields());
     return this.#table;
   }
 
   /** The fields in the order in which they are written. */
   get rows(): readonly NamedField[] {
-    return this.#rows.all;
+    return this.#fieldTable.all;
   }
 
   /** Encodes the message. The result begins with a copy of `prefix`. */
@@ -133,10 +133,10 @@ export class MessageType<T> implements FieldCodec<T, PartialMessage<T>> {
   }
 
   #readFields(from: ProtobufReader, limits: DecodeLimits): T {
-    const { absent, byNumber } = this.#rows;
+    const { absent, byNumber } = this.#fieldTable;
     const values: Record<string, unknown> = { ...absent };
     while (from.pos < from.len) {
-      countField(limits);
+      chargeFieldLimit(limits);
       const tag = from.tag();
       const row = byNumber.get(tag >>> 3);
       if (row === undefined) skipField(from, tag & 7);
@@ -150,7 +150,7 @@ export class MessageType<T> implements FieldCodec<T, PartialMessage<T>> {
   /** Converts a message to JSON. As in etcd, fields that are unset or have their default value are omitted. */
   toJson(draft: PartialMessage<T>): { readonly [name: string]: Json } {
     const json: Record<string, Json> = {};
-    for (const row of this.#rows.all) {
+    for (const row of this.#fieldTable.all) {
       const { name, rule, type } = row;
       const value = valueToEncode(draft, row);
       if (value === undefined) continue;
@@ -167,9 +167,9 @@ export class MessageType<T> implements FieldCodec<T, PartialMessage<T>> {
     if (typeof json !== 'object' || json === null || Array.isArray(json)) {
       throw new MalformedMessage(`expected an object, not ${JSON.stringify(json)}`);
     }
-    const values: Record<string, unknown> = { ...this.#rows.absent };
+    const values: Record<string, unknown> = { ...this.#fieldTable.absent };
     for (const [name, value] of Object.entries(json)) {
-      const row = this.#rows.byName.get(name);
+      const row = this.#fieldTable.byName.get(name);
       if (row === undefined || value === null) continue;
       values[row.name] =
         row.rule === 'many'
@@ -180,7 +180,7 @@ export class MessageType<T> implements FieldCodec<T, PartialMessage<T>> {
   }
 
   #writeFields(to: ProtobufWriter, draft: PartialMessage<T>): void {
-    for (const row of this.#rows.all) {
+    for (const row of this.#fieldTable.all) {
       const value = valueToEncode(draft, row);
       if (value === undefined) continue;
       if (row.rule !== 'many') row.type.write(to.uint32(row.tag), value);
@@ -238,7 +238,7 @@ function buildFieldTable(fields: FieldDefinitions): FieldTable {
   };
 }
 
-function countField(limits: DecodeLimits): void {
+function chargeFieldLimit(limits: DecodeLimits): void {
   limits.fields -= 1;
   if (limits.fields < 0 || limits.depth < 0) throw new TooManyFields();
 }
@@ -270,7 +270,7 @@ function readPacked(
 ): void {
   const outerEnd = enterNestedField(from);
   while (from.pos < from.len) {
-    countField(limits);
+    chargeFieldLimit(limits);
     setField(values, row, row.type.read(from, limits));
   }
   from.len = outerEnd;

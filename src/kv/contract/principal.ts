@@ -8,7 +8,7 @@ export type { Principal, ClientPrincipal } from '../../ops/failures.ts';
  */
 export type PrincipalWeights = ReadonlyMap<Principal, number>;
 
-export function weightOf(weights: PrincipalWeights | undefined, principal: Principal): number {
+export function quotaWeightOf(weights: PrincipalWeights | undefined, principal: Principal): number {
   return weights?.get(principal) ?? 1;
 }
 
@@ -18,9 +18,13 @@ export function weightOf(weights: PrincipalWeights | undefined, principal: Princ
  * addresses may change. Only a session's secret id keeps these clients from using each other's sessions.
  */
 export function isSameOwner(principal: Principal, owner: Principal): boolean {
-  return principal === owner || principal === 'node' || (isAddress(principal) && isAddress(owner));
+  return (
+    principal === owner ||
+    principal === 'node' ||
+    (isAddressPrincipal(principal) && isAddressPrincipal(owner))
+  );
 }
 
-function isAddress(principal: Principal): boolean {
+function isAddressPrincipal(principal: Principal): boolean {
   return principal.startsWith('address:');
 }

@@ -1,4 +1,4 @@
-import type { AnyQuery, AnyQueryResult, QueryResult } from './operation.ts';
+import type { AnyQuery, AnyQueryResult, QueryResult } from './operation-and-query-types.ts';
 import type {
   FenceQuery,
   FenceResult,
@@ -6,10 +6,10 @@ import type {
   LeaseResult,
   SessionQuery,
   SessionResult,
-} from './queries.ts';
+} from './metadata-queries.ts';
 
 /** Whether the result is about records, not about leases, fences or sessions. */
-export function isQueryResult(result: AnyQueryResult): result is QueryResult {
+export function isRecordQueryResult(result: AnyQueryResult): result is QueryResult {
   return !isLeaseResult(result) && !isFenceResult(result) && !isSessionResult(result);
 }
 

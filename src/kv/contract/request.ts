@@ -1,5 +1,5 @@
 import type { Principal } from './principal.ts';
-import type { Operation } from './operation.ts';
+import type { Operation } from './operation-and-query-types.ts';
 
 /** A committed request from the log. */
 export interface CommittedRequest {

@@ -3,7 +3,13 @@
  * `restore.ts` reads them. A `ScalarsRow` comes first, then the rows of each table in the order of `TableRows`.
  */
 import type { Principal } from './principal.ts';
-import type { Bytes, KvRecord, OwnedFence, OperationResponse, Revision } from './operation.ts';
+import type {
+  Bytes,
+  KvRecord,
+  FencedPrefixWithCreator,
+  OperationResponse,
+  Revision,
+} from './operation-and-query-types.ts';
 
 export type StateRow = ScalarsRow | TableRows[keyof TableRows];
 
@@ -40,7 +46,7 @@ export interface TableRows {
     readonly principal: Principal;
   };
   readonly sessions: SessionRow | StoredResponseRow;
-  readonly fences: { readonly type: 'fence' } & OwnedFence;
+  readonly fences: { readonly type: 'fence' } & FencedPrefixWithCreator;
   /** The starting point for replaying `history`: the records as they were just before the oldest readable revision. */
   readonly records: { readonly type: 'record'; readonly record: KvRecord };
   /**

@@ -54,7 +54,7 @@ export class CanonicalEncoder {
     this.#length = 0;
     if (this.#view.byteLength > MAX_RETAINED_BYTES || this.#view.byteLength < bytes)
       this.#setBuffer(new Uint8Array(bytes));
-    this.#value(value);
+    this.#writeValue(value);
   }
 
   #setBuffer(bytes: Uint8Array<ArrayBuffer>): void {
@@ -62,39 +62,39 @@ export class CanonicalEncoder {
     this.#view = new DataView(bytes.buffer);
   }
 
-  #value(value: unknown): void {
-    if (value === null) this.#byte(TAG.null);
-    else if (typeof value === 'boolean') this.#byte(value ? TAG.true : TAG.false);
-    else if (typeof value === 'number') this.#number(value);
-    else if (typeof value === 'bigint') this.#bigint(value);
-    else if (typeof value === 'string') this.#string(value);
-    else if (value instanceof Uint8Array) this.#bytes(value);
-    else if (typeof value === 'object') this.#members(value);
+  #writeValue(value: unknown): void {
+    if (value === null) this.#writeByte(TAG.null);
+    else if (typeof value === 'boolean') this.#writeByte(value ? TAG.true : TAG.false);
+    else if (typeof value === 'number') this.#writeNumber(value);
+    else if (typeof value === 'bigint') this.#writeBigint(value);
+    else if (typeof value === 'string') this.#writeString(value);
+    else if (value instanceof Uint8Array) this.#writeBytes(value);
+    else if (typeof value === 'object') this.#writeListOrObject(value);
     else throw new InvariantError(`cannot encode a value of type ${typeof value} in a response`);
   }
 
-  #members(value: object): void {
+  #writeListOrObject(value: object): void {
     if (Array.isArray(value)) {
-      this.#head(TAG.list, value.length);
-      for (const member of value) this.#value(member);
+      this.#writeTagAndLength(TAG.list, value.length);
+      for (const member of value) this.#writeValue(member);
       return;
     }
-    const fields = this.#fieldsOf(Object.keys(value));
-    this.#head(TAG.object, fields.length);
+    const fields = this.#sortedFieldNames(Object.keys(value));
+    this.#writeTagAndLength(TAG.object, fields.length);
     for (const { name, encoded } of fields) {
-      const at = this.#take(encoded.length);
+      const at = this.#reserveBytes(encoded.length);
       this.#buffer.set(encoded, at);
-      this.#value(Reflect.get(value, name));
+      this.#writeValue(Reflect.get(value, name));
     }
   }
 
-  #fieldsOf(names: readonly string[]): readonly EncodedFieldName[] {
+  #sortedFieldNames(names: readonly string[]): readonly EncodedFieldName[] {
     const kind = names.join();
     const known = this.#fields.get(kind);
     if (known !== undefined) return known;
     const fields = names.toSorted().map((name) => {
       const at = this.#length;
-      this.#string(name);
+      this.#writeString(name);
       const encoded = this.#buffer.slice(at, this.#length);
       this.#length = at;
       return { name, encoded };
@@ -103,35 +103,35 @@ export class CanonicalEncoder {
     return fields;
   }
 
-  #number(value: number): void {
+  #writeNumber(value: number): void {
     const at = this.#writeTag(TAG.number, 8);
     this.#view.setFloat64(at, value, true);
   }
 
-  #bigint(value: bigint): void {
+  #writeBigint(value: bigint): void {
     const at = this.#writeTag(TAG.bigint, 8);
     this.#view.setBigInt64(at, value, true);
   }
 
-  #string(value: string): void {
-    this.#head(TAG.string, value.length);
-    const at = this.#take(2 * value.length);
+  #writeString(value: string): void {
+    this.#writeTagAndLength(TAG.string, value.length);
+    const at = this.#reserveBytes(2 * value.length);
     for (let i = 0; i < value.length; i += 1) this.#view.setUint16(at + 2 * i, value.charCodeAt(i), true);
   }
 
-  #bytes(value: Uint8Array): void {
-    this.#head(TAG.bytes, value.length);
-    const at = this.#take(value.length);
+  #writeBytes(value: Uint8Array): void {
+    this.#writeTagAndLength(TAG.bytes, value.length);
+    const at = this.#reserveBytes(value.length);
     this.#buffer.set(value, at);
   }
 
-  #head(tag: number, length: number): void {
+  #writeTagAndLength(tag: number, length: number): void {
     const at = this.#writeTag(tag, 4);
     this.#view.setUint32(at, length, true);
   }
 
-  #byte(value: number): void {
-    const at = this.#take(1);
+  #writeByte(value: number): void {
+    const at = this.#reserveBytes(1);
     this.#view.setUint8(at, value);
   }
 
@@ -140,12 +140,12 @@ export class CanonicalEncoder {
    * so read `#view` only after this call.
    */
   #writeTag(tag: number, count: number): number {
-    const at = this.#take(1 + count);
+    const at = this.#reserveBytes(1 + count);
     this.#view.setUint8(at, tag);
     return at + 1;
   }
 
-  #take(count: number): number {
+  #reserveBytes(count: number): number {
     const at = this.#length;
     this.#length = at + count;
     if (this.#length > this.#view.byteLength) this.#grow();

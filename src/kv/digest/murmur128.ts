@@ -39,10 +39,10 @@ export class Murmur128 implements Hash128 {
     const tail = end - (length % BLOCK_BYTES);
     let { a, b, c, d } = this;
     for (let at = offset; at < tail; at += BLOCK_BYTES) {
-      a = (Math.imul(rotate(a ^ mixA(view.getInt32(at, true)), 19) + b, 5) + 0x561ccd1b) | 0;
-      b = (Math.imul(rotate(b ^ mixB(view.getInt32(at + 4, true)), 17) + c, 5) + 0x0bcaa747) | 0;
-      c = (Math.imul(rotate(c ^ mixC(view.getInt32(at + 8, true)), 15) + d, 5) + 0x96cd1c35) | 0;
-      d = (Math.imul(rotate(d ^ mixD(view.getInt32(at + 12, true)), 13) + a, 5) + 0x32ac3b17) | 0;
+      a = (Math.imul(rotateLeft(a ^ mixA(view.getInt32(at, true)), 19) + b, 5) + 0x561ccd1b) | 0;
+      b = (Math.imul(rotateLeft(b ^ mixB(view.getInt32(at + 4, true)), 17) + c, 5) + 0x0bcaa747) | 0;
+      c = (Math.imul(rotateLeft(c ^ mixC(view.getInt32(at + 8, true)), 15) + d, 5) + 0x96cd1c35) | 0;
+      d = (Math.imul(rotateLeft(d ^ mixD(view.getInt32(at + 12, true)), 13) + a, 5) + 0x32ac3b17) | 0;
     }
     // Mix in the last, partial block. Words past the end of the input read as zero, which leaves the hash unchanged.
     this.a = a ^ mixA(wordAt(view, tail, end));
@@ -69,24 +69,24 @@ export class Murmur128 implements Hash128 {
   }
 }
 
-function rotate(word: number, by: number): number {
+function rotateLeft(word: number, by: number): number {
   return (word << by) | (word >>> (32 - by));
 }
 
 function mixA(word: number): number {
-  return Math.imul(rotate(Math.imul(word, A), 15), B);
+  return Math.imul(rotateLeft(Math.imul(word, A), 15), B);
 }
 
 function mixB(word: number): number {
-  return Math.imul(rotate(Math.imul(word, B), 16), C);
+  return Math.imul(rotateLeft(Math.imul(word, B), 16), C);
 }
 
 function mixC(word: number): number {
-  return Math.imul(rotate(Math.imul(word, C), 17), D);
+  return Math.imul(rotateLeft(Math.imul(word, C), 17), D);
 }
 
 function mixD(word: number): number {
-  return Math.imul(rotate(Math.imul(word, D), 18), A);
+  return Math.imul(rotateLeft(Math.imul(word, D), 18), A);
 }
 
 /** Reads a little-endian 32-bit word at `at`. Bytes at or past `end` count as zero. */

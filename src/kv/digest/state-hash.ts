@@ -5,7 +5,7 @@
  */
 import type { Principal } from '../contract/principal.ts';
 import { type Hash128, Murmur128, writeHash128 } from './murmur128.ts';
-import type { Bytes, KvRecord, Revision } from '../contract/operation.ts';
+import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
 import type { CanonicalEncoder } from './canonical-encoder.ts';
 import type { ClusterOrigin } from '../contract/state-row.ts';
 

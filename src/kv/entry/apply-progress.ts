@@ -4,7 +4,7 @@
  */
 import { invariant } from '../contract/assert.ts';
 import type { Principal } from '../contract/principal.ts';
-import type { Revision } from '../contract/operation.ts';
+import type { Revision } from '../contract/operation-and-query-types.ts';
 import type { CommittedRequest } from '../contract/request.ts';
 import type { ClusterOrigin, ScalarsRow } from '../contract/state-row.ts';
 import type { ValueReadMode } from '../rows/value-blocks.ts';
@@ -26,7 +26,7 @@ const SPARE_IDS = 1n << 62n;
 const MULTIPLIER = 6_364_136_223_846_793_005n;
 
 /** The part of the state that an operation needs: the apply progress and the given tables. */
-export type StateWith<Tables> = ApplyProgress & { readonly tables: Tables };
+export type StateWithTables<Tables> = ApplyProgress & { readonly tables: Tables };
 
 export class ApplyProgress {
   #deferredWork: Iterable<unknown> | null = null;
@@ -126,7 +126,7 @@ export class ApplyProgress {
   /**
    * Makes the next change of a record create another revision, even if the current operation has already created one.
    */
-  beginChange(): void {
+  startNewRevision(): void {
     this.#changed = false;
   }
 
@@ -135,7 +135,7 @@ export class ApplyProgress {
    * taken (clients may choose their own ids), draws others from a sequence that depends on the entry's timestamp. If it
    * tried the following ids instead, a client could take a long run of them, and every grant would walk that run.
    */
-  generateId(isTaken: (id: bigint) => boolean): bigint {
+  generateLeaseOrSessionId(isTaken: (id: bigint) => boolean): bigint {
     let id = this.#origin.idOffset + (BigInt(this.#appliedIndex) << ORDINAL_BITS) + BigInt(this.#ordinal);
     while (isTaken(id))
       id = SPARE_IDS | BigInt.asUintN(62, (id + 2n * BigInt(this.#clusterTimeMs)) * MULTIPLIER + 1n);
@@ -159,7 +159,7 @@ export class ApplyProgress {
    * Returns the revision for a change of a record. The first call in an operation increments the store's revision;
    * later calls return the same revision.
    */
-  revisionOfChange(): Revision {
+  allocateRevision(): Revision {
     if (this.#changed) return this.#revision;
     this.#changed = true;
     this.#revision += 1;

@@ -1,9 +1,15 @@
 /** The table of fenced prefixes: key prefixes under which every write needs a fencing token. It is replicated. */
 import type { Principal } from '../contract/principal.ts';
 import { PrincipalQuotas, type QuotaUsage } from '../tables/principal-quotas.ts';
-import { inRange, keyText, isUnderPrefix, textBytes, type TextRange } from '../tables/key-text.ts';
+import {
+  inRange,
+  keyToLatin1,
+  rangeEndsWithinPrefix,
+  latin1ToBytes,
+  type TextRange,
+} from '../tables/key-text.ts';
 import type { Hash128 } from '../digest/murmur128.ts';
-import type { Bytes, OwnedFence } from '../contract/operation.ts';
+import type { Bytes, FencedPrefixWithCreator } from '../contract/operation-and-query-types.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { FenceHasher } from '../digest/state-hash.ts';
 import type { TableRows } from '../contract/state-row.ts';
@@ -19,7 +25,7 @@ interface FenceRow {
 }
 
 /** Describes a write that was refused because it lacked the fencing token for its prefix. */
-export interface FencedWrite {
+export interface RefusedFencedWrite {
   readonly prefix: Bytes;
   /** The identity of the client that fenced the prefix. */
   readonly principal: string;
@@ -44,14 +50,14 @@ export class FenceTable {
   #lengths: readonly number[] = [];
   readonly #hasher = new FenceHasher();
   /** The last recorded write that lacked a fencing token; shown in the node's status. It is not replicated. */
-  #lastFencedWrite: FencedWrite | null = null;
+  #lastFencedWrite: RefusedFencedWrite | null = null;
 
   get size(): number {
     return this.#rows.size;
   }
 
   /** Returns the identity of the client that fenced the prefix; null if the prefix is not fenced. */
-  principalOf(prefix: string): Principal | null {
+  creatorOf(prefix: string): Principal | null {
     return this.#rows.get(prefix)?.owner.principal ?? null;
   }
 
@@ -59,13 +65,13 @@ export class FenceTable {
    * Makes writes under `prefix` require the fencing token of the lock `waitQueue`. Replaces any existing fence on the
    * same prefix.
    */
-  set({ prefix, waitQueue, principal }: OwnedFence): void {
-    const text = keyText(prefix);
+  set({ prefix, waitQueue, principal }: FencedPrefixWithCreator): void {
+    const text = keyToLatin1(prefix);
     this.remove(text);
     const owner = this.quotas.add(principal);
     const { a, b, c, d } = this.#hasher.hash(prefix, waitQueue, owner.hash);
     const hash = { a, b, c, d };
-    this.#rows.set(text, { prefix: text, waitQueue: keyText(waitQueue), owner, hash });
+    this.#rows.set(text, { prefix: text, waitQueue: keyToLatin1(waitQueue), owner, hash });
     this.digest.add(hash);
     this.#updatePrefixLengths();
   }
@@ -86,7 +92,7 @@ export class FenceTable {
   }
 
   /** The last write that was refused for lack of a fencing token; null if none. Updated at most once a second. */
-  get lastFencedWrite(): FencedWrite | null {
+  get lastFencedWrite(): RefusedFencedWrite | null {
     return this.#lastFencedWrite;
   }
 
@@ -100,7 +106,7 @@ export class FenceTable {
     const over = [...this.#matchingFences(text)].find((row) => row.waitQueue === waitQueue);
     const row = over ?? [...this.#rows.values()].find((each) => each.waitQueue === waitQueue);
     if (row !== undefined) {
-      this.#lastFencedWrite = { prefix: textBytes(row.prefix), principal: row.owner.principal, atMs };
+      this.#lastFencedWrite = { prefix: latin1ToBytes(row.prefix), principal: row.owner.principal, atMs };
     }
   }
 
@@ -124,7 +130,7 @@ export class FenceTable {
       if (inRange(prefix, range)) waitQueues.add(waitQueue);
     for (const { prefix, waitQueue } of this.#matchingFences(range.start)) {
       waitQueues.add(waitQueue);
-      if (isUnderPrefix(range, prefix)) break;
+      if (rangeEndsWithinPrefix(range, prefix)) break;
     }
     return waitQueues;
   }
@@ -138,10 +144,10 @@ export class FenceTable {
   }
 
   /** Returns all fences, sorted by prefix. */
-  list(): readonly OwnedFence[] {
+  list(): readonly FencedPrefixWithCreator[] {
     const sorted = [...this.#rows.values()].toSorted((left, right) => (left.prefix < right.prefix ? -1 : 1));
     return sorted.map(({ prefix, waitQueue, owner: { principal } }) => {
-      return { prefix: textBytes(prefix), waitQueue: textBytes(waitQueue), principal };
+      return { prefix: latin1ToBytes(prefix), waitQueue: latin1ToBytes(waitQueue), principal };
     });
   }
 

@@ -1,5 +1,5 @@
 /** Decides when to compact history. The leader calls `dueCompactRevision` periodically and proposes the result. */
-import type { Revision } from '../contract/operation.ts';
+import type { Revision } from '../contract/operation-and-query-types.ts';
 
 export interface HistoryRetention {
   /** A change stays in history until it is older than `keptMs` milliseconds or `keptRevisions` revisions. */

@@ -45,7 +45,7 @@ const MAX_EVENT_DISTANCE = 2 ** 32 - 1;
  * Returns the distance from event `number` back to event `earlier`. Returns 0 if `earlier` is 0 (no event), or if the
  * distance does not fit in 32 bits.
  */
-export function distanceBack(number: number, earlier: number): number {
+export function distanceToEarlierEvent(number: number, earlier: number): number {
   return earlier === 0 || number - earlier > MAX_EVENT_DISTANCE ? 0 : number - earlier;
 }
 

@@ -14,7 +14,7 @@
  */
 import { invariant } from '../contract/assert.ts';
 import {
-  distanceBack,
+  distanceToEarlierEvent,
   DIGEST,
   emptyPage,
   EVENT_BYTES,
@@ -28,7 +28,7 @@ import {
   REVISION,
 } from './event-page.ts';
 import { type Hash128, readHash128, writeHash128 } from '../digest/murmur128.ts';
-import type { Bytes, KvRecord, Revision } from '../contract/operation.ts';
+import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
 import {
   MOD_REVISION,
   moveValue,
@@ -40,7 +40,7 @@ import {
 import type { RecordRows, RowNumber } from '../rows/record-rows.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { type BlockNumber, NO_BLOCK, type ValueBlocks, type ValueReadMode } from '../rows/value-blocks.ts';
-import type { ValueOwners } from '../rows/value-defragmenter.ts';
+import type { ValueOwnerTable } from '../rows/value-defragmenter.ts';
 
 export type EventNumber = number;
 
@@ -56,7 +56,7 @@ export interface HistoryEventListener {
 const GOLDEN_RATIO = 0x9e3779b1;
 const SKIP_LEVEL_BITS = 6;
 
-export class EventRing implements ValueOwners {
+export class EventRing implements ValueOwnerTable {
   /**
    * Running hash of all history events ever appended. Subtracting an earlier value of this hash gives the hash of the
    * events appended in between.
@@ -89,21 +89,21 @@ export class EventRing implements ValueOwners {
   }
 
   /** Adds an event for the creation of a key. `previous` is the event that last deleted the key; 0 if unknown. */
-  appendCreation(text: string, revision: Revision, previous: EventNumber, hash: Hash128): EventNumber {
+  appendCreation(keyTextOf: string, revision: Revision, previous: EventNumber, hash: Hash128): EventNumber {
     const { before, texts } = this.#append(revision, previous, hash);
-    const slot = this.#slot(this.#next - 1);
+    const slot = this.#slotInPage(this.#next - 1);
     before?.rows.setFloat64(slot * ROW_BYTES + MOD_REVISION, 0, true);
-    texts[slot] = text;
+    texts[slot] = keyTextOf;
     return this.#next - 1;
   }
 
   /** Adds an event that saves the record in `row`. Call it before that record is replaced or deleted. */
   appendReplacement(rows: RecordRows, row: RowNumber, revision: Revision, hash: Hash128): EventNumber {
     const page = this.#append(revision, rows.lastEvent(row), hash);
-    const slot = this.#slot(this.#next - 1);
+    const slot = this.#slotInPage(this.#next - 1);
     page.before ??= emptyPreviousRecords();
     page.before.blocks[slot] = rows.copy(row, page.before.rows, slot * ROW_BYTES);
-    page.texts[slot] = rows.text(row);
+    page.texts[slot] = rows.keyTextOf(row);
     return this.#next - 1;
   }
 
@@ -114,13 +114,13 @@ export class EventRing implements ValueOwners {
     this.#ordinal = revision === this.#lastRevision ? this.#ordinal + 1 : 0;
     this.#lastRevision = revision;
     this.total.addWeighted(hash, this.#ordinal);
-    const page = this.#page(number);
-    const at = this.#slot(number) * EVENT_BYTES;
+    const page = this.#pageOf(number);
+    const at = this.#slotInPage(number) * EVENT_BYTES;
     page.fields.setFloat64(at + REVISION, revision, true);
-    page.fields.setUint32(at + PREVIOUS, distanceBack(number, previous), true);
+    page.fields.setUint32(at + PREVIOUS, distanceToEarlierEvent(number, previous), true);
     page.fields.setUint32(
       at + SKIP_POINTER,
-      distanceBack(number, this.#findSkipTarget(skipLevelOf(number), previous)),
+      distanceToEarlierEvent(number, this.#findSkipTarget(skipLevelOf(number), previous)),
       true,
     );
     writeHash128(page.fields, at + DIGEST, this.total);
@@ -148,7 +148,7 @@ export class EventRing implements ValueOwners {
   }
 
   revision(number: EventNumber): Revision {
-    return this.#page(number).fields.getFloat64(this.#slot(number) * EVENT_BYTES + REVISION, true);
+    return this.#pageOf(number).fields.getFloat64(this.#slotInPage(number) * EVENT_BYTES + REVISION, true);
   }
 
   /**
@@ -159,20 +159,20 @@ export class EventRing implements ValueOwners {
     return this.#followPointer(number, PREVIOUS);
   }
 
-  text(number: EventNumber): string {
-    return this.#page(number).texts[this.#slot(number)] ?? '';
+  keyTextOf(number: EventNumber): string {
+    return this.#pageOf(number).texts[this.#slotInPage(number)] ?? '';
   }
 
   /** Whether the key was absent before the event. */
   isCreation(number: EventNumber): boolean {
-    const { before } = this.#page(number);
-    return before === null || hasNoPreviousRecord(before, this.#slot(number));
+    const { before } = this.#pageOf(number);
+    return before === null || hasNoPreviousRecord(before, this.#slotInPage(number));
   }
 
   /** Returns the record that this event replaced or deleted; null if the event created the key. */
   recordBefore(number: EventNumber, key: Bytes, wanted: ValueReadMode = 'value'): KvRecord | null {
-    const { before } = this.#page(number);
-    const slot = this.#slot(number);
+    const { before } = this.#pageOf(number);
+    const slot = this.#slotInPage(number);
     if (before === null || hasNoPreviousRecord(before, slot)) return null;
     const at = slot * ROW_BYTES;
     const block = before.blocks[slot] ?? NO_BLOCK;
@@ -181,26 +181,26 @@ export class EventRing implements ValueOwners {
 
   /** Returns the number of the memory block that holds the value which this event replaced or deleted. */
   blockOf(number: EventNumber): BlockNumber {
-    return this.#page(number).before?.blocks[this.#slot(number)] ?? NO_BLOCK;
+    return this.#pageOf(number).before?.blocks[this.#slotInPage(number)] ?? NO_BLOCK;
   }
 
   /**
    * Moves the value that this event replaced or deleted to the newest value block, so that its old block can be freed.
    */
   moveValue(number: EventNumber): void {
-    const { before } = this.#page(number);
-    const slot = this.#slot(number);
+    const { before } = this.#pageOf(number);
+    const slot = this.#slotInPage(number);
     invariant(before !== null, 'an event whose value is moved must have a previous record');
     before.blocks[slot] = moveValue(before.rows, slot * ROW_BYTES, this.#values, this.blockOf(number));
   }
 
   /** Returns the digest of all events up to and including the event `number`. */
   digest(number: EventNumber): Hash128 {
-    return readHash128(this.#page(number).fields, this.#slot(number) * EVENT_BYTES + DIGEST);
+    return readHash128(this.#pageOf(number).fields, this.#slotInPage(number) * EVENT_BYTES + DIGEST);
   }
 
   /** Returns the first event whose revision is greater than `revision`; `next` if there is no such event. */
-  firstAfter(revision: Revision): EventNumber {
+  firstEventAfterRevision(revision: Revision): EventNumber {
     let low = this.#front;
     let high = this.#next;
     while (low < high) {
@@ -215,7 +215,7 @@ export class EventRing implements ValueOwners {
    * Walks backwards through the events of one key, starting at the event `last`. Returns the key's earliest event whose
    * number is at least `boundary`.
    */
-  earliest(last: EventNumber, boundary: EventNumber): EventNumber {
+  earliestKeyEventFrom(last: EventNumber, boundary: EventNumber): EventNumber {
     let number = last;
     for (;;) {
       const far = this.#followPointer(number, SKIP_POINTER);
@@ -227,8 +227,8 @@ export class EventRing implements ValueOwners {
 
   dropFront(): void {
     invariant(this.#front < this.#next, 'cannot drop an event from an empty history');
-    const { before } = this.#page(this.#front);
-    const slot = this.#slot(this.#front);
+    const { before } = this.#pageOf(this.#front);
+    const slot = this.#slotInPage(this.#front);
     const block = before?.blocks[slot] ?? NO_BLOCK;
     if (before !== null && block !== NO_BLOCK) {
       this.#values.release(block, before.rows.getUint32(slot * ROW_BYTES + VALUE_LENGTH, true));
@@ -244,8 +244,8 @@ export class EventRing implements ValueOwners {
 
   /** Writes the record that the newest event replaced or deleted back into `row`, to undo that event. */
   restorePreviousRecord(rows: RecordRows, row: RowNumber): void {
-    const { before } = this.#page(this.#next - 1);
-    const slot = this.#slot(this.#next - 1);
+    const { before } = this.#pageOf(this.#next - 1);
+    const slot = this.#slotInPage(this.#next - 1);
     invariant(before !== null, 'an update or delete to roll back must have a previous record');
     rows.restoreFrom(row, before.rows, slot * ROW_BYTES, before.blocks[slot] ?? NO_BLOCK);
   }
@@ -260,20 +260,23 @@ export class EventRing implements ValueOwners {
     this.#next -= 1;
     this.listener?.onRollBack(this.previous(this.#next));
     this.#lastRevision = 0;
-    const { before } = this.#page(this.#next);
-    if (before !== null) before.blocks[this.#slot(this.#next)] = NO_BLOCK;
+    const { before } = this.#pageOf(this.#next);
+    if (before !== null) before.blocks[this.#slotInPage(this.#next)] = NO_BLOCK;
   }
 
   #followPointer(number: EventNumber, field: number): EventNumber {
-    const events = this.#page(number).fields.getUint32(this.#slot(number) * EVENT_BYTES + field, true);
+    const events = this.#pageOf(number).fields.getUint32(
+      this.#slotInPage(number) * EVENT_BYTES + field,
+      true,
+    );
     return events === 0 ? 0 : number - events;
   }
 
-  #slot(number: EventNumber): number {
+  #slotInPage(number: EventNumber): number {
     return (number - this.#base) & (PAGE_EVENTS - 1);
   }
 
-  #page(number: EventNumber): EventPage {
+  #pageOf(number: EventNumber): EventPage {
     const page = this.#pages[(number - this.#base) >>> PAGE_BITS];
     invariant(page !== undefined, 'the history event must be on an allocated page');
     return page;

@@ -3,7 +3,8 @@
  * readable revision is called the compact revision.
  *
  * Compaction has two parts. `compact` raises the compact revision. It is an operation in the log, so every node applies
- * it at the same index. `cleanUp` frees the events below the compact revision. Each node does that in small steps when
+ * it at the same index. `freeCompactedEvents` frees the events below the compact revision. Each node does that in small
+ * steps when
  * it has time, and no response or digest depends on it.
  *
  *   request, compacted to F result                                       what must be kept for it
@@ -18,7 +19,7 @@ import { type HistoryEventListener, type EventNumber, EventRing } from './event-
 import { KeyHashTable } from '../tables/key-hash-table.ts';
 import { keyAfter, type TextRange } from '../tables/key-text.ts';
 import type { Hash128 } from '../digest/murmur128.ts';
-import type { Revision } from '../contract/operation.ts';
+import type { Revision } from '../contract/operation-and-query-types.ts';
 import { OrderedKeys } from '../tables/ordered-keys.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import type { ValueBlocks } from '../rows/value-blocks.ts';
@@ -54,14 +55,19 @@ export class KeyHistory {
   readonly #orderedTombstones = new OrderedKeys();
   readonly #totalAtCompactRevision = new SetDigest();
   #compactRevision: Revision = NO_COMPACT_REVISION;
-  /** The oldest event that the snapshot in progress needs, which `cleanUp` must keep; null if there is no snapshot. */
+  /**
+   * The oldest event that the snapshot in progress needs, which `freeCompactedEvents` must keep; null if there is no
+   * snapshot.
+   */
   #pinnedFrom: EventNumber | null = null;
 
   /** `keySeed` seeds the hash table of deleted keys (see `MemoryOptions`). */
   constructor(values: ValueBlocks, keySeed: number) {
     const events = new EventRing(values);
     this.events = events;
-    this.#tombstones = new KeyHashTable(keySeed, (end) => events.text(unwrapEventNumber(end, events.front)));
+    this.#tombstones = new KeyHashTable(keySeed, (end) =>
+      events.keyTextOf(unwrapEventNumber(end, events.front)),
+    );
   }
 
   /** The oldest revision that can be read. */
@@ -84,7 +90,7 @@ export class KeyHistory {
    * revision's events came later.
    */
   #hashAtCompactRevision(): Hash128 {
-    const last = this.events.firstAfter(this.#compactRevision) - 1;
+    const last = this.events.firstEventAfterRevision(this.#compactRevision) - 1;
     return last < this.events.front ? this.#totalAtCompactRevision : this.events.digest(last);
   }
 
@@ -107,7 +113,7 @@ export class KeyHistory {
         ? this.#orderedTombstones.keysReversed(rest, max)
         : this.#orderedTombstones.keys(rest, max);
       for (const text of some) {
-        // Look the key up again: `cleanUp` may have removed it while this generator was paused.
+        // Look the key up again: `freeCompactedEvents` may have removed it while this generator was paused.
         const event = this.deletionEventOf(text);
         if (event !== 0 && this.events.revision(event) > this.#compactRevision) found.push(text);
         else yield;
@@ -147,7 +153,7 @@ export class KeyHistory {
 
   /**
    * Makes `compactRevision` the oldest readable revision; it may be at most the current revision plus one. This takes
-   * only a binary search, because `cleanUp` frees the events later.
+   * only a binary search, because `freeCompactedEvents` frees the events later.
    */
   compact(compactRevision: Revision): void {
     this.#compactRevision = compactRevision;
@@ -155,16 +161,16 @@ export class KeyHistory {
   }
 
   /**
-   * Keeps `cleanUp` from freeing the events numbered `from` and above, because a snapshot needs them. Call
+   * Keeps `freeCompactedEvents` from freeing the events numbered `from` and above, because a snapshot needs them. Call
    * `unpinBefore` as the snapshot progresses, and `unpin` when it ends.
    */
-  pin(from: EventNumber, listener: HistoryEventListener): void {
+  pinEventsFrom(from: EventNumber, listener: HistoryEventListener): void {
     invariant(this.#pinnedFrom === null, 'only one snapshot may pin the history at a time');
     this.#pinnedFrom = from;
     this.events.listener = listener;
   }
 
-  /** Allows `cleanUp` to free the events below `before`, which the snapshot in progress no longer needs. */
+  /** Allows `freeCompactedEvents` to free the events below `before`, which the snapshot in progress no longer needs. */
   unpinBefore(before: EventNumber): void {
     invariant(
       this.#pinnedFrom !== null && before >= this.#pinnedFrom,
@@ -186,12 +192,12 @@ export class KeyHistory {
   }
 
   /** Frees at most `maxEvents` compacted events, except those that a snapshot needs. Returns how many were freed. */
-  cleanUp(maxEvents: number): number {
+  freeCompactedEvents(maxEvents: number): number {
     const { events } = this;
     const end = Math.min(events.next, this.#pinnedFrom ?? Infinity, events.front + maxEvents);
     let freed = 0;
     while (events.front < end && this.hasCompactedEvents) {
-      const text = events.text(events.front);
+      const text = events.keyTextOf(events.front);
       if (this.deletionEventOf(text) === events.front) this.#removeTombstone(text);
       events.dropFront();
       freed += 1;

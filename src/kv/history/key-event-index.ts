@@ -14,7 +14,7 @@
 import { invariant } from '../contract/assert.ts';
 import type { HistoryEventListener, EventNumber, EventRing } from './event-ring.ts';
 
-/** Number of events that one step of `link` handles. Each event takes about 0.02 µs. */
+/** Number of events that one step of `buildInSteps` handles. Each event takes about 0.02 µs. */
 const EVENTS_PER_STEP = 4_096;
 
 export class KeyEventIndex implements HistoryEventListener {
@@ -46,7 +46,7 @@ export class KeyEventIndex implements HistoryEventListener {
    * Builds the index. Periodically yields an empty page of snapshot rows, so that the node can do other work. Must
    * finish before `next` or `first` is called.
    */
-  *link(): Generator<readonly never[]> {
+  *buildInSteps(): Generator<readonly never[]> {
     for (let at = 0; at < this.#nextOfKey.length; at++) {
       if (at % EVENTS_PER_STEP === EVENTS_PER_STEP - 1) yield [];
       const previous = this.#events.previous(this.#start + at) - this.#start;
@@ -55,20 +55,20 @@ export class KeyEventIndex implements HistoryEventListener {
         continue;
       }
       // Append this event to the circular list of its key's events. As the new last event, it links to the first one.
-      this.#nextOfKey[at] = this.#linkAt(previous);
+      this.#nextOfKey[at] = this.#nextEventOffsetAt(previous);
       this.#nextOfKey[previous] = at;
     }
   }
 
   onAppend(event: EventNumber, previous: EventNumber): void {
-    this.#setFirstLaterEvent(previous, event - this.#boundary + 1);
+    this.#setFirstEventAfterSnapshot(previous, event - this.#boundary + 1);
   }
 
   onRollBack(previous: EventNumber): void {
-    this.#setFirstLaterEvent(previous, 0);
+    this.#setFirstEventAfterSnapshot(previous, 0);
   }
 
-  #setFirstLaterEvent(previous: EventNumber, then: number): void {
+  #setFirstEventAfterSnapshot(previous: EventNumber, then: number): void {
     if (previous >= this.#start && previous < this.#boundary)
       this.#firstLaterEvent[previous - this.#start] = then;
   }
@@ -77,7 +77,7 @@ export class KeyEventIndex implements HistoryEventListener {
    * Returns the next event of the same key, even if it was appended after the index was created; null if none exists.
    */
   next(event: EventNumber): EventNumber | null {
-    const next = this.#start + this.#linkAt(event - this.#start);
+    const next = this.#start + this.#nextEventOffsetAt(event - this.#start);
     if (next > event) return next;
     const then = this.#firstLaterEvent[event - this.#start] ?? 0;
     return then === 0 ? null : this.#boundary + then - 1;
@@ -85,10 +85,10 @@ export class KeyEventIndex implements HistoryEventListener {
 
   /** Returns a key's first event in the indexed range. `last` must be the key's last event in that range. */
   first(last: EventNumber): EventNumber {
-    return this.#start + this.#linkAt(last - this.#start);
+    return this.#start + this.#nextEventOffsetAt(last - this.#start);
   }
 
-  #linkAt(at: number): number {
+  #nextEventOffsetAt(at: number): number {
     const to = this.#nextOfKey[at];
     invariant(to !== undefined, 'the event must be in the range that the event index covers');
     return to;

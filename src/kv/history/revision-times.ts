@@ -5,7 +5,7 @@
  * One sample of (time, revision) is stored every ten seconds, if the revision has changed. When there are more than
  * 1,024 samples, every second sample is dropped and the interval doubles, so memory use is bounded.
  */
-import type { Revision } from '../contract/operation.ts';
+import type { Revision } from '../contract/operation-and-query-types.ts';
 
 interface RevisionSample {
   readonly clusterTimeMs: number;

@@ -72,8 +72,8 @@ export class LeaseTable {
   }
 
   renew(id: bigint, deadlineMs: number): void {
-    const row = this.#row(id);
-    this.captured.beforeChange(row);
+    const row = this.#requireRow(id);
+    this.captured.copyBeforeChange(row);
     this.digest.subtract(row.hash);
     row.deadlineMs = deadlineMs;
     row.hash = this.#hashOf(row, row.owner);
@@ -82,22 +82,22 @@ export class LeaseTable {
   }
 
   /** Marks a lease as coming from a backup, and gives it its full time to live from `clusterTimeMs` on. */
-  inherit(id: bigint, clusterTimeMs: number): void {
-    const row = this.#row(id);
-    this.captured.beforeChange(row);
+  markRestoredFromBackup(id: bigint, clusterTimeMs: number): void {
+    const row = this.#requireRow(id);
+    this.captured.copyBeforeChange(row);
     row.isInherited = true;
     this.renew(id, clusterTimeMs + row.ttlMs);
   }
 
   /** Removes the lease from the table. The calling code must then delete the lease's keys. */
   remove(id: bigint): void {
-    const row = this.#row(id);
+    const row = this.#requireRow(id);
     invariant(
       this.#lastRemoved.keys.size === 0,
       'the keys of a removed lease must be deleted before the next is removed',
     );
     this.#lastRemoved = row;
-    this.captured.beforeChange(row);
+    this.captured.copyBeforeChange(row);
     this.digest.subtract(row.hash);
     this.#rows.delete(id);
     this.#order.remove(id);
@@ -123,11 +123,11 @@ export class LeaseTable {
    * Returns leases whose deadline has passed, earliest first. The returned leases and their keys together number at
    * most `max`. The first due lease is always returned, even if it has too many keys.
    */
-  due(clusterTimeMs: number, max: number): bigint[] {
+  expiredIds(clusterTimeMs: number, max: number): bigint[] {
     let weight = 0;
-    return this.#deadlines.due(clusterTimeMs, (id) => {
+    return this.#deadlines.expiredIds(clusterTimeMs, (id) => {
       const isFirst = weight === 0;
-      weight += 1 + this.#row(id).keys.size;
+      weight += 1 + this.#requireRow(id).keys.size;
       return isFirst || weight <= max;
     });
   }
@@ -141,7 +141,7 @@ export class LeaseTable {
     return this.#order.after(after, max);
   }
 
-  #row(id: bigint): LeaseRow {
+  #requireRow(id: bigint): LeaseRow {
     const row = this.#rows.get(id);
     invariant(row !== undefined, 'a lease to change must exist');
     return row;

@@ -1,5 +1,5 @@
-import { keyText, textBytes } from '../tables/key-text.ts';
-import type { Condition, WriteOperation } from '../contract/operation.ts';
+import { keyToLatin1, latin1ToBytes } from '../tables/key-text.ts';
+import type { Condition, WriteOperation } from '../contract/operation-and-query-types.ts';
 import type { KvState } from '../state/state.ts';
 
 /**
@@ -16,5 +16,5 @@ const ABSENT: readonly Condition[] = [{ type: 'absent' }];
 export function withSequentialSuffix(state: KvState, operation: WriteOperation): WriteOperation {
   if (operation.type !== 'put' || operation.sequential === undefined) return operation;
   const number = String(state.nextRevision).padStart(DIGITS, '0');
-  return { ...operation, key: textBytes(keyText(operation.key) + number), conditions: ABSENT };
+  return { ...operation, key: latin1ToBytes(keyToLatin1(operation.key) + number), conditions: ABSENT };
 }

@@ -3,15 +3,15 @@
  * which steps run. Then the steps run in order, and each step sees the changes of the earlier steps. If a step fails,
  * all changes are undone from history, and the store returns to its previous revision.
  */
-import { accessesOf, rangeOf } from '../../ops/access.ts';
+import { declaredKeyAccessesOf, rangeOf } from '../../ops/touched-keys.ts';
 import { isRead } from '../../ops/index.ts';
-import { recordsIn } from '../../ops/responses.ts';
+import { recordsIn } from '../../ops/response-records.ts';
 import type { KeyAccess } from '../../ops/spec.ts';
 import { ResponseSizeLimiter, resultTooLarge } from '../records/response-size.ts';
 import { runRead } from '../records/reads.ts';
 import { InvariantError } from '../contract/assert.ts';
 import { evaluateCompare } from '../records/compare.ts';
-import { inRange, keyText, textRange } from '../tables/key-text.ts';
+import { inRange, keyToLatin1, toLatin1Range } from '../tables/key-text.ts';
 import type {
   Failure,
   FailureResponse,
@@ -24,7 +24,7 @@ import type {
   TxnResponse,
   WriteOperation,
   WriteResponse,
-} from '../contract/operation.ts';
+} from '../contract/operation-and-query-types.ts';
 import type { ReadView } from '../records/historical-reads.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import type { PageLimits } from '../contract/request.ts';
@@ -44,10 +44,10 @@ const ITEMS_PER_STEP = 4;
 /** The steps of the branch that a transaction's comparisons selected. A nested transaction appears as its own plan. */
 interface TxnPlan {
   readonly branch: 'do' | 'otherwise';
-  readonly steps: readonly (SimpleStep | TxnPlan)[];
+  readonly steps: readonly (NonTxnStep | TxnPlan)[];
 }
 
-type SimpleStep = WriteOperation | Read;
+type NonTxnStep = WriteOperation | Read;
 type TxnStepOutcome = StepResult | { readonly type: 'failure'; readonly failure: Failure };
 type TxnOutcome = TxnResponse | Extract<Failure, { code: 'TXN_FAILED' }>;
 
@@ -58,11 +58,11 @@ export function* performTxn(
 ): Generator<unknown, TxnResponse | FailureResponse> {
   const start = state.savepoint();
   const changes = new DuplicateKeyDetector(state.tables.records, start.next);
-  const outcome = yield* runPlan(yield* planTxn(state.tables.records, txn), '', {
+  const outcome = yield* runTxnSteps(yield* selectTxnBranches(state.tables.records, txn), '', {
     revision: () => state.revision,
     takeRest: () => state.takeDeferredWork(),
     perform: (planned) => {
-      if (isRead(planned)) return runRead(state.view(state.valueMode), planned, TXN_PAGE_LIMITS);
+      if (isRead(planned)) return runRead(state.readView(state.valueMode), planned, TXN_PAGE_LIMITS);
       const step = withSequentialSuffix(state, planned);
       return changes.isDuplicate(step)
         ? { type: 'failure', failure: { code: 'DUPLICATE_KEY' } }
@@ -79,7 +79,7 @@ export function* performTxn(
 
 /** Answers a transaction that only reads, outside of the log. */
 export function* runReadTxn(state: ReadView, txn: ReadTxn): Generator<unknown, QueryResult> {
-  const outcome = yield* runPlan(yield* planTxn(state.records, txn), '', {
+  const outcome = yield* runTxnSteps(yield* selectTxnBranches(state.records, txn), '', {
     revision: () => state.revision,
     takeRest: () => null,
     perform: (step) => {
@@ -91,7 +91,7 @@ export function* runReadTxn(state: ReadView, txn: ReadTxn): Generator<unknown, Q
   return 'type' in outcome ? outcome : { type: 'failure', failure: outcome };
 }
 
-function* planTxn(records: RecordTable, txn: TxnOperation): Generator<unknown, TxnPlan> {
+function* selectTxnBranches(records: RecordTable, txn: TxnOperation): Generator<unknown, TxnPlan> {
   let branch: TxnPlan['branch'] = 'do';
   for (const [number, compare] of txn.when.entries()) {
     if (number % ITEMS_PER_STEP === ITEMS_PER_STEP - 1) yield;
@@ -100,15 +100,16 @@ function* planTxn(records: RecordTable, txn: TxnOperation): Generator<unknown, T
     branch = 'otherwise';
     break;
   }
-  const steps: (SimpleStep | TxnPlan)[] = [];
-  for (const step of txn[branch]) steps.push(step.type === 'txn' ? yield* planTxn(records, step) : step);
+  const steps: (NonTxnStep | TxnPlan)[] = [];
+  for (const step of txn[branch])
+    steps.push(step.type === 'txn' ? yield* selectTxnBranches(records, step) : step);
   return { branch, steps };
 }
 
-/** The callbacks and the response size counter that `runPlan` uses to execute the steps of a transaction. */
+/** The callbacks and the response size counter that `runTxnSteps` uses to execute the steps of a transaction. */
 interface TxnContext {
   readonly revision: () => number;
-  readonly perform: (step: SimpleStep) => Resumable<TxnStepOutcome>;
+  readonly perform: (step: NonTxnStep) => Resumable<TxnStepOutcome>;
   /** Returns the work that the previous operation deferred, such as the deletions of a range; null for none. */
   readonly takeRest: () => Iterable<unknown> | null;
   /** Counts the total size of the transaction's results, to enforce the limit for one response. */
@@ -119,13 +120,13 @@ interface TxnContext {
  * Executes the steps of a transaction's chosen branch in order. Yields after each record that is read, because one log
  * entry may read a very large number of records.
  */
-function* runPlan(plan: TxnPlan, path: string, context: TxnContext): Generator<unknown, TxnOutcome> {
+function* runTxnSteps(plan: TxnPlan, path: string, context: TxnContext): Generator<unknown, TxnOutcome> {
   const results: StepResult[] = [];
   for (const [number, step] of plan.steps.entries()) {
     if (number % ITEMS_PER_STEP === ITEMS_PER_STEP - 1) yield;
     const at = `${path}${plan.branch}[${number}]`;
     if ('branch' in step) {
-      const outcome = yield* runPlan(step, `${at}.`, context);
+      const outcome = yield* runTxnSteps(step, `${at}.`, context);
       if ('code' in outcome) return outcome;
       results.push(outcome);
       continue;
@@ -136,7 +137,7 @@ function* runPlan(plan: TxnPlan, path: string, context: TxnContext): Generator<u
     const done = 'next' in work ? yield* work : work;
     if (done.type === 'failure') return { code: 'TXN_FAILED', at, cause: asStepFailure(done.failure) };
     for (const record of recordsIn(done)) {
-      if (!context.size.tryAdd(record)) return { code: 'TXN_FAILED', at, cause: resultTooLarge() };
+      if (!context.size.addAndCheckLimit(record)) return { code: 'TXN_FAILED', at, cause: resultTooLarge() };
       if (record !== null) yield;
     }
     results.push(done);
@@ -191,16 +192,16 @@ class DuplicateKeyDetector {
    * remembers the keys that the step writes.
    */
   isDuplicate(step: WriteOperation): boolean {
-    return accessesOf(step).some((access) => this.#isDuplicateAccess(access));
+    return declaredKeyAccessesOf(step).some((access) => this.#isDuplicateAccess(access));
   }
 
   #isDuplicateAccess(access: KeyAccess): boolean {
     if (access.does === 'read') return false;
     if (access.does === 'delete') {
-      const range = textRange(rangeOf(access));
+      const range = toLatin1Range(rangeOf(access));
       return this.#put.some((text) => inRange(text, range));
     }
-    const text = keyText(access.key);
+    const text = keyToLatin1(access.key);
     if (this.#put.includes(text) || this.#records.lastEvent(text) >= this.#start) return true;
     this.#put.push(text);
     return false;

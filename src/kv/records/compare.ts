@@ -1,7 +1,7 @@
 /** Evaluates the comparisons of a transaction against the current state. */
 import { unreachable } from '../contract/assert.ts';
-import { keyText, textRange } from '../tables/key-text.ts';
-import type { Bytes, Compare, KvRecord, Operand } from '../contract/operation.ts';
+import { keyToLatin1, toLatin1Range } from '../tables/key-text.ts';
+import type { Bytes, Compare, KvRecord, Operand } from '../contract/operation-and-query-types.ts';
 import type { RecordTable } from './record-table.ts';
 
 /** Placeholder key for reading a record; comparisons never look at the record's key. */
@@ -13,11 +13,13 @@ export function evaluateCompare(
   compare: Compare,
 ): boolean | Generator<unknown, boolean> {
   const { start, end } = compare.target;
-  return end === null ? evaluateForKey(records, keyText(start), compare) : evaluateForRange(records, compare);
+  return end === null
+    ? evaluateForKey(records, keyToLatin1(start), compare)
+    : evaluateForRange(records, compare);
 }
 
 function* evaluateForRange(records: RecordTable, compare: Compare): Generator<unknown, boolean> {
-  const range = textRange(compare.target);
+  const range = toLatin1Range(compare.target);
   if (records.count(range) === 0) return evaluateForMissingKey(compare);
   for (const text of records.eachKey(range)) {
     if (!evaluateForKey(records, text, compare)) return false;

@@ -2,9 +2,9 @@
  * Reads at an earlier revision. Deleted keys are kept in a separate list, so that they do not slow down reads of the
  * current state. A historical scan merges the current keys with the deleted keys.
  */
-import { getAllInSteps } from './response-size.ts';
+import { getWithinSizeLimitInSteps } from './response-size.ts';
 import type { KeyHistory } from '../history/history.ts';
-import { keyText, textBytes, textRange } from '../tables/key-text.ts';
+import { keyToLatin1, latin1ToBytes, toLatin1Range } from '../tables/key-text.ts';
 import type {
   Bytes,
   Failure,
@@ -14,7 +14,7 @@ import type {
   Revision,
   RevisionFilter,
   ScanQuery,
-} from '../contract/operation.ts';
+} from '../contract/operation-and-query-types.ts';
 import type { RecordTable } from './record-table.ts';
 import type { PageLimits } from '../contract/request.ts';
 import type { Resumable } from '../entry/unfinished-entry.ts';
@@ -29,7 +29,7 @@ const KEYS_EXAMINED_PER_RECORD = 4;
 /** In a query, revision 0 means the current revision. */
 const CURRENT_REVISION: Revision = 0;
 
-interface UnreadableResult {
+interface ReadFailureResult {
   readonly type: 'failure';
   readonly failure: Failure;
 }
@@ -51,31 +51,31 @@ export function runHistoricalQuery(
   view: ReadView,
   query: HistoricalQuery,
   limits: PageLimits,
-): Resumable<HistoricalResult | UnreadableResult> {
+): Resumable<HistoricalResult | ReadFailureResult> {
   const { read, filter, revision } = query;
-  const failure = revision === CURRENT_REVISION ? null : checkRevision(view, revision);
+  const failure = revision === CURRENT_REVISION ? null : checkRevisionReadable(view, revision);
   if (failure !== null) return { type: 'failure', failure };
   const { events } = view.history;
-  const boundary = revision === CURRENT_REVISION ? events.next : events.firstAfter(revision);
+  const boundary = revision === CURRENT_REVISION ? events.next : events.firstEventAfterRevision(revision);
   const wanted = read.type === 'scan' && (read.keysOnly || read.countOnly) ? 'nothing' : view.wanted;
   const find: RecordLookup = (text) => {
-    const key = textBytes(text);
+    const key = latin1ToBytes(text);
     if (filter !== undefined) {
       // Check the filter without reading the value, because the value may be on disk.
-      const record = view.records.readBefore(boundary, text, key, 'nothing');
+      const record = view.records.readBeforeEvent(boundary, text, key, 'nothing');
       if (record === null || !matchesFilter(filter, record)) return null;
     }
-    return view.records.readBefore(boundary, text, key, wanted);
+    return view.records.readBeforeEvent(boundary, text, key, wanted);
   };
-  if (read.type === 'scan') return scan(view, find, read, limits);
-  return get(find, read.keys);
+  if (read.type === 'scan') return scanAtRevision(view, find, read, limits);
+  return getAtRevision(find, read.keys);
 }
 
-function* get(
+function* getAtRevision(
   find: RecordLookup,
   keys: readonly Bytes[],
-): Generator<unknown, HistoricalResult | UnreadableResult> {
-  const result = yield* getAllInSteps(keys, (key) => find(keyText(key)));
+): Generator<unknown, HistoricalResult | ReadFailureResult> {
+  const result = yield* getWithinSizeLimitInSteps(keys, (key) => find(keyToLatin1(key)));
   return result.type === 'failure' ? result : { type: 'historical', result, resume: null };
 }
 
@@ -88,17 +88,17 @@ type RecordLookup = (text: string) => KvRecord | null;
 function matchesFilter(filter: RevisionFilter, { modRevision, createRevision }: KvRecord): boolean {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = filter;
   return (
-    isWithin(modRevision, minModRevision, maxModRevision) &&
-    isWithin(createRevision, minCreateRevision, maxCreateRevision)
+    isRevisionInBounds(modRevision, minModRevision, maxModRevision) &&
+    isRevisionInBounds(createRevision, minCreateRevision, maxCreateRevision)
   );
 }
 
-function isWithin(revision: Revision, min: Revision, max: Revision): boolean {
+function isRevisionInBounds(revision: Revision, min: Revision, max: Revision): boolean {
   return revision >= min && (max === 0 || revision <= max);
 }
 
 /** Returns a failure if the revision `wanted` is compacted or in the future; null if it can be read. */
-export function checkRevision({ history, revision }: ReadView, wanted: Revision): Failure | null {
+export function checkRevisionReadable({ history, revision }: ReadView, wanted: Revision): Failure | null {
   if (wanted > revision) return { code: 'FUTURE_REVISION', revision };
   return wanted < Math.min(history.compactRevision, revision)
     ? { code: 'COMPACTED', compactRevision: history.compactRevision }
@@ -109,7 +109,7 @@ function maxKeysExamined({ maxPageRecords }: PageLimits): number {
   return maxPageRecords * KEYS_EXAMINED_PER_RECORD;
 }
 
-function* scan(
+function* scanAtRevision(
   view: ReadView,
   find: RecordLookup,
   query: ScanQuery,
@@ -135,7 +135,7 @@ function* scan(
     yield;
   }
   const more = examined < texts.length;
-  const resume = more ? textBytes(texts[examined - 1] ?? '') : null;
+  const resume = more ? latin1ToBytes(texts[examined - 1] ?? '') : null;
   return { type: 'historical', result: { type: 'scan', records: found, count, more }, resume };
 }
 
@@ -148,7 +148,7 @@ function* listCurrentAndDeletedKeys(
   { range, reverse }: ScanQuery,
   max: number,
 ): Generator<unknown, string[]> {
-  const within = textRange(range);
+  const within = toLatin1Range(range);
   const present = records.keys(within, reverse, max);
   const deleted = yield* history.deletedKeys(within, reverse, max);
   if (deleted.length === 0) return present;

@@ -2,9 +2,9 @@
  * Answers gets and scans. A read of the current state runs in one go, and the size limits bound its duration. A read of
  * a past revision can take longer, so it runs in small steps.
  */
-import { getAll } from './response-size.ts';
+import { getWithinSizeLimit } from './response-size.ts';
 import { invariant } from '../contract/assert.ts';
-import { keyText, textBytes, textRange } from '../tables/key-text.ts';
+import { keyToLatin1, latin1ToBytes, toLatin1Range } from '../tables/key-text.ts';
 import type {
   Bytes,
   KvRecord,
@@ -13,7 +13,7 @@ import type {
   ScanQuery,
   ScanResult,
   TxnResponse,
-} from '../contract/operation.ts';
+} from '../contract/operation-and-query-types.ts';
 import { runHistoricalQuery, type ReadView } from './historical-reads.ts';
 import type { PageLimits } from '../contract/request.ts';
 import type { Resumable } from '../entry/unfinished-entry.ts';
@@ -26,13 +26,13 @@ export function runRead(
 ): Resumable<Exclude<QueryResult, TxnResponse>> {
   const { records } = state;
   if (query.type === 'historical') return runHistoricalQuery(state, query, limits);
-  if (query.type === 'get') return getAll(query.keys, (key) => get(state, key));
+  if (query.type === 'get') return getWithinSizeLimit(query.keys, (key) => getCurrentRecord(state, key));
   if (!query.countOnly) return scanPage(state, query, limits);
-  return { type: 'scan', records: [], count: records.count(textRange(query.range)), more: false };
+  return { type: 'scan', records: [], count: records.count(toLatin1Range(query.range)), more: false };
 }
 
-function get({ records, wanted }: ReadView, key: Bytes): KvRecord | null {
-  const row = records.find(keyText(key));
+function getCurrentRecord({ records, wanted }: ReadView, key: Bytes): KvRecord | null {
+  const row = records.find(keyToLatin1(key));
   return row === undefined ? null : records.get(row, key, wanted);
 }
 
@@ -42,14 +42,14 @@ function scanPage({ records, wanted }: ReadView, query: ScanQuery, limits: PageL
   const { maxPageRecords, maxPageBytes } = limits;
   const maxRecords = query.limit === 0 ? maxPageRecords : Math.min(query.limit, maxPageRecords);
   // Fetch one key more than the page holds, to find out whether the range continues.
-  const texts = records.keys(textRange(query.range), query.reverse, maxRecords + 1);
+  const texts = records.keys(toLatin1Range(query.range), query.reverse, maxRecords + 1);
   const found: KvRecord[] = [];
   let bytes = 0;
   for (const text of texts) {
     const row = records.rowOf(text);
     bytes += text.length + (query.keysOnly ? 0 : records.valueBytes(row));
     if (found.length === maxRecords || (found.length > 0 && bytes > maxPageBytes)) break;
-    const key = textBytes(text);
+    const key = latin1ToBytes(text);
     found.push(records.read(row, key, query.keysOnly ? 'nothing' : wanted));
   }
   return { type: 'scan', records: found, count: found.length, more: found.length < texts.length };

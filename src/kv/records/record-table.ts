@@ -7,10 +7,10 @@ import { invariant } from '../contract/assert.ts';
 import type { EventNumber } from '../history/event-ring.ts';
 import type { KeyHistory, Savepoint } from '../history/history.ts';
 import { KeyHashTable } from '../tables/key-hash-table.ts';
-import { keyText, type TextRange } from '../tables/key-text.ts';
+import { keyToLatin1, type TextRange } from '../tables/key-text.ts';
 import { NO_LEASE } from '../../ops/records.ts';
 import type { Hash128 } from '../digest/murmur128.ts';
-import type { Bytes, KvRecord, Revision } from '../contract/operation.ts';
+import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
 import { OrderedKeys } from '../tables/ordered-keys.ts';
 import { RecordRows, type RowNumber } from '../rows/record-rows.ts';
 import { SetDigest } from '../digest/set-digest.ts';
@@ -56,7 +56,7 @@ export class RecordTable {
     this.#leases = leases;
     this.#rows = rows;
     this.defragmenter = new ValueDefragmenter(values, [rows, history.events]);
-    this.#rowOf = new KeyHashTable(keySeed, (row) => rows.text(row));
+    this.#rowOf = new KeyHashTable(keySeed, (row) => rows.keyTextOf(row));
   }
 
   get size(): number {
@@ -80,7 +80,7 @@ export class RecordTable {
    */
   get(row: RowNumber, key: Bytes, wanted: ValueReadMode): KvRecord {
     return wanted === 'value'
-      ? this.#rows.read(row, key, this.#rows.readAndPromote(row))
+      ? this.#rows.read(row, key, this.#rows.readValueAndMaybeCache(row))
       : this.read(row, key, wanted);
   }
 
@@ -133,15 +133,16 @@ export class RecordTable {
   lastEventBefore(boundary: EventNumber, text: string): EventNumber {
     const last = this.lastEvent(text);
     const { events } = this.#history;
-    return last < boundary ? last : events.previous(events.earliest(last, boundary));
+    return last < boundary ? last : events.previous(events.earliestKeyEventFrom(last, boundary));
   }
 
   /** Returns the key's record as it was just before the history event numbered `boundary`; null if it did not exist. */
-  readBefore(boundary: EventNumber, text: string, key: Bytes, wanted?: ValueReadMode): KvRecord | null {
+  readBeforeEvent(boundary: EventNumber, text: string, key: Bytes, wanted?: ValueReadMode): KvRecord | null {
     const row = this.#rowOf.find(text);
     const last = row === undefined ? this.#history.deletionEventOf(text) : this.#rows.lastEvent(row);
     const { events } = this.#history;
-    if (last >= boundary) return events.recordBefore(events.earliest(last, boundary), key, wanted);
+    if (last >= boundary)
+      return events.recordBefore(events.earliestKeyEventFrom(last, boundary), key, wanted);
     return row === undefined ? null : this.read(row, key, wanted);
   }
 
@@ -166,11 +167,11 @@ export class RecordTable {
     this.digest.subtract(this.#rows.hash(row));
     this.digest.add(hash);
     const event = this.#history.events.appendReplacement(this.#rows, row, revision, hash);
-    this.#moveLease(text, this.#rows.lease(row), lease);
+    this.#moveKeyBetweenLeases(text, this.#rows.lease(row), lease);
     this.#rows.write(row, record, hash, event);
   }
 
-  #moveLease(text: string, from: bigint, to: bigint): void {
+  #moveKeyBetweenLeases(text: string, from: bigint, to: bigint): void {
     if (from === to) return;
     this.#leases.detach(from, text);
     this.#leases.attach(to, text);
@@ -180,21 +181,21 @@ export class RecordTable {
     const hash = this.#hasher.hash(record);
     const previous = this.#history.takeTombstone(text);
     const event = this.#history.events.appendCreation(text, record.modRevision, previous, hash);
-    this.#store(text, record, hash, event);
+    this.#storeNewRecord(text, record, hash, event);
   }
 
   /** Adds a record from a snapshot without a history event. The snapshot's events are replayed afterwards. */
   restore(record: KvRecord): void {
-    this.#store(keyText(record.key), record, this.#hasher.hash(record), NO_EVENT);
+    this.#storeNewRecord(keyToLatin1(record.key), record, this.#hasher.hash(record), NO_EVENT);
   }
 
-  #store(text: string, record: KvRecord, hash: Hash128, lastEvent: EventNumber): void {
+  #storeNewRecord(text: string, record: KvRecord, hash: Hash128, lastEvent: EventNumber): void {
     this.digest.add(hash);
     this.#leases.attach(record.lease, text);
-    this.#rows.write(this.#allocate(text), record, hash, lastEvent);
+    this.#rows.write(this.#allocateAndIndexRow(text), record, hash, lastEvent);
   }
 
-  #allocate(text: string): RowNumber {
+  #allocateAndIndexRow(text: string): RowNumber {
     const row = this.#rows.allocate(text);
     this.#rowOf.add(text, row);
     this.#order.insert(text);
@@ -203,7 +204,7 @@ export class RecordTable {
 
   remove(text: string, row: RowNumber, revision: Revision): void {
     this.#order.remove(text);
-    this.#recordDeletion(text, row, revision);
+    this.#deleteRowWithHistory(text, row, revision);
   }
 
   /**
@@ -212,10 +213,10 @@ export class RecordTable {
    */
   removeKeys(texts: ReadonlySet<string>, revision: Revision): Iterable<unknown> {
     this.#pendingDeletes += texts.size;
-    return this.#removePending(texts, revision);
+    return this.#removeKeysInSteps(texts, revision);
   }
 
-  *#removePending(texts: ReadonlySet<string>, revision: Revision): Generator<void> {
+  *#removeKeysInSteps(texts: ReadonlySet<string>, revision: Revision): Generator<void> {
     for (const text of yield* sortKeys(texts)) {
       this.remove(text, this.rowOf(text), revision);
       this.#pendingDeletes -= 1;
@@ -232,19 +233,19 @@ export class RecordTable {
     revision: Revision,
   ): { readonly count: number; readonly work: Iterable<unknown> } {
     const count = this.#order.count(range);
-    return { count, work: this.#removeEach(this.#order.removeRange(range), revision) };
+    return { count, work: this.#removeChunksInSteps(this.#order.removeRange(range), revision) };
   }
 
-  *#removeEach(chunks: readonly (readonly string[])[], revision: Revision): Generator<void> {
+  *#removeChunksInSteps(chunks: readonly (readonly string[])[], revision: Revision): Generator<void> {
     for (const texts of chunks) {
       for (const text of texts) {
-        this.#recordDeletion(text, this.rowOf(text), revision);
+        this.#deleteRowWithHistory(text, this.rowOf(text), revision);
         yield;
       }
     }
   }
 
-  #recordDeletion(text: string, row: RowNumber, revision: Revision): void {
+  #deleteRowWithHistory(text: string, row: RowNumber, revision: Revision): void {
     const hash = this.#hasher.hashRemoval(this.#rows.hash(row), revision);
     const event = this.#history.events.appendReplacement(this.#rows, row, revision, hash);
     this.#history.addTombstone(text, event);
@@ -262,16 +263,16 @@ export class RecordTable {
   *rollBack({ next, total }: Savepoint): Generator<void> {
     const { events } = this.#history;
     while (events.next > next) {
-      this.#undo(events.next - 1);
+      this.#undoEvent(events.next - 1);
       events.removeLast();
       yield;
     }
     events.total.set(total);
   }
 
-  #undo(event: EventNumber): void {
+  #undoEvent(event: EventNumber): void {
     const { events } = this.#history;
-    const text = events.text(event);
+    const text = events.keyTextOf(event);
     const previous = events.previous(event);
     const row = this.#rowOf.find(text);
     if (events.isCreation(event)) {
@@ -288,10 +289,10 @@ export class RecordTable {
       this.digest.subtract(this.#rows.hash(row));
       this.#rows.releaseValue(row);
     }
-    const restored = row ?? this.#allocate(text);
+    const restored = row ?? this.#allocateAndIndexRow(text);
     events.restorePreviousRecord(this.#rows, restored);
     this.digest.add(this.#rows.hash(restored));
-    this.#moveLease(text, lease, this.#rows.lease(restored));
+    this.#moveKeyBetweenLeases(text, lease, this.#rows.lease(restored));
   }
 }
 

@@ -2,7 +2,7 @@
  * Limits the size of a response. A node builds each response whole, sends it in one frame, and may store it in a
  * session. Without a limit, a get that names a large key a thousand times could stall the leader until it is deposed.
  */
-import type { Bytes, GetResult, KvRecord, StepFailure } from '../contract/operation.ts';
+import type { Bytes, GetResult, KvRecord, StepFailure } from '../contract/operation-and-query-types.ts';
 
 /**
  * Maximum size of the records in one response, in bytes. A transaction fails if it exceeds this limit, so all nodes
@@ -21,7 +21,7 @@ export class ResponseSizeLimiter {
   #records = 0;
 
   /** Counts a record towards the response's size. Returns false if the response is now too large. */
-  tryAdd(record: KvRecord | null): boolean {
+  addAndCheckLimit(record: KvRecord | null): boolean {
     if (record === null) return true;
     this.#records += 1;
     this.#bytes += RECORD_CHARGE_BYTES + record.key.length + record.value.length;
@@ -41,22 +41,26 @@ type GetResponse = GetResult | { readonly type: 'failure'; readonly failure: Res
  * Returns the record of every key, or a failure if the records do not fit in one response. It never returns a partial
  * result, because the client would take an omitted record to mean that the key does not exist.
  */
-export function getAll(keys: readonly Bytes[], read: (key: Bytes) => KvRecord | null): GetResponse {
+export function getWithinSizeLimit(
+  keys: readonly Bytes[],
+  read: (key: Bytes) => KvRecord | null,
+): GetResponse {
   const size = new ResponseSizeLimiter();
   const records: (KvRecord | null)[] = [];
   for (const key of keys) {
     const record = read(key);
-    if (!size.tryAdd(record)) return { type: 'failure', failure: resultTooLarge() };
+    if (!size.addAndCheckLimit(record)) return { type: 'failure', failure: resultTooLarge() };
     records.push(record);
   }
   return { type: 'get', records };
 }
 
 /**
- * Like `getAll`, but yields after each key, for slow reads of past revisions. Reads of current records use `getAll`,
+ * Like `getWithinSizeLimit`, but yields after each key, for slow reads of past revisions. Reads of current records use
+ * `getWithinSizeLimit`,
  * because yielding would make them 6 % slower.
  */
-export function* getAllInSteps(
+export function* getWithinSizeLimitInSteps(
   keys: readonly Bytes[],
   read: (key: Bytes) => KvRecord | null,
 ): Generator<unknown, GetResponse> {
@@ -64,7 +68,7 @@ export function* getAllInSteps(
   const records: (KvRecord | null)[] = [];
   for (const key of keys) {
     const record = read(key);
-    if (!size.tryAdd(record)) return { type: 'failure', failure: resultTooLarge() };
+    if (!size.addAndCheckLimit(record)) return { type: 'failure', failure: resultTooLarge() };
     records.push(record);
     yield;
   }

@@ -11,7 +11,7 @@
  * value's offset within that block, and the block's number is stored in a separate array.
  */
 import { type Hash128, writeHash128 } from '../digest/murmur128.ts';
-import type { Bytes, KvRecord } from '../contract/operation.ts';
+import type { Bytes, KvRecord } from '../contract/operation-and-query-types.ts';
 import type { BlockNumber, ValueBlocks, ValueReadMode } from './value-blocks.ts';
 
 export const ROW_BYTES = 64;
@@ -59,7 +59,7 @@ export function readValue(
   wanted: ValueReadMode = 'value',
 ): Bytes {
   const length = wanted === 'nothing' ? 0 : fields.getUint32(at + VALUE_LENGTH, true);
-  if (wanted !== 'value') return values.zeros(length);
+  if (wanted !== 'value') return values.zeroFilledValue(length);
   return values.read(block, fields.getUint32(at + VALUE_OFFSET, true), length);
 }
 

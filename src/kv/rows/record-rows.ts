@@ -12,7 +12,7 @@
  */
 import { invariant } from '../contract/assert.ts';
 import { type Hash128, readHash128 } from '../digest/murmur128.ts';
-import type { Bytes, KvRecord, Revision } from '../contract/operation.ts';
+import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
 import {
   copyRow,
   CREATE_REVISION,
@@ -28,7 +28,7 @@ import {
   writeRecord,
 } from './record-layout.ts';
 import { type BlockNumber, NO_BLOCK, type ValueBlocks, type ValueReadMode } from './value-blocks.ts';
-import type { ValueOwners } from './value-defragmenter.ts';
+import type { ValueOwnerTable } from './value-defragmenter.ts';
 
 /** The number of a row. It may be used again after the row was released. */
 export type RowNumber = number;
@@ -45,7 +45,7 @@ interface RecordRowPage {
 const PAGE_BITS = 12;
 const PAGE_ROWS = 1 << PAGE_BITS;
 
-export class RecordRows implements ValueOwners {
+export class RecordRows implements ValueOwnerTable {
   readonly #values: ValueBlocks;
   /**
    * The pages, indexed by page number. A freed page leaves null here, and its number goes into `#freePageNumbers` for
@@ -77,15 +77,15 @@ export class RecordRows implements ValueOwners {
     return this.#pages.length * PAGE_ROWS;
   }
 
-  /** Allocates a row for the record of the key `text`. */
-  allocate(text: string): RowNumber {
+  /** Allocates a row for the record of the key `keyTextOf`. */
+  allocate(keyTextOf: string): RowNumber {
     const number = this.#open.at(-1) ?? this.#addPage();
     const row = number * PAGE_ROWS;
-    const page = this.#page(row);
+    const page = this.#pageOf(row);
     const freeSlot = page.released.pop() ?? page.allocatedSlots;
     if (freeSlot === page.allocatedSlots) page.allocatedSlots += 1;
     if (isFull(page)) this.#open.pop();
-    page.texts[freeSlot] = text;
+    page.texts[freeSlot] = keyTextOf;
     return row + freeSlot;
   }
 
@@ -99,11 +99,11 @@ export class RecordRows implements ValueOwners {
 
   /** Frees the row but not its value. The value must already have been released, or taken over by a history event. */
   release(row: RowNumber): void {
-    const page = this.#page(row);
+    const page = this.#pageOf(row);
     if (isFull(page)) this.#open.push(row >>> PAGE_BITS);
-    page.blocks[slot(row)] = NO_BLOCK;
-    page.texts[slot(row)] = '';
-    page.released.push(slot(row));
+    page.blocks[slotInPage(row)] = NO_BLOCK;
+    page.texts[slotInPage(row)] = '';
+    page.released.push(slotInPage(row));
     if (page.released.length === page.allocatedSlots) this.#dropPage(row >>> PAGE_BITS, page);
   }
 
@@ -121,10 +121,10 @@ export class RecordRows implements ValueOwners {
    * or taken over by a history event.
    */
   write(row: RowNumber, record: KvRecord, hash: Hash128, lastEvent: number): void {
-    const { fields, blocks } = this.#page(row);
-    const at = slot(row) * ROW_BYTES;
+    const { fields, blocks } = this.#pageOf(row);
+    const at = slotInPage(row) * ROW_BYTES;
     const { block, offset } = this.#values.add(record.value);
-    blocks[slot(row)] = block;
+    blocks[slotInPage(row)] = block;
     writeRecord(fields, at, record, offset, hash);
     fields.setFloat64(at + LAST_EVENT, lastEvent, true);
   }
@@ -135,23 +135,29 @@ export class RecordRows implements ValueOwners {
 
   /** Moves the row's value to the newest value block, which is in memory. */
   moveValue(row: RowNumber, value?: Bytes): void {
-    const { fields, blocks } = this.#page(row);
-    blocks[slot(row)] = moveValue(fields, slot(row) * ROW_BYTES, this.#values, this.blockOf(row), value);
+    const { fields, blocks } = this.#pageOf(row);
+    blocks[slotInPage(row)] = moveValue(
+      fields,
+      slotInPage(row) * ROW_BYTES,
+      this.#values,
+      this.blockOf(row),
+      value,
+    );
   }
 
   /**
    * Returns the row's value for a single-key read. Some reads from disk also move the value back into memory, so
    * frequently read values end up in memory.
    */
-  readAndPromote(row: RowNumber): Bytes {
+  readValueAndMaybeCache(row: RowNumber): Bytes {
     const value = this.value(row);
-    if (this.#values.shouldPromote(this.blockOf(row))) this.moveValue(row, value);
+    if (this.#values.shouldMoveToMemory(this.blockOf(row))) this.moveValue(row, value);
     return value;
   }
 
   /** Returns the row as a record. The caller passes `key`, because rows store their key only as a string. */
   read(row: RowNumber, key: Bytes, value: Bytes = this.value(row)): KvRecord {
-    return readRecord(this.#page(row).fields, slot(row) * ROW_BYTES, key, value);
+    return readRecord(this.#pageOf(row).fields, slotInPage(row) * ROW_BYTES, key, value);
   }
 
   /**
@@ -159,61 +165,67 @@ export class RecordRows implements ValueOwners {
    * `target` becomes responsible for releasing that value.
    */
   copy(row: RowNumber, target: DataView, targetAt: number): BlockNumber {
-    copyRow(this.#page(row).fields, slot(row) * ROW_BYTES, target, targetAt);
+    copyRow(this.#pageOf(row).fields, slotInPage(row) * ROW_BYTES, target, targetAt);
     return this.blockOf(row);
   }
 
   /** Reverses `copy`: writes a saved record back into the row, which takes over the ownership of its value again. */
   restoreFrom(row: RowNumber, source: DataView, sourceAt: number, block: BlockNumber): void {
-    const { fields, blocks } = this.#page(row);
-    copyRow(source, sourceAt, fields, slot(row) * ROW_BYTES);
-    blocks[slot(row)] = block;
+    const { fields, blocks } = this.#pageOf(row);
+    copyRow(source, sourceAt, fields, slotInPage(row) * ROW_BYTES);
+    blocks[slotInPage(row)] = block;
   }
 
-  text(row: RowNumber): string {
-    return this.#page(row).texts[slot(row)] ?? '';
+  keyTextOf(row: RowNumber): string {
+    return this.#pageOf(row).texts[slotInPage(row)] ?? '';
   }
 
   value(row: RowNumber, wanted: ValueReadMode = 'value'): Bytes {
-    return readValue(this.#page(row).fields, slot(row) * ROW_BYTES, this.#values, this.blockOf(row), wanted);
+    return readValue(
+      this.#pageOf(row).fields,
+      slotInPage(row) * ROW_BYTES,
+      this.#values,
+      this.blockOf(row),
+      wanted,
+    );
   }
 
   valueBytes(row: RowNumber): number {
-    return this.#page(row).fields.getUint32(slot(row) * ROW_BYTES + VALUE_LENGTH, true);
+    return this.#pageOf(row).fields.getUint32(slotInPage(row) * ROW_BYTES + VALUE_LENGTH, true);
   }
 
   createRevision(row: RowNumber): Revision {
-    return this.#page(row).fields.getFloat64(slot(row) * ROW_BYTES + CREATE_REVISION, true);
+    return this.#pageOf(row).fields.getFloat64(slotInPage(row) * ROW_BYTES + CREATE_REVISION, true);
   }
 
   version(row: RowNumber): number {
-    return this.#page(row).fields.getFloat64(slot(row) * ROW_BYTES + VERSION, true);
+    return this.#pageOf(row).fields.getFloat64(slotInPage(row) * ROW_BYTES + VERSION, true);
   }
 
   lease(row: RowNumber): bigint {
-    return this.#page(row).fields.getBigInt64(slot(row) * ROW_BYTES + LEASE, true);
+    return this.#pageOf(row).fields.getBigInt64(slotInPage(row) * ROW_BYTES + LEASE, true);
   }
 
   lastEvent(row: RowNumber): number {
-    return this.#page(row).fields.getFloat64(slot(row) * ROW_BYTES + LAST_EVENT, true);
+    return this.#pageOf(row).fields.getFloat64(slotInPage(row) * ROW_BYTES + LAST_EVENT, true);
   }
 
   hash(row: RowNumber): Hash128 {
-    return readHash128(this.#page(row).fields, slot(row) * ROW_BYTES + HASH);
+    return readHash128(this.#pageOf(row).fields, slotInPage(row) * ROW_BYTES + HASH);
   }
 
   blockOf(row: RowNumber): BlockNumber {
-    return this.#pages[row >>> PAGE_BITS]?.blocks[slot(row)] ?? NO_BLOCK;
+    return this.#pages[row >>> PAGE_BITS]?.blocks[slotInPage(row)] ?? NO_BLOCK;
   }
 
-  #page(row: RowNumber): RecordRowPage {
+  #pageOf(row: RowNumber): RecordRowPage {
     const page = this.#pages[row >>> PAGE_BITS];
     invariant(page !== undefined && page !== null, 'a record row must be on an allocated page');
     return page;
   }
 }
 
-function slot(row: RowNumber): number {
+function slotInPage(row: RowNumber): number {
   return row & (PAGE_ROWS - 1);
 }
 

@@ -7,15 +7,15 @@
  *                   └─────────────── budget ──────────────────┘
  *
  * A value keeps its block number and offset when its block moves to disk. Reading does not load a block back into
- * memory, so a scan cannot evict other values. Only `RecordRows.readAndPromote` moves single values back.
+ * memory, so a scan cannot evict other values. Only `RecordRows.readValueAndMaybeCache` moves single values back.
  *
  * Each value has one owner, a record's row or a history event, which must release it. A block is freed when its last
  * value is released. Until then released values waste space in the block; `ValueDefragmenter` moves the live values
  * out.
  */
 import { invariant } from '../contract/assert.ts';
-import type { ColdBlockHandle, ColdBlockStore, MemoryOptions } from './cold-blocks.ts';
-import type { Bytes } from '../contract/operation.ts';
+import type { ColdBlockHandle, ColdBlockStore, MemoryOptions } from './memory-options.ts';
+import type { Bytes } from '../contract/operation-and-query-types.ts';
 
 export type BlockNumber = number;
 
@@ -103,7 +103,8 @@ export class ValueBlocks {
   #coldReadBytes = 0;
   #coldPointReads = 0;
   /**
-   * A buffer of zeros; `zeros` returns slices of it. It is never written to, so it takes hardly any physical memory.
+   * A buffer of zeros; `zeroFilledValue` returns slices of it. It is never written to, so it takes hardly any physical
+   * memory.
    */
   #zeros = NOTHING;
   /**
@@ -135,7 +136,7 @@ export class ValueBlocks {
     this.#liveBytes += length;
     if (length > this.#openContent.length - this.#filled) {
       if (length > this.#blockBytes * LARGE_VALUE_FRACTION) return this.#addInOwnBlock(value);
-      this.#openNext();
+      this.#startNewBlock();
     }
     const offset = this.#filled;
     this.#openContent.set(value, offset);
@@ -149,28 +150,28 @@ export class ValueBlocks {
     block.content = new Uint8Array(value).buffer;
     block.filledBytes = value.length;
     block.liveBytes = value.length;
-    const number = this.#register(block);
+    const number = this.#assignBlockNumber(block);
     this.#inMemory.add(number);
     this.#spillToDisk(value.length);
     return { block: number, offset: 0 };
   }
 
-  #openNext(): void {
+  #startNewBlock(): void {
     const [full, number] = [this.#open, this.#openNumber];
     full.filledBytes = this.#filled;
     this.#open = newBlock(this.#blockBytes);
     // Leave the block uninitialized: zeroing it would cost as much as all other work for its values.
     this.#openContent = Buffer.allocUnsafeSlow(this.#blockBytes);
     this.#open.content = this.#openContent.buffer;
-    this.#openNumber = this.#register(this.#open);
+    this.#openNumber = this.#assignBlockNumber(this.#open);
     this.#filled = 0;
     if (number === NO_BLOCK) return;
     this.#inMemory.add(number);
-    if (full.liveBytes === 0) this.#drop(number, full);
+    if (full.liveBytes === 0) this.#freeBlock(number, full);
     this.#spillToDisk(this.#blockBytes);
   }
 
-  #register(block: ValueBlock): BlockNumber {
+  #assignBlockNumber(block: ValueBlock): BlockNumber {
     const number = this.#released.pop() ?? this.#blocks.length;
     this.#blocks[number] = block;
     this.#memoryBytes += block.bytes;
@@ -188,7 +189,7 @@ export class ValueBlocks {
     let spilledBytes = 0;
     for (const number of this.#inMemory) {
       if (this.#memoryBytes <= this.#budgetBytes || spilledBytes >= 2 * addedBytes) return;
-      const block = this.#find(number);
+      const block = this.#requireBlock(number);
       invariant(block.content !== null, 'a value block that is listed as in memory must have content');
       const handle = cold.write(new Uint8Array(block.content, 0, block.filledBytes));
       this.#spillAboveBytes =
@@ -206,7 +207,7 @@ export class ValueBlocks {
   /** Returns a value's bytes, from memory or disk. The caller must not modify them: they may be a view of the block. */
   read(number: BlockNumber, offset: number, length: number): Bytes {
     if (length === 0) return new Uint8Array(0);
-    const { content, cold } = this.#find(number);
+    const { content, cold } = this.#requireBlock(number);
     if (content !== null) {
       this.#memoryReads += 1;
       return new Uint8Array(content, offset, length);
@@ -218,7 +219,7 @@ export class ValueBlocks {
   }
 
   /** Returns `length` zero bytes, as a placeholder for a value of which only the length is needed. */
-  zeros(length: number): Bytes {
+  zeroFilledValue(length: number): Bytes {
     if (length > this.#zeros.length) this.#zeros = new Uint8Array(2 * length);
     return this.#zeros.subarray(0, length);
   }
@@ -229,14 +230,14 @@ export class ValueBlocks {
   }
 
   isCold(number: BlockNumber): boolean {
-    return number !== NO_BLOCK && this.#find(number).content === null;
+    return number !== NO_BLOCK && this.#requireBlock(number).content === null;
   }
 
   /**
    * Counts a single-key read from this block. Returns true if the caller should now move the value from disk back into
    * memory.
    */
-  shouldPromote(number: BlockNumber): boolean {
+  shouldMoveToMemory(number: BlockNumber): boolean {
     if (!this.isCold(number)) return false;
     this.#coldPointReads += 1;
     return this.#coldPointReads % COLD_READS_PER_PROMOTION === 0;
@@ -248,14 +249,14 @@ export class ValueBlocks {
    */
   release(number: BlockNumber, length: number): void {
     if (length === 0) return;
-    const block = this.#find(number);
+    const block = this.#requireBlock(number);
     block.liveBytes -= length;
     this.#liveBytes -= length;
     this.#releasedBytes += length;
-    if (block.liveBytes === 0 && number !== this.#openNumber) this.#drop(number, block);
+    if (block.liveBytes === 0 && number !== this.#openNumber) this.#freeBlock(number, block);
   }
 
-  #drop(number: BlockNumber, block: ValueBlock): void {
+  #freeBlock(number: BlockNumber, block: ValueBlock): void {
     if (block.content === null) {
       this.#cold?.free(block.cold);
       this.#coldBytes -= block.bytes;
@@ -288,7 +289,7 @@ export class ValueBlocks {
   /** Whether live values fill less than half of the block. Always false for the block that is being filled. */
   isSparse(number: BlockNumber): boolean {
     if (number === NO_BLOCK || number === this.#openNumber) return false;
-    const { liveBytes, bytes } = this.#find(number);
+    const { liveBytes, bytes } = this.#requireBlock(number);
     return 2 * liveBytes < bytes;
   }
 
@@ -297,7 +298,7 @@ export class ValueBlocks {
     this.#cold?.close();
   }
 
-  #find(number: BlockNumber): ValueBlock {
+  #requireBlock(number: BlockNumber): ValueBlock {
     const block = this.#blocks[number];
     invariant(
       block !== undefined && block !== null,

@@ -5,7 +5,7 @@
 import type { BlockNumber, ValueBlocks } from './value-blocks.ts';
 
 /** A table of numbered items, each of which may own a stored value. The items are either records or history events. */
-export interface ValueOwners {
+export interface ValueOwnerTable {
   readonly front: number;
   /** One more than the highest item number. */
   readonly next: number;
@@ -20,7 +20,7 @@ const COLD_MOVE_COST = 600;
 
 export class ValueDefragmenter {
   readonly #values: ValueBlocks;
-  readonly #tables: readonly ValueOwners[];
+  readonly #tables: readonly ValueOwnerTable[];
   /**
    * The cursor of the search for values to move: `#table` is an index into `#tables`, `#cursor` an item in that table.
    */
@@ -29,7 +29,7 @@ export class ValueDefragmenter {
   /** Number of records and history events that were examined since a value was last moved. */
   #examinedSinceMove = 0;
 
-  constructor(values: ValueBlocks, tables: readonly ValueOwners[]) {
+  constructor(values: ValueBlocks, tables: readonly ValueOwnerTable[]) {
     this.#values = values;
     this.#tables = tables;
   }
@@ -47,7 +47,7 @@ export class ValueDefragmenter {
         return this.#values.pauseDefragmentation();
       }
       this.#examinedSinceMove += 1;
-      const table = this.#step();
+      const table = this.#advanceCursor();
       const block = table?.blockOf(this.#cursor);
       if (table === null || block === undefined || !this.#values.isSparse(block)) continue;
       this.#examinedSinceMove = 0;
@@ -60,7 +60,7 @@ export class ValueDefragmenter {
    * Advances the cursor to the next item and returns that item's table. At the end of a table, it switches to the next
    * table and returns null.
    */
-  #step(): ValueOwners | null {
+  #advanceCursor(): ValueOwnerTable | null {
     const table = this.#tables[this.#table];
     this.#cursor = Math.max(this.#cursor + 1, table?.front ?? 0);
     if (table !== undefined && this.#cursor < table.next) return table;

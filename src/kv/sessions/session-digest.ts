@@ -6,7 +6,7 @@
  *   item removed            subtract its hash from the digest, if it was ever hashed
  */
 import type { Hash128 } from '../digest/murmur128.ts';
-import type { OperationResponse } from '../contract/operation.ts';
+import type { OperationResponse } from '../contract/operation-and-query-types.ts';
 import { CanonicalEncoder } from '../digest/canonical-encoder.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { type SessionFields, SessionHasher } from '../digest/state-hash.ts';
@@ -35,7 +35,8 @@ export interface HashedResponse extends DigestItem {
 
 /**
  * If more than this many sessions and responses wait to be added to the digest, they are all hashed at once, which
- * takes a millisecond or two. Closed sessions and dropped responses do not count. `#limitBacklog` checks this limit
+ * takes a millisecond or two. Closed sessions and dropped responses do not count. `#pruneOrHashDirtyItems` checks this
+ * limit
  * whenever the backlog has doubled in length.
  */
 const MAX_DIRTY = 2_048;
@@ -61,46 +62,47 @@ export class SessionDigest {
     if (session.isDirty) return;
     session.isDirty = true;
     this.#sessions.push(session);
-    this.#limitBacklog();
+    this.#pruneOrHashDirtyItems();
   }
 
   removeSession(session: HashedSession): void {
     session.isDirty = false;
-    this.#subtract(session);
+    this.#subtractItemHash(session);
   }
 
   addResponse(response: HashedResponse): void {
     response.isDirty = true;
     this.#responses.push(response);
     this.#backlogBytes += response.bytes;
-    this.#limitBacklog();
+    this.#pruneOrHashDirtyItems();
   }
 
   removeResponse(response: HashedResponse): void {
     response.isDirty = false;
-    this.#subtract(response);
+    this.#subtractItemHash(response);
   }
 
-  #limitBacklog(): void {
-    if (!this.#backlogExceeds(this.#pruneAtLength, 2 * MAX_DIRTY_BYTES)) return;
+  #pruneOrHashDirtyItems(): void {
+    if (!this.#dirtyItemsExceed(this.#pruneAtLength, 2 * MAX_DIRTY_BYTES)) return;
     this.#sessions = this.#sessions.filter(({ isDirty }) => isDirty);
     this.#responses = this.#responses.filter(({ isDirty }) => isDirty);
     this.#backlogBytes = this.#responses.reduce((sum, { bytes }) => sum + bytes, 0);
-    if (this.#backlogExceeds(MAX_DIRTY, MAX_DIRTY_BYTES)) this.#hashDirty();
+    if (this.#dirtyItemsExceed(MAX_DIRTY, MAX_DIRTY_BYTES)) this.#hashDirty();
     this.#pruneAtLength = Math.max(MIN_PRUNE_LENGTH, 2 * (this.#responses.length + this.#sessions.length));
   }
 
-  #backlogExceeds(count: number, bytes: number): boolean {
+  #dirtyItemsExceed(count: number, bytes: number): boolean {
     return this.#responses.length + this.#sessions.length > count || this.#backlogBytes > bytes;
   }
 
   #hashDirty(): void {
-    for (const session of this.#sessions) if (session.isDirty) this.#add(session, this.#hasher.hash(session));
+    for (const session of this.#sessions)
+      if (session.isDirty) this.#replaceItemHash(session, this.#hasher.hash(session));
     this.#sessions = [];
     for (const response of this.#responses) {
       if (!response.isDirty) continue;
       this.#responseBytes.write(response.response, response.bytes);
-      this.#add(
+      this.#replaceItemHash(
         response,
         this.#hasher.hashResponse(response.session, response.sequence, this.#responseBytes),
       );
@@ -109,14 +111,14 @@ export class SessionDigest {
     this.#backlogBytes = 0;
   }
 
-  #add(member: DigestItem, { a, b, c, d }: Hash128): void {
-    this.#subtract(member);
+  #replaceItemHash(member: DigestItem, { a, b, c, d }: Hash128): void {
+    this.#subtractItemHash(member);
     member.hash = { a, b, c, d };
     member.isDirty = false;
     this.#sum.add(member.hash);
   }
 
-  #subtract(member: DigestItem): void {
+  #subtractItemHash(member: DigestItem): void {
     if (member.hash === null) return;
     this.#sum.subtract(member.hash);
     member.hash = null;

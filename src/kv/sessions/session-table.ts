@@ -18,11 +18,11 @@ import { PrincipalQuotas, type QuotaUsage } from '../tables/principal-quotas.ts'
 import type { Principal } from '../contract/principal.ts';
 import { type CopyOnWriteRow, CopyOnWriteRows } from '../tables/copy-on-write-rows.ts';
 import { DeadlineHeap } from '../tables/deadline-heap.ts';
-import { copyResponse } from '../../ops/responses.ts';
+import { copyResponse } from '../../ops/response-records.ts';
 import { IdleMapLimiter } from '../tables/idle-map-limiter.ts';
 import { IdMap } from '../tables/id-map.ts';
 import { NO_LEASE } from '../../ops/records.ts';
-import type { KvRecord, OperationResponse } from '../contract/operation.ts';
+import type { KvRecord, OperationResponse } from '../contract/operation-and-query-types.ts';
 import { OrderedIds } from '../tables/ordered-ids.ts';
 import { SequenceMap } from '../tables/sequence-map.ts';
 import { CanonicalEncoder } from '../digest/canonical-encoder.ts';
@@ -85,8 +85,12 @@ interface SessionTableRow extends StoredSession, HashedSession, CopyOnWriteRow {
 
 /** Approximate memory overhead of one stored response, in bytes, in addition to its encoded size. */
 const RESPONSE_CHARGE_BYTES = 256;
-const PLAIN_PUT_BYTES = bytesOf({ type: 'put', revision: 1, previous: null } satisfies OperationResponse);
-const EMPTY_RECORD_BYTES = bytesOf({
+const PLAIN_PUT_BYTES = encodedSizeOf({
+  type: 'put',
+  revision: 1,
+  previous: null,
+} satisfies OperationResponse);
+const EMPTY_RECORD_BYTES = encodedSizeOf({
   key: new Uint8Array(0),
   value: new Uint8Array(0),
   createRevision: 1,
@@ -167,13 +171,13 @@ export class SessionTable {
   close(id: bigint): boolean {
     const row = this.#find(id);
     if (row === undefined) return false;
-    this.captured.beforeChange(row);
+    this.captured.copyBeforeChange(row);
     for (const stored of row.responses.values()) this.#digest.removeResponse(stored);
     // Clear the map of responses so that they can be garbage collected. The map itself may outlive the session, because
     // `#idleLimiter` can still refer to it.
     row.responses.clear();
     this.#digest.removeSession(row);
-    this.#countBytes(row, -row.bytes);
+    this.#adjustByteUsage(row, -row.bytes);
     this.quotas.remove(row.owner);
     this.#rows.delete(id);
     this.#last = undefined;
@@ -186,7 +190,7 @@ export class SessionTable {
   renew(id: bigint, deadlineMs: number): void {
     const row = this.#find(id);
     if (row === undefined) return;
-    this.captured.beforeChange(row);
+    this.captured.copyBeforeChange(row);
     row.deadlineMs = deadlineMs;
     this.#deadlines.set(id, deadlineMs);
     this.#digest.markDirty(row);
@@ -196,7 +200,7 @@ export class SessionTable {
   acknowledge(id: bigint, through: number): void {
     const row = this.#find(id);
     if (row === undefined || through <= row.acknowledgedThrough) return;
-    this.captured.beforeChange(row);
+    this.captured.copyBeforeChange(row);
     // A session stores responses for at most `maxUnacknowledged` sequence numbers after the last acknowledged one. So
     // the loop can stop there, even if `through` is far higher.
     const last = Math.min(through, row.acknowledgedThrough + this.#limits.maxUnacknowledged);
@@ -208,7 +212,7 @@ export class SessionTable {
   }
 
   /** Whether `sequence` is at most `maxUnacknowledged` above the session's last acknowledged sequence. */
-  isWithinWindow(id: bigint, sequence: number): boolean {
+  isWithinSequenceWindow(id: bigint, sequence: number): boolean {
     const through = this.#find(id)?.acknowledgedThrough ?? 0;
     return sequence <= through + this.#limits.maxUnacknowledged;
   }
@@ -218,7 +222,7 @@ export class SessionTable {
    */
   canStoreResponse(id: bigint, sequence: number, weight: number): boolean {
     const row = this.#find(id);
-    if (row === undefined || !this.isWithinWindow(id, sequence)) return false;
+    if (row === undefined || !this.isWithinSequenceWindow(id, sequence)) return false;
     // Always admit the oldest unacknowledged request. Acknowledgements are cumulative, so the client needs this
     // response before it can acknowledge later responses and free their space.
     if (sequence === row.acknowledgedThrough + 1) return true;
@@ -231,7 +235,7 @@ export class SessionTable {
   storeResponse(id: bigint, sequence: number, response: OperationResponse | null): void {
     const row = this.#find(id);
     if (row === undefined) return;
-    this.captured.beforeChange(row);
+    this.captured.copyBeforeChange(row);
     const bytes = RESPONSE_CHARGE_BYTES + this.#bytesOf(response);
     const own = response === null ? null : copyResponse(response);
     const stored: HashedResponse = {
@@ -243,12 +247,12 @@ export class SessionTable {
       isDirty: false,
     };
     row.responses.set(sequence, stored);
-    this.#countBytes(row, bytes);
+    this.#adjustByteUsage(row, bytes);
     this.#digest.addResponse(stored);
   }
 
   /** Returns at most `max` public session numbers greater than `after`, in ascending order. */
-  numbersAfter(after: bigint | null, max: number): bigint[] {
+  sessionNumbersAfter(after: bigint | null, max: number): bigint[] {
     return this.#order.after(after, max);
   }
 
@@ -257,20 +261,20 @@ export class SessionTable {
   }
 
   /** Returns at most `max` sessions whose deadline has passed. */
-  due(clusterTimeMs: number, max: number): bigint[] {
+  expiredIds(clusterTimeMs: number, max: number): bigint[] {
     let remaining = max;
-    return this.#deadlines.due(clusterTimeMs, () => remaining-- > 0);
+    return this.#deadlines.expiredIds(clusterTimeMs, () => remaining-- > 0);
   }
 
   #dropResponse(row: SessionTableRow, sequence: number): void {
     const stored = row.responses.get(sequence);
     if (stored === undefined) return;
     row.responses.delete(sequence);
-    this.#countBytes(row, -stored.bytes);
+    this.#adjustByteUsage(row, -stored.bytes);
     this.#digest.removeResponse(stored);
   }
 
-  #countBytes(row: SessionTableRow, bytes: number): void {
+  #adjustByteUsage(row: SessionTableRow, bytes: number): void {
     row.bytes += bytes;
     row.owner.bytes += bytes;
     this.#allBytes += bytes;
@@ -301,7 +305,7 @@ function toSnapshotRows(row: SessionTableRow): readonly TableRows['sessions'][] 
   return rows;
 }
 
-function bytesOf(value: OperationResponse | KvRecord): number {
+function encodedSizeOf(value: OperationResponse | KvRecord): number {
   const bytes = new CanonicalEncoder();
   bytes.write(value);
   return bytes.length;

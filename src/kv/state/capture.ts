@@ -5,7 +5,7 @@
  */
 import { invariant } from '../contract/assert.ts';
 import { CapturedHistory } from './captured-history.ts';
-import type { Revision } from '../contract/operation.ts';
+import type { Revision } from '../contract/operation-and-query-types.ts';
 import { DEFAULT_PAGE_COST } from '../tables/row-page.ts';
 import type { ClusterOrigin, ScalarsRow, StateRow, TableRows } from '../contract/state-row.ts';
 import type { KvState, KvTables } from './state.ts';
@@ -54,8 +54,8 @@ export class CopyOnWriteCapture implements StateCapture {
   constructor(state: KvState) {
     const { leases, sessions, fences, records, history } = state.tables;
     this.#history = new CapturedHistory(records, history);
-    leases.captured.begin();
-    sessions.captured.begin();
+    leases.captured.beginSnapshot();
+    sessions.captured.beginSnapshot();
     this.#fences = fences.rows();
     this.appliedIndex = state.appliedIndex;
     this.clusterTimeMs = state.clusterTimeMs;
@@ -103,8 +103,8 @@ export class CopyOnWriteCapture implements StateCapture {
     if (this.#isReleased) return;
     this.#isReleased = true;
     const { leases, sessions, history } = this.#tables;
-    leases.captured.end();
-    sessions.captured.end();
+    leases.captured.endSnapshot();
+    sessions.captured.endSnapshot();
     history.unpin();
   }
 }

@@ -11,8 +11,8 @@
 import { KeyEventIndex } from '../history/key-event-index.ts';
 import type { EventNumber } from '../history/event-ring.ts';
 import { type KeyHistory, NO_COMPACT_REVISION } from '../history/history.ts';
-import { keyAfter, textBytes } from '../tables/key-text.ts';
-import type { KvRecord } from '../contract/operation.ts';
+import { keyAfter, latin1ToBytes } from '../tables/key-text.ts';
+import type { KvRecord } from '../contract/operation-and-query-types.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import { RowPage } from '../tables/row-page.ts';
 import type { TableRows } from '../contract/state-row.ts';
@@ -33,23 +33,23 @@ export class CapturedHistory {
     this.#records = records;
     this.#history = history;
     this.#isWholeHistory = compactRevision === NO_COMPACT_REVISION;
-    this.#start = events.firstAfter(compactRevision - 1);
+    this.#start = events.firstEventAfterRevision(compactRevision - 1);
     this.#boundary = events.next;
     this.#chains = new KeyEventIndex(events, this.#start, this.#boundary);
-    history.pin(this.#start, this.#chains);
+    history.pinEventsFrom(this.#start, this.#chains);
   }
 
   /** Yields the records as they were just before the oldest readable revision, in key order and in pages. */
   *records(maxCost: number): Generator<readonly TableRows['records'][]> {
-    yield* this.#chains.link();
+    yield* this.#chains.buildInSteps();
     // If history was never compacted, no records are needed: replaying its events rebuilds them all.
     if (this.#isWholeHistory) return;
     const page = new RowPage<TableRows['records']>(maxCost);
     let from = '';
     for (;;) {
-      const texts = this.#keysFrom(from);
+      const texts = this.#nextKeyBatch(from);
       for (const text of texts) {
-        const record = this.#recordBefore(text);
+        const record = this.#recordBeforeOldestEvent(text);
         page.add(record === null ? null : { type: 'record', record }, record?.value);
         if (page.isFull) yield page.take();
       }
@@ -64,7 +64,7 @@ export class CapturedHistory {
    * Returns the next batch of keys from `start` on. Deleted keys are included, because they may have existed at the
    * revision that the snapshot reads.
    */
-  #keysFrom(start: string): string[] {
+  #nextKeyBatch(start: string): string[] {
     const range = { start, end: null };
     const present = this.#records.keys(range, false, PAGE_KEYS);
     const deleted = this.#history.deletedKeysInMemory(range, PAGE_KEYS);
@@ -74,10 +74,10 @@ export class CapturedHistory {
   /**
    * Returns the key's record as it was just before the snapshot's oldest history event; null if it did not exist then.
    */
-  #recordBefore(text: string): KvRecord | null {
-    const key = textBytes(text);
+  #recordBeforeOldestEvent(text: string): KvRecord | null {
+    const key = latin1ToBytes(text);
     const last = this.#records.lastEventBefore(this.#boundary, text);
-    if (last < this.#start) return this.#records.readBefore(this.#boundary, text, key);
+    if (last < this.#start) return this.#records.readBeforeEvent(this.#boundary, text, key);
     return this.#history.events.recordBefore(this.#chains.first(last), key);
   }
 
@@ -100,11 +100,13 @@ export class CapturedHistory {
   #eventRow(event: EventNumber): TableRows['history'] {
     const { events } = this.#history;
     const revision = events.revision(event);
-    const text = events.text(event);
-    const key = textBytes(text);
+    const text = events.keyTextOf(event);
+    const key = latin1ToBytes(text);
     const next = this.#chains.next(event);
     const record =
-      next === null ? this.#records.readBefore(this.#boundary, text, key) : events.recordBefore(next, key);
+      next === null
+        ? this.#records.readBeforeEvent(this.#boundary, text, key)
+        : events.recordBefore(next, key);
     return record === null
       ? { type: 'delete', revision, key }
       : { type: 'put', revision, key, value: record.value, lease: record.lease };

@@ -12,7 +12,7 @@
  *   sessions    are closed, because the outcome of their writes in the old cluster is unknown.
  */
 import { invariant } from '../contract/assert.ts';
-import type { Revision } from '../contract/operation.ts';
+import type { Revision } from '../contract/operation-and-query-types.ts';
 import type { KvState } from './state.ts';
 
 /** 2026-01-01T00:00:00Z, in milliseconds since 1970. */
@@ -34,7 +34,7 @@ export interface NewClusterIdentity {
   readonly clusterId: string;
 }
 
-export function beginNewCluster(state: KvState, { revision, clusterId }: NewClusterIdentity): void {
+export function resetStateForNewCluster(state: KvState, { revision, clusterId }: NewClusterIdentity): void {
   const { leases, sessions, history } = state.tables;
   const { clusterTimeMs } = state;
   invariant(
@@ -44,8 +44,8 @@ export function beginNewCluster(state: KvState, { revision, clusterId }: NewClus
   // The new log begins behind a snapshot, and a snapshot covers at least one entry.
   const appliedIndex = Math.max(1, state.appliedIndex);
   const origin = { revision, idOffset: BigInt.asUintN(ID_OFFSET_BITS, BigInt(`0x${clusterId}`)) };
-  for (const id of sessions.due(Number.POSITIVE_INFINITY, sessions.size)) sessions.close(id);
-  for (const id of leases.idsAfter(null, leases.size)) leases.inherit(id, clusterTimeMs);
+  for (const id of sessions.expiredIds(Number.POSITIVE_INFINITY, sessions.size)) sessions.close(id);
+  for (const id of leases.idsAfter(null, leases.size)) leases.markRestoredFromBackup(id, clusterTimeMs);
   state.restore({
     type: 'scalars',
     appliedIndex,
@@ -55,5 +55,5 @@ export function beginNewCluster(state: KvState, { revision, clusterId }: NewClus
     origin,
   });
   history.compact(revision);
-  history.cleanUp(Number.POSITIVE_INFINITY);
+  history.freeCompactedEvents(Number.POSITIVE_INFINITY);
 }

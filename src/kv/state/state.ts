@@ -3,7 +3,7 @@
  * below; the state's hash and its snapshots are derived from that interface.
  */
 import { invariant } from '../contract/assert.ts';
-import { ALL_IN_MEMORY, type MemoryOptions } from '../rows/cold-blocks.ts';
+import { ALL_IN_MEMORY, type MemoryOptions } from '../rows/memory-options.ts';
 import { FenceTable } from '../fences/fence-table.ts';
 import { KeyHistory, type Savepoint } from '../history/history.ts';
 import { LeaseTable } from '../leases/lease-table.ts';
@@ -56,7 +56,7 @@ export class KvState extends ApplyProgress {
    * Returns the parts of the state that reads need. `wanted` says whether the reads return the bytes of values, only
    * their lengths, or neither.
    */
-  view(wanted: ValueReadMode = 'value'): ReadView {
+  readView(wanted: ValueReadMode = 'value'): ReadView {
     const { records, history } = this.tables;
     return { records, history, revision: this.revision, wanted };
   }

@@ -1,6 +1,6 @@
 /**
  * A copy-on-write view of a table for a snapshot. It yields the rows as they were when the snapshot began, although the
- * table keeps changing. Code that is about to change or remove a row must call `beforeChange` first.
+ * table keeps changing. Code that is about to change or remove a row must call `copyBeforeChange` first.
  *
  *   since the snapshot began, the row was      it is yielded
  *   not changed                                when the iteration reaches it
@@ -46,34 +46,34 @@ export class CopyOnWriteRows<Row extends CopyOnWriteRow, SnapshotRow> {
     return this.#capture;
   }
 
-  begin(): void {
+  beginSnapshot(): void {
     this.#capture += 1;
     this.#isOpen = true;
   }
 
-  end(): void {
+  endSnapshot(): void {
     this.#isOpen = false;
     this.#copiedRows = [];
   }
 
   /** Call this before changing or removing a row. It copies the row if a snapshot in progress has not read it yet. */
-  beforeChange(row: Row): void {
-    if (this.#isOpen && row.capture !== this.#capture) this.#copiedRows.push(this.#take(row));
+  copyBeforeChange(row: Row): void {
+    if (this.#isOpen && row.capture !== this.#capture) this.#copiedRows.push(this.#captureRow(row));
   }
 
-  #take(row: Row): readonly SnapshotRow[] {
+  #captureRow(row: Row): readonly SnapshotRow[] {
     row.capture = this.#capture;
     return this.#toSnapshotRows(row);
   }
 
-  /** Yields the captured rows in pages, which may be empty. Call it once, between `begin` and `end`. */
+  /** Yields the captured rows in pages, which may be empty. Call it once, between `beginSnapshot` and `endSnapshot`. */
   *pages(maxCost: number): Generator<readonly SnapshotRow[]> {
     const page = new RowPage<SnapshotRow>(maxCost);
     // The table may change while this generator is paused. That is safe, because a Map iterator skips removed rows and
     // visits new rows last.
     for (const row of this.#table.values()) {
       if (row.capture === this.#capture) page.add(null);
-      else for (const toSnapshotRows of this.#take(row)) page.add(toSnapshotRows);
+      else for (const toSnapshotRows of this.#captureRow(row)) page.add(toSnapshotRows);
       if (page.isFull) yield page.take();
     }
     for (const rows of this.#copiedRows) {

@@ -51,7 +51,7 @@ export class DeadlineHeap {
   /**
    * Returns the ids whose deadline has passed, earliest first. Stops at the first id for which `accepts` returns false.
    */
-  due(timeMs: number, accepts: (id: bigint) => boolean): bigint[] {
+  expiredIds(timeMs: number, accepts: (id: bigint) => boolean): bigint[] {
     const found = new IdMap<bigint, DeadlineEntry>();
     for (;;) {
       const id = this.first();
@@ -74,15 +74,15 @@ export class DeadlineHeap {
   #rebuild(): void {
     const entries = [...this.#deadlineOf].map(([id, deadlineMs]) => ({ id, deadlineMs }));
     // A sorted array is a valid min-heap.
-    this.#heap = entries.toSorted((left, right) => (isBefore(left, right) ? -1 : 1));
+    this.#heap = entries.toSorted((left, right) => (hasEarlierDeadline(left, right) ? -1 : 1));
   }
 
   #push(entry: DeadlineEntry): void {
     let at = this.#heap.push(entry) - 1;
     while (at > 0) {
       const parentAt = (at - 1) >>> 1;
-      const parent = this.#at(parentAt);
-      if (!isBefore(entry, parent)) break;
+      const parent = this.#entryAt(parentAt);
+      if (!hasEarlierDeadline(entry, parent)) break;
       this.#heap[at] = parent;
       at = parentAt;
     }
@@ -98,22 +98,23 @@ export class DeadlineHeap {
     for (;;) {
       let childAt = 2 * at + 1;
       if (childAt >= length) break;
-      if (childAt + 1 < length && isBefore(this.#at(childAt + 1), this.#at(childAt))) childAt += 1;
-      const child = this.#at(childAt);
-      if (!isBefore(child, entry)) break;
+      if (childAt + 1 < length && hasEarlierDeadline(this.#entryAt(childAt + 1), this.#entryAt(childAt)))
+        childAt += 1;
+      const child = this.#entryAt(childAt);
+      if (!hasEarlierDeadline(child, entry)) break;
       this.#heap[at] = child;
       at = childAt;
     }
     this.#heap[at] = entry;
   }
 
-  #at(at: number): DeadlineEntry {
+  #entryAt(at: number): DeadlineEntry {
     const entry = this.#heap[at];
     invariant(entry !== undefined, 'the deadline heap must have an entry at every index below its length');
     return entry;
   }
 }
 
-function isBefore(left: DeadlineEntry, right: DeadlineEntry): boolean {
+function hasEarlierDeadline(left: DeadlineEntry, right: DeadlineEntry): boolean {
   return left.deadlineMs < right.deadlineMs || (left.deadlineMs === right.deadlineMs && left.id < right.id);
 }

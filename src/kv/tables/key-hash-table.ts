@@ -24,14 +24,14 @@ const MIN_LOAD_FACTOR = 0.15;
 export const MAX_ITEM: number = 2 ** 32 - 2;
 
 /** A callback that returns the key for a number stored in the hash table. */
-export type KeyLookup = (item: number) => string;
+export type KeyOfItemCallback = (item: number) => string;
 
 export class KeyHashTable {
   readonly #seed: number;
   readonly #shards: readonly HashShard[];
 
   /** `seed` is the 32-bit hash seed. Clients must not be able to guess it, or they could choose keys that collide. */
-  constructor(seed: number, textOf: KeyLookup) {
+  constructor(seed: number, textOf: KeyOfItemCallback) {
     this.#seed = seed;
     this.#shards = Array.from({ length: 1 << SHARD_BITS }, () => new HashShard(textOf));
   }
@@ -66,28 +66,28 @@ export class KeyHashTable {
 
 /** One of the 256 parts of the hash table. Uses open addressing with linear probing. */
 class HashShard {
-  readonly #textOf: KeyLookup;
+  readonly #textOf: KeyOfItemCallback;
   /** The slots, as pairs of hash and number. Numbers are stored plus one, so that a free slot is all zeros. */
   #cells = new Int32Array(MIN_SLOTS * CELLS);
   #count = 0;
 
-  constructor(textOf: KeyLookup) {
+  constructor(textOf: KeyOfItemCallback) {
     this.#textOf = textOf;
   }
 
   find(hash: number, text: string): number | undefined {
-    const item = itemAt(this.#cells, this.#seek(hash, text));
+    const item = itemAt(this.#cells, this.#probeForKey(hash, text));
     return item === FREE ? undefined : item - 1;
   }
 
   add(hash: number, item: number): void {
     this.#count += 1;
     if (this.#count > this.#slotCount * MAX_LOAD_FACTOR) this.#resize(this.#slotCount * 2);
-    put(this.#cells, hash, item + 1);
+    insertIntoFreeSlot(this.#cells, hash, item + 1);
   }
 
   delete(hash: number, text: string): void {
-    const at = this.#seek(hash, text);
+    const at = this.#probeForKey(hash, text);
     invariant(this.#cells[at + 1] !== FREE, 'a key to delete must be in the key hash table');
     this.#freeSlot(at);
     this.#count -= 1;
@@ -100,7 +100,7 @@ class HashShard {
   }
 
   /** Returns the cell offset of the key's slot, or of the free slot at which probing ends. */
-  #seek(hash: number, text: string): number {
+  #probeForKey(hash: number, text: string): number {
     const cells = this.#cells;
     let at = homeSlot(cells, hash);
     for (;;) {
@@ -129,7 +129,7 @@ class HashShard {
     const cells = new Int32Array(slotCount * CELLS);
     for (let at = 0; at < this.#cells.length; at += CELLS) {
       const item = itemAt(this.#cells, at);
-      if (item !== FREE) put(cells, this.#cells[at] ?? 0, item);
+      if (item !== FREE) insertIntoFreeSlot(cells, this.#cells[at] ?? 0, item);
     }
     this.#cells = cells;
   }
@@ -140,7 +140,7 @@ function itemAt(cells: Int32Array, at: number): number {
   return (cells[at + 1] ?? FREE) >>> 0;
 }
 
-function put(cells: Int32Array, hash: number, item: number): void {
+function insertIntoFreeSlot(cells: Int32Array, hash: number, item: number): void {
   let at = homeSlot(cells, hash);
   while (cells[at + 1] !== FREE) at = nextSlot(cells, at);
   cells[at] = hash;

@@ -2,7 +2,7 @@
  * Converts keys to and from their in-memory form: a string with one character per byte (Latin-1). Unlike byte arrays,
  * strings work as Map keys and can be compared with `<`, in byte order. Keys need not be valid UTF-8.
  */
-import type { Bytes, KeyRange } from '../contract/operation.ts';
+import type { Bytes, KeyRange } from '../contract/operation-and-query-types.ts';
 
 /** The range of keys [start, end), with keys as strings. A null `end` means that the range has no upper bound. */
 export interface TextRange {
@@ -14,7 +14,7 @@ export interface TextRange {
 const LOWEST_BYTE = '\0';
 const HIGHEST_BYTE = 0xff;
 
-export function keyText(key: Bytes): string {
+export function keyToLatin1(key: Bytes): string {
   return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1');
 }
 
@@ -22,7 +22,7 @@ export function keyText(key: Bytes): string {
  * Converts a key string back to bytes. Allocates a separate array, because a slice of Buffer's shared pool would keep
  * the pool's whole 8 KiB alive.
  */
-export function textBytes(text: string): Bytes {
+export function latin1ToBytes(text: string): Bytes {
   const bytes = new Uint8Array(text.length);
   for (let at = 0; at < text.length; at++) bytes[at] = text.charCodeAt(at);
   return bytes;
@@ -34,10 +34,10 @@ export function keyAfter(text: string): string {
 }
 
 /** Converts a key range to strings. A single key becomes a range that contains only that key. */
-export function textRange({ start, end }: KeyRange): TextRange {
-  const first = keyText(start);
+export function toLatin1Range({ start, end }: KeyRange): TextRange {
+  const first = keyToLatin1(start);
   if (end === null) return { start: first, end: keyAfter(first) };
-  return { start: first, end: end.length === 0 ? null : keyText(end) };
+  return { start: first, end: end.length === 0 ? null : keyToLatin1(end) };
 }
 
 export function inRange(text: string, { start, end }: TextRange): boolean {
@@ -48,7 +48,7 @@ export function inRange(text: string, { start, end }: TextRange): boolean {
  * Whether every key in the range begins with `prefix`. Checks only the range's end, so the caller must already know
  * that the range's start begins with `prefix`.
  */
-export function isUnderPrefix({ end }: TextRange, prefix: string): boolean {
+export function rangeEndsWithinPrefix({ end }: TextRange, prefix: string): boolean {
   const behind = prefixEnd(prefix);
   return behind === null || (end !== null && end <= behind);
 }

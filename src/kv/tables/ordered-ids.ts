@@ -1,5 +1,5 @@
 /** A sorted set of lease or session ids, for paginated listing. */
-import { keyText, textBytes } from './key-text.ts';
+import { keyToLatin1, latin1ToBytes } from './key-text.ts';
 import { OrderedKeys } from './ordered-keys.ts';
 
 export class OrderedIds {
@@ -27,9 +27,9 @@ const SIGN = 2n ** 63n;
 function toSortKey(id: bigint): string {
   const bytes = new Uint8Array(8);
   new DataView(bytes.buffer).setBigUint64(0, id + SIGN);
-  return keyText(bytes);
+  return keyToLatin1(bytes);
 }
 
 function fromSortKey(text: string): bigint {
-  return new DataView(Uint8Array.from(textBytes(text)).buffer).getBigUint64(0) - SIGN;
+  return new DataView(Uint8Array.from(latin1ToBytes(text)).buffer).getBigUint64(0) - SIGN;
 }

@@ -65,20 +65,20 @@ export class OrderedKeys {
     chunk.splice(at, 1);
     this.#size -= 1;
     if (chunk.length === 0) this.#chunks.splice(number, 1);
-    this.#mergeAround(number);
+    this.#mergeSmallChunksNear(number);
   }
 
   /** Removes the keys of the range and returns them in order, chunk by chunk. A million keys take about 10 ms. */
   removeRange(range: TextRange): readonly (readonly string[])[] {
     const count = this.count(range);
     if (count === 0) return [];
-    const { from, to } = this.#span(range);
+    const { from, to } = this.#cursorsForRange(range);
     const left = this.#chunks[from.chunk]?.slice(0, from.at) ?? [];
     const right = to.at === 0 ? [] : (this.#chunks[to.chunk]?.slice(to.at) ?? []);
     const touched = to.chunk - from.chunk + (to.at === 0 ? 0 : 1);
     const kept = left.length + right.length > this.#maxChunkKeys ? [left, right] : [[...left, ...right]];
     const taken = this.#chunks.splice(from.chunk, touched, ...kept.filter((chunk) => chunk.length > 0));
-    this.#mergeAround(from.chunk);
+    this.#mergeSmallChunksNear(from.chunk);
     this.#size -= count;
     const last = to.chunk - from.chunk;
     return taken.map((chunk, index) => {
@@ -88,7 +88,7 @@ export class OrderedKeys {
   }
 
   count(range: TextRange): number {
-    const { from, to } = this.#span(range);
+    const { from, to } = this.#cursorsForRange(range);
     let count = to.at - from.at;
     for (let number = from.chunk; number < to.chunk; number++) count += this.#chunks[number]?.length ?? 0;
     return count;
@@ -96,7 +96,7 @@ export class OrderedKeys {
 
   /** Yields all keys of the range in order. No key may be inserted or removed during the iteration. */
   *each(range: TextRange): Generator<string, void> {
-    const { from, to } = this.#span(range);
+    const { from, to } = this.#cursorsForRange(range);
     for (let number = from.chunk; number <= to.chunk; number++) {
       const chunk = this.#chunks[number] ?? [];
       const end = number === to.chunk ? to.at : chunk.length;
@@ -106,7 +106,7 @@ export class OrderedKeys {
 
   /** Returns the first `max` keys of the range, in order. */
   keys(range: TextRange, max: number): string[] {
-    const { from, to } = this.#span(range);
+    const { from, to } = this.#cursorsForRange(range);
     const keys: string[] = [];
     for (let number = from.chunk; number <= to.chunk && keys.length < max; number++) {
       const chunk = this.#chunks[number] ?? [];
@@ -120,7 +120,7 @@ export class OrderedKeys {
 
   /** Returns the last `max` keys of the range, in descending order. */
   keysReversed(range: TextRange, max: number): string[] {
-    const { from, to } = this.#span(range);
+    const { from, to } = this.#cursorsForRange(range);
     const keys: string[] = [];
     for (let number = to.chunk; number >= from.chunk && keys.length < max; number--) {
       const chunk = this.#chunks[number] ?? [];
@@ -133,7 +133,7 @@ export class OrderedKeys {
   }
 
   /** Returns cursors for the start and end of a range. If the range ends before it begins, both cursors are equal. */
-  #span({ start, end }: TextRange): { readonly from: ChunkCursor; readonly to: ChunkCursor } {
+  #cursorsForRange({ start, end }: TextRange): { readonly from: ChunkCursor; readonly to: ChunkCursor } {
     const from = this.#seek(start);
     if (end === null) return { from, to: { chunk: this.#chunks.length, at: 0 } };
     return { from, to: end <= start ? from : this.#seek(end) };
@@ -172,7 +172,7 @@ export class OrderedKeys {
    * Merges adjacent chunks around chunk `number` if together they fill at most half a chunk. Call it after that chunk
    * or the next one has shrunk. The loop runs from right to left, so that each pair is checked once.
    */
-  #mergeAround(number: number): void {
+  #mergeSmallChunksNear(number: number): void {
     for (let left = number + 1; left >= Math.max(0, number - 1); left--) {
       const first = this.#chunks[left];
       const second = this.#chunks[left + 1];

@@ -16,7 +16,7 @@
  */
 import type { Principal } from '../contract/principal.ts';
 import type { Hash128 } from '../digest/murmur128.ts';
-import type { QuotaFailure } from '../contract/operation.ts';
+import type { QuotaFailure } from '../contract/operation-and-query-types.ts';
 import { hashPrincipal } from '../digest/state-hash.ts';
 
 /** The quota usage of one client identity in one table. Every row that the client owns refers to this object. */

@@ -1,5 +1,5 @@
 /** Collects snapshot rows into pages, each of which takes only a short time to produce. */
-import type { Bytes } from '../contract/operation.ts';
+import type { Bytes } from '../contract/operation-and-query-types.ts';
 
 /**
  * Default number of rows that are examined to produce one page of a snapshot. A row takes up to 2 µs. Large values take

@@ -74,7 +74,7 @@ export class SequenceMap<T extends object> {
       return false;
     }
     this.#size -= 1;
-    if (this.#size === 0) this.#onEmpty();
+    if (this.#size === 0) this.#shrinkIfUnderused();
     if (this.#idleLimiter !== null && !this.#isListedAsIdle && this.#isOversized) {
       this.#isListedAsIdle = true;
       this.#idleLimiter.add(this, this.#numbers.length);
@@ -135,7 +135,7 @@ export class SequenceMap<T extends object> {
   }
 
   /** Called when the map becomes empty. Halves the table if the peak use since the last call was under 25 %. */
-  #onEmpty(): void {
+  #shrinkIfUnderused(): void {
     const slotCount = this.#numbers.length;
     if (slotCount > MIN_SLOTS && 4 * this.#maxSize < slotCount) this.#allocateSlots(slotCount / 2);
     this.#maxSize = 0;

@@ -38,13 +38,13 @@ export function restartElectionTimer(core: RaftState, now: Millis, extraMs: Mill
 }
 
 /** Restarts the election timer as if one more election timeout had passed, so that another node can win first. */
-export function yieldCampaign(core: RaftState, now: Millis): void {
+export function deferCampaignToOtherNode(core: RaftState, now: Millis): void {
   const from = now + core.options.maxElectionTimeoutMs;
   core.campaign = { reason: 'yielded', at: from + randomElectionTimeoutMs(core, from) };
 }
 
 /** Postpones the election timeout to `until`, unless it is later anyway. */
-export function postponeTimeout(core: RaftState, until: Millis): void {
+export function postponeElectionTimeout(core: RaftState, until: Millis): void {
   const timeout = electionTimeoutOf(core.campaign);
   timeout.at = Math.max(timeout.at, until);
 }
@@ -53,7 +53,7 @@ export function postponeTimeout(core: RaftState, until: Millis): void {
  * Schedules a campaign ahead of the election timeout, after `heartbeats` heartbeat intervals. A random delay of up to
  * one more interval keeps two followers from starting at the same time.
  */
-export function campaignEarly(
+export function scheduleEarlyCampaign(
   core: RaftState,
   reason: EarlyCampaign['reason'],
   heartbeats: number,
@@ -67,7 +67,8 @@ export function campaignEarly(
 
 /** Postpones an early campaign, if one is scheduled, so that it does not disturb the campaign of another node. */
 export function postponeEarlyCampaign(core: RaftState, now: Millis): void {
-  if ('timeout' in core.campaign) campaignEarly(core, core.campaign.reason, EARLY_CAMPAIGN_HEARTBEATS, now);
+  if ('timeout' in core.campaign)
+    scheduleEarlyCampaign(core, core.campaign.reason, EARLY_CAMPAIGN_HEARTBEATS, now);
 }
 
 export function cancelEarlyCampaign(core: RaftState): void {
@@ -79,14 +80,14 @@ export function cancelEarlyCampaign(core: RaftState): void {
  * campaigns are one heartbeat interval apart, so that they do not split the votes. Does nothing once this node has
  * heard from a leader, voted or campaigned.
  */
-export function recordStartupPeer(core: RaftState, peer: MemberId, now: Millis): void {
+export function onPeerConnectedAtStartup(core: RaftState, peer: MemberId, now: Millis): void {
   const timeout = electionTimeoutOf(core.campaign);
   if (timeout.reason !== 'firstTimeout') return;
   const { membership } = core.log;
   timeout.connected.add(peer);
   const turn = votersOf(membership).indexOf(core.id);
   const areEnough = isQuorum(membership, (id) => id === core.id || timeout.connected.has(id));
-  if (turn >= 0 && areEnough) campaignEarly(core, 'startup', EARLY_CAMPAIGN_HEARTBEATS + turn, now);
+  if (turn >= 0 && areEnough) scheduleEarlyCampaign(core, 'startup', EARLY_CAMPAIGN_HEARTBEATS + turn, now);
 }
 
 /**
@@ -94,7 +95,7 @@ export function recordStartupPeer(core: RaftState, peer: MemberId, now: Millis):
  * startup leaves the election timeout as it is: if the peers are not ready to vote yet, the regular campaign should
  * still happen on time.
  */
-export function takeDueCampaign(core: RaftState, now: Millis): Campaign['reason'] {
+export function rescheduleDueCampaign(core: RaftState, now: Millis): Campaign['reason'] {
   const { reason } = core.campaign;
   const { at } = electionTimeoutOf(core.campaign);
   if (reason === 'startup' && now < at) {

@@ -56,7 +56,7 @@ const MIN_LEADERLESS_ROUNDS = 2;
  * Starts to fetch missing entries from a voter if they would let this node win the election. Returns true while entries
  * are being fetched; the caller must then not treat the pre-vote as lost.
  */
-export function tryCatchUp(core: RaftState, role: PreCandidate): boolean {
+export function tryPullMissingEntries(core: RaftState, role: PreCandidate): boolean {
   if (role.catchUp !== null) return true;
   if (core.leaderlessRounds < MIN_LEADERLESS_ROUNDS || !wouldWinAfterCatchUp(core, role)) return false;
   const [from, goal] = mostUpToDateVoter(role.ahead) ?? [];
@@ -103,9 +103,9 @@ export function onPullResponse(core: RaftState, message: PullResponse, now: Mill
   if (last === undefined) return abortCatchUp(core);
   restartElectionTimer(core, now);
   const pulled = isSamePosition(prev, catchUp.after) ? [...catchUp.pulled, ...entries] : entries;
-  if (core.log.isAtLeast(last)) return bufferAndPullMore(core, { ...catchUp, after: last, pulled });
+  if (core.log.isAtLeastAsNewAs(last)) return bufferAndPullMore(core, { ...catchUp, after: last, pulled });
   storePulledEntries(core, pulled, now);
-  if (core.log.isAtLeast(catchUp.goal)) becomePreCandidate(core, now);
+  if (core.log.isAtLeastAsNewAs(catchUp.goal)) becomePreCandidate(core, now);
   else sendPull(core, { ...catchUp, after: core.log.last, pulled: [] });
 }
 
@@ -130,7 +130,7 @@ export function storePulledEntries(core: RaftState, entries: readonly Entry[], n
   }
   storeEntries(core, entries);
   invariant(
-    core.log.isAtLeast(last),
+    core.log.isAtLeastAsNewAs(last),
     'without a leader, the log must not become less up to date (Raft §5.4.1)',
   );
 }
@@ -146,7 +146,7 @@ function pullFromAnotherVoter(core: RaftState, previous: MemberId): void {
   if (core.role.kind !== 'preCandidate') return;
   core.role.ahead.set(previous, null);
   core.role.catchUp = null;
-  tryCatchUp(core, core.role);
+  tryPullMissingEntries(core, core.role);
 }
 
 /** Stops fetching entries, for example because the voter has no more. The next pre-vote round starts over. */

@@ -1,10 +1,10 @@
 import {
   postponeEarlyCampaign,
   restartElectionTimer,
-  takeDueCampaign,
-  yieldCampaign,
+  rescheduleDueCampaign,
+  deferCampaignToOtherNode,
 } from './campaign-timer.ts';
-import { tryCatchUp } from './catch-up.ts';
+import { tryPullMissingEntries } from './catch-up.ts';
 import { recordClusterTime } from '../state/cluster-time.ts';
 import type { Campaign, Candidate, RaftState } from '../state/raft-state.ts';
 import type { PreVote, PreVoteResponse, TimeoutNow, Vote, VoteResponse } from '../contract/message.ts';
@@ -28,19 +28,22 @@ const LATE_ELECTION_TIMEOUTS = 3;
 /** Starts a pre-vote if a campaign is due (campaign-timer.ts). Called on each `wake` unless this node leads. */
 export function onElectionTimer(core: RaftState, now: Millis): void {
   if (now < core.campaign.at) return;
-  if (core.role.kind === 'candidate') observeUnansweredVotes(core, core.role, now);
-  const reason = takeDueCampaign(core, now);
+  if (core.role.kind === 'candidate') extendTimeoutIfVotersSilent(core, core.role, now);
+  const reason = rescheduleDueCampaign(core, now);
   const { explain } = core.options;
   const { term, leader: peer } = core;
   const obstacle = reasonNotToCampaign(core, now) ?? reasonToAwaitVoteWrite(core);
   if (obstacle !== null) return explain?.({ about: 'election', term, peer }, `no election: ${obstacle}`);
-  explain?.({ about: 'election', term, peer }, `pre-vote begins: ${describeReason(core, reason, now)}`);
+  explain?.(
+    { about: 'election', term, peer },
+    `pre-vote begins: ${describeCampaignReason(core, reason, now)}`,
+  );
   if (reason !== 'startup') core.leaderlessRounds += 1;
   becomePreCandidate(core, now);
-  countPreVotes(core, now);
+  advanceOnPreVoteTally(core, now);
 }
 
-function describeReason(core: RaftState, reason: Campaign['reason'], now: Millis): string {
+function describeCampaignReason(core: RaftState, reason: Campaign['reason'], now: Millis): string {
   const silentMs = now - core.leaderContactAt;
   switch (reason) {
     case 'startup':
@@ -87,7 +90,7 @@ function reasonToAwaitVoteWrite(core: RaftState): string | null {
  * Lengthens future election timeouts if peers that granted the pre-vote did not answer the vote request in time. Their
  * disks are presumably slower than this node's disk (disk-latency.ts).
  */
-function observeUnansweredVotes(core: RaftState, role: Candidate, now: Millis): void {
+function extendTimeoutIfVotersSilent(core: RaftState, role: Candidate, now: Millis): void {
   const silent = role.hasSentRequests && role.preVoters.some((id) => !role.votes.has(id));
   if (silent) core.diskLatency.observe(now - role.voteDurableAt, now);
 }
@@ -116,14 +119,14 @@ export function reasonToKeepLeader(core: RaftState, candidate: MemberId, now: Mi
 
 /**
  * Answers a pre-vote request, without changing this node's term or vote. If this node grants the request, it postpones
- * any early election that it has scheduled, and may abandon its own pre-vote round (see `shouldYieldTo`).
+ * any early election that it has scheduled, and may abandon its own pre-vote round (see `shouldAbandonPreVoteFor`).
  */
 export function onPreVote(core: RaftState, message: PreVote, now: Millis): void {
   const { term, from: peer } = message;
   const leaderReason =
     term > core.term ? reasonToKeepLeader(core, peer, now) : `this node is in term ${core.term} already`;
   const mayHelp = leaderReason === null;
-  const rejection = leaderReason ?? checkCandidateLog(core, message.last);
+  const rejection = leaderReason ?? reasonCandidateLogIsStale(core, message.last);
   const granted = rejection === null;
   core.options.explain?.(
     { about: 'election', term, peer },
@@ -141,13 +144,13 @@ export function onPreVote(core: RaftState, message: PreVote, now: Millis): void 
   // If this node is a pre-candidate too and has the newer log, the sender would grant it a pre-vote. Ask the sender now
   // instead of in the next round, because the sender may have missed this round's first request.
   if (mayHelp && !granted && core.role.kind === 'preCandidate') requestPreVote(core, message.from);
-  if (!granted || !shouldYieldTo(core, peer)) return;
+  if (!granted || !shouldAbandonPreVoteFor(core, peer)) return;
   core.options.explain?.({ about: 'election', term, peer }, 'pre-vote withdrawn: the peer goes first');
   becomeFollower(core, core.term, null, now);
   core.yieldedInTerm = core.term;
   // Wait one extra election timeout. The other candidate needs one round trip for its pre-vote and another for the
   // votes, which together may take longer than a normal timeout.
-  yieldCampaign(core, now);
+  deferCampaignToOtherNode(core, now);
 }
 
 /**
@@ -156,7 +159,7 @@ export function onPreVote(core: RaftState, message: PreVote, now: Millis): void 
  * It yields only once per term, because an `candidate` that cannot reach a quorum would otherwise block elections
  * forever.
  */
-function shouldYieldTo({ role, term, yieldedInTerm, id }: RaftState, candidate: MemberId): boolean {
+function shouldAbandonPreVoteFor({ role, term, yieldedInTerm, id }: RaftState, candidate: MemberId): boolean {
   return role.kind === 'preCandidate' && role.catchUp === null && yieldedInTerm !== term && candidate < id;
 }
 
@@ -165,16 +168,16 @@ export function onPreVoteResponse(core: RaftState, message: PreVoteResponse, now
   // A grant carries the proposed term, and a rejection the sender's own term. Ignore responses to a round for another
   // term.
   if (message.granted !== (message.term === core.term + 1)) return;
-  if (message.ahead !== null && core.log.isAtLeast(message.ahead)) return; // Stale rejection: we have caught up.
-  explainResponse(core, message, 'pre-vote');
+  if (message.ahead !== null && core.log.isAtLeastAsNewAs(message.ahead)) return; // Stale rejection: we have caught up.
+  logVoteResponse(core, message, 'pre-vote');
   core.role.votes.set(message.from, message.granted);
   if (message.ahead !== null) core.role.ahead.set(message.from, message.ahead);
-  countPreVotes(core, now);
+  advanceOnPreVoteTally(core, now);
 }
 
 /** Returns a reason to refuse a candidate whose log is older than this node's, otherwise null (Raft §5.4.1). */
-function checkCandidateLog({ log }: RaftState, theirs: LogPosition): string | null {
-  if (log.isUpToDate(theirs)) return null;
+function reasonCandidateLogIsStale({ log }: RaftState, theirs: LogPosition): string | null {
+  if (log.isCandidateUpToDate(theirs)) return null;
   const { index, term } = log.last;
   return `its log ends at entry ${theirs.index} of term ${theirs.term}, this node's at entry ${index} of term ${term}`;
 }
@@ -190,7 +193,7 @@ export function onVote(core: RaftState, message: Vote, now: Millis): void {
   const { term, from: peer } = message;
   if (message.reason === 'transfer') core.transferTerm = term;
   // Compare the logs for a repeated request too: this node's log may have grown since it first granted the vote.
-  const rejection = checkVoteAvailable(core, peer) ?? checkCandidateLog(core, message.last);
+  const rejection = reasonVoteIsUnavailable(core, peer) ?? reasonCandidateLogIsStale(core, message.last);
   core.options.explain?.(
     { about: 'election', term, peer },
     rejection === null ? 'vote granted' : `vote refused: ${rejection}`,
@@ -203,7 +206,7 @@ export function onVote(core: RaftState, message: Vote, now: Millis): void {
 }
 
 /** Returns why this node's vote in this term is not available to `candidate`, or null if it is available. */
-function checkVoteAvailable({ role, votedFor, leader }: RaftState, candidate: MemberId): string | null {
+function reasonVoteIsUnavailable({ role, votedFor, leader }: RaftState, candidate: MemberId): string | null {
   if (role.kind === 'candidate') return 'this node is a candidate itself';
   if (role.kind === 'leader') return 'this node leads';
   if (votedFor === null) return leader === null ? null : 'this term has a leader';
@@ -223,13 +226,13 @@ function rejectVote(core: RaftState, to: MemberId): void {
 
 export function onVoteResponse(core: RaftState, message: VoteResponse, now: Millis): void {
   if (core.role.kind !== 'candidate' || !core.role.hasSentRequests) return;
-  explainResponse(core, message, 'vote');
+  logVoteResponse(core, message, 'vote');
   if (message.clusterTime !== null) recordClusterTime(core, message.clusterTime.term, message.clusterTime.ms);
   core.role.votes.set(message.from, message.granted);
-  countVotes(core, core.role, now);
+  advanceOnVoteTally(core, core.role, now);
 }
 
-function explainResponse(
+function logVoteResponse(
   { options, term }: RaftState,
   response: PreVoteResponse | VoteResponse,
   kind: string,
@@ -271,7 +274,7 @@ export function onVoteDurable(core: RaftState, now: Millis): void {
   role.voteDurableAt = now;
   restartElectionTimer(core, now, role.preVoteMs);
   role.votes.set(core.id, true);
-  countVotes(core, role, now);
+  advanceOnVoteTally(core, role, now);
 }
 
 function isVoteDurable(core: RaftState, candidate: MemberId): boolean {
@@ -279,12 +282,12 @@ function isVoteDurable(core: RaftState, candidate: MemberId): boolean {
   return durable.term === core.term && durable.votedFor === candidate;
 }
 
-function countPreVotes(core: RaftState, now: Millis): void {
+function advanceOnPreVoteTally(core: RaftState, now: Millis): void {
   if (core.role.kind !== 'preCandidate') return;
   const { votes } = core.role;
   const result = tallyVotes(core.log.membership, votes);
   if (result === 'won') becomeCandidate(core, 'election', grantingPeers(core, votes), now);
-  else if (tryCatchUp(core, core.role)) return;
+  else if (tryPullMissingEntries(core, core.role)) return;
   else if (result === 'lost') {
     core.options.explain?.({ about: 'election', term: core.term }, 'pre-vote lost: too many voters refused');
     becomeFollower(core, core.term, null, now);
@@ -295,7 +298,7 @@ function grantingPeers(core: RaftState, votes: ReadonlyMap<MemberId, boolean>): 
   return [...votes].filter(([id, granted]) => granted && id !== core.id).map(([id]) => id);
 }
 
-function countVotes(core: RaftState, role: Candidate, now: Millis): void {
+function advanceOnVoteTally(core: RaftState, role: Candidate, now: Millis): void {
   const result = tallyVotes(core.log.membership, role.votes);
   if (result === 'pending') return;
   core.options.explain?.(

@@ -1,5 +1,5 @@
 import type { RaftState, Follower } from '../state/raft-state.ts';
-import { campaignEarly, EARLY_CAMPAIGN_HEARTBEATS, restartElectionTimer } from './campaign-timer.ts';
+import { scheduleEarlyCampaign, EARLY_CAMPAIGN_HEARTBEATS, restartElectionTimer } from './campaign-timer.ts';
 import { becomeFollower } from './role-transitions.ts';
 import type { MemberId, Millis } from '../contract/types.ts';
 
@@ -23,6 +23,6 @@ export function recordLeaderContact(core: RaftState, leader: MemberId, now: Mill
   restartElectionTimer(core, now);
   // If the connection to the leader is closed, schedule an early election after only a few missed heartbeats. Otherwise
   // the normal election timeout applies.
-  if (core.linksDown.has(leader)) campaignEarly(core, 'disconnected', EARLY_CAMPAIGN_HEARTBEATS, now);
+  if (core.linksDown.has(leader)) scheduleEarlyCampaign(core, 'disconnected', EARLY_CAMPAIGN_HEARTBEATS, now);
   return follower;
 }

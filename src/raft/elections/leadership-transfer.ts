@@ -1,7 +1,7 @@
-import { yieldCampaign } from './campaign-timer.ts';
+import { deferCampaignToOtherNode } from './campaign-timer.ts';
 import type { RaftState, Leader } from '../state/raft-state.ts';
 import { isRemovalCommitted } from '../members/reconfigure.ts';
-import { stallDeadline } from './deadlines.ts';
+import { leaderStallDeadline } from './wake-deadlines.ts';
 import { becomeFollower } from './role-transitions.ts';
 import type { MemberId, Millis, RequestRef } from '../contract/types.ts';
 
@@ -81,7 +81,7 @@ export function sendTimeoutNow(core: RaftState, now: Millis): void {
  * Ends a leadership transfer when a new leader is known or the deadline has passed. Called before and after each step.
  * The transfer has succeeded only if the new leader is the target.
  */
-export function checkTransferOutcome(core: RaftState, now: Millis): void {
+export function endTransferIfDecided(core: RaftState, now: Millis): void {
   const { transfer } = core;
   if (transfer === null) return;
   if (core.role.kind !== 'leader' && core.leader !== null) endTransfer(core, core.leader === transfer.to);
@@ -108,7 +108,7 @@ function reportTransferResult(core: RaftState, refs: readonly RequestRef[], ok: 
  * delays its own next election by one election timeout.
  */
 export function stepDownIfStalled(core: RaftState, leader: Leader, now: Millis): void {
-  if (now < stallDeadline(core, leader)) {
+  if (now < leaderStallDeadline(core, leader)) {
     leader.isSteppingDown = false;
     return;
   }
@@ -130,7 +130,7 @@ function transferOrStepDown(core: RaftState, leader: Leader, now: Millis, reason
   const successor = leader.isSteppingDown ? null : bestSuccessor(core, leader, now);
   if (successor === null) {
     becomeFollower(core, core.term, null, now);
-    return yieldCampaign(core, now);
+    return deferCampaignToOtherNode(core, now);
   }
   leader.isSteppingDown = true;
   beginTransfer(core, successor, [], now);

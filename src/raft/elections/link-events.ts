@@ -1,6 +1,6 @@
 import type { RaftState } from '../state/raft-state.ts';
 import { recordLeaderContact } from './leader-contact.ts';
-import { campaignEarly, recordStartupPeer } from './campaign-timer.ts';
+import { scheduleEarlyCampaign, onPeerConnectedAtStartup } from './campaign-timer.ts';
 import type { MemberId, Millis } from '../contract/types.ts';
 
 /**
@@ -17,7 +17,7 @@ import type { MemberId, Millis } from '../contract/types.ts';
 export function onLinkChange(core: RaftState, peer: MemberId, up: boolean, now: Millis): void {
   if (up) {
     core.linksDown.delete(peer);
-    recordStartupPeer(core, peer, now);
+    onPeerConnectedAtStartup(core, peer, now);
     if (core.role.kind !== 'leader') return;
     const progress = core.role.peers.get(peer);
     // Search for the point where the logs match, starting after the peer's `match` index but never within the compacted
@@ -28,7 +28,8 @@ export function onLinkChange(core: RaftState, peer: MemberId, up: boolean, now: 
   }
   if (core.linksDown.has(peer)) return;
   core.linksDown.add(peer);
-  if (core.role.kind === 'follower' && core.leader === peer) campaignEarly(core, 'disconnected', 0, now);
+  if (core.role.kind === 'follower' && core.leader === peer)
+    scheduleEarlyCampaign(core, 'disconnected', 0, now);
 }
 
 /**

@@ -1,4 +1,4 @@
-import { postponeTimeout } from './campaign-timer.ts';
+import { postponeElectionTimeout } from './campaign-timer.ts';
 import type { RaftState } from '../state/raft-state.ts';
 import type { Millis } from '../contract/types.ts';
 
@@ -21,7 +21,7 @@ const GRACE_HEARTBEATS = 3;
  *   machine that is always late would never detect a dead leader.
  * - A leader that was paused for a whole election timeout gets no grace period, because it has probably been replaced.
  */
-export function onPaused(core: RaftState, pausedMs: Millis, now: Millis): void {
+export function onProcessPaused(core: RaftState, pausedMs: Millis, now: Millis): void {
   const { heartbeatMs, maxElectionTimeoutMs } = core.options;
   if (pausedMs < heartbeatMs) return;
   if (core.role.kind === 'leader' && pausedMs >= maxElectionTimeoutMs) return;
@@ -29,7 +29,7 @@ export function onPaused(core: RaftState, pausedMs: Millis, now: Millis): void {
   const hadContactSince = core.leaderContactAt > core.graceUntil - graceMs;
   if (!hadContactSince && now - core.graceUntil < maxElectionTimeoutMs) return;
   core.graceUntil = now + graceMs;
-  postponeTimeout(core, core.graceUntil);
+  postponeElectionTimeout(core, core.graceUntil);
   core.options.explain?.(
     { about: 'election', term: core.term },
     `this process was held up for ${pausedMs} ms: it ignores election timeouts for ${graceMs} ms`,

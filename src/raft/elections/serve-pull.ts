@@ -9,7 +9,7 @@ import type { MemberId, Millis, LogPosition } from '../contract/types.ts';
  * Sends log entries to a pre-candidate that needs them to win an election (catch-up.ts). Replying changes no durable
  * state. A node that hears from a leader ignores the request, because the leader will send the entries.
  */
-export function onPull(core: RaftState, message: PullRequest, now: Millis): void {
+export function onPullRequest(core: RaftState, message: PullRequest, now: Millis): void {
   if (reasonToKeepLeader(core, message.from, now) !== null) return;
   const after = message.after;
   // Find the last position at or before `asked` at which the two logs can match.
@@ -28,7 +28,7 @@ export function onPull(core: RaftState, message: PullRequest, now: Millis): void
  * Requests a storage read if a pre-candidate has asked for entries that are no longer in memory. At most one read is
  * requested for each pull request.
  */
-export function fetchForPull(core: RaftState, fetches: LogFetch[]): void {
+export function requestStorageReadForPull(core: RaftState, fetches: LogFetch[]): void {
   const { pendingPull } = core;
   if (pendingPull === null || pendingPull.fetch !== null) return;
   const from = pendingPull.prev.index + 1;
@@ -47,7 +47,11 @@ export function fetchForPull(core: RaftState, fetches: LogFetch[]): void {
  * Sends the entries read from storage to the pre-candidate that asked for them. Sends nothing if the entries were
  * truncated or compacted during the read.
  */
-export function onPullFetched(core: RaftState, pendingPull: PendingPull, entries: readonly Entry[]): void {
+export function sendFetchedPullEntries(
+  core: RaftState,
+  pendingPull: PendingPull,
+  entries: readonly Entry[],
+): void {
   core.pendingPull = null;
   if (entries.length === 0) return;
   const { to, after, prev } = pendingPull;

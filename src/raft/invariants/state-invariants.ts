@@ -3,7 +3,7 @@ import type { RaftState, Leader } from '../state/raft-state.ts';
 import { membersOf } from '../members/quorum.ts';
 
 /** Checks the cheap invariants of the current state. */
-export function checkState(core: RaftState): void {
+export function checkCheapStateInvariants(core: RaftState): void {
   const { log, writes } = core;
   invariant(log.baseIndex <= core.applied, 'the last compacted index must not exceed the applied index');
   invariant(core.applied <= core.applying, 'an applied entry must have been passed to the state machine');
@@ -20,12 +20,12 @@ export function checkState(core: RaftState): void {
     (core.role.kind === 'leader') === (core.leader === core.id),
     'a node must name itself as leader exactly when its role is leader',
   );
-  if (core.role.kind === 'leader') checkLeadership(core, core.role);
+  if (core.role.kind === 'leader') checkLeaderInvariants(core, core.role);
   if (core.role.kind === 'candidate')
     invariant(core.votedFor === core.id, 'a candidate must have voted for itself');
 }
 
-function checkLeadership(core: RaftState, leader: Leader): void {
+function checkLeaderInvariants(core: RaftState, leader: Leader): void {
   const { durable } = core.writes;
   invariant(durable.term === core.term, 'the term of a leader must be durable');
   invariant(durable.votedFor === core.id, 'the vote of a leader for itself must be durable');
@@ -34,8 +34,8 @@ function checkLeadership(core: RaftState, leader: Leader): void {
 
 /** Checks the expensive invariants of the current state. */
 export function checkExpensiveStateInvariants(core: RaftState): void {
-  checkTail(core);
-  if (core.role.kind === 'leader') checkPeers(core, core.role);
+  checkEntryCacheInvariants(core);
+  if (core.role.kind === 'leader') checkPeerProgressInvariants(core, core.role);
   if (core.role.kind === 'follower') {
     invariant(
       core.role.accepted <= core.log.lastIndex,
@@ -48,7 +48,7 @@ export function checkExpensiveStateInvariants(core: RaftState): void {
   }
 }
 
-function checkTail(core: RaftState): void {
+function checkEntryCacheInvariants(core: RaftState): void {
   const { log } = core;
   invariant(log.tailFirst <= log.lastIndex + 1, 'the entry cache must not start beyond the end of the log');
   if (log.tailFirst > log.lastIndex) return;
@@ -62,7 +62,7 @@ function checkTail(core: RaftState): void {
   }
 }
 
-function checkPeers(core: RaftState, leader: Leader): void {
+function checkPeerProgressInvariants(core: RaftState, leader: Leader): void {
   const others = membersOf(core.log.membership).filter((id) => id !== core.id);
   invariant(
     others.every((id) => leader.peers.has(id)),

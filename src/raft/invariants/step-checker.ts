@@ -1,6 +1,11 @@
 import type { RaftState } from '../state/raft-state.ts';
-import { checkExpensiveStateInvariants, checkState } from './state-invariants.ts';
-import { captureState, checkCommit, checkTransition, type PreviousState } from './transition-invariants.ts';
+import { checkExpensiveStateInvariants, checkCheapStateInvariants } from './state-invariants.ts';
+import {
+  captureState,
+  checkCommitIsOnQuorum,
+  checkTransition,
+  type PreviousState,
+} from './transition-invariants.ts';
 
 /** Checks the whole state of a node after each step. Only tests and the simulator create one. */
 export class StepChecker {
@@ -19,9 +24,9 @@ export class StepChecker {
   afterStep(): void {
     const core = this.#core;
     checkTransition(this.#before, core);
-    checkState(core);
+    checkCheapStateInvariants(core);
     if (core.options.checkInvariants !== 'all') return;
     checkExpensiveStateInvariants(core);
-    checkCommit(this.#before, core);
+    checkCommitIsOnQuorum(this.#before, core);
   }
 }

@@ -1,7 +1,7 @@
 import { invariant } from '../contract/assert.ts';
 import type { RaftState } from '../state/raft-state.ts';
 import type { Role } from '../contract/io.ts';
-import { quorumValue } from '../members/quorum.ts';
+import { highestValueReachedByQuorum } from '../members/quorum.ts';
 import type { LogIndex, MemberId, Term } from '../contract/types.ts';
 
 /** A copy of parts of the state, taken before a step so that it can be compared with the state after the step. */
@@ -50,22 +50,25 @@ export function checkTransition(before: PreviousState, core: RaftState): void {
     'a committed entry must not change (State Machine Safety)',
   );
   invariant(
-    core.leader !== null || core.log.isAtLeast({ index: before.lastIndex, term: before.lastTerm }),
+    core.leader !== null || core.log.isAtLeastAsNewAs({ index: before.lastIndex, term: before.lastTerm }),
     'without a leader, the log must not become less up to date (Raft §5.4.1)',
   );
-  if (core.term === before.term) checkSameTerm(before, core);
+  if (core.term === before.term) checkInvariantsWithinTerm(before, core);
 }
 
 /** Checks that a leader has committed only entries that are durable on a quorum. */
-export function checkCommit(before: PreviousState, { role, committed, log, id, writes }: RaftState): void {
+export function checkCommitIsOnQuorum(
+  before: PreviousState,
+  { role, committed, log, id, writes }: RaftState,
+): void {
   if (role.kind !== 'leader' || committed === before.committed) return;
-  const quorumIndex = quorumValue(log.membership, (each) =>
+  const quorumIndex = highestValueReachedByQuorum(log.membership, (each) =>
     each === id ? writes.durable.index : (role.peers.get(each)?.maxMatch ?? 0),
   );
   invariant(committed <= quorumIndex, 'entries that a leader commits must be durable on a quorum');
 }
 
-function checkSameTerm(before: PreviousState, core: RaftState): void {
+function checkInvariantsWithinTerm(before: PreviousState, core: RaftState): void {
   invariant(
     before.votedFor === null || core.votedFor === before.votedFor,
     'the vote must not change within a term',

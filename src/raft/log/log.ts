@@ -87,7 +87,7 @@ export class RaftLog {
   }
 
   votersIndexAt(index: LogIndex): LogIndex {
-    return this.#memberships.votersIndexAt(index);
+    return this.#memberships.indexOfLastVoterChange(index);
   }
 
   get lastRun(): TermRun {
@@ -126,13 +126,13 @@ export class RaftLog {
    * Whether a log that ends at `other` is at least as up to date as this log. Compares the last terms first, and then
    * the last indexes (Raft §5.4.1).
    */
-  isUpToDate(other: LogPosition): boolean {
+  isCandidateUpToDate(other: LogPosition): boolean {
     if (other.term !== this.lastTerm) return other.term > this.lastTerm;
     return other.index >= this.lastIndex;
   }
 
   /** Whether the end of this log is at least as new as `other`. */
-  isAtLeast(other: LogPosition): boolean {
+  isAtLeastAsNewAs(other: LogPosition): boolean {
     if (other.term !== this.lastTerm) return other.term < this.lastTerm;
     return other.index <= this.lastIndex;
   }
@@ -168,7 +168,7 @@ export class RaftLog {
     return this.#tail.slice(from, to, maxBytes);
   }
 
-  evict(through: LogIndex, maxBytes: number): void {
+  evictCachedEntries(through: LogIndex, maxBytes: number): void {
     if (this.#tail.bytes > maxBytes) this.#tail.evict(through, maxBytes);
   }
 

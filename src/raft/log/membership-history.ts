@@ -42,7 +42,7 @@ export class MembershipHistory {
   }
 
   /** Returns the index of the oldest membership in the unbroken series that has the voters in effect at `index`. */
-  votersIndexAt(index: LogIndex): LogIndex {
+  indexOfLastVoterChange(index: LogIndex): LogIndex {
     const voters = this.at(index).membership.voters.join();
     const other = this.#stack.findLastIndex(
       (each) => each.index <= index && each.membership.voters.join() !== voters,

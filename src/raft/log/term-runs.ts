@@ -55,7 +55,10 @@ export class TermRuns {
 
   /** The index and term of the last compacted entry. */
   get base(): LogPosition {
-    return { index: this.#baseIndex, term: this.#at(this.#runAt(this.#baseIndex)).term };
+    return {
+      index: this.#baseIndex,
+      term: this.#runAtPosition(this.#positionOfRunContaining(this.#baseIndex)).term,
+    };
   }
 
   get baseIndex(): LogIndex {
@@ -73,7 +76,7 @@ export class TermRuns {
   /** Returns the term at `index`; null if `index` is before the last compacted entry or after the end of the log. */
   termAt(index: LogIndex): Term | null {
     if (index > this.#lastIndex || index < this.#baseIndex) return null;
-    return this.#runs[this.#runAt(index)]?.term ?? null;
+    return this.#runs[this.#positionOfRunContaining(index)]?.term ?? null;
   }
 
   /**
@@ -83,17 +86,17 @@ export class TermRuns {
   lastWithTermAtMost(index: LogIndex, term: Term): LogPosition | null {
     const bounded = Math.min(index, this.#lastIndex);
     if (bounded < this.#baseIndex) return null;
-    const end = this.#runAt(bounded);
+    const end = this.#positionOfRunContaining(bounded);
     const run = this.#runs[end];
     if (run !== undefined && run.term <= term) return { index: bounded, term: run.term };
     const at = findLastRun(this.#runs, end, (each) => each.term <= term);
-    const last = this.#at(at + 1).from - 1;
-    return last < this.#baseIndex ? null : { index: last, term: this.#at(at).term };
+    const last = this.#runAtPosition(at + 1).from - 1;
+    return last < this.#baseIndex ? null : { index: last, term: this.#runAtPosition(at).term };
   }
 
   /** Returns the last `MAX_TERM_RUNS` runs that begin at or before `index`, including runs of compacted entries. */
   runsThrough(index: LogIndex): readonly TermRun[] {
-    const end = this.#runAt(index) + 1;
+    const end = this.#positionOfRunContaining(index) + 1;
     return this.#runs.slice(Math.max(0, end - MAX_TERM_RUNS), end);
   }
 
@@ -118,15 +121,15 @@ export class TermRuns {
   compact(base: LogIndex): void {
     invariant(this.termAt(base) !== null, 'the index to compact through must be in the log');
     this.#baseIndex = base;
-    this.#runs.splice(0, this.#runAt(base) + 1 - MAX_TERM_RUNS);
+    this.#runs.splice(0, this.#positionOfRunContaining(base) + 1 - MAX_TERM_RUNS);
   }
 
   /** The run of the last entry. It is the same object until a run is added or removed. */
   get last(): TermRun {
-    return this.#at(this.#runs.length - 1);
+    return this.#runAtPosition(this.#runs.length - 1);
   }
 
-  #at(position: number): TermRun {
+  #runAtPosition(position: number): TermRun {
     const run = this.#runs[position];
     invariant(run !== undefined, 'the requested term run must exist');
     return run;
@@ -136,7 +139,7 @@ export class TermRuns {
    * Returns the array position of the run that contains `index`; -1 if `index` is before the first run. The last run is
    * checked first, because most calls ask about the end of the log.
    */
-  #runAt(index: LogIndex): number {
+  #positionOfRunContaining(index: LogIndex): number {
     if (index >= this.last.from) return this.#runs.length - 1;
     return findLastRun(this.#runs, this.#runs.length - 1, (run) => run.from <= index);
   }

@@ -2,7 +2,7 @@ import { invariant } from '../contract/assert.ts';
 import type { HardState, LogIndex, Millis, WriteSeq } from '../contract/types.ts';
 
 /** The term, vote and last log index that are synced to disk and would survive a crash now. */
-export interface DurablePoint extends HardState {
+export interface DurableHardStateAndIndex extends HardState {
   readonly index: LogIndex;
 }
 
@@ -29,7 +29,7 @@ interface IssuedWrite {
 export class WriteQueue {
   #inFlight: IssuedWrite[] = [];
   #issued: WriteSeq = 0;
-  #durable: DurablePoint;
+  #durable: DurableHardStateAndIndex;
   #lastHardState: HardState;
 
   constructor(hardState: HardState, lastIndex: LogIndex) {
@@ -37,7 +37,7 @@ export class WriteQueue {
     this.#lastHardState = hardState;
   }
 
-  get durable(): DurablePoint {
+  get durable(): DurableHardStateAndIndex {
     return this.#durable;
   }
 
@@ -65,7 +65,7 @@ export class WriteQueue {
    * Records a new write and returns its sequence number. `lastIndex` is the log's last index now. Storage completes
    * writes in order, so the log will be durable up to `lastIndex` after this write, even if the write has no entries.
    */
-  issue(hardState: HardState, lastIndex: LogIndex, now: Millis): WriteSeq {
+  recordIssuedWrite(hardState: HardState, lastIndex: LogIndex, now: Millis): WriteSeq {
     const { term, votedFor } = this.#lastHardState;
     invariant(hardState.term >= term, 'the term must not decrease');
     invariant(

@@ -13,13 +13,19 @@ import type { MemberId } from '../contract/types.ts';
  * The values are deliberately sorted on every call, which is cheap for at most 15 values. In openraft, a bug in an
  * incrementally sorted list committed entries without a quorum (issue 1802).
  */
-export function quorumValue(membership: Membership, valueOf: (id: MemberId) => number): number {
-  return Math.min(majorityValue(membership.voters, valueOf), majorityValue(membership.outgoing, valueOf));
+export function highestValueReachedByQuorum(
+  membership: Membership,
+  valueOf: (id: MemberId) => number,
+): number {
+  return Math.min(
+    highestValueReachedByMajority(membership.voters, valueOf),
+    highestValueReachedByMajority(membership.outgoing, valueOf),
+  );
 }
 
 /** Whether the members for which `holds` is true form a quorum. */
 export function isQuorum(membership: Membership, holds: (id: MemberId) => boolean): boolean {
-  return quorumValue(membership, (id) => Number(holds(id))) === 1;
+  return highestValueReachedByQuorum(membership, (id) => Number(holds(id))) === 1;
 }
 
 export type VoteResult = 'won' | 'lost' | 'pending';
@@ -51,14 +57,14 @@ function union(left: readonly MemberId[], right: readonly MemberId[]): readonly 
   return [...new Set([...left, ...right])].toSorted();
 }
 
-function majority(size: number): number {
+function majoritySize(size: number): number {
   return Math.floor(size / 2) + 1;
 }
 
-function majorityValue(ids: readonly MemberId[], valueOf: (id: MemberId) => number): number {
+function highestValueReachedByMajority(ids: readonly MemberId[], valueOf: (id: MemberId) => number): number {
   if (ids.length === 0) return Infinity;
   const values = ids.map(valueOf).toSorted((a, b) => b - a);
-  const reached = values[majority(ids.length) - 1];
+  const reached = values[majoritySize(ids.length) - 1];
   invariant(reached !== undefined, 'a majority must not be larger than the set of voters');
   return reached;
 }
@@ -72,6 +78,6 @@ function majorityVoteResult(ids: readonly MemberId[], votes: ReadonlyMap<MemberI
     if (vote === true) granted += 1;
     if (vote === false) rejected += 1;
   }
-  if (granted >= majority(ids.length)) return 'won';
-  return ids.length - rejected < majority(ids.length) ? 'lost' : 'pending';
+  if (granted >= majoritySize(ids.length)) return 'won';
+  return ids.length - rejected < majoritySize(ids.length) ? 'lost' : 'pending';
 }

@@ -60,7 +60,7 @@ function fetchEntriesToApply(core: RaftState, fetches: LogFetch[]): void {
 }
 
 /** Receives entries that storage read for applying. They cannot be stale, because committed entries never change. */
-export function onApplyFetched(core: RaftState, entries: readonly Entry[]): void {
+export function onEntriesFetchedForApply(core: RaftState, entries: readonly Entry[]): void {
   core.fetches.applyFetch = null;
   core.fetches.applyEntries = entries;
   const last = entries[entries.length - 1];

@@ -21,7 +21,7 @@ const MAX_LATE_MS = 10_000;
 
 /** Handles an append from this term's leader: checks `prev`, stores new entries and schedules the response. */
 export function onAppend(core: RaftState, message: Append, now: Millis): void {
-  if (isOutdated(core, message.sentAt)) return;
+  if (isStaleLeaderMessage(core, message.sentAt)) return;
   const follower = recordLeaderContact(core, message.from, now);
   if (follower === null) return;
   follower.leaderCommitted = Math.max(follower.leaderCommitted ?? 0, message.commit);
@@ -38,7 +38,7 @@ export function onAppend(core: RaftState, message: Append, now: Millis): void {
   commitThrough(core, Math.min(message.commit, follower.accepted));
   if (!isSkippable && !canDeferResponse(core, follower, message, now)) follower.ackOwed = true;
   follower.readSeq = Math.max(follower.readSeq, message.readSeq);
-  recordSendTime(core, follower, message.sentAt, now);
+  recordLeaderSendTime(core, follower, message.sentAt, now);
 }
 
 /**
@@ -47,7 +47,7 @@ export function onAppend(core: RaftState, message: Append, now: Millis): void {
  * tells the caller to fetch a snapshot.
  */
 export function onInstallSnapshot(core: RaftState, message: InstallSnapshot, now: Millis): void {
-  if (isOutdated(core, message.sentAt)) return;
+  if (isStaleLeaderMessage(core, message.sentAt)) return;
   const follower = recordLeaderContact(core, message.from, now);
   if (follower === null) return;
   if (logMatchesAt(core, message.base)) commitThrough(core, message.base.index);
@@ -55,14 +55,14 @@ export function onInstallSnapshot(core: RaftState, message: InstallSnapshot, now
   follower.accepted = Math.max(follower.accepted, core.committed);
   follower.ackOwed = true;
   follower.readSeq = Math.max(follower.readSeq, message.readSeq);
-  recordSendTime(core, follower, message.sentAt, now);
+  recordLeaderSendTime(core, follower, message.sentAt, now);
 }
 
 /**
  * Whether the leader sent a message more than an election timeout before one that this follower has accepted. The
  * follower drops such a message, so that old copies of a dead leader's messages do not restart the election timer.
  */
-function isOutdated(core: RaftState, sentAt: Millis): boolean {
+function isStaleLeaderMessage(core: RaftState, sentAt: Millis): boolean {
   return (
     core.leaderContactTerm === core.term && core.leaderSentAt - sentAt > core.options.minElectionTimeoutMs
   );
@@ -76,7 +76,7 @@ function isOutdated(core: RaftState, sentAt: Millis): boolean {
  * A message is late if, since the last on-time message, the leader's clock has advanced less than half as much as this
  * node's clock. Comparing elapsed times cancels out both a constant latency and an offset between the clocks.
  */
-function recordSendTime(core: RaftState, follower: Follower, sentAt: Millis, now: Millis): void {
+function recordLeaderSendTime(core: RaftState, follower: Follower, sentAt: Millis, now: Millis): void {
   core.leaderSentAt = Math.max(core.leaderSentAt, sentAt);
   const { lastOnTime } = follower;
   const sinceMs = now - lastOnTime.receivedAt;

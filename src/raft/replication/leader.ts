@@ -4,7 +4,7 @@ import type { RaftInput, ProposalRejectionReason } from '../contract/io.ts';
 import type { AppendRejected, AppendResponse } from '../contract/message.ts';
 import { commitThrough } from '../state/commit.ts';
 import type { Progress } from '../state/progress.ts';
-import { quorumValue } from '../members/quorum.ts';
+import { highestValueReachedByQuorum } from '../members/quorum.ts';
 import { advanceMembershipChange } from '../members/reconfigure.ts';
 import { becomeFollower } from '../elections/role-transitions.ts';
 import type { MemberId, Millis, RequestRef } from '../contract/types.ts';
@@ -31,7 +31,7 @@ export function checkQuorum(core: RaftState, leader: Leader, now: Millis): void 
 
 /** Returns the latest time at which a quorum is known to have been alive. */
 export function lastQuorumContactAt(core: RaftState, leader: Leader, now: Millis): Millis {
-  return quorumValue(core.log.membership, (id) =>
+  return highestValueReachedByQuorum(core.log.membership, (id) =>
     id === core.id ? now : (leader.peers.get(id)?.contactAt ?? -Infinity),
   );
 }
@@ -118,7 +118,7 @@ function onAppendRejected(core: RaftState, peer: Progress, rejection: AppendReje
  * counts once it is durable.
  */
 export function advanceCommit(core: RaftState, leader: Leader, now: Millis): void {
-  const index = quorumValue(core.log.membership, (id) =>
+  const index = highestValueReachedByQuorum(core.log.membership, (id) =>
     id === core.id ? core.writes.durable.index : (leader.peers.get(id)?.match ?? 0),
   );
   if (index > leader.quorumMatch) {
@@ -167,7 +167,7 @@ function rejectProposal(
  * Starts a linearizable read (ReadIndex, thesis §6.4). The read index is at least the index of this term's no-op,
  * because a new leader does not know the true commit index until its no-op is committed.
  */
-export function startRead(core: RaftState, ref: RequestRef): void {
+export function startReadIndex(core: RaftState, ref: RequestRef): void {
   const { role } = core;
   if (role.kind !== 'leader') {
     core.results.push({ type: 'unreadable', ref, leader: core.leader });
@@ -179,7 +179,7 @@ export function startRead(core: RaftState, ref: RequestRef): void {
 
 function releaseConfirmedReads(core: RaftState, leader: Leader): void {
   if (leader.reads.pending === 0) return;
-  const confirmed = quorumValue(core.log.membership, (id) =>
+  const confirmed = highestValueReachedByQuorum(core.log.membership, (id) =>
     id === core.id ? leader.reads.latest : (leader.peers.get(id)?.readSeq ?? 0),
   );
   for (const { ref, index } of leader.reads.takeConfirmed(confirmed, core.committed)) {

@@ -2,7 +2,7 @@ import { knownClusterTimeMs } from '../state/cluster-time.ts';
 import type { Entry } from '../contract/entry.ts';
 import type { LogFetch } from '../contract/io.ts';
 import type { LogIndex, MemberId, Millis } from '../contract/types.ts';
-import { commitDueAt, readHedgeAt } from '../elections/deadlines.ts';
+import { commitNotificationDueAt, askAllPeersForReadAt } from '../elections/wake-deadlines.ts';
 import { entryBytes } from '../log/entry-tail.ts';
 import { isQuorum, isVoter } from '../members/quorum.ts';
 import type { Progress } from '../state/progress.ts';
@@ -42,7 +42,7 @@ export class Replication {
   broadcast(): void {
     for (const peer of this.#leader.peers.values()) {
       if (this.#core.log.isCompacted(peer.next)) this.#offerSnapshot(peer);
-      else if (!this.#sendEntries(peer) && this.#needsEmptyAppend(peer)) this.#send(peer, [], 0);
+      else if (!this.#sendEntries(peer) && this.#needsEmptyAppend(peer)) this.#sendAppend(peer, [], 0);
     }
     this.#leader.reads.markSent(this.#now);
   }
@@ -52,7 +52,7 @@ export class Replication {
     while (peer.canSendEntries && peer.next <= this.#core.log.lastIndex) {
       const slice = this.#nextBatch(peer);
       if (slice === null) break;
-      this.#send(peer, slice.entries, slice.bytes);
+      this.#sendAppend(peer, slice.entries, slice.bytes);
       sent = true;
     }
     return sent;
@@ -64,7 +64,9 @@ export class Replication {
    */
   #needsEmptyAppend(peer: Progress): boolean {
     if (this.#isHeartbeatDue(peer)) return true;
-    return peer.state === 'replicate' ? this.#now >= commitDueAt(this.#core, peer) : peer.canSendEntries;
+    return peer.state === 'replicate'
+      ? this.#now >= commitNotificationDueAt(this.#core, peer)
+      : peer.canSendEntries;
   }
 
   #isHeartbeatDue(peer: Progress): boolean {
@@ -93,7 +95,7 @@ export class Replication {
     peer.readSeqSent = readSeq;
   }
 
-  #send(peer: Progress, entries: readonly Entry[], bytes: number): void {
+  #sendAppend(peer: Progress, entries: readonly Entry[], bytes: number): void {
     const { log, committed, id, term } = this.#core;
     const prev = log.positionAt(peer.next - 1);
     this.#core.outbox.push({
@@ -161,7 +163,7 @@ function toEntryBatch(entries: readonly Entry[]): EntryBatch {
  * Receives entries that storage has read for a peer. The entries are discarded if this node no longer leads, or if the
  * peer's next index changed during the read.
  */
-export function onPeerFetched(core: RaftState, fetch: number, entries: readonly Entry[]): void {
+export function onEntriesFetchedForPeer(core: RaftState, fetch: number, entries: readonly Entry[]): void {
   if (core.role.kind !== 'leader') return;
   for (const peer of core.role.peers.values()) {
     if (peer.fetch !== fetch) continue;
@@ -188,7 +190,7 @@ export function cancelCompactedFetches(core: RaftState): void {
  *   5 nodes, A leads     B and C answered last: asked at once        D and E: asked after `readHedgeMs`
  */
 function selectReadQuorum(core: RaftState, leader: Leader, now: Millis): (peer: Progress) => boolean {
-  if (now >= readHedgeAt(core, leader, now)) return () => true;
+  if (now >= askAllPeersForReadAt(core, leader, now)) return () => true;
   if (!leader.reads.hasUnsent) return () => false;
   const first = mostResponsiveQuorum(core, leader);
   return (peer) => first.has(peer.id);

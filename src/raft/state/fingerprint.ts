@@ -11,7 +11,7 @@ import type { Millis } from '../contract/types.ts';
  * are taken. Cluster time is left out too, because no decision depends on it.
  */
 export function fingerprintOf(core: RaftState, now: Millis): string {
-  const age = createAgeFunction(core, now);
+  const age = createCappedAgeOf(core, now);
   return JSON.stringify([
     [core.term, core.votedFor, core.leader, core.committed, core.applying, core.applied],
     [
@@ -38,9 +38,9 @@ export function fingerprintOf(core: RaftState, now: Millis): string {
   ]);
 }
 
-type AgeFunction = (at: Millis) => Millis;
+type CappedAgeOfTimestamp = (at: Millis) => Millis;
 
-function createAgeFunction(core: RaftState, now: Millis): AgeFunction {
+function createCappedAgeOf(core: RaftState, now: Millis): CappedAgeOfTimestamp {
   const longest = 4 * core.options.maxElectionTimeoutMs;
   return (at) => Math.min(now - at, longest);
 }
@@ -52,7 +52,7 @@ function campaignFingerprint(campaign: Campaign, now: Millis): unknown {
   return campaign.reason === 'firstTimeout' ? [inMs, [...campaign.connected].toSorted()] : inMs;
 }
 
-function roleFingerprint(role: RoleState, age: AgeFunction): unknown {
+function roleFingerprint(role: RoleState, age: CappedAgeOfTimestamp): unknown {
   switch (role.kind) {
     case 'follower':
       // Replace `leaderCommitted` with a constant, because its value affects no Raft decision.
@@ -88,7 +88,7 @@ function roleFingerprint(role: RoleState, age: AgeFunction): unknown {
   }
 }
 
-function leaderFingerprint(role: Leader, age: AgeFunction): unknown {
+function leaderFingerprint(role: Leader, age: CappedAgeOfTimestamp): unknown {
   const peers = Array.from(role.peers.values(), (peer) => [
     peer.fingerprint(),
     age(peer.contactAt),

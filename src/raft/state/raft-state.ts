@@ -116,7 +116,7 @@ export interface Follower {
   readSeq: ReadSeq;
   /**
    * The send time (leader's clock) and arrival time (local clock) of the leader's newest message that arrived on time.
-   * Used to detect a leader whose messages all arrive late (`recordSendTime` in follower.ts).
+   * Used to detect a leader whose messages all arrive late (`recordLeaderSendTime` in follower.ts).
    */
   lastOnTime: { readonly sentAt: Millis; readonly receivedAt: Millis };
   /** True if the leader has said that this node needs a snapshot. The next `drain` reports that to the caller. */

@@ -18,7 +18,7 @@ export class ExpiryWarnings {
    * Logs a warning if a certificate expires soon, or an error if it has expired. `owner` is the certificate's owner,
    * for the log message. `endsAt` is the expiry time; it and `now` are in milliseconds since 1970.
    */
-  check(owner: string, endsAt: number, now: number): void {
+  warnIfExpiring(owner: string, endsAt: number, now: number): void {
     const days = Math.ceil((endsAt - now) / DAY_MS);
     if (days > WARNING_DAYS || days === this.#warnedDays.get(owner)) return;
     if (this.#warnedDays.size >= MAX_REMEMBERED) this.#warnedDays.clear();

@@ -15,7 +15,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { ClientPrincipal } from '../../kv/contract/principal.ts';
 import { addressPrincipal } from '../../wire/names/principals.ts';
-import type { Authenticator } from './access.ts';
+import type { Authenticator } from './authenticator.ts';
 import { TrustedProxies } from './proxies.ts';
 
 type IncomingRequest = Pick<IncomingMessage, 'headers' | 'socket'>;
@@ -36,7 +36,7 @@ export class PrincipalResolver {
 
   /** Returns the principal of the request, and remembers the result for `hasChanged`. */
   resolve(request: IncomingRequest): ClientPrincipal {
-    const principal = this.#find(request);
+    const principal = this.#identifyClient(request);
     // Remember the principal only if authentication is on. Without authentication the principal cannot change, and
     // adding a map entry for every etcd call is expensive.
     if (this.#access !== null) this.#resolved.set(request, principal);
@@ -50,10 +50,10 @@ export class PrincipalResolver {
    */
   hasChanged(request: IncomingRequest): boolean {
     const known = this.#resolved.get(request);
-    return known !== undefined && known !== this.#find(request);
+    return known !== undefined && known !== this.#identifyClient(request);
   }
 
-  #find(request: IncomingRequest): ClientPrincipal {
+  #identifyClient(request: IncomingRequest): ClientPrincipal {
     // If a trusted proxy has forwarded the request, ignore the TLS certificate: it belongs to the proxy, and the client
     // must not get the proxy's rights. This holds even if `X-Forwarded-For` has no valid address.
     const named = this.#proxies.isForwarded(request)

@@ -5,7 +5,7 @@
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { QuorateError } from '../../wire/errors.ts';
-import { decodeTextFile } from '../config/file-text.ts';
+import { decodeTextFile } from '../config/decode-text-file.ts';
 
 const OTHERS_WRITE = 0o002;
 const OTHERS_READ = 0o004;

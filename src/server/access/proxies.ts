@@ -19,7 +19,7 @@ export class TrustedProxies {
 
   /** Returns true if the request comes from a trusted proxy and has an `X-Forwarded-For` header. */
   isForwarded({ headers, socket }: ProxiedRequest): boolean {
-    return headers['x-forwarded-for'] !== undefined && this.#has(socket.remoteAddress ?? '');
+    return headers['x-forwarded-for'] !== undefined && this.#isTrustedProxy(socket.remoteAddress ?? '');
   }
 
   /**
@@ -35,11 +35,11 @@ export class TrustedProxies {
     const named = String(headers['x-forwarded-for'] ?? '')
       .split(',')
       .map((each) => withoutPort(each.trim()));
-    const client = named.findLast((each) => !this.#has(each)) ?? named[0] ?? '';
+    const client = named.findLast((each) => !this.#isTrustedProxy(each)) ?? named[0] ?? '';
     return isIP(client) === 0 ? null : client;
   }
 
-  #has(address: string): boolean {
+  #isTrustedProxy(address: string): boolean {
     return isIP(address) !== 0 && this.#listed.check(address, ipFamilyOf(address));
   }
 }

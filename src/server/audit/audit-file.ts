@@ -41,7 +41,7 @@ export interface AuditFileOptions {
 }
 
 /** The fields of a record that decide whether it may be dropped. */
-type RecordOrigin = Partial<Pick<AuditRecord, 'audit' | 'principal'>>;
+type RecordDropFields = Partial<Pick<AuditRecord, 'audit' | 'principal'>>;
 
 interface BufferedLine {
   readonly bytes: Buffer;
@@ -80,7 +80,7 @@ export class AuditFile {
       file.#hasPartialLine = await endsWithPartialLine(path);
     } catch (cause) {
       const hint = 'the folder must exist, and this user must be allowed to write there';
-      const message = `the audit trail cannot be written: ${reasonOf(cause)}`;
+      const message = `the audit trail cannot be written: ${errorMessageOf(cause)}`;
       throw new QuorateError('RESOURCE_UNAVAILABLE', message, { cause, details: { hint } });
     }
     return file;
@@ -94,15 +94,15 @@ export class AuditFile {
     return this.#waitingBytesOf.get('admin') ?? 0;
   }
 
-  write(record: AuditRecord | (RecordOrigin & Readonly<Record<string, unknown>>)): void {
+  write(record: AuditRecord | (RecordDropFields & Readonly<Record<string, unknown>>)): void {
     const { audit, principal = '*' } = record;
     const line = { bytes: this.#encode(record), owner: audit === 'admin' ? audit : principal };
-    if (this.#waitingBytes + line.bytes.length > this.#limitFor(line)) return this.#drop(principal);
+    if (this.#waitingBytes + line.bytes.length > this.#bufferLimitFor(line)) return this.#drop(principal);
     this.#push(line);
     if (this.#cancelRetry === null) this.#startWriting();
   }
 
-  #limitFor({ owner }: BufferedLine): number {
+  #bufferLimitFor({ owner }: BufferedLine): number {
     if (owner === 'admin') return MAX_ADMIN_WAITING_BYTES;
     const isLightUser = (this.#waitingBytesOf.get(owner) ?? 0) <= LIGHT_USER.ownBytes;
     return isLightUser ? LIGHT_USER.maxWaitingBytes : MAX_WAITING_BYTES;
@@ -115,10 +115,10 @@ export class AuditFile {
 
   #push(line: BufferedLine): void {
     this.#lines.push(line);
-    this.#count(line.owner, line.bytes.length);
+    this.#addWaitingBytes(line.owner, line.bytes.length);
   }
 
-  #count(owner: string, bytes: number): void {
+  #addWaitingBytes(owner: string, bytes: number): void {
     this.#waitingBytes += bytes;
     const ownBytes = (this.#waitingBytesOf.get(owner) ?? 0) + bytes;
     if (ownBytes === 0) this.#waitingBytesOf.delete(owner);
@@ -152,7 +152,7 @@ export class AuditFile {
         this.#onWriteSucceeded();
       }
     } catch (error) {
-      this.#onWriteFailed(reasonOf(error));
+      this.#onWriteFailed(errorMessageOf(error));
     }
     this.#isWriting = false;
   }
@@ -190,7 +190,7 @@ export class AuditFile {
       rest -= line.bytes.length;
       count += 1;
     }
-    for (const line of this.#lines.splice(0, count)) this.#count(line.owner, -line.bytes.length);
+    for (const line of this.#lines.splice(0, count)) this.#addWaitingBytes(line.owner, -line.bytes.length);
     if (rest > 0) this.#hasPartialLine = true;
   }
 
@@ -242,6 +242,6 @@ async function endsWithPartialLine(path: string): Promise<boolean> {
   return buffer.toString() !== '\n';
 }
 
-function reasonOf(error: unknown): string {
+function errorMessageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

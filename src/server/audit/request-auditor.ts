@@ -4,19 +4,19 @@
  * skipped by their operation kind, without being decoded.
  */
 import { isSameOwner } from '../../kv/contract/principal.ts';
-import { textRange, type TextRange } from '../../kv/tables/key-text.ts';
-import type { Operation, OperationResponse } from '../../kv/contract/operation.ts';
+import { toLatin1Range, type TextRange } from '../../kv/tables/key-text.ts';
+import type { Operation, OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import { OPS } from '../../ops/index.ts';
-import { decodeAcknowledged } from '../../wire/operations/acknowledged-operation.ts';
+import { decodeOperationWithAck } from '../../wire/operations/acknowledged-operation.ts';
 import { ANY_SIZE } from '../../wire/log/envelope.ts';
 import type { ErrorCode, Outcome } from '../../wire/errors.ts';
-import { fromFailure } from '../../wire/failures.ts';
+import { errorFromFailure } from '../../wire/failure-to-error.ts';
 import { peekOperationSpec } from '../../wire/operations/header.ts';
 import { prefixRange } from '../../wire/keys/ranges.ts';
 import type { KeyRangeSet } from '../authorization/key-ranges.ts';
 import { type AccessRight, requiredRights } from '../authorization/required-rights.ts';
-import { formatKeys } from '../config/key-patterns.ts';
+import { formatKeyRange } from '../config/key-patterns.ts';
 import type { AuditRecord, LoopAudit } from '../host/audit.ts';
 import type { ClientRequest, WriteRequest } from '../requests/request-table.ts';
 
@@ -74,7 +74,7 @@ export class RequestAuditor {
     { code, missing = null }: AuditedRejection,
   ): void {
     if (code !== 'PERMISSION_DENIED' && code !== 'SESSION_NOT_OWNED') return;
-    const keys = missing !== null && 'keys' in missing ? { keys: [formatKeys(missing.keys)] } : {};
+    const keys = missing !== null && 'keys' in missing ? { keys: [formatKeyRange(missing.keys)] } : {};
     this.#trail.record({
       audit: 'rejected',
       principal,
@@ -91,8 +91,8 @@ export class RequestAuditor {
    * write must be refused, because it is administrative and the trail cannot buffer its record.
    */
   trackWrite(request: WriteRequest, { address }: AuditedSender): boolean {
-    if (this.#writes === null && !mayAffectOthers(request)) return true;
-    const decoded = decodeAcknowledged(request.operation, ANY_SIZE);
+    if (this.#writes === null && !isAdminOrEndsLeases(request)) return true;
+    const decoded = decodeOperationWithAck(request.operation, ANY_SIZE);
     if (!decoded.ok) throw new Error(`a write that passed validation cannot be decoded: ${decoded.message}`);
     const { operation } = decoded.value;
     const subject = this.#subjectOf(operation, request);
@@ -101,7 +101,7 @@ export class RequestAuditor {
     if (subject.audit === 'admin' && adminWaitingBytes !== null) {
       if (adminWaitingBytes + this.#openAdminBytes > MAX_ADMIN_BACKLOG_BYTES) return false;
     }
-    this.#openAdminBytes += adminBytesOf(subject);
+    this.#openAdminBytes += adminRecordBytes(subject);
     const { principal } = request;
     this.#open.set(request, { ...subject, principal, address, operation: operation.type });
     return true;
@@ -111,18 +111,18 @@ export class RequestAuditor {
   recordResponse(request: WriteRequest, response: OperationResponse): boolean {
     if (!this.#open.has(request)) return false;
     const { revision } = response;
-    const { code, outcome } = response.type === 'failure' ? fromFailure(response.failure) : APPLIED;
-    this.#finish(request, { outcome, revision, ...(code === undefined ? {} : { code }) });
+    const { code, outcome } = response.type === 'failure' ? errorFromFailure(response.failure) : APPLIED;
+    this.#writeAuditRecord(request, { outcome, revision, ...(code === undefined ? {} : { code }) });
     return true;
   }
 
   recordFailure(request: ClientRequest, code: ErrorCode, outcome: Outcome): void {
-    this.#finish(request, { outcome, code });
+    this.#writeAuditRecord(request, { outcome, code });
   }
 
   /** Records an audited write whose client has cancelled it or has disconnected before the response. */
   recordAbandoned(request: ClientRequest): void {
-    this.#finish(request, { outcome: outcomeWithoutResponse(request), code: 'ABORTED' });
+    this.#writeAuditRecord(request, { outcome: outcomeWithoutResponse(request), code: 'ABORTED' });
   }
 
   /**
@@ -130,14 +130,17 @@ export class RequestAuditor {
    */
   recordUnanswered(): void {
     for (const request of this.#open.keys())
-      this.#finish(request, { outcome: outcomeWithoutResponse(request) });
+      this.#writeAuditRecord(request, { outcome: outcomeWithoutResponse(request) });
   }
 
-  #finish(request: ClientRequest, result: Pick<AuditRecord, 'outcome' | 'code' | 'revision'>): void {
+  #writeAuditRecord(
+    request: ClientRequest,
+    result: Pick<AuditRecord, 'outcome' | 'code' | 'revision'>,
+  ): void {
     const action = this.#open.get(request);
     if (action === undefined) return;
     this.#open.delete(request);
-    this.#openAdminBytes -= adminBytesOf(action);
+    this.#openAdminBytes -= adminRecordBytes(action);
     const { isLeaseUnknown = false, ...known } = action;
     if (!isLeaseUnknown || result.outcome !== 'not-applied') this.#trail.record({ ...known, ...result });
   }
@@ -186,14 +189,14 @@ export class RequestAuditor {
 const APPLIED = { code: undefined, outcome: 'applied' } as const;
 
 /** Whether the write may have to be audited even if `auditWrites` is empty. */
-function mayAffectOthers({ operation }: WriteRequest): boolean {
+function isAdminOrEndsLeases({ operation }: WriteRequest): boolean {
   const spec = peekOperationSpec(operation);
   return spec?.permission === 'admin' || spec?.endsLeases === true;
 }
 
 /** Returns the keys under the operation's field `prefix` if it has one, or else its fields, such as `revision 7`. */
 function adminTargetOf(operation: Operation): Omit<AuditSubject, 'audit'> {
-  if ('prefix' in operation) return formatRecordKeys([textRange(prefixRange(operation.prefix))]);
+  if ('prefix' in operation) return formatRecordKeys([toLatin1Range(prefixRange(operation.prefix))]);
   const fields = Object.keys(OPS[operation.type].request);
   return { target: fields.map((name) => `${name} ${String(Reflect.get(operation, name))}`).join(', ') };
 }
@@ -202,7 +205,7 @@ function outcomeWithoutResponse(request: ClientRequest): Outcome {
   return request.kind === 'write' && request.mayApply ? 'unknown' : 'not-applied';
 }
 
-function adminBytesOf({ audit, keys = [] }: AuditSubject): number {
+function adminRecordBytes({ audit, keys = [] }: AuditSubject): number {
   return audit === 'admin' ? LINE_BYTES + Buffer.byteLength(JSON.stringify(keys)) : 0;
 }
 
@@ -222,7 +225,7 @@ function formatRecordKeys(ranges: readonly TextRange[]): Pick<AuditRecord, 'keys
   for (const [position, range] of shortestFirst.entries()) {
     if (leftBytes < MIN_KEY_BYTES) break;
     const shareBytes = Math.max(MIN_KEY_BYTES, Math.floor(leftBytes / (ranges.length - position)));
-    const text = truncate(formatKeys(range, shareBytes), shareBytes);
+    const text = truncate(formatKeyRange(range, shareBytes), shareBytes);
     shown.set(range, text);
     leftBytes -= jsonBytesOf(text);
   }

@@ -4,7 +4,7 @@ import type { AuditSink, AuditRecord } from '../host/audit.ts';
 import type { NodeHost } from '../host/node-host.ts';
 import type { Logger } from '../host/logger.ts';
 import { AuditFile } from './audit-file.ts';
-import { RejectionRateLimiter } from './rejection-limit.ts';
+import { RejectionRateLimiter } from './rejection-rate-limiter.ts';
 
 /**
  * Opens the audit trail. Records go to `auditFile`, or to `log` if no file is set. Write errors of the file are also

@@ -21,14 +21,14 @@
  */
 import { createHash } from 'node:crypto';
 import type { Principal } from '../../kv/contract/principal.ts';
-import { textRange } from '../../kv/tables/key-text.ts';
+import { toLatin1Range } from '../../kv/tables/key-text.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { NODE_RECORD_PREFIXES } from '../../wire/keys/node-records.ts';
+import { NODE_RECORD_PREFIXES } from '../../wire/keys/system-key-prefixes.ts';
 import { prefixRange } from '../../wire/keys/ranges.ts';
 import { type WaitQueueKind, waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import { parsePrincipal } from '../config/principal-weights.ts';
 import { closestSpelling } from '../config/spelling.ts';
-import { parseKeys, parsePattern } from '../config/key-patterns.ts';
+import { parseKeyRange, parsePattern } from '../config/key-patterns.ts';
 import type { AccessRight } from './required-rights.ts';
 import { Rights } from './rights.ts';
 
@@ -168,7 +168,7 @@ const WAIT_QUEUE_KINDS = [
 const OBSERVE: readonly AccessRight[] = [
   { right: 'observe' },
   ...NODE_RECORD_PREFIXES.map(
-    (prefix): AccessRight => ({ right: 'read', keys: textRange(prefixRange(Buffer.from(prefix))) }),
+    (prefix): AccessRight => ({ right: 'read', keys: toLatin1Range(prefixRange(Buffer.from(prefix))) }),
   ),
 ];
 
@@ -184,7 +184,7 @@ const RIGHTS: ReadonlyMap<string, RightSyntax> = new Map<string, RightSyntax>([
 
 function keyRightSyntax(...rights: readonly ('read' | 'write')[]): RightSyntax {
   const grants = (text: string): readonly AccessRight[] | null => {
-    const keys = parseKeys(text);
+    const keys = parseKeyRange(text);
     return keys === null ? null : rights.map((right) => ({ right, keys }));
   };
   return { argument: 'a key such as config/db, or a prefix such as config/*', grants };
@@ -203,7 +203,7 @@ function waitQueueRightSyntax(kind: WaitQueueKind): RightSyntax {
     // which ends with `name#`. For a pattern such as `jobs/*` or `*`, the `#` must be removed. The name may then also
     // be empty, and `lineOf` refuses an empty name. So pass the name with a placeholder `.` appended, and remove the
     // last two bytes (`.#`) from the result.
-    const keys = textRange(
+    const keys = toLatin1Range(
       prefixRange(
         pattern.isPrefix ? waitQueuePrefix(kind, `${name}.`).subarray(0, -2) : waitQueuePrefix(kind, name),
       ),

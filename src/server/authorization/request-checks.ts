@@ -6,14 +6,14 @@ import type {
   Operation,
   ReadStep,
   ReadTxn,
-} from '../../kv/contract/operation.ts';
+} from '../../kv/contract/operation-and-query-types.ts';
 import { MAX_SESSION_TTL_MS } from '../../kv/sessions/session-table.ts';
 import { type FieldTypes, featureLevelOf, SPECS } from '../../ops/index.ts';
-import { decodeAcknowledged } from '../../wire/operations/acknowledged-operation.ts';
+import { decodeOperationWithAck } from '../../wire/operations/acknowledged-operation.ts';
 import type { ErrorCode, ErrorDetails } from '../../wire/errors.ts';
-import { checkValue } from '../../wire/operations/decode-result.ts';
+import { checkValueSize } from '../../wire/operations/decode-result.ts';
 import { MAX_KEYS_IN_READ } from '../../wire/defaults.ts';
-import { NODE_RECORD_PREFIXES } from '../../wire/keys/node-records.ts';
+import { NODE_RECORD_PREFIXES } from '../../wire/keys/system-key-prefixes.ts';
 import { checkTxn, checkTxnSize } from '../../wire/operations/txn-check.ts';
 import { releaseOfLevel } from '../../wire/versions.ts';
 import { type AccessRight, requiredRights, requiredRightsForQuery } from './required-rights.ts';
@@ -62,7 +62,7 @@ export function checkRequest(
   level: number,
   rights: Rights | null = null,
 ): RequestRejection | null {
-  const decoded = decodeAcknowledged(request.operation, limits);
+  const decoded = decodeOperationWithAck(request.operation, limits);
   if (!decoded.ok) return decoded;
   if (request.session !== 0n && request.sequence < 1)
     return invalidArgument('sequences of a session start at 1');
@@ -74,7 +74,7 @@ function checkOperation(operation: Operation, level: number): RequestRejection |
   if (SPECS[operation.type].permission === 'leader')
     return invalidArgument(`${operation.type} is proposed by the leader alone`);
   const needed = featureLevelOf(operation);
-  if (needed > level) return levelTooLow(operation, needed, level);
+  if (needed > level) return featureLevelRejection(operation, needed, level);
   if (operation.type === 'txn') return checkTxn(operation);
   for (const [name, type] of LIMITED_FIELDS.get(operation.type) ?? []) {
     const rejection = checkField(type, Reflect.get(operation, name));
@@ -84,7 +84,7 @@ function checkOperation(operation: Operation, level: number): RequestRejection |
 }
 
 /** A member of an older version could not decode the entry, and would stop. */
-function levelTooLow({ type }: Operation, needed: number, level: number): RequestRejection {
+function featureLevelRejection({ type }: Operation, needed: number, level: number): RequestRejection {
   return {
     code: 'PROTOCOL_MISMATCH',
     message: `this ${type} needs feature level ${releaseOfLevel(needed)}, and the cluster has ${releaseOfLevel(level)}; run Quorate ${releaseOfLevel(needed)} or later on all members`,
@@ -161,15 +161,17 @@ function checkSizes(query: AnyQuery, limits: NodeLimits): RequestRejection | nul
 function checkReadTxn({ when, do: first, otherwise }: ReadTxn, limits: NodeLimits): RequestRejection | null {
   return (
     firstRejection(when, (compare) => checkCompare(compare, limits)) ??
-    firstRejection([...first, ...otherwise], (step) => checkStep(step, limits))
+    firstRejection([...first, ...otherwise], (step) => checkReadStep(step, limits))
   );
 }
 
 function checkCompare({ target, operand }: Compare, limits: NodeLimits): RequestRejection | null {
-  return checkRange(target, limits) ?? (operand.type === 'value' ? checkValue(operand.value, limits) : null);
+  return (
+    checkRange(target, limits) ?? (operand.type === 'value' ? checkValueSize(operand.value, limits) : null)
+  );
 }
 
-function checkStep(step: ReadStep, limits: NodeLimits): RequestRejection | null {
+function checkReadStep(step: ReadStep, limits: NodeLimits): RequestRejection | null {
   if (step.type === 'txn') return checkReadTxn(step, limits);
   const read = step.type === 'historical' ? step.read : step;
   return read.type === 'get' ? checkKeys(read.keys, limits) : checkRange(read.range, limits);

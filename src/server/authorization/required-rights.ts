@@ -2,7 +2,7 @@
  * Lists the rights that each request needs. A request that reveals anything about a key needs the right to read that
  * key. There is one exception: a principal that may only write a key can learn whether the key exists (SECURITY.md).
  *
- * The rights follow from the operation's description: who may send it, and which keys it touches (ops/access.ts).
+ * The rights follow from the operation's description: who may send it, and which keys it touches (ops/touched-keys.ts).
  *
  *   request                           rights needed
  *   write with a condition            write and read: a CONFLICT returns the current record
@@ -10,9 +10,9 @@
  *   write with a fencing token        also read on the keys of the lock
  */
 import { unreachable } from '../../kv/contract/assert.ts';
-import { type TextRange, textRange } from '../../kv/tables/key-text.ts';
-import type { AnyQuery, Bytes, Operation } from '../../kv/contract/operation.ts';
-import { rangeOf, type TouchedKeys, touchedKeysOf } from '../../ops/access.ts';
+import { type TextRange, toLatin1Range } from '../../kv/tables/key-text.ts';
+import type { AnyQuery, Bytes, Operation } from '../../kv/contract/operation-and-query-types.ts';
+import { rangeOf, type TouchedKeys, touchedKeysOf } from '../../ops/touched-keys.ts';
 import { OPS } from '../../ops/index.ts';
 import type { Permission } from '../../ops/spec.ts';
 import { prefixRange } from '../../wire/keys/ranges.ts';
@@ -35,7 +35,9 @@ const REQUIRED_RIGHTS: Readonly<Record<Exclude<Permission, 'keys'>, readonly Acc
 
 export function requiredRights(operation: Operation): readonly AccessRight[] {
   const { permission } = OPS[operation.type];
-  return permission === 'keys' ? touchedKeysOf(operation).map(rightForTouch) : REQUIRED_RIGHTS[permission];
+  return permission === 'keys'
+    ? touchedKeysOf(operation).map(rightForTouchedKeys)
+    : REQUIRED_RIGHTS[permission];
 }
 
 export function requiredRightsForQuery(query: AnyQuery): readonly AccessRight[] {
@@ -44,7 +46,7 @@ export function requiredRightsForQuery(query: AnyQuery): readonly AccessRight[] 
     case 'scan':
     case 'historical':
     case 'txn':
-      return touchedKeysOf(query).map(rightForTouch);
+      return touchedKeysOf(query).map(rightForTouchedKeys);
     case 'fenceVerify':
       return [readRight(rangeOfPrefix(query.waitQueue))];
     case 'fenceList':
@@ -64,8 +66,8 @@ export function requiredRightsForWatch(keys: TextRange): readonly AccessRight[] 
   return [readRight(keys)];
 }
 
-function rightForTouch(touch: TouchedKeys): AccessRight {
-  const keys = touch.isPrefix ? rangeOfPrefix(touch.key) : textRange(rangeOf(touch));
+function rightForTouchedKeys(touch: TouchedKeys): AccessRight {
+  const keys = touch.isPrefix ? rangeOfPrefix(touch.key) : toLatin1Range(rangeOf(touch));
   return { right: touch.does === 'read' ? 'read' : 'write', keys };
 }
 
@@ -74,5 +76,5 @@ function readRight(keys: TextRange): AccessRight {
 }
 
 function rangeOfPrefix(prefix: Bytes): TextRange {
-  return textRange(prefixRange(prefix));
+  return toLatin1Range(prefixRange(prefix));
 }

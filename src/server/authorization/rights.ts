@@ -3,7 +3,7 @@ import type { Principal } from '../../kv/contract/principal.ts';
 import type { TextRange } from '../../kv/tables/key-text.ts';
 import type { ErrorCode, ErrorDetails } from '../../wire/errors.ts';
 import { KeyRangeSet } from './key-ranges.ts';
-import { formatKeys } from '../config/key-patterns.ts';
+import { formatKeyRange } from '../config/key-patterns.ts';
 import type { AccessRight } from './required-rights.ts';
 
 export interface PermissionDenial {
@@ -64,7 +64,9 @@ function rangesFor(right: 'read' | 'write', granted: readonly AccessRight[]): Ke
 
 /** Names the missing right as it is written in the rules. */
 function describeRight(needed: AccessRight): string {
-  return 'keys' in needed ? `${needed.right} ${formatKeys(needed.keys)}` : RIGHT_DESCRIPTIONS[needed.right];
+  return 'keys' in needed
+    ? `${needed.right} ${formatKeyRange(needed.keys)}`
+    : RIGHT_DESCRIPTIONS[needed.right];
 }
 
 const RIGHT_DESCRIPTIONS = {

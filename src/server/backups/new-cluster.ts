@@ -12,7 +12,7 @@ import type { StateMachine } from '../../kv/index.ts';
 import { type DataDirectory, openDataDirectory, type SnapshotManifest } from '../../storage/index.ts';
 import { type PeerEndpoint, systemClock } from '../../transport/index.ts';
 import { SnapshotDecoder } from '../snapshots/chunks.ts';
-import { type RestoreOptions, type RestoredCluster, restoreInto } from './restored-directories.ts';
+import { type RestoreOptions, type RestoredCluster, restoreIntoDirectories } from './restored-directories.ts';
 import { withScratchFile } from '../inspection/offline-state.ts';
 import { StagingFolder } from './staging-folder.ts';
 import { openBackup } from './read-backup.ts';
@@ -50,7 +50,7 @@ export interface NewCluster extends RestoredCluster {
 export async function restoreNewCluster(options: NewClusterOptions): Promise<NewCluster> {
   const { output, members } = options;
   const ids = members.map(({ id }) => id);
-  await StagingFolder.assertFree(output, ids);
+  await StagingFolder.assertMissingOrEmpty(output, ids);
   return await withScratchFile(output, (state) => restoreWithStateOptions(options, state));
 }
 
@@ -60,7 +60,7 @@ async function restoreWithStateOptions(options: NewClusterOptions, state: StateO
   const { machine, manifest } = await loadBackupState(backup, state, interrupt);
   try {
     const restore = { ...options, machine, manifest, randomBytes, timeOfDayMs: Date.now() };
-    const made = await makeDirectories(staging.folder, restore);
+    const made = await restoreDataDirectories(staging.folder, restore);
     interrupt?.throwIfAborted();
     const ids = members.map(({ id }) => id);
     await staging.publish(ids);
@@ -92,7 +92,7 @@ export async function loadBackupState(
   return { machine: state.finish(), manifest };
 }
 
-async function makeDirectories(folder: string, restore: RestoreOptions): Promise<RestoredCluster> {
+async function restoreDataDirectories(folder: string, restore: RestoreOptions): Promise<RestoredCluster> {
   const directories: DataDirectory[] = [];
   try {
     for (const { id: nodeId } of restore.members) {
@@ -104,7 +104,7 @@ async function makeDirectories(folder: string, restore: RestoreOptions): Promise
       };
       directories.push(await openDataDirectory(options));
     }
-    return await restoreInto(directories, restore);
+    return await restoreIntoDirectories(directories, restore);
   } finally {
     await Promise.all(directories.map((directory) => directory.close()));
   }

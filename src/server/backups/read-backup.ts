@@ -72,7 +72,7 @@ export class BackupFile implements AsyncDisposable {
   }
 
   /** The file offset just after the last chunk. */
-  get #end(): number {
+  get #chunksEndOffset(): number {
     return this.#head.length + this.manifest.bytes;
   }
 
@@ -102,16 +102,20 @@ export class BackupFile implements AsyncDisposable {
   }
 
   async *#findTrailerDamage(hash: Hash): AsyncGenerator<BackupDamage> {
-    const rest = await readPart(this.#file, this.#end, paddingAfter(this.#end) + HASH_BYTES + 1);
+    const rest = await readPart(
+      this.#file,
+      this.#chunksEndOffset,
+      paddingAfter(this.#chunksEndOffset) + HASH_BYTES + 1,
+    );
     // Backups of version 0.2 have no padding before the hash.
-    const padding = rest.length === HASH_BYTES ? 0 : paddingAfter(this.#end);
+    const padding = rest.length === HASH_BYTES ? 0 : paddingAfter(this.#chunksEndOffset);
     const end = padding + HASH_BYTES;
     if (rest.length > end) {
-      yield { chunk: null, offset: this.#end + end, what: 'extra data at the end' };
+      yield { chunk: null, offset: this.#chunksEndOffset + end, what: 'extra data at the end' };
     }
     hash.update(rest.subarray(0, padding));
     if (!rest.subarray(padding, end).equals(hash.digest())) {
-      yield { chunk: null, offset: this.#end, what: 'the file checksum does not match' };
+      yield { chunk: null, offset: this.#chunksEndOffset, what: 'the file checksum does not match' };
     }
   }
 

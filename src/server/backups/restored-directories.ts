@@ -40,7 +40,7 @@ export interface RestoredCluster {
  * Fills one open, empty directory for each member. The caller closes the directories, and with them their logs. Rejects
  * with INVALID_ARGUMENT if the time of day or `bumpRevision` gives no usable revision.
  */
-export async function restoreInto(
+export async function restoreIntoDirectories(
   directories: readonly DataDirectory[],
   restore: RestoreOptions,
 ): Promise<RestoredCluster> {

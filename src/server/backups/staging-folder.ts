@@ -2,7 +2,7 @@
 import { mkdir, mkdtemp, readdir, rename, rm, rmdir } from 'node:fs/promises';
 import path from 'node:path';
 import { syncFolder } from '../../storage/disk/file-engine.ts';
-import { errorCodeOf } from '../../storage/directory/folder.ts';
+import { errorCodeOf } from '../../storage/directory/folder-inspection.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { deleteAtExit } from './delete-at-exit.ts';
 
@@ -37,17 +37,17 @@ export class StagingFolder implements AsyncDisposable {
    * Checks that each of `names` in the folder `output` is either missing or an empty folder. Rejects with
    * DATA_DIR_UNUSABLE otherwise.
    */
-  static async assertFree(output: string, names: readonly string[]): Promise<void> {
+  static async assertMissingOrEmpty(output: string, names: readonly string[]): Promise<void> {
     for (const name of names) {
       const target = path.join(output, name);
-      if (await isFree(target)) continue;
+      if (await isMissingOrEmpty(target)) continue;
       const hint = 'Nothing was overwritten. Choose another --output, or move the existing files.';
       throw new QuorateError('DATA_DIR_UNUSABLE', `${target} already exists`, { details: { hint } });
     }
   }
 
   async publish(names: readonly string[]): Promise<void> {
-    await StagingFolder.assertFree(this.#output, names);
+    await StagingFolder.assertMissingOrEmpty(this.#output, names);
     for (const name of names) {
       const target = path.join(this.#output, name);
       await rename(path.join(this.folder, name), target).catch(throwUnusable(target));
@@ -74,7 +74,7 @@ export class StagingFolder implements AsyncDisposable {
 }
 
 /** Returns true if the path does not exist or is an empty folder, such as a mounted volume. */
-async function isFree(target: string): Promise<boolean> {
+async function isMissingOrEmpty(target: string): Promise<boolean> {
   try {
     return (await readdir(target)).length === 0;
   } catch (error) {

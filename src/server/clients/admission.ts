@@ -10,21 +10,25 @@
  * connections. A connection below its share may send requests even when the limit is reached. So only a client that
  * sends too much is refused.
  */
-import type { Bytes } from '../../kv/contract/operation.ts';
+import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
-import { isSheddable, isRenewal, isKeepAlive } from '../../wire/operations/write-priority.ts';
+import { isSheddable, isRenewal, isRenewalOrSessionOpen } from '../../wire/operations/write-priority.ts';
 import type { CoreTuning } from '../config/core-tuning.ts';
-import type { ConnectionId } from '../loop/loop-io.ts';
+import type { ConnectionId } from '../loop/loop-types.ts';
 import type { ClientRequest, RequestTable, RequestSender } from '../requests/request-table.ts';
 
 /**
- * The maximum size of a small request. Small requests may exceed the memory limit for requests (`maxOpenRequestBytes`) by the
+ * The maximum size of a small request. Small requests may exceed the memory limit for requests (`maxOpenRequestBytes`)
+ * by the
  * fraction `SMALL_REQUEST_HEADROOM`, so that large requests cannot crowd them out.
  */
 const SMALL_BYTES = 4 * 1024;
 const SMALL_REQUEST_HEADROOM = 1 / 4;
-/** Extra memory, as a fraction of `maxOpenRequestBytes`, that is reserved for requests that keep a lease or session alive. */
+/**
+ * Extra memory, as a fraction of `maxOpenRequestBytes`, that is reserved for requests that keep a lease or session
+ * alive.
+ */
 const RENEWAL_HEADROOM = 1 / 16;
 /**
  * The maximum total size of the unanswered lease and session renewals on one connection. Renewals have priority, so
@@ -89,7 +93,7 @@ export class AdmissionControl {
   /** Returns why a write is refused, or null if it is accepted. */
   checkWrite(sender: RequestSender, operation: Bytes): string | null {
     return (
-      this.#checkCapacity(sender, operation.length, isKeepAlive(operation)) ??
+      this.#checkCapacity(sender, operation.length, isRenewalOrSessionOpen(operation)) ??
       (isRenewal(operation) ? this.#checkRenewalBytes(sender.connection, operation) : null) ??
       (isSheddable(operation) ? this.#checkOverload('write', sender) : null)
     );
@@ -143,7 +147,7 @@ export class AdmissionControl {
    * when the request times out, unless the cluster has no leader.
    */
   recordLatency(request: ClientRequest): void {
-    if (!isQueued(request)) return;
+    if (!isLatencySampled(request)) return;
     const { kind, receivedAt, deadline } = request;
     const timeoutMs = deadline - receivedAt;
     if (timeoutMs < MIN_SAMPLED_TIMEOUT_MS) return;
@@ -160,7 +164,7 @@ export class AdmissionControl {
  * Returns true if the request's latency is a measure of the node's load. Returns false for writes that have priority
  * and for reads that need no leader, because those requests bypass the queues.
  */
-function isQueued(request: ClientRequest): boolean {
+function isLatencySampled(request: ClientRequest): boolean {
   return request.kind === 'write' ? isSheddable(request.operation) : request.level === 'linearizable';
 }
 

@@ -19,7 +19,7 @@ import type { Principal, PrincipalWeights } from '../../kv/contract/principal.ts
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Cancel } from '../../transport/index.ts';
 import type { HostClock } from '../host/node-host.ts';
-import type { ResponseMemory } from '../loop/loop-io.ts';
+import type { ResponseMemory } from '../loop/loop-types.ts';
 import { type BudgetAccount, MemoryBudget } from '../scheduling/memory-budget.ts';
 
 /**
@@ -175,7 +175,7 @@ export class ClientMemory implements ResponseMemory {
    * Releases the memory that `reserve` has reserved. Call it at the end of an event-loop turn, after `setUsage` has
    * accounted for all responses of the turn.
    */
-  onFlushed(): void {
+  releasePendingResponses(): void {
     if (this.#pendingResponseBytes === 0) return;
     this.#pendingResponseBytes = 0;
     this.#notifyWaiters();

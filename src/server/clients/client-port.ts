@@ -12,7 +12,7 @@ import type { ErrorCode, QuorateError } from '../../wire/errors.ts';
 import type { InvalidRequest, ReceivedMessage } from '../../wire/messages/client-protocol.ts';
 import type { ClientMemory, Reservation } from './client-memory.ts';
 import type { HostClock } from '../host/node-host.ts';
-import type { ConnectionId, LoopEvent } from '../loop/loop-io.ts';
+import type { ConnectionId, LoopEvent } from '../loop/loop-types.ts';
 import { messageBytes } from './message-bytes.ts';
 import type { NodeLimits } from '../config/settings.ts';
 
@@ -106,7 +106,7 @@ export class ClientPort {
       send: (requests) => this.#receive(connection, client, requests),
       onUnsentBytesChanged: () => this.#onUnsentBytesChanged(connection, client),
       setBufferedRequestBytes: (bytes) => this.#memory.setRequestBytes(client.requestMemory, bytes),
-      close: () => this.#closed(connection, client),
+      close: () => this.#onClientClosed(connection, client),
     };
   }
 
@@ -125,7 +125,7 @@ export class ClientPort {
     this.#post({ type: 'clientMessages', connection, messages });
   }
 
-  #closed(connection: ConnectionId, client: PortClient): void {
+  #onClientClosed(connection: ConnectionId, client: PortClient): void {
     if (!this.#clients.delete(connection)) return;
     client.closing = true;
     if (client.info.protocol === 'http') this.#httpCount -= 1;
@@ -162,7 +162,7 @@ export class ClientPort {
       }
       this.#withResponses = new Set();
     }
-    this.#memory.onFlushed();
+    this.#memory.releasePendingResponses();
     if (this.#withNotifications.size > 0) this.#flushNotifications();
   }
 
@@ -209,7 +209,7 @@ export class ClientPort {
   }
 
   #onUnsentBytesChanged(connection: ConnectionId, client: PortClient): void {
-    this.#drained(connection, client);
+    this.#resumeIfDrained(connection, client);
     if (client.closing) return;
     this.#pauseIfSlow(connection, client);
     this.#memory.enforceLimit();
@@ -227,7 +227,7 @@ export class ClientPort {
     this.#memory.close(requestMemory);
   }
 
-  #drained(connection: ConnectionId, client: PortClient): void {
+  #resumeIfDrained(connection: ConnectionId, client: PortClient): void {
     if (!this.#clients.has(connection)) return;
     this.#memory.setUsage(client.responseMemory, client.adapter.unsentBytes);
     if (!client.paused || client.adapter.unsentBytes > BUFFERED_BYTES_PAUSE / 2) return;

@@ -3,7 +3,11 @@
  * numeric id here, and may stand for a WebSocket, an etcd client or a single HTTP request.
  */
 import type { Principal } from '../../kv/contract/principal.ts';
-import type { AnyQueryResult, Failure, OperationResponse } from '../../kv/contract/operation.ts';
+import type {
+  AnyQueryResult,
+  Failure,
+  OperationResponse,
+} from '../../kv/contract/operation-and-query-types.ts';
 import type { TextRange } from '../../kv/tables/key-text.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Millis, Term } from '../../raft/contract/types.ts';
@@ -25,8 +29,14 @@ import { bugFailure, toFailedMessage, type RequestFailure } from '../requests/cl
 import { respondToHello, notMemberRejection } from './handshake.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
 import type { MemberDirectory } from './member-directory.ts';
-import type { NodeIdentity, ConnectionId, LoopEvent, LoopPorts, NodeLoopOptions } from '../loop/loop-io.ts';
-import { messageBytes } from './message-bytes.ts';
+import type {
+  NodeIdentity,
+  ConnectionId,
+  LoopEvent,
+  LoopPorts,
+  NodeLoopOptions,
+} from '../loop/loop-types.ts';
+import { countResultRecords, messageBytes } from './message-bytes.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import { checkQuery, checkRequest, type RequestRejection } from '../authorization/request-checks.ts';
 import type { ReadPath } from '../reads/read-path.ts';
@@ -188,7 +198,7 @@ export class ClientConnections {
   #authorizeWatch(connection: ConnectionId, keys: TextRange): RequestRejection | null {
     const client = this.#clients.get(connection);
     if (client === undefined) return null;
-    const denial = this.#runCheck(
+    const denial = this.#runCheckCatchingBugs(
       () => this.#rightsOf(client.principal)?.check(requiredRightsForWatch(keys)) ?? null,
     );
     if (denial !== null) this.#audit?.recordRejection(client, 'watch', denial);
@@ -243,20 +253,20 @@ export class ClientConnections {
           client.isHandshakeDone = true;
           break;
         case 'write':
-          this.#write(client, message, leaderless, now);
+          this.#handleWrite(client, message, leaderless, now);
           break;
         case 'read':
-          this.#read(client, message, leaderless, now);
+          this.#handleRead(client, message, leaderless, now);
           break;
         case 'invalid':
-          if (!this.#ensureIdUnused(connection, message.id)) return;
+          if (!this.#closeUnlessIdUnused(connection, message.id)) return;
           this.#sendFailure(connection, message.id, message.code, message.message, 'not-applied');
           break;
         case 'cancel':
           if (!this.watches.cancel(connection, message.id)) this.#requests.cancel(connection, message.id);
           break;
         case 'watch':
-          if (!this.#ensureIdUnused(connection, message.id)) return;
+          if (!this.#closeUnlessIdUnused(connection, message.id)) return;
           this.watches.open(client, message, leaderless, now);
           break;
         case 'credit':
@@ -288,13 +298,13 @@ export class ClientConnections {
     this.#ports.closeClient(connection);
   }
 
-  #write(sender: ConnectedClient, message: WriteMessage, leaderless: string | null, now: Millis): void {
+  #handleWrite(sender: ConnectedClient, message: WriteMessage, leaderless: string | null, now: Millis): void {
     const { connection } = sender;
-    if (!this.#ensureIdUnused(connection, message.id)) return;
+    if (!this.#closeUnlessIdUnused(connection, message.id)) return;
     const full = this.#admission.checkWrite(sender, message.operation);
     if (full !== null) return this.#sendFailure(connection, message.id, 'OVERLOADED', full, 'not-applied');
     const rights = this.#rightsOf(sender.principal);
-    const rejection = this.#runCheck(() =>
+    const rejection = this.#runCheckCatchingBugs(() =>
       checkRequest(message, this.#limits, this.#ports.featureLevel(), rights),
     );
     if (rejection !== null)
@@ -308,34 +318,34 @@ export class ClientConnections {
     );
     if (this.#audit?.trackWrite(request, sender) === false)
       return this.#sendFailure(connection, message.id, 'OVERLOADED', AUDIT_BACKLOG_MESSAGE, 'not-applied');
-    this.#track(request);
+    this.#addOpenRequest(request);
     this.#writes.route(request);
   }
 
-  #read(sender: ConnectedClient, message: ReadMessage, leaderless: string | null, now: Millis): void {
+  #handleRead(sender: ConnectedClient, message: ReadMessage, leaderless: string | null, now: Millis): void {
     const { connection } = sender;
-    if (!this.#ensureIdUnused(connection, message.id)) return;
+    if (!this.#closeUnlessIdUnused(connection, message.id)) return;
     const request = toReadRequest(sender, message, now);
     const full = this.#admission.checkRead(sender, request.bytes);
     if (full !== null) return this.#sendFailure(connection, message.id, 'OVERLOADED', full, 'not-applied');
-    const rejection = this.#runCheck(() =>
+    const rejection = this.#runCheckCatchingBugs(() =>
       checkQuery(message.query, this.#limits, this.#rightsOf(sender.principal)),
     );
     if (rejection !== null) return this.#reject(sender, message.id, message.query.type, rejection);
     if (leaderless !== null && isLinearizable(message.level)) {
       return this.#sendFailure(connection, message.id, 'NO_QUORUM', leaderless, 'not-applied');
     }
-    this.#track(request);
+    this.#addOpenRequest(request);
     this.#reads.admit(request, now);
   }
 
-  #track(request: ClientRequest): void {
+  #addOpenRequest(request: ClientRequest): void {
     this.#requests.add(request);
     this.#deadlineTimer.runBy(this.#requests.nextScanAt);
   }
 
   /** Runs a check, which must change nothing. If the check throws, the request is refused. */
-  #runCheck(check: () => RequestRejection | null): RequestRejection | null {
+  #runCheckCatchingBugs(check: () => RequestRejection | null): RequestRejection | null {
     try {
       return check();
     } catch (error) {
@@ -357,7 +367,7 @@ export class ClientConnections {
     this.#sendFailure(sender.connection, id, code, message, 'not-applied', details);
   }
 
-  #ensureIdUnused(connection: ConnectionId, id: number): boolean {
+  #closeUnlessIdUnused(connection: ConnectionId, id: number): boolean {
     if (!this.#requests.has(connection, id) && !this.watches.has(connection, id)) return true;
     this.#closeWithError(connection, 'FRAME_INVALID', `request ${id} is already open`);
     return false;
@@ -373,7 +383,7 @@ export class ClientConnections {
       return 0;
     }
     if (!this.#settle(request)) return 0;
-    const result = this.#mayShow(request.principal, found) ? found : NO_LEASE;
+    const result = this.#maySeeLease(request.principal, found) ? found : NO_LEASE;
     if (result.type === 'failure') this.#meters.recordFailure(result.failure);
     this.#admission.recordLatency(request);
     const { connection, id } = request;
@@ -381,7 +391,7 @@ export class ClientConnections {
     const { revision } = this.#machine;
     const response = { type: 'readResponse', id, term, revision, level, ageMs, result } as const;
     this.#ports.sendToClient(connection, response);
-    return this.#reads.throttle.charge(request.principal, messageBytes(response), recordCount(result));
+    return this.#reads.throttle.charge(request.principal, messageBytes(response), countResultRecords(result));
   }
 
   /**
@@ -398,7 +408,7 @@ export class ClientConnections {
    * with all rights may see a lease, because the result lists its keys. The check runs after the read, because only the
    * read reveals the owner.
    */
-  #mayShow(principal: Principal, found: AnyQueryResult): boolean {
+  #maySeeLease(principal: Principal, found: AnyQueryResult): boolean {
     if (found.type !== 'leaseInspect' || found.lease === null) return true;
     return principal === found.lease.principal || this.#rightsOf(principal) === null;
   }
@@ -482,12 +492,4 @@ export class ClientConnections {
       if (client.isHandshakeDone) this.#ports.sendToClient(connection, message);
     }
   }
-}
-
-/**
- * Returns the number of records in the result of a get or scan, and 0 for other reads. The cost of other reads is
- * measured by the work that the state machine does for them.
- */
-function recordCount(result: AnyQueryResult): number {
-  return result.type === 'get' || result.type === 'scan' ? result.records.length : 0;
 }

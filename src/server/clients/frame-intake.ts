@@ -4,7 +4,7 @@
  * budget wait for a later turn, and their sockets are paused meanwhile.
  */
 import type { Principal } from '../../kv/contract/principal.ts';
-import { openClientFrame } from '../../wire/messages/client-codec.ts';
+import { createClientFrameDecoder } from '../../wire/messages/client-codec.ts';
 import type { ReceivedMessage } from '../../wire/messages/client-protocol.ts';
 import type { FrameLimits } from '../../wire/frames/frame.ts';
 import type { IncrementalFrameDecoder } from '../../wire/frames/incremental-decoder.ts';
@@ -40,7 +40,7 @@ export class FrameIntake {
   }
 
   receive(source: FrameSource, data: Uint8Array): void {
-    const opened = openClientFrame(data, this.#limits);
+    const opened = createClientFrameDecoder(data, this.#limits);
     if (!opened.ok) return this.#reject(source, opened.reason);
     const { principal } = source;
     const frame = opened.value;
@@ -52,8 +52,12 @@ export class FrameIntake {
       return source.setBacklogBytes(waiting.bytes);
     }
     const isBegun = this.#lane.mayRun(principal);
-    if (isBegun && (!this.#decode(source, frame, this.#lane.remainingUs(principal)) || frame.isDone)) return;
-    const run = (sliceUs: Micros): 'done' | 'more' => this.#continue(source, backlog, sliceUs);
+    if (
+      isBegun &&
+      (!this.#decodeAndDeliver(source, frame, this.#lane.remainingUs(principal)) || frame.isDone)
+    )
+      return;
+    const run = (sliceUs: Micros): 'done' | 'more' => this.#decodeBacklogSlice(source, backlog, sliceUs);
     const backlog: FrameBacklog = { principal, frames: [frame], bytes: frame.bytes, run };
     this.#backlogs.set(source, backlog);
     this.#lane.add(backlog, frame.bytes <= SMALL_BYTES && !isBegun ? 'urgent' : undefined);
@@ -73,9 +77,9 @@ export class FrameIntake {
     this.#lane.pauses.end();
   }
 
-  #continue(source: FrameSource, backlog: FrameBacklog, sliceUs: Micros): 'done' | 'more' {
+  #decodeBacklogSlice(source: FrameSource, backlog: FrameBacklog, sliceUs: Micros): 'done' | 'more' {
     const [frame] = backlog.frames;
-    if (frame === undefined || !this.#decode(source, frame, sliceUs)) {
+    if (frame === undefined || !this.#decodeAndDeliver(source, frame, sliceUs)) {
       source.setBacklogBytes(0);
       return 'done';
     }
@@ -88,7 +92,11 @@ export class FrameIntake {
   }
 
   /** Decodes and delivers messages of a frame for about `maxUs`. Returns false if the frame is invalid. */
-  #decode(source: FrameSource, frame: IncrementalFrameDecoder<ReceivedMessage>, maxUs: Micros): boolean {
+  #decodeAndDeliver(
+    source: FrameSource,
+    frame: IncrementalFrameDecoder<ReceivedMessage>,
+    maxUs: Micros,
+  ): boolean {
     const part = frame.take(maxUs);
     if (!part.ok) {
       this.#reject(source, part.reason);

@@ -2,11 +2,11 @@
 import type { ClientMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import type { ErrorCode, ErrorDetails } from '../../wire/errors.ts';
-import { nameOf } from '../../wire/names/member-id.ts';
-import { CLIENT_PROTOCOL, negotiate } from '../../wire/versions.ts';
+import { nodeNameOf } from '../../wire/names/member-id.ts';
+import { CLIENT_PROTOCOL, negotiateVersion } from '../../wire/versions.ts';
 import type { MemberDirectory } from './member-directory.ts';
 import type { NodeLimits } from '../config/settings.ts';
-import type { NodeIdentity } from '../loop/loop-io.ts';
+import type { NodeIdentity } from '../loop/loop-types.ts';
 
 type Hello = Extract<ClientMessage, { type: 'hello' }>;
 type Welcome = Extract<ServerMessage, { type: 'welcome' }>;
@@ -20,7 +20,7 @@ export function respondToHello(
   { clusterId, self }: NodeIdentity,
   limits: NodeLimits,
 ): Welcome | HelloRejection {
-  const protocol = negotiate(CLIENT_PROTOCOL, { min, max });
+  const protocol = negotiateVersion(CLIENT_PROTOCOL, { min, max });
   if (protocol === null) {
     const own = `${CLIENT_PROTOCOL.min} to ${CLIENT_PROTOCOL.max}`;
     return ['PROTOCOL_MISMATCH', `this node supports client protocol ${own}, the client ${min} to ${max}`];
@@ -35,7 +35,7 @@ export function respondToHello(
     type: 'welcome',
     protocol,
     clusterId,
-    nodeId: nameOf(self),
+    nodeId: nodeNameOf(self),
     topology: members.topology(),
     limits: { maxKeyBytes, maxValueBytes, maxRequestBytes, maxInFlight },
   };
@@ -43,6 +43,6 @@ export function respondToHello(
 
 /** Returns the error for all new clients of a node that is not a member of its cluster. */
 export function notMemberRejection(self: MemberId): HelloRejection {
-  const message = `${nameOf(self)} is not a member according to its log: it has just joined and is fetching its data, or it was removed`;
+  const message = `${nodeNameOf(self)} is not a member according to its log: it has just joined and is fetching its data, or it was removed`;
   return ['NO_QUORUM', message];
 }

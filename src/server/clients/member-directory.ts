@@ -3,9 +3,9 @@ import { membersOf } from '../../raft/members/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { LogIndex, MemberId } from '../../raft/contract/types.ts';
 import type { Topology } from '../../wire/messages/client-protocol.ts';
-import { nameOf } from '../../wire/names/member-id.ts';
+import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
-import type { NodeIdentity } from '../loop/loop-io.ts';
+import type { NodeIdentity } from '../loop/loop-types.ts';
 
 /** The members of the cluster and their client addresses, as far as this node knows them. */
 export class MemberDirectory {
@@ -62,7 +62,7 @@ export class MemberDirectory {
     const found = new Map<string, string>();
     for (const id of this.#members) {
       const client = this.#addresses.get(id) ?? '';
-      if (client !== '' || !found.has(nameOf(id))) found.set(nameOf(id), client);
+      if (client !== '' || !found.has(nodeNameOf(id))) found.set(nodeNameOf(id), client);
     }
     return found;
   }
@@ -71,7 +71,7 @@ export class MemberDirectory {
     const { leader } = this.#view;
     return {
       term: this.#view.term,
-      leader: leader === null ? null : nameOf(leader),
+      leader: leader === null ? null : nodeNameOf(leader),
       membersIndex: this.#index,
       members: [...this.#addressesByName()].map(([id, client]) => ({ id, client })),
     };

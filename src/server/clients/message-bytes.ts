@@ -1,7 +1,12 @@
 /** Estimates the size of a message to a client before it is encoded. */
-import type { MetadataResult, KvRecord, QueryResult } from '../../kv/contract/operation.ts';
-import { isQueryResult } from '../../kv/contract/query-kinds.ts';
-import { recordsIn } from '../../ops/responses.ts';
+import type {
+  MetadataResult,
+  KvRecord,
+  AnyQueryResult,
+  QueryResult,
+} from '../../kv/contract/operation-and-query-types.ts';
+import { isRecordQueryResult } from '../../kv/contract/query-kinds.ts';
+import { recordsIn } from '../../ops/response-records.ts';
 import type { ServerMessage } from '../../wire/messages/client-protocol.ts';
 
 /** The estimated encoded size of a message or record without keys and values: its framing, ids and numbers. */
@@ -9,7 +14,7 @@ const OVERHEAD_BYTES = 64;
 
 export function messageBytes(message: ServerMessage): number {
   if (message.type === 'events') return OVERHEAD_BYTES + message.events.length;
-  if (message.type === 'readResponse' && !isQueryResult(message.result))
+  if (message.type === 'readResponse' && !isRecordQueryResult(message.result))
     return metadataResultBytes(message.result);
   let bytes = OVERHEAD_BYTES;
   for (const record of recordsOf(message)) {
@@ -21,15 +26,15 @@ export function messageBytes(message: ServerMessage): number {
 function metadataResultBytes(result: MetadataResult): number {
   switch (result.type) {
     case 'leaseList':
-      return OVERHEAD_BYTES + principalBytes(result.leases);
+      return OVERHEAD_BYTES + metadataRowsBytes(result.leases);
     case 'sessionList':
-      return OVERHEAD_BYTES + principalBytes(result.sessions);
+      return OVERHEAD_BYTES + metadataRowsBytes(result.sessions);
     case 'leaseInspect':
       return result.keys.reduce((bytes, key) => bytes + key.length, 2 * OVERHEAD_BYTES);
     case 'fenceList':
       return result.fences.reduce(
         (bytes, { prefix, waitQueue }) => bytes + prefix.length + waitQueue.length,
-        OVERHEAD_BYTES + principalBytes(result.fences),
+        OVERHEAD_BYTES + metadataRowsBytes(result.fences),
       );
     case 'fenceVerify':
       return OVERHEAD_BYTES;
@@ -37,16 +42,24 @@ function metadataResultBytes(result: MetadataResult): number {
 }
 
 /** Estimates the size of a list of leases, sessions or fences: each row has a principal's name and some numbers. */
-function principalBytes(rows: readonly { readonly principal: string }[]): number {
+function metadataRowsBytes(rows: readonly { readonly principal: string }[]): number {
   return rows.reduce((bytes, { principal }) => bytes + OVERHEAD_BYTES + principal.length, 0);
 }
 
 function recordsOf(message: ServerMessage): readonly (KvRecord | null)[] {
   if (message.type === 'readResponse')
-    return isQueryResult(message.result) ? recordsOfResult(message.result) : [];
+    return isRecordQueryResult(message.result) ? recordsOfResult(message.result) : [];
   return message.type === 'writeResponse' ? recordsIn(message.response) : [];
 }
 
 function recordsOfResult(result: QueryResult): readonly (KvRecord | null)[] {
   return result.type === 'failure' ? [] : recordsIn(result);
+}
+
+/**
+ * Returns the number of records in the result of a get or scan, and 0 for other reads. The cost of other reads is
+ * measured by the work that the state machine does for them.
+ */
+export function countResultRecords(result: AnyQueryResult): number {
+  return result.type === 'get' || result.type === 'scan' ? result.records.length : 0;
 }

@@ -50,7 +50,7 @@ export class NoLeaderTimeout {
     if (rejection === null) return this.onLeadershipChanged(now);
     writes.failWithNoQuorum(rejection, now);
     reads.failWithNoQuorum((request) => clients.fail(request, 'NO_QUORUM', rejection, 'not-applied'));
-    const hasFailedAll = clients.watches.failBatch('NO_QUORUM', rejection);
+    const hasFailedAll = clients.watches.failSomeWatches('NO_QUORUM', rejection);
     if (!hasFailedAll) this.#timer.runBy(now);
     else if (clients.openRequests > 0) this.#timer.runBy(now + RECHECK_MS);
   }

@@ -1,11 +1,11 @@
 /** Sends the results or errors of reads to clients. */
-import type { AnyQueryResult } from '../../kv/contract/operation.ts';
+import type { AnyQueryResult } from '../../kv/contract/operation-and-query-types.ts';
 import type { Resumable } from '../../kv/entry/unfinished-entry.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Raft } from '../../raft/raft.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { ClientConnections } from './connections.ts';
-import type { NodeLoopOptions } from '../loop/loop-io.ts';
+import type { NodeLoopOptions } from '../loop/loop-types.ts';
 import type { ReadResponses } from '../reads/state-reads.ts';
 
 /** The result of a read that has already failed. The client never gets it, because a request is answered once. */
@@ -32,7 +32,7 @@ export function createReadResponses(
       } catch (error) {
         return fail(error);
       }
-      if ('next' in work) return guardSteps(work, () => tap?.read(level, ageMs), fail);
+      if ('next' in work) return catchGeneratorErrors(work, () => tap?.read(level, ageMs), fail);
       tap?.read(level, ageMs);
       return work;
     },
@@ -46,7 +46,7 @@ export function createReadResponses(
   };
 }
 
-function* guardSteps<T>(
+function* catchGeneratorErrors<T>(
   work: Generator<unknown, T>,
   onStart: () => void,
   fail: (error: unknown) => T,

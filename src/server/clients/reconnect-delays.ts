@@ -20,14 +20,14 @@ export class ReconnectDelays {
    * Returns the error for a new client. `recovering` is its message if the node has lost its data, and null if the node
    * is merely starting.
    */
-  rejection(recovering: string | null, waitingFor: string, now: Millis): QuorateError {
-    const details = { retryAfterMs: this.#next(now) };
+  notServingError(recovering: string | null, waitingFor: string, now: Millis): QuorateError {
+    const details = { retryAfterMs: this.#nextDelayMs(now) };
     if (recovering !== null) return new QuorateError('RECOVERING', recovering, { details });
     return new QuorateError('NO_QUORUM', `this node does not serve yet: ${waitingFor}`, { details });
   }
 
   /** Returns how many milliseconds the next client should wait. */
-  #next(now: Millis): Millis {
+  #nextDelayMs(now: Millis): Millis {
     this.#last = Math.min(Math.max(this.#last, now) + GAP_MS, now + MAX_WAIT_MS);
     return Math.ceil(this.#last - now);
   }

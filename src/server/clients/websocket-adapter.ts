@@ -139,11 +139,11 @@ function encodeFrame(messages: readonly ServerMessage[]): Uint8Array {
   try {
     return encodeServerMessages(messages);
   } catch {
-    return encodeServerMessages(messages.map(toEncodable));
+    return encodeServerMessages(messages.map(replaceIfUnencodable));
   }
 }
 
-function toEncodable(response: ServerMessage): ServerMessage {
+function replaceIfUnencodable(response: ServerMessage): ServerMessage {
   if (response.type !== 'readResponse' && response.type !== 'writeResponse') return response;
   try {
     encodeServerMessages([response]);

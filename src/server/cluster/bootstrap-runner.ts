@@ -4,12 +4,17 @@
  */
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Clock, PeerLinks } from '../../transport/index.ts';
-import type { Genesis, InitObjection, PeerHello, PeerMessage } from '../../wire/messages/peer-protocol.ts';
-import { bootstrapStep, knownMemberOf, NOT_STARTED, disconnectedVoters } from './bootstrap.ts';
+import type {
+  Genesis,
+  ClusterInitObjection,
+  PeerHello,
+  PeerMessage,
+} from '../../wire/messages/peer-protocol.ts';
+import { bootstrapStep, existingClusterMemberOf, NOT_STARTED, disconnectedVoters } from './bootstrap.ts';
 import type { BootstrapState, BootstrapAction, BootstrapInput, BootstrapSelf } from './bootstrap.ts';
 
 /** Why an attempt of `init` has not founded a cluster. `isFinal` is false if waiting may help. */
-export interface InitObstacle {
+export interface InitFailureReason {
   readonly isFinal: boolean;
   readonly message: string;
 }
@@ -46,7 +51,7 @@ export class BootstrapRunner {
   readonly #startedAt: Millis;
   #state: BootstrapState = NOT_STARTED;
   /** The latest objection to the running `init`. */
-  #obstacle: InitObstacle | null = null;
+  #obstacle: InitFailureReason | null = null;
 
   constructor({ self, links, newClusterId, clock, effects }: BootstrapRunnerParts) {
     this.#clock = clock;
@@ -60,7 +65,7 @@ export class BootstrapRunner {
   /** A status message that says what this node is waiting for before it can serve. */
   get waitingFor(): string {
     if (this.#state.phase !== 'fresh') return 'opening the log';
-    const member = knownMemberOf(this.#state);
+    const member = existingClusterMemberOf(this.#state);
     if (member !== null)
       return `this node is empty and asks to join the existing cluster of ${member}; do not run quorate init`;
     const missing = disconnectedVoters(this.#self, this.#state);
@@ -71,7 +76,7 @@ export class BootstrapRunner {
 
   /** True while this node is empty and has heard of no cluster. */
   get awaitsInit(): boolean {
-    return this.#state.phase === 'fresh' && knownMemberOf(this.#state) === null;
+    return this.#state.phase === 'fresh' && existingClusterMemberOf(this.#state) === null;
   }
 
   get #uptimeMs(): Millis {
@@ -104,12 +109,12 @@ export class BootstrapRunner {
   }
 
   /** Records that `member` belongs to an existing cluster, or did. This process then objects to every `init`. */
-  clusterExists(member: string): void {
+  recordExistingCluster(member: string): void {
     this.#step({ type: 'clusterExists', member });
   }
 
   /** Makes one attempt to found a cluster. Returns the latest objection, which may be one to an earlier attempt. */
-  attemptInit(minUptimeMs: Millis): InitObstacle | null {
+  attemptInit(minUptimeMs: Millis): InitFailureReason | null {
     this.#step({ type: 'init', minUptimeMs, uptimeMs: this.#uptimeMs });
     return this.isFresh ? this.#obstacle : null;
   }
@@ -126,7 +131,7 @@ export class BootstrapRunner {
     this.#links.flush();
   }
 
-  #obstacleOf(by: string, { reason, nodes }: InitObjection): InitObstacle {
+  #explainObjection(by: string, { reason, nodes }: ClusterInitObjection): InitFailureReason {
     const named = nodes.join(', ');
     switch (reason) {
       case 'cluster': {
@@ -170,7 +175,7 @@ export class BootstrapRunner {
         this.#links.send(action.peer, action.message);
         break;
       case 'objected':
-        this.#obstacle = this.#obstacleOf(action.by, action.objection);
+        this.#obstacle = this.#explainObjection(action.by, action.objection);
         break;
       case 'founded':
         this.#effects.founded(action.genesis);

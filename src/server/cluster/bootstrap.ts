@@ -31,9 +31,9 @@
 import type { ErrorCode } from '../../wire/errors.ts';
 import type {
   Genesis,
-  GenesisVoter,
-  InitMessage,
-  InitObjection,
+  FoundingVoter,
+  ClusterInitMessage,
+  ClusterInitObjection,
   PeerHello,
 } from '../../wire/messages/peer-protocol.ts';
 
@@ -87,7 +87,7 @@ export type BootstrapInput =
   | {
       readonly type: 'initMessage';
       readonly from: string;
-      readonly message: InitMessage;
+      readonly message: ClusterInitMessage;
       readonly uptimeMs: number;
     }
   | { readonly type: 'genesis'; readonly from: string; readonly genesis: Genesis }
@@ -104,9 +104,9 @@ export type BootstrapAction =
   /** Write `genesis` to the identity file in the data directory, then send the event `stored`. */
   | { readonly type: 'store'; readonly genesis: Genesis }
   | { readonly type: 'send'; readonly peer: string; readonly genesis: Genesis }
-  | { readonly type: 'sendInit'; readonly peer: string; readonly message: InitMessage }
+  | { readonly type: 'sendInit'; readonly peer: string; readonly message: ClusterInitMessage }
   /** Reports that an attempt of `init` has failed, because the node `by` objects. It may be this node. */
-  | { readonly type: 'objected'; readonly by: string; readonly objection: InitObjection }
+  | { readonly type: 'objected'; readonly by: string; readonly objection: ClusterInitObjection }
   /** The genesis record (cluster id and first voters) is on disk: the node must open its log and may begin to vote. */
   | { readonly type: 'founded'; readonly genesis: Genesis }
   /** Reports that a genesis record (cluster id and first voters) from a peer was refused. The state is unchanged. */
@@ -150,16 +150,16 @@ export function bootstrapStep(
     case 'linkDown': {
       const linked = new Map(state.linked);
       linked.delete(input.peer);
-      return { state: withoutPoll({ ...state, linked }), actions: [] };
+      return { state: cancelInitPoll({ ...state, linked }), actions: [] };
     }
     case 'clusterExists':
       if (state.phase !== 'fresh') return { state, actions: [] };
       return { state: { ...state, knownMember: input.member }, actions: [] };
     case 'init':
       if (state.phase !== 'fresh') return { state, actions: [] };
-      return beginPoll(self, state, input, newClusterId);
+      return beginInitPoll(self, state, input, newClusterId);
     case 'initAbandoned':
-      return { state: withoutPoll(state), actions: [] };
+      return { state: cancelInitPoll(state), actions: [] };
     case 'initMessage':
       return onInitMessage(self, state, input, newClusterId);
     case 'genesis':
@@ -175,18 +175,18 @@ function onLinkUp(state: BootstrapState, hello: BootstrapPeer): BootstrapStep {
   return { state: { ...state, linked }, actions };
 }
 
-function withoutPoll(state: BootstrapState): BootstrapState {
+function cancelInitPoll(state: BootstrapState): BootstrapState {
   return state.phase === 'fresh' ? { ...state, awaited: [] } : state;
 }
 
 /** Returns why this node does not agree to a new cluster now, or null if it agrees. */
-function objectionOf(
+function initObjectionOf(
   self: BootstrapSelf,
   state: BootstrapState,
   missingUptimeMs: number,
-): InitObjection | null {
+): ClusterInitObjection | null {
   if (state.phase !== 'fresh') return { reason: 'cluster', nodes: [self.nodeId] };
-  const member = knownMemberOf(state);
+  const member = existingClusterMemberOf(state);
   if (member !== null) return { reason: 'cluster', nodes: [member] };
   const unlinked = disconnectedVoters(self, state);
   if (unlinked.length > 0) return { reason: 'unlinked', nodes: unlinked };
@@ -194,7 +194,7 @@ function objectionOf(
 }
 
 /** Returns a node that is, or was, a member of an existing cluster; null if this node has heard of none. */
-export function knownMemberOf({ knownMember, linked }: FreshState): string | null {
+export function existingClusterMemberOf({ knownMember, linked }: FreshState): string | null {
   return knownMember ?? [...linked.values()].find(({ clusterId }) => clusterId !== null)?.nodeId ?? null;
 }
 
@@ -203,17 +203,17 @@ export function disconnectedVoters(self: BootstrapSelf, { linked }: ConnectedPee
   return self.voters.filter((id) => id !== self.nodeId && !linked.has(id));
 }
 
-function failAttempt(state: BootstrapState, by: string, objection: InitObjection): BootstrapStep {
-  return { state: withoutPoll(state), actions: [{ type: 'objected', by, objection }] };
+function failAttempt(state: BootstrapState, by: string, objection: ClusterInitObjection): BootstrapStep {
+  return { state: cancelInitPoll(state), actions: [{ type: 'objected', by, objection }] };
 }
 
-function beginPoll(
+function beginInitPoll(
   self: BootstrapSelf,
   state: FreshState,
   { minUptimeMs, uptimeMs }: Extract<BootstrapInput, { type: 'init' }>,
   newClusterId: string,
 ): BootstrapStep {
-  const objection = objectionOf(self, state, minUptimeMs - uptimeMs);
+  const objection = initObjectionOf(self, state, minUptimeMs - uptimeMs);
   if (objection !== null) return failAttempt(state, self.nodeId, objection);
   // A running poll is not replaced: with a long round trip, no poll would ever be complete.
   if (state.awaited.length > 0) return { state, actions: [] };
@@ -234,7 +234,7 @@ function onInitMessage(
 ): BootstrapStep {
   switch (message.type) {
     case 'initPoll': {
-      const objection = objectionOf(self, state, message.minUptimeMs - uptimeMs);
+      const objection = initObjectionOf(self, state, message.minUptimeMs - uptimeMs);
       const response = { type: 'initResponse', round: message.round, objection } as const;
       return { state, actions: [{ type: 'sendInit', peer: from, message: response }] };
     }
@@ -253,16 +253,16 @@ function onInitMessage(
 
 /** Ends a poll in which no other node has objected. This node may have heard of a cluster since the poll began. */
 function onAllAgreed(self: BootstrapSelf, state: FreshState, newClusterId: string): BootstrapStep {
-  const objection = objectionOf(self, state, 0);
+  const objection = initObjectionOf(self, state, 0);
   if (objection !== null) return failAttempt(state, self.nodeId, objection);
-  const voters = directoriesOf(self, state);
+  const voters = connectedGenesisVoters(self, state);
   const [founder = self.nodeId] = self.voters;
   if (founder === self.nodeId) return foundCluster(self, state, voters, newClusterId);
   return { state, actions: [{ type: 'sendInit', peer: founder, message: { type: 'initAgreed', voters } }] };
 }
 
 /** Returns the data directories of this node and of the connected voters. */
-function directoriesOf(self: BootstrapSelf, { linked }: ConnectedPeers): readonly GenesisVoter[] {
+function connectedGenesisVoters(self: BootstrapSelf, { linked }: ConnectedPeers): readonly FoundingVoter[] {
   return self.voters.flatMap((id) => {
     const node = id === self.nodeId ? self : linked.get(id);
     return node === undefined ? [] : [{ id, incarnation: node.incarnation }];
@@ -276,12 +276,12 @@ function directoriesOf(self: BootstrapSelf, { linked }: ConnectedPeers): readonl
 function foundCluster(
   self: BootstrapSelf,
   state: BootstrapState,
-  polled: readonly GenesisVoter[],
+  polled: readonly FoundingVoter[],
   newClusterId: string,
 ): BootstrapStep {
-  const voters = directoriesOf(self, state);
+  const voters = connectedGenesisVoters(self, state);
   const arePolled = voters.every(({ incarnation }, index) => incarnation === polled[index]?.incarnation);
-  const mayFound = self.voters[0] === self.nodeId && arePolled && objectionOf(self, state, 0) === null;
+  const mayFound = self.voters[0] === self.nodeId && arePolled && initObjectionOf(self, state, 0) === null;
   return mayFound
     ? storeGenesis(state, { clusterId: newClusterId, clusterName: self.clusterName, voters })
     : { state, actions: [] };

@@ -17,7 +17,7 @@ import { assertFeatureLevel } from '../../storage/index.ts';
 import type { KnownMembers, PeerEndpoint, PeerLinks } from '../../transport/index.ts';
 import { formatEndpoint, parseEndpoint } from '../../wire/names/endpoints.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
-import { incarnationOf, memberId, nameOf } from '../../wire/names/member-id.ts';
+import { incarnationOf, memberId, nodeNameOf } from '../../wire/names/member-id.ts';
 import type { Genesis, PeerMessage, JoinRequest } from '../../wire/messages/peer-protocol.ts';
 import {
   INITIAL_FEATURE_LEVEL,
@@ -29,7 +29,7 @@ import { genesisMembership } from './genesis-members.ts';
 import type { NodeDirectory } from '../host/node-host.ts';
 import type { RunningCore } from '../loop/running-core.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
-import { address as addressKind, isName, MAX_MEMBERS } from '../config/kinds.ts';
+import { address as addressKind, isName, MAX_MEMBERS } from '../config/setting-kinds.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import {
   planJoin,
@@ -40,7 +40,7 @@ import {
   planLevelUpgrade,
   planAddressChange,
   type MembershipContext,
-} from './changes.ts';
+} from './membership-plans.ts';
 import type { SupportedLevels } from './supported-levels.ts';
 import { MovedMembers } from './moved-members.ts';
 
@@ -111,7 +111,7 @@ export class ClusterMembers {
   }
 
   /** The newest committed membership; null while this node is not a member of a cluster. */
-  get #committed(): MembershipAt | null {
+  get #committedMembership(): MembershipAt | null {
     if (this.#latestCommitted !== null) return this.#latestCommitted;
     this.#founders ??= this.#genesis === null ? null : genesisMembership(this.#genesis);
     return this.#founders;
@@ -119,7 +119,7 @@ export class ClusterMembers {
 
   /** The voters of the newest committed membership. */
   get voters(): readonly MemberId[] {
-    const committed = this.#committed;
+    const committed = this.#committedMembership;
     return committed === null ? [] : votersOf(committed.membership);
   }
 
@@ -128,7 +128,7 @@ export class ClusterMembers {
    * because a new leader could still discard an uncommitted one.
    */
   get level(): number {
-    return this.#committed?.membership.level ?? INITIAL_FEATURE_LEVEL;
+    return this.#committedMembership?.membership.level ?? INITIAL_FEATURE_LEVEL;
   }
 
   /**
@@ -137,7 +137,7 @@ export class ClusterMembers {
    */
   onMembershipChanged({ membership, index, isCommitted }: EffectiveMembership, links: MemberLinks): void {
     assertFeatureLevel(membership, this.#effects.levels, `cluster "${this.#settings.clusterName}"`);
-    const isNew = index > (this.#committed?.index ?? 0);
+    const isNew = index > (this.#committedMembership?.index ?? 0);
     this.#uncommitted = isNew && !isCommitted ? { membership, index } : null;
     if (isNew && isCommitted) this.#latestCommitted = { membership, index };
     this.#updateLinks(links);
@@ -155,8 +155,8 @@ export class ClusterMembers {
    * newer than this node's committed membership. An uncommitted membership is dropped unless its index is higher than
    * `latest`'s.
    */
-  async adopt(latest: MembershipAt, links: MemberLinks): Promise<void> {
-    if (latest.index <= (this.#committed?.index ?? 0)) return;
+  async adoptMembership(latest: MembershipAt, links: MemberLinks): Promise<void> {
+    if (latest.index <= (this.#committedMembership?.index ?? 0)) return;
     this.#latestCommitted = latest;
     if (this.#uncommitted !== null && this.#uncommitted.index <= latest.index) this.#uncommitted = null;
     this.#updateLinks(links);
@@ -173,17 +173,17 @@ export class ClusterMembers {
    * belongs to no cluster.
    */
   get known(): KnownMembers | null {
-    if (this.#committed === null) return null;
+    if (this.#committedMembership === null) return null;
     const members = new Map<string, string[]>();
     for (const id of new Set(this.#memberships.flatMap(membersOf)))
-      members.set(nameOf(id), [...(members.get(nameOf(id)) ?? []), incarnationOf(id)]);
+      members.set(nodeNameOf(id), [...(members.get(nodeNameOf(id)) ?? []), incarnationOf(id)]);
     const peers = [...members.keys()].flatMap((name) => this.#addressesOf(name));
     return { peers, members, level: this.level };
   }
 
   /** The uncommitted membership, if there is one, followed by the committed membership. */
   get #memberships(): readonly Membership[] {
-    return [this.#uncommitted, this.#committed].flatMap((each) => each?.membership ?? []);
+    return [this.#uncommitted, this.#committedMembership].flatMap((each) => each?.membership ?? []);
   }
 
   /**
@@ -194,7 +194,7 @@ export class ClusterMembers {
     const { replaces } = this.#directory.identity;
     const names = new Set([
       ...peers.map(({ id }) => id),
-      ...(replaces?.roster ?? []).map(({ id }) => nameOf(id)),
+      ...(replaces?.roster ?? []).map(({ id }) => nodeNameOf(id)),
       ...(this.known?.peers ?? []).map(({ id }) => id),
       ...this.#greeters.keys(),
     ]);
@@ -205,7 +205,13 @@ export class ClusterMembers {
    * Handles the join request of another node while this node is empty. Returns true if the sender belongs to a cluster
    * with this node's cluster name, or did. If it is a member, this node sends it join requests from now on.
    */
-  recordGreeting({ clusterName, clusterId, nodeId, address, memberSince }: JoinRequest): boolean {
+  recordJoinRequestWhileEmpty({
+    clusterName,
+    clusterId,
+    nodeId,
+    address,
+    memberSince,
+  }: JoinRequest): boolean {
     const isValid = clusterName === this.#settings.clusterName && isName(nodeId) && isAddress(address);
     if (this.#genesis !== null || clusterId === null || !isValid) return false;
     // The number of addresses is limited, because any process that reaches the peer port can send a greeting.
@@ -218,7 +224,7 @@ export class ClusterMembers {
    * Returns true if the change has begun, or false if nothing has to change. Throws the errors of `planMemberChange`.
    */
   change(change: MemberChange, core: MembershipCore): boolean {
-    const membership = planMemberChange(change, this.#context(core));
+    const membership = planMemberChange(change, this.#membershipContext(core));
     if (membership === null) return false;
     core.post({ type: 'reconfigure', membership });
     return true;
@@ -229,10 +235,10 @@ export class ClusterMembers {
    * higher one.
    */
   raiseLevel(core: MembershipCore | null, supported: SupportedLevels): void {
-    if (isLeading(core)) proposeMembership(core, planLevelUpgrade(this.#context(core), supported));
+    if (isLeading(core)) proposeMembership(core, planLevelUpgrade(this.#membershipContext(core), supported));
   }
 
-  #context(core: MembershipCore): MembershipContext {
+  #membershipContext(core: MembershipCore): MembershipContext {
     const status = core.raft.status();
     const members = membersOf(status.membership);
     return {
@@ -248,7 +254,7 @@ export class ClusterMembers {
    * same name (the node is rejoining with a new data directory), the former one is listed until it is finally replaced.
    */
   list(raft: Pick<Raft, 'status' | 'membershipAt'> | null): MemberList {
-    const latest = this.#committed;
+    const latest = this.#committedMembership;
     if (latest === null) return configuredMembers(this.#settings);
     // The core reports only the last membership of its log. An earlier one may have been committed without a report.
     const committed = raft?.status().committed ?? 0;
@@ -256,7 +262,12 @@ export class ClusterMembers {
       raft !== null && committed > latest.index ? raft.membershipAt(committed).membership : latest.membership;
     const found = new Map<string, MemberInfo>();
     for (const id of [...membership.learners, ...membership.voters, ...membership.outgoing]) {
-      const facts = { id: nameOf(id), member: id, peer: this.#addressOf(id), role: roleOf(id, membership) };
+      const facts = {
+        id: nodeNameOf(id),
+        member: id,
+        peer: this.#addressOf(id),
+        role: roleOf(id, membership),
+      };
       found.set(facts.id, facts);
     }
     const members = [...found.values()].toSorted((one, other) => (one.id < other.id ? -1 : 1));
@@ -289,7 +300,7 @@ export class ClusterMembers {
     const { nodeId, incarnation, address } = request;
     proposeMembership(
       core,
-      planAddressChange({ id: memberId(nodeId, incarnation), address }, this.#context(core)),
+      planAddressChange({ id: memberId(nodeId, incarnation), address }, this.#membershipContext(core)),
     );
   }
 
@@ -297,7 +308,7 @@ export class ClusterMembers {
    * Returns the join requests of members that have moved: this node has reached them at a new address, but the log
    * still has their old address.
    */
-  confirmedMoves(reachedAt: (name: string) => string | null): readonly JoinRequest[] {
+  movedMemberJoinRequests(reachedAt: (name: string) => string | null): readonly JoinRequest[] {
     return this.#moved.confirmed(reachedAt, (id) => this.#addressOf(id));
   }
 
@@ -306,7 +317,7 @@ export class ClusterMembers {
     const { clusterName: own, id: self } = this.#settings;
     if (clusterName !== own)
       return reject('WRONG_CLUSTER', `${self} belongs to cluster "${own}"; use that name`);
-    const [genesis, committed] = [this.#genesis, this.#committed];
+    const [genesis, committed] = [this.#genesis, this.#committedMembership];
     if (genesis === null || committed === null)
       return reject(
         'NOT_FOUNDED',
@@ -323,7 +334,7 @@ export class ClusterMembers {
         `cluster "${own}" has feature level ${releaseOfLevel(this.level)}, which ${name} does not support; run ${needed} there`,
       );
     const id = memberId(name, incarnation);
-    const present = membersOf(committed.membership).filter((each) => nameOf(each) === name);
+    const present = membersOf(committed.membership).filter((each) => nodeNameOf(each) === name);
     if (present.includes(id)) return { type: 'admitted', genesis, ...committed };
     if (core !== null && present.some((each) => core.loop.view.linkIdOf(each) !== null))
       return reject(
@@ -338,7 +349,7 @@ export class ClusterMembers {
     if (!isLeading(core))
       return isKnown ? this.#referToLeader(core) : reject('WRONG_NODE', notAMemberMessage(name));
     const replaces = request.replaces === null ? null : memberId(name, request.replaces);
-    const next = planJoin({ id, address, replaces }, this.#context(core));
+    const next = planJoin({ id, address, replaces }, this.#membershipContext(core));
     if (typeof next === 'string') return reject('WRONG_NODE', next);
     proposeMembership(core, next);
     return reject('WRONG_NODE', `${name} is being added`);
@@ -346,14 +357,14 @@ export class ClusterMembers {
 
   #referToLeader(core: MembershipCore | null): PeerMessage {
     const leader = core?.raft.status().leader ?? null;
-    if (leader !== null) return reject('NO_QUORUM', `only the leader ${nameOf(leader)} can add nodes`);
+    if (leader !== null) return reject('NO_QUORUM', `only the leader ${nodeNameOf(leader)} can add nodes`);
     const { id: self, dataDir, clusterName } = this.#settings;
     const peers = this.list(null)
       .members.map(({ id, peer }) => `${id}=${peer}`)
       .join();
     return reject(
       'UNAVAILABLE',
-      `${self} has data but no leader: a majority of ${this.voters.map(nameOf).join(', ')} has to run with its former data. ` +
+      `${self} has data but no leader: a majority of ${this.voters.map(nodeNameOf).join(', ')} has to run with its former data. ` +
         `If that data is lost, make a new cluster from what is left: from the node with the highest revision in quorate status. ` +
         `If that is ${self}: stop all nodes, and run on ${self}: ` +
         `quorate snapshot save rescued.snapshot --data ${dataDir} && quorate snapshot restore rescued.snapshot --peers ${peers} ` +
@@ -367,7 +378,9 @@ export class ClusterMembers {
    * After the node has moved, some of these addresses are outdated.
    */
   #addressesOf(name: string): readonly PeerEndpoint[] {
-    const records = this.#records.filter(({ id }) => nameOf(id) === name).map(({ address }) => address);
+    const records = this.#memberRecords
+      .filter(({ id }) => nodeNameOf(id) === name)
+      .map(({ address }) => address);
     const settings = this.#settings.peers
       .filter(({ id }) => id === name)
       .map(({ address }) => formatEndpoint(address));
@@ -381,16 +394,16 @@ export class ClusterMembers {
     return [...found].map((address) => ({ id: name, address: parseEndpoint(address) }));
   }
 
-  get #records(): readonly MemberRecord[] {
+  get #memberRecords(): readonly MemberRecord[] {
     const { replaces } = this.#directory.identity;
     return [...this.#memberships.flatMap(({ roster }) => roster ?? []), ...(replaces?.roster ?? [])];
   }
 
   /** Returns a member's peer address from the roster, or else from the settings; '' if the address is unknown. */
   #addressOf(id: MemberId): string {
-    const record = this.#records.find((each) => each.id === id);
+    const record = this.#memberRecords.find((each) => each.id === id);
     if (record !== undefined) return record.address;
-    const settings = this.#settings.peers.find((each) => each.id === nameOf(id));
+    const settings = this.#settings.peers.find((each) => each.id === nodeNameOf(id));
     return settings === undefined ? '' : formatEndpoint(settings.address);
   }
 }
@@ -423,7 +436,7 @@ export function configuredMembers({ peers }: NodeSettings): MemberList {
 /** A joint membership is half of a change: the new voters still count as learners, and the former ones as voters. */
 function roleOf(id: MemberId, { voters, outgoing }: Membership): MemberInfo['role'] {
   if (!(outgoing.length === 0 ? voters : outgoing).includes(id)) return 'learner';
-  return voters.some((voter) => nameOf(voter) === nameOf(id)) ? 'voter' : 'leaving';
+  return voters.some((voter) => nodeNameOf(voter) === nodeNameOf(id)) ? 'voter' : 'leaving';
 }
 
 function reject(code: ErrorCode, message: string): PeerMessage {

@@ -13,7 +13,7 @@
  * Each proof holds whenever the two outlines were made, so an outdated outline never causes a false alarm.
  */
 import type { LogIndex, LogOutline, MemberId, TermRun } from '../../raft/contract/types.ts';
-import { nameOf } from '../../wire/names/member-id.ts';
+import { nodeNameOf } from '../../wire/names/member-id.ts';
 
 /**
  * Returns the first index at which the two logs differ, if that is proof of a fork. Otherwise returns null, also if the
@@ -24,10 +24,12 @@ export function findForkPoint(one: LogOutline, other: LogOutline): LogIndex | nu
   const twoLeadersAt = firstTermWithTwoLeaders(one, other);
   if (twoLeadersAt !== null) return Math.min(twoLeadersAt, differing ?? twoLeadersAt);
   if (differing === null) return null;
-  return lacksCommitted(one, other, differing) || lacksCommitted(other, one, differing) ? differing : null;
+  return lacksCommittedEntry(one, other, differing) || lacksCommittedEntry(other, one, differing)
+    ? differing
+    : null;
 }
 
-function lacksCommitted(log: LogOutline, other: LogOutline, differing: LogIndex): boolean {
+function lacksCommittedEntry(log: LogOutline, other: LogOutline, differing: LogIndex): boolean {
   if (differing > other.committed) return false;
   return differing <= log.committed || (log.terms.at(-1)?.term ?? 0) >= other.term;
 }
@@ -60,7 +62,7 @@ function firstTermWithTwoLeaders(one: LogOutline, other: LogOutline): LogIndex |
 }
 
 /** Whether both runs were written by the same leader. Logs that end with such runs cannot have forked. */
-export function isSameRun(one: TermRun, other: TermRun | undefined): boolean {
+export function isSameTermRun(one: TermRun, other: TermRun | undefined): boolean {
   return one.term === other?.term && one.id === other.id;
 }
 
@@ -78,11 +80,16 @@ export function isSameRun(one: TermRun, other: TermRun | undefined): boolean {
  *
  * `isLasting` says that the fork has been known for longer than a node believes in a leader that is gone.
  */
-export function mustStop(own: LogOutline, other: LogOutline, index: LogIndex, isLasting: boolean): boolean {
+export function mustStopAfterFork(
+  own: LogOutline,
+  other: LogOutline,
+  index: LogIndex,
+  isLasting: boolean,
+): boolean {
   const hasChanged = ({ votersIndex }: LogOutline): boolean => votersIndex >= index;
   if (hasChanged(own) !== hasChanged(other)) {
     const isAlone = (hasChanged(own) ? other : own).voters.length === 1;
-    if (isAlone || canBothLead(own.voters, other.voters)) return hasChanged(other);
+    if (isAlone || haveDisjointMajorities(own.voters, other.voters)) return hasChanged(other);
   }
   if (!own.hasLeader || !other.hasLeader) return other.hasLeader;
   if (own.voters.length !== other.voters.length) return own.voters.length < other.voters.length;
@@ -94,8 +101,8 @@ export function mustStop(own: LogOutline, other: LogOutline, index: LogIndex, is
  * Whether a majority of one list of voters can have no node in common with a majority of the other. A node whose disk
  * was replaced has a new member id, but is still one node.
  */
-function canBothLead(one: readonly MemberId[], other: readonly MemberId[]): boolean {
-  return majorityOf(one) + majorityOf(other) <= new Set([...one, ...other].map(nameOf)).size;
+function haveDisjointMajorities(one: readonly MemberId[], other: readonly MemberId[]): boolean {
+  return majorityOf(one) + majorityOf(other) <= new Set([...one, ...other].map(nodeNameOf)).size;
 }
 
 function majorityOf({ length }: readonly MemberId[]): number {

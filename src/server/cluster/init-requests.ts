@@ -9,7 +9,7 @@ import type { Cancel, Clock } from '../../transport/index.ts';
 import { INIT_MIN_UPTIME_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { Deferred } from '../host/deferred.ts';
-import type { BootstrapRunner, InitObstacle } from './bootstrap-runner.ts';
+import type { BootstrapRunner, InitFailureReason } from './bootstrap-runner.ts';
 
 export interface InitOptions {
   /**
@@ -34,7 +34,7 @@ export interface InitResult {
 }
 
 /** What the requests need of the node. Both are null while it opens its data directory. */
-export interface InitOwner {
+export interface InitNode {
   identity(): IdentityRecord | null;
   founding(): Pick<BootstrapRunner, 'attemptInit' | 'abandonInit'> | null;
 }
@@ -64,12 +64,12 @@ interface PendingInit {
 
 export class InitRequests {
   readonly #clock: Clock;
-  readonly #owner: InitOwner;
+  readonly #owner: InitNode;
   readonly #open = new Set<PendingInit>();
   #cancelAttempt: Cancel = () => {};
   #isClosed = false;
 
-  constructor(clock: Clock, owner: InitOwner) {
+  constructor(clock: Clock, owner: InitNode) {
     this.#clock = clock;
     this.#owner = owner;
   }
@@ -89,10 +89,10 @@ export class InitRequests {
     const result = new Deferred<InitResult>();
     const deadline = this.#clock.now() + timeoutMs;
     const request: PendingInit = { result, minUptimeMs, deadline, rejectedAt: null, wasEmpty: false };
-    const abort = (): void => this.#end(request, abortedError());
+    const abort = (): void => this.#settleRequest(request, abortedError());
     signal?.addEventListener('abort', abort);
     this.#open.add(request);
-    this.#attempt();
+    this.#attemptAllRequests();
     try {
       return await result.promise;
     } finally {
@@ -102,15 +102,15 @@ export class InitRequests {
 
   close(): void {
     this.#isClosed = true;
-    for (const request of this.#open) this.#end(request, shuttingDownError());
+    for (const request of this.#open) this.#settleRequest(request, shuttingDownError());
   }
 
-  #attempt(): void {
+  #attemptAllRequests(): void {
     this.#cancelAttempt();
-    this.#cancelAttempt = this.#clock.schedule(ATTEMPT_EVERY_MS, () => this.#attempt());
+    this.#cancelAttempt = this.#clock.schedule(ATTEMPT_EVERY_MS, () => this.#attemptAllRequests());
     for (const request of this.#open) {
       const outcome = this.#tryOnce(request);
-      if (outcome !== null) this.#end(request, outcome);
+      if (outcome !== null) this.#settleRequest(request, outcome);
     }
   }
 
@@ -131,7 +131,7 @@ export class InitRequests {
     return isRejected || now >= request.deadline ? initError(obstacle) : null;
   }
 
-  #end(request: PendingInit, outcome: InitResult | QuorateError): void {
+  #settleRequest(request: PendingInit, outcome: InitResult | QuorateError): void {
     this.#open.delete(request);
     if (QuorateError.is(outcome)) request.result.reject(outcome);
     else request.result.resolve(outcome);
@@ -141,7 +141,7 @@ export class InitRequests {
   }
 }
 
-function initError(obstacle: InitObstacle | null): QuorateError {
+function initError(obstacle: InitFailureReason | null): QuorateError {
   if (obstacle === null) {
     const details = { hint: 'repeat init: it finishes what has begun' };
     return new QuorateError('TIMEOUT', 'init has not finished in time', { details });

@@ -7,7 +7,7 @@ import type { Raft } from '../../raft/raft.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { Deferred } from '../host/deferred.ts';
 import type { HostClock } from '../host/node-host.ts';
-import { isChangeApplied, type MemberChange } from './changes.ts';
+import { isChangeApplied, type MemberChange } from './membership-plans.ts';
 
 export interface MemberChangeNode {
   readonly clock: Pick<HostClock, 'now'>;

@@ -11,7 +11,7 @@
  */
 import type { MemberId } from '../../raft/contract/types.ts';
 import { parseEndpoint } from '../../wire/names/endpoints.ts';
-import { nameOf } from '../../wire/names/member-id.ts';
+import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { JoinRequest } from '../../wire/messages/peer-protocol.ts';
 import { isLoopback } from '../../wire/names/networks.ts';
 
@@ -43,7 +43,9 @@ export class MovedMembers {
   }
 
   addressesOf(name: string): readonly string[] {
-    return [...this.#reported].flatMap(([id, { request }]) => (nameOf(id) === name ? request.address : []));
+    return [...this.#reported].flatMap(([id, { request }]) =>
+      nodeNameOf(id) === name ? request.address : [],
+    );
   }
 
   /**
@@ -67,9 +69,9 @@ export class MovedMembers {
  * one machine.
  */
 export function isReachable(address: string, others: readonly string[]): boolean {
-  return !isLocal(address) || others.every(isLocal);
+  return !isLoopbackAddress(address) || others.every(isLoopbackAddress);
 }
 
-function isLocal(address: string): boolean {
+function isLoopbackAddress(address: string): boolean {
   return isLoopback(parseEndpoint(address).host);
 }

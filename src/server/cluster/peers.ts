@@ -7,19 +7,19 @@ import type { ForkPoint, IdentityRecord } from '../../storage/index.ts';
 import { type LinkWarning, PeerLinks, type RejectedPeer } from '../../transport/index.ts';
 import type { FrameSocket, PeerEndpoint } from '../../transport/index.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
-import { memberId, nameOf } from '../../wire/names/member-id.ts';
+import { memberId, nodeNameOf } from '../../wire/names/member-id.ts';
 import type { Genesis, PeerHello, PeerMessage, JoinRequest } from '../../wire/messages/peer-protocol.ts';
 import { FEATURE_LEVELS, type VersionRange } from '../../wire/versions.ts';
-import { ForkDetector } from './forks.ts';
+import { ForkDetector } from './fork-detector.ts';
 import { BootstrapRunner } from './bootstrap-runner.ts';
 import type { HostClock, NodeDirectory, NodeHost } from '../host/node-host.ts';
-import { createExplainer } from '../host/logger.ts';
-import type { LoopEvent } from '../loop/loop-io.ts';
+import { createDecisionLogger } from '../host/logger.ts';
+import type { LoopEvent } from '../loop/loop-types.ts';
 import { ClusterMembers } from './cluster-members.ts';
 import { JoinScheduler } from './join-scheduler.ts';
 import { SupportedLevels } from './supported-levels.ts';
 import type { RunningCore } from '../loop/running-core.ts';
-import { isName } from '../config/kinds.ts';
+import { isName } from '../config/setting-kinds.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { RecentEvents } from '../events/recent-events.ts';
 import { linkOptions } from './link-options.ts';
@@ -95,7 +95,7 @@ export class Peers {
       levels,
       disconnectedMs: (id) => this.#clock.now() - (this.#disconnectedAt.get(id) ?? this.#startedAt),
       failed: (error) => effects.failed(error),
-      explain: createExplainer('debug', recentEvents.log),
+      explain: createDecisionLogger('debug', recentEvents.log),
     });
     const options = { ...linkOptions(settings, directory.identity, host), ...this.members.known };
     this.#links = new PeerLinks(
@@ -115,7 +115,7 @@ export class Peers {
       staleLeaderMs: 2 * settings.maxElectionTimeoutMs,
       raft: () => effects.raft(),
       isMember: (name) => this.members.known?.members.has(name) === true,
-      send: (peer, message) => this.#links.send(nameOf(peer), message),
+      send: (peer, message) => this.#links.send(nodeNameOf(peer), message),
       stop: (forked) => effects.forked(forked),
       alarm: ({ peer, index, message }) =>
         recentEvents.log.error({ code: 'HISTORY_FORKED', peer, index }, message),
@@ -143,7 +143,7 @@ export class Peers {
         missing: () =>
           (this.members.known?.peers ?? []).filter(({ id }) => id !== settings.id && !this.#links.isUp(id)),
         onPoll: () => {
-          this.#forwardMoves();
+          this.#forwardAddressChanges();
           this.forks.poll();
           this.#links.flush();
           this.members.raiseLevel(this.#effects.core(), this.#supportedLevels);
@@ -152,7 +152,7 @@ export class Peers {
       {
         admitted: (...admission) => this.#onAdmitted(...admission),
         replaced: (reason) => effects.replaced(reason),
-        onMemberFound: (peer) => this.#clusterExists(peer),
+        onMemberFound: (peer) => this.#onExistingClusterFound(peer),
         onWaiting: (reason) => recentEvents.log.warn({}, reason),
         reported: (peer, report) => this.forks.onJoinResponse(peer, report),
         failed: (error) => effects.failed(error),
@@ -161,7 +161,7 @@ export class Peers {
   }
 
   /** Returns the client address of the connected node `name`, even if it is empty or has another history. */
-  clientOf(name: string): string | null {
+  clientAddressOf(name: string): string | null {
     return this.#connected.get(name)?.client ?? null;
   }
 
@@ -190,7 +190,7 @@ export class Peers {
     this.#links.start();
     this.founding.start(genesis);
     // A data directory that replaces a lost one must rejoin its cluster; it must not found a new one.
-    if (replaces !== null) this.founding.clusterExists(nodeId);
+    if (replaces !== null) this.founding.recordExistingCluster(nodeId);
     if (this.founding.awaitsInit) this.#recentEvents.log.info({}, this.founding.waitingFor);
     this.forks.start();
     this.#joinScheduler.start();
@@ -206,8 +206,8 @@ export class Peers {
    * another data directory is a different member, and does not get the message.
    */
   send(peer: MemberId, message: PeerMessage): void {
-    this.forks.beforeSend(peer);
-    if (this.linked.has(peer)) this.#links.send(nameOf(peer), message);
+    this.forks.sendOutlineIfChanged(peer);
+    if (this.linked.has(peer)) this.#links.send(nodeNameOf(peer), message);
   }
 
   flush(): void {
@@ -231,7 +231,9 @@ export class Peers {
   #onAdmitted(genesis: Genesis, membership: MembershipAt): void {
     if (this.#identity.genesis === null && this.founding.isFresh)
       return this.#effects.admitted(genesis, membership);
-    this.members.adopt(membership, this.#links).catch((error: unknown) => this.#effects.failed(error));
+    this.members
+      .adoptMembership(membership, this.#links)
+      .catch((error: unknown) => this.#effects.failed(error));
   }
 
   #onLinkUp(name: string, hello: PeerHello): void {
@@ -268,7 +270,7 @@ export class Peers {
   #onMessages(name: string, messages: readonly PeerMessage[]): void {
     const { peer, client } = this.#connectionTo(name);
     // For the rest of this node, a peer with another history is not connected.
-    if (this.forks.isForked(peer, messages)) {
+    if (this.forks.receiveAndCheckFork(peer, messages)) {
       if (this.linked.delete(peer)) this.#effects.post({ type: 'peerDown', peer, closed: false });
       return this.#links.flush();
     }
@@ -286,7 +288,8 @@ export class Peers {
   /**
    * Answers a join request. A new node's request is also forwarded to all connected peers, because only the leader adds
    * members and the new node may not know the leader's address. An existing member sends a join request to announce its
-   * new address. That request is forwarded later (`#forwardMoves`), once this node has connected to the new address.
+   * new address. That request is forwarded later (`#forwardAddressChanges`), once this node has connected to the new
+   * address.
    */
   #onJoinRequest(request: JoinRequest): PeerMessage {
     const ordinary = (): PeerMessage =>
@@ -294,21 +297,21 @@ export class Peers {
     const own = this.#directory.identity.genesis?.clusterId;
     const isOwnCluster = own !== undefined && (request.clusterId ?? own) === own && isName(request.nodeId);
     const response = isOwnCluster ? this.forks.respondToJoin(request, ordinary) : ordinary();
-    if (response.type !== 'admitted' && request.memberSince === null) this.#forward(request);
-    if (this.members.recordGreeting(request)) {
-      this.#clusterExists(request.nodeId);
+    if (response.type !== 'admitted' && request.memberSince === null) this.#broadcastJoinRequest(request);
+    if (this.members.recordJoinRequestWhileEmpty(request)) {
+      this.#onExistingClusterFound(request.nodeId);
       this.#joinScheduler.requestNow();
     }
     return response;
   }
 
-  #clusterExists(member: string): void {
+  #onExistingClusterFound(member: string): void {
     const didAwaitInit = this.founding.awaitsInit;
-    this.founding.clusterExists(member);
+    this.founding.recordExistingCluster(member);
     if (didAwaitInit) this.#recentEvents.log.info({}, this.founding.waitingFor);
   }
 
-  #forward(request: JoinRequest): void {
+  #broadcastJoinRequest(request: JoinRequest): void {
     for (const peer of this.linked.keys()) this.send(peer, request);
     this.#links.flush();
   }
@@ -320,14 +323,14 @@ export class Peers {
       : [];
   }
 
-  #forwardMoves(): void {
+  #forwardAddressChanges(): void {
     const reachedAt = (name: string): string | null => {
       const address = this.#links.dialledAddress(name);
       return address === null ? null : formatEndpoint(address);
     };
-    for (const request of this.members.confirmedMoves(reachedAt)) {
+    for (const request of this.members.movedMemberJoinRequests(reachedAt)) {
       this.members.handleForwardedJoin(request, this.#effects.core());
-      this.#forward(request);
+      this.#broadcastJoinRequest(request);
     }
   }
 

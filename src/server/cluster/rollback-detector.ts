@@ -18,7 +18,7 @@ import type { Cancel } from '../../transport/index.ts';
 import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import { isOutOfDescriptors } from '../../storage/index.ts';
 import type { HostClock } from '../host/node-host.ts';
-import type { LoopEvent } from '../loop/loop-io.ts';
+import type { LoopEvent } from '../loop/loop-types.ts';
 
 /**
  * How often this node tells its peers how many durable log writes it has made. The peers use that count to detect a
@@ -74,11 +74,11 @@ export class RollbackDetector {
   start(): void {
     this.#cancel = this.#options.clock.schedule(REPORT_EVERY_MS, () => {
       this.start();
-      for (const peer of this.#linked) this.#report(peer);
+      for (const peer of this.#linked) this.#sendWriteCount(peer);
       const now = this.#options.clock.now();
       if (now < this.#saveAt) return;
       this.#saveAt = now + SAVE_EVERY_MS;
-      this.#save();
+      this.#saveWriteCounts();
     });
   }
 
@@ -109,7 +109,7 @@ export class RollbackDetector {
       this.#rolledBack.delete(event.peer);
     } else if (event.type === 'peerUp') {
       this.#linked.add(event.peer);
-      this.#report(event.peer);
+      this.#sendWriteCount(event.peer);
     } else if (event.type === 'peerMessages') {
       for (const message of event.messages) this.#receive(event.peer, message);
       if (this.#rolledBack.has(event.peer))
@@ -123,7 +123,7 @@ export class RollbackDetector {
     if (message.type === 'durableWrites' && message.writes >= remembered) {
       if (this.#log === null && this.#rolledBack.has(peer)) return;
       this.#rolledBack.delete(peer);
-      this.#remember(peer, message.writes);
+      this.#rememberWriteCount(peer, message.writes);
     } else if (message.type === 'durableWrites') {
       this.#rolledBack.add(peer);
       this.#notifyOfRollback(peer);
@@ -133,13 +133,13 @@ export class RollbackDetector {
     }
   }
 
-  #remember(peer: MemberId, writes: number): void {
+  #rememberWriteCount(peer: MemberId, writes: number): void {
     if (this.#remembered.get(peer) === writes) return;
     this.#remembered.set(peer, writes);
     this.#isSaved = false;
   }
 
-  #report(peer: MemberId): void {
+  #sendWriteCount(peer: MemberId): void {
     if (this.#log === null) return;
     const writes = this.#reportedTo.has(peer) ? this.#log.writes : this.#writesAtOpen;
     this.#reportedTo.add(peer);
@@ -149,14 +149,14 @@ export class RollbackDetector {
 
   /**
    * Tells a peer that has lost writes so, which makes it give up its data. That waits until this node's log is open:
-   * the peer must first learn whether the two have the same history (forks.ts).
+   * the peer must first learn whether the two have the same history (fork-detector.ts).
    */
   #notifyOfRollback(peer: MemberId): void {
     if (this.#log === null || !this.#rolledBack.has(peer)) return;
     this.#options.send(peer, { type: 'rememberedWrites', writes: this.#remembered.get(peer) ?? 0 });
   }
 
-  #save(): void {
+  #saveWriteCounts(): void {
     if (this.#isSaved || this.#isSaving) return;
     this.#isSaved = true;
     this.#isSaving = true;

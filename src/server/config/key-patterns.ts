@@ -8,8 +8,8 @@
  *   b64:AAEC       base64, for keys that are not text
  */
 import { isUtf8 } from 'node:buffer';
-import { keyAfter, textBytes, type TextRange, textRange } from '../../kv/tables/key-text.ts';
-import type { Bytes } from '../../kv/contract/operation.ts';
+import { keyAfter, latin1ToBytes, type TextRange, toLatin1Range } from '../../kv/tables/key-text.ts';
+import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import { prefixRange } from '../../wire/keys/ranges.ts';
 
 const QUOTED = /^("(?:[^"\\]|\\.)*")(\*?)$/u;
@@ -20,10 +20,10 @@ const BASE64 = 'b64:';
 const MAX_SHOWN_LENGTH = 80;
 
 /** Parses a key (`config/db`) or a prefix (`config/*`) into a key range. Returns null if the text is invalid. */
-export function parseKeys(text: string): TextRange | null {
+export function parseKeyRange(text: string): TextRange | null {
   const pattern = parsePattern(text);
   if (pattern === null) return null;
-  return textRange(pattern.isPrefix ? prefixRange(pattern.key) : { start: pattern.key, end: null });
+  return toLatin1Range(pattern.isPrefix ? prefixRange(pattern.key) : { start: pattern.key, end: null });
 }
 
 /**
@@ -53,26 +53,27 @@ function parseKey(name: string): Bytes | null {
 const encoder = new TextEncoder();
 
 /**
- * Formats a key range in the syntax of `parseKeys`. A range that is neither one key nor a prefix is described in words.
+ * Formats a key range in the syntax of `parseKeyRange`. A range that is neither one key nor a prefix is described in
+ * words.
  * Keys longer than `maxLength` are truncated.
  */
-export function formatKeys({ start, end }: TextRange, maxLength = MAX_SHOWN_LENGTH): string {
-  const key = textBytes(start);
+export function formatKeyRange({ start, end }: TextRange, maxLength = MAX_SHOWN_LENGTH): string {
+  const key = latin1ToBytes(start);
   const word = formatKey(key, maxLength);
   if (end === keyAfter(start)) return word;
-  if (end === textRange(prefixRange(key)).end) return start === '' ? '*' : `${word}*`;
+  if (end === toLatin1Range(prefixRange(key)).end) return start === '' ? '*' : `${word}*`;
   const from = start === '' ? 'the first key' : word;
-  return `all keys from ${from} to ${end === null ? 'the last' : formatKey(textBytes(end), maxLength)}`;
+  return `all keys from ${from} to ${end === null ? 'the last' : formatKey(latin1ToBytes(end), maxLength)}`;
 }
 
 function formatKey(key: Bytes, maxLength: number): string {
   const text = isUtf8(key)
     ? Buffer.from(key).toString('utf8')
     : `${BASE64}${Buffer.from(key).toString('base64')}`;
-  const word = !isUtf8(key) || isPlain(text) ? text : JSON.stringify(text.slice(0, maxLength));
+  const word = !isUtf8(key) || needsNoQuotes(text) ? text : JSON.stringify(text.slice(0, maxLength));
   return word.length <= maxLength ? word : `${word.slice(0, maxLength)}…`;
 }
 
-function isPlain(text: string): boolean {
+function needsNoQuotes(text: string): boolean {
   return /^[^\s"*#\p{C}][^\s"*\p{C}]*$/u.test(text) && !text.startsWith(BASE64);
 }

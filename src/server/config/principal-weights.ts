@@ -2,7 +2,7 @@
 import { isIP } from 'node:net';
 import type { Principal, PrincipalWeights, ClientPrincipal } from '../../kv/contract/principal.ts';
 import { addressPrincipal, isPrincipal } from '../../wire/names/principals.ts';
-import { integer, type SettingKind } from './kinds.ts';
+import { integer, type SettingKind } from './setting-kinds.ts';
 
 /**
  * Parses a principal's weight (its relative share of the node's capacity), from 1 to 1000. Higher weights are not

@@ -6,14 +6,14 @@ import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { isLoopback } from '../../wire/names/networks.ts';
 import type { HostPort, NodeLimits, NodeSettings, PeerAddress } from './settings.ts';
-import { GivenSettings } from './sources.ts';
+import { UserSettings } from './sources.ts';
 import type { EffectiveSetting, SettingsFile, SettingsInput, SettingSource } from './sources.ts';
-import { decodeTextFile } from './file-text.ts';
+import { decodeTextFile } from './decode-text-file.ts';
 import { divideMemory } from './memory-shares.ts';
-import * as memory from './memory.ts';
-import * as table from './table.ts';
-import { AUDIT_FILE, AUDIT_WRITES } from './audit.ts';
-import { ACCESS_RULES, ACCESS_TOKENS, TLS } from './tls.ts';
+import * as memory from './memory-limits.ts';
+import * as table from './setting-definitions.ts';
+import { AUDIT_FILE, AUDIT_WRITES } from './audit-settings.ts';
+import { ACCESS_RULES, ACCESS_TOKENS, TLS } from './tls-settings.ts';
 
 export interface ResolvedSettings {
   readonly settings: NodeSettings;
@@ -26,7 +26,7 @@ const REQUEST_OVERHEAD_BYTES = 512;
 
 /** Validates the given settings and fills in defaults. Throws CONFIG_INVALID with the key, value and allowed range. */
 export function resolveSettings(input: SettingsInput): ResolvedSettings {
-  const given = new GivenSettings(input);
+  const given = new UserSettings(input);
   const id = given.require(table.ID);
   const dataDir = given.require(table.DATA);
   const clusterName = given.require(table.CLUSTER);
@@ -75,8 +75,8 @@ export function resolveSettings(input: SettingsInput): ResolvedSettings {
 }
 
 /** Returns every setting with its value, even if a required one is missing. For `config print`. */
-export function explainSettings(input: SettingsInput): readonly EffectiveSetting[] {
-  const given = new GivenSettings(input);
+export function listEffectiveSettings(input: SettingsInput): readonly EffectiveSetting[] {
+  const given = new UserSettings(input);
   return table.SETTINGS.map((row) => given.effective(row));
 }
 
@@ -137,7 +137,7 @@ function advertisedAddress(listen: HostPort, own: HostPort): HostPort {
   return listen.host === '0.0.0.0' || listen.host === '::' ? { host: own.host, port: listen.port } : listen;
 }
 
-function resolveLimits(given: GivenSettings, memoryBytes: number): NodeLimits {
+function resolveLimits(given: UserSettings, memoryBytes: number): NodeLimits {
   return {
     maxKeyBytes: given.require(table.MAX_KEY_BYTES),
     maxValueBytes: given.require(table.MAX_VALUE_BYTES),
@@ -163,7 +163,7 @@ function checkConsistency(settings: NodeSettings): void {
   // Tokens require TLS, because anyone who can read unencrypted traffic could steal a token.
   if (accessTokens !== null && tls === null)
     throw configError('accessTokens needs tls, because a token is a secret');
-  if (tls === null) rejectOpenPorts(settings);
+  if (tls === null) rejectExposedPorts(settings);
   if (formatEndpoint(clientListen) === formatEndpoint(peerListen)) {
     throw configError(
       `client and peer are both ${formatEndpoint(clientListen)}; each needs a port of its own`,
@@ -200,17 +200,17 @@ function checkConsistency(settings: NodeSettings): void {
 }
 
 /** Throws CONFIG_INVALID if a port listens beyond loopback and `insecure` is not set. Call it only if TLS is off. */
-export function rejectOpenPorts({
+export function rejectExposedPorts({
   insecure,
   clientListen,
   peerListen,
 }: Pick<NodeSettings, 'insecure' | 'clientListen' | 'peerListen'>): void {
   if (insecure) return;
-  rejectOpenAddress('client', clientListen);
-  rejectOpenAddress('peer', peerListen);
+  rejectExposedAddress('client', clientListen);
+  rejectExposedAddress('peer', peerListen);
 }
 
-function rejectOpenAddress(key: string, address: HostPort): void {
+function rejectExposedAddress(key: string, address: HostPort): void {
   if (isLoopback(address.host)) return;
   throw configError(
     `${key} is ${formatEndpoint(address)}, which other machines can reach, and there is no TLS`,

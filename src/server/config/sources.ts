@@ -4,9 +4,9 @@
  */
 import { QuorateError } from '../../wire/errors.ts';
 import { closestSpelling } from './spelling.ts';
-import { toFlagName, toEnvName } from './names.ts';
-import { SETTINGS } from './table.ts';
-import type { Setting, SettingRow } from './rows.ts';
+import { toFlagName, toEnvName } from './flag-and-env-names.ts';
+import { SETTINGS } from './setting-definitions.ts';
+import type { Setting, SettingRow } from './setting-types.ts';
 
 export interface SettingsInput {
   /** The flags on the command line, by key; undefined for a flag that is not given. */
@@ -45,7 +45,7 @@ const VARIABLES = KEYS.map(toEnvName);
 const DEFAULT: SettingSource = { from: 'default', name: 'default' };
 
 /** The settings from flags, variables and the configuration file, by key. The constructor throws for unknown keys. */
-export class GivenSettings {
+export class UserSettings {
   readonly #given = new Map<string, GivenValue>();
 
   constructor({ flags = {}, env = {}, file = null }: SettingsInput) {

@@ -3,17 +3,17 @@
  * stores a record of it, and injects the fault.
  */
 import type { KvClient } from '../../api/local-client.ts';
-import type { KvRecord, TxnOperation } from '../../kv/contract/operation.ts';
+import type { KvRecord, TxnOperation } from '../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { PeerStatus } from '../../raft/status.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { ErrorDetails } from '../../wire/errors.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { nameOf } from '../../wire/names/member-id.ts';
+import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { NodeStatus } from '../status/node-status.ts';
-import { DRILLS_PREFIX } from '../../wire/keys/node-records.ts';
-import { ALL_DRILLS, recordDrill } from './records.ts';
-import type { DrillDetails } from './records.ts';
+import { DRILLS_PREFIX } from '../../wire/keys/system-key-prefixes.ts';
+import { ALL_DRILLS, buildDrillRecordTxn } from './drill-record-txn.ts';
+import type { DrillDetails } from './drill-record-txn.ts';
 import { dateOf, datedKey, NewestRecordDate } from '../events/dated-records.ts';
 import type { FaultName, FaultInjector } from '../host/faults.ts';
 
@@ -68,8 +68,8 @@ export class Drills {
   /** Rejects with DRILL_REJECTED if a drill is not possible now. */
   async check(request: DrillRequest): Promise<DrillDetails> {
     const faults = this.#requireAllowed();
-    await this.#readRecords(faults);
-    return this.#facts(request);
+    await this.#readRecordsIfNotTooSoon(faults);
+    return this.#drillDetails(request);
   }
 
   /**
@@ -78,10 +78,10 @@ export class Drills {
    */
   async begin(request: DrillRequest): Promise<StartedDrill> {
     const faults = this.#requireAllowed();
-    const { records, revision } = await this.#readRecords(faults);
-    const facts = this.#facts(request);
+    const { records, revision } = await this.#readRecordsIfNotTooSoon(faults);
+    const facts = this.#drillDetails(request);
     const key = datedKey(DRILLS_PREFIX, faults.wallNow());
-    if (!(await this.#commit(recordDrill(key, facts, records, revision)))) {
+    if (!(await this.#commitTxn(buildDrillRecordTxn(key, facts, records, revision)))) {
       throw drillRejectedError('another drill has just begun');
     }
     // Check again that this node is the leader. The successful write of the drill's record does not prove that, because
@@ -113,7 +113,7 @@ export class Drills {
   }
 
   /** Reads the stored records of all drills. Rejects if the last drill is too recent to allow another. */
-  async #readRecords(faults: FaultInjector): Promise<{
+  async #readRecordsIfNotTooSoon(faults: FaultInjector): Promise<{
     readonly records: readonly KvRecord[];
     readonly revision: number;
   }> {
@@ -142,12 +142,12 @@ export class Drills {
   }
 
   /** Executes the transaction through the log. Returns true if its conditions held. */
-  async #commit(txn: TxnOperation): Promise<boolean> {
+  async #commitTxn(txn: TxnOperation): Promise<boolean> {
     const { response } = await this.#node.client.write({ operation: txn, timeoutMs: TIMEOUT_MS });
     return response.type === 'txn' && response.succeeded;
   }
 
-  #facts({ fault, forMs }: DrillRequest): DrillDetails {
+  #drillDetails({ fault, forMs }: DrillRequest): DrillDetails {
     const { id, term } = this.#node.status();
     return { fault, node: id, term, forMs };
   }
@@ -184,7 +184,7 @@ export function checkDrillPreconditions(
   const voters = members.filter((each) => each.role === 'voter').length;
   if (voters < MIN_VOTERS) return `a cluster of ${voters} does not survive the loss of one`;
   const responsive = new Set(
-    followers.filter(({ contactAt }) => now - contactAt <= maxSilentMs).map((each) => nameOf(each.id)),
+    followers.filter(({ contactAt }) => now - contactAt <= maxSilentMs).map((each) => nodeNameOf(each.id)),
   );
   const silent = members.filter((each) => each.id !== id && !(each.linked && responsive.has(each.id)));
   if (silent.length > 0)
@@ -193,7 +193,7 @@ export function checkDrillPreconditions(
     ({ state, match }) => state !== 'replicate' || match < commitIndex - MAX_ENTRIES_BEHIND,
   );
   if (behind.length > 0)
-    return `not all nodes are caught up: ${behind.map((each) => nameOf(each.id)).join(', ')}`;
+    return `not all nodes are caught up: ${behind.map((each) => nodeNameOf(each.id)).join(', ')}`;
   if (shortOfSpace.length > 0) return `short of disk space: ${shortOfSpace.join(', ')}`;
   return duplicateIds.length > 0 ? `two processes run as ${duplicateIds.join(', ')}` : null;
 }

@@ -3,12 +3,12 @@
  *
  *   ~drill/2026-12-22T10:36:46.123Z
  */
-import type { KvRecord, ScanQuery } from '../../kv/contract/operation.ts';
+import type { KvRecord, ScanQuery } from '../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import { prefixRange } from '../../wire/keys/ranges.ts';
 
 /** Returns a query for the keys of all records with this prefix, the oldest first. */
-export function scanDatedRecords(prefix: string): ScanQuery {
+export function datedRecordsQuery(prefix: string): ScanQuery {
   const range = prefixRange(Buffer.from(prefix));
   return { type: 'scan', range, limit: 0, reverse: false, keysOnly: true, countOnly: false };
 }
@@ -43,7 +43,7 @@ export class NewestRecordDate {
     // A large log entry is applied over several event-loop turns (`isUnfinished`). Return the cached date meanwhile,
     // because a query would block until the rest of that entry is applied.
     if (state === undefined || state.isUnfinished) return this.#date;
-    const newest = { ...scanDatedRecords(this.#prefix), limit: 1, reverse: true };
+    const newest = { ...datedRecordsQuery(this.#prefix), limit: 1, reverse: true };
     const found = state.query(newest, { maxPageRecords: 1, maxPageBytes: 1 });
     const [last] = found.type === 'scan' ? found.records : [];
     this.#date = last === undefined ? 0 : dateOf(this.#prefix, last) || 0;

@@ -1,6 +1,6 @@
 /** Logs when the cluster loses its leader and when it has a new one. Most investigations begin with these lines. */
 import type { Millis, Term } from '../../raft/contract/types.ts';
-import { nameOf } from '../../wire/names/member-id.ts';
+import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { Failover, LeaderView } from '../loop/leader-view.ts';
 import type { Logger } from '../host/logger.ts';
 
@@ -42,8 +42,8 @@ export class LeaderChangeLog {
    * Logs changes of leadership; called after every event-loop turn. The first leader is not logged here, because the
    * node's `ready` log line names it. Returns the failover that was completed in this turn, if any.
    */
-  turn({ leader: id, term, isTransfer }: LeaderView, log: Logger, now: Millis): Failover | null {
-    const leader = id === null ? null : nameOf(id);
+  logLeaderChange({ leader: id, term, isTransfer }: LeaderView, log: Logger, now: Millis): Failover | null {
+    const leader = id === null ? null : nodeNameOf(id);
     this.#beganAt ??= now;
     if (leader === null) {
       if (this.#lastLeader === null) this.#warnIfNoFirstLeader(log, now - this.#beganAt);

@@ -2,7 +2,7 @@
 import type { Millis } from '../../raft/contract/types.ts';
 import type { LinkWarning } from '../../transport/index.ts';
 import type { HostClock } from '../host/node-host.ts';
-import { nameOf } from '../../wire/names/member-id.ts';
+import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { LeaderChangeLog } from './leader-change-log.ts';
 import type { Failover } from '../loop/leader-view.ts';
 import type { Logger } from '../host/logger.ts';
@@ -60,7 +60,7 @@ export class RecentEvents {
 
   logReady(core: Pick<RunningCore, 'loop'> | null): void {
     const { leader = null, term } = core?.loop.view ?? {};
-    this.log.info({ event: 'ready', leader: leader === null ? null : nameOf(leader), term }, 'ready');
+    this.log.info({ event: 'ready', leader: leader === null ? null : nodeNameOf(leader), term }, 'ready');
   }
 
   linkWarning(warning: LinkWarning): void {
@@ -73,8 +73,8 @@ export class RecentEvents {
    */
   turn({ loop, meters }: Pick<RunningCore, 'loop' | 'meters'>): Failover | null {
     const now = this.#clock.now();
-    this.#load.turn(meters, now - this.#startedAt);
-    return this.leaders.turn(loop.view, this.log, now);
+    this.#load.sampleIfDue(meters, now - this.#startedAt);
+    return this.leaders.logLeaderChange(loop.view, this.log, now);
   }
 
   since(sinceMs: Millis): EventsResponse {

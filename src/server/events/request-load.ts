@@ -34,7 +34,7 @@ export class RequestLoad {
    * Takes a sample if a second has passed since the last one. Called after every event-loop turn, so it must return
    * quickly when no sample is due.
    */
-  turn(meters: NodeMetrics, uptimeMs: Millis): void {
+  sampleIfDue(meters: NodeMetrics, uptimeMs: Millis): void {
     const forMs = uptimeMs - this.#sampledAt;
     if (forMs < SAMPLE_MS) return;
     // A restarted consensus core has new meters that count from 0, so reset the previous totals.

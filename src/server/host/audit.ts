@@ -1,6 +1,6 @@
 /** The records of the audit trail. docs/operations.md describes the fields. */
 import type { Principal } from '../../kv/contract/principal.ts';
-import type { Revision } from '../../kv/contract/operation.ts';
+import type { Revision } from '../../kv/contract/operation-and-query-types.ts';
 import type { ErrorCode, Outcome } from '../../wire/errors.ts';
 
 export interface AuditRecord {

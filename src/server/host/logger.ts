@@ -1,5 +1,5 @@
 import type { DecisionLogger } from '../../raft/contract/io.ts';
-import { nameOf } from '../../wire/names/member-id.ts';
+import { nodeNameOf } from '../../wire/names/member-id.ts';
 
 /**
  * The logger that a node needs. As in pino, each method takes the data first and then the message. Bytes received from
@@ -16,8 +16,8 @@ export interface Logger {
 }
 
 /** Returns a function that logs the reasons for decisions at this level, or undefined if the level is disabled. */
-export function createExplainer(level: 'debug' | 'trace', log: Logger): DecisionLogger | undefined {
+export function createDecisionLogger(level: 'debug' | 'trace', log: Logger): DecisionLogger | undefined {
   if (log.isLevelEnabled?.(level) !== true) return undefined;
   return ({ peer = null, ...facts }, text) =>
-    log[level]?.(peer === null ? facts : { ...facts, peer: nameOf(peer) }, text);
+    log[level]?.(peer === null ? facts : { ...facts, peer: nodeNameOf(peer) }, text);
 }

@@ -2,7 +2,7 @@
  * The node's interface to its machine: time, randomness, disk and network. The node accesses these only through this
  * interface. `machineHost` implements it for a real machine, and the simulator has its own implementation.
  */
-import type { MemoryOptions } from '../../kv/rows/cold-blocks.ts';
+import type { MemoryOptions } from '../../kv/rows/memory-options.ts';
 import type { SessionLimits } from '../../kv/sessions/session-table.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { RaftOutput } from '../../raft/contract/io.ts';
@@ -13,7 +13,7 @@ import type { ReadLevel } from '../../wire/messages/client-protocol.ts';
 import type { VersionRange } from '../../wire/versions.ts';
 import type { AccessRules } from '../authorization/access-rules.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import type { RequestChannel } from '../metrics/node-metrics.ts';
+import type { RequestDiagnosticsChannel } from '../metrics/node-metrics.ts';
 import type { AuditSink } from './audit.ts';
 import type { CoreTuning } from '../config/core-tuning.ts';
 import type { FaultInjector } from './faults.ts';
@@ -34,7 +34,10 @@ export interface NodeHost {
   openDirectory(settings: NodeSettings): Promise<NodeDirectory>;
   /** Reports the free space for the data directory, or null if it is unknown. */
   freeBytes(dataDir: string, done: (bytes: number | null) => void): void;
-  /** Returns the limit of open files (space/open-files.ts). If this is missing, only the settings limit connections. */
+  /**
+   * Returns the limit of open files (space/open-file-limit.ts). If this is missing, only the settings limit
+   * connections.
+   */
   readonly maxOpenFiles?: () => number | 'exhausted' | null;
   /** Starts to measure the heap of the process for this node. If this is missing, heap usage is not monitored. */
   readonly openHeap?: () => HeapMeter;
@@ -71,7 +74,7 @@ export interface NodeHost {
   /** The rate and schedule of the background check for damaged data on disk. @default SCRUB_PACE */
   readonly scrubPace?: ScrubSchedule;
   /** A channel on which each answered request is published, as long as the channel has subscribers. */
-  readonly requests?: RequestChannel;
+  readonly requests?: RequestDiagnosticsChannel;
   /** Observes the core, for tests and the simulator. */
   readonly tap?: LoopObserver;
 }
@@ -95,15 +98,15 @@ export type NodeDirectory = Pick<
   | 'warnings'
   | 'saveGenesis'
   | 'saveMembership'
-  | 'saveJoined'
+  | 'completeJoin'
   | 'hasOtherVoters'
   | 'replaceWithEmpty'
   | 'openLog'
   | 'peerWriteCounts'
   | 'savePeerWriteCounts'
   | 'markSnapshotsUntrusted'
-  | 'trustOnlySnapshot'
-  | 'saveForked'
+  | 'keepOnlyTrustedSnapshot'
+  | 'saveForkPoint'
   | 'snapshots'
   | 'close'
 >;

@@ -3,8 +3,8 @@ import type { ClientInfo, OpenConnection } from '../../api/connection.ts';
 import { type KvClient, LocalClient } from '../../api/local-client.ts';
 import type { Principal } from '../../kv/contract/principal.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { BACKUPS_PREFIX } from '../../wire/keys/node-records.ts';
-import { recordBackup } from '../backups/last-backup.ts';
+import { BACKUPS_PREFIX } from '../../wire/keys/system-key-prefixes.ts';
+import { buildBackupTimeTxn } from '../backups/backup-time-txn.ts';
 import { NewestRecordDate } from '../events/dated-records.ts';
 import { Deferred } from '../host/deferred.ts';
 import { type DrillTarget, Drills } from '../drills/drills.ts';
@@ -12,8 +12,8 @@ import type { HttpBodies } from './bodies.ts';
 import type { AccessRight } from '../authorization/required-rights.ts';
 import type { AuditSink } from '../host/audit.ts';
 import type { RulesSource } from '../host/node-host.ts';
-import type { TransferOutcome } from '../loop/loop-io.ts';
-import type { MemberChange } from '../cluster/changes.ts';
+import type { TransferOutcome } from '../loop/loop-types.ts';
+import type { MemberChange } from '../cluster/membership-plans.ts';
 import type { InitOptions, InitResult } from '../cluster/init-requests.ts';
 import { formatMetrics } from '../metrics/exposition.ts';
 import { collectMetrics } from '../status/metric-definitions.ts';
@@ -32,7 +32,7 @@ interface HttpCore extends Pick<RunningCore, 'post' | 'meters'> {
 }
 
 /** What HTTP needs from the node. */
-export interface HttpOwner extends Pick<DrillTarget, 'faults'> {
+export interface HttpBackendDeps extends Pick<DrillTarget, 'faults'> {
   /** Returns the running core; null until the node has joined its cluster, and while a snapshot is being installed. */
   core(): (HttpCore & ReturnType<DrillTarget['core']>) | null;
   init(options: InitOptions): Promise<InitResult>;
@@ -57,13 +57,13 @@ export class HttpBackend
   readonly limits: NodeLimits;
   readonly drills: Drills;
   readonly bodies: HttpBodies;
-  readonly #owner: HttpOwner;
+  readonly #owner: HttpBackendDeps;
   readonly #backups: NewestRecordDate;
   readonly #transfers = new Set<Deferred<TransferOutcome>>();
   /** Set once the node is stopping. The HTTP port stays open a moment longer, and new requests must be refused. */
   #stoppedBy: QuorateError | null = null;
 
-  constructor(owner: HttpOwner, limits: NodeLimits, bodies: HttpBodies) {
+  constructor(owner: HttpBackendDeps, limits: NodeLimits, bodies: HttpBodies) {
     this.bodies = bodies;
     this.#owner = owner;
     this.limits = limits;
@@ -136,7 +136,7 @@ export class HttpBackend
 
   #clientFor(info: ClientInfo, response?: EventEmitter): KvClient {
     const call = async <T>(request: (client: KvClient) => Promise<T>): Promise<T> => {
-      this.#servingCore();
+      this.#requireServingCore();
       const client = new LocalClient((adapter) => this.#owner.connect(info, adapter));
       response?.once('close', () => {
         if (client.pendingCount > 0) client.disconnect(new QuorateError('ABORTED', 'the client has hung up'));
@@ -157,7 +157,7 @@ export class HttpBackend
    * Transfers leadership to node `to`, or to any suitable follower if `to` is null. Takes at most an election timeout.
    */
   async transfer(to: string | null): Promise<TransferOutcome> {
-    const core = this.#servingCore();
+    const core = this.#requireServingCore();
     const outcome = new Deferred<TransferOutcome>();
     this.#transfers.add(outcome);
     core.post({ type: 'transfer', to, respond: (result) => outcome.resolve(result) });
@@ -168,14 +168,14 @@ export class HttpBackend
     }
   }
 
-  #servingCore(): Pick<RunningCore, 'post'> {
+  #requireServingCore(): Pick<RunningCore, 'post'> {
     if (this.#stoppedBy !== null) throw this.#stoppedBy;
     const { phase, waitingFor } = this.#owner.condition();
     if (phase === 'recovering' || phase === 'forked') throw new QuorateError('RECOVERING', waitingFor);
     if (phase === 'stalled') throw new QuorateError('NO_QUORUM', waitingFor);
     if (phase === 'starting')
       throw new QuorateError('NO_QUORUM', `the node does not serve yet: ${waitingFor}`);
-    return this.#core();
+    return this.#requireCore();
   }
 
   async takeSnapshot(timeoutMs: number, principal: Principal): Promise<PinnedSnapshot> {
@@ -187,7 +187,7 @@ export class HttpBackend
       );
     }
     await this.catchUp(timeoutMs);
-    return await this.#core().takeSnapshot(principal);
+    return await this.#requireCore().takeSnapshot(principal);
   }
 
   async catchUp(timeoutMs: number): Promise<void> {
@@ -198,7 +198,10 @@ export class HttpBackend
     const { wallClock } = this.status();
     if (wallClock === null) return;
     try {
-      await this.ownClient.write({ operation: recordBackup(wallClock.nowMs), timeoutMs: RECORD_TIMEOUT_MS });
+      await this.ownClient.write({
+        operation: buildBackupTimeTxn(wallClock.nowMs),
+        timeoutMs: RECORD_TIMEOUT_MS,
+      });
     } catch (error) {
       this.#owner.events.log.warn({ err: error }, 'a backup was fetched, but its time could not be stored');
     }
@@ -215,7 +218,7 @@ export class HttpBackend
     return await this.#owner.changeMembers(change, timeoutMs);
   }
 
-  #core(): Pick<HttpCore, 'post' | 'takeSnapshot'> {
+  #requireCore(): Pick<HttpCore, 'post' | 'takeSnapshot'> {
     const core = this.#owner.core();
     if (core !== null) return core;
     throw new QuorateError(
@@ -225,7 +228,7 @@ export class HttpBackend
   }
 
   /** Rejects the open leadership transfers, because the consensus core has stopped. */
-  interrupt(reason: QuorateError): void {
+  rejectOpenTransfers(reason: QuorateError): void {
     if (reason.code === 'SHUTTING_DOWN') this.#stoppedBy = reason;
     for (const outcome of this.#transfers) outcome.reject(reason);
   }

@@ -51,12 +51,12 @@ export class HttpBodies {
 
   /** Sends a body in pieces. The status line and the headers must have been written already. */
   send(response: ServerResponse, body: ResponseBody, principal: Principal): void {
-    const reservation = this.#reserve(response, principal);
+    const reservation = this.#openReservation(response, principal);
     if (reservation === null) return;
     const sending = { principal, response, pieces: body.pieces[Symbol.iterator](), reservation };
     this.memory.setUsage(reservation, 0, body.bytes);
     this.memory.enforceLimit();
-    this.#continue(sending);
+    this.#scheduleNextPiece(sending);
   }
 
   /**
@@ -65,21 +65,21 @@ export class HttpBodies {
   trackUnsent(response: ServerResponse, principal: Principal): void {
     const bytes = response.socket?.writableLength ?? 0;
     if (bytes === 0 || !response.writableEnded) return;
-    const reservation = this.#reserve(response, principal);
+    const reservation = this.#openReservation(response, principal);
     if (reservation === null) return;
     this.memory.setUsage(reservation, bytes, 0);
     this.memory.enforceLimit();
   }
 
   /** Tracks the memory of a response until it closes. Returns null if the client has already disconnected. */
-  #reserve(response: ServerResponse, principal: Principal): Reservation | null {
+  #openReservation(response: ServerResponse, principal: Principal): Reservation | null {
     if (response.destroyed) return null;
     const reservation = this.memory.open(principal, () => response.destroy());
     response.once('close', () => this.memory.close(reservation));
     return reservation;
   }
 
-  #continue(sending: BodyInProgress): void {
+  #scheduleNextPiece(sending: BodyInProgress): void {
     const { principal, response } = sending;
     if (response.destroyed) return;
     const forget = (): void => this.#lane.delete(task);
@@ -104,7 +104,7 @@ export class HttpBodies {
     }
     response.write(piece.value, () => {
       this.memory.setUsage(reservation, 0);
-      this.#continue(sending);
+      this.#scheduleNextPiece(sending);
     });
     this.memory.setUsage(reservation, response.socket?.writableLength ?? 0);
   }

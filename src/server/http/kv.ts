@@ -10,8 +10,8 @@ import type {
   OperationResponse,
   ScanQuery,
   ScanResult,
-} from '../../kv/contract/operation.ts';
-import { isQueryResult } from '../../kv/contract/query-kinds.ts';
+} from '../../kv/contract/operation-and-query-types.ts';
+import { isRecordQueryResult } from '../../kv/contract/query-kinds.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { prefixRange } from '../../wire/keys/ranges.ts';
 import { sendBody, sendError, sendNotAllowed } from './responses.ts';
@@ -19,17 +19,17 @@ import type { ResponseBody } from './bodies.ts';
 import {
   checkParamNames,
   conditionsOf,
-  filterOf,
+  revisionFilterOf,
   booleanParam,
   bigintParam,
   invalidArgumentError,
   leaseOf,
-  levelOf,
+  readLevelOf,
   timeoutOf,
   integerParam,
 } from './params.ts';
-import { bytesJson, recordsBody, valueBody } from './records.ts';
-import { type HttpTarget, percentDecode } from './target.ts';
+import { bytesJson, recordsBody, valueBody } from './record-bodies.ts';
+import { type HttpTarget, percentDecode } from './request-target.ts';
 import { readBody } from './bodies.ts';
 import type { HttpNode } from './http-node.ts';
 
@@ -122,7 +122,7 @@ async function get(url: HttpTarget, client: KvClient, key: Bytes): Promise<KeyRe
   checkParamNames('get', url);
   const { response, result } = await read(url, client, { type: 'get', keys: [key] });
   const record = result.type === 'get' ? (result.records[0] ?? null) : null;
-  const headers = headersOf(response);
+  const headers = readResponseHeaders(response);
   if (record === null) return { headers, content: new QuorateError('NOT_FOUND', 'the key does not exist') };
   headers['quorate-mod-revision'] = record.modRevision;
   headers['quorate-create-revision'] = record.createRevision;
@@ -137,7 +137,7 @@ async function scan(url: HttpTarget, client: KvClient): Promise<KeyResponse> {
   const countOnly = booleanParam(url, 'countOnly');
   const { response, revision, result, resume } = await read(url, client, {
     type: 'scan',
-    range: rangeOf(url, reverse),
+    range: scanRangeOf(url, reverse),
     limit: integerParam(url, 'limit', 1) ?? 0,
     reverse,
     keysOnly: booleanParam(url, 'keysOnly'),
@@ -147,19 +147,22 @@ async function scan(url: HttpTarget, client: KvClient): Promise<KeyResponse> {
   const { records, count, more } = result;
   const last = resume ?? (more ? (records.at(-1)?.key ?? null) : null);
   const head = { revision, count, more, ...(last === null ? {} : { resume: bytesJson(last) }) };
-  return { headers: headersOf(response), content: { type: JSON_TYPE, body: recordsBody(head, records) } };
+  return {
+    headers: readResponseHeaders(response),
+    content: { type: JSON_TYPE, body: recordsBody(head, records) },
+  };
 }
 
 /**
  * Returns the key range of a scan: the keys with `prefix` that follow the key `after`, or precede it in a reverse scan.
  * A client passes the `resume` key of the previous page as `after`.
  */
-function rangeOf(url: HttpTarget, reverse: boolean): KeyRange {
-  const range = prefixRange(url.bytesOf('prefix') ?? new Uint8Array(0));
-  const after = url.bytesOf('after') ?? new Uint8Array(0);
+function scanRangeOf(url: HttpTarget, reverse: boolean): KeyRange {
+  const range = prefixRange(url.paramBytes('prefix') ?? new Uint8Array(0));
+  const after = url.paramBytes('after') ?? new Uint8Array(0);
   if (after.length === 0) return range;
   const { start, end } = range;
-  if (reverse) return isBefore(after, end) ? { start, end: after } : range;
+  if (reverse) return isBeforeRangeEnd(after, end) ? { start, end: after } : range;
   // Continue at the smallest key that is greater than `after`, which is `after` followed by a zero byte.
   const next = Buffer.concat([after, Buffer.of(0)]);
   return Buffer.compare(next, start) > 0 ? { start: next, end } : range;
@@ -168,11 +171,16 @@ function rangeOf(url: HttpTarget, reverse: boolean): KeyRange {
 /**
  * Returns true if the key sorts before the end of a range. An empty or null `end` means that there is no upper bound.
  */
-function isBefore(key: Bytes, end: Bytes | null): boolean {
+function isBeforeRangeEnd(key: Bytes, end: Bytes | null): boolean {
   return end === null || end.length === 0 || Buffer.compare(key, end) < 0;
 }
 
-function headersOf({ revision, term, level, ageMs }: LocalReadResponse): Record<string, string | number> {
+function readResponseHeaders({
+  revision,
+  term,
+  level,
+  ageMs,
+}: LocalReadResponse): Record<string, string | number> {
   const headers = { 'quorate-revision': revision, 'quorate-term': term, 'quorate-level': level };
   return ageMs >= 0 ? { ...headers, 'quorate-age-ms': ageMs } : headers;
 }
@@ -189,9 +197,9 @@ interface ReadOutcome {
 }
 
 async function read(url: HttpTarget, client: KvClient, query: GetQuery | ScanQuery): Promise<ReadOutcome> {
-  const level = levelOf(url);
+  const level = readLevelOf(url);
   const revision = integerParam(url, 'atRevision', 1);
-  const filter = filterOf(url);
+  const filter = revisionFilterOf(url);
   const isPlain = revision === null && filter === undefined;
   const response = await client.read({
     timeoutMs: timeoutOf(url),
@@ -205,7 +213,7 @@ async function read(url: HttpTarget, client: KvClient, query: GetQuery | ScanQue
   const of = revision ?? response.revision;
   if (result.type === 'historical')
     return { response, revision: of, result: result.result, resume: result.resume };
-  if (result.type === 'txn' || !isQueryResult(result)) {
+  if (result.type === 'txn' || !isRecordQueryResult(result)) {
     throw new QuorateError('INTERNAL', 'a read was answered as something else');
   }
   return { response, revision: of, result, resume: null };

@@ -2,13 +2,13 @@
  * The parameters of a request after `?`. Unknown names are refused, as in the SDK, because a misspelt condition would
  * otherwise make a write unconditional.
  */
-import type { Condition, RevisionFilter } from '../../kv/contract/operation.ts';
+import type { Condition, RevisionFilter } from '../../kv/contract/operation-and-query-types.ts';
 import type { RequestedReadLevel } from '../../wire/messages/client-protocol.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { parseReadLevel } from '../../wire/messages/read-level.ts';
-import { REVISION_BOUNDS, type RevisionBound } from '../../wire/operations/revision-bounds.ts';
-import type { HttpTarget } from './target.ts';
+import { REVISION_BOUNDS, type RevisionFilterFieldName } from '../../wire/operations/revision-bounds.ts';
+import type { HttpTarget } from './request-target.ts';
 
 const READ = ['timeoutMs', 'level', 'maxStalenessMs', 'minRevision', 'atRevision'] as const;
 
@@ -69,7 +69,7 @@ export function timeoutOf(url: HttpTarget): number {
   throw invalidArgumentError(`timeoutMs=${timeoutMs}: must be from 1 to ${MAX_TIMEOUT_MS}`);
 }
 
-export function levelOf(url: HttpTarget): RequestedReadLevel {
+export function readLevelOf(url: HttpTarget): RequestedReadLevel {
   return parseReadLevel(
     url.searchParams.get('level') ?? undefined,
     integerParam(url, 'maxStalenessMs', 1) ?? undefined,
@@ -99,9 +99,9 @@ export function leaseOf(url: HttpTarget): { readonly lease?: bigint | 'keep' } {
 }
 
 /** Returns the revision filter of a scan (`minModRevision` and so on), or undefined if no such parameter is given. */
-export function filterOf(url: HttpTarget): RevisionFilter | undefined {
+export function revisionFilterOf(url: HttpTarget): RevisionFilter | undefined {
   if (!REVISION_BOUNDS.some((name) => url.searchParams.has(name))) return undefined;
-  const bound = (name: RevisionBound): number => integerParam(url, name, 1) ?? 0;
+  const bound = (name: RevisionFilterFieldName): number => integerParam(url, name, 1) ?? 0;
   return {
     minModRevision: bound('minModRevision'),
     maxModRevision: bound('maxModRevision'),

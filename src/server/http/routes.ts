@@ -9,13 +9,13 @@ import { QuorateError } from '../../wire/errors.ts';
 import { ADMIN_REQUEST_HEADER } from '../../wire/versions.ts';
 import type { DrillRequest, Drills } from '../drills/drills.ts';
 import { FAULT_MS, FAULTS } from '../host/faults.ts';
-import { runAudited } from './audited.ts';
+import { runAudited } from './run-audited.ts';
 import { serveBackup } from './serve-backup.ts';
 import { isDashboardRequest, serveDashboard } from './dashboard-files.ts';
 import { sendError, sendJson, sendPreflightResponse, sendNotAllowed, sendText } from './responses.ts';
 import { serveCompact, serveKey } from './kv.ts';
 import { checkParamNames, booleanParam, timeoutOf, integerParam, invalidArgumentError } from './params.ts';
-import { HttpTarget } from './target.ts';
+import { HttpTarget } from './request-target.ts';
 import { CONTENT_TYPE } from '../metrics/exposition.ts';
 import { notReadyReason } from '../status/readiness.ts';
 import type { HttpNode } from './http-node.ts';
@@ -132,7 +132,7 @@ const ADMIN_ROUTES: ReadonlyMap<string, AdminRoute> = new Map<string, AdminRoute
       method: 'POST',
       requiredRight: ALL,
       target: ({ searchParams }) => searchParams.get('to') ?? 'any node',
-      serve: serveTransfer,
+      serve: serveLeaderTransfer,
     },
   ],
   [
@@ -145,7 +145,7 @@ const ADMIN_ROUTES: ReadonlyMap<string, AdminRoute> = new Map<string, AdminRoute
         ['add', 'remove']
           .flatMap((change) => searchParams.getAll(change).map((id) => `${change} ${id}`))
           .join(' '),
-      serve: serveMembers,
+      serve: serveMemberChange,
     },
   ],
   // The snapshot route does not support HEAD, because the content length is known only after taking the snapshot.
@@ -196,7 +196,7 @@ function rejectUnsafeAdminRequest(
   return true;
 }
 
-async function serveTransfer(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
+async function serveLeaderTransfer(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
   checkParamNames('transfer', url);
   const to = url.searchParams.get('to');
   const ids = node.status().members.map(({ id }) => id);
@@ -217,7 +217,7 @@ async function listMembers(response: ServerResponse, url: HttpTarget, node: Http
 }
 
 /** Adds or removes a member. Responds when the change is committed. */
-async function serveMembers(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
+async function serveMemberChange(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
   checkParamNames('members', url);
   const [add, remove] = [url.searchParams.get('add'), url.searchParams.get('remove')];
   if ((add === null) === (remove === null))

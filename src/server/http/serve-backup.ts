@@ -8,7 +8,7 @@ import { Readable, Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { QuorateError } from '../../wire/errors.ts';
 import { checkParamNames, timeoutOf } from './params.ts';
-import type { HttpTarget } from './target.ts';
+import type { HttpTarget } from './request-target.ts';
 import { backupLength, encodeBackup } from '../backups/backup-file.ts';
 import type { HttpNode } from './http-node.ts';
 

@@ -1,6 +1,6 @@
 /** Lists the content of a log, one line for each entry and each damaged part. */
-import type { Operation } from '../../kv/contract/operation.ts';
-import { touchedKeysOf } from '../../ops/access.ts';
+import type { Operation } from '../../kv/contract/operation-and-query-types.ts';
+import { touchedKeysOf } from '../../ops/touched-keys.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
 import { walkLog } from '../../storage/offline/log-walk.ts';
 import type { OfflineDirectory } from '../../storage/offline/offline-directory.ts';

@@ -7,7 +7,7 @@ import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { Membership } from '../../raft/contract/membership.ts';
 import { OfflineDirectory } from '../../storage/offline/offline-directory.ts';
-import { LOST_FOLDER } from '../../storage/directory/folder.ts';
+import { LOST_FOLDER } from '../../storage/directory/folder-inspection.ts';
 import { decodeIdentity, IDENTITY_FILE } from '../../storage/directory/identity.ts';
 import { assertFeatureLevel, type IdentityRecord, openDataDirectory } from '../../storage/index.ts';
 import { systemClock } from '../../transport/index.ts';
@@ -17,7 +17,7 @@ import { genesisMembership } from '../cluster/genesis-members.ts';
 
 export type { IdentityRecord };
 
-/** Whether a node could start from the directory, as decided by the checks in recovery.ts and log-opening.ts. */
+/** Whether a node could start from the directory, as decided by the checks in recovery-checks.ts and log-opening.ts. */
 export type StartCheck =
   | { readonly verdict: 'sound' }
   /** The node would start, after repairing the damage that `how` describes, such as a damaged snapshot. */
@@ -45,7 +45,7 @@ function notADataDirectoryError(folder: string): QuorateError {
 
 /**
  * Opens the data directory of a stopped node, like `openOfflineDirectory`. A node that finds its data unusable moves
- * the data aside and rejoins its cluster (storage/directory/replacement.ts). If the node has not rejoined yet, this
+ * the data aside and rejoins its cluster (storage/directory/data-loss.ts). If the node has not rejoined yet, this
  * function opens the moved data instead, because that may be the last copy in the cluster.
  */
 export async function openLatestData(folder: string): Promise<OfflineDirectory> {
@@ -83,7 +83,7 @@ export function dataLossError({ nodeId, replaces }: IdentityRecord): QuorateErro
 const EMPTY_MEMBERSHIP: Membership = { voters: [], outgoing: [], learners: [] };
 
 /** Runs the checks of a real start on the directory, and returns whether the node would start. */
-export async function checkStart(offline: OfflineDirectory): Promise<StartCheck> {
+export async function checkNodeCanStart(offline: OfflineDirectory): Promise<StartCheck> {
   try {
     const identity = await readIdentity(offline);
     const loss = dataLossError(identity);

@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { accessSync, constants } from 'node:fs';
 import path from 'node:path';
 import { ALL_IN_MEMORY, type MemoryOptions } from '../../kv/index.ts';
-import { errorCodeOf } from '../../storage/directory/folder.ts';
+import { errorCodeOf } from '../../storage/directory/folder-inspection.ts';
 import { ScratchFile } from '../../storage/index.ts';
 import type { StateOptions } from '../snapshots/chunks.ts';
 

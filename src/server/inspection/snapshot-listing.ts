@@ -5,7 +5,11 @@
 import type { OfflineDirectory } from '../../storage/offline/offline-directory.ts';
 import { chunkRange, decodeManifest, isValidChunk, SNAPSHOT_CHUNK_BYTES } from '../../storage/index.ts';
 import type { SnapshotManifest } from '../../storage/index.ts';
-import { dataFile, manifestFile, snapshotIdOfFile } from '../../storage/snapshots/manifest.ts';
+import {
+  snapshotDataPath,
+  snapshotManifestPath,
+  snapshotIdOfFile,
+} from '../../storage/snapshots/manifest.ts';
 
 export interface SnapshotSummary {
   readonly id: string;
@@ -18,11 +22,12 @@ export async function* listSnapshots(place: OfflineDirectory): AsyncGenerator<Sn
   const names = new Set(await place.list());
   const ids = new Set([...names].flatMap((name) => snapshotIdOfFile(name) ?? []));
   for (const id of [...ids].toSorted()) {
-    const record = await place.files.read(manifestFile(id));
+    const record = await place.files.read(snapshotManifestPath(id));
     const manifest = record === null ? null : decodeManifest(record, SNAPSHOT_CHUNK_BYTES);
     if (manifest !== null) yield { id, manifest, damage: await findSnapshotDamage(place, manifest) };
     // A missing manifest is not damage: the snapshot is unfinished, and the next start deletes or resumes it.
-    else yield { id, manifest, damage: record === null ? [] : [`${manifestFile(id)} fails its checks`] };
+    else
+      yield { id, manifest, damage: record === null ? [] : [`${snapshotManifestPath(id)} fails its checks`] };
   }
 }
 
@@ -31,7 +36,7 @@ async function findSnapshotDamage(
   manifest: SnapshotManifest,
 ): Promise<readonly string[]> {
   const damage: string[] = [];
-  const file = dataFile(manifest.id);
+  const file = snapshotDataPath(manifest.id);
   for (const place of manifest.chunks.keys()) {
     const [from, to] = chunkRange(manifest, place, SNAPSHOT_CHUNK_BYTES);
     const chunk = await files.readPart(file, from, to - from);

@@ -76,7 +76,7 @@ export class Scrubber {
   }
 
   start(): void {
-    this.#beginAfter(this.#options.schedule.initialDelayMs);
+    this.#scheduleNextPass(this.#options.schedule.initialDelayMs);
   }
 
   halt(): void {
@@ -84,7 +84,7 @@ export class Scrubber {
     this.#cancel();
   }
 
-  #beginAfter(delayMs: Millis): void {
+  #scheduleNextPass(delayMs: Millis): void {
     this.#cancel = this.#options.clock.schedule(delayMs, () => {
       this.#bytes = 0;
       this.#found = [];
@@ -101,7 +101,7 @@ export class Scrubber {
         this.#reportDamage(`the log at index ${damagedAt}`);
         replaceLog(damagedAt);
       }
-      this.#continueAfter(bytes, () => {
+      this.#continueThrottled(bytes, () => {
         if (next === null) this.#checkSnapshots(store.manifests, 0);
         else this.#checkLog(next);
       });
@@ -115,7 +115,8 @@ export class Scrubber {
       if (this.#halted) return;
       // The snapshot was checked to its end, or was deleted meanwhile.
       if (bytes === null) this.#checkSnapshots(others, 0);
-      else this.#continueAfter(bytes.length, () => this.#checkSnapshots([manifest, ...others], chunk + 1));
+      else
+        this.#continueThrottled(bytes.length, () => this.#checkSnapshots([manifest, ...others], chunk + 1));
     };
     const onError = (error: unknown): void => {
       if (this.#halted) return;
@@ -144,10 +145,10 @@ export class Scrubber {
   #finishPass(): void {
     const { clock, schedule } = this.#options;
     this.#last = { endedAt: clock.now(), bytes: this.#bytes, damaged: this.#found };
-    this.#beginAfter(this.#found.length === 0 ? schedule.intervalMs : schedule.retryIntervalMs);
+    this.#scheduleNextPass(this.#found.length === 0 ? schedule.intervalMs : schedule.retryIntervalMs);
   }
 
-  #continueAfter(bytes: number, next: () => void): void {
+  #continueThrottled(bytes: number, next: () => void): void {
     const { clock, schedule, isBusy } = this.#options;
     this.#bytes += bytes;
     const pauseMs = Math.max(MIN_PAUSE_MS, Math.ceil((bytes * 1_000) / schedule.bytesPerSecond));

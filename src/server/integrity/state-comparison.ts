@@ -9,7 +9,7 @@
  */
 import { STATE_DIGEST_FORMAT } from '../../kv/index.ts';
 import type { LogIndex, MemberId, LogPosition } from '../../raft/contract/types.ts';
-import { nameOf } from '../../wire/names/member-id.ts';
+import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
 
 /**
@@ -66,7 +66,9 @@ export class StateComparison {
    */
   get isUnconfirmed(): boolean {
     const own = this.#reports.get(this.#options.self) ?? [];
-    return own.some(({ at }) => at.index > this.#agreedIndex && this.#statesAt(at.index).length > 1);
+    return own.some(
+      ({ at }) => at.index > this.#agreedIndex && this.#groupVotersByDigest(at.index).length > 1,
+    );
   }
 
   peerUp(peer: MemberId): void {
@@ -96,7 +98,7 @@ export class StateComparison {
       digest,
     } as const;
     for (const peer of this.#linked) send(peer, message);
-    const reports = this.#store(self, message);
+    const reports = this.#storeDigest(self, message);
     const old = reports.at(-1 - MAX_DIGEST_LAG);
     if (old !== undefined) this.#compare(old.at.index, true);
     this.#compare(index, false);
@@ -104,11 +106,11 @@ export class StateComparison {
 
   receive(peer: MemberId, message: Extract<PeerMessage, { type: 'stateDigest' }>): void {
     if (message.format !== STATE_DIGEST_FORMAT || !this.#options.voters().includes(peer)) return;
-    this.#store(peer, message);
+    this.#storeDigest(peer, message);
     this.#compare(message.at.index, false);
   }
 
-  #store(voter: MemberId, { at, digest }: DigestReport): readonly DigestReport[] {
+  #storeDigest(voter: MemberId, { at, digest }: DigestReport): readonly DigestReport[] {
     // Replace an earlier digest for the same index: a restarted node replays its log and sends digests again.
     const others = (this.#reports.get(voter) ?? []).filter((each) => each.at.index !== at.index);
     const reports = [...others, { at, digest }].slice(-MAX_DIGESTS);
@@ -123,14 +125,14 @@ export class StateComparison {
   #compare(index: LogIndex, isLate: boolean): void {
     const { self, onDiverged } = this.#options;
     const voters = this.#options.voters();
-    const states = this.#statesAt(index);
+    const states = this.#groupVotersByDigest(index);
     const own = states.find((ids) => ids.includes(self));
     const majority = states.find((ids) => 2 * ids.length > voters.length);
     if (own === undefined) return;
     if (majority === undefined) {
       const missing = voters.filter((id) => id !== self && !states.some((ids) => ids.includes(id)));
       const isOver = isLate || !missing.some((id) => this.#linked.has(id));
-      if (states.length > 1 && isOver) this.#reportUndecided(index, states);
+      if (states.length > 1 && isOver) this.#reportNoMajority(index, states);
     } else if (majority === own) {
       this.#agreedIndex = Math.max(this.#agreedIndex, index);
       if (this.#undecided !== null && index > this.#undecided.index) this.#undecided = null;
@@ -144,7 +146,7 @@ export class StateComparison {
    * Groups the voters by their state digest at `index`. Voters whose entries at `index` have different terms are put
    * into different groups even if their digests are equal, because their logs have diverged.
    */
-  #statesAt(index: LogIndex): readonly (readonly MemberId[])[] {
+  #groupVotersByDigest(index: LogIndex): readonly (readonly MemberId[])[] {
     const states = new Map<string, MemberId[]>();
     for (const voter of this.#options.voters()) {
       const reports = this.#reports.get(voter)?.find(({ at }) => at.index === index);
@@ -159,13 +161,15 @@ export class StateComparison {
   #warnOfDivergedPeers(index: LogIndex, wrong: readonly MemberId[]): void {
     for (const id of wrong) {
       if (!this.#wrong.has(id))
-        this.#options.warn(`the state of ${nameOf(id)} differs from that of the majority at index ${index}`);
+        this.#options.warn(
+          `the state of ${nodeNameOf(id)} differs from that of the majority at index ${index}`,
+        );
       this.#wrong.add(id);
     }
   }
 
-  #reportUndecided(index: LogIndex, states: readonly (readonly MemberId[])[]): void {
-    const who = states.map((ids) => ids.map(nameOf).join(' and ')).join(', ');
+  #reportNoMajority(index: LogIndex, states: readonly (readonly MemberId[])[]): void {
+    const who = states.map((ids) => ids.map(nodeNameOf).join(' and ')).join(', ');
     const message = `the nodes have different states at index ${index} (${who}), and none has a majority`;
     if (this.#undecided === null) this.#options.warn(message);
     if (index >= (this.#undecided?.index ?? 0)) this.#undecided = { index, message };

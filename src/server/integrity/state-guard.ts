@@ -12,10 +12,10 @@
  */
 import type { LogIndex, MemberId, Millis } from '../../raft/contract/types.ts';
 import type { Cancel } from '../../transport/index.ts';
-import { nameOf } from '../../wire/names/member-id.ts';
+import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import type { HostClock } from '../host/node-host.ts';
-import type { LoopEvent } from '../loop/loop-io.ts';
+import type { LoopEvent } from '../loop/loop-types.ts';
 import type { RunningCore } from '../loop/running-core.ts';
 import { StateComparison } from './state-comparison.ts';
 
@@ -82,7 +82,7 @@ export class StateGuard {
   get waitingFor(): string | null {
     if (this.#quarantine === null) return null;
     const { reason, from } = this.#quarantine;
-    return `${reason}; ${from === null ? 'waiting for a connection to another node' : `fetching the state from ${nameOf(from)}`}`;
+    return `${reason}; ${from === null ? 'waiting for a connection to another node' : `fetching the state from ${nodeNameOf(from)}`}`;
   }
 
   /**
@@ -146,7 +146,7 @@ export class StateGuard {
 
   #onDiverged(index: LogIndex, majority: readonly MemberId[]): void {
     if (this.#core === null || this.isQuarantined) return;
-    const reason = `its state at index ${index} differs from that of ${majority.map(nameOf).join(' and ')}`;
+    const reason = `its state at index ${index} differs from that of ${majority.map(nodeNameOf).join(' and ')}`;
     this.#beginQuarantine(this.#core, reason, majority);
     this.#options.onDiverged(reason);
   }
@@ -155,12 +155,12 @@ export class StateGuard {
     const minIndex = core.machine.appliedIndex;
     this.#quarantine = { reason, core, minIndex, majority, since: this.#options.clock.now(), from: null };
     core.markStateCorrupt();
-    this.#tick(this.#quarantine);
+    this.#retrySnapshotFetch(this.#quarantine);
   }
 
-  #tick(quarantine: Quarantine): void {
+  #retrySnapshotFetch(quarantine: Quarantine): void {
     const { clock, retryEveryMs } = this.#options;
-    this.#cancelTick = clock.schedule(retryEveryMs, () => this.#tick(quarantine));
+    this.#cancelTick = clock.schedule(retryEveryMs, () => this.#retrySnapshotFetch(quarantine));
     const { core, majority, minIndex, since } = quarantine;
     const connected = majority.filter((id) => this.#linked.has(id));
     const turn = Math.floor((clock.now() - since) / NEXT_PEER_AFTER_MS);

@@ -3,14 +3,14 @@
  * which raise the oldest readable revision. Each node then frees the older history in small pieces, so that no request
  * waits for it.
  *
- *   `compact` was applied        ─►  free a piece in each event-loop turn, until all compacted history is freed
+ *   `compact` was applied        ─►  free a piece every millisecond, until all compacted history is freed
  *   every ten seconds, if leader ─►  if history exceeds its limits, propose a `compact`, which is a normal write
  *   after many bytes, if leader  ─►  the same, because large values can fill a disk within seconds
  */
-import type { ChangePosition } from '../../kv/records/changes.ts';
+import type { ChangePosition } from '../../kv/records/change-log.ts';
 import { dueCompactRevision } from '../../kv/history/compaction.ts';
 import type { HistoryRetention } from '../../kv/history/compaction.ts';
-import type { Operation, Revision } from '../../kv/contract/operation.ts';
+import type { Operation, Revision } from '../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
@@ -82,7 +82,7 @@ export class AutoCompactor {
   constructor(parts: AutoCompactorParts, now: Millis) {
     this.#parts = parts;
     this.#nextCheckAt = now + COMPACTION_CHECK_INTERVAL_MS;
-    this.#cleanUpTimer = parts.timers.add((at) => this.#cleanUp(at, 0));
+    this.#cleanUpTimer = parts.timers.add((at) => this.#freeCompactedHistory(at, 0));
     this.#retentionTimer = parts.timers.add((at) => this.#enforceRetention(at));
   }
 
@@ -103,7 +103,7 @@ export class AutoCompactor {
     const { machine, view, propose } = this.#parts;
     const newBytes = appliedBytes - this.#appliedBytes;
     this.#appliedBytes = appliedBytes;
-    if (machine.hasCompactedEvents || machine.isFragmented) this.#cleanUp(now, newBytes);
+    if (machine.hasCompactedEvents || machine.isFragmented) this.#freeCompactedHistory(now, newBytes);
     const revision = this.#revisionOverByteLimit(appliedBytes);
     if (revision > 0 && view.isLeader && revision > machine.history.compactRevision)
       propose({ type: 'compact', revision });
@@ -111,7 +111,7 @@ export class AutoCompactor {
     if (this.#retentionTimer.at <= now) this.#enforceRetention(now);
   }
 
-  #cleanUp(now: Millis, newBytes: number): void {
+  #freeCompactedHistory(now: Millis, newBytes: number): void {
     const { machine, firstUnsent } = this.#parts;
     // `onApplied` follows when the entry is complete.
     if (machine.isUnfinished) return;

@@ -11,7 +11,7 @@
  * A lease may be renewed before its expiry is applied, so the state machine checks the deadline again. An expiry takes
  * effect only in the term in which it was proposed, so the leader forgets its pending expiries when it steps down.
  */
-import type { Operation } from '../../kv/contract/operation.ts';
+import type { Operation } from '../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { LogIndex, Millis, Term } from '../../raft/contract/types.ts';
 import type { ClusterClock } from './cluster-clock.ts';
@@ -67,13 +67,13 @@ export class Expirer {
   constructor(parts: ExpirerParts) {
     const { machine, timers } = parts;
     this.#parts = parts;
-    this.#timer = timers.add((now, pausedMs) => this.#check(now, pausedMs));
+    this.#timer = timers.add((now, pausedMs) => this.#proposeDueExpiries(now, pausedMs));
     const finders: readonly FindDueOperation[] = [
       (timeMs, term) =>
         toExpiryOperation('leaseExpire', machine.leasesDue(timeMs, MAX_LEASE_EXPIRY_ITEMS), term),
       (timeMs, term) =>
         toExpiryOperation('sessionExpire', machine.sessionsDue(timeMs, MAX_SESSIONS_PER_EXPIRY), term),
-      (timeMs) => this.#timeCheckpoint(timeMs),
+      (timeMs) => this.#timeCheckpointIfDue(timeMs),
     ];
     this.#tasks = finders.map((findDue) => new RecurringProposal(findDue));
   }
@@ -96,7 +96,7 @@ export class Expirer {
   }
 
   /** Proposes the expiry of leases and sessions that are due. */
-  #check(now: Millis, pausedMs: Millis): void {
+  #proposeDueExpiries(now: Millis, pausedMs: Millis): void {
     const { machine, clock, propose, hasPeers } = this.#parts;
     const term = this.#term;
     if (term === null) return;
@@ -128,7 +128,7 @@ export class Expirer {
   }
 
   /** Returns an empty lease renewal, which only writes the cluster time to the log, or null if none is due. */
-  #timeCheckpoint(timeMs: Millis): Operation | null {
+  #timeCheckpointIfDue(timeMs: Millis): Operation | null {
     return timeMs < this.#timeCheckpointDueMs ? null : { type: 'leaseRenew', ids: [] };
   }
 }

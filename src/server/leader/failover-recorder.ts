@@ -7,11 +7,11 @@
  * A leadership transfer does not count as a failover.
  */
 import type { KvClient } from '../../api/local-client.ts';
-import type { TxnOperation, TxnStep } from '../../kv/contract/operation.ts';
+import type { TxnOperation, TxnStep } from '../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Millis } from '../../raft/contract/types.ts';
-import { FAILOVERS_PREFIX } from '../../wire/keys/node-records.ts';
-import { scanDatedRecords, datedKey } from '../events/dated-records.ts';
+import { FAILOVERS_PREFIX } from '../../wire/keys/system-key-prefixes.ts';
+import { datedRecordsQuery, datedKey } from '../events/dated-records.ts';
 import type { HostClock } from '../host/node-host.ts';
 import type { Failover } from '../loop/leader-view.ts';
 import type { Logger } from '../host/logger.ts';
@@ -94,7 +94,7 @@ export function buildFailoverTxn(
   const plain = { conditions: [], returnPrevious: false };
   const put: TxnStep = { type: 'put', key, value: Buffer.from(JSON.stringify(facts)), ...plain };
   const page = { maxPageRecords: 2 * MAX_FAILOVER_RECORDS, maxPageBytes: 1024 * 1024 };
-  const found = machine.query(scanDatedRecords(FAILOVERS_PREFIX), page);
+  const found = machine.query(datedRecordsQuery(FAILOVERS_PREFIX), page);
   const others = found.type === 'scan' ? found.records.filter((each) => !key.equals(each.key)) : [];
   const surplus = others.slice(0, Math.max(0, others.length + 1 - MAX_FAILOVER_RECORDS));
   const deletes = surplus.map(

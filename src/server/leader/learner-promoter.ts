@@ -10,7 +10,7 @@ import type { Membership } from '../../raft/contract/membership.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { PeerStatus, RaftStatus } from '../../raft/status.ts';
 import type { LogIndex, MemberId, Millis } from '../../raft/contract/types.ts';
-import { nameOf } from '../../wire/names/member-id.ts';
+import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
 import { NEVER, type Timer, type TimerQueue } from '../scheduling/timer-queue.ts';
 
@@ -35,25 +35,25 @@ export class LearnerPromoter {
 
   constructor(parts: LearnerPromoterParts) {
     this.#parts = parts;
-    this.#timer = parts.timers.add((now) => this.#check(now));
+    this.#timer = parts.timers.add((now) => this.#promoteOrRemoveLearner(now));
   }
 
   onMembersChanged(now: Millis): void {
-    this.#restart(now + CHECK_INTERVAL_MS);
+    this.#restartCheckTimer(now + CHECK_INTERVAL_MS);
   }
 
   onLeadershipChanged(now: Millis): void {
-    this.#restart(now);
+    this.#restartCheckTimer(now);
   }
 
-  #restart(firstAt: Millis): void {
+  #restartCheckTimer(firstAt: Millis): void {
     const { raft, view } = this.#parts;
     this.#committed = Number.POSITIVE_INFINITY;
     this.#timer.at = view.isLeader && raft.membership.learners.length > 0 ? firstAt : NEVER;
   }
 
   /** Proposes the promotion or removal of a learner if one is due. */
-  #check(now: Millis): void {
+  #promoteOrRemoveLearner(now: Millis): void {
     const { raft, view, explain } = this.#parts;
     this.#timer.runBy(now + CHECK_INTERVAL_MS);
     const status = raft.status();
@@ -82,13 +82,15 @@ export function nextMembership(
   isUp: (id: MemberId) => boolean,
 ): Membership | null {
   const { voters, learners } = membership;
-  const unneeded = learners.find((id) => voters.some((voter) => nameOf(voter) === nameOf(id) && isUp(voter)));
+  const unneeded = learners.find((id) =>
+    voters.some((voter) => nodeNameOf(voter) === nodeNameOf(id) && isUp(voter)),
+  );
   if (unneeded !== undefined) return { ...membership, learners: learners.filter((id) => id !== unneeded) };
   const ready = peers.find(({ id, match, linkUp }) => learners.includes(id) && linkUp && match >= committed);
   if (ready === undefined) return null;
   return {
     ...membership,
-    voters: [...voters.filter((id) => nameOf(id) !== nameOf(ready.id)), ready.id].toSorted(),
+    voters: [...voters.filter((id) => nodeNameOf(id) !== nodeNameOf(ready.id)), ready.id].toSorted(),
     learners: learners.filter((id) => id !== ready.id),
   };
 }

@@ -35,7 +35,7 @@ export class OutageTracker {
   }
 
   /** Subtracts a pause of the process from cluster time, if it lasted at least an election timeout. */
-  paused(forMs: Millis, now: Millis): void {
+  excludeProcessPause(forMs: Millis, now: Millis): void {
     if (forMs < this.#maxElectionTimeoutMs) return;
     this.#clock.excludeOutage(forMs);
     this.#accountedUntil = now;
@@ -45,7 +45,7 @@ export class OutageTracker {
    * Pauses cluster time while the leader has not heard from a quorum for more than an election timeout. Called once per
    * event-loop turn, before any new entry gets its timestamp.
    */
-  turn(now: Millis): void {
+  excludeQuorumLoss(now: Millis): void {
     const since = this.#accountedUntil;
     this.#accountedUntil = now;
     if (now - this.#quorumContactAt <= this.#maxElectionTimeoutMs) return;

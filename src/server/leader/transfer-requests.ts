@@ -7,10 +7,10 @@ import type { RaftResult } from '../../raft/contract/io.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { PeerStatus, RaftStatus } from '../../raft/status.ts';
 import type { MemberId, Millis, RequestRef } from '../../raft/contract/types.ts';
-import { nameOf } from '../../wire/names/member-id.ts';
+import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
 import type { ShortageTracker } from '../space/shortage-tracker.ts';
-import type { TransferRequest } from '../loop/loop-io.ts';
+import type { TransferRequest } from '../loop/loop-types.ts';
 
 /**
  * A leadership transfer is refused if the target lacks more committed entries than this. A healthy follower under full
@@ -62,10 +62,12 @@ export class TransferRequests {
     const reject = (reason: string): void => request.respond({ ok: false, reason });
     if (!this.#view.isLeader)
       return reject(
-        leader === null ? 'there is no leader' : `${nameOf(self)} is not the leader, ${nameOf(leader)} is`,
+        leader === null
+          ? 'there is no leader'
+          : `${nodeNameOf(self)} is not the leader, ${nodeNameOf(leader)} is`,
       );
-    if (request.to === nameOf(self))
-      return request.respond({ ok: true, leader: nameOf(self), term, leaderlessMs: 0 });
+    if (request.to === nodeNameOf(self))
+      return request.respond({ ok: true, leader: nodeNameOf(self), term, leaderlessMs: 0 });
     const target = this.#targetOf(request.to, now);
     if (typeof target === 'string') return reject(target);
     const ref = this.#nextRef;
@@ -89,26 +91,26 @@ export class TransferRequests {
     const status = this.#raft.status();
     const voters = status.peers.filter(({ id }) => status.membership.voters.includes(id));
     if (to !== null) {
-      const target = voters.find(({ id }) => nameOf(id) === to);
+      const target = voters.find(({ id }) => nodeNameOf(id) === to);
       return target === undefined
         ? `${to} is not a voter`
-        : (this.#rejectionOf(target, status, now) ?? target);
+        : (this.#whyCannotTakeOver(target, status, now) ?? target);
     }
-    if (voters.length === 0) return `${nameOf(status.id)} is the only voter`;
+    if (voters.length === 0) return `${nodeNameOf(status.id)} is the only voter`;
     const [best] = voters
-      .filter((peer) => this.#rejectionOf(peer, status, now) === null)
+      .filter((peer) => this.#whyCannotTakeOver(peer, status, now) === null)
       .toSorted((a, b) => b.match - a.match);
     return (
       best ??
-      `no node can take over: ${voters.map((peer) => this.#rejectionOf(peer, status, now)).join(', ')}`
+      `no node can take over: ${voters.map((peer) => this.#whyCannotTakeOver(peer, status, now)).join(', ')}`
     );
   }
 
-  #rejectionOf(peer: PeerStatus, { committed }: RaftStatus, now: Millis): string | null {
+  #whyCannotTakeOver(peer: PeerStatus, { committed }: RaftStatus, now: Millis): string | null {
     const { id, linkUp, contactAt, state, match } = peer;
-    const name = nameOf(id);
+    const name = nodeNameOf(id);
     if (!linkUp || this.#view.linkIdOf(id) === null)
-      return `${name} is not reachable from ${nameOf(this.#view.self)}`;
+      return `${name} is not reachable from ${nodeNameOf(this.#view.self)}`;
     // `timeoutMultiplier` is a factor from 1 to 3 that extends the timeout while packets are being lost or machines are
     // busy.
     if (now - contactAt >= this.#maxSilentMs * this.#raft.timeoutMultiplier(now))
@@ -132,11 +134,11 @@ export class TransferRequests {
     if (leader === null) return;
     for (const { to, target, since, respond } of this.#undecided) {
       const took = leader === target || (to === null && leader !== self);
-      if (took) respond({ ok: true, leader: nameOf(leader), term, leaderlessMs: now - since });
+      if (took) respond({ ok: true, leader: nodeNameOf(leader), term, leaderlessMs: now - since });
       else
         respond({
           ok: false,
-          reason: `${nameOf(target)} did not take over within ${now - since} ms; the leader is ${nameOf(leader)}`,
+          reason: `${nodeNameOf(target)} did not take over within ${now - since} ms; the leader is ${nodeNameOf(leader)}`,
         });
     }
     this.#undecided.clear();

@@ -4,7 +4,7 @@ import type { Raft } from '../../raft/raft.ts';
 import type { LogIndex, MemberId } from '../../raft/contract/types.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { LeaderView } from './leader-view.ts';
-import type { LoopEvent } from './loop-io.ts';
+import type { LoopEvent } from './loop-types.ts';
 
 export interface RunningCore {
   readonly raft: Raft;

@@ -1,4 +1,4 @@
-import type { Failure } from '../../kv/contract/operation.ts';
+import type { Failure } from '../../kv/contract/operation-and-query-types.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
 import { Histogram } from './histogram.ts';
@@ -6,7 +6,7 @@ import { RecentDurations } from './recent-durations.ts';
 import { StageTimer } from './stage-timer.ts';
 
 /** A channel of `node:diagnostics_channel`. */
-export interface RequestChannel {
+export interface RequestDiagnosticsChannel {
   readonly hasSubscribers: boolean;
   publish(message: RequestEvent): void;
 }
@@ -31,14 +31,14 @@ export class NodeMetrics {
   readonly wakes = new RecentDurations();
   readonly stages: StageTimer;
   readonly #rejections = new Map<ErrorCode, number>();
-  readonly #channel: RequestChannel | null;
+  readonly #channel: RequestDiagnosticsChannel | null;
   #leaderChanges = 0;
 
   /**
    * `preciseNow` is a high-resolution clock for timing the stages of the event loop; without it, all stage times stay
    * 0. If `channel` has subscribers, a message is published on it for each answered request.
    */
-  constructor(preciseNow: () => Millis = () => 0, channel: RequestChannel | null = null) {
+  constructor(preciseNow: () => Millis = () => 0, channel: RequestDiagnosticsChannel | null = null) {
     this.#channel = channel;
     this.stages = new StageTimer(preciseNow);
   }

@@ -3,10 +3,10 @@ import { maxClientFrameBytes } from '../../wire/defaults.ts';
 import { ClientMemory } from '../clients/client-memory.ts';
 import { ClientPort } from '../clients/client-port.ts';
 import { FrameIntake } from '../clients/frame-intake.ts';
-import { maxUnsentBytes } from '../config/memory.ts';
+import { maxUnsentBytes } from '../config/memory-limits.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { NodeHost } from '../host/node-host.ts';
-import type { LoopEvent } from '../loop/loop-io.ts';
+import type { LoopEvent } from '../loop/loop-types.ts';
 import { Scheduler } from '../scheduling/scheduler.ts';
 
 export interface ClientServices {

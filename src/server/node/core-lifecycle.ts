@@ -10,13 +10,13 @@
 import type { MemberId, LogPosition } from '../../raft/contract/types.ts';
 import { isDataLoss } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { memberId, nameOf } from '../../wire/names/member-id.ts';
+import { memberId, nodeNameOf } from '../../wire/names/member-id.ts';
 import type { Genesis, PeerMessage, SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 import type { NodeDirectory, NodeHost } from '../host/node-host.ts';
 import type { Logger } from '../host/logger.ts';
-import type { LoopEvent } from '../loop/loop-io.ts';
+import type { LoopEvent } from '../loop/loop-types.ts';
 import { genesisMembership } from '../cluster/genesis-members.ts';
-import type { CoreEffects } from './core-io.ts';
+import type { CoreEffects } from './core-types.ts';
 import { NodeCore } from './node-core.ts';
 import { rejectForwardedWrites } from './peer-messages.ts';
 import { type ComparisonStatus, StateGuard } from '../integrity/state-guard.ts';
@@ -86,7 +86,7 @@ export class CoreLifecycle {
       save: (remembered) => directory.savePeerWriteCounts(remembered),
       send: (peer, message) => this.#send(peer, message),
       onOlderCopy: (by, writes) =>
-        this.#onLogRegression(`${nameOf(by)} has seen ${writes} writes to this log, which now has fewer`),
+        this.#onLogRegression(`${nodeNameOf(by)} has seen ${writes} writes to this log, which now has fewer`),
       failed: (error) => effects.failed(error),
     });
     this.#installer = new SnapshotInstaller({
@@ -145,7 +145,7 @@ export class CoreLifecycle {
 
   open(): void {
     this.#writeCounts.start();
-    this.#enqueue(() => this.#openUnlessLost(null));
+    this.#enqueue(() => this.#openOrReportDataLoss(null));
   }
 
   halt(): void {
@@ -175,7 +175,7 @@ export class CoreLifecycle {
     await this.#core?.storeCommitIndex();
   }
 
-  async #openUnlessLost(fetched: RestoredState | null): Promise<void> {
+  async #openOrReportDataLoss(fetched: RestoredState | null): Promise<void> {
     try {
       await this.#open(fetched);
     } catch (error) {
@@ -274,7 +274,7 @@ export class CoreLifecycle {
         isStateDisputed: () => this.#guard.isUnconfirmed,
         agreedIndex: () => this.#guard.status.agreedIndex,
         logRegressed: (by) =>
-          this.#onLogRegression(`${nameOf(by)} has entries that this node had acknowledged and has lost`),
+          this.#onLogRegression(`${nodeNameOf(by)} has entries that this node had acknowledged and has lost`),
       },
       host: this.#host,
       logger: this.#log,
@@ -298,7 +298,7 @@ export class CoreLifecycle {
     if (this.#core === null || this.#closed) return;
     this.#log.info({ id: manifest.id }, 'installing a snapshot');
     this.#closeCore(this.#core);
-    this.#enqueue(() => this.#install(manifest));
+    this.#enqueue(() => this.#installSnapshotAndOpen(manifest));
   }
 
   /**
@@ -313,14 +313,15 @@ export class CoreLifecycle {
   }
 
   /** Opens a core with the fetched snapshot or, if that cannot be installed, with the node's own data again. */
-  async #install(manifest: SnapshotManifest): Promise<void> {
+  async #installSnapshotAndOpen(manifest: SnapshotManifest): Promise<void> {
     if (this.#closed) return;
     const fetched = await this.#installer.install(manifest);
     if (fetched !== null) {
       this.#log.info({ index: manifest.last.index }, 'a snapshot was installed');
-      if (this.#directory.identity.distrusted !== null) await this.#directory.trustOnlySnapshot(manifest);
+      if (this.#directory.identity.distrusted !== null)
+        await this.#directory.keepOnlyTrustedSnapshot(manifest);
     }
-    await this.#openUnlessLost(fetched);
+    await this.#openOrReportDataLoss(fetched);
   }
 }
 

@@ -1,11 +1,11 @@
 /** Texts for `--log-level debug` and `trace`: single messages and memberships. Keys and values are left out. */
 import type { ApiResponse } from '../../api/connection.ts';
-import { describeContent } from '../../raft/describe.ts';
+import { describeMessageBody } from '../../raft/describe.ts';
 import type { DecisionLogger, EffectiveMembership } from '../../raft/contract/io.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
-import type { ConnectionId, LoopEvent } from '../loop/loop-io.ts';
-import { incarnationOf, nameOf } from '../../wire/names/member-id.ts';
+import type { ConnectionId, LoopEvent } from '../loop/loop-types.ts';
+import { incarnationOf, nodeNameOf } from '../../wire/names/member-id.ts';
 
 export function traceReceived(trace: DecisionLogger, event: LoopEvent): void {
   if (event.type === 'peerMessages')
@@ -23,7 +23,7 @@ export function tracePeerMessage(
 ): void {
   if (message.type !== 'raft') return trace({ about: 'message', peer }, `${direction}: ${message.type}`);
   const { term } = message.message;
-  trace({ about: 'message', peer, term }, `${direction}: ${describeContent(message.message)}`);
+  trace({ about: 'message', peer, term }, `${direction}: ${describeMessageBody(message.message)}`);
 }
 
 export function traceResponse(trace: DecisionLogger, connection: ConnectionId, { type }: ApiResponse): void {
@@ -44,5 +44,5 @@ export function describeMembers({ membership, index, isCommitted }: EffectiveMem
 }
 
 function formatMemberIds(ids: readonly MemberId[]): string {
-  return ids.map((id) => `${nameOf(id)}#${incarnationOf(id).slice(0, 4)}`).join(', ');
+  return ids.map((id) => `${nodeNameOf(id)}#${incarnationOf(id).slice(0, 4)}`).join(', ');
 }

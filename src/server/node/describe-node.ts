@@ -5,7 +5,7 @@ import type { RaftStatus } from '../../raft/status.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { IdentityRecord } from '../../storage/index.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
-import { nameOf } from '../../wire/names/member-id.ts';
+import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { releaseOfLevel } from '../../wire/versions.ts';
 import { configuredMembers, type MemberInfo } from '../cluster/cluster-members.ts';
 import { sharedSettings } from '../cluster/link-options.ts';
@@ -19,7 +19,7 @@ import { NEVER_SCRUBBED } from '../integrity/scrubber.ts';
 import { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { HeapStatus } from '../space/heap-monitor.ts';
 import type { MemberStatus, NodeStatus, TablesStatus } from '../status/node-status.ts';
-import { hasVote, notReadyReason, type Readiness } from '../status/readiness.ts';
+import { isCommittedVoter, notReadyReason, type Readiness } from '../status/readiness.ts';
 import type { CoreLifecycle } from './core-lifecycle.ts';
 import type { NodeCore } from './node-core.ts';
 
@@ -36,7 +36,7 @@ export interface StatusSources {
   /** null until the data directory is open. */
   readonly peers: Pick<
     Peers,
-    'linked' | 'clientOf' | 'forks' | 'members' | 'founding' | 'settingMismatches' | 'rejectedPeers'
+    'linked' | 'clientAddressOf' | 'forks' | 'members' | 'founding' | 'settingMismatches' | 'rejectedPeers'
   > | null;
   readonly recentEvents: Pick<RecentEvents, 'links' | 'leaders'>;
   readonly connections: number;
@@ -90,9 +90,9 @@ export function describeNode(sources: StatusSources): NodeStatus {
     },
     freeBytes: sources.freeBytes,
     reserveBytes: settings.diskReserveBytes,
-    shortOfSpace: core?.loop.space.membersShortOf('disk').map(nameOf) ?? [],
+    shortOfSpace: core?.loop.space.membersShortOf('disk').map(nodeNameOf) ?? [],
     heap: sources.heap,
-    shortOfMemory: core?.loop.space.membersShortOf('memory').map(nameOf) ?? [],
+    shortOfMemory: core?.loop.space.membersShortOf('memory').map(nodeNameOf) ?? [],
     rejectsGrowth: (core?.loop.space.rejection ?? null) !== null,
     values: { budgetBytes: settings.memoryBudgetBytes, ...(core?.machine.values ?? NO_VALUES) },
     tables: core === null ? null : tablesStatus(core),
@@ -178,7 +178,7 @@ function consensusStatus(core: NodeCore | null, now: Millis): ConsensusStatus {
   const raft = core?.raft.status();
   const machine = core?.machine;
   return {
-    ...progressOf(core),
+    ...replicationProgressOf(core),
     role: raft?.role ?? 'follower',
     term: raft?.term ?? 0,
     ledForMs: core?.loop.view.ledForMs(now) ?? -1,
@@ -202,14 +202,14 @@ type ReplicationProgress = Pick<
   'leader' | 'isBehind' | 'hasVote' | 'commitIndex' | 'appliedIndex'
 >;
 
-function progressOf(core: Pick<NodeCore, 'isBehind' | 'raft'> | null): ReplicationProgress {
+function replicationProgressOf(core: Pick<NodeCore, 'isBehind' | 'raft'> | null): ReplicationProgress {
   if (core === null)
     return { leader: null, isBehind: false, hasVote: false, commitIndex: 0, appliedIndex: 0 };
   const { leader, leaderCommitted, committed, applied } = core.raft.status();
   return {
-    leader: leader === null ? null : nameOf(leader),
+    leader: leader === null ? null : nodeNameOf(leader),
     isBehind: core.isBehind || (leader !== null && leaderCommitted === null),
-    hasVote: hasVote(core.raft),
+    hasVote: isCommittedVoter(core.raft),
     commitIndex: leaderCommitted ?? committed,
     appliedIndex: applied,
   };
@@ -226,7 +226,7 @@ function memberStatus(
 ): MemberStatus {
   const progress = lifecycle?.core?.raft.status().peers.find((each) => each.id === member);
   const self = id === settings.id;
-  const client = peers?.clientOf(id) ?? null;
+  const client = peers?.clientAddressOf(id) ?? null;
   return {
     id,
     role,
@@ -240,5 +240,5 @@ function memberStatus(
 /** Whether a node with this core is ready. It is called after every turn, so it does not build the whole status. */
 export function isCoreReady(core: Pick<NodeCore, 'isBehind' | 'raft'> | null): boolean {
   const rest = { phase: 'serving', waitingFor: '', leaderContactMsAgo: 0, digest: '' } as const;
-  return notReadyReason({ ...rest, ...progressOf(core) }, null) === null;
+  return notReadyReason({ ...rest, ...replicationProgressOf(core) }, null) === null;
 }

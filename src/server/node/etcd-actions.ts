@@ -7,8 +7,8 @@ import { pipeline } from 'node:stream/promises';
 import type { ClusterActions } from '../../etcd/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { AccessRight } from '../authorization/required-rights.ts';
-import type { MemberChange } from '../cluster/changes.ts';
-import { runAudited } from '../http/audited.ts';
+import type { MemberChange } from '../cluster/membership-plans.ts';
+import { runAudited } from '../http/run-audited.ts';
 import type { HttpNode } from '../http/http-node.ts';
 import { enforceMinDownloadRate, saveBackup } from '../http/serve-backup.ts';
 

@@ -17,7 +17,7 @@ import type { HostClock, NodeHost } from '../host/node-host.ts';
 import type { AuthenticateCall } from '../host/listening.ts';
 import type { HttpNode } from '../http/http-node.ts';
 import type { IoLane } from '../scheduling/io-lane.ts';
-import { MeasuredWork } from '../scheduling/measured-work.ts';
+import { AsyncWorkMeter } from '../scheduling/async-work-meter.ts';
 import type { NodeStatus } from '../status/node-status.ts';
 import { notReadyReason } from '../status/readiness.ts';
 import { createClusterActions } from './etcd-actions.ts';
@@ -62,7 +62,7 @@ export class EtcdPort implements EtcdNode {
       if ('code' in sender) return new EtcdError(GRPC.UNAUTHENTICATED, sender.message);
       return this.#createSender(sender.principal, sender.address, sender.follow);
     };
-    this.#ensureAdapter().serve(socket, admit, owner);
+    this.#ensureAdapter().serveGrpcConnection(socket, admit, owner);
   }
 
   /** Answers an HTTP request to etcd's JSON gateway. */
@@ -96,7 +96,7 @@ export class EtcdPort implements EtcdNode {
   #ensureAdapter(): EtcdAdapter {
     if (this.#adapter !== null) return this.#adapter;
     const { clock, io, maxRequestBytes } = this.#deps;
-    const { wait } = new MeasuredWork(io, clock);
+    const { wait } = new AsyncWorkMeter(io, clock);
     const remainingUs = (principal: Principal): number => io.remainingUs(principal);
     const host = { schedule: clock.schedule, wait, remainingUs, openAccount: this.#openAccount };
     this.#adapter = new EtcdAdapter(this, host, maxRequestBytes);
@@ -112,7 +112,7 @@ export class EtcdPort implements EtcdNode {
   identity(): { readonly clusterId: bigint; readonly memberId: bigint } {
     if (this.#identity !== null) return this.#identity;
     const { clusterId, id } = this.#deps.status();
-    const identity = { clusterId: hashToUint64(clusterId ?? ''), memberId: memberNumber(clusterId, id) };
+    const identity = { clusterId: hashToUint64(clusterId ?? ''), memberId: etcdMemberId(clusterId, id) };
     if (clusterId !== null) this.#identity = identity;
     return identity;
   }
@@ -123,7 +123,7 @@ export class EtcdPort implements EtcdNode {
   }
 
   memberIdOf(name: string): bigint {
-    return memberNumber(this.#deps.status().clusterId, name);
+    return etcdMemberId(this.#deps.status().clusterId, name);
   }
 
   get needsCredentials(): boolean {
@@ -139,15 +139,15 @@ export class EtcdPort implements EtcdNode {
     return {
       term,
       revision: status.revision,
-      leader: leader === null ? 0n : memberNumber(clusterId, leader),
+      leader: leader === null ? 0n : etcdMemberId(clusterId, leader),
       commitIndex: status.commitIndex,
       appliedIndex: status.appliedIndex,
       valueBytes: values.memoryBytes + values.coldBytes,
       hasVote: status.hasVote,
       notReady: notReadyReason(status, null),
-      membersOutOfSpace: Array.from(full, (name) => memberNumber(clusterId, name)),
+      membersOutOfSpace: Array.from(full, (name) => etcdMemberId(clusterId, name)),
       members: members.map(({ id, role, peer, client }) => ({
-        id: memberNumber(clusterId, id),
+        id: etcdMemberId(clusterId, id),
         name: id,
         peerUrl: urlOf(peer),
         clientUrl: urlOf(client),
@@ -178,7 +178,7 @@ export function isGatewayRequest({ url = '' }: Pick<IncomingMessage, 'url'>): bo
   return url.startsWith('/v3/') || url.startsWith('/v3beta/');
 }
 
-function memberNumber(clusterId: string | null, name: string): bigint {
+function etcdMemberId(clusterId: string | null, name: string): bigint {
   return hashToUint64(`${clusterId} ${name}`);
 }
 

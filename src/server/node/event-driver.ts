@@ -7,7 +7,7 @@
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Cancel } from '../../transport/index.ts';
 import type { HostClock } from '../host/node-host.ts';
-import type { LoopEvent } from '../loop/loop-io.ts';
+import type { LoopEvent } from '../loop/loop-types.ts';
 import type { StageTimer } from '../metrics/stage-timer.ts';
 import type { NodeLoop } from './node-loop.ts';
 import { PauseDetector } from './pause-detector.ts';
@@ -50,9 +50,9 @@ export class EventDriver {
     if (this.#halted) return;
     const before = this.#effects.stages.enter('step');
     try {
-      this.#loop.step(event, this.#enterLoop());
+      this.#loop.step(event, this.#reportPauseAndGetTime());
     } catch (error) {
-      return this.#fatal(error);
+      return this.#haltWithError(error);
     }
     this.#effects.stages.enter(before);
     this.#scheduleTurn();
@@ -70,14 +70,14 @@ export class EventDriver {
   }
 
   /** Returns the time for the next call of the loop, after it has told the loop of any pause up to that time. */
-  #enterLoop(): Millis {
+  #reportPauseAndGetTime(): Millis {
     const now = this.#clock.now();
     const forMs = this.#pauses.takePauseMs(now);
     if (forMs > 0) this.#loop.step({ type: 'paused', forMs }, now);
     return now;
   }
 
-  #fatal(error: unknown): void {
+  #haltWithError(error: unknown): void {
     this.halt();
     this.#effects.fatal(error);
   }
@@ -93,14 +93,14 @@ export class EventDriver {
     if (this.#halted) return;
     const before = this.#effects.stages.enter('step');
     try {
-      this.#wakeAt = this.#loop.turn(this.#enterLoop());
+      this.#wakeAt = this.#loop.turn(this.#reportPauseAndGetTime());
       this.#pauses.expectTurnAt(this.#wakeAt);
       this.#effects.flush();
       const now = this.#clock.now();
       if (this.#wakeAt <= now) this.#scheduleTurn();
       else if (this.#wakeAt < this.#timerAt) this.#setTimer(now);
     } catch (error) {
-      this.#fatal(error);
+      this.#haltWithError(error);
     }
     this.#effects.stages.enter(before);
   };

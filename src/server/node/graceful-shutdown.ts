@@ -7,7 +7,7 @@ import type { Raft } from '../../raft/raft.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { ClientConnections } from '../clients/connections.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
-import type { LoopPorts } from '../loop/loop-io.ts';
+import type { LoopPorts } from '../loop/loop-types.ts';
 import type { Timer, TimerQueue } from '../scheduling/timer-queue.ts';
 
 /** The longest duration of an orderly stop. Clients that are still connected after it are disconnected. */

@@ -5,9 +5,9 @@ import { listen, systemClock } from '../../transport/index.ts';
 import type { AnyRequest, Clock, ListenerOptions } from '../../transport/index.ts';
 import { maxClientFrameBytes, maxPeerFrameBytes } from '../../wire/defaults.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../wire/versions.ts';
-import type { Authenticator } from '../access/access.ts';
+import type { Authenticator } from '../access/authenticator.ts';
 import { PrincipalResolver } from '../access/principals.ts';
-import { rejectOpenPorts } from '../config/resolve.ts';
+import { rejectExposedPorts } from '../config/resolve.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { ListenerHandlers, BoundListeners, AuthenticateCall } from '../host/listening.ts';
 
@@ -23,7 +23,7 @@ export async function bindPorts(
 ): Promise<BoundListeners> {
   // Check again that no port is exposed without protection. A program that embeds the node may have changed the
   // settings since they were validated.
-  if (access === null) rejectOpenPorts(settings);
+  if (access === null) rejectExposedPorts(settings);
   const principals = new PrincipalResolver(access, settings.trustedProxies ?? []);
   const isAnonymous = (request: Pick<AnyRequest, 'socket' | 'headers'>): boolean =>
     access?.principalOf(request) === null;
@@ -58,7 +58,7 @@ export async function bindPorts(
     const peer = await listen({
       ...peerPortOptions(settings),
       ...tlsOptions(access, 'peer'),
-      onConnection: (socket, request) => handlers.onPeer(socket, access?.peerOf(request)),
+      onConnection: (socket, request) => handlers.onPeer(socket, access?.peerNameOf(request)),
     });
     if (access === null) return { client, peer };
     access.watch(clock, () => {

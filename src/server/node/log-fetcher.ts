@@ -7,7 +7,7 @@ import type { LogFetch } from '../../raft/contract/io.ts';
 import type { LogStore } from '../../storage/index.ts';
 import type { BackgroundRateLimiter } from '../snapshots/background-rate-limiter.ts';
 import type { HostClock } from '../host/node-host.ts';
-import type { LoopEvent } from '../loop/loop-io.ts';
+import type { LoopEvent } from '../loop/loop-types.ts';
 
 export interface LogFetcherOptions {
   readonly log: Pick<LogStore, 'read'>;

@@ -2,11 +2,11 @@ import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import { KeyRangeSet } from '../authorization/key-ranges.ts';
-import { parseKeys } from '../config/key-patterns.ts';
+import { parseKeyRange } from '../config/key-patterns.ts';
 import { coreTuning } from '../config/core-tuning.ts';
 import type { NodeHost } from '../host/node-host.ts';
-import type { CoreStores } from './core-io.ts';
-import type { NodeLoopOptions } from '../loop/loop-io.ts';
+import type { CoreStores } from './core-types.ts';
+import type { NodeLoopOptions } from '../loop/loop-types.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { NodeSettings } from '../config/settings.ts';
 
@@ -50,7 +50,7 @@ function auditedWrites({ auditWrites = [] }: NodeSettings): KeyRangeSet | null {
   if (auditWrites.length === 0) return null;
   return new KeyRangeSet(
     auditWrites.map((text) => {
-      const keys = parseKeys(text);
+      const keys = parseKeyRange(text);
       if (keys !== null) return keys;
       throw new QuorateError('CONFIG_INVALID', `auditWrites has "${text}", which is not a key or a prefix`);
     }),

@@ -2,14 +2,14 @@
 import { randomBytes } from 'node:crypto';
 import { channel } from 'node:diagnostics_channel';
 import path from 'node:path';
-import { ALL_IN_MEMORY, VALUE_BLOCK_BYTES } from '../../kv/rows/cold-blocks.ts';
+import { ALL_IN_MEMORY, VALUE_BLOCK_BYTES } from '../../kv/rows/memory-options.ts';
 import { openDataDirectory, ScratchFile } from '../../storage/index.ts';
 import { dialWebSocket, systemClock } from '../../transport/index.ts';
-import type { Authenticator } from '../access/access.ts';
+import type { Authenticator } from '../access/authenticator.ts';
 import type { HostClock, NodeHost } from '../host/node-host.ts';
 import { freeDiskBytes } from '../space/free-bytes.ts';
 import { V8HeapMeter } from '../space/heap-meter.ts';
-import { maxOpenFiles } from '../space/open-files.ts';
+import { maxOpenFiles } from '../space/open-file-limit.ts';
 import { bindPorts } from './listeners.ts';
 
 /**

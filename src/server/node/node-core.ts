@@ -19,17 +19,17 @@ import {
 import { coreTuning, stallTimeoutMs } from '../config/core-tuning.ts';
 import type { RunningCore } from '../loop/running-core.ts';
 import { Deferred } from '../host/deferred.ts';
-import { toLoopError, createBugLogger } from './failures.ts';
+import { toLoopError, createBugLogger } from './node-errors.ts';
 import { type HostClock, type LoopObserver, type NodeHost, randomUint32 } from '../host/node-host.ts';
-import { createExplainer, type Logger } from '../host/logger.ts';
-import type { LoopEvent, LoopPorts } from '../loop/loop-io.ts';
+import { createDecisionLogger, type Logger } from '../host/logger.ts';
+import type { LoopEvent, LoopPorts } from '../loop/loop-types.ts';
 import { SCRUB_SCHEDULE, Scrubber } from '../integrity/scrubber.ts';
 import { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { AppliedLogState } from '../snapshots/maker.ts';
 import type { PinnedSnapshot } from '../snapshots/on-demand.ts';
 import { Snapshots } from '../snapshots/snapshots.ts';
-import { isDiskLow, maxSnapshotBytes } from '../space/reserve.ts';
-import type { CoreEffects, CoreStores } from './core-io.ts';
+import { isDiskLow, maxSnapshotBytes } from '../space/disk-thresholds.ts';
+import type { CoreEffects, CoreStores } from './core-types.ts';
 import { EventDriver } from './event-driver.ts';
 import { LogFetcher } from './log-fetcher.ts';
 import { buildLoopOptions } from './loop-options.ts';
@@ -88,8 +88,8 @@ export class NodeCore implements RunningCore {
     this.#tap = host.tap;
     this.#audit = host.audit;
     this.#logRequestBug = createBugLogger(logger);
-    this.#explain = createExplainer('debug', logger);
-    this.#trace = createExplainer('trace', logger);
+    this.#explain = createDecisionLogger('debug', logger);
+    this.#trace = createDecisionLogger('trace', logger);
     this.raft = Raft.restore(
       {
         id: stores.self,
@@ -166,7 +166,7 @@ export class NodeCore implements RunningCore {
 
   /** Stops making snapshots of the state and sending them to peers. Called when the state is known to be wrong. */
   markStateCorrupt(): void {
-    this.#snapshots.distrust();
+    this.#snapshots.markStateCorrupt();
     this.scrubber.halt();
   }
 

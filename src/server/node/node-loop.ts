@@ -32,7 +32,7 @@ import type { LoopObserver } from '../host/node-host.ts';
 import { LeaderView } from '../loop/leader-view.ts';
 import { NoLeaderTimeout } from '../clients/no-leader-timeout.ts';
 import { OutageTracker } from '../leader/outage-tracker.ts';
-import type { LoopEvent, LoopPorts, NodeLoopOptions } from '../loop/loop-io.ts';
+import type { LoopEvent, LoopPorts, NodeLoopOptions } from '../loop/loop-types.ts';
 import { MemberDirectory } from '../clients/member-directory.ts';
 import { describeMembers } from './debug-log.ts';
 import { type PeerMessageHandlers, receivePeerMessages } from './peer-messages.ts';
@@ -244,7 +244,7 @@ export class NodeLoop {
     switch (event.type) {
       case 'paused':
         this.#pausedMs += event.forMs;
-        this.#outages.paused(event.forMs, now);
+        this.#outages.excludeProcessPause(event.forMs, now);
         return this.#raft.step(event, now);
       case 'clientOpened':
         return this.#clients.onOpened(event, now);
@@ -278,7 +278,7 @@ export class NodeLoop {
       case 'reconfigure':
         return this.#raft.step(event, now);
       case 'space':
-        return this.space.reportOwn(event.of, event.isShort);
+        return this.space.reportOwnShortage(event.of, event.isShort);
       case 'rules':
         return this.#clients.setRules(event.rules, now);
       case 'stop':
@@ -315,18 +315,18 @@ export class NodeLoop {
     const longReads = this.#reads.long;
     const pausedMs = this.#pausedMs;
     this.#pausedMs = 0;
-    this.#outages.turn(now);
+    this.#outages.excludeQuorumLoss(now);
     if (this.#view.isLeader) this.#raft.advanceClusterTime(this.#clock.stamp(now));
     this.#clients.beginTurn(now);
     scheduler.beginTurn(now);
-    if (this.#applier.isBehind) this.#apply([], now, () => this.#serveState(now, 'changed'));
+    if (this.#applier.isBehind) this.#apply([], now, () => this.#serveReadsAndWatches(now, 'changed'));
     this.timers.runDue(now, pausedMs);
     this.#drainRaft(now);
     const hasTasks = scheduler.hasWork || longReads.blocksApply;
     if ((this.#hasApplied || hasTasks) && !this.#machine.isUnfinished) {
-      this.#serveState(now, this.#hasApplied ? 'changed' : 'unchanged');
+      this.#serveReadsAndWatches(now, this.#hasApplied ? 'changed' : 'unchanged');
       this.#hasApplied = false;
-      longReads.turn(now, this.#applier);
+      longReads.runWithinBudget(now, this.#applier);
     }
     this.#shutdown?.finishIfDrained(now);
     this.#tap?.turned();
@@ -347,24 +347,24 @@ export class NodeLoop {
         return this.#raftTimer.runBy(AT_ONCE);
       const output = this.#raft.drain(now);
       this.#raftTimer.at = output.wakeAt;
-      this.#dispatch(output, now);
+      this.#handleRaftOutput(output, now);
     }
   }
 
-  #dispatch(output: RaftOutput, now: Millis): void {
+  #handleRaftOutput(output: RaftOutput, now: Millis): void {
     this.#tap?.drained(output);
     if (output.members !== null) this.#membersChanged(output.members, now);
     // The leader sends its entries before its own sync, so that the network and the disk work at the same time.
     for (const message of output.messages) this.#ports.sendToPeer(message.to, { type: 'raft', message });
     if (output.persist !== null) {
-      this.#clock.recordWrite(output.persist);
+      this.#clock.recordLogWrite(output.persist);
       this.#ports.persist(output.persist);
     }
     for (const fetch of output.fetches) this.#ports.fetch(fetch);
     if (output.snapshotFrom !== null) this.#ports.needsSnapshot(output.snapshotFrom);
     for (const peer of output.regressedPeers) this.#ports.sendToPeer(peer, { type: 'logRegression' });
     if (output.leadership !== null) this.#leadershipChanged(output.leadership, now);
-    for (const settled of output.results) this.#onSettled(settled, now);
+    for (const settled of output.results) this.#onRaftResult(settled, now);
     if (output.apply.length > 0) this.#apply(output.apply, now);
   }
 
@@ -396,7 +396,7 @@ export class NodeLoop {
     if (leader !== null || this.#view.leader !== null) this.#clients.publishTopology();
   }
 
-  #onSettled(settled: RaftResult, now: Millis): void {
+  #onRaftResult(settled: RaftResult, now: Millis): void {
     switch (settled.type) {
       case 'proposed':
       case 'rejected':
@@ -415,10 +415,10 @@ export class NodeLoop {
    * Does the work that needs a whole state: serves watches and waiting reads, and frees compacted history. With a
    * backlog of transactions every turn ends in the middle of an entry, so it also runs between two entries.
    */
-  #serveState(now: Millis, state: 'changed' | 'unchanged'): void {
+  #serveReadsAndWatches(now: Millis, state: 'changed' | 'unchanged'): void {
     const { watches } = this.#clients;
     if (state === 'changed') watches.onApplied();
-    if (this.#ports.scheduler.runStateTasks()) watches.afterTasks();
+    if (this.#ports.scheduler.runStateTasks()) watches.resetSendBudget();
     if (state === 'changed') this.#compactor.onApplied(now, this.#applier.bytes);
   }
 

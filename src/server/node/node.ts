@@ -4,7 +4,7 @@
  *   starting ── cluster's founding record durable, log open ──► serving ── stop() ──► stopping ──► stopped
  *
  * If its data cannot be used, the node starts again with a new directory, as a new member with the same name. If it has
- * another history than its cluster, it keeps its data and only tells its peers so (cluster/forks.ts). The node
+ * another history than its cluster, it keeps its data and only tells its peers so (cluster/fork-detector.ts). The node
  * fails if another process uses its name, if a disk operation fails, or if an invariant is broken.
  */
 import type { OpenConnection } from '../../api/connection.ts';
@@ -15,17 +15,17 @@ import type { AccessRules } from '../authorization/access-rules.ts';
 import { ReconnectDelays } from '../clients/reconnect-delays.ts';
 import { serveWebSocket } from '../clients/websocket-adapter.ts';
 import { MemberChangeRequests } from '../cluster/member-change-requests.ts';
-import type { MemberChange } from '../cluster/changes.ts';
+import type { MemberChange } from '../cluster/membership-plans.ts';
 import { type InitOptions, InitRequests, type InitResult } from '../cluster/init-requests.ts';
 import { openNodeDirectory } from '../cluster/node-directory.ts';
 import { Peers } from '../cluster/peers.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { Deferred } from '../host/deferred.ts';
-import { asQuorateError, interruptionError } from './failures.ts';
+import { asQuorateError, interruptionError } from './node-errors.ts';
 import type { NodeDirectory, NodeHost } from '../host/node-host.ts';
 import { type BoundListeners, closePorts, hasLimits } from '../host/listening.ts';
 import type { Logger } from '../host/logger.ts';
-import type { LoopEvent } from '../loop/loop-io.ts';
+import type { LoopEvent } from '../loop/loop-types.ts';
 import { RecentEvents } from '../events/recent-events.ts';
 import { HttpBodies } from '../http/bodies.ts';
 import { HttpBackend } from '../http/backend.ts';
@@ -90,7 +90,7 @@ export class RunningNode {
         core: () => this.core,
         connect: this.#connect,
         status: () => this.status(),
-        condition: () => this.#condition,
+        condition: () => this.#phaseAndWaitReason,
         events: this.#recentEvents,
         faults: host.faults,
         rules: host.rules,
@@ -228,13 +228,13 @@ export class RunningNode {
   /** Opens a connection for the adapter of any protocol. Throws if the node has lost its data or is still starting. */
   readonly #connect: OpenConnection = (client, adapter) => {
     if (this.core !== null) return this.#clients.port.open(client, adapter);
-    throw this.#reconnects.rejection(this.#recoveryReason, this.#waitingFor(), this.#host.clock.now());
+    throw this.#reconnects.notServingError(this.#recoveryReason, this.#waitingFor(), this.#host.clock.now());
   };
 
   #disconnectAll(reason: QuorateError): void {
     this.#clients.intake.close();
     this.#clients.port.closeAll(reason);
-    this.#http.interrupt(reason);
+    this.#http.rejectOpenTransfers(reason);
     this.#changes.poll();
   }
 
@@ -293,9 +293,9 @@ export class RunningNode {
         founded: (genesis) => this.#onFounded(directory, genesis, peers),
         core: () => this.core,
         raft: () => this.#lifecycle?.raft ?? null,
-        admitted: (...admission) => this.#rejoinCluster(peers, () => directory.saveJoined(...admission)),
+        admitted: (...admission) => this.#rejoinCluster(peers, () => directory.completeJoin(...admission)),
         replaced: (reason) => this.#rejoinCluster(peers, () => directory.replaceWithEmpty(reason)),
-        forked: (forked) => this.#rejoinCluster(peers, () => directory.saveForked(forked)),
+        forked: (forked) => this.#rejoinCluster(peers, () => directory.saveForkPoint(forked)),
         timeoutMultiplier: () => this.#lifecycle?.core?.raft.timeoutMultiplier(this.#host.clock.now()) ?? 1,
         failed: (error) => this.#fail(error),
       },
@@ -407,13 +407,13 @@ export class RunningNode {
 
   /**
    * Begins a membership change. Returns false if the membership is already as requested, or if this node is not
-   * serving. Throws if `planMemberChange` (cluster/changes.ts) rejects the change.
+   * serving. Throws if `planMemberChange` (cluster/membership-plans.ts) rejects the change.
    */
   changeMembers(wish: MemberChange): boolean {
     return this.core !== null && this.#peers?.members.change(wish, this.core) === true;
   }
 
-  get #condition(): NodeCondition {
+  get #phaseAndWaitReason(): NodeCondition {
     const waitingFor = this.#waitingFor();
     if (this.#forkMessage !== null) return { phase: 'forked', waitingFor };
     if ((this.#lifecycle?.stallReason ?? null) !== null) return { phase: 'stalled', waitingFor };
@@ -422,7 +422,7 @@ export class RunningNode {
 
   status(): NodeStatus {
     return describeNode({
-      ...this.#condition,
+      ...this.#phaseAndWaitReason,
       settings: this.#settings,
       identity: this.#directory?.identity ?? null,
       lifecycle: this.#lifecycle,

@@ -2,7 +2,7 @@ import type { Raft } from '../../raft/raft.ts';
 import type { MemberId, Millis } from '../../raft/contract/types.ts';
 import type { EncodedRequest } from '../../wire/log/envelope.ts';
 import type { ForwardResult, PeerMessage } from '../../wire/messages/peer-protocol.ts';
-import type { LoopPorts } from '../loop/loop-io.ts';
+import type { LoopPorts } from '../loop/loop-types.ts';
 import { checkRequest } from '../authorization/request-checks.ts';
 import type { ReadPath } from '../reads/read-path.ts';
 import type { NodeLimits } from '../config/settings.ts';
@@ -40,7 +40,7 @@ export function receivePeerMessages(
         writes.acceptForwarded(
           peer,
           message.batch,
-          checkForwarded(message.requests, limits, handlers.ports.featureLevel()),
+          checkForwardedWrites(message.requests, limits, handlers.ports.featureLevel()),
         );
         break;
       case 'forwarded':
@@ -101,7 +101,7 @@ export function rejectForwardedWrites(
 }
 
 /** Checks every forwarded request before it enters the log. An entry that cannot be decoded would stop every node. */
-function checkForwarded(
+function checkForwardedWrites(
   requests: readonly EncodedRequest[],
   limits: NodeLimits,
   level: number,

@@ -1,4 +1,4 @@
-import { Authenticator } from '../access/access.ts';
+import { Authenticator } from '../access/authenticator.ts';
 import { RulesFile } from '../access/rules-file.ts';
 import { openAuditTrail } from '../audit/trail.ts';
 import type { AuditSink } from '../host/audit.ts';

@@ -44,14 +44,17 @@ export class BoundedReads {
   /** Read indexes from the leader that are not applied yet. At most two are kept: the oldest and the newest. */
   #unappliedProofs: readonly FreshnessProof[] = [];
   #waiting: WaitingRead[] = [];
-  /** True if the last call of `#rejectLate` postponed refusing stale reads. This prevents two postponements in a row. */
+  /**
+   * True if the last call of `#rejectOverdueReads` postponed refusing stale reads. This prevents two postponements in a
+   * row.
+   */
   #hasPostponed = false;
   /** When the last read index request was sent; -Infinity if no response to that request can be expected. */
   #requestedAt = Number.NEGATIVE_INFINITY;
   #needsReadIndex = false;
 
   constructor(ports: BoundedReadPorts, timers: TimerQueue) {
-    this.#timer = timers.add((now, pausedMs) => this.#rejectLate(now, pausedMs));
+    this.#timer = timers.add((now, pausedMs) => this.#rejectOverdueReads(now, pausedMs));
     this.#ports = ports;
   }
 
@@ -68,7 +71,7 @@ export class BoundedReads {
 
   admit(request: ReadRequest, boundMs: Millis, now: Millis): void {
     if (now - this.#requestedAt > boundMs / 2) this.#needsReadIndex = true;
-    const ageMs = this.#ageMs(now);
+    const ageMs = this.#stalenessMs(now);
     if (ageMs !== null && ageMs <= boundMs) return this.#ports.respond(request, ageMs);
     this.#waiting.push({ request, boundMs, until: Math.min(now + boundMs, request.deadline) });
     this.#timer.runBy(AT_ONCE);
@@ -115,7 +118,7 @@ export class BoundedReads {
    * Refuses the reads that cannot be answered in time. If the process was paused since the last turn, the rejection is
    * postponed to the next call, because the leader's response may be waiting unread in the socket.
    */
-  #rejectLate(now: Millis, pausedMs: Millis): void {
+  #rejectOverdueReads(now: Millis, pausedMs: Millis): void {
     const isDue = now >= this.#rejectAt;
     this.#hasPostponed = isDue && pausedMs > 0 && !this.#hasPostponed;
     if (isDue && !this.#hasPostponed) this.#serveWaiting(now);
@@ -123,7 +126,7 @@ export class BoundedReads {
   }
 
   #serveWaiting(now: Millis): void {
-    const ageMs = this.#ageMs(now);
+    const ageMs = this.#stalenessMs(now);
     const isLeaderUnreachable = now >= this.#ports.leaderTimeoutAt();
     const waiting = this.#waiting;
     this.#waiting = [];
@@ -140,7 +143,7 @@ export class BoundedReads {
    * Returns an upper bound for how stale this node's state is, or null if that is unknown. Adds 1 ms, because the clock
    * is rounded down to whole milliseconds.
    */
-  #ageMs(now: Millis): Millis | null {
+  #stalenessMs(now: Millis): Millis | null {
     return this.#provenAt === null ? null : now - this.#provenAt + 1;
   }
 }

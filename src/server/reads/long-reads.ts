@@ -8,7 +8,7 @@
  *   long reads         ▓▓▓▓ a ▓▓▓▓           ▓▓ b ▓▓
  *   applying entries              ▓▓▓▓▓▓▓▓▓▓▓       ▓▓▓▓▓▓▓
  */
-import type { AnyQueryResult } from '../../kv/contract/operation.ts';
+import type { AnyQueryResult } from '../../kv/contract/operation-and-query-types.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import { ReadQueues } from './read-queues.ts';
 import type { ReadRequest } from '../requests/request-table.ts';
@@ -70,7 +70,7 @@ export class LongReads {
       this.#isResubmitting = true;
       resubmit(request);
       this.#isResubmitting = false;
-      this.#continue();
+      this.#continueCurrentRead();
     });
   }
 
@@ -80,7 +80,8 @@ export class LongReads {
   }
 
   /**
-   * True while `turn` resubmits a read that it has removed from the queue. The read comes back through `submit`, which
+   * True while `runWithinBudget` resubmits a read that it has removed from the queue. The read comes back through
+   * `submit`, which
    * must then start it instead of queueing it again.
    */
   get isResubmitting(): boolean {
@@ -88,7 +89,8 @@ export class LongReads {
   }
 
   /**
-   * Answers a short read at once, even while a long read is in progress. Queues any other read. When `turn` later
+   * Answers a short read at once, even while a long read is in progress. Queues any other read. When `runWithinBudget`
+   * later
    * resubmits a queued read through this method, that read becomes the current long read.
    */
   submit(read: LongRead): void {
@@ -97,13 +99,13 @@ export class LongReads {
       return;
     }
     const { reads, longReads } = this.#lanes;
-    const spent = advance(read, Math.min(MAX_SHORT_READ_US, longReads.maxUs));
+    const spent = runReadSlice(read, Math.min(MAX_SHORT_READ_US, longReads.maxUs));
     reads.charge(read.request.principal, spent?.workUs ?? FAILED_ATTEMPT_US);
     if (spent === null) this.#waiting.push(read.request);
   }
 
   /** Runs long reads until the budget of their lane is used up. */
-  turn(now: Millis, entries: ApplyBacklog): void {
+  runWithinBudget(now: Millis, entries: ApplyBacklog): void {
     if (this.#current === null && !this.#lanes.longReads.hasWork) return;
     this.#now = now;
     if (this.#current === null || !entries.isBehind) this.#blocksApplySince = null;
@@ -111,26 +113,26 @@ export class LongReads {
     const isTooLong = this.#blocksApplySince !== null && now - this.#blocksApplySince > MAX_APPLY_BLOCK_MS;
     if (this.#current !== null && (isTooLong || entries.waitingBytes > MAX_ENTRIES_BYTES)) {
       this.#waiting.push(this.#current.request);
-      this.#end();
+      this.#endCurrentRead();
     }
-    this.#continue();
+    this.#continueCurrentRead();
     const isYielding = now < this.#yieldsUntil && entries.isBehind;
     if (this.#current === null && !isYielding) this.#lanes.longReads.runTasks();
   }
 
   /** Continues the current read. A read that does not finish uses up the lane's budget, so that no other one begins. */
-  #continue(): void {
+  #continueCurrentRead(): void {
     const read = this.#current;
     if (read === null) return;
     const { longReads } = this.#lanes;
     const { principal } = read.request;
-    const spent = advance(read, longReads.remainingUs(principal));
+    const spent = runReadSlice(read, longReads.remainingUs(principal));
     if (spent !== null) longReads.charge(principal, spent.workUs + spent.responseUs);
     else if (!read.request.settled) return longReads.charge(principal, longReads.maxUs);
-    this.#end();
+    this.#endCurrentRead();
   }
 
-  #end(): void {
+  #endCurrentRead(): void {
     this.#current = null;
     this.#blocksApplySince = null;
     this.#yieldsUntil = this.#now + (this.#now - this.#begunAt);
@@ -141,7 +143,7 @@ export class LongReads {
  * Runs a read for at most `maxUs`, and answers it if it finishes. Returns the cost of both, or null if the read is
  * unfinished or its client no longer waits.
  */
-function advance(
+function runReadSlice(
   { request, work, respond }: LongRead,
   maxUs: Micros,
 ): { readonly workUs: Micros; readonly responseUs: Micros } | null {

@@ -19,7 +19,7 @@ import type { ResponseThrottle } from './response-throttle.ts';
 import { BoundedReads } from './bounded-reads.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
 import type { LongReads } from './long-reads.ts';
-import type { LoopPorts, NodeLoopOptions } from '../loop/loop-io.ts';
+import type { LoopPorts, NodeLoopOptions } from '../loop/loop-types.ts';
 import type { ReadRequest } from '../requests/request-table.ts';
 import { type ReadResponses, type ReadMachine, StateReads } from './state-reads.ts';
 import { MIN_SWEEP_LENGTH, RequestQueue } from '../requests/request-queue.ts';
@@ -91,7 +91,7 @@ export class ReadPath {
       machine,
       responses,
       ports,
-      resubmitRead: (...late) => this.#respondLate(...late),
+      resubmitRead: (...late) => this.#resubmitQueuedRead(...late),
     });
     this.throttle = this.#state.throttle;
     this.long = this.#state.long;
@@ -179,7 +179,7 @@ export class ReadPath {
       if (requester.link !== this.#view.linkIdOf(requester.peer)) return;
       this.#ports.sendToPeer(requester.peer, { type: 'readIndexResponse', batch: requester.batch, index });
     } else {
-      this.#resolve(requester.requests, index, now);
+      this.#respondOrRequeue(requester.requests, index, now);
     }
   }
 
@@ -189,7 +189,7 @@ export class ReadPath {
     if (pending === null || pending.peer !== peer || pending.batch !== batch) return;
     this.#pending = null;
     this.#updateBoundedReads(pending.requestedAt, index, now);
-    this.#resolve(pending.requests, index, now);
+    this.#respondOrRequeue(pending.requests, index, now);
   }
 
   #updateBoundedReads(requestedAt: Millis, index: LogIndex | null, now: Millis): void {
@@ -197,13 +197,13 @@ export class ReadPath {
     else this.#bounded.onReadIndexReceived(requestedAt, index, this.#machine.appliedIndex, now);
   }
 
-  #resolve(requests: readonly ReadRequest[], index: LogIndex | null, now: Millis): void {
-    if (index !== null) return this.#respondAt(index, requests);
+  #respondOrRequeue(requests: readonly ReadRequest[], index: LogIndex | null, now: Millis): void {
+    if (index !== null) return this.#respondOnceApplied(index, requests);
     for (const request of requests) this.#unconfirmed.push(request);
     this.#backoffTimer.at = now + this.#heartbeatMs;
   }
 
-  #respondAt(index: LogIndex, requests: readonly ReadRequest[]): void {
+  #respondOnceApplied(index: LogIndex, requests: readonly ReadRequest[]): void {
     if (index > this.#machine.appliedIndex) this.#awaitApply(index, requests);
     else for (const request of requests) this.#respond(request, 0);
   }
@@ -261,7 +261,7 @@ export class ReadPath {
    * Answers a read that was queued. A bounded-staleness read goes through `admit` again, because this node's state may
    * meanwhile have become older than the read allows.
    */
-  #respondLate(request: ReadRequest, now: Millis): void {
+  #resubmitQueuedRead(request: ReadRequest, now: Millis): void {
     if (typeof request.level !== 'string') this.admit(request, now);
     else this.#respond(request, request.level === 'local' ? UNKNOWN_AGE : 0);
   }

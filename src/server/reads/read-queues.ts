@@ -1,5 +1,5 @@
 /** Queues waiting reads. The queue of each connection is one task in a lane of the scheduler. */
-import type { ConnectionId } from '../loop/loop-io.ts';
+import type { ConnectionId } from '../loop/loop-types.ts';
 import type { ReadRequest, RequestSender } from '../requests/request-table.ts';
 import { RequestQueue } from '../requests/request-queue.ts';
 import type { Lane, LaneTask } from '../scheduling/lane.ts';

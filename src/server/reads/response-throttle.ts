@@ -12,7 +12,7 @@
  * Only requests are queued, never answers. A response is computed from the state once the limits allow sending it.
  */
 import type { Principal } from '../../kv/contract/principal.ts';
-import type { ResponseMemory } from '../loop/loop-io.ts';
+import type { ResponseMemory } from '../loop/loop-types.ts';
 import type { ReadRequest, RequestSender } from '../requests/request-table.ts';
 import type { Lane, Micros } from '../scheduling/lane.ts';
 import { RESPONSE_BYTES_PER_US } from '../scheduling/scheduler.ts';

@@ -2,14 +2,14 @@
  * Answers reads from the current state machine, once the scheduler and memory allow it (response-throttle.ts). A short
  * read is answered at once, and a long read is computed in steps (long-reads.ts).
  */
-import type { AnyQueryResult } from '../../kv/contract/operation.ts';
+import type { AnyQueryResult } from '../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Resumable } from '../../kv/entry/unfinished-entry.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { ReadLevel } from '../../wire/messages/client-protocol.ts';
 import { ResponseThrottle } from './response-throttle.ts';
 import { LongReads } from './long-reads.ts';
-import type { LoopPorts } from '../loop/loop-io.ts';
+import type { LoopPorts } from '../loop/loop-types.ts';
 import type { ReadRequest } from '../requests/request-table.ts';
 import { RequestQueue } from '../requests/request-queue.ts';
 import type { Micros } from '../scheduling/lane.ts';

@@ -1,7 +1,7 @@
 import type { Millis } from '../../raft/contract/types.ts';
 import type { ServerMessage } from '../../wire/messages/client-protocol.ts';
 import type { ErrorCode, ErrorDetails, Outcome } from '../../wire/errors.ts';
-import { nameOf } from '../../wire/names/member-id.ts';
+import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
 
 /**
@@ -37,7 +37,7 @@ export function toFailedMessage(
 ): ServerMessage {
   const retryAfterMs = RETRY_AFTER_MS[code];
   const details = {
-    ...(leader === null ? {} : { leader: nameOf(leader) }),
+    ...(leader === null ? {} : { leader: nodeNameOf(leader) }),
     ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
     ...more,
   };

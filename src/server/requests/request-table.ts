@@ -3,15 +3,21 @@
  * settled exactly once: it is answered, fails or is abandoned. Queues elsewhere may still hold a settled request, and
  * drop it when they next see it.
  */
-import { type Principal, type PrincipalWeights, weightOf } from '../../kv/contract/principal.ts';
-import type { AnyQuery, Bytes, Compare, KeyRange, ReadStep } from '../../kv/contract/operation.ts';
+import { type Principal, type PrincipalWeights, quotaWeightOf } from '../../kv/contract/principal.ts';
+import type {
+  AnyQuery,
+  Bytes,
+  Compare,
+  KeyRange,
+  ReadStep,
+} from '../../kv/contract/operation-and-query-types.ts';
 import { IdleMapLimiter } from '../../kv/tables/idle-map-limiter.ts';
 import { SequenceMap } from '../../kv/tables/sequence-map.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { ClientMessage, RequestId, RequestedReadLevel } from '../../wire/messages/client-protocol.ts';
 import { isRenewal } from '../../wire/operations/write-priority.ts';
 import { MemoryBudget } from '../scheduling/memory-budget.ts';
-import type { ConnectionId } from '../loop/loop-io.ts';
+import type { ConnectionId } from '../loop/loop-types.ts';
 import { isLeaseQuery } from '../../kv/contract/query-kinds.ts';
 
 /** The principal of a request, and the connection on which it is answered. */
@@ -20,14 +26,14 @@ export interface RequestSender {
   readonly principal: Principal;
 }
 
-interface RequestBase extends RequestSender {
+interface ClientRequestBase extends RequestSender {
   readonly id: RequestId;
   readonly receivedAt: Millis;
   readonly deadline: Millis;
   settled: boolean;
 }
 
-export interface WriteRequest extends RequestBase {
+export interface WriteRequest extends ClientRequestBase {
   readonly kind: 'write';
   readonly isConfined: boolean;
   readonly session: bigint;
@@ -40,7 +46,7 @@ export interface WriteRequest extends RequestBase {
   mayApply: boolean;
 }
 
-export interface ReadRequest extends RequestBase {
+export interface ReadRequest extends ClientRequestBase {
   readonly kind: 'read';
   readonly level: RequestedReadLevel;
   readonly minRevision: number;
@@ -171,7 +177,7 @@ export class RequestTable {
    */
   fairShare({ connection, principal }: RequestSender, of: number): number {
     const busy = this.memory.accountOf(principal)?.holders ?? 0;
-    const weight = weightOf(this.#weights, principal);
+    const weight = quotaWeightOf(this.#weights, principal);
     const all = this.memory.openWeight + (busy === 0 ? weight : 0);
     return (of * weight) / all / (busy + (this.inFlight(connection) === 0 ? 1 : 0));
   }

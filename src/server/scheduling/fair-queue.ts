@@ -92,13 +92,13 @@ export class FairQueue<T> {
    */
   take(budgetBytes: number): readonly T[] {
     if (this.#length === 0) return [];
-    if (this.#turns.size === 0 && this.#fits(budgetBytes)) return this.takeAll();
+    if (this.#turns.size === 0 && this.#incomingFitsBudget(budgetBytes)) return this.takeAll();
     this.#enqueueIncoming();
     if (2 * this.#addedSinceScan >= this.#length) this.#dropObsolete();
     const taken = this.#takePriorityItems();
     let leftBytes = budgetBytes;
     while (leftBytes > 0 && this.#turns.size > 0) {
-      for (const item of this.#nextTurn(leftBytes)) {
+      for (const item of this.#takeFromNextQueue(leftBytes)) {
         taken.push(item);
         leftBytes -= this.#options.bytesOf(item);
       }
@@ -139,7 +139,7 @@ export class FairQueue<T> {
     return ahead;
   }
 
-  #fits(budgetBytes: number): boolean {
+  #incomingFitsBudget(budgetBytes: number): boolean {
     const { bytesOf, hasPriority } = this.#options;
     let bytes = 0;
     for (const item of this.#incoming) if (!hasPriority(item)) bytes += bytesOf(item);
@@ -193,7 +193,7 @@ export class FairQueue<T> {
    * Runs one round-robin turn: takes items from the next queue of the next principal. That queue then moves to the back
    * of its principal's queues. The principal moves to the back too if it has used up its consecutive turns.
    */
-  #nextTurn(budgetBytes: number): readonly T[] {
+  #takeFromNextQueue(budgetBytes: number): readonly T[] {
     const { isObsolete, bytesOf, staysWith } = this.#options;
     const queue = this.#turns.next();
     if (queue === undefined) return [];

@@ -2,12 +2,12 @@
  * The lane for the work of protocol adapters: decoding requests, and encoding large responses. It runs outside of
  * `NodeLoop`, because it produces the loop's events and must also run while the node has no loop. So it schedules its
  * own turns. It also slows down principals that send too much: its budget shrinks while several principals are active,
- * and a principal with a lasting backlog is paused (bulk-pauses.ts).
+ * and a principal with a lasting backlog is paused (bulk-client-throttle.ts).
  */
 import type { Principal, PrincipalWeights } from '../../kv/contract/principal.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Cancel, Clock } from '../../transport/index.ts';
-import { BulkPauses } from './bulk-pauses.ts';
+import { BulkClientThrottle } from './bulk-client-throttle.ts';
 import { Lane, type LaneBudget, type LaneTask } from './lane.ts';
 
 /** A principal counts as active for this many turns after its last request, or its last task. */
@@ -22,7 +22,7 @@ export interface IoLaneOptions {
 }
 
 export class IoLane extends Lane {
-  readonly pauses: BulkPauses;
+  readonly pauses: BulkClientThrottle;
   readonly #options: IoLaneOptions;
   #turn = 0;
   /** The active principals, each with the turn in which it was last active; the least recent first. */
@@ -32,7 +32,7 @@ export class IoLane extends Lane {
   #last: { readonly at: Millis; principals: readonly Principal[] } | null = null;
 
   constructor(options: IoLaneOptions) {
-    const pauses = new BulkPauses(options.clock, options.weights);
+    const pauses = new BulkClientThrottle(options.clock, options.weights);
     super({
       budget: options.alone,
       weights: options.weights,

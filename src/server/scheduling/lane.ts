@@ -5,7 +5,7 @@
  *   if (lane.mayRun(principal)) lane.charge(principal, work());
  *   else lane.add(task);
  */
-import { type Principal, type PrincipalWeights, weightOf } from '../../kv/contract/principal.ts';
+import { type Principal, type PrincipalWeights, quotaWeightOf } from '../../kv/contract/principal.ts';
 import { RoundRobin } from './round-robin.ts';
 
 /** Processor time in microseconds. It is estimated from the work, so that a simulated run is repeatable. */
@@ -102,7 +102,7 @@ export class Lane {
   remainingUs(principal: Principal): Micros {
     const { maxUs, maxPrincipalUs = maxUs } = this.#budget;
     const ownUs =
-      maxPrincipalUs * weightOf(this.#options.weights, principal) - (this.#spentBy.get(principal) ?? 0);
+      maxPrincipalUs * quotaWeightOf(this.#options.weights, principal) - (this.#spentBy.get(principal) ?? 0);
     return Math.max(0, Math.min(ownUs, maxUs - this.#spentUs));
   }
 
@@ -124,7 +124,7 @@ export class Lane {
    * tasks.
    */
   add(task: LaneTask, kind?: 'urgent'): void {
-    this.#tasks.add(task.principal, weightOf(this.#options.weights, task.principal), task, kind);
+    this.#tasks.add(task.principal, quotaWeightOf(this.#options.weights, task.principal), task, kind);
     this.#options.observer?.onTaskAdded();
     this.#isIdle = false;
   }

@@ -10,7 +10,7 @@
  *
  * A principal with weight n gets as much as n principals together.
  */
-import { type Principal, type PrincipalWeights, weightOf } from '../../kv/contract/principal.ts';
+import { type Principal, type PrincipalWeights, quotaWeightOf } from '../../kv/contract/principal.ts';
 
 /** The memory that one principal holds in a pool. Only `MemoryBudget` changes it. */
 export interface BudgetAccount {
@@ -64,7 +64,7 @@ export class MemoryBudget {
   open(principal: Principal | null): BudgetAccount {
     let account = this.#accounts.get(principal);
     if (account === undefined) {
-      const weight = principal === null ? 1 : weightOf(this.#weights, principal);
+      const weight = principal === null ? 1 : quotaWeightOf(this.#weights, principal);
       account = { principal, weight, holders: 0, bytes: 0 };
       this.#accounts.set(principal, account);
       this.#openWeight += weight;

@@ -19,8 +19,8 @@ interface PrincipalFlows<Principal, Flow> {
   readonly share: number;
   /** Zero or less while the principal is in debt. */
   credit: number;
-  readonly urgent: Ring<Flow>;
-  readonly others: Ring<Flow>;
+  readonly urgent: LinkedSet<Flow>;
+  readonly others: LinkedSet<Flow>;
   /** How much more the urgent flows have been charged than the others, while both kinds were waiting. */
   urgentLead: number;
 }
@@ -29,7 +29,7 @@ export class RoundRobin<Principal, Flow> {
   readonly #quantum: number;
   readonly #groups = new Map<Principal, PrincipalFlows<Principal, Flow>>();
   /** The groups that are not suspended, the next one first. A group without flows stays until its debt is repaid. */
-  #rotation = new Ring<PrincipalFlows<Principal, Flow>>();
+  #rotation = new LinkedSet<PrincipalFlows<Principal, Flow>>();
   #suspended: PrincipalFlows<Principal, Flow>[] = [];
   #size = 0;
 
@@ -52,7 +52,14 @@ export class RoundRobin<Principal, Flow> {
     let group = this.#groups.get(principal);
     if (group === undefined) {
       const share = this.#quantum * weight;
-      group = { principal, share, credit: share, urgent: new Ring(), others: new Ring(), urgentLead: 0 };
+      group = {
+        principal,
+        share,
+        credit: share,
+        urgent: new LinkedSet(),
+        others: new LinkedSet(),
+        urgentLead: 0,
+      };
       this.#groups.set(principal, group);
       this.#rotation.push(group);
     }
@@ -78,7 +85,7 @@ export class RoundRobin<Principal, Flow> {
 
   clear(): void {
     this.#groups.clear();
-    this.#rotation = new Ring();
+    this.#rotation = new LinkedSet();
     this.#suspended = [];
     this.#size = 0;
   }
@@ -88,9 +95,9 @@ export class RoundRobin<Principal, Flow> {
    */
   next(): Flow | undefined {
     for (let group = this.#rotation.first; group !== undefined; group = this.#rotation.first) {
-      if (group.credit <= 0) this.#endRound(group);
+      if (group.credit <= 0) this.#refillCreditAndRotate(group);
       else if (isEmpty(group)) this.#drop(group);
-      else return this.#ringOf(group).first;
+      else return this.#flowsToServe(group).first;
     }
     return undefined;
   }
@@ -100,9 +107,9 @@ export class RoundRobin<Principal, Flow> {
     const group = this.#groups.get(principal);
     if (group === undefined) return;
     if (group.urgent.size === 0 || group.others.size === 0) group.urgentLead = 0;
-    else group.urgentLead += this.#ringOf(group) === group.urgent ? cost : -cost;
+    else group.urgentLead += this.#flowsToServe(group) === group.urgent ? cost : -cost;
     group.credit -= cost;
-    if (group.credit <= 0 && this.#rotation.first === group) this.#endRound(group);
+    if (group.credit <= 0 && this.#rotation.first === group) this.#refillCreditAndRotate(group);
   }
 
   /** Makes `next` skip the principal until `resumeAll` is called. */
@@ -122,11 +129,11 @@ export class RoundRobin<Principal, Flow> {
     return [...this.#rotation].flatMap(({ urgent, others }) => [...urgent, ...others]);
   }
 
-  #ringOf({ urgent, others, urgentLead }: PrincipalFlows<Principal, Flow>): Ring<Flow> {
+  #flowsToServe({ urgent, others, urgentLead }: PrincipalFlows<Principal, Flow>): LinkedSet<Flow> {
     return others.size === 0 || (urgent.size > 0 && urgentLead < this.#quantum) ? urgent : others;
   }
 
-  #endRound(group: PrincipalFlows<Principal, Flow>): void {
+  #refillCreditAndRotate(group: PrincipalFlows<Principal, Flow>): void {
     group.credit += group.share;
     this.#rotation.push(group);
   }
@@ -141,17 +148,17 @@ function isEmpty({ urgent, others }: PrincipalFlows<unknown, unknown>): boolean 
   return urgent.size + others.size === 0;
 }
 
-interface RingNode<T> {
+interface LinkedSetNode<T> {
   readonly item: T;
-  before: RingNode<T> | null;
-  after: RingNode<T> | null;
+  before: LinkedSetNode<T> | null;
+  after: LinkedSetNode<T> | null;
 }
 
 /** An ordered set as a linked list. A `Set` is slow here: to find its first item, V8 walks past all deleted ones. */
-class Ring<T> {
-  readonly #links = new Map<T, RingNode<T>>();
-  #first: RingNode<T> | null = null;
-  #last: RingNode<T> | null = null;
+class LinkedSet<T> {
+  readonly #links = new Map<T, LinkedSetNode<T>>();
+  #first: LinkedSetNode<T> | null = null;
+  #last: LinkedSetNode<T> | null = null;
 
   get size(): number {
     return this.#links.size;
@@ -184,7 +191,7 @@ class Ring<T> {
     return this.#links.delete(item);
   }
 
-  #unlink({ before, after }: RingNode<T>): void {
+  #unlink({ before, after }: LinkedSetNode<T>): void {
     if (before === null) this.#first = after;
     else before.after = after;
     if (after === null) this.#last = before;

@@ -1,5 +1,5 @@
 /** Converts a state into the chunks of a snapshot, and back. A row may be divided between two chunks. */
-import type { MemoryOptions } from '../../kv/rows/cold-blocks.ts';
+import type { MemoryOptions } from '../../kv/rows/memory-options.ts';
 import { type StateMachine, StateRestorer, type StateRow } from '../../kv/index.ts';
 import type { SessionLimits } from '../../kv/sessions/session-table.ts';
 import { QuorateError } from '../../wire/errors.ts';

@@ -21,7 +21,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { PeerMessage, SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 import type { HostClock } from '../host/node-host.ts';
 import type { SnapshotInstaller } from './installer.ts';
-import { PartAssembler } from './parts.ts';
+import { PartAssembler } from './transfer-parts.ts';
 
 /**
  * How long this node reports that it needs a snapshot (`isBehind`) after the last call of `requestSnapshot`. While it
@@ -40,7 +40,7 @@ export interface FetcherOptions {
   readonly machine: Pick<StateMachine, 'appliedIndex'>;
   readonly clock: HostClock;
   readonly clusterId: string;
-  readonly installer: Pick<SnapshotInstaller, 'mayFetch' | 'resumableIds' | 'failed'>;
+  readonly installer: Pick<SnapshotInstaller, 'mayFetch' | 'resumableIds' | 'backOffOrRethrow'>;
   /** Returns how many bytes of disk space a fetched snapshot may use now. */
   readonly availableBytes: () => number;
   /** Returns the term that is stored on this node's disk. */
@@ -109,7 +109,7 @@ export class SnapshotFetcher {
     this.#lastBehindAt = now;
     if (phase.type === 'opening' || phase.type === 'complete' || phase.type === 'halted') return;
     // A fully received snapshot is installed only once this node has persisted the snapshot's term. Check again now.
-    if (phase.type === 'receiving') this.#advance(phase);
+    if (phase.type === 'receiving') this.#continueDownload(phase);
     // Do not request the snapshot again while a chunk is being written: the delay is then caused by this node's disk.
     if (this.#phase !== phase || (phase.type === 'receiving' && phase.writing)) return;
     const isFresh = now - this.#lastProgressAt < REQUEST_TIMEOUT_MS;
@@ -176,10 +176,10 @@ export class SnapshotFetcher {
       manifest: { ...manifest, id: begun ?? id },
     };
     this.#phase = opening;
-    this.#open(opening).catch((error: unknown) => this.#onFailed(opening, error));
+    this.#openIncomingSnapshot(opening).catch((error: unknown) => this.#onFailed(opening, error));
   }
 
-  async #open(opening: OpeningPhase): Promise<void> {
+  async #openIncomingSnapshot(opening: OpeningPhase): Promise<void> {
     const { store, clock, fetching } = this.#options;
     const { from, id, manifest } = opening;
     const incoming = await store.receive(manifest);
@@ -191,7 +191,7 @@ export class SnapshotFetcher {
     const parts = new PartAssembler(manifest, store.chunkBytes, incoming.next);
     this.#phase = { type: 'receiving', from, id, manifest, incoming, parts, writing: false };
     this.#lastProgressAt = clock.now();
-    this.#advance(this.#phase);
+    this.#continueDownload(this.#phase);
   }
 
   #bytesLeft({ next, manifest }: IncomingSnapshot): number {
@@ -208,20 +208,20 @@ export class SnapshotFetcher {
     const now = this.#options.clock.now();
     if (!phase.parts.receive(part, bytes, now)) return;
     this.#lastProgressAt = now;
-    this.#advance(phase);
+    this.#continueDownload(phase);
   }
 
   /**
    * Continues the download: requests more data from the sender, and writes the next complete chunk to disk unless a
    * write is in progress. Finishes the snapshot once all chunks are written.
    */
-  #advance(phase: ReceivingPhase): void {
+  #continueDownload(phase: ReceivingPhase): void {
     if (this.#hasApplied(phase.manifest.id)) return this.discardObsolete();
     try {
       this.#requestParts(phase);
       if (phase.writing) return;
-      if (phase.incoming.next === phase.manifest.chunks.length) this.#finish(phase);
-      else this.#write(phase, phase.parts.takeChunk());
+      if (phase.incoming.next === phase.manifest.chunks.length) this.#finishIfTermDurable(phase);
+      else this.#writeChunk(phase, phase.parts.takeChunk());
     } catch (error) {
       this.#onFailed(phase, error);
     }
@@ -234,7 +234,7 @@ export class SnapshotFetcher {
     }
   }
 
-  #write(phase: ReceivingPhase, chunk: Uint8Array | undefined): void {
+  #writeChunk(phase: ReceivingPhase, chunk: Uint8Array | undefined): void {
     if (chunk === undefined) return;
     this.#requireSpace(chunk.length);
     phase.writing = true;
@@ -242,7 +242,7 @@ export class SnapshotFetcher {
       phase.writing = false;
       if (this.#phase !== phase) return;
       this.#lastProgressAt = this.#options.clock.now();
-      if (error === null) this.#advance(phase);
+      if (error === null) this.#continueDownload(phase);
       else this.#onFailed(phase, error);
     });
   }
@@ -257,7 +257,7 @@ export class SnapshotFetcher {
    * Hands over the received snapshot. Does nothing until the term on this node's disk has reached the snapshot's term.
    * Otherwise the node could restart in an older term and accept a leader whose log lacks the snapshot's entries.
    */
-  #finish({ manifest }: ReceivingPhase): void {
+  #finishIfTermDurable({ manifest }: ReceivingPhase): void {
     const { clock, fetched } = this.#options;
     if (this.#options.durableTerm() < manifest.term) return;
     const complete: FetchPhase = { type: 'complete', manifest };
@@ -277,7 +277,7 @@ export class SnapshotFetcher {
     if (this.#phase !== during) return;
     this.#phase = IDLE;
     const { installer, onNoSpace, failed } = this.#options;
-    installer.failed(during.manifest, error).catch(failed);
+    installer.backOffOrRethrow(during.manifest, error).catch(failed);
     if (QuorateError.is(error) && error.code === 'NO_SPACE') onNoSpace();
   }
 }

@@ -58,7 +58,7 @@ export class SnapshotInstaller {
       await incoming.finish();
     } catch (error) {
       restored?.machine.close();
-      await this.failed(manifest, error);
+      await this.backOffOrRethrow(manifest, error);
       return null;
     }
     this.#backoff.succeeded();
@@ -66,7 +66,7 @@ export class SnapshotInstaller {
   }
 
   /** Starts a pause after damaged data or a full disk. Rejects with any other `error`, which must stop the node. */
-  async failed({ id }: SnapshotManifest, error: unknown): Promise<void> {
+  async backOffOrRethrow({ id }: SnapshotManifest, error: unknown): Promise<void> {
     if (!QuorateError.is(error) || (error.code !== 'CORRUPT' && error.code !== 'NO_SPACE')) throw error;
     const { store, warn } = this.#options;
     warn(`snapshot ${id} could not be installed: ${error.message}; ${this.#backoff.failed()}`);

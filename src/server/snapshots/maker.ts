@@ -8,7 +8,7 @@
  * If the disk has too little space, the size of the snapshot is only measured, without writing it.
  */
 import type { StateCapture, StateMachine } from '../../kv/index.ts';
-import type { Revision } from '../../kv/contract/operation.ts';
+import type { Revision } from '../../kv/contract/operation-and-query-types.ts';
 import type { DecisionLogger } from '../../raft/contract/io.ts';
 import type { Membership } from '../../raft/contract/membership.ts';
 import type { LogIndex, Millis, LogPosition, Term, TermRun } from '../../raft/contract/types.ts';
@@ -171,9 +171,9 @@ export class SnapshotMaker {
   }
 
   /** Records the totals of the applied log. Returns true if a snapshot is due by them. */
-  recordLog(log: AppliedLogTotals): boolean {
+  recordLogAndCheckDue(log: AppliedLogTotals): boolean {
     this.#log = log;
-    return this.#isLogLong;
+    return this.#isDueByLogGrowth;
   }
 
   /** Begins a snapshot, or a dry run that measures one, if due. Call it only while no entry is partly applied. */
@@ -183,7 +183,7 @@ export class SnapshotMaker {
     if (this.#current !== null && this.#pinsTooMuchMemory(this.#current)) return this.#abandon(this.#current);
     const freesSpace = this.#wouldFreeSpace();
     const isWanted = store.hasLostSnapshot || isAwaited(machine.appliedIndex) || freesSpace === 'yes';
-    const isDue = isWanted || this.#isLogLong;
+    const isDue = isWanted || this.#isDueByLogGrowth;
     if (!isDue && freesSpace === 'no') return;
     // After a failed snapshot, wait for the backoff before writing another. A dry run, which only measures the
     // snapshot's size, may start during the backoff. If the snapshot now fits on the disk, the dry run ends the
@@ -198,7 +198,7 @@ export class SnapshotMaker {
     const isWritten = mayWrite && isDue && this.#expectedBytes <= this.#availableBytes;
     this.#options.explain?.(
       { about: 'snapshots' },
-      `the ${isWritten ? 'snapshot' : 'measurement of a snapshot'} at entry ${now.last.index} begins: ${this.#reason}`,
+      `the ${isWritten ? 'snapshot' : 'measurement of a snapshot'} at entry ${now.last.index} begins: ${this.#snapshotReason}`,
     );
     this.#begin(now, isWritten);
   }
@@ -218,15 +218,15 @@ export class SnapshotMaker {
       `snapshot ${id} is abandoned: it keeps compacted keys, and memory is short`,
     );
     this.#restarts += 1;
-    this.#end();
+    this.#releaseCurrentSnapshot();
     store.discard(id).catch(failed);
   }
 
-  get #reason(): string {
+  get #snapshotReason(): string {
     const { store, machine, isAwaited, isShortOfDisk } = this.#options;
     if (store.hasLostSnapshot) return 'an earlier one is damaged';
     if (isAwaited(machine.appliedIndex)) return 'a node or a client waits for it';
-    if (isShortOfDisk() && !this.#isLogLong) return 'it may free space on the disk';
+    if (isShortOfDisk() && !this.#isDueByLogGrowth) return 'it may free space on the disk';
     const { bytes, replayMs } = this.#log;
     const [moreBytes, moreMs] = [bytes - this.#logBefore.bytes, replayMs - this.#logBefore.replayMs];
     return `${moreBytes} bytes were applied since the last one; replaying them takes ${Math.round(moreMs)} ms`;
@@ -236,7 +236,7 @@ export class SnapshotMaker {
    * Whether enough log was applied for the next snapshot. Both bytes and replay time count, because small entries take
    * much longer to replay than their size suggests.
    */
-  get #isLogLong(): boolean {
+  get #isDueByLogGrowth(): boolean {
     const stateBytes = this.#options.store.manifests[0]?.bytes ?? 0;
     const bytes = this.#log.bytes - this.#logBefore.bytes;
     const replayMs = this.#log.replayMs - this.#logBefore.replayMs;
@@ -272,7 +272,7 @@ export class SnapshotMaker {
     const { reclaimableBytes } = this;
     if (reclaimableBytes < WORTHWHILE_BYTES || !isShortOfDisk()) return 'no';
     // Skip the pause between two size measurements if the state has lost at least half of its rows.
-    const isTimeToMeasure = clock.now() >= this.#measureAt || this.#rows <= this.#rowsKnown / 2;
+    const isTimeToMeasure = clock.now() >= this.#measureAt || this.#stateRowCount <= this.#rowsKnown / 2;
     if (this.#compactRevisionKnown < machine.history.compactRevision && isTimeToMeasure) return 'perhaps';
     const savedBytes = reclaimableBytes - this.#expectedBytes;
     const isWorthIt = savedBytes > Math.max(WORTHWHILE_BYTES, WORTHWHILE_SHARE * this.#expectedBytes);
@@ -280,17 +280,17 @@ export class SnapshotMaker {
   }
 
   /** The size of the state in rows: its keys plus the changes in its history. */
-  get #rows(): number {
+  get #stateRowCount(): number {
     const { keyCount, history } = this.#options.machine;
     return keyCount + history.eventCount;
   }
 
   halt(): void {
     this.#halted = true;
-    this.#end();
+    this.#releaseCurrentSnapshot();
   }
 
-  #end(): void {
+  #releaseCurrentSnapshot(): void {
     this.#cancel();
     this.#current?.capture.release();
     this.#current = null;
@@ -310,15 +310,15 @@ export class SnapshotMaker {
       begunAt: clock.now(),
       log: this.#log,
       maxBytes: this.#availableBytes,
-      rows: this.#rows,
+      rows: this.#stateRowCount,
       bytes: 0,
       hasAllRows: false,
     };
     writeLimiter.begin(this.#expectedBytes);
-    this.#step(this.#current);
+    this.#writeNextChunk(this.#current);
   }
 
-  #step(current: SnapshotInProgress): void {
+  #writeNextChunk(current: SnapshotInProgress): void {
     const { clock, writeLimiter } = this.#options;
     const next = this.#nextChunk(current);
     if (next === null) return;
@@ -330,12 +330,12 @@ export class SnapshotMaker {
     if (current.writer === null) {
       // This dry run only measures the snapshot's size. Stop early once the size exceeds the available space.
       return current.bytes > current.maxBytes
-        ? this.#onMeasured(current)
+        ? this.#onDryRunFinished(current)
         : this.#continueAfter(current, rest);
     }
     // Check both limits: the snapshot may outgrow the space allowed at its start, and other programs may fill the disk.
     const isTooLarge = current.bytes > current.maxBytes || next.value.length > this.#availableBytes;
-    if (isTooLarge) return this.#giveUp(current);
+    if (isTooLarge) return this.#abortForNoSpace(current);
     current.writer.write(next.value, (error) => {
       if (this.#current !== current) return;
       if (error === null) this.#continueAfter(current, rest);
@@ -372,14 +372,14 @@ export class SnapshotMaker {
   }
 
   #continueAfter(current: SnapshotInProgress, pause: (task: () => void) => Cancel): void {
-    this.#cancel = pause(() => this.#step(current));
+    this.#cancel = pause(() => this.#writeNextChunk(current));
   }
 
   #finish(current: SnapshotInProgress): void {
     const { capture, writer, facts } = current;
     capture.release();
     current.hasAllRows = true;
-    if (writer === null) return this.#onMeasured(current);
+    if (writer === null) return this.#onDryRunFinished(current);
     writer.finish(facts).then(
       (manifest) => this.#onFinished(current, manifest),
       (error: unknown) => this.#onFailed(current, error),
@@ -388,7 +388,7 @@ export class SnapshotMaker {
 
   #onFinished({ log, rows }: SnapshotInProgress, manifest: SnapshotManifest): void {
     if (this.#halted) return;
-    this.#end();
+    this.#releaseCurrentSnapshot();
     this.#rowsKnown = rows;
     this.#logBefore = log;
     this.#restarts = 0;
@@ -399,8 +399,8 @@ export class SnapshotMaker {
   }
 
   /** Records the snapshot size that a dry run has measured. If it fits on the disk, the backoff is reset. */
-  #onMeasured({ bytes, facts, rows, begunAt }: SnapshotInProgress): void {
-    this.#end();
+  #onDryRunFinished({ bytes, facts, rows, begunAt }: SnapshotInProgress): void {
+    this.#releaseCurrentSnapshot();
     this.#rowsKnown = rows;
     this.#expectedBytes = bytes;
     this.#compactRevisionKnown = facts.compactRevision;
@@ -412,13 +412,13 @@ export class SnapshotMaker {
 
   #onFailed(current: SnapshotInProgress, error: unknown): void {
     if (this.#current !== current) return;
-    if (QuorateError.is(error) && error.code === 'NO_SPACE') this.#giveUp(current);
+    if (QuorateError.is(error) && error.code === 'NO_SPACE') this.#abortForNoSpace(current);
     else this.#options.failed(error);
   }
 
-  #giveUp({ id, bytes }: SnapshotInProgress): void {
+  #abortForNoSpace({ id, bytes }: SnapshotInProgress): void {
     const { store, failed } = this.#options;
-    this.#end();
+    this.#releaseCurrentSnapshot();
     store.discard(id).catch(failed);
     this.#expectedBytes = Math.max(this.#expectedBytes, bytes);
     this.#reportNoSpace(bytes);

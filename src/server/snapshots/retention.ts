@@ -52,7 +52,10 @@ export class SnapshotRetention {
     const kept = store.manifests.slice(0, RETAINED_SNAPSHOTS);
     const agreed = store.manifests.find(({ last }) => last.index <= agreedIndex());
     if (!this.#halted)
-      this.#keep(agreed === undefined ? kept : [...kept, agreed], kept.length === RETAINED_SNAPSHOTS);
+      this.#deleteAllExcept(
+        agreed === undefined ? kept : [...kept, agreed],
+        kept.length === RETAINED_SNAPSHOTS,
+      );
   }
 
   /**
@@ -62,11 +65,11 @@ export class SnapshotRetention {
   freeSpace(): void {
     const { store, idsBeingSent, idsBeingSaved } = this.#options;
     const [newest, ...older] = store.manifests;
-    if (newest?.id !== this.#soleKeptId) return this.#keepNewest('the disk is short of space');
+    if (newest?.id !== this.#soleKeptId) return this.#beginPruneToNewest('the disk is short of space');
     if (newest === undefined || older.length === 0 || this.#halted) return;
     // Delete older snapshots that were kept for a peer or a client, once those have finished reading them.
     const inUse = new Set([...idsBeingSent(), ...idsBeingSaved()]);
-    if (older.some(({ id }) => !inUse.has(id))) this.#keep([newest], true);
+    if (older.some(({ id }) => !inUse.has(id))) this.#deleteAllExcept([newest], true);
   }
 
   /**
@@ -75,23 +78,23 @@ export class SnapshotRetention {
    */
   onNoSpace(): void {
     if (this.#halted) return;
-    this.#keep(this.#options.store.manifests, false);
+    this.#deleteAllExcept(this.#options.store.manifests, false);
     this.freeSpace();
   }
 
   /** Removes a damaged part of the log: verifies the newest snapshot, and then deletes everything before it. */
-  replaceLog(): void {
-    this.#keepNewest('the log before the newest snapshot is damaged');
+  discardDamagedLog(): void {
+    this.#beginPruneToNewest('the log before the newest snapshot is damaged');
   }
 
-  #keepNewest(why: string): void {
+  #beginPruneToNewest(why: string): void {
     const [newest] = this.#options.store.manifests;
     if (newest === undefined || this.#keepingNewest || this.#halted) return;
     this.#keepingNewest = true;
-    this.#keepOnlyIfWhole(newest, why).catch(this.#options.failed);
+    this.#pruneToNewestIfIntact(newest, why).catch(this.#options.failed);
   }
 
-  async #keepOnlyIfWhole(newest: SnapshotManifest, why: string): Promise<void> {
+  async #pruneToNewestIfIntact(newest: SnapshotManifest, why: string): Promise<void> {
     const { store, warn } = this.#options;
     const isWhole = await store.isIntact(newest);
     this.#keepingNewest = false;
@@ -102,10 +105,10 @@ export class SnapshotRetention {
     }
     this.#soleKeptId = newest.id;
     warn(`${why}: only the newest snapshot is kept, ${newest.id}`);
-    this.#keep([newest], true);
+    this.#deleteAllExcept([newest], true);
   }
 
-  #keep(kept: readonly SnapshotManifest[], compacts: boolean): void {
+  #deleteAllExcept(kept: readonly SnapshotManifest[], compacts: boolean): void {
     const { store, idsBeingSent, idsBeingSaved, compact, failed } = this.#options;
     const withLog = new Set([...kept.map(({ id }) => id), ...idsBeingSent()]);
     const oldest = store.manifests.findLast(({ id }) => withLog.has(id));

@@ -83,7 +83,7 @@ export class Snapshots {
   constructor(options: SnapshotsOptions, effects: SnapshotsEffects) {
     this.#options = options;
     this.#send = effects.send.bind(effects);
-    this.#timer = options.timers.add(() => this.review());
+    this.#timer = options.timers.add(() => this.beginOrPruneIfDue());
     this.#timer.runBy(AT_ONCE);
     // While the nodes' states differ and this node's may be the wrong one, send only snapshots that a majority has
     // confirmed. Otherwise a wrong state could spread to a majority.
@@ -107,7 +107,7 @@ export class Snapshots {
       this.#onDemand.made(manifest);
       this.#source.onSnapshotMade();
       this.#retention.prune();
-      if (this.#replacesLog) this.#retention.replaceLog();
+      if (this.#replacesLog) this.#retention.discardDamagedLog();
       this.#replacesLog = false;
       effects.made(manifest);
     };
@@ -128,11 +128,11 @@ export class Snapshots {
 
   /** Called after each applied entry, so that all nodes make their regular snapshots at the same entries. */
   onEntryApplied(log: AppliedLogTotals): void {
-    if (this.#maker.recordLog(log) || this.#isActive) this.review();
+    if (this.#maker.recordLogAndCheckDue(log) || this.#isActive) this.beginOrPruneIfDue();
   }
 
   /** Begins a snapshot if one is due, and deletes those that are no longer needed. */
-  review(): void {
+  beginOrPruneIfDue(): void {
     const { machine, store, clock, isShortOfDisk, appliedState } = this.#options;
     // The next applied entry repeats the review.
     if (machine.isUnfinished) return void (this.#isActive = true);
@@ -158,7 +158,7 @@ export class Snapshots {
       throw new QuorateError('CORRUPT', message);
     }
     const taking = this.#onDemand.take(through, principal);
-    this.review();
+    this.beginOrPruneIfDue();
     return await taking;
   }
 
@@ -175,13 +175,13 @@ export class Snapshots {
   replaceLog(): void {
     const { store, machine } = this.#options;
     const exists = (store.manifests[0]?.last.index ?? 0) >= machine.appliedIndex;
-    if (exists) this.#retention.replaceLog();
+    if (exists) this.#retention.discardDamagedLog();
     else this.#replacesLog = true;
     this.#timer.runBy(AT_ONCE);
   }
 
   /** Stops making and sending snapshots, because this node's state is wrong. Existing snapshots stay on disk. */
-  distrust(): void {
+  markStateCorrupt(): void {
     this.halt();
     this.#halted = false;
     this.#isDistrusted = true;
@@ -192,7 +192,7 @@ export class Snapshots {
 
   /**
    * Asks the peer `from` for a snapshot that includes log index `minIndex`, to replace this node's wrong state. Call
-   * `distrust` first.
+   * `markStateCorrupt` first.
    */
   refetch(from: MemberId, minIndex: LogIndex): void {
     this.#fetcher.requestSnapshot(from, minIndex);

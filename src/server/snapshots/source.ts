@@ -10,7 +10,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { PeerMessage, SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 import type { BackgroundRateLimiter } from './background-rate-limiter.ts';
 import type { HostClock } from '../host/node-host.ts';
-import { chunkIndexOf, slicePart, countParts, MAX_PARTS } from './parts.ts';
+import { chunkIndexOf, slicePart, countParts, MAX_PARTS } from './transfer-parts.ts';
 
 /** The most requests for parts that are queued for one receiver. Further requests are ignored. */
 const MAX_WAITING = 2 * MAX_PARTS;
@@ -130,24 +130,24 @@ export class SnapshotSource {
     if (transfer.waiting.length === MAX_WAITING) return;
     transfer.requestedAt = this.#options.clock.now();
     transfer.waiting.push(part);
-    if (!transfer.isSending) this.#serve(transfer);
+    if (!transfer.isSending) this.#sendNextPart(transfer);
   }
 
-  #serve(transfer: OutgoingTransfer): void {
+  #sendNextPart(transfer: OutgoingTransfer): void {
     const part = transfer.waiting.shift();
     transfer.isSending = part !== undefined && !this.#halted;
     if (part === undefined || this.#halted) return;
     const chunkIndex = chunkIndexOf(part);
     if (transfer.chunk?.chunkIndex === chunkIndex)
       return this.#sendThrottled(transfer, part, transfer.chunk.bytes);
-    this.#read(transfer, chunkIndex).then(
+    this.#readChunk(transfer, chunkIndex).then(
       (bytes) => this.#sendThrottled(transfer, part, bytes),
       (error: unknown) => this.#options.failed(error),
     );
   }
 
   /** Returns null if the chunk is missing or damaged. The receiver then looks for another snapshot. */
-  async #read(transfer: OutgoingTransfer, chunkIndex: number): Promise<Uint8Array | null> {
+  async #readChunk(transfer: OutgoingTransfer, chunkIndex: number): Promise<Uint8Array | null> {
     const { store, warn } = this.#options;
     const { manifest } = transfer;
     try {
@@ -171,7 +171,7 @@ export class SnapshotSource {
       if (this.#halted || this.#transfers.get(transfer.peer) !== transfer) return;
       send(transfer.peer, { type: 'part', id: transfer.manifest.id, part, bytes });
       transfer.hasAll = part === countParts(transfer.manifest, store.chunkBytes) - 1;
-      this.#serve(transfer);
+      this.#sendNextPart(transfer);
     };
     if (waitMs < 1) sendPart();
     else clock.schedule(waitMs, sendPart);

@@ -58,7 +58,7 @@ export class DescriptorMonitor {
   start(): void {
     this.#cancelPoll = this.#parts.clock.schedule(POLL_INTERVAL_MS, () => this.start());
     const limit = this.#parts.maxOpenFiles();
-    if (limit === 'exhausted') this.#halveConnections();
+    if (limit === 'exhausted') this.#halveConnectionLimit();
     else if (limit !== null) this.#applyLimit(limit);
     this.#warnOfFullPort();
   }
@@ -80,7 +80,7 @@ export class DescriptorMonitor {
   }
 
   /** Halves the connections. The limit was lowered, or something else uses the descriptors. */
-  #halveConnections(): void {
+  #halveConnectionLimit(): void {
     const { webSockets, http, silent } = this.#parts.port.stats();
     this.#limitPort(Math.floor((webSockets + http + silent) / 2));
   }

@@ -12,9 +12,9 @@ import type { Cancel } from '../../transport/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { HostClock, NodeHost } from '../host/node-host.ts';
 import type { Logger } from '../host/logger.ts';
-import type { LoopEvent } from '../loop/loop-io.ts';
+import type { LoopEvent } from '../loop/loop-types.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import { isNearlyFull, isDiskLow, minFreeBytesToStart } from './reserve.ts';
+import { isNearlyFull, isDiskLow, minFreeBytesToStart } from './disk-thresholds.ts';
 import type { ShortageTracker } from './shortage-tracker.ts';
 
 export const POLL_INTERVAL_MS = 1_000;
@@ -73,10 +73,10 @@ export class DiskMonitor {
    * Describes the free disk space that the node needs before it can start; null if the node is not waiting for space.
    */
   get waitingFor(): string | null {
-    return this.#onEnoughSpace === null ? null : this.#startRequirement;
+    return this.#onEnoughSpace === null ? null : this.#spaceNeededMessage;
   }
 
-  get #startRequirement(): string {
+  get #spaceNeededMessage(): string {
     return `${formatMebibytes(minFreeBytesToStart(this.#settings.diskReserveBytes))} of free disk space`;
   }
 
@@ -93,7 +93,7 @@ export class DiskMonitor {
     if (freeBytes === null) return true;
     if (freeBytes < minFreeBytesToStart(diskReserveBytes)) {
       this.#onEnoughSpace = onEnoughSpace;
-      this.#log.warn({ freeBytes }, `waiting for ${this.#startRequirement}`);
+      this.#log.warn({ freeBytes }, `waiting for ${this.#spaceNeededMessage}`);
     }
     this.#onPolled(freeBytes);
     return this.#onEnoughSpace === null;
@@ -113,10 +113,10 @@ export class DiskMonitor {
     // If this check could not determine the free space, keep the previous value.
     if (freeBytes === null) return;
     this.#freeBytes = freeBytes;
-    this.#evaluate(freeBytes);
+    this.#updateShortage(freeBytes);
   }
 
-  #evaluate(freeBytes: number): void {
+  #updateShortage(freeBytes: number): void {
     const { diskReserveBytes } = this.#settings;
     if (this.#onEnoughSpace !== null) {
       if (freeBytes < minFreeBytesToStart(diskReserveBytes)) return;
@@ -152,7 +152,7 @@ export class DiskMonitor {
     this.#nearlyFullPolls = leaves ? this.#nearlyFullPolls + 1 : 0;
     if (this.#nearlyFullPolls < POLLS_BEFORE_STOPPING) return;
     const message = `the disk has only ${formatMebibytes(freeBytes)} left: this node stops before it is full, and the others continue`;
-    const hint = `free some space and start the node again; it waits for ${this.#startRequirement}, then continues`;
+    const hint = `free some space and start the node again; it waits for ${this.#spaceNeededMessage}, then continues`;
     this.#node.fail(new QuorateError('IO_FAILED', message, { outcome: 'not-applied', details: { hint } }));
   }
 }

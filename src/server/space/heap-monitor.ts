@@ -10,7 +10,7 @@
 import type { Cancel } from '../../transport/index.ts';
 import type { HeapMeter, HostClock } from '../host/node-host.ts';
 import type { Logger } from '../host/logger.ts';
-import type { LoopEvent } from '../loop/loop-io.ts';
+import type { LoopEvent } from '../loop/loop-types.ts';
 
 /** The interval between heap checks. It is short, because a heap of 256 MiB can fill up within seconds. */
 export const POLL_INTERVAL_MS = 250;
@@ -83,18 +83,18 @@ export class HeapMonitor {
     if (!this.#isShort && this.#heap.usedBytes() < SHORTAGE_START_SHARE * this.#heap.limitBytes) return;
     const { bytes, collections } = this.#heap.lastFullGc();
     if (this.#awaitedSince === null) {
-      if (this.#isShort && this.#pollsSinceCollection % POLLS_PER_REPORT === 0) this.#report();
+      if (this.#isShort && this.#pollsSinceCollection % POLLS_PER_REPORT === 0) this.#postShortageEvent();
       if (this.#isShort && this.#pollsSinceCollection < POLLS_BETWEEN_COLLECTIONS) return;
       this.#awaitedSince = collections;
       this.#heap.collect();
     } else if (collections > this.#awaitedSince) {
       this.#awaitedSince = null;
       this.#pollsSinceCollection = 0;
-      this.#evaluate(bytes);
+      this.#updateShortage(bytes);
     }
   };
 
-  #evaluate(bytes: number): void {
+  #updateShortage(bytes: number): void {
     const { limitBytes } = this.#heap;
     const wasShort = this.#isShort;
     this.#isShort = bytes >= limitBytes * (wasShort ? SHORTAGE_END_SHARE : SHORTAGE_START_SHARE);
@@ -103,10 +103,10 @@ export class HeapMonitor {
     } else if (wasShort && !this.#isShort) {
       this.#log.info({ heapBytes: bytes, limitBytes }, 'enough memory is left for more keys again');
     }
-    if (this.#isShort || wasShort) this.#report();
+    if (this.#isShort || wasShort) this.#postShortageEvent();
   }
 
-  #report(): void {
+  #postShortageEvent(): void {
     this.#post({ type: 'space', of: 'memory', isShort: this.#isShort });
   }
 }

@@ -10,16 +10,16 @@
  * delete could be committed.
  */
 import type { StateMachine } from '../../kv/state-machine.ts';
-import type { Bytes, Operation, TxnStep } from '../../kv/contract/operation.ts';
-import { touchedKeysOf } from '../../ops/access.ts';
-import { membersOf, quorumValue, votersOf } from '../../raft/members/quorum.ts';
+import type { Bytes, Operation, TxnStep } from '../../kv/contract/operation-and-query-types.ts';
+import { touchedKeysOf } from '../../ops/touched-keys.ts';
+import { membersOf, highestValueReachedByQuorum, votersOf } from '../../raft/members/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { MemberId, Millis } from '../../raft/contract/types.ts';
-import { decodeAcknowledged } from '../../wire/operations/acknowledged-operation.ts';
-import { nameOf } from '../../wire/names/member-id.ts';
-import { RESOURCES, type Resource } from '../../wire/messages/peer-protocol.ts';
+import { decodeOperationWithAck } from '../../wire/operations/acknowledged-operation.ts';
+import { nodeNameOf } from '../../wire/names/member-id.ts';
+import { RESOURCES, type StorageResourceKind } from '../../wire/messages/peer-protocol.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
-import type { LoopPorts } from '../loop/loop-io.ts';
+import type { LoopPorts } from '../loop/loop-types.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import { AT_ONCE, type Timer, type TimerQueue } from '../scheduling/timer-queue.ts';
 
@@ -45,7 +45,7 @@ export const TRANSFER_RETRY_MS = 10_000;
 const TRANSFER_REF = 1;
 
 interface PeerShortage {
-  readonly of: ReadonlySet<Resource>;
+  readonly of: ReadonlySet<StorageResourceKind>;
   readonly link: number | null;
 }
 
@@ -65,7 +65,7 @@ export class ShortageTracker {
   readonly #limits: NodeLimits;
   readonly #ports: Pick<LoopPorts, 'sendToPeer'>;
   /** The resources (disk, memory) that this node is short of. */
-  readonly #own = new Set<Resource>();
+  readonly #own = new Set<StorageResourceKind>();
   /**
    * The peers that have reported a shortage of disk space or memory, each with the connection that carried its report.
    */
@@ -78,7 +78,7 @@ export class ShortageTracker {
   #nextTransferAt: Millis = 0;
 
   constructor({ raft, machine, view, limits, ports, timers }: ShortageTrackerParts) {
-    this.#reviewTimer = timers.add((now) => this.#review(now));
+    this.#reviewTimer = timers.add((now) => this.#reactToShortages(now));
     this.#raft = raft;
     this.#machine = machine;
     this.#view = view;
@@ -97,7 +97,7 @@ export class ShortageTracker {
   }
 
   /** Returns the members that are known to be short of `resource`, including this node; sorted. */
-  membersShortOf(resource: Resource): readonly MemberId[] {
+  membersShortOf(resource: StorageResourceKind): readonly MemberId[] {
     const peers = [...this.#shortPeers].filter(([, { of }]) => of.has(resource)).map(([id]) => id);
     return [...peers, ...(this.#own.has(resource) ? [this.#view.self] : [])].toSorted();
   }
@@ -112,7 +112,10 @@ export class ShortageTracker {
 
   /** Whether the other nodes that are connected and have enough space form a majority without this node. */
   get hasQuorumWithoutSelf(): boolean {
-    return quorumValue(this.#raft.membership, (id) => (this.#canStore(id) ? 1 : 0)) === 1;
+    return (
+      highestValueReachedByQuorum(this.#raft.membership, (id) => (this.#isConnectedWithSpace(id) ? 1 : 0)) ===
+      1
+    );
   }
 
   /** Whether the peer is connected to this node. */
@@ -120,12 +123,12 @@ export class ShortageTracker {
     return this.#view.linkIdOf(id) !== null;
   }
 
-  #canStore(id: MemberId): boolean {
+  #isConnectedWithSpace(id: MemberId): boolean {
     return this.#isConnected(id) && !this.#shortPeers.has(id);
   }
 
   /** Records the result of this node's own disk or memory check, and sends it to all other members. */
-  reportOwn(of: Resource, isShort: boolean): void {
+  reportOwnShortage(of: StorageResourceKind, isShort: boolean): void {
     if (isShort) this.#own.add(of);
     else this.#own.delete(of);
     for (const peer of membersOf(this.#raft.membership)) {
@@ -134,7 +137,7 @@ export class ShortageTracker {
     this.#reviewTimer.runBy(AT_ONCE);
   }
 
-  onPeerReport(peer: MemberId, of: Resource, isShort: boolean): void {
+  onPeerReport(peer: MemberId, of: StorageResourceKind, isShort: boolean): void {
     const resources = new Set(this.#shortPeers.get(peer)?.of);
     if (isShort) resources.add(of);
     else resources.delete(of);
@@ -146,7 +149,7 @@ export class ShortageTracker {
   /** Returns why this operation must not enter the log now, or null if it may. */
   rejectionOf(operation: Uint8Array): string | null {
     if (this.#rejection === null) return null;
-    const decoded = decodeAcknowledged(operation, this.#limits);
+    const decoded = decodeOperationWithAck(operation, this.#limits);
     return decoded.ok && mayGrowStore(decoded.value.operation, this.#keyExists) ? this.#rejection : null;
   }
 
@@ -160,7 +163,7 @@ export class ShortageTracker {
   };
 
   /** Decides whether to refuse writes that grow the store, and whether to transfer leadership. */
-  #review(now: Millis): void {
+  #reactToShortages(now: Millis): void {
     this.#dropStaleReports();
     if (this.shortMembers.length === 0) {
       this.#goneSince.clear();
@@ -171,8 +174,8 @@ export class ShortageTracker {
     const { membership } = this.#raft;
     const gone = this.#longDisconnected(votersOf(membership), now);
     const unable = new Set([...this.shortMembers, ...gone]);
-    const isFull = quorumValue(membership, (id) => (unable.has(id) ? 0 : 1)) === 0;
-    this.#rejection = isFull ? this.#rejectionFor(gone) : null;
+    const isFull = highestValueReachedByQuorum(membership, (id) => (unable.has(id) ? 0 : 1)) === 0;
+    this.#rejection = isFull ? this.#shortageMessage(gone) : null;
     if (this.#own.size > 0 && !isFull && this.#view.isLeader) this.#transferLeadership(now);
   }
 
@@ -202,19 +205,19 @@ export class ShortageTracker {
     const { membership, peers, transferTarget } = this.#raft.status();
     if (now < this.#nextTransferAt || transferTarget !== null) return;
     const [successor] = peers
-      .filter(({ id }) => membership.voters.includes(id) && this.#canStore(id))
+      .filter(({ id }) => membership.voters.includes(id) && this.#isConnectedWithSpace(id))
       .toSorted((a, b) => b.match - a.match);
     if (successor === undefined) return;
     this.#nextTransferAt = now + TRANSFER_RETRY_MS;
     this.#raft.step({ type: 'transfer', ref: TRANSFER_REF, to: successor.id }, now);
   }
 
-  #rejectionFor(gone: readonly MemberId[]): string {
+  #shortageMessage(gone: readonly MemberId[]): string {
     const names = { disk: 'disk space', memory: 'memory' } as const;
     const what = RESOURCES.filter((resource) => this.membersShortOf(resource).length > 0);
-    const others = gone.length === 0 ? '' : `, not connected: ${gone.map(nameOf).join(', ')}`;
+    const others = gone.length === 0 ? '' : `, not connected: ${gone.map(nodeNameOf).join(', ')}`;
     const lack = what.map((resource) => names[resource]).join(' or ');
-    return `too few nodes have enough ${lack} (short: ${this.shortMembers.map(nameOf).join(', ')}${others})`;
+    return `too few nodes have enough ${lack} (short: ${this.shortMembers.map(nodeNameOf).join(', ')}${others})`;
   }
 }
 

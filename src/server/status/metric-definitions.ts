@@ -169,7 +169,7 @@ export const METRICS: readonly MetricDefinition[] = [
     name: 'quorate_spare_voters',
     type: 'gauge',
     help: 'Working voters that can fail without the leader losing its majority. Only the leader reports it.',
-    value: ({ status }) => (status.role === 'leader' ? spareVoters(status) : []),
+    value: ({ status }) => (status.role === 'leader' ? tolerableVoterFailures(status) : []),
   },
   {
     name: 'quorate_disk_free_bytes',
@@ -341,7 +341,7 @@ export function collectMetrics(sources: MetricSources): readonly MetricFamily[] 
   });
 }
 
-function spareVoters({ members }: NodeStatus): number {
+function tolerableVoterFailures({ members }: NodeStatus): number {
   const voters = members.filter(({ role }) => role === 'voter');
   return (
     voters.filter(({ linked, isStalled }) => linked && !isStalled).length - Math.floor(voters.length / 2) - 1

@@ -6,7 +6,7 @@ import { type ScrubStatus } from '../integrity/scrubber.ts';
 import type { ComparisonStatus } from '../integrity/state-guard.ts';
 import type { LeaderChange } from '../events/leader-change-log.ts';
 import { type MemberInfo } from '../cluster/cluster-members.ts';
-import type { Fork } from '../cluster/forks.ts';
+import type { Fork } from '../cluster/fork-detector.ts';
 import type { DurationSummary } from '../metrics/recent-durations.ts';
 import type { HeapStatus } from '../space/heap-monitor.ts';
 

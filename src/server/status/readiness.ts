@@ -48,7 +48,7 @@ export function notReadyReason(status: Readiness, maxLagMs: number | null): stri
  *
  * A and B keep their votes throughout, so a change of members does not take them out of a load balancer.
  */
-export function hasVote(raft: Pick<Raft, 'status' | 'membershipAt'>): boolean {
+export function isCommittedVoter(raft: Pick<Raft, 'status' | 'membershipAt'>): boolean {
   const { id, membership, committed } = raft.status();
   const { voters, outgoing } = raft.membershipAt(committed).membership;
   const isSettled = voters.includes(id) && (outgoing.length === 0 || outgoing.includes(id));

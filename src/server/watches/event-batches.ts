@@ -1,11 +1,11 @@
 /** Turns the changes of one revision into watch events. They are built once, whatever the number of watches. */
 import type { ApiResponse } from '../../api/connection.ts';
-import type { Change, ChangePosition } from '../../kv/records/changes.ts';
-import { textBytes } from '../../kv/tables/key-text.ts';
-import type { Bytes, KvRecord, Revision } from '../../kv/contract/operation.ts';
+import type { Change, ChangePosition } from '../../kv/records/change-log.ts';
+import { latin1ToBytes } from '../../kv/tables/key-text.ts';
+import type { Bytes, KvRecord, Revision } from '../../kv/contract/operation-and-query-types.ts';
 import { encodeWatchEvents } from '../../wire/messages/watch-events.ts';
 import type { WireWatchEvent } from '../../wire/messages/watch-events.ts';
-import type { ServerWatch } from './watch.ts';
+import type { ServerWatch } from './watch-types.ts';
 
 /** The estimated encoded size of a watch event without its keys and values. */
 const EVENT_BYTES = 64;
@@ -129,7 +129,7 @@ function toWatchEvent(change: Change, previous: boolean): WireWatchEvent {
   const before = previous ? change.before() : null;
   const record = change.after();
   if (record !== null) return { type: 'put', record, previous: before };
-  return { type: 'delete', key: textBytes(change.text), revision: change.revision, previous: before };
+  return { type: 'delete', key: latin1ToBytes(change.text), revision: change.revision, previous: before };
 }
 
 function sizeOf(record: KvRecord | null): number {

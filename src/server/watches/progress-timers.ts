@@ -10,7 +10,7 @@
  */
 import { IdMap } from '../../kv/tables/id-map.ts';
 import type { Millis } from '../../raft/contract/types.ts';
-import type { ServerWatch } from './watch.ts';
+import type { ServerWatch } from './watch-types.ts';
 import { NEVER, type Timer } from '../scheduling/timer-queue.ts';
 
 /** The due times of progress messages are rounded up to a multiple of this. */

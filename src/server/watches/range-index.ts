@@ -63,7 +63,7 @@ export class RangeIndex<T> {
    */
   find(text: string, last: TextRange | null = null, max = Number.POSITIVE_INFINITY): readonly T[] {
     const found: T[] = [];
-    collect(this.#ranges, { text, last, max }, found);
+    collectMatches(this.#ranges, { text, last, max }, found);
     return found;
   }
 }
@@ -88,16 +88,16 @@ interface RangeSearch {
   readonly max: number;
 }
 
-function collect<T>(tree: IntervalTree<T>, search: RangeSearch, found: T[]): void {
+function collectMatches<T>(tree: IntervalTree<T>, search: RangeSearch, found: T[]): void {
   const { text, last, max } = search;
   if (tree === null || (tree.maxEnd !== null && tree.maxEnd <= text)) return;
   const { range, maxEnd } = tree;
   const isBehind = last === null || compare(range, last) > 0;
-  if (isBehind) collect(tree.left, search, found);
+  if (isBehind) collectMatches(tree.left, search, found);
   if (range.start > text || found.length >= max) return;
   // `text < maxEnd` was checked above, so a range that ends at `maxEnd` needs no further comparison.
   if (isBehind && (range.end === null || range.end === maxEnd || text < range.end)) found.push(...tree.items);
-  collect(tree.right, search, found);
+  collectMatches(tree.right, search, found);
 }
 
 function insertItem<T>(tree: IntervalTree<T>, range: TextRange, item: T): IntervalNode<T> {
@@ -179,7 +179,7 @@ function updateNode<T>(tree: IntervalNode<T>): IntervalNode<T> {
   tree.height = 1 + Math.max(heightOf(left), heightOf(right));
   tree.maxEnd = tree.range.end;
   for (const child of [left, right]) {
-    if (child !== null && isBefore(tree.maxEnd, child.maxEnd)) tree.maxEnd = child.maxEnd;
+    if (child !== null && isEndBefore(tree.maxEnd, child.maxEnd)) tree.maxEnd = child.maxEnd;
   }
   return tree;
 }
@@ -191,10 +191,10 @@ function heightOf<T>(tree: IntervalTree<T>): number {
 function compare(one: TextRange, other: TextRange): number {
   if (one.start !== other.start) return one.start < other.start ? -1 : 1;
   if (one.end === other.end) return 0;
-  return isBefore(one.end, other.end) ? -1 : 1;
+  return isEndBefore(one.end, other.end) ? -1 : 1;
 }
 
 /** Whether the range end `one` is less than `other`. null means unbounded, and is greater than every key. */
-function isBefore(one: string | null, other: string | null): boolean {
+function isEndBefore(one: string | null, other: string | null): boolean {
   return one !== null && (other === null || one < other);
 }

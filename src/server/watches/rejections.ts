@@ -1,5 +1,5 @@
 /** The reasons why a node refuses or ends a watch. */
-import type { ChangeLog } from '../../kv/records/changes.ts';
+import type { ChangeLog } from '../../kv/records/change-log.ts';
 import type { ClientMessage } from '../../wire/messages/client-protocol.ts';
 import { checkRange, type RequestRejection } from '../authorization/request-checks.ts';
 import type { NodeLimits } from '../config/settings.ts';

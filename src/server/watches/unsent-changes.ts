@@ -8,7 +8,7 @@
  *
  *   ──── sent ────│──── examined, not sent ────│──── rest of the same revision ────│ later revisions │ end
  */
-import type { ChangeLog, ChangePosition } from '../../kv/records/changes.ts';
+import type { ChangeLog, ChangePosition } from '../../kv/records/change-log.ts';
 import type { Micros } from '../scheduling/lane.ts';
 import { groupByRevision, type RevisionChanges } from './event-batches.ts';
 import { CHANGE_US, MAX_SYNCED_CHANGES, RANGE_CHECK_US, MAX_SCANNED_PER_CHUNK } from './costs.ts';

@@ -1,16 +1,16 @@
-import type { Change, ChangeLog, ChangePosition } from '../../kv/records/changes.ts';
-import { inRange, textRange, type TextRange } from '../../kv/tables/key-text.ts';
-import type { KeyRange } from '../../kv/contract/operation.ts';
+import type { Change, ChangeLog, ChangePosition } from '../../kv/records/change-log.ts';
+import { inRange, toLatin1Range, type TextRange } from '../../kv/tables/key-text.ts';
+import type { KeyRange } from '../../kv/contract/operation-and-query-types.ts';
 import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
 import { groupByRevision } from './event-batches.ts';
 import type { RevisionChanges } from './event-batches.ts';
 import type { Micros } from '../scheduling/lane.ts';
 import { CHANGE_US, MAX_WATCHES_PER_STEP, RANGE_CHECK_US, MAX_SCANNED_PER_CHUNK } from './costs.ts';
 import { RangeIndex } from './range-index.ts';
-import type { WatchGroup, ServerWatch } from './watch.ts';
+import type { WatchGroup, ServerWatch } from './watch-types.ts';
 
 /** Up-to-date watches that get the same changes. One message to each connection serves all of them. */
-export interface Recipients {
+export interface WatchRecipients {
   readonly changes: readonly Change[];
   readonly previous: boolean;
   /**
@@ -22,7 +22,7 @@ export interface Recipients {
 }
 
 export function canShareRecipients(
-  { changes, previous, isWhole, watches }: Recipients,
+  { changes, previous, isWhole, watches }: WatchRecipients,
   ...others: readonly [readonly Change[], boolean, boolean]
 ): boolean {
   const isSame = changes === others[0] && previous === others[1] && isWhole === others[2];
@@ -43,7 +43,7 @@ export class WatchGroups {
 
   /** Returns the group for this range and these options, creating it if needed, and counts one more watch on it. */
   join(keys: KeyRange, filter: WatchFilter, previous: boolean): WatchGroup {
-    const range = textRange(keys);
+    const range = toLatin1Range(keys);
     const name = groupKey(range, filter, previous);
     const group =
       this.#byName.get(name) ?? this.#add({ name, range, filter, previous, synced: new Set(), watches: 0 });
@@ -87,7 +87,7 @@ export class WatchGroups {
   *matchChanges(changes: readonly Change[]): Generator<readonly [WatchGroup, readonly Change[]]> {
     const pick = new ChangesInRange(changes);
     for (const [number, { text }] of pick.sorted.entries()) {
-      for (const group of this.#containing(text, pick.sorted[number - 1]?.text)) {
+      for (const group of this.#groupsContaining(text, pick.sorted[number - 1]?.text)) {
         const matching = pick.matching(number, group);
         if (matching.length > 0) yield [group, matching];
       }
@@ -98,7 +98,7 @@ export class WatchGroups {
    * Yields the groups that contain the key `text`. Skips groups that also contain `previous`, the
    * preceding key in sort order, because they were already yielded for an earlier key.
    */
-  *#containing(text: string, previous: string | undefined): Generator<WatchGroup> {
+  *#groupsContaining(text: string, previous: string | undefined): Generator<WatchGroup> {
     yield* this.#index.exactMatches(text);
     let after: TextRange | null = previous === undefined ? null : { start: previous, end: null };
     let found: readonly WatchGroup[];
@@ -125,7 +125,7 @@ class ChangesInRange {
    * the group's range.
    */
   matching(first: number, group: WatchGroup): readonly Change[] {
-    const end = this.#endOf(group.range, first);
+    const end = this.#endIndexOf(group.range, first);
     const name = `${group.filter} ${first} ${end}`;
     let matching = this.#lists.get(name);
     if (matching === undefined) {
@@ -136,7 +136,7 @@ class ChangesInRange {
     return matching;
   }
 
-  #endOf({ end }: TextRange, first: number): number {
+  #endIndexOf({ end }: TextRange, first: number): number {
     if (end === null) return this.sorted.length;
     let low = first;
     let high = this.sorted.length;

@@ -2,10 +2,10 @@
  * Limits the memory for the watches of all clients. A limit on the number of watches would not be enough, because the
  * keys of a watched range may be long.
  */
-import type { KeyRange } from '../../kv/contract/operation.ts';
-import type { ConnectionId } from '../loop/loop-io.ts';
+import type { KeyRange } from '../../kv/contract/operation-and-query-types.ts';
+import type { ConnectionId } from '../loop/loop-types.ts';
 import type { RequestSender } from '../requests/request-table.ts';
-import { maxWatchBytes } from '../config/memory.ts';
+import { maxWatchBytes } from '../config/memory-limits.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { RequestRejection } from '../authorization/request-checks.ts';
 import { type BudgetAccount, MemoryBudget } from '../scheduling/memory-budget.ts';

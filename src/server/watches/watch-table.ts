@@ -1,7 +1,7 @@
 import { IdMap } from '../../kv/tables/id-map.ts';
 import type { RequestId } from '../../wire/messages/client-protocol.ts';
-import type { ConnectionId } from '../loop/loop-io.ts';
-import type { ServerWatch } from './watch.ts';
+import type { ConnectionId } from '../loop/loop-types.ts';
+import type { ServerWatch } from './watch-types.ts';
 
 /** All watches, indexed by connection and then by the request id that the client chose for the watch. */
 export class WatchTable {

@@ -9,15 +9,15 @@
  * beyond what was sent. Only a watch's position is stored, so a stalled watch buffers nothing and delays no other
  * watch. A watch fails when its position is compacted out of history.
  */
-import type { ChangePosition } from '../../kv/records/changes.ts';
-import { type TextRange, textRange } from '../../kv/tables/key-text.ts';
+import type { ChangePosition } from '../../kv/records/change-log.ts';
+import { type TextRange, toLatin1Range } from '../../kv/tables/key-text.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { RequestId } from '../../wire/messages/client-protocol.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
 import { toFailedMessage } from '../requests/client-failure.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
-import type { ConnectionId, LoopPorts } from '../loop/loop-io.ts';
+import type { ConnectionId, LoopPorts } from '../loop/loop-types.ts';
 import type { RequestSender } from '../requests/request-table.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { RequestRejection } from '../authorization/request-checks.ts';
@@ -27,10 +27,10 @@ import { type EventBatch, type RevisionChanges, toWatchMessage, EventBatchCache 
 import * as costs from './costs.ts';
 import { isSingleKey } from './range-index.ts';
 import { compactedRejection, checkNewWatch, type WatchMessage } from './rejections.ts';
-import { canShareRecipients, readHistoryChunk, type Recipients, WatchGroups } from './watch-groups.ts';
+import { canShareRecipients, readHistoryChunk, type WatchRecipients, WatchGroups } from './watch-groups.ts';
 import { ProgressTimers } from './progress-timers.ts';
 import { UnsentChanges } from './unsent-changes.ts';
-import type { ServerWatch } from './watch.ts';
+import type { ServerWatch } from './watch-types.ts';
 import { rangeBytesOf, WatchMemory } from './watch-memory.ts';
 import { groupByConnection, WatchTable } from './watch-table.ts';
 import type { TimerQueue } from '../scheduling/timer-queue.ts';
@@ -49,11 +49,10 @@ interface WatchesParts {
 }
 
 export class Watches {
-  readonly #view: LeaderView;
+  readonly #parts: WatchesParts;
+  readonly #limits: NodeLimits;
   readonly #machine: StateMachine;
   readonly #ports: Pick<LoopPorts, 'sendToClient' | 'responseMemory' | 'scheduler'>;
-  readonly #limits: NodeLimits;
-  readonly #authorizeWatch: AuthorizeWatch;
   readonly #groups = new WatchGroups();
   readonly #table = new WatchTable();
   readonly #memory: WatchMemory;
@@ -81,16 +80,16 @@ export class Watches {
   readonly #notifier: LaneTask = { principal: 'node', run: (sliceUs) => this.#notifySynced(sliceUs) };
   readonly #maintenance: LaneTask = {
     principal: 'node',
-    run: () => (this.#recheckRights() && this.#removeClosed() ? 'done' : 'more'),
+    run: () => (this.#recheckRights() && this.#removeClosedWatches() ? 'done' : 'more'),
   };
 
-  constructor({ view, machine, ports, timers, limits, authorizeWatch = () => null }: WatchesParts) {
+  constructor(parts: WatchesParts) {
+    const { machine, ports, timers, limits } = parts;
     this.#progressTimers = new ProgressTimers(timers.add(() => ports.scheduler.notify.add(this.#notifier)));
-    this.#authorizeWatch = authorizeWatch;
-    this.#view = view;
+    this.#parts = parts;
+    this.#limits = limits;
     this.#machine = machine;
     this.#ports = ports;
-    this.#limits = limits;
     this.#memory = new WatchMemory(limits);
     this.#unsent = new UnsentChanges(machine.changes);
   }
@@ -103,9 +102,7 @@ export class Watches {
     return this.#table.find(connection, id) !== undefined;
   }
 
-  /**
-   * The position of the first change that up-to-date watches have not been sent. History must be kept from there on.
-   */
+  /** The first change that up-to-date watches have not been sent. History must be kept from there on. */
   get firstUnsent(): ChangePosition {
     return this.#unsent.firstUnsent;
   }
@@ -125,10 +122,10 @@ export class Watches {
     const { changes, revision } = this.#machine;
     const others = this.#table.countOf(connection);
     const rejection =
-      this.#authorizeWatch(connection, textRange(message.range)) ??
+      this.#parts.authorizeWatch?.(connection, toLatin1Range(message.range)) ??
       checkNewWatch(message, others, leaderless, changes, this.#limits) ??
       this.#memory.rejectionOf(sender, message.range);
-    if (rejection !== null) return this.#fail(connection, id, rejection);
+    if (rejection !== null) return this.#sendFailure(connection, id, rejection);
     const group = this.#groups.join(message.range, message.filter, message.previous);
     const at = from > revision ? null : changes.positionOf(from);
     const rangeBytes = rangeBytesOf(message.range);
@@ -147,7 +144,7 @@ export class Watches {
     this.#table.add(watch);
     this.#memory.add(sender, message.range);
     this.#ports.sendToClient(connection, { type: 'progress', id, revision: from - 1 });
-    this.#schedule(watch);
+    this.#scheduleDelivery(watch);
   }
 
   credit(connection: ConnectionId, id: RequestId, bytes: number): void {
@@ -155,18 +152,18 @@ export class Watches {
     // The watch may have been removed while the client's message was in transit.
     if (watch === undefined) return;
     watch.credit += bytes;
-    this.#schedule(watch);
+    this.#scheduleDelivery(watch);
   }
 
   requestProgress(connection: ConnectionId, id: RequestId): void {
     const watch = this.#table.find(connection, id);
     if (watch === undefined) return;
     watch.isProgressRequested = true;
-    this.#schedule(watch);
+    this.#scheduleDelivery(watch);
   }
 
   /** Subscribes an up-to-date watch to new changes. Queues a watch that is behind, unless flow control blocks it. */
-  #schedule(watch: ServerWatch): void {
+  #scheduleDelivery(watch: ServerWatch): void {
     if (watch.at === null) {
       this.#groups.markSynced(watch);
       this.#progressTimers.schedule(watch);
@@ -188,7 +185,7 @@ export class Watches {
   setSlow(connection: ConnectionId, isSlow: boolean): void {
     if (isSlow) this.#slow.add(connection);
     else this.#slow.delete(connection);
-    for (const watch of this.#table.ofConnection(connection)) this.#schedule(watch);
+    for (const watch of this.#table.ofConnection(connection)) this.#scheduleDelivery(watch);
   }
 
   /** Removes a watch. Returns false if there is no such watch. */
@@ -201,11 +198,11 @@ export class Watches {
   closeConnection(connection: ConnectionId): void {
     this.#slow.add(connection);
     this.#closed.add(connection);
-    if (!this.#removeClosed()) this.#ports.scheduler.background.add(this.#maintenance);
+    if (!this.#removeClosedWatches()) this.#ports.scheduler.background.add(this.#maintenance);
   }
 
   /** Charges the lane `background` for removing or checking one watch. Returns false if its budget is used up. */
-  #chargeMaintenance(): boolean {
+  #tryChargeMaintenance(): boolean {
     const { background } = this.#ports.scheduler;
     if (background.remainingUs('node') === 0) return false;
     background.charge('node', costs.MAINTENANCE_US);
@@ -213,10 +210,10 @@ export class Watches {
   }
 
   /** Removes watches of closed connections. Returns false if some remain for a later turn. */
-  #removeClosed(): boolean {
+  #removeClosedWatches(): boolean {
     for (const connection of this.#closed) {
       for (const watch of this.#table.ofConnection(connection)) {
-        if (!this.#chargeMaintenance()) return false;
+        if (!this.#tryChargeMaintenance()) return false;
         this.#remove(watch);
       }
       this.#closed.delete(connection);
@@ -237,10 +234,10 @@ export class Watches {
   }
 
   /** Fails watches, because the node cannot serve them. Returns false if some remain for a later turn. */
-  failBatch(code: ErrorCode, message: string): boolean {
+  failSomeWatches(code: ErrorCode, message: string): boolean {
     for (const watch of this.#table.all()) {
-      if (!this.#chargeMaintenance()) return false;
-      this.#end(watch, { code, message });
+      if (!this.#tryChargeMaintenance()) return false;
+      this.#removeAndFail(watch, { code, message });
     }
     return true;
   }
@@ -254,25 +251,25 @@ export class Watches {
   /** Rechecks the access rights of watches. Returns false if some remain for a later turn. */
   #recheckRights(): boolean {
     while (this.#unchecked !== null) {
-      if (!this.#chargeMaintenance()) return false;
+      if (!this.#tryChargeMaintenance()) return false;
       const { done, value: watch } = this.#unchecked.next();
       if (done === true) break;
-      const denial = this.#authorizeWatch(watch.connection, watch.group.range);
-      if (denial !== null) this.#end(watch, denial);
+      const denial = this.#parts.authorizeWatch?.(watch.connection, watch.group.range) ?? null;
+      if (denial !== null) this.#removeAndFail(watch, denial);
     }
     this.#unchecked = null;
     return true;
   }
 
-  #end(watch: ServerWatch, rejection: RequestRejection): void {
+  #removeAndFail(watch: ServerWatch, rejection: RequestRejection): void {
     this.#remove(watch);
-    this.#fail(watch.connection, watch.id, rejection);
+    this.#sendFailure(watch.connection, watch.id, rejection);
   }
 
-  #fail(connection: ConnectionId, id: RequestId, { code, message, details }: RequestRejection): void {
+  #sendFailure(connection: ConnectionId, id: RequestId, { code, message, details }: RequestRejection): void {
     this.#ports.sendToClient(
       connection,
-      toFailedMessage(this.#view, id, code, message, 'not-applied', details),
+      toFailedMessage(this.#parts.view, id, code, message, 'not-applied', details),
     );
   }
 
@@ -287,7 +284,7 @@ export class Watches {
   }
 
   /** Resets the limits on bytes. Called after `Scheduler.runStateTasks` has run tasks. */
-  afterTasks(): void {
+  resetSendBudget(): void {
     this.#history = null;
     if (this.#sentBytes === 0) return;
     this.#sentBytes = 0;
@@ -327,7 +324,7 @@ export class Watches {
 
   *#sendRevision({ changes, hasMore }: RevisionChanges): Generator<Micros, void> {
     const cache = new EventBatchCache();
-    let recipients: Recipients | null = null;
+    let recipients: WatchRecipients | null = null;
     for (const [group, matching] of this.#groups.matchChanges(changes)) {
       // A revision changes each key at most once, so even a partly read revision is complete for a single-key watch.
       const isWhole = !hasMore || isSingleKey(group.range);
@@ -346,7 +343,10 @@ export class Watches {
    * Sends the changes to a group of up-to-date watches; those that cannot receive them now catch up from history later.
    * Returns the cost.
    */
-  #sendToRecipients({ changes, previous, isWhole, watches }: Recipients, cache: EventBatchCache): Micros {
+  #sendToRecipients(
+    { changes, previous, isWhole, watches }: WatchRecipients,
+    cache: EventBatchCache,
+  ): Micros {
     const missed = this.#machine.revision - (changes[0]?.revision ?? 0);
     const isLate = !isWhole || missed > costs.MAX_UNSENT_REVISIONS;
     let costUs = costs.NOTIFY_US * (changes.length + watches.length);
@@ -366,7 +366,7 @@ export class Watches {
     )) {
       let count = 0;
       for (const [connection, all] of groups) {
-        const isReached = this.#sentBytes < costs.BYTES_PER_TURN.all && this.#hasTurnBudget(connection);
+        const isReached = this.#sentBytes < costs.BYTES_PER_TURN.all && this.#hasSendBudget(connection);
         const receivers: ServerWatch[] = [];
         for (const watch of all) {
           // Skip a watch that starts at a later revision, or that has fallen behind, perhaps earlier in this loop.
@@ -383,7 +383,7 @@ export class Watches {
     return costUs;
   }
 
-  #hasTurnBudget(connection: ConnectionId): boolean {
+  #hasSendBudget(connection: ConnectionId): boolean {
     return (this.#sentBytesTo.get(connection) ?? 0) < costs.BYTES_PER_TURN.each;
   }
 
@@ -394,7 +394,7 @@ export class Watches {
   #markUnsynced(watch: ServerWatch, at: ChangePosition): void {
     watch.at = at;
     this.#groups.markUnsynced(watch);
-    this.#schedule(watch);
+    this.#scheduleDelivery(watch);
   }
 
   /** Sends one message for several watches of a connection. Returns the size of its events in bytes. */
@@ -415,7 +415,7 @@ export class Watches {
 
   /** Runs the task of a watch that is behind. */
   #catchUp(watch: ServerWatch): 'done' | 'more' | 'nextTurn' {
-    if (!this.#hasTurnBudget(watch.connection) || this.#mustWaitForUnsent(watch)) return 'nextTurn';
+    if (!this.#hasSendBudget(watch.connection) || this.#mustWaitForUnsent(watch)) return 'nextTurn';
     this.#history ??= new EventBatchCache();
     this.#ports.scheduler.catchUp.charge(
       watch.principal,
@@ -441,7 +441,7 @@ export class Watches {
     const { group, at, heldBack } = watch;
     if (at === null) return 0;
     if ((heldBack ?? at) < changes.front) {
-      this.#end(watch, compactedRejection(changes));
+      this.#removeAndFail(watch, compactedRejection(changes));
       return 0;
     }
     const read = readHistoryChunk(at, heldBack, group, changes);
@@ -449,7 +449,7 @@ export class Watches {
     watch.at = next ?? read.next;
     watch.heldBack = next === null ? read.heldBack : null;
     if (watch.at === changes.end && !this.#unsent.hasAny) watch.at = null;
-    this.#schedule(watch);
+    this.#scheduleDelivery(watch);
     return read.costUs + bytes / RESPONSE_BYTES_PER_US;
   }
 
@@ -462,7 +462,7 @@ export class Watches {
     revisions: Iterable<RevisionChanges>,
     cache: EventBatchCache,
   ): { readonly bytes: number; readonly next: number | null } {
-    const canReceive = (): boolean => this.#canReceive(watch) && this.#hasTurnBudget(watch.connection);
+    const canReceive = (): boolean => this.#canReceive(watch) && this.#hasSendBudget(watch.connection);
     let bytes = 0;
     for (const revisionChanges of revisions) {
       for (const batch of cache.batchesOf(revisionChanges, watch.group.previous, this.#limits.maxPageBytes)) {
@@ -480,7 +480,7 @@ export class Watches {
   #sendDueProgress(now: Millis): void {
     for (const watch of this.#progressRequests) {
       // Dequeue the request for a progress message even if the watch is behind or blocked by flow control, and so gets
-      // no message now. `#schedule` queues the request again once the message can be sent.
+      // no message now. `#scheduleDelivery` queues the request again once the message can be sent.
       this.#progressRequests.delete(watch);
       if (watch.at === null && this.#canReceive(watch)) this.#sendProgress(watch, now);
     }

@@ -8,7 +8,7 @@
  * - A later leader has only reported a position for another write: nothing is decided. That leader may fail before it
  *   commits, and a node with the older entry may still be elected (Raft paper, section 5.4.2 and figure 8).
  */
-import type { OperationResponse } from '../../kv/contract/operation.ts';
+import type { OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
 import { SequenceMap } from '../../kv/tables/sequence-map.ts';
 import type { LogIndex, MemberId, LogPosition, Term } from '../../raft/contract/types.ts';
 import type { WriteRequest } from '../requests/request-table.ts';
@@ -127,11 +127,11 @@ export class AppendedWrites {
     const { index, term } = this.#current;
     const isFirst = term > this.#appliedTerm;
     this.#appliedTerm = term;
-    const lost = [...this.#lostAt(index, term), ...(isFirst ? this.#takeOlderThan(term) : [])];
+    const lost = [...this.#takeOverwrittenAt(index, term), ...(isFirst ? this.#takeOlderThan(term) : [])];
     if (isFirst || lost.length > 0) this.#callbacks.lost(lost);
   }
 
-  #lostAt(index: LogIndex, term: Term): readonly WriteRequest[] {
+  #takeOverwrittenAt(index: LogIndex, term: Term): readonly WriteRequest[] {
     const groups = this.#byIndex.get(index);
     if (groups === undefined) return [];
     this.#byIndex.delete(index);

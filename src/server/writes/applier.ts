@@ -1,12 +1,12 @@
 import type { Entry } from '../../raft/contract/entry.ts';
-import type { Operation, OperationResponse, TxnStep } from '../../kv/contract/operation.ts';
-import { accessesOf } from '../../ops/access.ts';
+import type { Operation, OperationResponse, TxnStep } from '../../kv/contract/operation-and-query-types.ts';
+import { declaredKeyAccessesOf } from '../../ops/touched-keys.ts';
 import { isWrite, OPS } from '../../ops/index.ts';
 import type { Millis, LogPosition } from '../../raft/contract/types.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import { decodeEnvelope } from '../../wire/log/envelope.ts';
 import type { LoopObserver } from '../host/node-host.ts';
-import type { LoopPorts } from '../loop/loop-io.ts';
+import type { LoopPorts } from '../loop/loop-types.ts';
 import type { Micros } from '../scheduling/lane.ts';
 import { STEP_US } from '../scheduling/scheduler.ts';
 import type { AppendedWrites } from './appended-writes.ts';
@@ -89,7 +89,7 @@ export class Applier {
     this.#applied = options.restored;
     this.#ports = ports;
     this.#options = options;
-    this.#lastDigestSecond = secondOf(machine.clusterTimeMs);
+    this.#lastDigestSecond = digestIntervalOf(machine.clusterTimeMs);
   }
 
   /** The position of the entry that the state machine is applying, or has applied last. */
@@ -139,7 +139,7 @@ export class Applier {
       spentUs += STEP_US * this.#machine.advance(Math.max(0, maxUs - spentUs) / STEP_US);
       this.#deliverResponses();
       if (this.#machine.isUnfinished) break;
-      if (this.#isEntryOpen && this.#completeEntry())
+      if (this.#isEntryOpen && this.#endEntryAndCheckDigestDue())
         digest = { at: this.#applied, digest: this.#machine.digest() };
       if (taken === 0 && isResuming) resumed?.();
       const entry = waiting[taken];
@@ -167,12 +167,12 @@ export class Applier {
     // Copy the position, because a reference to the entry would keep its data in memory.
     this.#applied = { index: entry.index, term: entry.term };
     this.#isEntryOpen = true;
-    this.#entrySecond = secondOf(clusterTimeMs);
+    this.#entrySecond = digestIntervalOf(clusterTimeMs);
     let writes = 0;
     let keySteps = 0;
     for (const { operation } of requests) {
-      writes += countWrites(operation);
-      keySteps += keyStepsOf(operation);
+      writes += applyCostInWrites(operation);
+      keySteps += longKeyCost(operation);
     }
     this.#replayMs += REPLAY_MS_PER_ENTRY + REPLAY_MS_PER_WRITE * writes;
     return WRITE_US * writes + STEP_US * keySteps;
@@ -195,7 +195,7 @@ export class Applier {
    * Reports that the current entry is fully applied. Returns true if it is the first entry in a new second of cluster
    * time; the nodes compare their state digests at these entries.
    */
-  #completeEntry(): boolean {
+  #endEntryAndCheckDigestDue(): boolean {
     this.#isEntryOpen = false;
     this.#ports.applied();
     const isFirst = this.#entrySecond > this.#lastDigestSecond;
@@ -208,25 +208,25 @@ export class Applier {
  * Returns the cost of applying the operation, as a number of simple writes. A renewal costs one write for each lease or
  * session in it. A lease expiry costs only one, because `StateMachine.advance` counts its work separately.
  */
-function countWrites(operation: Operation): number {
+function applyCostInWrites(operation: Operation): number {
   if (operation.type === 'txn') return operation.do.length;
   return 'ids' in operation && !OPS[operation.type].endsLeases ? operation.ids.length : 1;
 }
 
 /** Returns the extra cost of the long keys that an operation writes. Both branches of a transaction count. */
-function keyStepsOf(operation: Operation | TxnStep): number {
+function longKeyCost(operation: Operation | TxnStep): number {
   let steps = 0;
   if (isWrite(operation)) {
-    for (const { does, key } of accessesOf(operation))
+    for (const { does, key } of declaredKeyAccessesOf(operation))
       if (does === 'write') steps += Math.floor(key.length / KEY_BYTES_PER_STEP);
   }
   if (operation.type !== 'txn') return steps;
-  for (const step of operation.do) steps += keyStepsOf(step);
-  for (const step of operation.otherwise) steps += keyStepsOf(step);
+  for (const step of operation.do) steps += longKeyCost(step);
+  for (const step of operation.otherwise) steps += longKeyCost(step);
   return steps;
 }
 
-function secondOf(clusterTimeMs: number): number {
+function digestIntervalOf(clusterTimeMs: number): number {
   return Math.floor(clusterTimeMs / DIGEST_INTERVAL_MS);
 }
 

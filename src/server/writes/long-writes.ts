@@ -4,14 +4,19 @@
  * it. So until it is applied, the leader appends no puts, increments, transactions or other long writes. They wait in a
  * queue that serves clients round-robin (`FairQueue`), so one client's long writes cannot starve the other clients.
  */
-import type { Bytes, Operation, TxnStep } from '../../kv/contract/operation.ts';
+import type { Bytes, Operation, TxnStep } from '../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
-import { accessesOf, rangeOf } from '../../ops/access.ts';
+import { declaredKeyAccessesOf, rangeOf } from '../../ops/touched-keys.ts';
 import { isWrite } from '../../ops/index.ts';
 import type { LogIndex, LogPosition, Term } from '../../raft/contract/types.ts';
-import { decodeAcknowledged } from '../../wire/operations/acknowledged-operation.ts';
-import { ANY_SIZE, requestBytes } from '../../wire/log/envelope.ts';
-import { FLAG_RANGE, hasFlag, peekOperationSpec, peekOperationType } from '../../wire/operations/header.ts';
+import { decodeOperationWithAck } from '../../wire/operations/acknowledged-operation.ts';
+import { ANY_SIZE, maxEncodedRequestBytes } from '../../wire/log/envelope.ts';
+import {
+  FLAG_RANGE,
+  peekOperationFlag,
+  peekOperationSpec,
+  peekOperationType,
+} from '../../wire/operations/header.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
 import type { Proposal } from './proposal.ts';
 
@@ -28,8 +33,8 @@ const MAX_COUNTED_KEYS = 4_096;
 /** A write that affects at most this many keys does not count as long: it takes a fraction of a millisecond. */
 const MAX_SHORT_WRITE_KEYS = 64;
 
-export function costBytes({ encoded, keys }: Pick<Proposal, 'encoded' | 'keys'>): number {
-  return requestBytes(encoded) + BYTES_PER_KEY * keys;
+export function proposalCostBytes({ encoded, keys }: Pick<Proposal, 'encoded' | 'keys'>): number {
+  return maxEncodedRequestBytes(encoded) + BYTES_PER_KEY * keys;
 }
 
 export function isLongWrite({ keys }: Pick<Proposal, 'keys'>): boolean {
@@ -37,10 +42,10 @@ export function isLongWrite({ keys }: Pick<Proposal, 'keys'>): boolean {
 }
 
 /** Whether the operation may affect an unbounded number of keys. Call it once per write: it decodes transactions. */
-export function mayTakeLong(operation: Bytes): boolean {
+export function mayAffectManyKeys(operation: Bytes): boolean {
   if (peekOperationType(operation) !== 'txn')
-    return hasFlag(operation, FLAG_RANGE) || peekOperationSpec(operation)?.endsLeases === true;
-  const decoded = decodeAcknowledged(operation, ANY_SIZE);
+    return peekOperationFlag(operation, FLAG_RANGE) || peekOperationSpec(operation)?.endsLeases === true;
+  const decoded = decodeOperationWithAck(operation, ANY_SIZE);
   return decoded.ok && hasRange(decoded.value.operation);
 }
 
@@ -51,7 +56,7 @@ function hasRange(step: Operation | TxnStep): boolean {
     );
   }
   if (step.type === 'scan') return !step.countOnly;
-  return isWrite(step) && accessesOf(step).some((access) => rangeOf(access).end !== null);
+  return isWrite(step) && declaredKeyAccessesOf(step).some((access) => rangeOf(access).end !== null);
 }
 
 export class LongWrites {
@@ -70,7 +75,7 @@ export class LongWrites {
 
   /** Estimates how many keys the operation would affect now. */
   estimateKeys(operation: Bytes): number {
-    const decoded = decodeAcknowledged(operation, ANY_SIZE);
+    const decoded = decodeOperationWithAck(operation, ANY_SIZE);
     return decoded.ok
       ? Math.min(this.#machine.estimateKeyCount(decoded.value.operation), MAX_COUNTED_KEYS)
       : 0;

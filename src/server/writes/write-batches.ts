@@ -3,7 +3,7 @@
  * defines the options of `WritePath`.
  */
 import type { Principal, PrincipalWeights } from '../../kv/contract/principal.ts';
-import type { Operation, OperationResponse } from '../../kv/contract/operation.ts';
+import type { Operation, OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { MemberId, Millis, Term } from '../../raft/contract/types.ts';
 import type { EncodedRequest } from '../../wire/log/envelope.ts';
@@ -13,20 +13,20 @@ import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { ForwardResult } from '../../wire/messages/peer-protocol.ts';
 import { isSheddable, isExpiry, isRenewal } from '../../wire/operations/write-priority.ts';
 import { groupByBytes } from '../requests/group-by-bytes.ts';
-import type { ConnectionId } from '../loop/loop-io.ts';
+import type { ConnectionId } from '../loop/loop-types.ts';
 import type { WriteRequest } from '../requests/request-table.ts';
-import { costBytes, mayTakeLong, isLongWrite } from './long-writes.ts';
+import { proposalCostBytes, mayAffectManyKeys, isLongWrite } from './long-writes.ts';
 import type { InboundBatch, Proposal } from './proposal.ts';
 
 export function hasPriority(proposal: Proposal): boolean {
-  return !canWait(proposal) && !isLongWrite(proposal);
+  return !isSheddableProposal(proposal) && !isLongWrite(proposal);
 }
 
 /**
  * Returns the principal under which the request is queued for fair scheduling. Renewals of leases and
  * sessions, and operations that a node creates itself, get null. So they never wait behind a principal's other writes.
  */
-export function principalOf({ principal, operation }: EncodedRequest): Principal | null {
+export function queuePrincipalOf({ principal, operation }: EncodedRequest): Principal | null {
   return principal === 'node' || isRenewal(operation) ? null : principal;
 }
 
@@ -34,7 +34,7 @@ export function principalOf({ principal, operation }: EncodedRequest): Principal
  * Returns the sender of a write: the client's connection, the peer that forwarded the write, or null for the leader's
  * own operations. Writes from the same sender must stay in order.
  */
-export function ownerOf({ origin }: Proposal): ConnectionId | MemberId | null {
+export function senderOf({ origin }: Proposal): ConnectionId | MemberId | null {
   switch (origin.type) {
     case 'client':
       return origin.request.connection;
@@ -55,13 +55,13 @@ export function areInSameBatch({ origin: one }: Proposal, { origin: other }: Pro
 }
 
 /** Returns the other nodes whose clients wait for these proposals. */
-export function peersOf(proposals: readonly Proposal[]): ReadonlySet<MemberId> {
+export function forwardingPeersOf(proposals: readonly Proposal[]): ReadonlySet<MemberId> {
   const peers = new Set<MemberId>();
   for (const { origin } of proposals) if (origin.type === 'peer') peers.add(origin.batch.peer);
   return peers;
 }
 
-export function openBatch(
+export function createInboundBatch(
   peer: MemberId,
   link: number | null,
   batch: number,
@@ -72,7 +72,7 @@ export function openBatch(
   return { peer, link, batch, results, missing: requests.length, canWait: hasDeferrable };
 }
 
-function canWait({ origin, encoded }: Proposal): boolean {
+function isSheddableProposal({ origin, encoded }: Proposal): boolean {
   return origin.type === 'peer' ? origin.batch.canWait : isSheddable(encoded.operation);
 }
 
@@ -118,7 +118,12 @@ export function groupIntoEntries(
   proposals: readonly Proposal[],
   maxBytes: number,
 ): readonly (readonly Proposal[])[] {
-  return groupByBytes(moveExpiriesLast(proposals), costBytes, maxBytes, (proposal) => proposal.mayTakeLong);
+  return groupByBytes(
+    moveExpiriesLast(proposals),
+    proposalCostBytes,
+    maxBytes,
+    (proposal) => proposal.mayTakeLong,
+  );
 }
 
 /**
@@ -171,7 +176,7 @@ export function groupIntoForwardBatches(
   const renewals = requests.filter(({ operation }) => isRenewal(operation));
   const others = requests.filter(({ operation }) => !isRenewal(operation));
   const bytesOf = (request: WriteRequest): number =>
-    mayTakeLong(request.operation) ? maxBytes : forwardedBytes(request);
+    mayAffectManyKeys(request.operation) ? maxBytes : forwardedBytes(request);
   return [...groupByPrincipal(others), renewals].flatMap((each) => groupByBytes(each, bytesOf, maxBytes));
 }
 

@@ -2,16 +2,16 @@
  * Forwards writes of this node's clients to the leader, in batches. The leader answers a batch when all of its writes
  * are in the log. The bytes of unanswered batches are limited, because heartbeats and votes use the same connection.
  */
-import { weightOf } from '../../kv/contract/principal.ts';
+import { quotaWeightOf } from '../../kv/contract/principal.ts';
 import { SequenceMap } from '../../kv/tables/sequence-map.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import { isSheddable } from '../../wire/operations/write-priority.ts';
 import { FairQueue } from '../scheduling/fair-queue.ts';
-import type { LoopPorts } from '../loop/loop-io.ts';
+import type { LoopPorts } from '../loop/loop-types.ts';
 import type { WriteRequest } from '../requests/request-table.ts';
 import {
   groupIntoForwardBatches,
-  principalOf,
+  queuePrincipalOf,
   forwardedBytes,
   type WritePathOptions,
 } from './write-batches.ts';
@@ -34,8 +34,8 @@ export class WriteForwarder {
   readonly #ports: Pick<LoopPorts, 'sendToPeer' | 'explain'>;
   readonly #options: WriteForwarderOptions;
   readonly #waiting = new FairQueue<WriteRequest>({
-    principalOf,
-    weightOf: ({ principal }) => weightOf(this.#options.weights, principal),
+    principalOf: queuePrincipalOf,
+    weightOf: ({ principal }) => quotaWeightOf(this.#options.weights, principal),
     ownerOf: ({ connection }) => connection,
     bytesOf: forwardedBytes,
     hasPriority: ({ operation }) => !isSheddable(operation),

@@ -10,22 +10,22 @@
  * the outcome `unknown` (Raft dissertation, section 6.3).
  */
 import type { Raft } from '../../raft/raft.ts';
-import { weightOf } from '../../kv/contract/principal.ts';
-import type { Operation } from '../../kv/contract/operation.ts';
+import { quotaWeightOf } from '../../kv/contract/principal.ts';
+import type { Operation } from '../../kv/contract/operation-and-query-types.ts';
 import { SequenceMap } from '../../kv/tables/sequence-map.ts';
 import type { RaftResult } from '../../raft/contract/io.ts';
 import type { LogIndex, MemberId, Millis, RequestRef, Term } from '../../raft/contract/types.ts';
 import type { EncodedRequest } from '../../wire/log/envelope.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
-import { nameOf } from '../../wire/names/member-id.ts';
+import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { ForwardResult } from '../../wire/messages/peer-protocol.ts';
 import { isExpiry, isRenewal } from '../../wire/operations/write-priority.ts';
 import type { ClusterClock } from '../leader/cluster-clock.ts';
 import { FairQueue } from '../scheduling/fair-queue.ts';
 import { WriteForwarder } from './write-forwarder.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
-import { costBytes, LongWrites, mayTakeLong } from './long-writes.ts';
-import type { LoopPorts } from '../loop/loop-io.ts';
+import { proposalCostBytes, LongWrites, mayAffectManyKeys } from './long-writes.ts';
+import type { LoopPorts } from '../loop/loop-types.ts';
 import { AppendedWrites } from './appended-writes.ts';
 import type { WriteRequest } from '../requests/request-table.ts';
 import { RequestQueue } from '../requests/request-queue.ts';
@@ -57,10 +57,10 @@ export class WritePath {
   readonly #options: WritePathOptions;
 
   readonly #proposals = new FairQueue<Proposal>({
-    principalOf: ({ encoded }) => batches.principalOf(encoded),
-    weightOf: ({ encoded }) => weightOf(this.#options.weights, encoded.principal),
-    ownerOf: batches.ownerOf,
-    bytesOf: costBytes,
+    principalOf: ({ encoded }) => batches.queuePrincipalOf(encoded),
+    weightOf: ({ encoded }) => quotaWeightOf(this.#options.weights, encoded.principal),
+    ownerOf: batches.senderOf,
+    bytesOf: proposalCostBytes,
     hasPriority: batches.hasPriority,
     isObsolete: ({ origin }) => origin.type === 'client' && origin.request.settled,
     staysWith: batches.areInSameBatch,
@@ -89,9 +89,9 @@ export class WritePath {
     this.appended = new AppendedWrites({
       respond: (request, term, response) => responses.respond(request, term, response),
       lost: (requests) => this.#retryLost(requests),
-      missed: (request) => this.#failUnknown(request, 'UNAVAILABLE', POSITION_TOO_LATE),
+      missed: (request) => this.#failWithUnknownOutcome(request, 'UNAVAILABLE', POSITION_TOO_LATE),
       missingFromEntry: (requests, by) => {
-        for (const request of requests) this.#failUnknown(request, 'INTERNAL', POSITION_WRONG);
+        for (const request of requests) this.#failWithUnknownOutcome(request, 'INTERNAL', POSITION_WRONG);
         // Close the connection to the faulty leader, as after any invalid frame.
         ports.sendToPeer(by, { type: 'reject', code: 'FRAME_INVALID', message: POSITION_WRONG });
       },
@@ -112,18 +112,21 @@ export class WritePath {
    */
   route(request: WriteRequest): void {
     if (request.settled) return;
-    if (this.#mayBeOvertaken) {
-      this.#hold(request, 'a write that an earlier leader accepted may have to be repeated first');
+    if (this.#hasOlderTermWrites) {
+      this.#holdWrite(request, 'a write that an earlier leader accepted may have to be repeated first');
     } else if (this.#view.isLeader) {
       this.#enqueueProposal({ type: 'client', request }, request);
     } else if (this.#view.reachableLeader !== null) {
       this.#forwarding.push(request);
     } else {
-      this.#hold(request, this.#view.leader === null ? 'there is no leader' : 'the leader is not connected');
+      this.#holdWrite(
+        request,
+        this.#view.leader === null ? 'there is no leader' : 'the leader is not connected',
+      );
     }
   }
 
-  #hold(request: WriteRequest, reason: string): void {
+  #holdWrite(request: WriteRequest, reason: string): void {
     if (this.#waiting.length === 0) this.#ports.explain?.({ about: 'writes' }, `writes wait: ${reason}`);
     this.#waiting.push(request);
   }
@@ -133,7 +136,7 @@ export class WritePath {
    * be lost, and must then be proposed again before newer writes. The wait ends when an entry of the current term is
    * applied.
    */
-  get #mayBeOvertaken(): boolean {
+  get #hasOlderTermWrites(): boolean {
     return this.appended.hasOlderThan(this.#view.term);
   }
 
@@ -143,12 +146,12 @@ export class WritePath {
   proposeInternal(operation: Operation, onAppended: (index: LogIndex | null) => void = () => {}): void {
     const encoded = batches.toInternalRequest(operation);
     if (isExpiry(encoded.operation)) this.#renewals.release();
-    const isLast = mayTakeLong(encoded.operation);
+    const isLast = mayAffectManyKeys(encoded.operation);
     this.#proposals.push({ origin: { type: 'own', onAppended }, encoded, mayTakeLong: isLast, keys: 0 });
   }
 
   #enqueueProposal(origin: ProposalOrigin, encoded: EncodedRequest): void {
-    const isLast = mayTakeLong(encoded.operation);
+    const isLast = mayAffectManyKeys(encoded.operation);
     const keys = isLast ? this.#longWrites.estimateKeys(encoded.operation) : 0;
     const proposal = { origin, encoded, mayTakeLong: isLast, keys };
     const full = this.#options.noSpaceReason(encoded.operation);
@@ -171,14 +174,14 @@ export class WritePath {
     batch: number,
     requests: readonly (EncodedRequest | ForwardResult)[],
   ): void {
-    const inbound = batches.openBatch(peer, this.#view.linkIdOf(peer), batch, requests);
+    const inbound = batches.createInboundBatch(peer, this.#view.linkIdOf(peer), batch, requests);
     if (!this.#view.isLeader) {
       const count = `${requests.length} writes of the peer refused`;
       this.#ports.explain?.({ about: 'writes', peer }, `${count}: this node does not lead (batch ${batch})`);
     }
     requests.forEach((request, slot) => {
-      if ('accepted' in request) return this.#resolveSlot(inbound, slot, request);
-      if (!this.#view.isLeader) return this.#resolveSlot(inbound, slot, batches.notLeaderResult());
+      if ('accepted' in request) return this.#recordForwardResult(inbound, slot, request);
+      if (!this.#view.isLeader) return this.#recordForwardResult(inbound, slot, batches.notLeaderResult());
       this.#enqueueProposal({ type: 'peer', batch: inbound, slot }, request);
     });
   }
@@ -193,7 +196,7 @@ export class WritePath {
   }
 
   #flushForwarded(now: Millis): void {
-    const leader = this.#mayBeOvertaken ? null : this.#view.reachableLeader;
+    const leader = this.#hasOlderTermWrites ? null : this.#view.reachableLeader;
     if (leader !== null) return this.#forwarding.send(leader);
     for (const request of this.#forwarding.takeWaiting())
       this.#retryLater(request, now, 'the leader is not connected');
@@ -213,7 +216,7 @@ export class WritePath {
     const stamp = this.#clock.stamp(now);
     this.#proposed.set(ref, groups);
     const payloads = groups.map((group) => batches.encodeProposals(group, stamp, weights));
-    this.#raft.step({ type: 'propose', ref, payloads, awaitedBy: batches.peersOf(proposals) }, now);
+    this.#raft.step({ type: 'propose', ref, payloads, awaitedBy: batches.forwardingPeersOf(proposals) }, now);
   }
 
   /** Handles the Raft core's response to a proposal: its position in the log, or a rejection. */
@@ -240,7 +243,7 @@ export class WritePath {
   #onAppended({ origin }: Proposal, term: Term, index: LogIndex, ordinal: number): void {
     if (origin.type === 'own') origin.onAppended(index);
     else if (origin.type === 'client') this.#awaitApply(origin.request, term, index, ordinal, null);
-    else this.#resolveSlot(origin.batch, origin.slot, { accepted: true, term, index, ordinal });
+    else this.#recordForwardResult(origin.batch, origin.slot, { accepted: true, term, index, ordinal });
   }
 
   #awaitApply(
@@ -273,7 +276,7 @@ export class WritePath {
       if (request.settled) return;
       const result = results[slot];
       if (result === undefined)
-        return this.#failUnknown(request, 'INTERNAL', 'the response of the leader lacks a write');
+        return this.#failWithUnknownOutcome(request, 'INTERNAL', 'the response of the leader lacks a write');
       if (result.accepted) return this.#awaitApply(request, result.term, result.index, result.ordinal, peer);
       request.mayApply = result.outcome === 'unknown';
       if (result.code === 'NO_QUORUM' && !request.mayApply) this.#retryLater(request, now, result.message);
@@ -286,16 +289,17 @@ export class WritePath {
    * has closed or the peer's core has stopped.
    */
   peerDown(peer: MemberId): void {
-    const message = `the connection to the leader ${nameOf(peer)} was lost before it answered`;
+    const message = `the connection to the leader ${nodeNameOf(peer)} was lost before it answered`;
     for (const request of this.#forwarding.abandonBatches(peer))
-      this.#failUnknown(request, 'UNAVAILABLE', message);
+      this.#failWithUnknownOutcome(request, 'UNAVAILABLE', message);
   }
 
   /** Fails the open writes of this node with NO_QUORUM. Called when there has been no leader for too long. */
   failWithNoQuorum(message: string, now: Millis): void {
     for (const request of this.#waiting.takeAll())
       this.#responses.failed(request, 'NO_QUORUM', message, 'not-applied');
-    for (const request of this.appended.takeAll()) this.#failUnknown(request, 'NO_QUORUM', message);
+    for (const request of this.appended.takeAll())
+      this.#failWithUnknownOutcome(request, 'NO_QUORUM', message);
     this.#flushForwarded(now);
   }
 
@@ -305,7 +309,7 @@ export class WritePath {
       this.#responses.failed(proposal.origin.request, code, message, 'not-applied');
     } else if (proposal.origin.type === 'peer') {
       const { batch, slot } = proposal.origin;
-      this.#resolveSlot(batch, slot, { accepted: false, code, message, outcome: 'not-applied' });
+      this.#recordForwardResult(batch, slot, { accepted: false, code, message, outcome: 'not-applied' });
     } else {
       proposal.origin.onAppended(null);
     }
@@ -323,21 +327,21 @@ export class WritePath {
         this.#retryLater(proposal.origin.request, now, 'this node transfers its leadership');
       else this.route(proposal.origin.request);
     } else if (proposal.origin.type === 'peer')
-      this.#resolveSlot(proposal.origin.batch, proposal.origin.slot, batches.notLeaderResult());
+      this.#recordForwardResult(proposal.origin.batch, proposal.origin.slot, batches.notLeaderResult());
     else proposal.origin.onAppended(null);
   }
 
   #retryLater(request: WriteRequest, now: Millis, reason: string): void {
     if (request.settled) return;
-    this.#hold(request, reason);
+    this.#holdWrite(request, reason);
     this.#retryTimer.runBy(now + this.#options.retryMs);
   }
 
-  #failUnknown(request: WriteRequest, code: ErrorCode, message: string): void {
+  #failWithUnknownOutcome(request: WriteRequest, code: ErrorCode, message: string): void {
     this.#responses.failed(request, code, message, 'unknown');
   }
 
-  #resolveSlot(inbound: InboundBatch, slot: number, result: ForwardResult): void {
+  #recordForwardResult(inbound: InboundBatch, slot: number, result: ForwardResult): void {
     const { peer, link, batch } = inbound;
     const results = batches.recordResult(inbound, slot, result);
     if (results === null || link !== this.#view.linkIdOf(peer)) return;

@@ -4,8 +4,8 @@
  */
 import type { EngineDriver } from '../../client/requests/driver.ts';
 import type { ResponseMessage } from '../../client/engine/state/request.ts';
-import { parseWriteId } from '../../client/requests/resolve.ts';
-import type { OperationResponse } from '../../kv/contract/operation.ts';
+import { parseWriteId } from '../../client/requests/resolve-write.ts';
+import type { OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { RandomStream } from '../kernel/random.ts';
@@ -57,11 +57,11 @@ export class CountingClient {
   }
 
   /** Increments the counter repeatedly, one request at a time, while `next` returns true. */
-  async countWhile(next: () => boolean): Promise<void> {
-    while (next()) await this.#countOne();
+  async incrementWhile(next: () => boolean): Promise<void> {
+    while (next()) await this.#incrementWithRetry();
   }
 
-  async #countOne(): Promise<void> {
+  async #incrementWithRetry(): Promise<void> {
     for (;;) {
       const outcome = await this.#increment();
       if (outcome.type === 'done') this.#counts.values.push(outcome.value);
@@ -77,10 +77,12 @@ export class CountingClient {
     if (!QuorateError.is(response)) return this.#outcomeOf(responseIn(response));
     if (response.outcome !== 'unknown') return { type: 'not done' };
     const name = response.details.operation;
-    return name === undefined ? this.#recordLost(response.message) : await this.#resolve(name);
+    return name === undefined
+      ? this.#recordUnknownOutcome(response.message)
+      : await this.#resolveUnknownWrite(name);
   }
 
-  async #resolve(name: string): Promise<IncrementOutcome> {
+  async #resolveUnknownWrite(name: string): Promise<IncrementOutcome> {
     const { session, sequence } = parseWriteId(name);
     const operation = encodeOperation({ type: 'resolve', session, sequence });
     for (;;) {
@@ -100,10 +102,10 @@ export class CountingClient {
 
   #outcomeOf(response: OperationResponse): IncrementOutcome {
     if (response.type === 'increment') return { type: 'done', value: response.value };
-    return this.#recordLost(response.type === 'failure' ? response.failure.code : response.type);
+    return this.#recordUnknownOutcome(response.type === 'failure' ? response.failure.code : response.type);
   }
 
-  #recordLost(why: string): IncrementOutcome {
+  #recordUnknownOutcome(why: string): IncrementOutcome {
     this.#counts.lost.push(why);
     return { type: 'lost' };
   }

@@ -20,9 +20,9 @@ import { Network } from '../network/network.ts';
 import { NetworkConditions } from '../network/network-conditions.ts';
 import { SimulatedNode } from '../node/simulated-node.ts';
 import type { SimulationContext } from '../node/simulated-node.ts';
-import { CommittedArchive } from '../swarm/checks/archive.ts';
+import { CommittedArchive } from '../swarm/checks/committed-archive.ts';
 import { drawPlan } from '../swarm/plan/draw-plan.ts';
-import { hostsOf, settingsOf } from '../swarm/plan/settings.ts';
+import { hostsOf, nodeSettingsOf } from '../swarm/plan/node-settings.ts';
 import { ClientMachine, simulatedDriver } from '../workload/recording/simulated-client.ts';
 import { CountingClient } from './counting-client.ts';
 import type { IncrementCounts } from './counting-client.ts';
@@ -101,7 +101,7 @@ class SessionAuditRun implements SimulationContext {
     });
     this.network.conditions.linkQuality = plan.linkQuality;
     this.network.conditions.responsesLostPercent = this.#options.lostPercent;
-    const settings = settingsOf(plan);
+    const settings = nodeSettingsOf(plan);
     this.#nodes = settings.map((each) => new SimulatedNode(each, plan, this));
     this.#invariants = new Invariants(
       this.#nodes.map(({ member }) => member),
@@ -121,7 +121,7 @@ class SessionAuditRun implements SimulationContext {
       left -= 1;
       return left >= 0;
     };
-    const whole = Promise.all(this.#clients.map((client) => client.countWhile(next)));
+    const whole = Promise.all(this.#clients.map((client) => client.incrementWhile(next)));
     whole.then(() => this.#finish()).catch((error: unknown) => this.kernel.fail(error));
     const endMs = increments * MAX_MS_PER_INCREMENT + 60_000;
     while (!this.#finished && this.kernel.now() < endMs) await this.kernel.run(this.kernel.now() + 1_000);
@@ -130,7 +130,7 @@ class SessionAuditRun implements SimulationContext {
   }
 
   observe(seen: Observation): void {
-    const observation = this.#archive.fillCompacted(seen);
+    const observation = this.#archive.observeAndFillCompacted(seen);
     try {
       this.#invariants.observe(observation, this.kernel.now());
     } catch (error) {
@@ -138,7 +138,7 @@ class SessionAuditRun implements SimulationContext {
     }
     if (observation.type !== 'applied') return;
     this.#archive.add(observation.entry, this.kernel.now());
-    this.#count(observation.entry);
+    this.#countLoggedIncrements(observation.entry);
   }
 
   note(): void {}
@@ -173,7 +173,7 @@ class SessionAuditRun implements SimulationContext {
    * Counts the increment requests in an applied log entry. Each log index is counted only once, when the first node
    * applies it. Other checks verify that all nodes apply the same entries.
    */
-  #count(entry: Entry): void {
+  #countLoggedIncrements(entry: Entry): void {
     if (entry.index <= this.#appliedThrough) return;
     this.#appliedThrough = entry.index;
     if (entry.kind !== 'command') return;

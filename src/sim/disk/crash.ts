@@ -9,7 +9,7 @@
  */
 import { type DiskDevice, type WriteOutcome, SECTOR_BYTES } from './device.ts';
 import type { DiskChange } from './image.ts';
-import { temporaryName } from '../../storage/directory/folder.ts';
+import { temporaryName } from '../../storage/directory/folder-inspection.ts';
 
 export type ProcessEnd = 'exit' | 'power cut';
 
@@ -20,17 +20,21 @@ export interface InFlightWrite {
   readonly isTruncation: boolean;
 }
 
-export function crash(device: DiskDevice, inFlight: readonly InFlightWrite[], how: ProcessEnd): void {
+export function applyCrashToDisk(
+  device: DiskDevice,
+  inFlight: readonly InFlightWrite[],
+  how: ProcessEnd,
+): void {
   const { journal, counts } = device;
   const cached = how === 'power cut' ? journal.entries.filter((each) => each.syncState === 'unsynced') : [];
   const survives = drawSurvivors(device, cached.length + inFlight.length);
   const gone = new Set(cached.filter((_, i) => survives[i] === false));
-  for (let i = 0; i < gone.size; i += 1) counts.count('unsynced write lost');
-  journal.retain((entry) => entry.syncState !== 'never stored' && !gone.has(entry));
+  for (let i = 0; i < gone.size; i += 1) counts.increment('unsynced write lost');
+  journal.undoAllExcept((entry) => entry.syncState !== 'never stored' && !gone.has(entry));
   for (const [i, { change, outcome }] of inFlight.entries()) {
     const canSurvive = outcome !== 'lost' && outcome !== 'no space' && outcome !== 'rejected';
     const left = survivingChange(device, change, canSurvive && survives[cached.length + i] === true, how);
-    counts.count(left === null ? 'write in flight lost' : 'write in flight kept');
+    counts.increment(left === null ? 'write in flight lost' : 'write in flight kept');
     if (left !== null) journal.apply(left, 'unsynced');
   }
   if (how === 'power cut') journal.sync();
@@ -68,7 +72,7 @@ function tearWrite(
   change: Extract<DiskChange, { kind: 'overwrite' | 'replace' }>,
   content: Uint8Array,
 ): DiskChange {
-  counts.count('torn write');
+  counts.increment('torn write');
   const offset = change.kind === 'overwrite' ? change.offset : 0;
   const old = image.files.get(change.name)?.subarray(offset) ?? new Uint8Array(0);
   const mixed = content.slice();

@@ -37,7 +37,7 @@ export type Damage =
 /** Damages the device's stored data and counts the fault. Returns false if there was nothing to damage. */
 export function injectDamage(device: DiskDevice, damage: Damage): boolean {
   const happened = applyDamage(device, damage);
-  if (happened) device.counts.count(damage.kind);
+  if (happened) device.counts.increment(damage.kind);
   return happened;
 }
 
@@ -51,13 +51,13 @@ function applyDamage(device: DiskDevice, damage: Damage): boolean {
     case 'lost record':
       return loseRecord(device);
     case 'hole':
-      return loseBatch(device);
+      return loseMiddleBatch(device);
     case 'lost tail':
       return loseTail(device, damage.batches);
     case 'lost batches':
-      return loseBatches(device, damage.behind);
+      return loseBatchesBelowWatermark(device, damage.behind);
     case 'lost end':
-      return loseEnd(device, damage.beyond);
+      return loseDetectableTail(device, damage.beyond);
     case 'lost file':
       return loseFile(device);
     case 'lost log':
@@ -71,7 +71,7 @@ function flipInRecord({ image, streams }: DiskDevice, of: 'record' | 'newest blo
   if (image.records.size < MIN_RECORDS) return false;
   // The database's last record holds the term and vote. The record before it is the newest block of log entries.
   const newest = image.records.size - 2;
-  const position = of === 'newest block' ? newest : drawPosition(streams, image.records.size);
+  const position = of === 'newest block' ? newest : drawRecordToDamage(streams, image.records.size);
   const record = image.records.at(position);
   if (record === undefined) return false;
   image.flipRecordBit(position, streams.damage.below((record.key.length + record.value.length) * 8));
@@ -96,13 +96,13 @@ const MIN_RECORDS = 2;
  * Draws the position of the record to damage. Half of the draws choose among the last three records, which were written
  * most recently, because real damage is most likely there.
  */
-function drawPosition({ damage }: DiskDevice['streams'], count: number): number {
+function drawRecordToDamage({ damage }: DiskDevice['streams'], count: number): number {
   return damage.chance(50) ? count - 1 - damage.below(Math.min(3, count)) : damage.below(count);
 }
 
 function loseRecord({ image, streams }: DiskDevice): boolean {
   if (image.records.size < MIN_RECORDS) return false;
-  const record = image.records.at(drawPosition(streams, image.records.size));
+  const record = image.records.at(drawRecordToDamage(streams, image.records.size));
   if (record !== undefined) image.records.delete(keyText(record.key));
   return record !== undefined;
 }
@@ -113,17 +113,17 @@ function recentBatches({ entries }: DiskDevice['journal']): DiskDevice['journal'
   return entries.slice(replacedAt + 1).filter(({ change }) => change.kind === 'batch');
 }
 
-function loseBatch({ journal, streams }: DiskDevice): boolean {
+function loseMiddleBatch({ journal, streams }: DiskDevice): boolean {
   const batches = recentBatches(journal).slice(0, -1);
   if (batches.length === 0) return false;
   const lost = streams.damage.pick(batches);
-  return journal.retain((entry) => entry !== lost) > 0;
+  return journal.undoAllExcept((entry) => entry !== lost) > 0;
 }
 
 function loseTail({ journal }: DiskDevice, count: number): boolean {
   const batches = recentBatches(journal);
   const lost = new Set(batches.slice(-count));
-  return journal.retain((entry) => !lost.has(entry)) > 0;
+  return journal.undoAllExcept((entry) => !lost.has(entry)) > 0;
 }
 
 /**
@@ -131,20 +131,20 @@ function loseTail({ journal }: DiskDevice, count: number): boolean {
  * of durable batches) does not count yet; the node cannot detect their loss. It then removes `behind` more batches,
  * whose loss the node can detect. Does nothing if earlier damage has destroyed the log's own count of batches.
  */
-function loseBatches(device: DiskDevice, behind: number): boolean {
-  if (writesInLog(device.image) === null) return false;
+function loseBatchesBelowWatermark(device: DiskDevice, behind: number): boolean {
+  if (batchCountInLog(device.image) === null) return false;
   const count = countBatchesAboveWatermark(device) + behind;
   const batches = recentBatches(device.journal);
   return batches.length >= count && loseTail(device, count);
 }
 
-function loseEnd({ journal }: DiskDevice, beyond: number): boolean {
+function loseDetectableTail({ journal }: DiskDevice, beyond: number): boolean {
   const batches = recentBatches(journal);
   const count = maxUndetectableBatches(batches.map(({ change }) => change)) + beyond;
   const first = batches.at(-count);
   if (batches.length <= count || first === undefined) return false;
   const late = new Set(journal.entries.slice(journal.entries.indexOf(first)));
-  return journal.retain((entry) => !late.has(entry) || !isLostWithLogTail(entry.change)) > 0;
+  return journal.undoAllExcept((entry) => !late.has(entry) || !isLostWithLogTail(entry.change)) > 0;
 }
 
 function isLostWithLogTail(change: DiskChange): boolean {
@@ -156,8 +156,8 @@ function isLostWithLogTail(change: DiskChange): boolean {
  * node's count of durable batches).
  */
 function countBatchesAboveWatermark({ image }: DiskDevice): number {
-  const writes = writesInLog(image);
-  return writes === null ? 0 : writes - writesInWatermark(image);
+  const writes = batchCountInLog(image);
+  return writes === null ? 0 : writes - batchCountInWatermark(image);
 }
 
 /**
@@ -166,16 +166,16 @@ function countBatchesAboveWatermark({ image }: DiskDevice): number {
  * (docs/guarantees.md, "What is not guaranteed").
  */
 function lacksCountedBatches({ image }: DiskDevice): boolean {
-  return (writesInLog(image) ?? 0) < writesInWatermark(image);
+  return (batchCountInLog(image) ?? 0) < batchCountInWatermark(image);
 }
 
-function writesInLog({ records }: DiskDevice['image']): number | null {
+function batchCountInLog({ records }: DiskDevice['image']): number | null {
   const last = records.at(records.size - 1);
   const state = last === undefined ? null : decodeStateRecord(last);
   return state?.kind === 'valid' ? state.state.writes : null;
 }
 
-function writesInWatermark({ files }: DiskDevice['image']): number {
+function batchCountInWatermark({ files }: DiskDevice['image']): number {
   const file = files.get(WATERMARK_FILE);
   return file === undefined ? 0 : (decodeWatermarkFile(file).newest?.writes ?? 0);
 }

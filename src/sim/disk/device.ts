@@ -11,7 +11,7 @@ import {
 import { type DiskChange, DiskImage } from './image.ts';
 import { UndoJournal } from './journal.ts';
 import { keyText } from './ordered-records.ts';
-import { temporaryName } from '../../storage/directory/folder.ts';
+import { temporaryName } from '../../storage/directory/folder-inspection.ts';
 
 /** What will happen to a disk write. It is drawn at random when the write begins. */
 export type WriteOutcome =
@@ -48,29 +48,29 @@ export class DiskDevice {
     for (const goOn of this.#stuckSyncs.splice(0)) goOn();
   }
 
-  readMs(): number {
+  drawReadLatencyMs(): number {
     return drawMs(this.streams.latency, this.#faults.readMs);
   }
 
-  syncMs(): number {
+  drawSyncLatencyMs(): number {
     const usualMs = drawMs(this.streams.latency, this.#faults.syncMs);
     const isSlow = this.streams.slow.chance(this.#faults.slowSyncPercent);
     const slowMs = drawMs(this.streams.slow, this.#faults.slowSyncMs);
-    if (isSlow) this.counts.count('slow sync');
+    if (isSlow) this.counts.increment('slow sync');
     return isSlow ? slowMs : usualMs;
   }
 
   /** Returns whether a sync must wait because the disk is stuck. If so, `goOn` is called when the disk recovers. */
   deferIfStuck(goOn: () => void): boolean {
     if (!this.#faults.stuck) return false;
-    this.counts.count('stuck sync');
+    this.counts.increment('stuck sync');
     this.#stuckSyncs.push(goOn);
     return true;
   }
 
   drawReadError(): Error | null {
     if (!this.streams.readError.chance(this.#faults.readErrorPercent)) return null;
-    this.counts.count('read error');
+    this.counts.increment('read error');
     return systemError('EIO', 'read');
   }
 
@@ -102,28 +102,28 @@ export class DiskDevice {
   /**
    * Applies a write to the disk with the outcome `outcome`. Returns the error to report to the process; null for none.
    */
-  perform(change: DiskChange, outcome: WriteOutcome): Error | null {
+  applyWriteWithOutcome(change: DiskChange, outcome: WriteOutcome): Error | null {
     switch (outcome) {
       case 'stored':
-        this.#store(change);
+        this.#applyAndSync(change);
         return null;
       case 'unsynced':
-        this.counts.count('lying sync');
-        this.#put(change, 'unsynced');
+        this.counts.increment('lying sync');
+        this.#applyToJournal(change, 'unsynced');
         return null;
       case 'lost':
-        this.counts.count('lost write');
-        this.#put(change, 'never stored');
+        this.counts.increment('lost write');
+        this.#applyToJournal(change, 'never stored');
         return null;
       case 'misdirected':
-        this.#store(this.#misdirect(change));
+        this.#applyAndSync(this.#misdirect(change));
         return null;
       case 'write error':
-        this.counts.count('write error');
+        this.counts.increment('write error');
         this.journal.apply(toTempFileChange(change), 'unsynced');
         return systemError('EIO', 'fdatasync');
       case 'no space':
-        this.counts.count('no space');
+        this.counts.increment('no space');
         if (change.kind === 'replace') this.journal.apply(toTempFileChange(change), 'unsynced');
         return systemError('ENOSPC', 'write');
       case 'rejected':
@@ -131,12 +131,12 @@ export class DiskDevice {
     }
   }
 
-  #store(change: DiskChange): void {
-    this.#put(change, 'synced');
+  #applyAndSync(change: DiskChange): void {
+    this.#applyToJournal(change, 'synced');
     this.journal.sync();
   }
 
-  #put(change: DiskChange, footing: 'synced' | 'unsynced' | 'never stored'): void {
+  #applyToJournal(change: DiskChange, footing: 'synced' | 'unsynced' | 'never stored'): void {
     this.journal.apply(change, footing);
     if (change.kind !== 'replace') return;
     const beside = temporaryName(change.name);
@@ -157,7 +157,7 @@ export class DiskDevice {
         i === at && victim !== undefined ? { key: victim.key, value: put.value } : put,
       );
       if (victim !== undefined && keyText(victim.key) !== keyText(change.puts[at]?.key ?? victim.key)) {
-        this.counts.count('misdirected write');
+        this.counts.increment('misdirected write');
         return { ...change, puts: lands };
       }
     }
@@ -165,7 +165,7 @@ export class DiskDevice {
       const sectors = Math.floor((this.image.files.get(change.name)?.length ?? 0) / SECTOR_BYTES);
       const offset = this.streams.target.below(Math.max(1, sectors)) * SECTOR_BYTES;
       if (offset !== change.offset) {
-        this.counts.count('misdirected write');
+        this.counts.increment('misdirected write');
         return { ...change, offset };
       }
     }

@@ -93,7 +93,7 @@ export type DiskFaultKind = (typeof DISK_FAULT_KINDS)[number];
 export class DiskFaultCounts {
   readonly #counts = new Map<DiskFaultKind, number>();
 
-  count(kind: DiskFaultKind): void {
+  increment(kind: DiskFaultKind): void {
     this.#counts.set(kind, this.of(kind) + 1);
   }
 

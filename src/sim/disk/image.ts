@@ -60,7 +60,7 @@ export class DiskImage {
   apply(change: DiskChange): DiskChange {
     switch (change.kind) {
       case 'folder':
-        return this.#setFolder(change.folder, change.exists);
+        return this.#setFolderExists(change.folder, change.exists);
       case 'log': {
         const records = this.hasLog ? this.records : null;
         this.hasLog = change.records !== null;
@@ -86,7 +86,7 @@ export class DiskImage {
     const record = this.records.at(position);
     if (record === undefined) throw new RangeError(`there is no record ${position}`);
     const bytes = Buffer.concat([record.key, record.value]);
-    flip(bytes, bit);
+    flipBit(bytes, bit);
     const key = bytes.subarray(0, record.key.length);
     this.records.delete(keyText(record.key));
     this.records.set(keyText(key), { key, value: bytes.subarray(key.length) });
@@ -95,10 +95,10 @@ export class DiskImage {
   flipFileBit(name: string, bit: number): void {
     const file = this.files.get(name);
     if (file === undefined) throw new RangeError(`there is no file ${name}`);
-    flip(file, bit);
+    flipBit(file, bit);
   }
 
-  #setFolder(folder: 'directory' | 'log', exists: boolean): DiskChange {
+  #setFolderExists(folder: 'directory' | 'log', exists: boolean): DiskChange {
     const was = folder === 'log' ? this.hasLog : this.exists;
     if (folder === 'log') this.hasLog = exists;
     else this.exists = exists;
@@ -150,7 +150,7 @@ export class DiskImage {
   }
 }
 
-function flip(bytes: Uint8Array, bit: number): void {
+function flipBit(bytes: Uint8Array, bit: number): void {
   const at = bit >> 3;
   if (at >= bytes.length) throw new RangeError(`there is no bit ${bit}`);
   bytes[at] = (bytes[at] ?? 0) ^ (1 << (bit & 7));

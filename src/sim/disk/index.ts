@@ -9,6 +9,6 @@ export {
   type LatencyRange,
 } from './faults.ts';
 export type { DiskImage } from './image.ts';
-export { MemoryBlocks } from './memory-blocks.ts';
-export type { DurableStep, ProcessDisk } from './process-disk.ts';
+export { MemoryBlocks } from './memory-spill-store.ts';
+export type { DiskWriteStage, ProcessDisk } from './process-disk.ts';
 export { readIdentity, SimulatedDisk } from './simulated-disk.ts';

@@ -52,7 +52,7 @@ export class UndoJournal {
    * Undoes every change for which `isKept` returns false, even if later changes are kept. Returns the number of undone
    * changes.
    */
-  retain(isKept: (entry: Readonly<JournalEntry>) => boolean): number {
+  undoAllExcept(isKept: (entry: Readonly<JournalEntry>) => boolean): number {
     const entries = this.#entries;
     const kept = entries.filter(isKept);
     if (kept.length === entries.length) return 0;

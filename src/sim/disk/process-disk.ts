@@ -10,22 +10,22 @@ import type {
   OpenEngineOptions,
   DirectoryHandle,
 } from '../../storage/index.ts';
-import { LOG_FOLDER, LOST_FOLDER } from '../../storage/directory/folder.ts';
+import { LOG_FOLDER, LOST_FOLDER } from '../../storage/directory/folder-inspection.ts';
 import { IDENTITY_FILE } from '../../storage/directory/identity.ts';
 import { corruptError, lockedError } from '../../storage/contract/errors.ts';
 import { snapshotIdOfFile } from '../../storage/snapshots/manifest.ts';
 import type { Kernel } from '../kernel/kernel.ts';
-import { crash, type InFlightWrite, type ProcessEnd } from './crash.ts';
+import { applyCrashToDisk, type InFlightWrite, type ProcessEnd } from './crash.ts';
 import type { DiskDevice, WriteOutcome } from './device.ts';
 import { systemError } from './faults.ts';
 import type { DiskChange, DiskImage } from './image.ts';
 import { keyText } from './ordered-records.ts';
-import { SimulatedEngine } from './simulated-engine.ts';
+import { SimulatedEngine } from './simulated-leveldb.ts';
 
 type WriteCallback = (error: Error | null) => void;
 
 /** One stage of a durable disk operation. A crash has different effects at each stage. */
-export interface DurableStep {
+export interface DiskWriteStage {
   readonly operation: DiskChange['kind'];
   /** True for a batch that deletes the newest block of log entries, that is, a truncation of the log. */
   readonly isTruncation: boolean;
@@ -41,7 +41,7 @@ export interface DurableStep {
 
 export class ProcessDisk implements Disk {
   /** Called at each stage of a durable operation. The handler may crash the process there by calling `detach`. */
-  onStep: (step: DurableStep) => void = () => {};
+  onStep: (step: DiskWriteStage) => void = () => {};
   readonly #device: DiskDevice;
   readonly #kernel: Kernel;
   /** The writes in progress, in the order in which they began. */
@@ -72,7 +72,7 @@ export class ProcessDisk implements Disk {
     if (this.#device.lockedBy === this) this.#device.lockedBy = null;
     const inFlight = [...this.#inFlight];
     this.#inFlight.clear();
-    crash(this.#device, inFlight, how);
+    applyCrashToDisk(this.#device, inFlight, how);
   }
 
   /**
@@ -88,7 +88,7 @@ export class ProcessDisk implements Disk {
     if (!this.#reportStep(inFlight, 'begins')) return;
     this.#inFlight.add(inFlight);
     if (!this.#reportStep(inFlight, 'in flight')) return;
-    this.#kernel.schedule(this.#device.syncMs(), () => this.#completeWrite(inFlight, done));
+    this.#kernel.schedule(this.#device.drawSyncLatencyMs(), () => this.#completeWrite(inFlight, done));
   }
 
   /** Writes and syncs a change, subject to the disk's random faults. Rejects if the write fails. */
@@ -124,7 +124,7 @@ export class ProcessDisk implements Disk {
     };
     if (this.#device.deferIfStuck(again)) return;
     this.#inFlight.delete(inFlight);
-    const error = this.#device.perform(inFlight.change, inFlight.outcome);
+    const error = this.#device.applyWriteWithOutcome(inFlight.change, inFlight.outcome);
     if (!this.#reportStep(inFlight, 'completes')) return;
     // `done` may settle a promise, so tell the simulation kernel to run promise callbacks before its next event.
     this.#kernel.expectMicrotasks();
@@ -135,7 +135,7 @@ export class ProcessDisk implements Disk {
    * Reports a stage of a write to the `onStep` handler, which may crash the process. Returns whether the process is
    * still alive afterwards.
    */
-  #reportStep({ change, isTruncation }: InFlightWrite, moment: DurableStep['moment']): boolean {
+  #reportStep({ change, isTruncation }: InFlightWrite, moment: DiskWriteStage['moment']): boolean {
     const isSnapshotFile = 'name' in change && snapshotIdOfFile(change.name) !== null;
     if (!this.#isDetached) this.onStep({ operation: change.kind, isTruncation, isSnapshotFile, moment });
     return !this.#isDetached;
@@ -165,31 +165,34 @@ class SimulatedDirectory implements DirectoryHandle {
 
   list(): Promise<readonly string[] | null> {
     const { image } = this.#device;
-    return this.#process.after(this.#device.readMs(), () =>
+    return this.#process.after(this.#device.drawReadLatencyMs(), () =>
       image.exists ? [...(image.hasLog ? [LOG_FOLDER] : []), ...image.files.keys()] : null,
     );
   }
 
   inspectLog(): Promise<LogFolderStatus> {
     const { image } = this.#device;
-    return this.#process.after(this.#device.readMs(), () => ({
+    return this.#process.after(this.#device.drawReadLatencyMs(), () => ({
       kind: image.records.size > 0 ? 'records' : 'empty',
     }));
   }
 
   async create(): Promise<void> {
-    const isThere = await this.#process.after(this.#device.readMs(), () => this.#device.image.exists);
+    const isThere = await this.#process.after(
+      this.#device.drawReadLatencyMs(),
+      () => this.#device.image.exists,
+    );
     if (!isThere) await this.#process.writeAsync({ kind: 'folder', folder: 'directory', exists: true });
   }
 
   restrictPermissions(): Promise<readonly string[]> {
-    return this.#process.after(this.#device.readMs(), () => []);
+    return this.#process.after(this.#device.drawReadLatencyMs(), () => []);
   }
 
   /** Opens the log's database. LevelDB writes and syncs when it opens, so opening is subject to write faults. */
   async openLog({ createIfMissing }: OpenEngineOptions): Promise<KeyValueEngine> {
     const device = this.#device;
-    await this.#process.after(device.readMs(), () => {
+    await this.#process.after(device.drawReadLatencyMs(), () => {
       if (device.lockedBy !== null) throw lockedError(this.path);
       if (!createIfMissing && !device.image.hasLog) {
         throw corruptError(`the log of ${this.path} is missing or has lost its file CURRENT`);
@@ -211,7 +214,7 @@ class SimulatedDirectory implements DirectoryHandle {
    */
   async quarantineData(): Promise<void> {
     const device = this.#device;
-    const names = await this.#process.after(device.readMs(), () => {
+    const names = await this.#process.after(device.drawReadLatencyMs(), () => {
       if (device.lockedBy !== null) throw lockedError(this.path);
       return [...device.image.files.keys()].filter((name) => !name.startsWith(LOST_FOLDER));
     });
@@ -249,7 +252,7 @@ class SimulatedFiles implements FileEngine {
   }
 
   readPart(name: string, offset: number, length: number): Promise<Uint8Array | null> {
-    return this.#process.after(this.#device.readMs(), () => {
+    return this.#process.after(this.#device.drawReadLatencyMs(), () => {
       const failure = this.#device.drawReadError();
       if (failure !== null) throw failure;
       return this.#device.image.files.get(name)?.slice(offset, offset + length) ?? null;

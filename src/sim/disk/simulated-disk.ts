@@ -44,13 +44,13 @@ export class SimulatedDisk {
   }
 
   /** The faults that have occurred so far. */
-  get injected(): DiskFaultCounts {
+  get injectedFaultCounts(): DiskFaultCounts {
     return this.#device.counts;
   }
 
   /** True if a read or write on this disk has ever failed. A process on such a disk may exit with IO_FAILED. */
   get hasFailedIo(): boolean {
-    return IO_ERROR_KINDS.some((kind) => this.injected.of(kind) > 0);
+    return IO_ERROR_KINDS.some((kind) => this.injectedFaultCounts.of(kind) > 0);
   }
 
   /** Damages stored bytes. Returns false if there was nothing to damage. */
@@ -104,7 +104,7 @@ export class SimulatedDisk {
     if (part === 'all') own.copyFrom(image);
     else own.copyLogFrom(image);
     journal.clear();
-    counts.count(part === 'all' ? 'restored' : 'restored log');
+    counts.increment(part === 'all' ? 'restored' : 'restored log');
   }
 }
 

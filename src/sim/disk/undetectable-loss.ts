@@ -29,7 +29,7 @@ export function maxUndetectableBatches(batches: readonly DiskChange[]): number {
     // than `MAX_UNCOUNTED_WEIGHT` in total. So add up weights backwards from the second newest batch until they reach
     // `MAX_UNCOUNTED_WEIGHT`.
     const position = batches.length - 1 - count;
-    size += isSmall(batches[position - 1], batches[position]) ? 1 : LARGE_BATCH_WEIGHT;
+    size += isSmallBatch(batches[position - 1], batches[position]) ? 1 : LARGE_BATCH_WEIGHT;
     if (size >= MAX_UNCOUNTED_WEIGHT) break;
     count += 1;
   }
@@ -40,7 +40,7 @@ export function maxUndetectableBatches(batches: readonly DiskChange[]): number {
  * Whether a write batch is small: it has few bytes and changes neither term nor vote. A batch that cannot be classified
  * counts as small. This can only overestimate how many batches a disk can lose undetected.
  */
-function isSmall(before: DiskChange | undefined, batch: DiskChange | undefined): boolean {
+function isSmallBatch(before: DiskChange | undefined, batch: DiskChange | undefined): boolean {
   if (batch?.kind !== 'batch') return true;
   const bytes = batch.puts.reduce((sum, { value }) => sum + value.length, 0);
   const [promised, promises] = [hardStateIn(before), hardStateIn(batch)];

@@ -48,7 +48,7 @@ function addLocalEvents(events: ExploredClusterEvent[], state: GlobalState, at: 
   }
   add(CAMPAIGN, { type: 'campaign' }, 'campaigns');
   state.nodes.forEach((rejecter, position) => {
-    if (!rejectsForLog(rejecter, node)) return;
+    if (!wouldRejectStaleLog(rejecter, node)) return;
     const { id: by, last: ahead } = rejecter;
     add(
       REJECTED - (ahead.index * 100 + ahead.term) * 10 - position,
@@ -62,7 +62,7 @@ function remainingBudget(state: GlobalState, budget: EventBudget): number {
   return state.left[EVENT_BUDGETS.indexOf(budget)] ?? 0;
 }
 
-function rejectsForLog(rejecter: NodeState, node: NodeState): boolean {
+function wouldRejectStaleLog(rejecter: NodeState, node: NodeState): boolean {
   if (rejecter.leads || rejecter.id === node.id || rejecter.term !== node.term) return false;
   const [theirs, ours] = [rejecter.last, node.last];
   return theirs.term === ours.term ? theirs.index > ours.index : theirs.term > ours.term;

@@ -7,7 +7,7 @@ import type { ExploredClusterEvent } from './states.ts';
 import type { GlobalState } from './states.ts';
 import { checkLogMatching, checkCommit, checkElection, EMPTY_HISTORY } from './invariants.ts';
 import type { HistoryVariables } from './states.ts';
-import { Symmetry } from './symmetry.ts';
+import { SymmetryReducer } from './symmetry.ts';
 
 export interface StopConditions {
   /** The maximum number of states to explore. */
@@ -60,7 +60,7 @@ export function explore(bounds: ExplorationBounds, stop: StopConditions): Explor
 class Exploration {
   readonly #bounds: ExplorationBounds;
   readonly #table: TransitionTable;
-  readonly #symmetry: Symmetry;
+  readonly #symmetry: SymmetryReducer;
   readonly #seen = new Set<number>();
   readonly #matched = new Set<number>();
   #depth = 0;
@@ -72,7 +72,7 @@ class Exploration {
     this.#bounds = bounds;
     const ids = IDS.slice(0, bounds.nodes).map(asMemberId);
     this.#table = new TransitionTable(ids);
-    this.#symmetry = new Symmetry(this.#table, ids);
+    this.#symmetry = new SymmetryReducer(this.#table, ids);
   }
 
   run(stop: StopConditions): ExplorationReport {
@@ -92,7 +92,7 @@ class Exploration {
   }
 
   #initialState(): GlobalState {
-    const nodes = IDS.slice(0, this.#bounds.nodes).map((id) => this.#table.initial(asMemberId(id)));
+    const nodes = IDS.slice(0, this.#bounds.nodes).map((id) => this.#table.initialNodeState(asMemberId(id)));
     const left = EVENT_BUDGETS.map((budget) => this.#bounds[budget]);
     const state = { nodes, inFlight: [], left, memory: EMPTY_HISTORY, depth: 0, before: null, event: null };
     this.#seen.add(this.#symmetry.keyOf(state));
@@ -169,8 +169,8 @@ class Exploration {
       depth: this.#depth,
       complete,
       transitions: this.#transitions,
-      nodeStates: this.#table.nodeStates,
-      messages: this.#table.messages,
+      nodeStates: this.#table.nodeStateCount,
+      messages: this.#table.messageCount,
       replays: this.#table.replays,
       committing: this.#committing,
       finding: this.#finding,

@@ -54,7 +54,7 @@ export class ExploredNode {
     return this.#log;
   }
 
-  get openWrites(): number {
+  get pendingWriteCount(): number {
     return this.#open.length;
   }
 
@@ -89,7 +89,7 @@ export class ExploredNode {
       case 'propose':
         return this.#step({ type: 'propose', ref: 0, payloads: [Uint8Array.of(what.value)] });
       case 'persist':
-        return this.#persist();
+        return this.#completeOldestWrite();
       case 'crash':
         return this.#crash(what.kept);
       case 'rejected':
@@ -161,7 +161,7 @@ export class ExploredNode {
     this.#step({ type: 'message', message: response });
   }
 
-  #persist(): void {
+  #completeOldestWrite(): void {
     const write = this.#open.shift();
     if (write === undefined) return;
     this.#disk = applyWrite(this.#disk, write);

@@ -7,7 +7,7 @@ import type { GlobalState } from './states.ts';
  * smallest hash of the state over all permutations of the names. A hash has 53 bits, so the probability of any
  * collision among ten million states is about 1 in 200.
  */
-export class Symmetry {
+export class SymmetryReducer {
   readonly #table: TransitionTable;
   readonly #renamings: readonly NodePermutation[];
   readonly #rests = new Map<string, StateHash>();
@@ -18,9 +18,10 @@ export class Symmetry {
   }
 
   keyOf(state: GlobalState): number {
-    const rest = this.#hashNamelessParts(state);
+    const rest = this.#hashBudgetsAndHistory(state);
     let key = Infinity;
-    for (const renaming of this.#renamings) key = Math.min(key, this.#keyOf(state, renaming, rest));
+    for (const renaming of this.#renamings)
+      key = Math.min(key, this.#hashUnderPermutation(state, renaming, rest));
     return key;
   }
 
@@ -28,15 +29,22 @@ export class Symmetry {
    * Returns the hash of the state under one permutation of the node names. The hashes of nodes and messages are summed,
    * so that their order does not affect the result.
    */
-  #keyOf({ nodes, inFlight }: GlobalState, renaming: NodePermutation, rest: StateHash): number {
+  #hashUnderPermutation(
+    { nodes, inFlight }: GlobalState,
+    renaming: NodePermutation,
+    rest: StateHash,
+  ): number {
     let { high, low } = rest;
-    for (const node of nodes) {
-      const hash = renaming.node(node.number) ?? renaming.hashNode(node.number, node.fingerprint);
+    for (const cachedNodeHash of nodes) {
+      const hash =
+        renaming.cachedNodeHash(cachedNodeHash.number) ??
+        renaming.hashNode(cachedNodeHash.number, cachedNodeHash.fingerprint);
       high = (high + hash.high) | 0;
       low = (low + hash.low) | 0;
     }
     for (const number of inFlight) {
-      const hash = renaming.message(number) ?? renaming.hashMessage(number, this.#table.messageText(number));
+      const hash =
+        renaming.cachedMessageHash(number) ?? renaming.hashMessage(number, this.#table.messageText(number));
       high = (high + hash.high) | 0;
       low = (low + hash.low) | 0;
     }
@@ -47,7 +55,7 @@ export class Symmetry {
    * Hashes the parts of a cluster state that contain no node names. These are `left` (how many more events of each kind
    * may happen) and `memory` (the terms that had a leader, and the committed entries).
    */
-  #hashNamelessParts({ left, memory }: GlobalState): StateHash {
+  #hashBudgetsAndHistory({ left, memory }: GlobalState): StateHash {
     const text = `${left.join()} ${memory.led.join()} ${memory.committed.join()} ${memory.committedIn.join()}`;
     const known = this.#rests.get(text);
     if (known !== undefined) return known;
@@ -68,11 +76,11 @@ class NodePermutation {
     this.#rename = (text) => text.replaceAll(/\bnode[A-Z]\b/gu, (name) => names.get(name) ?? name);
   }
 
-  node(number: number): StateHash | undefined {
+  cachedNodeHash(number: number): StateHash | undefined {
     return this.#nodes[number];
   }
 
-  message(number: number): StateHash | undefined {
+  cachedMessageHash(number: number): StateHash | undefined {
     return this.#messages[number];
   }
 
@@ -100,12 +108,12 @@ function canonicalJson(text: string): string {
 function sortNodeLists(value: unknown): unknown {
   if (!Array.isArray(value)) return value;
   const items = value.map(sortNodeLists);
-  if (!items.every((item) => Array.isArray(item) && isNodeName(firstOf(item)))) return items;
+  if (!items.every((item) => Array.isArray(item) && isNodeName(firstLeaf(item)))) return items;
   return items.toSorted((left, right) => (JSON.stringify(left) < JSON.stringify(right) ? -1 : 1));
 }
 
-function firstOf(value: unknown): unknown {
-  return Array.isArray(value) ? firstOf(value[0]) : value;
+function firstLeaf(value: unknown): unknown {
+  return Array.isArray(value) ? firstLeaf(value[0]) : value;
 }
 
 function isNodeName(value: unknown): boolean {

@@ -26,16 +26,16 @@ export class TransitionTable {
     this.#membership = { voters: ids, outgoing: [], learners: [] };
   }
 
-  get nodeStates(): number {
+  get nodeStateCount(): number {
     return this.#states.length;
   }
 
-  get messages(): number {
+  get messageCount(): number {
     return this.#messages.length;
   }
 
-  initial(id: MemberId): NodeState {
-    return this.#intern(new ExploredNode(id, this.#membership, EMPTY_DISK), EMPTY_DISK, []);
+  initialNodeState(id: MemberId): NodeState {
+    return this.#internNodeState(new ExploredNode(id, this.#membership, EMPTY_DISK), EMPTY_DISK, []);
   }
 
   message(number: number): Message {
@@ -77,10 +77,14 @@ export class TransitionTable {
     const [origin, history] =
       what.type === 'crash' ? [node.disk, []] : [state.origin, [...state.history, what]];
     const numbers = sent.map((message) => this.#internMessage(message));
-    return { to: this.#intern(node, origin, history), sent: [...new Set(numbers)], elected };
+    return { to: this.#internNodeState(node, origin, history), sent: [...new Set(numbers)], elected };
   }
 
-  #intern(node: ExploredNode, origin: ExploredDisk, history: readonly ExploredNodeEvent[]): NodeState {
+  #internNodeState(
+    node: ExploredNode,
+    origin: ExploredDisk,
+    history: readonly ExploredNodeEvent[],
+  ): NodeState {
     const fingerprint = node.fingerprint();
     const known = this.#byFingerprint.get(fingerprint);
     if (known !== undefined) return known;
@@ -91,7 +95,7 @@ export class TransitionTable {
       fingerprint,
       term: status.term,
       leads: status.role === 'leader',
-      openWrites: node.openWrites,
+      openWrites: node.pendingWriteCount,
       committed: status.committed,
       last: status.last,
       log: node.log.map(entryLabel),

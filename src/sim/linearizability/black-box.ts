@@ -6,7 +6,7 @@
  * This checker skips operations that were certainly not applied. It also skips `local` and bounded-staleness reads,
  * reads of earlier revisions, and compactions. The replay checker (replay/) covers those.
  */
-import type { OperationResponse } from '../../kv/contract/operation.ts';
+import type { OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
 import { flattenTxn } from '../model/txn.ts';
 import { validateHistory } from './history/validate.ts';
 import { isLinearizable } from '../../wire/messages/read-level.ts';
@@ -78,7 +78,7 @@ export function checkBlackBox(history: History, options: BlackBoxOptions = {}): 
   validateHistory(history);
   const budget: SearchBudget = { steps: options.maxSteps ?? MAX_STEPS };
   let verdict: BlackBoxVerdict = { type: 'legal' };
-  const judged = history.filter(isChecked);
+  const judged = history.filter(isBlackBoxCheckable);
   const lost = judged.filter((call) => hasUnknownKey(call, options));
   if (lost.length > 0) return { type: 'unknown', keys: [], operationCount: lost.length };
   for (const part of partition([...judged, ...(options.leaseEnds ?? leaseEnds(judged))])) {
@@ -89,7 +89,7 @@ export function checkBlackBox(history: History, options: BlackBoxOptions = {}): 
   return verdict;
 }
 
-function isChecked(operation: ClientOperation): boolean {
+function isBlackBoxCheckable(operation: ClientOperation): boolean {
   if (operation.outcome.type === 'failed') return false;
   if (operation.type === 'write') return operation.operation.type !== 'compact';
   if (operation.query.type === 'historical') return false;

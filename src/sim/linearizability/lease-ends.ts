@@ -9,7 +9,7 @@
  * A lease id can expire once for each of its grants in the history. A lease without a recorded grant is assumed to have
  * been granted once, before its first use. That assumption always holds for ids that the cluster chooses.
  */
-import type { Operation } from '../../kv/contract/operation.ts';
+import type { Operation } from '../../kv/contract/operation-and-query-types.ts';
 import { NO_LEASE } from '../model/state.ts';
 import { flattenTxn } from '../model/txn.ts';
 import type { ClientOperation, History, RecordedWriteOperation } from './history/history.ts';

@@ -4,13 +4,13 @@
  * operation, such as a scan or a transaction, uses them together, or if ranges that contain them overlap. Keys with
  * the same lease are also in one group, because the lease's expiry deletes them together.
  */
-import type { Bytes, Operation, Query } from '../../kv/contract/operation.ts';
-import { rangeOf, touchedKeysOf } from '../../ops/access.ts';
+import type { Bytes, Operation, Query } from '../../kv/contract/operation-and-query-types.ts';
+import { rangeOf, touchedKeysOf } from '../../ops/touched-keys.ts';
 import { SESSION_ROWS } from '../model/sessions.ts';
 import { bytesText, NO_LEASE, prefixSpan, spanOf } from '../model/state.ts';
 import type { KeySpan } from '../model/state.ts';
 import type { ClientOperation, History } from './history/history.ts';
-import { notModelled } from './history/not-modelled.ts';
+import { throwNotModelled } from './history/not-modelled.ts';
 import { attachedLeases, grantedBy } from './lease-ends.ts';
 
 export interface Partition {
@@ -68,7 +68,7 @@ function joinOverlapping(groups: UnionFind, used: readonly KeyUse[]): void {
 function spansOf(request: Operation | Query): readonly KeySpan[] {
   if (request.type === 'fenceSet') return [spanOfPrefix(request.prefix), spanOfPrefix(request.waitQueue)];
   if (request.type === 'fenceRemove') return [spanOfPrefix(request.prefix)];
-  if (request.type === 'leaseExpire' || request.type in SESSION_ROWS) return notModelled(request.type);
+  if (request.type === 'leaseExpire' || request.type in SESSION_ROWS) return throwNotModelled(request.type);
   return touchedKeysOf(request).map((touch) =>
     touch.isPrefix === true ? spanOfPrefix(touch.key) : spanOf(rangeOf(touch)),
   );

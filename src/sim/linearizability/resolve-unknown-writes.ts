@@ -6,7 +6,7 @@
  * computed. It must take effect before any write that follows it in the log returns. Lease expirations that deleted
  * keys get the same time limit, and other lease expirations are dropped.
  */
-import type { OperationResponse } from '../../kv/contract/operation.ts';
+import type { OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
 import type { ClientOperation, History, RecordedWriteOperation } from './history/history.ts';
 import { leaseEnd, collectLeaseUsage } from './lease-ends.ts';
 import { lowerBoundOf } from './replay/lower-bound.ts';

@@ -23,7 +23,7 @@ export class Timeline {
     this.#positions = new Int32Array(2 * this.count + 1);
     this.#hasReturn = Uint8Array.from(calls, (call) => (call.response === null ? 0 : 1));
     let last = this.head;
-    for (const [position, event] of this.#inOrder(calls).entries()) {
+    for (const [position, event] of this.#sortEventsByTime(calls).entries()) {
       this.#positions[event] = position;
       this.#link(last, event);
       last = event;
@@ -62,7 +62,7 @@ export class Timeline {
     this.#relink(call);
   }
 
-  #inOrder(calls: readonly TimedCall<unknown, unknown>[]): Int32Array {
+  #sortEventsByTime(calls: readonly TimedCall<unknown, unknown>[]): Int32Array {
     const times = new Float64Array(2 * this.count);
     const events: number[] = [];
     for (const [call, { callMs, returnMs }] of calls.entries()) {

@@ -3,13 +3,18 @@
  * `waitQueue`. The lock's fencing token is the create revision of its first key. A key prefix can be fenced by a lock:
  * writes under the prefix then need that lock's token.
  */
-import type { FenceOperation, KeyRange, StepFailure, WriteOperation } from '../../kv/contract/operation.ts';
+import type {
+  FenceOperation,
+  KeyRange,
+  StepFailure,
+  WriteOperation,
+} from '../../kv/contract/operation-and-query-types.ts';
 import { compareRevision } from './reads.ts';
-import type { StepContext, ModelRows } from './row.ts';
-import { bytesText, contains, nextRevision, prefixSpan, spanOf, textBytes } from './state.ts';
+import type { StepContext, OperationModels } from './operation-model.ts';
+import { bytesText, spanContainsKey, nextRevision, prefixSpan, spanOf, textBytes } from './state.ts';
 import type { KeySpan, ModelState } from './state.ts';
 
-export const FENCE_ROWS: ModelRows<FenceOperation['type']> = {
+export const FENCE_ROWS: OperationModels<FenceOperation['type']> = {
   fenceSet: {
     step(state, { prefix, waitQueue }) {
       const fences = new Map(state.fences).set(bytesText(prefix), bytesText(waitQueue));
@@ -81,7 +86,7 @@ function waitQueuesGuarding(fences: ModelState['fences'], span: KeySpan): readon
   const isOneKey = span.end === `${span.start}\0`;
   for (const prefix of isOneKey ? [] : fences.keys()) edges.push(prefix, prefixSpan(prefix).end ?? prefix);
   const waitQueues = edges
-    .filter((edge) => contains(span, edge))
+    .filter((edge) => spanContainsKey(span, edge))
     .map((edge) => waitQueueForKey(fences, edge));
   return waitQueues.filter((waitQueue) => waitQueue !== undefined).toSorted();
 }

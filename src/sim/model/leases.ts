@@ -1,14 +1,14 @@
 /** Leases in the reference model. A lease outlives its deadline until a `leaseExpire` operation names it. */
-import type { KvRecord, LeaseOperation } from '../../kv/contract/operation.ts';
-import { newId } from './row.ts';
-import type { ModelRows } from './row.ts';
+import type { KvRecord, LeaseOperation } from '../../kv/contract/operation-and-query-types.ts';
+import { idFromLogPosition } from './operation-model.ts';
+import type { OperationModels } from './operation-model.ts';
 import { NO_LEASE, withoutRecords } from './state.ts';
 import type { ModelState } from './state.ts';
 
-export const LEASE_ROWS: ModelRows<LeaseOperation['type']> = {
+export const LEASE_ROWS: OperationModels<LeaseOperation['type']> = {
   leaseGrant: {
     step(state, { id: chosen, ttlMs }, context) {
-      const id = chosen === NO_LEASE ? newId(context) : chosen;
+      const id = chosen === NO_LEASE ? idFromLogPosition(context) : chosen;
       if (state.leases.has(id)) return { code: 'LEASE_EXISTS', lease: id };
       const response = { type: 'leaseGrant', revision: state.revision, lease: id, ttlMs } as const;
       return { state: withLease(state, id, ttlMs), response };

@@ -13,22 +13,37 @@ import type {
   KeyRange,
   Operation,
   WriteOperation,
-} from '../../kv/contract/operation.ts';
+} from '../../kv/contract/operation-and-query-types.ts';
 import { isWrite } from '../../ops/index.ts';
 import type { OperationOf, OpName, WriteName } from '../../ops/index.ts';
 import { checkFence, FENCE_ROWS, withSequentialKey } from './fences.ts';
 import { LEASE_ROWS } from './leases.ts';
 import { meetsConditions } from './reads.ts';
-import type { StepContext, WriteGenerator, StepOutcome, RowResult, ModelRows, WriteSource } from './row.ts';
+import type {
+  StepContext,
+  WriteGenerator,
+  StepOutcome,
+  OperationModelResult,
+  OperationModels,
+  RandomWriteInputs,
+} from './operation-model.ts';
 import { SESSION_ROWS } from './sessions.ts';
-import { bytesText, find, list, NO_LEASE, textBytes, withoutRecords, withRecord } from './state.ts';
+import {
+  bytesText,
+  findRecord,
+  recordsInRange,
+  NO_LEASE,
+  textBytes,
+  withoutRecords,
+  withRecord,
+} from './state.ts';
 import type { ModelState } from './state.ts';
 import { runTxn } from './txn.ts';
 
-const MODEL: ModelRows<OpName> = {
+const MODEL: OperationModels<OpName> = {
   put: {
     step(before, { key, value: given, conditions, returnPrevious, lease: wanted = NO_LEASE }, context) {
-      const current = find(before.records, key);
+      const current = findRecord(before.records, key);
       if (!meetsConditions(current, conditions, context)) return { code: 'CONFLICT', current };
       const lease = wanted === 'keep' ? (current?.lease ?? NO_LEASE) : wanted;
       if (lease !== NO_LEASE && !before.leases.has(lease)) return { code: 'LEASE_NOT_FOUND', lease };
@@ -65,7 +80,7 @@ const MODEL: ModelRows<OpName> = {
     step(before, { target, conditions, returnPrevious }, context) {
       // Conditions apply only to single keys, so a range delete with conditions always fails.
       if (target.end !== null && conditions.length > 0) return { code: 'CONFLICT', current: null };
-      const found = list(before.records, target);
+      const found = recordsInRange(before.records, target);
       const current = found[0] ?? null;
       if (!meetsConditions(current, conditions, context)) return { code: 'CONFLICT', current };
       const state = withoutRecords(before, found);
@@ -99,7 +114,7 @@ const MODEL: ModelRows<OpName> = {
 
   increment: {
     step(before, { key, by }) {
-      const current = find(before.records, key);
+      const current = findRecord(before.records, key);
       const number = current === null ? 0n : parseCounter(bytesText(current.value));
       if (number === null) return { code: 'NOT_A_COUNTER' };
       const value = number + by;
@@ -132,7 +147,7 @@ const MODEL: ModelRows<OpName> = {
     ],
   },
 
-  txn: { step: (state, txn, context) => runTxn(state, txn, context, stepWrite), workload: [] },
+  txn: { step: (state, txn, context) => runTxn(state, txn, context, checkFenceAndApplyWrite), workload: [] },
 
   compact: {
     step(state, { revision: requested }) {
@@ -155,8 +170,8 @@ const MODEL: ModelRows<OpName> = {
 /** Applies one operation, and returns the new state and the response. */
 export function step(state: ModelState, operation: Operation, context: StepContext): StepOutcome {
   const result = isWrite(operation)
-    ? stepWrite(state, withSequentialKey(state, operation), context)
-    : stepRow(state, operation.type, operation, context);
+    ? checkFenceAndApplyWrite(state, withSequentialKey(state, operation), context)
+    : applyOperationModel(state, operation.type, operation, context);
   return 'code' in result ? failureOutcome(state, result) : result;
 }
 
@@ -164,30 +179,38 @@ export function failureOutcome(state: ModelState, failure: Failure): StepOutcome
   return { state, response: { type: 'failure', revision: state.revision, failure } };
 }
 
-function stepWrite(state: ModelState, write: WriteOperation, context: StepContext): RowResult<WriteName> {
-  return checkFence(state, write, context) ?? stepRow(state, write.type, write, context);
+function checkFenceAndApplyWrite(
+  state: ModelState,
+  write: WriteOperation,
+  context: StepContext,
+): OperationModelResult<WriteName> {
+  return checkFence(state, write, context) ?? applyOperationModel(state, write.type, write, context);
 }
 
-function stepRow<N extends OpName>(
+function applyOperationModel<N extends OpName>(
   state: ModelState,
   name: N,
   operation: OperationOf<N>,
   context: StepContext,
-): RowResult<N> {
+): OperationModelResult<N> {
   return MODEL[name].step(state, operation, context);
 }
 
 /** Returns the generators of all rows for one use, in the order of the table. */
-export function generatorsFor(on: WriteGenerator['on']): readonly WriteGenerator[] {
+export function writeGeneratorsFor(on: WriteGenerator['on']): readonly WriteGenerator[] {
   const all = Object.values(MODEL).flatMap(({ workload }): readonly WriteGenerator[] => workload);
   return all.filter((generator) => generator.on === on);
 }
 
-function drawPut(source: WriteSource, key: Bytes, conditions: readonly Condition[]): WriteOperation {
+function drawPut(source: RandomWriteInputs, key: Bytes, conditions: readonly Condition[]): WriteOperation {
   return { type: 'put', key, value: source.value(), conditions, returnPrevious: source.random.chance(30) };
 }
 
-function drawDelete(source: WriteSource, target: KeyRange, conditions: readonly Condition[]): WriteOperation {
+function drawDelete(
+  source: RandomWriteInputs,
+  target: KeyRange,
+  conditions: readonly Condition[],
+): WriteOperation {
   return { type: 'delete', target, conditions, returnPrevious: source.random.chance(30) };
 }
 

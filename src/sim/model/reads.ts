@@ -10,10 +10,10 @@ import type {
   ScanQuery,
   ScanResult,
   StepFailure,
-} from '../../kv/contract/operation.ts';
-import { UNKNOWN } from './row.ts';
-import type { StepContext, RevisionField } from './row.ts';
-import { bytesText, find, list, recordsAt } from './state.ts';
+} from '../../kv/contract/operation-and-query-types.ts';
+import { UNKNOWN } from './operation-model.ts';
+import type { StepContext, RevisionField } from './operation-model.ts';
+import { bytesText, findRecord, recordsInRange, recordsAt } from './state.ts';
 import type { RecordMap, ModelState } from './state.ts';
 
 export interface PageSize {
@@ -31,8 +31,9 @@ export function read(
   query: GetQuery | ScanQuery,
   size = TXN_PAGE,
 ): GetResult | ScanResult {
-  if (query.type === 'get') return { type: 'get', records: query.keys.map((key) => find(records, key)) };
-  return pageOf(list(records, query.range), query, size);
+  if (query.type === 'get')
+    return { type: 'get', records: query.keys.map((key) => findRecord(records, key)) };
+  return pageOf(recordsInRange(records, query.range), query, size);
 }
 
 /** Returns the first page of a scan that finds the sorted records `found`. */
@@ -82,7 +83,7 @@ export function evaluateCompare(
   { target, operator, operand }: Compare,
   context: StepContext,
 ): boolean {
-  const records = list(state.records, target);
+  const records = recordsInRange(state.records, target);
   if (operand.type === 'value') {
     const value = bytesText(operand.value);
     return records.length > 0 && records.every((each) => compare(bytesText(each.value), operator, value));

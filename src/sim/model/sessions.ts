@@ -1,11 +1,15 @@
 /** Sessions in the reference model. requests.ts uses them to deduplicate requests. */
 import type { Principal } from '../../kv/contract/principal.ts';
-import type { OperationResponse, SessionFailure, SessionOperation } from '../../kv/contract/operation.ts';
-import { newId } from './row.ts';
-import type { ModelRows } from './row.ts';
+import type {
+  OperationResponse,
+  SessionFailure,
+  SessionOperation,
+} from '../../kv/contract/operation-and-query-types.ts';
+import { idFromLogPosition } from './operation-model.ts';
+import type { OperationModels } from './operation-model.ts';
 import type { ModelSession, ModelState } from './state.ts';
 
-export const SESSION_ROWS: ModelRows<SessionOperation['type']> = {
+export const SESSION_ROWS: OperationModels<SessionOperation['type']> = {
   sessionOpen: {
     // A principal may open a session while it owns fewer sessions than are free.
     step(state, { ttlMs, secret = 0n }, context) {
@@ -15,7 +19,7 @@ export const SESSION_ROWS: ModelRows<SessionOperation['type']> = {
       if (own >= free) {
         return { code: 'TOO_MANY_SESSIONS', principal, own, free, limit: limits.maxSessions };
       }
-      const number = newId(context);
+      const number = idFromLogPosition(context);
       const id = number ^ secret;
       const deadlineMs = state.clusterTimeMs + ttlMs;
       const session = { id, number, principal, ttlMs, deadlineMs, acknowledgedThrough: 0, responses: [] };
@@ -106,11 +110,14 @@ export function ownedSession(
   const session = state.sessions.get(id);
   if (session === undefined) return { code: 'SESSION_EXPIRED' };
   const owner = session.principal;
-  const isOwn = principal === owner || principal === 'node' || (isAddress(principal) && isAddress(owner));
+  const isOwn =
+    principal === owner ||
+    principal === 'node' ||
+    (isAddressPrincipal(principal) && isAddressPrincipal(owner));
   return isOwn ? session : { code: 'SESSION_NOT_OWNED', owner };
 }
 
-function isAddress(principal: Principal): boolean {
+function isAddressPrincipal(principal: Principal): boolean {
   return principal.startsWith('address:');
 }
 

@@ -1,6 +1,12 @@
 /** The state of the reference model, and the functions that read and change its records. A state is immutable. */
 import type { Principal } from '../../kv/contract/principal.ts';
-import type { Bytes, KeyRange, KvRecord, OperationResponse, Revision } from '../../kv/contract/operation.ts';
+import type {
+  Bytes,
+  KeyRange,
+  KvRecord,
+  OperationResponse,
+  Revision,
+} from '../../kv/contract/operation-and-query-types.ts';
 import { SortedMap } from './sorted-map.ts';
 
 /** The lease id that means "no lease". In a lease grant, it asks the cluster to choose the id. */
@@ -102,16 +108,16 @@ export function prefixSpan(prefix: string): KeySpan {
   return { start: prefix, end };
 }
 
-export function contains({ start, end }: KeySpan, key: string): boolean {
+export function spanContainsKey({ start, end }: KeySpan, key: string): boolean {
   return key >= start && (end === null || key < end);
 }
 
-export function find(records: RecordMap, key: Bytes): KvRecord | null {
+export function findRecord(records: RecordMap, key: Bytes): KvRecord | null {
   return records.get(bytesText(key)) ?? null;
 }
 
 /** Returns the records of the range, in the order of their keys. */
-export function list(records: RecordMap, range: KeyRange): KvRecord[] {
+export function recordsInRange(records: RecordMap, range: KeyRange): KvRecord[] {
   const { start, end } = spanOf(range);
   return records.values(start, end);
 }

@@ -11,11 +11,11 @@ import type {
   TxnResponse,
   TxnStep,
   WriteOperation,
-} from '../../kv/contract/operation.ts';
+} from '../../kv/contract/operation-and-query-types.ts';
 import { targetOf, withSequentialKey } from './fences.ts';
 import { evaluateCompare, read, readHistorical } from './reads.ts';
-import type { StepContext, StepOutcome } from './row.ts';
-import { contains, spanOf } from './state.ts';
+import type { StepContext, StepOutcome } from './operation-model.ts';
+import { spanContainsKey, spanOf } from './state.ts';
 import type { ModelState } from './state.ts';
 
 type ApplyWrite = (
@@ -79,7 +79,7 @@ function runStep(
   const write = withSequentialKey(state, step);
   const span = spanOf(targetOf(write));
   if (write.type === 'delete') {
-    if ([...run.written].some((key) => contains(span, key))) return { code: 'DUPLICATE_KEY' };
+    if ([...run.written].some((key) => spanContainsKey(span, key))) return { code: 'DUPLICATE_KEY' };
   } else {
     const key = span.start;
     const wasDeleted = run.start.records.has(key) && !state.records.has(key);

@@ -59,7 +59,7 @@ export class TracePrinter {
 
   /** Prints an event from outside the nodes, such as the beginning of a fault or a client's request. */
   printEvent(what: string, nowMs: number): void {
-    this.#line(nowMs, `== ${what}`);
+    this.#printLine(nowMs, `== ${what}`);
   }
 
   /** Adds a received message to the trace. Call it before the node handles the message. Calling it is optional. */
@@ -76,18 +76,18 @@ export class TracePrinter {
       case 'started': {
         const { hardState, last } = observation.recovered;
         const held = `term ${hardState.term}, ${describeVote(hardState.votedFor)}, log up to ${formatPosition(last)}`;
-        this.#line(nowMs, `${node} * starts with ${held}`);
+        this.#printLine(nowMs, `${node} * starts with ${held}`);
         turn.roleText = `follows no leader in term ${hardState.term}`;
         turn.committed = 0;
         break;
       }
       case 'restored':
         if (observation.last.index > 0)
-          this.#line(nowMs, `${node} * has a snapshot of ${formatPosition(observation.last)}`);
+          this.#printLine(nowMs, `${node} * has a snapshot of ${formatPosition(observation.last)}`);
         break;
       case 'ended':
         this.#flush(node, turn, nowMs);
-        this.#line(nowMs, `${node} ! ends`);
+        this.#printLine(nowMs, `${node} ! ends`);
         break;
       case 'persist':
         this.#addEffect(turn, describeDiskWrite(observation.write));
@@ -101,7 +101,7 @@ export class TracePrinter {
         this.#addCause(node, `has #${observation.through} on disk`, nowMs);
         break;
       case 'sent':
-        this.#sent(turn, observation.message);
+        this.#addSentMessage(turn, observation.message);
         break;
       case 'applied':
         if (turn.applied === null)
@@ -134,11 +134,11 @@ export class TracePrinter {
   }
 
   #addEffect(turn: PendingLine, effect: string): void {
-    this.#finishSend(turn);
+    this.#flushSentMessages(turn);
     turn.effects.push(effect);
   }
 
-  #sent(turn: PendingLine, message: Message): void {
+  #addSentMessage(turn: PendingLine, message: Message): void {
     if (isHeartbeat(message)) {
       turn.heartbeats += 1;
       return;
@@ -148,11 +148,11 @@ export class TracePrinter {
       turn.lastSend.to.push(message.to);
       return;
     }
-    this.#finishSend(turn);
+    this.#flushSentMessages(turn);
     turn.lastSend = { before, after, to: [message.to] };
   }
 
-  #finishSend(turn: PendingLine): void {
+  #flushSentMessages(turn: PendingLine): void {
     if (turn.lastSend === null) return;
     const { before, after, to } = turn.lastSend;
     turn.lastSend = null;
@@ -168,7 +168,7 @@ export class TracePrinter {
   }
 
   #flush(node: MemberId, turn: PendingLine, nowMs: number): void {
-    this.#finishSend(turn);
+    this.#flushSentMessages(turn);
     if (turn.applied !== null) turn.effects.push(describeApplied(turn.applied.from, turn.applied.to));
     turn.applied = null;
     this.#heartbeats += turn.heartbeats;
@@ -176,10 +176,10 @@ export class TracePrinter {
     const parts = [turn.causes.join(', '), turn.effects.join(', ')].filter((part) => part !== '');
     turn.causes.length = 0;
     turn.effects.length = 0;
-    if (parts.length > 0) this.#line(nowMs, `${node} > ${parts.join(' -> ')}`);
+    if (parts.length > 0) this.#printLine(nowMs, `${node} > ${parts.join(' -> ')}`);
   }
 
-  #line(nowMs: number, line: string): void {
+  #printLine(nowMs: number, line: string): void {
     this.#flushHeartbeats();
     this.#print(`[${nowMs.toFixed(1).padStart(9)}] ${line.replaceAll(LEADING_ZEROS, '#')}`);
   }

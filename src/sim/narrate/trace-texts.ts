@@ -25,7 +25,7 @@ export function describeSent(message: Message): { readonly before: string; reado
     case 'append':
       return {
         before: 'sends',
-        after: `${range(message.entries)} after ${formatPosition(message.prev)}, commit ${message.commit}`,
+        after: `${formatEntryRange(message.entries)} after ${formatPosition(message.prev)}, commit ${message.commit}`,
       };
     case 'appendResponse':
       return message.result.accepted
@@ -38,22 +38,25 @@ export function describeSent(message: Message): { readonly before: string; reado
     case 'pull':
       return { before: 'asks', after: `for the entries after ${formatPosition(message.after)}` };
     case 'pullResponse':
-      return { before: 'lends', after: `${range(message.entries)} after ${formatPosition(message.prev)}` };
+      return {
+        before: 'lends',
+        after: `${formatEntryRange(message.entries)} after ${formatPosition(message.prev)}`,
+      };
   }
 }
 
 /** Describes a received message for the trace, and how it compares with the receiver's term, vote and log (`own`). */
 export function describeReceived(message: Message, own: NodeShadow): string {
   const { before, after } = describeSent(message);
-  return `hears that ${message.from} ${before} it ${after}${compareWithReceiver(message, own)}`;
+  return `hears that ${message.from} ${before} it ${after}${describeReceiverState(message, own)}`;
 }
 
-function compareWithReceiver(message: Message, own: NodeShadow): string {
+function describeReceiverState(message: Message, own: NodeShadow): string {
   if (message.term < own.written.term) return `: an old term, its own is ${own.written.term}`;
   switch (message.type) {
     case 'vote':
     case 'preVote':
-      return `: ${compareCandidate(message.type, message.term, message.from, message.last, own)}`;
+      return `: ${describeVoteEligibility(message.type, message.term, message.from, message.last, own)}`;
     case 'append': {
       const held = own.written.log.termAt(message.prev.index);
       if (held === message.prev.term) return '';
@@ -70,7 +73,7 @@ function compareWithReceiver(message: Message, own: NodeShadow): string {
   }
 }
 
-function compareCandidate(
+function describeVoteEligibility(
   type: 'vote' | 'preVote',
   term: number,
   candidate: MemberId,
@@ -96,7 +99,7 @@ export function describeDiskWrite({ seq, hardState, truncateFrom, append }: LogW
   const parts: string[] = [];
   if (hardState !== null) parts.push(`term ${hardState.term}`, describeVote(hardState.votedFor));
   if (truncateFrom !== null) parts.push(`cut from ${truncateFrom}`);
-  if (append.length > 0) parts.push(range(append));
+  if (append.length > 0) parts.push(formatEntryRange(append));
   return `writes #${seq}: ${parts.join(', ')}`;
 }
 
@@ -112,7 +115,7 @@ export function formatPosition({ index, term }: LogPosition): string {
   return `${index}@${term}`;
 }
 
-function range(entries: readonly Entry[]): string {
+function formatEntryRange(entries: readonly Entry[]): string {
   const first = entries[0];
   const last = entries[entries.length - 1];
   if (first === undefined || last === undefined) return 'no entries';

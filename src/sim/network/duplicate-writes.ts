@@ -36,7 +36,7 @@ export class WriteDuplicator {
   }
 
   /** Takes a frame of responses, and returns a duplicate of each write that it answers, each encoded as a frame. */
-  onResponse(by: SimulatedSocket, frame: Uint8Array): readonly Uint8Array[] {
+  duplicateAnsweredWrites(by: SimulatedSocket, frame: Uint8Array): readonly Uint8Array[] {
     const open = this.#pending.get(by);
     const decoded = decodeServerFrame(frame, FRAME_LIMITS);
     if (open === undefined || !decoded.ok) return [];

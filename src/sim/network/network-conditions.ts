@@ -100,11 +100,11 @@ export class NetworkConditions {
     for (const watcher of this.#watchers) watcher();
   }
 
-  clog(from: HostName, to: HostName, untilMs: number): void {
+  stallLinkUntil(from: HostName, to: HostName, untilMs: number): void {
     this.#clogged.set(linkKey(from, to), untilMs);
   }
 
-  unclog(): void {
+  clearLinkStalls(): void {
     this.#clogged.clear();
   }
 
@@ -126,14 +126,14 @@ export class NetworkConditions {
   }
 
   /** Registers a callback that is called whenever a blocked link is unblocked. */
-  onChange(watcher: () => void): void {
+  onLinkUnblocked(watcher: () => void): void {
     this.#watchers.push(watcher);
   }
 
   /** Draws the latency, in milliseconds, of a frame that is sent now from one host to the other. */
-  delayMs(from: HostName, to: HostName, nowMs: number): number {
+  drawLatencyMs(from: HostName, to: HostName, nowMs: number): number {
     const { minDelayMs, delaySpreadMs, lossPercent } = this.#linkQuality;
-    const draws = this.streamOf(from, to);
+    const draws = this.randomStreamOfLink(from, to);
     // Take the minimum of three random numbers, so that most frames are fast and only a few are slow.
     const share = Math.min(draws.below(1_000), draws.below(1_000), draws.below(1_000)) / 1_000;
     const lost = lossPercent > 0 && draws.chance(lossPercent) ? RETRANSMIT_MS : 0;
@@ -141,13 +141,13 @@ export class NetworkConditions {
       minDelayMs +
       delaySpreadMs * share +
       lost +
-      this.#lateMs(from, to, nowMs) +
-      this.#cloggedMs(from, to, nowMs)
+      this.#extraLatencyMs(from, to, nowMs) +
+      this.#remainingStallMs(from, to, nowMs)
     );
   }
 
   /** Returns the random stream that decides the delays and faults on the link from one host to the other. */
-  streamOf(from: HostName, to: HostName): RandomStream {
+  randomStreamOfLink(from: HostName, to: HostName): RandomStream {
     let streams = this.#streams.get(from);
     if (streams === undefined) {
       streams = new Map();
@@ -161,13 +161,13 @@ export class NetworkConditions {
     return stream;
   }
 
-  #lateMs(from: HostName, to: HostName, nowMs: number): number {
+  #extraLatencyMs(from: HostName, to: HostName, nowMs: number): number {
     if (this.#late.size === 0) return 0;
     const late = this.#late.get(linkKey(from, to));
     return late === undefined ? 0 : Math.min(late.lateMs, nowMs - late.sinceMs);
   }
 
-  #cloggedMs(from: HostName, to: HostName, nowMs: number): number {
+  #remainingStallMs(from: HostName, to: HostName, nowMs: number): number {
     if (this.#clogged.size === 0) return 0;
     return Math.max(0, (this.#clogged.get(linkKey(from, to)) ?? 0) - nowMs);
   }

@@ -52,7 +52,7 @@ export class Network implements SocketNetwork {
     this.conditions = conditions;
     this.#kernel = kernel;
     this.#trace = trace;
-    conditions.onChange(() => this.#releaseHeld());
+    conditions.onLinkUnblocked(() => this.#releaseHeld());
   }
 
   get counts(): Readonly<Record<'framesDelivered' | 'framesHeld' | 'responsesLost', number>> {
@@ -83,7 +83,7 @@ export class Network implements SocketNetwork {
     const { host } = address;
     const { conditions } = this;
     const nowMs = this.#kernel.now();
-    const thereMs = conditions.delayMs(socket.owner.host, host, nowMs);
+    const thereMs = conditions.drawLatencyMs(socket.owner.host, host, nowMs);
     this.#kernel.schedule(thereMs, () => {
       if (socket.isClosed || !socket.owner.isAlive) return;
       if (conditions.isBlocked(socket.owner.host, host) || conditions.isBlocked(host, socket.owner.host)) {
@@ -95,7 +95,7 @@ export class Network implements SocketNetwork {
   }
 
   #acceptOrRefuse(socket: SimulatedSocket, address: Endpoint): void {
-    const backMs = this.conditions.delayMs(address.host, socket.owner.host, this.#kernel.now());
+    const backMs = this.conditions.drawLatencyMs(address.host, socket.owner.host, this.#kernel.now());
     const port = this.#ports.get(formatEndpoint(address));
     if (port === undefined || !port.owner.isAlive) {
       this.runLater(socket, backMs, () =>
@@ -148,7 +148,7 @@ export class Network implements SocketNetwork {
     const pipe = this.#pipes.get(from);
     if (pipe === undefined) return;
     if (delivery.type === 'end') return this.#send(pipe, delivery);
-    const draws = this.conditions.streamOf(from.owner.host, pipe.to.owner.host);
+    const draws = this.conditions.randomStreamOfLink(from.owner.host, pipe.to.owner.host);
     if (pipe.kind === 'client') {
       const { responsesLostPercent: percent, lateCopies } = this.conditions;
       if (lateCopies !== null) this.#scheduleDuplicates(pipe, delivery.bytes, lateCopies, draws);
@@ -167,8 +167,10 @@ export class Network implements SocketNetwork {
     );
     if (inOrder === null) from.releaseBytes(delivery.bytes.length);
     else this.#send(pipe, delivery, inOrder);
-    for (const { delayMs, bytes } of later) this.#kernel.schedule(delayMs, () => this.#inject(pipe, bytes));
-    for (const { delayMs, bytes } of replays) this.#kernel.schedule(delayMs, () => this.#replay(pipe, bytes));
+    for (const { delayMs, bytes } of later)
+      this.#kernel.schedule(delayMs, () => this.#deliverExtraFrame(pipe, bytes));
+    for (const { delayMs, bytes } of replays)
+      this.#kernel.schedule(delayMs, () => this.#redeliverOldFrame(pipe, bytes));
   }
 
   #scheduleDuplicates(
@@ -179,7 +181,7 @@ export class Network implements SocketNetwork {
   ): void {
     if (!pipe.isFromServer) return this.#copies.onRequest(pipe.from, frame);
     const { host } = pipe.to.owner;
-    for (const copy of this.#copies.onResponse(pipe.to, frame)) {
+    for (const copy of this.#copies.duplicateAnsweredWrites(pipe.to, frame)) {
       if (!draws.chance(percent)) continue;
       this.#kernel.schedule(draws.below(lateMs), () => this.#deliverDuplicate(host, copy, draws));
     }
@@ -196,7 +198,7 @@ export class Network implements SocketNetwork {
         pipe.from.owner.host === host &&
         isHandshakeDone(pipe),
     );
-    if (pipes.length > 0) this.#inject(draws.pick(pipes), copy);
+    if (pipes.length > 0) this.#deliverExtraFrame(draws.pick(pipes), copy);
   }
 
   /**
@@ -208,7 +210,7 @@ export class Network implements SocketNetwork {
     const [from, to] = [pipe.from.owner.host, pipe.to.owner.host];
     const sentBytes = delivery.type === 'frame' ? delivery.bytes.length : 0;
     pipe.lastArrivalMs =
-      Math.max(pipe.lastArrivalMs, nowMs + this.conditions.delayMs(from, to, nowMs)) +
+      Math.max(pipe.lastArrivalMs, nowMs + this.conditions.drawLatencyMs(from, to, nowMs)) +
       this.conditions.transferMs(from, to, sentBytes);
     pipe.inFlight.push({ delivery, bytes });
     this.#kernel.schedule(pipe.lastArrivalMs - nowMs, () => {
@@ -220,38 +222,38 @@ export class Network implements SocketNetwork {
 
   #deliverNext(pipe: Pipe): void {
     const next = pipe.inFlight.shift();
-    if (next !== undefined) this.#arrive(pipe, next.delivery, next.bytes);
+    if (next !== undefined) this.#deliverToSocket(pipe, next.delivery, next.bytes);
   }
 
-  #arrive(pipe: Pipe, delivery: Delivery, bytes?: Uint8Array): void {
+  #deliverToSocket(pipe: Pipe, delivery: Delivery, bytes?: Uint8Array): void {
     if (delivery.type === 'frame') pipe.from.releaseBytes(delivery.bytes.length);
     else this.#pipes.delete(pipe.from);
     if (!pipe.to.owner.isAlive) {
       // The receiving process is dead. If the sender is alive and the receiver's host is up again, reset the
       // connection, as that host's operating system would.
-      if (delivery.type === 'frame' && pipe.from.owner.isAlive) this.#reset(pipe);
+      if (delivery.type === 'frame' && pipe.from.owner.isAlive) this.#resetIfPeerRestarted(pipe);
       return;
     }
     if (pipe.to.isClosed) return;
     const arrived =
       delivery.type === 'frame' && bytes !== undefined ? { type: 'frame' as const, bytes } : delivery;
-    if (arrived.type === 'frame') this.#count(arrived.bytes);
+    if (arrived.type === 'frame') this.#recordDeliveredFrame(arrived.bytes);
     pipe.to.owner.run(() => {
       pipe.framesArrived += 1;
       pipe.to.receive(arrived);
     });
   }
 
-  #count(bytes: Uint8Array): void {
+  #recordDeliveredFrame(bytes: Uint8Array): void {
     this.#framesDelivered += 1;
     this.#trace.number(this.#kernel.now());
     this.#trace.bytes(bytes);
   }
 
   /** Delivers an extra frame at once, ahead of the messages in transit on this connection. */
-  #inject(pipe: Pipe, bytes: Uint8Array): void {
+  #deliverExtraFrame(pipe: Pipe, bytes: Uint8Array): void {
     if (!isHandshakeDone(pipe) || !pipe.to.isOpen || !pipe.to.owner.isAlive || this.#isBlocked(pipe)) return;
-    this.#count(bytes);
+    this.#recordDeliveredFrame(bytes);
     pipe.to.owner.run(() => pipe.to.receive({ type: 'frame', bytes }));
   }
 
@@ -259,11 +261,11 @@ export class Network implements SocketNetwork {
    * Delivers old Raft messages again, on the current connection between the two nodes. That connection may be newer
    * than `old`, on which the messages were first sent.
    */
-  #replay(old: Pipe, bytes: Uint8Array): void {
+  #redeliverOldFrame(old: Pipe, bytes: Uint8Array): void {
     const [from, to] = [old.from.owner.host, old.to.owner.host];
     for (const pipe of this.#pipes.values()) {
       const fits = pipe.kind === 'peer' && pipe.from.owner.host === from && pipe.to.owner.host === to;
-      if (fits && isHandshakeDone(pipe) && pipe.to.isOpen) return this.#inject(pipe, bytes);
+      if (fits && isHandshakeDone(pipe) && pipe.to.isOpen) return this.#deliverExtraFrame(pipe, bytes);
     }
   }
 
@@ -271,7 +273,7 @@ export class Network implements SocketNetwork {
     const nowMs = this.#kernel.now();
     for (const pipe of this.#pipes.values()) {
       if (pipe.held === 0 || this.#isBlocked(pipe)) continue;
-      const delayMs = this.conditions.delayMs(pipe.from.owner.host, pipe.to.owner.host, nowMs);
+      const delayMs = this.conditions.drawLatencyMs(pipe.from.owner.host, pipe.to.owner.host, nowMs);
       this.#kernel.schedule(delayMs, () => this.#deliverHeld(pipe));
     }
   }
@@ -288,15 +290,15 @@ export class Network implements SocketNetwork {
   }
 
   /** Closes all connections of a killed process, as the operating system does, so that the other sides notice. */
-  processKilled(owner: HostProcess): void {
+  closeConnectionsOf(owner: HostProcess): void {
     for (const pipe of this.#pipesOf(owner)) this.#send(pipe, { type: 'end' });
   }
 
   /** Resets one connection of a running host. Both sides notice, and messages in transit are lost. */
-  reset(host: string): void {
+  resetRandomConnection(host: string): void {
     const pipes = [...this.#pipes.values()].filter(({ from, to }) => from.owner.host === host && to.isOpen);
     if (pipes.length === 0) return;
-    const { from, to } = this.conditions.streamOf(host, host).pick(pipes);
+    const { from, to } = this.conditions.randomStreamOfLink(host, host).pick(pipes);
     for (const socket of [from, to]) {
       this.#pipes.delete(socket);
       socket.owner.run(() => socket.reset());
@@ -304,7 +306,7 @@ export class Network implements SocketNetwork {
   }
 
   /** Drops the connections of a failed machine without closing them. The other sides notice nothing (half-open). */
-  machineLost(owner: HostProcess): void {
+  dropConnectionsSilently(owner: HostProcess): void {
     for (const pipe of this.#pipesOf(owner)) this.#pipes.delete(pipe.from);
   }
 
@@ -312,7 +314,7 @@ export class Network implements SocketNetwork {
     return [...this.#pipes.values()].filter((pipe) => pipe.from.owner === owner);
   }
 
-  #reset(pipe: Pipe): void {
+  #resetIfPeerRestarted(pipe: Pipe): void {
     const { from: to, to: from, isFromServer } = pipe;
     const turned = {
       from,

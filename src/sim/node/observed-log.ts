@@ -78,7 +78,7 @@ export function observedLog(
 }
 
 /** Reads all entries that the log contained when it was opened, from the first uncompacted entry to the last. */
-export async function readAll(log: LogStore): Promise<readonly Entry[]> {
+export async function readRecoveredEntries(log: LogStore): Promise<readonly Entry[]> {
   const { base, last } = log.recovered;
   const entries: Entry[] = [];
   while (base.index + entries.length < last.index) {

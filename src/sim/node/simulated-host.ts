@@ -17,7 +17,7 @@ import type { Observation } from '../invariants/model/invariant.ts';
 import type { Network } from '../network/network.ts';
 import type { SimulatedSocket } from '../network/simulated-socket.ts';
 import type { SimulatedProcess } from './simulated-process.ts';
-import { observedLog, readAll } from './observed-log.ts';
+import { observedLog, readRecoveredEntries } from './observed-log.ts';
 import type { BoundListeners, NodeHandlers } from '../../server/host/listening.ts';
 
 /** Limits and settings that replace the production defaults in a simulated node. */
@@ -152,7 +152,7 @@ function observedDirectory(
       kernel.expectMicrotasks();
       return directory.saveMembership(membership);
     },
-    saveJoined: (...position) => directory.saveJoined(...position),
+    completeJoin: (...position) => directory.completeJoin(...position),
     get hasOtherVoters() {
       return directory.hasOtherVoters;
     },
@@ -163,19 +163,19 @@ function observedDirectory(
       onOpened(renewed.node);
       observe({ type: 'opened', ...renewed });
     },
-    saveForked: (forked) => {
+    saveForkPoint: (forked) => {
       observe({ type: 'ended', node: identityOf(directory).node });
-      return directory.saveForked(forked);
+      return directory.saveForkPoint(forked);
     },
     markSnapshotsUntrusted: (reason) => directory.markSnapshotsUntrusted(reason),
-    trustOnlySnapshot: (snapshot) => directory.trustOnlySnapshot(snapshot),
+    keepOnlyTrustedSnapshot: (snapshot) => directory.keepOnlyTrustedSnapshot(snapshot),
     savePeerWriteCounts: (remembered) => directory.savePeerWriteCounts(remembered),
     close: () => directory.close(),
     openLog: async (membership) => {
       const { node, cluster, ...rest } = identityOf(directory);
       if (cluster !== null) observe({ type: 'founded', node, ...rest, cluster });
       const log = await directory.openLog(membership);
-      const entries = await readAll(log);
+      const entries = await readRecoveredEntries(log);
       observe({ type: 'started', node, recovered: log.recovered, entries });
       return observedLog(log, node, self, observe, kernel);
     },
@@ -208,7 +208,7 @@ export function incarnationAt(position: number): string {
  * Returns the hooks that report the node's messages, writes, applied entries and reads to the invariant checkers. Every
  * node also reports a hash of its state at every 16th log index, so that the checkers can compare the nodes' states.
  */
-export function observingTap(
+export function createLoopObserver(
   member: () => MemberId,
   observe: HostEnvironment['observe'],
   source: {

@@ -2,7 +2,7 @@
  * One node of a simulated cluster: its settings, its disk, and the process that currently runs on it, if any. Each
  * process runs the production class `RunningNode` on simulated hardware.
  */
-import type { MemberChange } from '../../server/cluster/changes.ts';
+import type { MemberChange } from '../../server/cluster/membership-plans.ts';
 import type { InitOptions } from '../../server/cluster/init-requests.ts';
 import { isCoreReady } from '../../server/node/describe-node.ts';
 import { RunningNode } from '../../server/node/node.ts';
@@ -13,13 +13,13 @@ import { QuorateError } from '../../wire/errors.ts';
 import { memberId } from '../../wire/names/member-id.ts';
 import { FEATURE_LEVELS, type VersionRange } from '../../wire/versions.ts';
 import { SimulatedDisk } from '../disk/index.ts';
-import type { DurableStep, ProcessDisk } from '../disk/index.ts';
+import type { DiskWriteStage, ProcessDisk } from '../disk/index.ts';
 import type { Kernel } from '../kernel/kernel.ts';
 import type { RandomSource } from '../kernel/random.ts';
 import type { Observation } from '../invariants/model/invariant.ts';
 import type { Network } from '../network/network.ts';
 import { SimulatedProcess } from './simulated-process.ts';
-import { incarnationAt, observingTap, simulatedHost } from './simulated-host.ts';
+import { incarnationAt, createLoopObserver, simulatedHost } from './simulated-host.ts';
 import type { NodeTuning } from './simulated-host.ts';
 import type { NodeHandlers } from '../../server/host/listening.ts';
 
@@ -70,7 +70,7 @@ export class SimulatedNode {
   /** The feature levels (wire and storage format versions) that the node supports from its next start on. */
   levels: VersionRange = FEATURE_LEVELS;
   /** Callbacks that run at each stage of a durable disk operation on this node. A callback may crash the process. */
-  readonly diskStepListeners = new Set<(step: DurableStep) => void>();
+  readonly diskStepListeners = new Set<(step: DiskWriteStage) => void>();
   /** Callbacks that run when a process of this node first reports that it is ready. */
   readonly onReady = new Set<() => void>();
   readonly #tuning: NodeTuning;
@@ -110,7 +110,7 @@ export class SimulatedNode {
    * Returns the latest time at which this node ran a software version that supports the feature level (format version)
    * `level`; -Infinity if it never has.
    */
-  supportedUntilMs(level: number): number {
+  lastSupportedLevelAtMs(level: number): number {
     if (this.#process !== null && this.#process.maxLevel >= level) return this.#world.kernel.now();
     return Math.max(...[...this.#ranUntilMs].map(([max, untilMs]) => (max >= level ? untilMs : -Infinity)));
   }
@@ -136,7 +136,7 @@ export class SimulatedNode {
    * True if the node needs a snapshot, because the leader has compacted entries that the node lacks. Also true while
    * the process runs but its Raft core has not started yet, for example after the node has lost all its data.
    */
-  get isBehind(): boolean {
+  get needsSnapshot(): boolean {
     return this.running !== null && (this.running.core?.isBehind ?? true);
   }
 
@@ -221,7 +221,7 @@ export class SimulatedNode {
       onListening: (handlers) => {
         this.#listening = { self, handlers };
       },
-      tap: observingTap(() => this.member, observe, {
+      tap: createLoopObserver(() => this.member, observe, {
         digest: () => this.running?.core?.machine.digest() ?? null,
         status: () => {
           if (!this.#stopping) self.usesPromises = false;
@@ -234,17 +234,17 @@ export class SimulatedNode {
     this.#process = process;
     this.#world.note(() => `${this.id} starts (start number ${this.#starts})`);
     kernel.expectMicrotasks();
-    running.open().catch((error: unknown) => this.#exit(process, asQuorateError(error)));
-    void running.failed.then((error) => this.#exit(process, error));
+    running.open().catch((error: unknown) => this.#onProcessExit(process, asQuorateError(error)));
+    void running.failed.then((error) => this.#onProcessExit(process, error));
   }
 
   crash(crashKind: CrashKind): void {
     const process = this.#process;
     if (process === null) return;
     this.#world.note(() => `${this.id} ends: ${crashKind}`);
-    if (crashKind === 'kill') this.#world.network.processKilled(process.self);
-    else this.#world.network.machineLost(process.self);
-    this.#end(process, crashKind === 'kill' ? 'exit' : 'power cut');
+    if (crashKind === 'kill') this.#world.network.closeConnectionsOf(process.self);
+    else this.#world.network.dropConnectionsSilently(process.self);
+    this.#tearDownProcess(process, crashKind === 'kill' ? 'exit' : 'power cut');
   }
 
   /** Begins an orderly shutdown of the process, as SIGTERM does. */
@@ -257,9 +257,9 @@ export class SimulatedNode {
     process.self.usesPromises = true;
     process.self.run(() => {
       process.running.stop().then(
-        () => this.#exit(process, null),
+        () => this.#onProcessExit(process, null),
         // The shutdown can fail, because its final disk write is subject to disk faults like any other write.
-        (error: unknown) => this.#exit(process, asQuorateError(error)),
+        (error: unknown) => this.#onProcessExit(process, asQuorateError(error)),
       );
     });
   }
@@ -317,7 +317,7 @@ export class SimulatedNode {
     this.#process?.self.jumpClock(aheadMs);
   }
 
-  #exit(process: NodeProcess, error: QuorateError | null): void {
+  #onProcessExit(process: NodeProcess, error: QuorateError | null): void {
     if (!process.self.isAlive) return;
     this.#world.note(
       () => `${this.id} exits: ${error === null ? 'stopped' : `${error.code} ${error.message}`}`,
@@ -325,12 +325,12 @@ export class SimulatedNode {
     if (error === null && !process.disk.isIdle) {
       this.#world.kernel.fail(new Error(`${this.id} closed its directory in the middle of a write`));
     }
-    this.#world.network.processKilled(process.self);
-    this.#end(process, 'exit');
+    this.#world.network.closeConnectionsOf(process.self);
+    this.#tearDownProcess(process, 'exit');
     this.#world.ended(this, error);
   }
 
-  #end({ self, disk, maxLevel }: NodeProcess, how: 'exit' | 'power cut'): void {
+  #tearDownProcess({ self, disk, maxLevel }: NodeProcess, how: 'exit' | 'power cut'): void {
     this.#ranUntilMs.set(maxLevel, this.#world.kernel.now());
     self.kill();
     disk.detach(how);

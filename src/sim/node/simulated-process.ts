@@ -87,14 +87,14 @@ export class SimulatedProcess implements HostProcess {
     if (!this.#alive || untilMs <= this.#pausedUntilMs) return;
     this.#pausedUntilMs = untilMs;
     this.#kernel.schedule(forMs, () => {
-      if (!this.isPaused) this.#wake();
+      if (!this.isPaused) this.#runQueuedTasks();
     });
   }
 
   /** Ends a pause early and runs the events that were queued during the pause. */
   resume(): void {
     this.#pausedUntilMs = 0;
-    this.#wake();
+    this.#runQueuedTasks();
   }
 
   kill(): void {
@@ -109,12 +109,12 @@ export class SimulatedProcess implements HostProcess {
     this.#clockMs = this.#readClock();
     this.#anchorMs = this.#kernel.now();
     this.#rate = rate;
-    this.#clockChanged();
+    this.#rescheduleTimers();
   }
 
   jumpClock(aheadMs: number): void {
     this.#clockMs += aheadMs;
-    this.#clockChanged();
+    this.#rescheduleTimers();
   }
 
   #readClock(): number {
@@ -124,7 +124,7 @@ export class SimulatedProcess implements HostProcess {
   #schedule(delayMs: number, task: () => void): Cancel {
     const timer: ProcessTimer = { dueMs: this.#readClock() + delayMs, task, cancel: () => {} };
     this.#timers.add(timer);
-    this.#arm(timer);
+    this.#armTimer(timer);
     return () => {
       this.#timers.delete(timer);
       timer.cancel();
@@ -135,7 +135,7 @@ export class SimulatedProcess implements HostProcess {
    * Schedules the timer as a simulation event. If the timer fires while the process is paused, its task is queued, and
    * the timer can still be cancelled until the task runs.
    */
-  #arm(timer: ProcessTimer): void {
+  #armTimer(timer: ProcessTimer): void {
     const realMs = Math.max(0, timer.dueMs - this.#readClock()) / this.#rate;
     timer.cancel = this.#kernel.schedule(realMs, () =>
       this.run(() => {
@@ -145,14 +145,14 @@ export class SimulatedProcess implements HostProcess {
   }
 
   /** Reschedules all timers after the process's clock has jumped or changed its rate. */
-  #clockChanged(): void {
+  #rescheduleTimers(): void {
     for (const timer of this.#timers) {
       timer.cancel();
-      this.#arm(timer);
+      this.#armTimer(timer);
     }
   }
 
-  #wake(): void {
+  #runQueuedTasks(): void {
     const tasks = this.#queuedTasks;
     this.#queuedTasks = [];
     for (const task of tasks) this.run(task);

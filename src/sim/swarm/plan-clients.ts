@@ -6,9 +6,9 @@ import { createClients } from '../workload/all-clients.ts';
 import type { AllClients } from '../workload/all-clients.ts';
 import type { HistorySink } from '../workload/recording/call-recorder.ts';
 import type { ClientContext } from '../workload/recording/simulated-client.ts';
-import { aheadMs } from './plan/clock-drift.ts';
+import { maxClockGainMs } from './plan/clock-drift.ts';
 import type { RunPlan } from './plan/plan.ts';
-import { hostsOf } from './plan/settings.ts';
+import { hostsOf } from './plan/node-settings.ts';
 
 /** The longest timeout that the simulated clients give to an ordinary request. */
 export const MAX_RESPONSE_MS = 5_000;
@@ -35,7 +35,7 @@ export function createPlanClients(
     floodMachines: plan.floodMachines,
     adapterNodes: plan.protocols === 'all' ? nodes : [],
     timing: { maxThinkMs: plan.maxThinkMs, timeoutsMs: [200, 400, 1_500, MAX_RESPONSE_MS] },
-    aheadMs: (fromMs: number, toMs: number) => aheadMs(plan, fromMs, toMs),
+    aheadMs: (fromMs: number, toMs: number) => maxClockGainMs(plan, fromMs, toMs),
     levels: plan.readLevels,
     locks: plan.locks ? locks : null,
   };

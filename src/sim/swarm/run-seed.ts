@@ -60,8 +60,8 @@ export class RunTotals {
     this.grants += result.locks.grants;
     this.rejections += result.locks.rejections;
     this.events += result.events;
-    addTo(this.faults, result.faults);
-    addTo(this.situations, result.situations);
+    addCounts(this.faults, result.faults);
+    addCounts(this.situations, result.situations);
   }
 
   get simulatedHours(): number {
@@ -69,6 +69,6 @@ export class RunTotals {
   }
 }
 
-function addTo(sums: Map<string, number>, counts: Readonly<Record<string, number>>): void {
+function addCounts(sums: Map<string, number>, counts: Readonly<Record<string, number>>): void {
   for (const [name, count] of Object.entries(counts)) sums.set(name, (sums.get(name) ?? 0) + count);
 }

@@ -40,11 +40,11 @@ import { RolledBackNodes } from './faults/directory-copies.ts';
 import { InitOperator } from './faults/init-operator.ts';
 import { MixedVersions } from './faults/mixed-versions.ts';
 import { SimulatedFaultInjector } from './faults/fault-injector.ts';
-import { BackupRestorer } from './faults/restores.ts';
+import { BackupRestorer } from './faults/backup-restorer.ts';
 import { MAX_RESPONSE_MS, createPlanClients } from './plan-clients.ts';
-import { aheadMs } from './plan/clock-drift.ts';
+import { maxClockGainMs } from './plan/clock-drift.ts';
 import type { RunPlan } from './plan/plan.ts';
-import { hostsOf, settingsOf } from './plan/settings.ts';
+import { hostsOf, nodeSettingsOf } from './plan/node-settings.ts';
 import { countOutcomes } from './run-result.ts';
 import type { RunResult, LifecycleEvent } from './run-result.ts';
 
@@ -91,7 +91,7 @@ class Simulation {
   readonly #recording: HistorySink = {
     kernel: this.kernel,
     sent: (operation) => this.#singleHistory.sent(operation),
-    record: (operation) => this.#record(operation),
+    record: (operation) => this.#recordClientOperation(operation),
     nextCallId: () => {
       this.#callIds += 1;
       return this.#callIds;
@@ -120,9 +120,9 @@ class Simulation {
       trace: this.#trace,
       socketScale: plan.socketScale,
     });
-    const settings = settingsOf(plan);
+    const settings = nodeSettingsOf(plan);
     this.nodes = settings.map((each) => new SimulatedNode(each, plan, this));
-    for (const node of this.nodes) node.onReady.add(() => this.#onReady(node));
+    for (const node of this.nodes) node.onReady.add(() => this.#onNodeReady(node));
     const founders = this.nodes.slice(0, plan.size);
     this.#singleHistory = new SingleHistoryChecks(
       plan,
@@ -179,10 +179,10 @@ class Simulation {
       sessionLimits: this.#plan.sessionLimits,
       snapshotChunkBytes: this.#plan.snapshotChunkBytes,
       recording: { ...this.#recording, fail: this.kernel.fail },
-      aheadMs: (fromMs, toMs) => aheadMs(this.#plan, fromMs, toMs),
+      aheadMs: (fromMs, toMs) => maxClockGainMs(this.#plan, fromMs, toMs),
       log: () => this.#singleHistory.archive.committed.map(({ entry }) => entry),
       restored: (restored, hosts) => {
-        this.#count('backups restored');
+        this.#countLifecycleEvent('backups restored');
         this.#endSingleHistoryChecks('a backup is restored');
         this.#forkTolerant.restored(restored, hosts);
       },
@@ -203,15 +203,15 @@ class Simulation {
       note: (line) => this.note(line),
       onDataLost: (node) => this.#onDataLost(node),
       onRollback: (node, member, copy) => {
-        this.#count('older copies put back');
+        this.#countLifecycleEvent('older copies put back');
         this.#rolledBack.recordRollback(node, member, copy);
         this.#forkTolerant.committedEntries.allowFork();
       },
       restart: (node) => node.start(),
       flood: (everyMs) => {
-        for (const crowd of this.#clients.floodMachines) crowd.flood(everyMs);
+        for (const crowd of this.#clients.floodMachines) crowd.setFloodInterval(everyMs);
       },
-      onFaultsChanged: () => this.#availability.refresh(),
+      onFaultsChanged: () => this.#availability.refreshHealthyMajority(),
     });
   }
 
@@ -219,8 +219,8 @@ class Simulation {
     const { rounds, faults, seed } = this.#plan;
     this.network.conditions.linkQuality = this.#plan.linkQuality;
     for (const node of this.nodes) node.start();
-    this.#inits.begin(seed);
-    for (const worker of this.#workers()) worker.start();
+    this.#inits.retryInitUntilSuccess(seed);
+    for (const worker of this.#allClients()) worker.start();
     for (const fault of faults) {
       this.kernel.schedule(fault.atMs, () => {
         if (!this.#isHealed) this.#injector.begin(fault);
@@ -230,21 +230,22 @@ class Simulation {
     for (const round of rounds) {
       this.#beginFaultPhase();
       await this.kernel.run(round.healAtMs);
-      this.#heal();
+      this.#healAllFaults();
       await this.kernel.run(round.untilMs);
     }
     await this.#stopClients();
     const hasRecovered = await this.#checkRecovery();
-    if (!hasRecovered) await this.#forks.repair(this.kernel, (node) => this.#replace(node));
+    if (!hasRecovered)
+      await this.#forks.wipeForkedNodesAndWait(this.kernel, (node) => this.#wipeForkedNode(node));
     const state = { nodes: this.#members, watchers: this.#clients.watchers, hasRecovered };
-    return this.#result(this.#singleHistory.end(state, this.kernel.now()));
+    return this.#buildResult(this.#singleHistory.finishAndRunFinalChecks(state, this.kernel.now()));
   }
 
   get #members(): readonly SimulatedNode[] {
     return currentMembers(this.#singleHistory.archive.membership, this.nodes, this.#plan);
   }
 
-  #workers(): readonly { start(): void; stop(): void }[] {
+  #allClients(): readonly { start(): void; stop(): void }[] {
     return [...Object.values(this.#clients).flat(), ...this.#restores.clients];
   }
 
@@ -259,10 +260,10 @@ class Simulation {
       isOlder && this.#singleHistory.tolerance !== 'over' ? this.#rolledBack.findForkRisk(seen) : null;
     if (why !== null) this.#endSingleHistoryChecks(why);
     this.#runCheck(() => this.#forkTolerant.observe(seen, nowMs));
-    if (this.#forkTolerant.creation.founded > 1)
+    if (this.#forkTolerant.creation.foundedClusterCount > 1)
       this.#endSingleHistoryChecks('all directories were lost during init, and it was repeated');
     const isJudged = !isOlder && this.#singleHistory.tolerance !== 'over';
-    const observation = isJudged ? this.#singleHistory.archive.fillCompacted(seen) : seen;
+    const observation = isJudged ? this.#singleHistory.archive.observeAndFillCompacted(seen) : seen;
     this.#printer?.observe(observation, nowMs);
     if (this.#singleHistory.tolerance === 'over') this.#versions.trackLevel(observation);
     if (!isJudged) return;
@@ -281,13 +282,13 @@ class Simulation {
     }
   }
 
-  #onReady(node: SimulatedNode): void {
+  #onNodeReady(node: SimulatedNode): void {
     if (this.#singleHistory.tolerance === 'over' || this.#rolledBack.has(node)) return;
     this.#runCheck(() => checkReadyNodeIsVoter(node, this.#singleHistory.archive, this.kernel.now()));
   }
 
   #onDataLost(node: SimulatedNode): void {
-    this.#count('directories emptied or damaged');
+    this.#countLifecycleEvent('directories emptied or damaged');
     this.#damaged.add(node);
     this.#forkTolerant.committedEntries.onDataLost(node.id);
   }
@@ -296,26 +297,26 @@ class Simulation {
   #endSingleHistoryChecks(why: string): void {
     if (this.#singleHistory.tolerance === 'over') return;
     this.note(() => `two histories are possible from now on: ${why}`);
-    this.#count('runs beyond what Raft tolerates');
+    this.#countLifecycleEvent('runs beyond what Raft tolerates');
     const state = { nodes: [], watchers: this.#clients.watchers, hasRecovered: false };
-    this.#runCheck(() => this.#singleHistory.end(state, this.kernel.now()));
+    this.#runCheck(() => this.#singleHistory.finishAndRunFinalChecks(state, this.kernel.now()));
   }
 
-  #count(situation: LifecycleEvent, times = 1): void {
+  #countLifecycleEvent(situation: LifecycleEvent, times = 1): void {
     if (times > 0) this.#situations[situation] = (this.#situations[situation] ?? 0) + times;
   }
 
   /** Handles the exit of a process: restarts it if a fault explains the exit, and otherwise fails the run. */
   ended(node: SimulatedNode, error: QuorateError | null): void {
     if (error === null) {
-      if (this.#isHealed) this.#startSoon(node);
+      if (this.#isHealed) this.#scheduleRestart(node);
       return;
     }
-    if (this.#versions.upgradeIfTooOld(node, error.code)) return this.#startSoon(node);
-    if (error.code === 'IO_FAILED' && node.hasHadDiskFault) return this.#startSoon(node);
+    if (this.#versions.upgradeIfTooOld(node, error.code)) return this.#scheduleRestart(node);
+    if (error.code === 'IO_FAILED' && node.hasHadDiskFault) return this.#scheduleRestart(node);
     if (this.#damaged.isExpectedExit(node, error.code)) {
       node.emptyDirectory();
-      return this.#startSoon(node);
+      return this.#scheduleRestart(node);
     }
     const detail = `${node.id} ended with ${error.code}: ${error.message}`;
     this.kernel.fail(
@@ -323,21 +324,21 @@ class Simulation {
     );
   }
 
-  #startSoon(node: SimulatedNode): void {
+  #scheduleRestart(node: SimulatedNode): void {
     this.kernel.schedule(RESTART_MS, () => node.start());
   }
 
-  #heal(): void {
+  #healAllFaults(): void {
     this.note(() => 'all faults have ended');
     this.#isHealed = true;
     this.#versions.upgradeOutdatedNodes();
-    const settlesMs = this.#injector.healAll() + maxMemberChangeMs(this.#plan, this.#damaged.hasAny);
+    const settlesMs = this.#injector.healAll() + maxMemberChangeMs(this.#plan, this.#damaged.isAnyRecovering);
     const phase = this.#faultPhases;
     this.#settledAtMs = this.kernel.now() + settlesMs;
     const { leaderWithinMs } = livenessOptions(this.#plan.timing.maxElectionTimeoutMs);
     this.#singleHistory.markFaultFreeFrom(this.#settledAtMs + leaderWithinMs);
     this.kernel.schedule(settlesMs, () => {
-      if (this.#faultPhases !== phase || !this.#mustServe()) return;
+      if (this.#faultPhases !== phase || !this.#recheckIntactMajority()) return;
       checkMemberChangesDone(this.#singleHistory.archive.membership, this.kernel.now());
       this.#singleHistory.liveness.onHealed(
         this.#members.map(({ member }) => member),
@@ -354,19 +355,19 @@ class Simulation {
   }
 
   /** Returns whether the cluster has one history and an intact majority, and notes when it has lost that majority. */
-  #mustServe(): boolean {
+  #recheckIntactMajority(): boolean {
     if (this.#singleHistory.tolerance !== 'intact majority') return false;
-    if (this.#forkTolerant.creation.founded === 0 || this.#damaged.hasIntactMajority) return true;
+    if (this.#forkTolerant.creation.foundedClusterCount === 0 || this.#damaged.hasIntactMajority) return true;
     this.note(() => 'a majority of the voters has lost its data: the cluster need not serve any more');
-    this.#count('clusters that lost their majority');
-    this.#singleHistory.lostMajority(this.kernel.now());
+    this.#countLifecycleEvent('clusters that lost their majority');
+    this.#singleHistory.onMajorityLost(this.kernel.now());
     return false;
   }
 
   #checkPeriodically(): void {
     this.kernel.schedule(CHECK_EVERY_MS, () => {
       const nowMs = this.kernel.now();
-      if (this.#mustServe()) {
+      if (this.#recheckIntactMajority()) {
         this.#singleHistory.liveness.check(nowMs);
         this.#availability.check();
       } else if (this.#isHealed) {
@@ -379,7 +380,7 @@ class Simulation {
   /** Stops the clients, and waits until all their requests have ended. */
   async #stopClients(): Promise<void> {
     await this.kernel.run(Math.max(this.kernel.now(), this.#settledAtMs));
-    for (const worker of this.#workers()) worker.stop();
+    for (const worker of this.#allClients()) worker.stop();
     this.#singleHistory.liveness.loadStopped(this.kernel.now());
     await this.kernel.run(this.kernel.now() + MAX_RESPONSE_MS + RESOLVE_MS + 1_000);
     const open = countInFlight(this.#clients);
@@ -389,10 +390,10 @@ class Simulation {
 
   /** Checks the final state of a cluster that must have recovered by itself. Returns false for any other cluster. */
   async #checkRecovery(): Promise<boolean> {
-    if (!this.#mustServe()) return false;
+    if (!this.#recheckIntactMajority()) return false;
     this.#availability.beginFinalCheck(this.#members);
     await this.kernel.run(this.kernel.now() + 4 * this.#plan.timing.maxElectionTimeoutMs);
-    if (!this.#mustServe()) return false;
+    if (!this.#recheckIntactMajority()) return false;
     this.#rolledBack.checkAllDetected(this.#members, this.kernel.now());
     this.#damaged.checkRecovered(this.#members, this.kernel.now());
     this.#availability.checkAllServed();
@@ -403,30 +404,30 @@ class Simulation {
   }
 
   /** Does what the alarm says: empties a node that a fork has stopped. */
-  #replace(node: SimulatedNode): void {
-    this.#count('nodes stopped by a fork');
+  #wipeForkedNode(node: SimulatedNode): void {
+    this.#countLifecycleEvent('nodes stopped by a fork');
     node.crash('kill');
     this.#onDataLost(node);
     node.emptyDirectory();
     node.start();
   }
 
-  #record(operation: ClientOperation): void {
+  #recordClientOperation(operation: ClientOperation): void {
     this.#singleHistory.record(operation);
     this.#runCheck(() => this.#forkTolerant.views.onResponse(operation, this.kernel.now()));
     if (operation.type === 'write' && operation.outcome.type === 'ok')
       this.#singleHistory.liveness.onWriteAcknowledged();
   }
 
-  #result(leases: LeaseExpiryStats): RunResult {
+  #buildResult(leases: LeaseExpiryStats): RunResult {
     const { size } = this.#plan;
-    this.#count('clusters founded by one node', Number(size === 1));
-    this.#count('clusters that grew', Number(this.#singleHistory.archive.voters.length > size));
-    this.#count(
+    this.#countLifecycleEvent('clusters founded by one node', Number(size === 1));
+    this.#countLifecycleEvent('clusters that grew', Number(this.#singleHistory.archive.voters.length > size));
+    this.#countLifecycleEvent(
       'restored clusters that served',
       this.#restores.clients.filter(({ isServed }) => isServed).length,
     );
-    this.#count('second histories', this.#forkTolerant.committedEntries.forks);
+    this.#countLifecycleEvent('second histories', this.#forkTolerant.committedEntries.forkCount);
     return {
       seed: this.#plan.seed,
       hash: this.#trace.hex(),

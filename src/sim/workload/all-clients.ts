@@ -8,7 +8,7 @@ import type { RandomSource, RandomStream } from '../kernel/random.ts';
 import type { LockChecker } from '../invariants/service/locks.ts';
 import type { SimulatedNode } from '../node/simulated-node.ts';
 import { AdapterClient } from './adapters/adapter-client.ts';
-import { overEtcd } from './adapters/etcd.ts';
+import { createEtcdTranslator } from './adapters/etcd.ts';
 import { overHttp } from './adapters/http.ts';
 import { drawPrincipal } from './recording/principals.ts';
 import { FloodClients } from './flood-clients.ts';
@@ -44,7 +44,7 @@ const HOLDERS = 2;
 const LOCK_HOLDERS = 3;
 /** The number of client machines that run an `AdapterClient` for each of `PROTOCOLS`. */
 const ADAPTER_HOSTS = 2;
-const PROTOCOLS = { http: overHttp, grpc: overEtcd('grpc'), json: overEtcd('json') };
+const PROTOCOLS = { http: overHttp, grpc: createEtcdTranslator('grpc'), json: createEtcdTranslator('json') };
 
 export interface AllClients {
   readonly clients: readonly RandomClient[];

@@ -6,14 +6,20 @@
  * recovered.
  */
 import type { EngineDriver } from '../../client/requests/driver.ts';
-import type { KeyRange, Operation, PutOperation, Query, TxnStep } from '../../kv/contract/operation.ts';
+import type {
+  KeyRange,
+  Operation,
+  PutOperation,
+  Query,
+  TxnStep,
+} from '../../kv/contract/operation-and-query-types.ts';
 import type { RequestedReadLevel } from '../../wire/messages/client-protocol.ts';
 import type { RandomStream } from '../kernel/random.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
-import { bytes, get } from './requests/keys.ts';
-import { withRandomLevel } from './requests/levels.ts';
+import { bytes, getQuery } from './requests/keys.ts';
+import { withRandomLevel } from './requests/read-levels.ts';
 import type { WorkloadRequest } from './requests/operations.ts';
-import { leaseGrant, leaseOf, ClientRuntime } from './recording/client-runtime.ts';
+import { leaseGrantRequest, grantedLeaseId, ClientRuntime } from './recording/client-runtime.ts';
 import { CallRecorder } from './recording/call-recorder.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
 import type { ClientTiming } from './recording/random-client.ts';
@@ -79,36 +85,41 @@ export class BulkClient {
   }
 
   async #run(): Promise<void> {
-    while (this.#loop.isOn) {
-      const request = withRandomLevel(await this.#next(), this.#world.levels, this.#draws);
+    while (this.#loop.shouldRun) {
+      const request = withRandomLevel(await this.#drawRequest(), this.#world.levels, this.#draws);
       await this.#recorder.send(request, this.#draws.pick(this.#world.timeoutsMs));
       await this.#runtime.pause(this.#draws.below(MAX_PAUSE_MS));
     }
   }
 
   async #checkServed(recorder: CallRecorder): Promise<void> {
-    const request = { type: 'read', query: get('b'), level: 'linearizable', minRevision: 0 } as const;
+    const request = { type: 'read', query: getQuery('b'), level: 'linearizable', minRevision: 0 } as const;
     if ((await recorder.send(request, SERVED_WITHIN_MS)) !== null) return;
     const detail = `${this.#name} received no response for ${SERVED_WITHIN_MS} ms`;
     throw new InvariantViolation(SERVED, null, this.#runtime.now(), detail);
   }
 
-  async #next(): Promise<WorkloadRequest> {
+  async #drawRequest(): Promise<WorkloadRequest> {
     const kind = this.#draws.below(100);
     if (kind < 35)
-      return write(txnOfPuts(this.#puts(0, this.#draws.chance(40) ? await this.#grant() : NO_LEASE)));
-    if (kind < 55) return write(remove(this.#range(), this.#draws.chance(30)));
-    if (kind < 70) return write(this.#replace());
+      return toWriteRequest(
+        txnOfPuts(this.#drawPuts(0, this.#draws.chance(40) ? await this.#grantLease() : NO_LEASE)),
+      );
+    if (kind < 55) return toWriteRequest(deleteStep(this.#drawRange(), this.#draws.chance(30)));
+    if (kind < 70) return toWriteRequest(this.#drawDeleteAndPutTxn());
     const level = this.#draws.chance(70) ? 'linearizable' : 'local';
-    return { type: 'read', query: this.#query(), level, minRevision: 0 };
+    return { type: 'read', query: this.#drawScan(), level, minRevision: 0 };
   }
 
   /** Requests a lease that is never renewed, so that its keys expire soon. Returns NO_LEASE if the request fails. */
-  async #grant(): Promise<bigint> {
-    return leaseOf(await this.#runtime.sendUnrecorded(leaseGrant(this.#draws.pick(TTLS_MS)))) ?? NO_LEASE;
+  async #grantLease(): Promise<bigint> {
+    return (
+      grantedLeaseId(await this.#runtime.sendUnrecorded(leaseGrantRequest(this.#draws.pick(TTLS_MS)))) ??
+      NO_LEASE
+    );
   }
 
-  #puts(from: number, lease: bigint): readonly PutOperation[] {
+  #drawPuts(from: number, lease: bigint): readonly PutOperation[] {
     const count = this.#draws.between(1, Math.min(MAX_PUTS, KEYS - from));
     const first = from + this.#draws.below(KEYS - from - count + 1);
     return Array.from({ length: count }, (_, position) => {
@@ -123,26 +134,26 @@ export class BulkClient {
    * Draws a transaction that deletes the first half of this client's keys and writes some of the second half. The last
    * step is an increment. If the incremented key is not numeric, that step fails and rolls the transaction back.
    */
-  #replace(): Operation {
+  #drawDeleteAndPutTxn(): Operation {
     const range = { start: keyAt(0), end: keyAt(KEYS / 2) };
-    const target = this.#range();
+    const target = this.#drawRange();
     const operand = { type: 'version', number: this.#draws.between(1, 3) } as const;
     const risky: TxnStep = { type: 'increment', key: bytes(this.#draws.pick(['b', 'r0'])), by: 1n };
     return {
       type: 'txn',
       when: this.#draws.chance(50) ? [{ target, operator: this.#draws.pick(['<', '>']), operand }] : [],
-      do: [remove(range, false), ...this.#puts(KEYS / 2, NO_LEASE), risky],
-      otherwise: [remove(target, true), risky],
+      do: [deleteStep(range, false), ...this.#drawPuts(KEYS / 2, NO_LEASE), risky],
+      otherwise: [deleteStep(target, true), risky],
     };
   }
 
-  #query(): Query {
+  #drawScan(): Query {
     const some = { limit: 0, reverse: this.#draws.chance(30), keysOnly: this.#draws.chance(20) };
-    return { type: 'scan', range: this.#range(), countOnly: this.#draws.chance(20), ...some };
+    return { type: 'scan', range: this.#drawRange(), countOnly: this.#draws.chance(20), ...some };
   }
 
   /** Draws a range of this client's keys: all of them, or those from a random key on. */
-  #range(): KeyRange {
+  #drawRange(): KeyRange {
     const from = this.#draws.chance(50) ? 0 : this.#draws.below(KEYS);
     return { start: keyAt(from), end: this.#draws.chance(50) ? bytes('c') : keyAt(KEYS) };
   }
@@ -152,7 +163,7 @@ function keyAt(position: number): Uint8Array {
   return bytes(`b${String(position).padStart(3, '0')}`);
 }
 
-function write(operation: Operation): WorkloadRequest {
+function toWriteRequest(operation: Operation): WorkloadRequest {
   return { type: 'write', operation };
 }
 
@@ -160,6 +171,6 @@ function txnOfPuts(puts: readonly PutOperation[]): Operation {
   return { type: 'txn', when: [], do: puts, otherwise: [] };
 }
 
-function remove(target: KeyRange, returnPrevious: boolean): Extract<TxnStep, { type: 'delete' }> {
+function deleteStep(target: KeyRange, returnPrevious: boolean): Extract<TxnStep, { type: 'delete' }> {
   return { type: 'delete', target, conditions: [], returnPrevious };
 }

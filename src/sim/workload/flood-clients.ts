@@ -5,7 +5,7 @@
  */
 import type { EngineDriver } from '../../client/requests/driver.ts';
 import type { RandomStream } from '../kernel/random.ts';
-import { bytes, get } from './requests/keys.ts';
+import { bytes, getQuery } from './requests/keys.ts';
 import type { WorkloadRequest } from './requests/operations.ts';
 import { CallRecorder } from './recording/call-recorder.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
@@ -49,7 +49,7 @@ export class FloodClients {
   }
 
   /** Makes every idle client send a request every `everyMs` milliseconds; null stops the flood. */
-  flood(everyMs: number | null): void {
+  setFloodInterval(everyMs: number | null): void {
     if (everyMs === this.#everyMs) return;
     this.#everyMs = everyMs;
     this.#floods += 1;
@@ -57,23 +57,23 @@ export class FloodClients {
   }
 
   start(): void {
-    // Nothing to start: these clients send requests only after `flood` has set an interval.
+    // Nothing to start: these clients send requests only after `setFloodInterval` has set an interval.
   }
 
   stop(): void {
-    this.flood(null);
+    this.setFloodInterval(null);
   }
 
-  #sendPeriodically(flood: number): void {
-    if (this.#everyMs === null || this.#floods !== flood) return;
+  #sendPeriodically(setFloodInterval: number): void {
+    if (this.#everyMs === null || this.#floods !== setFloodInterval) return;
     this.#recording.kernel.expectMicrotasks();
     for (const member of this.#clients) if (member.recorder.open === 0) this.#send(member);
-    this.#recording.kernel.schedule(this.#everyMs, () => this.#sendPeriodically(flood));
+    this.#recording.kernel.schedule(this.#everyMs, () => this.#sendPeriodically(setFloodInterval));
   }
 
   #send({ recorder, key }: FloodClient): void {
     const request: WorkloadRequest = this.#draws.chance(READ_PERCENT)
-      ? { type: 'read', query: get(key), level: 'linearizable', minRevision: 0 }
+      ? { type: 'read', query: getQuery(key), level: 'linearizable', minRevision: 0 }
       : { type: 'write', operation: { type: 'increment', key: bytes(key), by: 1n } };
     recorder
       .send(request, this.#draws.pick(TIMEOUTS_MS))

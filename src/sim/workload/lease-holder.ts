@@ -8,12 +8,12 @@
  * The client records its writes, so that the checkers know which keys must exist.
  */
 import type { EngineDriver } from '../../client/requests/driver.ts';
-import type { Operation, TxnStep } from '../../kv/contract/operation.ts';
-import { isQueryResult } from '../../kv/contract/query-kinds.ts';
+import type { Operation, TxnStep } from '../../kv/contract/operation-and-query-types.ts';
+import { isRecordQueryResult } from '../../kv/contract/query-kinds.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
 import type { RandomStream } from '../kernel/random.ts';
-import { CALL_MS, leaseGrant, leaseOf, ClientRuntime } from './recording/client-runtime.ts';
+import { CALL_MS, leaseGrantRequest, grantedLeaseId, ClientRuntime } from './recording/client-runtime.ts';
 import { CallRecorder } from './recording/call-recorder.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
 import { ClientLoop } from './recording/client-loop.ts';
@@ -93,47 +93,47 @@ export class LeaseHolder {
   }
 
   async #run(): Promise<void> {
-    while (this.#loop.isOn) {
-      const held = await this.#acquire();
+    while (this.#loop.shouldRun) {
+      const held = await this.#grantLeaseAndPutKeys();
       if (held === null) await this.#runtime.pause(200);
       else await this.#holdUntilExpiry(held);
     }
   }
 
-  async #acquire(): Promise<HeldLease | null> {
+  async #grantLeaseAndPutKeys(): Promise<HeldLease | null> {
     const ttlMs = this.#draws.pick(TTLS_MS);
     const renewedAt = this.#runtime.now();
-    const lease = leaseOf(await this.#runtime.sendUnrecorded(leaseGrant(ttlMs)));
+    const lease = grantedLeaseId(await this.#runtime.sendUnrecorded(leaseGrantRequest(ttlMs)));
     if (lease === null) return null;
-    const keys = KEYS.slice(0, this.#draws.between(1, KEYS.length)).map((end) => this.#key(end));
+    const keys = KEYS.slice(0, this.#draws.between(1, KEYS.length)).map((end) => this.#keyWithSuffix(end));
     const held = { id: lease, ttlMs, keys, renewedAt };
-    const puts = keys.map((key) => this.#put(key, lease));
+    const puts = keys.map((key) => this.#buildPut(key, lease));
     const txn = { type: 'txn', when: [], do: puts, otherwise: [] } as const;
     for (const write of this.#draws.chance(30) ? [txn] : puts) {
-      if (!(await this.#writeTo(held, write))) return null;
+      if (!(await this.#writeLeasedKeys(held, write))) return null;
     }
     return held;
   }
 
   async #holdUntilExpiry(held: HeldLease): Promise<void> {
-    for (let left = this.#draws.below(MAX_RENEWALS); left > 0 && this.#loop.isOn; left -= 1) {
-      await this.#runtime.pause(this.#draws.chance(60) ? held.ttlMs / 3 : this.#untilLastMoment(held));
+    for (let left = this.#draws.below(MAX_RENEWALS); left > 0 && this.#loop.shouldRun; left -= 1) {
+      await this.#runtime.pause(this.#draws.chance(60) ? held.ttlMs / 3 : this.#drawDelayNearExpiry(held));
       if (!(await this.#renew(held))) return;
     }
-    if (this.#draws.chance(40) && !(await this.#putAgain(held))) return;
-    if (this.#draws.chance(40) && !(await this.#rollBack(held))) return;
+    if (this.#draws.chance(40) && !(await this.#overwriteLeasedKey(held))) return;
+    if (this.#draws.chance(40) && !(await this.#detachOrDeleteKey(held))) return;
     if (this.#draws.chance(15) && !(await this.#revoke(held))) return;
     if (this.#draws.chance(50)) {
       await this.#runtime.pause(
         held.renewedAt + held.ttlMs - this.#runtime.now() - this.#draws.between(1, CLOSE_MS),
       );
     }
-    while (this.#loop.isOn && (await this.#keysExist(held)) !== false) {
+    while (this.#loop.shouldRun && (await this.#keysExist(held)) !== false) {
       await this.#runtime.pause(this.#draws.below(this.#world.maxPollMs));
     }
   }
 
-  #untilLastMoment({ renewedAt, ttlMs }: HeldLease): number {
+  #drawDelayNearExpiry({ renewedAt, ttlMs }: HeldLease): number {
     return renewedAt + ttlMs - this.#runtime.now() + this.#draws.between(-LAST_MOMENT_MS, LAST_MOMENT_MS);
   }
 
@@ -154,17 +154,22 @@ export class LeaseHolder {
   }
 
   /** Overwrites one of the lease's keys and keeps it attached. Returns false if the put failed or had no response. */
-  async #putAgain(held: HeldLease): Promise<boolean> {
+  async #overwriteLeasedKey(held: HeldLease): Promise<boolean> {
     const key = this.#draws.pick(held.keys);
-    return await this.#writeTo(held, { ...this.#put(key), conditions: [{ type: 'present' }], lease: 'keep' });
+    return await this.#writeLeasedKeys(held, {
+      ...this.#buildPut(key),
+      conditions: [{ type: 'present' }],
+      lease: 'keep',
+    });
   }
 
   /** Detaches one key from the lease, or deletes the key. Returns false if the write failed or had no response. */
-  async #rollBack(held: HeldLease): Promise<boolean> {
+  async #detachOrDeleteKey(held: HeldLease): Promise<boolean> {
     const key = this.#draws.pick(held.keys);
     const target = { start: key, end: null };
     const remove = { type: 'delete', target, conditions: [], returnPrevious: false } as const;
-    if (!(await this.#writeTo(held, this.#draws.chance(70) ? this.#put(key) : remove))) return false;
+    if (!(await this.#writeLeasedKeys(held, this.#draws.chance(70) ? this.#buildPut(key) : remove)))
+      return false;
     held.keys = held.keys.filter((each) => each !== key);
     return true;
   }
@@ -200,12 +205,12 @@ export class LeaseHolder {
 
   /** Reads this client's keys and returns the lease id of each key that exists; null if there was no response. */
   async #readKeyLeases(): Promise<readonly bigint[] | null> {
-    const query = { type: 'get', keys: KEYS.map((end) => this.#key(end)) } as const;
+    const query = { type: 'get', keys: KEYS.map((end) => this.#keyWithSuffix(end)) } as const;
     const request = { type: 'read', query, level: 'linearizable', minRevision: 0 } as const;
     const response = await this.#recorder.send(request, CALL_MS);
     if (
       response?.type !== 'readResponse' ||
-      !isQueryResult(response.result) ||
+      !isRecordQueryResult(response.result) ||
       response.result.type !== 'get'
     )
       return null;
@@ -224,7 +229,7 @@ export class LeaseHolder {
    * Sends a write to the lease's keys. Returns false if the write got no response, or failed because the lease has
    * expired.
    */
-  async #writeTo(held: HeldLease, operation: Operation): Promise<boolean> {
+  async #writeLeasedKeys(held: HeldLease, operation: Operation): Promise<boolean> {
     const response = await this.#recorder.send({ type: 'write', operation }, CALL_MS);
     if (response?.type !== 'writeResponse') {
       this.#generation += 1;
@@ -235,12 +240,12 @@ export class LeaseHolder {
     return false;
   }
 
-  #key(end: string): Uint8Array {
+  #keyWithSuffix(end: string): Uint8Array {
     return Buffer.from(`l/${this.#name}/${this.#generation}${end}`);
   }
 
   /** Returns a put of a new unique value. If `lease` is omitted, the put detaches the key from any lease. */
-  #put(key: Uint8Array, lease?: bigint): Extract<TxnStep, { type: 'put' }> {
+  #buildPut(key: Uint8Array, lease?: bigint): Extract<TxnStep, { type: 'put' }> {
     this.#values += 1;
     const value = Buffer.from(`${this.#name}.${this.#values}`);
     const put = { type: 'put', key, value, conditions: [], returnPrevious: false } as const;

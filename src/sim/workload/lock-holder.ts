@@ -20,15 +20,15 @@ import type {
   OperationResponse,
   Revision,
   ScanQuery,
-} from '../../kv/contract/operation.ts';
-import { isQueryResult } from '../../kv/contract/query-kinds.ts';
+} from '../../kv/contract/operation-and-query-types.ts';
+import { isRecordQueryResult } from '../../kv/contract/query-kinds.ts';
 import { toSequentialKey } from '../../wire/keys/wait-queue-keys.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { RandomStream } from '../kernel/random.ts';
 import type { LockChecker } from '../invariants/service/locks.ts';
 import { COUNT, SET_FENCE, LAST, WAIT_QUEUE, SUM, WAIT_QUEUE_RANGE } from './requests/lock-keys.ts';
-import { bytes, get } from './requests/keys.ts';
-import { CALL_MS, leaseGrant, leaseOf, ClientRuntime } from './recording/client-runtime.ts';
+import { bytes, getQuery } from './requests/keys.ts';
+import { CALL_MS, leaseGrantRequest, grantedLeaseId, ClientRuntime } from './recording/client-runtime.ts';
 import { CallRecorder } from './recording/call-recorder.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
 import { ClientLoop } from './recording/client-loop.ts';
@@ -98,24 +98,24 @@ export class LockHolder {
   }
 
   async #run(): Promise<void> {
-    while (this.#loop.isOn && !(await this.#setFence())) await this.#idle();
-    while (this.#loop.isOn) {
-      const entry = await this.#queue();
-      if (entry !== null && (await this.#waitForLock(entry))) await this.#update(entry);
-      await this.#idle();
+    while (this.#loop.shouldRun && !(await this.#enablePrefixFencing())) await this.#sleepRandomly();
+    while (this.#loop.shouldRun) {
+      const entry = await this.#joinWaitQueue();
+      if (entry !== null && (await this.#waitForLock(entry))) await this.#useAndReleaseLock(entry);
+      await this.#sleepRandomly();
     }
   }
 
-  async #setFence(): Promise<boolean> {
+  async #enablePrefixFencing(): Promise<boolean> {
     const response = await this.#write(SET_FENCE);
     if (response?.type !== 'fenceSet') return false;
-    this.#world.checker.onFenced();
+    this.#world.checker.onFencingEnabled();
     return true;
   }
 
-  async #queue(): Promise<WaitQueueEntry | null> {
+  async #joinWaitQueue(): Promise<WaitQueueEntry | null> {
     const ttlMs = this.#draws.pick(TTLS_MS);
-    const lease = leaseOf(await this.#runtime.sendUnrecorded(leaseGrant(ttlMs)));
+    const lease = grantedLeaseId(await this.#runtime.sendUnrecorded(leaseGrantRequest(ttlMs)));
     if (lease === null) return null;
     const enqueue = { ...put(WAIT_QUEUE, this.#name), sequential: true, lease } as const;
     const txn = { type: 'txn', when: [], do: [enqueue, SCAN_WAIT_QUEUE], otherwise: [] } as const;
@@ -130,7 +130,7 @@ export class LockHolder {
    */
   async #waitForLock(entry: WaitQueueEntry): Promise<boolean> {
     const own = Buffer.from(toSequentialKey(WAIT_QUEUE, entry.token));
-    while (this.#loop.isOn) {
+    while (this.#loop.shouldRun) {
       const { known } = this.#world.checker;
       const waitQueue = await this.#read(SCAN_WAIT_QUEUE);
       const position = waitQueue?.findIndex((record) => record !== null && own.equals(record.key));
@@ -145,10 +145,10 @@ export class LockHolder {
     return false;
   }
 
-  async #update(entry: WaitQueueEntry): Promise<void> {
-    if (this.#draws.chance(20)) await this.#proclaim(entry);
-    for (let left = this.#draws.between(1, MAX_UPDATES); left > 0 && this.#loop.isOn; left -= 1) {
-      if (!(await this.#addOne(entry))) return;
+  async #useAndReleaseLock(entry: WaitQueueEntry): Promise<void> {
+    if (this.#draws.chance(20)) await this.#rewriteWaitQueueKey(entry);
+    for (let left = this.#draws.between(1, MAX_UPDATES); left > 0 && this.#loop.shouldRun; left -= 1) {
+      if (!(await this.#incrementUnderLock(entry))) return;
       await this.#renew(entry);
     }
     const done = this.#draws.below(3);
@@ -163,7 +163,7 @@ export class LockHolder {
   }
 
   /** Overwrites the value of the client's key in the wait queue, to test that the fencing token stays the same. */
-  async #proclaim({ token }: WaitQueueEntry): Promise<void> {
+  async #rewriteWaitQueueKey({ token }: WaitQueueEntry): Promise<void> {
     const key = toSequentialKey(WAIT_QUEUE, token);
     await this.#write({
       ...put(key, `${this.#name} at work`),
@@ -176,10 +176,10 @@ export class LockHolder {
    * Reads the counter, and writes the incremented value with the fencing token. Returns false if the client must stop
    * using the lock: the lock was lost, or the write got no response and may still take effect later.
    */
-  async #addOne({ token, ttlMs }: WaitQueueEntry): Promise<boolean> {
+  async #incrementUnderLock({ token, ttlMs }: WaitQueueEntry): Promise<boolean> {
     const { checker } = this.#world;
     const before = checker.known;
-    const records = await this.#read(get('g/count'));
+    const records = await this.#read(getQuery('g/count'));
     if (records === null) return true;
     const count = parseCount(records);
     checker.checkCounter(count, before);
@@ -187,7 +187,7 @@ export class LockHolder {
     await this.#runtime.pause(
       isAsleep ? ttlMs + this.#draws.below(2 * ttlMs) : this.#draws.below(MAX_THINK_MS),
     );
-    if (!this.#loop.isOn) return false;
+    if (!this.#loop.shouldRun) return false;
     const { known } = checker;
     checker.onUpdateSent();
     const response = await this.#write(this.#buildUpdate(count, token));
@@ -236,7 +236,7 @@ export class LockHolder {
   async #read(query: GetQuery | ScanQuery): Promise<readonly (KvRecord | null)[] | null> {
     const request = { type: 'read', query, level: 'linearizable', minRevision: 0 } as const;
     const response = await this.#recorder.send(request, CALL_MS);
-    if (response?.type !== 'readResponse' || !isQueryResult(response.result)) return null;
+    if (response?.type !== 'readResponse' || !isRecordQueryResult(response.result)) return null;
     const { result } = response;
     return result.type === 'get' || result.type === 'scan' ? result.records : null;
   }
@@ -247,7 +247,7 @@ export class LockHolder {
     return response?.type === 'writeResponse' ? response.response : null;
   }
 
-  #idle(): Promise<void> {
+  #sleepRandomly(): Promise<void> {
     return this.#runtime.pause(this.#draws.below(MAX_IDLE_MS));
   }
 }

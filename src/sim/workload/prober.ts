@@ -1,8 +1,8 @@
 /** A client that connects to only one node and checks that the node serves a write and then a linearizable read. */
 import type { EngineDriver } from '../../client/requests/driver.ts';
-import type { Operation } from '../../kv/contract/operation.ts';
+import type { Operation } from '../../kv/contract/operation-and-query-types.ts';
 import type { RandomSource, RandomStream } from '../kernel/random.ts';
-import { bytes, get } from './requests/keys.ts';
+import { bytes, getQuery } from './requests/keys.ts';
 import { CallRecorder } from './recording/call-recorder.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
 import { ClientMachine, simulatedDriver } from './recording/simulated-client.ts';
@@ -86,7 +86,7 @@ export class Prober {
     };
     const written = await recorder.send({ type: 'write', operation }, timeoutMs);
     if (written === null || kernel.now() >= endMs) return;
-    const read = { type: 'read', query: get(key), level: 'linearizable', minRevision: 0 } as const;
+    const read = { type: 'read', query: getQuery(key), level: 'linearizable', minRevision: 0 } as const;
     if ((await recorder.send(read, endMs - kernel.now())) !== null) served();
   }
 }

@@ -40,12 +40,12 @@ export class SessionAbandoner {
       this.#recording.kernel.expectMicrotasks();
       this.#waiting = false;
       if (!this.#working) return;
-      this.#open().catch((error: unknown) => this.#recording.fail(error));
+      this.#openSession().catch((error: unknown) => this.#recording.fail(error));
       this.#scheduleNext();
     });
   }
 
-  async #open(): Promise<void> {
+  async #openSession(): Promise<void> {
     const operation = encodeOperation({ type: 'sessionOpen', ttlMs: this.#draws.pick(TTLS_MS) });
     try {
       await this.#driver.call({ kind: 'repeat', operation }, { timeoutMs: CALL_MS, signal: undefined });

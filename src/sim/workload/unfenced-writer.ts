@@ -5,12 +5,12 @@
  * prefix; the linearizability checkers verify the results of those writes.
  */
 import type { EngineDriver } from '../../client/requests/driver.ts';
-import type { Fence, Operation, WriteOperation } from '../../kv/contract/operation.ts';
+import type { Fence, Operation, WriteOperation } from '../../kv/contract/operation-and-query-types.ts';
 import { waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import type { RandomStream } from '../kernel/random.ts';
 import type { LockChecker } from '../invariants/service/locks.ts';
 import { COUNT, FENCED_RANGE, WAIT_QUEUE, SUM } from './requests/lock-keys.ts';
-import { bytes, get, singleKey } from './requests/keys.ts';
+import { bytes, getQuery, singleKey } from './requests/keys.ts';
 import { CALL_MS, ClientRuntime } from './recording/client-runtime.ts';
 import { CallRecorder } from './recording/call-recorder.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
@@ -67,10 +67,10 @@ export class UnfencedWriter {
   }
 
   async #run(): Promise<void> {
-    while (this.#loop.isOn) {
+    while (this.#loop.shouldRun) {
       await this.#runtime.pause(this.#draws.below(MAX_IDLE_MS));
-      if (!this.#loop.isOn) return;
-      if (this.#draws.chance(30)) await this.#write(this.#onOwnPrefix());
+      if (!this.#loop.shouldRun) return;
+      if (this.#draws.chance(30)) await this.#write(this.#drawOwnPrefixOperation());
       else if (this.#checker.known.isFenced) await this.#tryUnfencedWrite();
     }
   }
@@ -116,10 +116,10 @@ export class UnfencedWriter {
   #wrapInTxn(write: WriteOperation): Operation {
     const inner = { type: 'txn', when: [], do: [write], otherwise: [] } as const;
     const step = this.#draws.chance(50) ? write : inner;
-    return { type: 'txn', when: [], do: [get('g/count'), step], otherwise: [] };
+    return { type: 'txn', when: [], do: [getQuery('g/count'), step], otherwise: [] };
   }
 
-  #onOwnPrefix(): Operation {
+  #drawOwnPrefixOperation(): Operation {
     const kind = this.#draws.below(4);
     const fence = this.#draws.pick(OWN_FENCES);
     if (kind === 0) return { type: 'fenceSet', ...fence };

@@ -4,7 +4,7 @@
  * and delay the flow-control messages ("credit") that let a node send more. After each reconnect it resumes after the
  * last revision that it received completely.
  */
-import type { KeyRange, Revision } from '../../kv/contract/operation.ts';
+import type { KeyRange, Revision } from '../../kv/contract/operation-and-query-types.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';
 import type { ClientMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
@@ -89,7 +89,7 @@ export class WatchClient implements WatchHistory {
 
   start(): void {
     this.#working = true;
-    this.#attach();
+    this.#connectToRandomNode();
     this.#schedulePing();
   }
 
@@ -98,20 +98,20 @@ export class WatchClient implements WatchHistory {
     this.#working = false;
   }
 
-  #later(delayMs: number, task: () => void): void {
+  #runAfterDelay(delayMs: number, task: () => void): void {
     this.#world.kernel.schedule(delayMs, () => this.#machine.run(task));
   }
 
   #schedulePing(): void {
-    this.#later(PING_MS, () => {
+    this.#runAfterDelay(PING_MS, () => {
       const isSilent = this.#world.kernel.now() - this.#lastReceivedAt > MAX_SILENCE_MS;
-      if (isSilent || (this.#working && this.#draws.chance(MOVE_PERCENT))) this.#attach();
+      if (isSilent || (this.#working && this.#draws.chance(MOVE_PERCENT))) this.#connectToRandomNode();
       else this.#send({ type: 'ping', nonce: 0 });
       this.#schedulePing();
     });
   }
 
-  #attach(): void {
+  #connectToRandomNode(): void {
     this.#socket?.close();
     this.#parts = [];
     this.#lastReceivedAt = this.#world.kernel.now();
@@ -119,7 +119,7 @@ export class WatchClient implements WatchHistory {
     this.#socket = socket;
     socket.on('open', () => this.#sendHello(socket));
     socket.on('message', (data) => {
-      if (socket === this.#socket && data instanceof Uint8Array) this.#received(data);
+      if (socket === this.#socket && data instanceof Uint8Array) this.#onFrame(data);
     });
     socket.on('error', () => {});
     socket.on('close', () => this.#onClose(socket));
@@ -128,8 +128,8 @@ export class WatchClient implements WatchHistory {
   #onClose(socket: SimulatedSocket): void {
     if (socket !== this.#socket) return;
     this.#socket = null;
-    this.#later(RETRY_MS, () => {
-      if (this.#socket === null) this.#attach();
+    this.#runAfterDelay(RETRY_MS, () => {
+      if (this.#socket === null) this.#connectToRandomNode();
     });
   }
 
@@ -146,13 +146,13 @@ export class WatchClient implements WatchHistory {
     if (this.#socket?.isOpen === true) this.#socket.send(encodeClientMessages([message]));
   }
 
-  #received(frame: Uint8Array): void {
+  #onFrame(frame: Uint8Array): void {
     this.#lastReceivedAt = this.#world.kernel.now();
     const decoded = decodeServerFrame(frame, LIMITS);
     if (!decoded.ok) return this.#fail(`received a message that it cannot decode: ${decoded.reason}`);
     for (const message of decoded.value) {
       if (message.type === 'events') this.#onEvents(message);
-      else if (message.type === 'progress') this.#progressed(message.revision);
+      else if (message.type === 'progress') this.#onProgress(message.revision);
       else if (message.type === 'failed' || message.type === 'goodbye') return this.#onWatchEnded(message);
     }
   }
@@ -168,7 +168,7 @@ export class WatchClient implements WatchHistory {
     this.#next = revision + 1;
   }
 
-  #progressed(revision: Revision): void {
+  #onProgress(revision: Revision): void {
     if (this.#parts.length > 0)
       this.#fail(`was notified of progress up to ${revision} in the middle of a revision`);
     this.notifications.push({ type: 'through', revision });
@@ -179,7 +179,7 @@ export class WatchClient implements WatchHistory {
     const socket = this.#socket;
     const delayMs =
       this.#working && this.#draws.chance(LATE_PERCENT) ? this.#draws.below(MAX_CREDIT_DELAY_MS) : 0;
-    this.#later(delayMs, () => {
+    this.#runAfterDelay(delayMs, () => {
       if (socket === this.#socket) this.#send({ type: 'credit', id: WATCH, bytes });
     });
   }
@@ -196,8 +196,8 @@ export class WatchClient implements WatchHistory {
     }
     this.#socket?.close();
     this.#socket = null;
-    this.#later(RETRY_MS, () => {
-      if (this.#socket === null) this.#attach();
+    this.#runAfterDelay(RETRY_MS, () => {
+      if (this.#socket === null) this.#connectToRandomNode();
     });
   }
 

@@ -10,7 +10,7 @@ import {
 
 /**
  * The advice shown to the operator when data is lost or damaged. It assumes a single-node cluster, because a node with
- * peers fetches its data again automatically (replacement.ts).
+ * peers fetches its data again automatically (data-loss.ts).
  */
 const DATA_LOSS_HINT =
   'No other node has this data, so keep this directory. Put back a copy of it, or restore a snapshot (quorate snapshot restore).';

@@ -32,16 +32,16 @@ export interface ChainPoint {
  * directory, so that a log copied from another directory fails verification.
  */
 export function chainStart(incarnation: string): ChainPoint {
-  return { index: 0, term: 0, hash: digest(Buffer.from(incarnation, 'utf8')) };
+  return { index: 0, term: 0, hash: truncatedSha256(Buffer.from(incarnation, 'utf8')) };
 }
 
 /** Returns the start of the hash chain for a log that was reset to begin after the given snapshot. */
 export function chainStartAfterSnapshot({ id, last }: SnapshotManifest, incarnation: string): ChainPoint {
-  return { ...last, hash: digest(Buffer.from(`${incarnation} ${id}`, 'utf8')) };
+  return { ...last, hash: truncatedSha256(Buffer.from(`${incarnation} ${id}`, 'utf8')) };
 }
 
-export function chainHash(blockHeader: Uint8Array): Uint8Array {
-  return digest(blockHeader);
+export function hashBlockHeader(blockHeader: Uint8Array): Uint8Array {
+  return truncatedSha256(blockHeader);
 }
 
 export function isSameChainPoint(a: ChainPoint, b: ChainPoint): boolean {
@@ -74,6 +74,6 @@ export function readChainPoint(source: Uint8Array, at: number): ChainPoint | nul
   return { index, term, hash: source.slice(at + 16, at + CHAIN_POINT_BYTES) };
 }
 
-function digest(bytes: Uint8Array): Uint8Array {
+function truncatedSha256(bytes: Uint8Array): Uint8Array {
   return hash('sha256', bytes, 'buffer').subarray(0, HASH_BYTES);
 }

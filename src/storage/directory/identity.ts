@@ -5,7 +5,7 @@
  */
 import type { MemberRecord, MembershipAt } from '../../raft/contract/membership.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
-import type { Genesis, GenesisVoter } from '../../wire/messages/peer-protocol.ts';
+import type { Genesis, FoundingVoter } from '../../wire/messages/peer-protocol.ts';
 import { corruptError, unsupportedFormatError } from '../contract/errors.ts';
 import {
   isHexId,
@@ -149,6 +149,6 @@ export function normalizeGenesis({ clusterId, clusterName, voters }: Genesis): G
   return { clusterId, clusterName, voters: voters.map(({ id, incarnation }) => ({ id, incarnation })) };
 }
 
-function isVoter(value: unknown): value is GenesisVoter {
+function isVoter(value: unknown): value is FoundingVoter {
   return isObject(value) && typeof value['id'] === 'string' && isHexId(value['incarnation']);
 }

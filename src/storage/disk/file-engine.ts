@@ -4,7 +4,7 @@ import { type FileHandle, mkdir, open as openHandle, readFile, rename, rm } from
 import path from 'node:path';
 import { callbackify, promisify } from 'node:util';
 import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
-import { temporaryName } from '../directory/folder.ts';
+import { temporaryName } from '../directory/folder-inspection.ts';
 import type { FileEngine } from '../contract/interfaces.ts';
 
 const PRIVATE_FILE_MODE = 0o600;
@@ -47,7 +47,7 @@ export class NodeFileEngine implements FileEngine {
   }
 
   async replace(name: string, content: Uint8Array): Promise<void> {
-    await this.#makeFolderOf(name);
+    await this.#ensureParentFolder(name);
     const temporary = this.#pathOf(temporaryName(name));
     const file = await openFile(temporary, 'w', PRIVATE_FILE_MODE);
     try {
@@ -56,7 +56,7 @@ export class NodeFileEngine implements FileEngine {
     } finally {
       await file.close();
     }
-    this.#release(name);
+    this.#closeCachedFile(name);
     await rename(temporary, this.#pathOf(name));
     await syncFolder(path.dirname(this.#pathOf(name)));
   }
@@ -78,14 +78,14 @@ export class NodeFileEngine implements FileEngine {
   }
 
   async remove(name: string): Promise<void> {
-    this.#release(name);
+    this.#closeCachedFile(name);
     await rm(this.#pathOf(name), { force: true });
     await nullIfMissing(syncFolder(path.dirname(this.#pathOf(name))));
   }
 
   /** Closes all files and forgets which folders exist. The engine can still be used afterwards. */
   close(): void {
-    for (const name of this.#open.keys()) this.#release(name);
+    for (const name of this.#open.keys()) this.#closeCachedFile(name);
     this.#createdFolders.clear();
   }
 
@@ -93,7 +93,7 @@ export class NodeFileEngine implements FileEngine {
     return path.join(this.#folder, name);
   }
 
-  async #makeFolderOf(name: string): Promise<void> {
+  async #ensureParentFolder(name: string): Promise<void> {
     const folder = path.dirname(name);
     if (folder === '.' || this.#createdFolders.has(folder)) return;
     await mkdir(this.#pathOf(folder), PRIVATE_FOLDER_MODE).catch((error: unknown) => {
@@ -115,13 +115,13 @@ export class NodeFileEngine implements FileEngine {
         return;
       }
       const file: OpenFile = { descriptor, writes: 0, isClosing: false };
-      this.#release(name);
+      this.#closeCachedFile(name);
       this.#open.set(name, file);
       done(null, file);
     });
   }
 
-  #release(name: string): void {
+  #closeCachedFile(name: string): void {
     const file = this.#open.get(name);
     if (file === undefined) return;
     this.#open.delete(name);

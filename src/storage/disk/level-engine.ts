@@ -79,10 +79,10 @@ export class LevelEngine implements KeyValueEngine {
     reverse: boolean,
   ): Promise<readonly EngineRecord[]> {
     const options = { gte, lte, limit, reverse, highWaterMarkBytes: SCAN_BYTES };
-    return (await this.#read(() => this.#database.iterator(options).all())).map(toEngineRecord);
+    return (await this.#readWithRetry(() => this.#database.iterator(options).all())).map(toEngineRecord);
   }
 
-  async #read<T>(attempt: () => Promise<T>): Promise<T> {
+  async #readWithRetry<T>(attempt: () => Promise<T>): Promise<T> {
     try {
       return await retryIfOutOfDescriptors(attempt, isLevelOutOfDescriptors);
     } catch (error) {
@@ -91,10 +91,10 @@ export class LevelEngine implements KeyValueEngine {
   }
 
   async page(gte: Uint8Array, lte: Uint8Array, maxBytes: number): Promise<readonly EngineRecord[]> {
-    return await this.#read(() => this.#page(gte, lte, maxBytes));
+    return await this.#readWithRetry(() => this.#readPage(gte, lte, maxBytes));
   }
 
-  async #page(gte: Uint8Array, lte: Uint8Array, maxBytes: number): Promise<readonly EngineRecord[]> {
+  async #readPage(gte: Uint8Array, lte: Uint8Array, maxBytes: number): Promise<readonly EngineRecord[]> {
     const iterator = this.#database.iterator({ gte, lte, highWaterMarkBytes: maxBytes });
     try {
       const records = await iterator.nextv(PAGE_RECORDS);
@@ -116,7 +116,7 @@ export class LevelEngine implements KeyValueEngine {
 
   /** Returns only keys, which is much faster than `range`: 0.7 ms instead of 7 ms for 64 blocks of 30 kB (Node 20). */
   async keys(gte: Uint8Array, lte: Uint8Array, limit: number): Promise<readonly Uint8Array[]> {
-    return await this.#read(() => this.#database.keys({ gte, lte, limit }).all());
+    return await this.#readWithRetry(() => this.#database.keys({ gte, lte, limit }).all());
   }
 
   /**

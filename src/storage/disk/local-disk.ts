@@ -5,7 +5,12 @@ import path from 'node:path';
 import { takeLock } from './lock.ts';
 import { NodeFileEngine, syncFolder } from './file-engine.ts';
 import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
-import { errorCodeOf, folderError, LOG_FOLDER, LOST_FOLDER } from '../directory/folder.ts';
+import {
+  errorCodeOf,
+  toUnusableFolderError,
+  LOG_FOLDER,
+  LOST_FOLDER,
+} from '../directory/folder-inspection.ts';
 import { IDENTITY_FILE } from '../directory/identity.ts';
 import type {
   Disk,
@@ -16,7 +21,7 @@ import type {
 } from '../contract/interfaces.ts';
 import { openLevelEngine } from './level-engine.ts';
 import { type FileDamage, findDatabaseDamage } from '../level-files/read-database.ts';
-import { logFiles, reportDamage } from './log-files.ts';
+import { logDatabaseFiles, throwOrWarnOnDamage } from './log-files.ts';
 import { corruptError } from '../contract/errors.ts';
 import { SNAPSHOT_FOLDER } from '../snapshots/manifest.ts';
 
@@ -53,7 +58,7 @@ class LocalDirectory implements DirectoryHandle {
     const names = await listDataDirectory(this.path);
     if (names === null) return null;
     await access(this.path, constants.R_OK | constants.W_OK | constants.X_OK).catch((error: unknown) => {
-      throw folderError(this.path, error);
+      throw toUnusableFolderError(this.path, error);
     });
     return names;
   }
@@ -69,7 +74,7 @@ class LocalDirectory implements DirectoryHandle {
   }
 
   async create(): Promise<void> {
-    await makeFolder(this.path);
+    await ensureFolderDurably(this.path);
   }
 
   async restrictPermissions(): Promise<readonly string[]> {
@@ -93,7 +98,7 @@ class LocalDirectory implements DirectoryHandle {
     if (!options.createIfMissing && (await this.files.read(`${LOG_FOLDER}/CURRENT`)) === null) {
       throw corruptError(`the log of ${this.path} is missing or has lost its file CURRENT`);
     }
-    if (options.createIfMissing) await makeFolder(this.#log);
+    if (options.createIfMissing) await ensureFolderDurably(this.#log);
     else await this.#checkLogFiles(options.onHarmlessDamage);
     // `openLevelEngine` treats any I/O error as a failing or full disk. Missing or damaged files cannot be the cause,
     // because `#checkLogFiles` has already verified the files of an existing database.
@@ -110,14 +115,14 @@ class LocalDirectory implements DirectoryHandle {
     const unlock = await takeLock(this.#log, this.path);
     try {
       const damage = await this.#findLogDamage();
-      if (damage !== null) reportDamage(this.path, damage, onHarmlessDamage);
+      if (damage !== null) throwOrWarnOnDamage(this.path, damage, onHarmlessDamage);
     } finally {
       await unlock();
     }
   }
 
   async #findLogDamage(): Promise<FileDamage | null> {
-    return await findDatabaseDamage(logFiles((await listFolder(this.#log)) ?? [], this.files));
+    return await findDatabaseDamage(logDatabaseFiles((await listFolder(this.#log)) ?? [], this.files));
   }
 
   async #assertUnlocked(): Promise<void> {
@@ -131,19 +136,19 @@ class LocalDirectory implements DirectoryHandle {
     const names = ((await listFolder(this.path)) ?? []).filter(isQuorateFile);
     const before = (await listFolder(this.#lostFolder)) ?? [];
     const isEarlierLoss = before.length > 0 && names.includes(IDENTITY_FILE);
-    await makeFolder(this.#lostFolder);
+    await ensureFolderDurably(this.#lostFolder);
     for (const name of names.toSorted((a, b) => Number(b === IDENTITY_FILE) - Number(a === IDENTITY_FILE))) {
       const source = path.join(this.path, name);
       if (isEarlierLoss || before.includes(name)) await rm(source, { recursive: true });
       else await rename(source, path.join(this.#lostFolder, name));
       // Sync right after moving the identity file, before any other file is moved. If the process then crashes, the
       // next start sees that the identity file is gone, and moves the remaining files.
-      if (name === IDENTITY_FILE) await this.#syncMoves();
+      if (name === IDENTITY_FILE) await this.#syncDataAndLostFolders();
     }
-    await this.#syncMoves();
+    await this.#syncDataAndLostFolders();
   }
 
-  async #syncMoves(): Promise<void> {
+  async #syncDataAndLostFolders(): Promise<void> {
     await syncFolder(this.#lostFolder);
     await syncFolder(this.path);
   }
@@ -164,18 +169,18 @@ function isQuorateFile(name: string): boolean {
 }
 
 /** Like `mkdir -p`, but one level at a time: the recursive `mkdir` of Node 20 never returns for a path below /proc. */
-async function makeFolder(folder: string): Promise<void> {
+async function ensureFolderDurably(folder: string): Promise<void> {
   try {
     await mkdir(folder, PRIVATE_FOLDER_MODE);
   } catch (error) {
     if (errorCodeOf(error) === 'EEXIST') return;
     const parent = path.dirname(folder);
     if (errorCodeOf(error) !== 'ENOENT' || parent === folder || (await listFolder(parent)) !== null) {
-      throw folderError(folder, error);
+      throw toUnusableFolderError(folder, error);
     }
-    await makeFolder(parent);
+    await ensureFolderDurably(parent);
     await mkdir(folder, PRIVATE_FOLDER_MODE).catch((again: unknown) => {
-      if (errorCodeOf(again) !== 'EEXIST') throw folderError(folder, again);
+      if (errorCodeOf(again) !== 'EEXIST') throw toUnusableFolderError(folder, again);
     });
   }
   await syncFolder(path.dirname(folder)).catch(() => {
@@ -203,7 +208,7 @@ export async function listFolder(folder: string): Promise<readonly string[] | nu
     );
   } catch (error) {
     if (errorCodeOf(error) === 'ENOENT') return null;
-    throw folderError(folder, error);
+    throw toUnusableFolderError(folder, error);
   }
 }
 

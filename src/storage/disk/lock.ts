@@ -8,7 +8,7 @@ import { access, mkdtemp, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { QuorateError } from '../../wire/errors.ts';
-import { errorCodeOf, folderError } from '../directory/folder.ts';
+import { errorCodeOf, toUnusableFolderError } from '../directory/folder-inspection.ts';
 import { openLevelEngine } from './level-engine.ts';
 import { lockedError, unusableDirectoryError } from '../contract/errors.ts';
 
@@ -30,7 +30,7 @@ export async function takeLock(log: string, scratch?: string): Promise<() => Pro
     if (NOT_IN_USE_CODES.has(errorCodeOf(error))) return async () => {};
     throw PERMISSION_CODES.has(errorCodeOf(error))
       ? lockPermissionError(path.dirname(log), error)
-      : folderError(path.dirname(log), error);
+      : toUnusableFolderError(path.dirname(log), error);
   }
   if (scratch !== undefined) return await lockViaSymlink(scratch, lock);
   const temporary = tmpdir();

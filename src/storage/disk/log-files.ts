@@ -1,11 +1,11 @@
 /** Helpers for reading the log's LevelDB files directly, without LevelDB, and for reporting damage in those files. */
-import { LOG_FOLDER } from '../directory/folder.ts';
+import { LOG_FOLDER } from '../directory/folder-inspection.ts';
 import type { FileEngine, OpenEngineOptions } from '../contract/interfaces.ts';
-import { type DatabaseFiles, type FileDamage, isHarmless } from '../level-files/read-database.ts';
+import { type DatabaseFiles, type FileDamage, isBloomFilterDamage } from '../level-files/read-database.ts';
 import { corruptError } from '../contract/errors.ts';
 
 /** Gives access to the database files of the log. `names` lists all files in the log's folder. */
-export function logFiles(names: readonly string[], files: Pick<FileEngine, 'read'>): DatabaseFiles {
+export function logDatabaseFiles(names: readonly string[], files: Pick<FileEngine, 'read'>): DatabaseFiles {
   return { names, read: (name) => files.read(`${LOG_FOLDER}/${name}`) };
 }
 
@@ -13,13 +13,13 @@ export function logFiles(names: readonly string[], files: Pick<FileEngine, 'read
  * Reports damage in the log's LevelDB files. If the damage lost no data and the `onHarmlessDamage` callback is given,
  * passes a warning to the callback. Otherwise throws CORRUPT.
  */
-export function reportDamage(
+export function throwOrWarnOnDamage(
   folder: string,
   damage: FileDamage,
   onHarmlessDamage: OpenEngineOptions['onHarmlessDamage'],
 ): void {
   const where = `${LOG_FOLDER}/${damage.file}, at byte ${damage.offset}: ${damage.what}`;
-  if (onHarmlessDamage === undefined || !isHarmless(damage))
+  if (onHarmlessDamage === undefined || !isBloomFilterDamage(damage))
     throw corruptError(`the log of ${folder} cannot be used: ${where}`);
   onHarmlessDamage(`${where}; Quorate still uses the file, because it does not read filters`);
 }

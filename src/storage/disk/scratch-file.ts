@@ -12,9 +12,9 @@
  */
 import { closeSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
 import { crc32 } from 'node:zlib';
-import type { ColdBlockHandle, ColdBlockStore } from '../../kv/rows/cold-blocks.ts';
+import type { ColdBlockHandle, ColdBlockStore } from '../../kv/rows/memory-options.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { errorCodeOf } from '../directory/folder.ts';
+import { errorCodeOf } from '../directory/folder-inspection.ts';
 import { isOutOfDescriptors } from './descriptor-retry.ts';
 import { ioError } from '../contract/errors.ts';
 
@@ -59,7 +59,7 @@ export class ScratchFile implements ColdBlockStore {
    */
   write(content: Uint8Array): ColdBlockHandle | null {
     const slots: number[] = [];
-    for (let at = 0; at < content.length; at += SLOT_BYTES) slots.push(this.#takeSlot());
+    for (let at = 0; at < content.length; at += SLOT_BYTES) slots.push(this.#allocateSlot());
     try {
       for (const [position, slot] of slots.entries()) {
         this.#writeSlot(slot, content.subarray(position * SLOT_BYTES, (position + 1) * SLOT_BYTES));
@@ -75,7 +75,7 @@ export class ScratchFile implements ColdBlockStore {
     return block;
   }
 
-  #takeSlot(): number {
+  #allocateSlot(): number {
     return this.#freeSlots.pop() ?? this.#slotCount++;
   }
 
@@ -93,7 +93,7 @@ export class ScratchFile implements ColdBlockStore {
 
   /** Reads part of a block. Throws IO_FAILED if the read fails or a checksum does not match. */
   read(block: ColdBlockHandle, offset: number, length: number): Uint8Array {
-    const { slots, bytes } = this.#find(block);
+    const { slots, bytes } = this.#requireBlock(block);
     const result = new Uint8Array(length);
     for (let done = 0; done < length; ) {
       const at = offset + done;
@@ -118,12 +118,12 @@ export class ScratchFile implements ColdBlockStore {
     const first = slot * PAGES_PER_SLOT + firstPage;
     const known = this.#lastRead;
     const ahead = (first - known.first) * PAGE_BYTES;
-    if (ahead < 0 || ahead + end - start > known.content.length) this.#readPages(first, end - start);
+    if (ahead < 0 || ahead + end - start > known.content.length) this.#loadPagesIntoCache(first, end - start);
     const shift = (first - this.#lastRead.first) * PAGE_BYTES - start;
     return this.#lastRead.content.subarray(from + shift, to + shift);
   }
 
-  #readPages(first: number, length: number): void {
+  #loadPagesIntoCache(first: number, length: number): void {
     this.#lastRead = NO_PAGES;
     const content = this.#buffer.subarray(0, length);
     let found = 0;
@@ -140,7 +140,7 @@ export class ScratchFile implements ColdBlockStore {
   }
 
   free(block: ColdBlockHandle): void {
-    this.#freeSlots.push(...this.#find(block).slots);
+    this.#freeSlots.push(...this.#requireBlock(block).slots);
     this.#blocks[block] = null;
     this.#freeBlocks.push(block);
   }
@@ -150,7 +150,7 @@ export class ScratchFile implements ColdBlockStore {
     this.#descriptor = null;
   }
 
-  #find(block: ColdBlockHandle): StoredBlock {
+  #requireBlock(block: ColdBlockHandle): StoredBlock {
     const found = this.#blocks[block];
     if (found === undefined || found === null) throw new Error(`no block ${block} in the scratch file`);
     return found;

@@ -49,7 +49,7 @@ export class ByteCursor {
   }
 
   /** Reads a little-endian unsigned integer of `width` bytes. The result is exact for up to 6 bytes. */
-  fixed(width: number): number {
+  littleEndianUint(width: number): number {
     return this.bytes(width).reduceRight((value, byte) => value * 256 + byte, 0);
   }
 }

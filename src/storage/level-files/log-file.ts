@@ -66,8 +66,8 @@ function* readFragments(file: Uint8Array): Generator<Fragment> {
 /** Reads the record fragment at offset `at`. Returns null for a zeroed header: the rest of the block is unwritten. */
 function readFragmentAt(block: Uint8Array, at: number, start: number, isLast: boolean): Fragment | null {
   const header = new ByteCursor(block, at);
-  const crc = header.fixed(4);
-  const length = header.fixed(2);
+  const crc = header.littleEndianUint(4);
+  const length = header.littleEndianUint(2);
   const type = header.byte();
   const offset = start + at;
   if (type === 0 && length === 0) return null;

@@ -34,7 +34,7 @@ export function readManifest(file: Uint8Array): ManifestResult {
     if (part.kind === 'torn') break;
     if (part.kind === 'damaged') return part;
     try {
-      readEdit(new ByteCursor(part.data), found);
+      applyVersionEdit(new ByteCursor(part.data), found);
     } catch (error) {
       if (!(error instanceof MalformedBytesError)) throw error;
       return { kind: 'damaged', offset: part.offset, what: 'a record is invalid' };
@@ -47,15 +47,15 @@ export function readManifest(file: Uint8Array): ManifestResult {
 /** Tags of the fields that every manifest must have: the first log file, the next file number, the last sequence. */
 const NEEDED_TAGS = [2, 3, 4];
 
-function readEdit(cursor: ByteCursor, found: ManifestState): void {
+function applyVersionEdit(cursor: ByteCursor, found: ManifestState): void {
   while (!cursor.isAtEnd) {
     const tag = cursor.varint();
     found.tags.add(tag);
-    readField(tag, cursor, found);
+    applyEditField(tag, cursor, found);
   }
 }
 
-function readField(tag: number, cursor: ByteCursor, found: ManifestState): void {
+function applyEditField(tag: number, cursor: ByteCursor, found: ManifestState): void {
   switch (tag) {
     // Skip the name of LevelDB's comparator (tag 1).
     case 1:

@@ -49,7 +49,7 @@ export async function readDatabase(files: DatabaseFiles): Promise<DatabaseConten
   const manifest = await findLiveFiles(files);
   const isLive = manifest.live === null ? (): boolean => true : createLiveFileFilter(manifest.live);
   const found = new KeyIndexBuilder(files, manifest.unusable);
-  for (const table of missingTables(files, manifest.live)) found.missing(table);
+  for (const table of missingTables(files, manifest.live)) found.recordMissingTable(table);
   for (const file of files.names.toSorted()) {
     const [, digits = '', kind = ''] = /^(\d+)\.(log|ldb|sst)$/u.exec(file) ?? [];
     const content = kind !== '' && isLive(Number(digits), kind) ? await files.read(file) : null;
@@ -63,7 +63,8 @@ export async function readDatabase(files: DatabaseFiles): Promise<DatabaseConten
  * Checks the database's files before LevelDB opens them. Returns the most serious damage, or null if there is none.
  *
  * Verifies the checksums of all tables, because LevelDB skips that check and may abort the process when it reads a
- * damaged record. Ignores damage in write-ahead logs: LevelDB skips damaged records there, and recovery.ts then detects
+ * damaged record. Ignores damage in write-ahead logs: LevelDB skips damaged records there, and recovery-checks.ts then
+ * detects
  * the missing data.
  */
 export async function findDatabaseDamage(files: DatabaseFiles): Promise<FileDamage | null> {
@@ -90,7 +91,7 @@ async function findDamagedTable(files: DatabaseFiles, tables: readonly string[])
     const content = await current;
     const damage = content === null ? { offset: 0, what: MISSING } : findTableDamage(content);
     const fileDamage = damage === null ? null : { file, offset: damage.offset, what: damage.what };
-    if (fileDamage !== null && !isHarmless(fileDamage)) return fileDamage;
+    if (fileDamage !== null && !isBloomFilterDamage(fileDamage)) return fileDamage;
     harmless ??= fileDamage;
   }
   return harmless;
@@ -115,7 +116,7 @@ async function assertLogsCanBeRead(files: DatabaseFiles, live: LiveFiles): Promi
 }
 
 /** Whether the damage affects only a table's Bloom filters, so that LevelDB can safely read the table. */
-export function isHarmless({ what }: FileDamage): boolean {
+export function isBloomFilterDamage({ what }: FileDamage): boolean {
   return what === FILTERS_DAMAGED;
 }
 
@@ -123,8 +124,8 @@ function missingTables({ names }: DatabaseFiles, live: LiveFiles | null): readon
   const present = new Set(
     names.filter((name) => TABLE_NAME.test(name)).map((name) => Number.parseInt(name, 10)),
   );
-  const missing = [...(live?.tables ?? [])].filter((table) => !present.has(table));
-  return missing.map((table) => `${String(table).padStart(6, '0')}.ldb`);
+  const recordMissingTable = [...(live?.tables ?? [])].filter((table) => !present.has(table));
+  return recordMissingTable.map((table) => `${String(table).padStart(6, '0')}.ldb`);
 }
 
 function createLiveFileFilter({
@@ -192,13 +193,14 @@ class KeyIndexBuilder {
     }
   }
 
-  missing(file: string): void {
+  recordMissingTable(file: string): void {
     this.#markUnusable({ file, offset: 0, what: MISSING });
   }
 
   #markUnusable(fileDamage: FileDamage): void {
     this.#damages.push(fileDamage);
-    const isWorse = this.#unusable === null || (isHarmless(this.#unusable) && !isHarmless(fileDamage));
+    const isWorse =
+      this.#unusable === null || (isBloomFilterDamage(this.#unusable) && !isBloomFilterDamage(fileDamage));
     if (isWorse) this.#unusable = fileDamage;
   }
 
@@ -213,16 +215,16 @@ class KeyIndexBuilder {
     for (const [key, { isDeleted }] of this.#newest) if (isDeleted) this.#newest.delete(key);
     return {
       keys: [...this.#newest.keys()],
-      read: (key) => this.#read(key),
+      read: (key) => this.#readValue(key),
       damages: this.#damages,
       unusable: this.#unusable,
     };
   }
 
-  async #read(key: string): Promise<Uint8Array> {
+  async #readValue(key: string): Promise<Uint8Array> {
     const file = this.#newest.get(key)?.file ?? '';
     const last =
-      this.#lastRead?.file === file ? this.#lastRead : { file, values: await this.#valuesIn(file) };
+      this.#lastRead?.file === file ? this.#lastRead : { file, values: await this.#readNewestValues(file) };
     this.#lastRead = last;
     const value = last.values.get(key);
     if (value === undefined) throw new Error(`${file} has changed while it was read`);
@@ -230,7 +232,7 @@ class KeyIndexBuilder {
   }
 
   /** Returns those values in the file that are the newest version of their key. */
-  async #valuesIn(file: string): Promise<ReadonlyMap<string, Uint8Array>> {
+  async #readNewestValues(file: string): Promise<ReadonlyMap<string, Uint8Array>> {
     const values = new Map<string, Uint8Array>();
     for (const part of readFileParts(file, (await this.#files.read(file)) ?? new Uint8Array(0))) {
       if (part.kind === 'damaged') continue;
@@ -280,8 +282,8 @@ const DELETION = 0;
  */
 function readWriteBatch(record: Uint8Array): readonly KeyVersion[] {
   const cursor = new ByteCursor(record);
-  const first = cursor.fixed(8);
-  const count = cursor.fixed(4);
+  const first = cursor.littleEndianUint(8);
+  const count = cursor.littleEndianUint(4);
   const versions: KeyVersion[] = [];
   while (!cursor.isAtEnd) {
     const kind = cursor.byte();

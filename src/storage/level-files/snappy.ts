@@ -20,10 +20,10 @@ export function decompressSnappy(compressed: Uint8Array): Uint8Array {
       throw new MalformedBytesError('a compressed block is longer than its header says');
     if (kind === 0) output.set(input.bytes(size), at);
     else
-      copyBack(
+      copyBackReference(
         output,
         at,
-        kind === 1 ? (tag >> 5) * 256 + input.byte() : input.fixed(kind === 2 ? 2 : 4),
+        kind === 1 ? (tag >> 5) * 256 + input.byte() : input.littleEndianUint(kind === 2 ? 2 : 4),
         size,
       );
     at += size;
@@ -37,11 +37,11 @@ export function decompressSnappy(compressed: Uint8Array): Uint8Array {
  * the number of length bytes that follow.
  */
 function literalLength(tag: number, input: ByteCursor): number {
-  return tag < 60 ? tag + 1 : input.fixed(tag - 59) + 1;
+  return tag < 60 ? tag + 1 : input.littleEndianUint(tag - 59) + 1;
 }
 
 /** Copies byte by byte, because source and target may overlap. */
-function copyBack(output: Uint8Array, at: number, distance: number, size: number): void {
+function copyBackReference(output: Uint8Array, at: number, distance: number, size: number): void {
   if (distance === 0 || distance > at)
     throw new MalformedBytesError('a copy in a compressed block refers to bytes before the block');
   for (let target = at; target < at + size; target += 1) output[target] = output[target - distance] ?? 0;

@@ -36,7 +36,7 @@ export function readHandle(cursor: ByteCursor): BlockHandle {
 /** Whether the block's checksum matches. Throws `MalformedBytesError` if the file ends within the block. */
 export function hasValidChecksum(file: Uint8Array, { offset, bytes }: BlockHandle): boolean {
   const end = offset + bytes + 1;
-  return new ByteCursor(file, end).fixed(4) === maskedCrc(file.subarray(offset, end));
+  return new ByteCursor(file, end).littleEndianUint(4) === maskedCrc(file.subarray(offset, end));
 }
 
 export function readBlock(file: Uint8Array, handle: BlockHandle): TableBlock {
@@ -55,7 +55,7 @@ export function readBlock(file: Uint8Array, handle: BlockHandle): TableBlock {
  * Parses a block's content into `records` and returns their number. Throws `MalformedBytesError` at a damaged record.
  */
 function parseRecords(content: Uint8Array, records: TableBlock['records'][number][]): number {
-  const restartCount = new ByteCursor(content, Math.max(0, content.length - 4)).fixed(4);
+  const restartCount = new ByteCursor(content, Math.max(0, content.length - 4)).littleEndianUint(4);
   const end = content.length - 4 * (restartCount + 1);
   if (end < 0) throw new MalformedBytesError('a block is shorter than its list of restart points');
   const cursor = new ByteCursor(content.subarray(0, end));

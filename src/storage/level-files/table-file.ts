@@ -40,7 +40,7 @@ export type TablePart = { readonly kind: 'versions'; readonly versions: readonly
 export function* readTable(file: Uint8Array): Generator<TablePart> {
   for (const part of readBlockHandles(file)) {
     if (part.kind === 'damaged') yield part;
-    else yield* readVersions(file, part.handle);
+    else yield* readBlockKeyVersions(file, part.handle);
   }
 }
 
@@ -106,7 +106,7 @@ function hasValidFilters(file: Uint8Array, list: BlockHandle): boolean {
   return damage === null && areValid.every((isValid) => isValid === true);
 }
 
-function* readVersions(file: Uint8Array, handle: BlockHandle): Generator<TablePart> {
+function* readBlockKeyVersions(file: Uint8Array, handle: BlockHandle): Generator<TablePart> {
   const { records, damage } = readBlock(file, handle);
   const versions = records.map(([key, value]) => parseKeyVersion(key, value));
   if (damage !== null || versions.includes(null)) {
@@ -122,5 +122,9 @@ function parseKeyVersion(internalKey: Uint8Array, value: Uint8Array): KeyVersion
   const suffix = new ByteCursor(internalKey, end);
   const type = suffix.byte();
   if (type > PUT) return null;
-  return { key: internalKey.subarray(0, end), sequence: suffix.fixed(7), value: type === PUT ? value : null };
+  return {
+    key: internalKey.subarray(0, end),
+    sequence: suffix.littleEndianUint(7),
+    value: type === PUT ? value : null,
+  };
 }

@@ -23,7 +23,7 @@ import { getUint53, setUint53 } from '../../wire/bytes/uint53.ts';
 import {
   CHAIN_POINT_BYTES,
   type ChainPoint,
-  chainHash,
+  hashBlockHeader,
   readChainPoint,
   writeChainPoint,
 } from '../contract/hash-chain.ts';
@@ -63,10 +63,10 @@ export function encodeBlock(previous: ChainPoint, entries: readonly Entry[]): Lo
   const view = new DataView(value.buffer, value.byteOffset, value.byteLength);
   view.setUint32(CHECKSUM_HEADER_BYTES, value.length);
   writeChainPoint(value, PREVIOUS_AT, previous);
-  writeRange(view, { firstTerm: first.term, lastIndex: last.index, lastTerm: last.term });
+  writeBlockBounds(view, { firstTerm: first.term, lastIndex: last.index, lastTerm: last.term });
   encodeEntriesInto(value, HEADER_BYTES, entries);
   writeChecksumHeader(value, BLOCK_VERSION);
-  return { previous, entries, end: blockEndPoint(value, last), value };
+  return { previous, entries, end: chainPointAfterBlock(value, last), value };
 }
 
 /** Packs entries into blocks of up to `maxBytes`. A larger entry gets a block of its own. */
@@ -108,33 +108,33 @@ function decodeBody(value: Uint8Array): LogBlock | null {
   const last = entries?.at(-1);
   if (view.getUint32(CHECKSUM_HEADER_BYTES) !== value.length || previous === null) return null;
   if (entries === null || first === undefined || last === undefined) return null;
-  const range = readRange(view);
+  const range = readBlockBounds(view);
   const fits =
     first.index === previous.index + 1 &&
     first.term >= previous.term &&
     first.term === range.firstTerm &&
     last.index === range.lastIndex &&
     last.term === range.lastTerm;
-  return fits ? { previous, entries, end: blockEndPoint(value, last), value } : null;
+  return fits ? { previous, entries, end: chainPointAfterBlock(value, last), value } : null;
 }
 
-function blockEndPoint(value: Uint8Array, last: Entry): ChainPoint {
-  return { index: last.index, term: last.term, hash: chainHash(value.subarray(0, HEADER_BYTES)) };
+function chainPointAfterBlock(value: Uint8Array, last: Entry): ChainPoint {
+  return { index: last.index, term: last.term, hash: hashBlockHeader(value.subarray(0, HEADER_BYTES)) };
 }
 
-interface BlockRange {
+interface BlockBounds {
   readonly firstTerm: Term;
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
 }
 
-function writeRange(view: DataView, range: BlockRange): void {
+function writeBlockBounds(view: DataView, range: BlockBounds): void {
   setUint53(view, RANGE_AT, range.firstTerm);
   setUint53(view, RANGE_AT + 8, range.lastIndex);
   setUint53(view, RANGE_AT + 16, range.lastTerm);
 }
 
-function readRange(view: DataView): BlockRange {
+function readBlockBounds(view: DataView): BlockBounds {
   return {
     firstTerm: getUint53(view, RANGE_AT),
     lastIndex: getUint53(view, RANGE_AT + 8),

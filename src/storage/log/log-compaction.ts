@@ -62,7 +62,7 @@ export class LogCompaction {
    * Allows the removal of entries up to `through`. Does nothing if that was already allowed. If `through` is the log's
    * last index, pass the end of the log as `end`.
    */
-  compactThrough(through: LogIndex, end: ChainPoint | null = null): void {
+  allowCompactionThrough(through: LogIndex, end: ChainPoint | null = null): void {
     if (through <= this.#through) return;
     this.#end = end;
     this.#through = through;
@@ -88,7 +88,7 @@ export class LogCompaction {
 
   #planNextStep(): void {
     if (this.#isInProgress) return;
-    if (this.#base.index >= this.#through) return this.#reclaim();
+    if (this.#base.index >= this.#through) return this.#reclaimDiskSpace();
     this.#isInProgress = true;
     const through = this.#through;
     const found = (next: CompactionStep | null): void => {
@@ -96,15 +96,15 @@ export class LogCompaction {
       this.#isInProgress = next !== null;
       if (next !== null) return this.#onDeletesReady();
       if (this.#through > through) this.#planNextStep();
-      else this.#reclaim();
+      else this.#reclaimDiskSpace();
     };
     // Treat a failed read as "no blocks to delete"; other readers of the log will report the error. Compaction tries
-    // again the next time that `compactThrough` allows more entries to be removed.
+    // again the next time that `allowCompactionThrough` allows more entries to be removed.
     findDeletableBlocks(this.#engine, this.#base, through, this.#end).then(found, () => found(null));
   }
 
   /** Asks the database to free the space of the deleted blocks. Called once, when no more blocks can be removed. */
-  #reclaim(): void {
+  #reclaimDiskSpace(): void {
     if (this.#needsReclaim) this.#engine.reclaim(FIRST_KEY, stateKey(this.#base.index));
     this.#needsReclaim = false;
   }

@@ -2,7 +2,7 @@
  * Opens the log in these steps. Nothing is written until step 2 has accepted the log.
  *
  * 1. Read the two records of how far the log was durable: the state record in LevelDB and the watermark file.
- * 2. Scan the log, and refuse it if anything is damaged or missing (recovery.ts).
+ * 2. Scan the log, and refuse it if anything is damaged or missing (recovery-checks.ts).
  * 3. Reset the log if it does not continue from the newest snapshot (`findSnapshotAheadOfLog`).
  * 4. Record the log's current end in the watermark file.
  */
@@ -15,10 +15,10 @@ import type { FileEngine, KeyValueEngine } from '../contract/interfaces.ts';
 import type { SnapshotManifest } from '../snapshots/interfaces.ts';
 import type { SnapshotFiles } from '../snapshots/snapshot-files.ts';
 import { readState } from './log-records.ts';
-import { type LogOnDisk, resetLogToSnapshot, writeWatermark } from './log-repair.ts';
+import { type LogOnDisk, resetLogToSnapshot, writeWatermark } from './startup-writes.ts';
 import { type LogScan, scanLog } from './log-scan.ts';
 import { DurableLog, MAX_BLOCK_BYTES, MAX_CACHE_BYTES } from './log-store.ts';
-import { findRecoveryError } from './recovery.ts';
+import { findRecoveryError } from './recovery-checks.ts';
 import { STATE_VERSION, type StateRecord } from './state-record.ts';
 import {
   decodeWatermarkFile,
@@ -59,7 +59,12 @@ export async function openLog(options: OpenLogOptions): Promise<DurableLog> {
   const stored = found.kind === 'valid' ? found.state : initialStateRecord(start);
   await snapshots.load(stored.base.index > 0);
   const wantedIndexes = [slots?.newest?.end.index ?? 0, stored.end.index];
-  const scan = await scanLog(engine, stored.base, membershipAt(stored.base.index, options), wantedIndexes);
+  const scan = await scanLog(
+    engine,
+    stored.base,
+    membershipAtLogStart(stored.base.index, options),
+    wantedIndexes,
+  );
 
   const rejection = findRecoveryError({ slots, state: found, scan, start });
   if (rejection !== null) throw rejection;
@@ -109,7 +114,10 @@ function initialStateRecord(start: ChainPoint): StateRecord {
  * Returns the membership to assume at the start of the log. That is the cluster's initial membership if the log was
  * never compacted, and otherwise the newest snapshot's membership. Membership entries in the log override it.
  */
-function membershipAt(base: LogIndex, { snapshots, genesisMembership }: OpenLogOptions): MembershipAt {
+function membershipAtLogStart(
+  base: LogIndex,
+  { snapshots, genesisMembership }: OpenLogOptions,
+): MembershipAt {
   const newest = base === 0 ? undefined : snapshots.manifests[0];
   if (newest === undefined) return { index: base, membership: genesisMembership };
   return { index: Math.min(base, newest.membershipIndex), membership: newest.membership };
@@ -158,7 +166,7 @@ async function findSnapshotAheadOfLog(
   snapshots: SnapshotFiles,
   warn: (message: string) => void,
 ): Promise<SnapshotManifest | null> {
-  snapshots.unlistBelow(log.base.index);
+  snapshots.forgetSnapshotsBefore(log.base.index);
   for (const manifest of snapshots.manifests) {
     const { id, last } = manifest;
     if (logContains(log, last)) return null;

@@ -1,6 +1,6 @@
 /**
  * Reads the whole log once at startup, a page at a time. Verifies each record's checksum, its key and its link in the
- * hash chain, and stops at the first record that fails. recovery.ts then decides whether the node may start.
+ * hash chain, and stops at the first record that fails. recovery-checks.ts then decides whether the node may start.
  */
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { MembershipAt } from '../../raft/contract/membership.ts';
@@ -92,12 +92,12 @@ class LogScanner {
     if (found.kind === 'unsupported')
       throw unsupportedFormatError('the record of term and vote', found.version, STATE_VERSION);
     if (found.kind !== 'valid') {
-      return stopAtDamage(`the record of term and vote behind index ${this.end.index} fails its checks`);
+      return damageStopReason(`the record of term and vote behind index ${this.end.index} fails its checks`);
     }
     const { writes, end } = found.state;
-    if (end.index > this.end.index) return this.#gapThrough(end.index);
+    if (end.index > this.end.index) return this.#missingEntriesReason(end.index);
     if (!isSameChainPoint(end, this.end))
-      return stopAtDamage(`the log up to index ${end.index} differs from what was written`);
+      return damageStopReason(`the log up to index ${end.index} differs from what was written`);
     if (writes <= this.#writes) {
       return {
         kind: 'gap',
@@ -112,19 +112,19 @@ class LogScanner {
     const decoded = decodeBlock(value);
     if (decoded.kind === 'unsupported')
       throw unsupportedFormatError('a block of the log', decoded.version, BLOCK_VERSION);
-    if (decoded.kind === 'damaged') return stopAtDamage(`the block at index ${first} fails its checks`);
+    if (decoded.kind === 'damaged') return damageStopReason(`the block at index ${first} fails its checks`);
     const { block } = decoded;
     if (block.previous.index + 1 !== first)
-      return stopAtDamage(`the block at index ${first} is out of place`);
-    if (first > this.end.index + 1) return this.#gapThrough(first - 1);
+      return damageStopReason(`the block at index ${first} is out of place`);
+    if (first > this.end.index + 1) return this.#missingEntriesReason(first - 1);
     if (!isSameChainPoint(block.previous, this.end)) {
-      return stopAtDamage(`the block at index ${first} does not continue the log before it`);
+      return damageStopReason(`the block at index ${first} does not continue the log before it`);
     }
-    this.#accept(block);
+    this.#recordVerifiedBlock(block);
     return null;
   }
 
-  #gapThrough(last: LogIndex): ScanStopReason {
+  #missingEntriesReason(last: LogIndex): ScanStopReason {
     return { kind: 'gap', detail: `entries ${this.end.index + 1} to ${last} are missing` };
   }
 
@@ -140,13 +140,13 @@ class LogScanner {
     };
   }
 
-  #accept(block: LogBlock): void {
-    for (const entry of block.entries) this.#readEntry(entry);
+  #recordVerifiedBlock(block: LogBlock): void {
+    for (const entry of block.entries) this.#recordEntryMetadata(entry);
     this.end = block.end;
     this.#recordChainPoint();
   }
 
-  #readEntry(entry: Entry): void {
+  #recordEntryMetadata(entry: Entry): void {
     if (entry.term !== this.#terms.at(-1)?.term) {
       this.#terms.push({ from: entry.index, term: entry.term, id: entry.kind === 'noop' ? entry.termId : 0 });
     }
@@ -163,7 +163,7 @@ class LogScanner {
   }
 }
 
-function stopAtDamage(detail: string): ScanStopReason {
+function damageStopReason(detail: string): ScanStopReason {
   return { kind: 'damaged', detail };
 }
 

@@ -112,7 +112,7 @@ export class DurableLog implements LogStore {
       this.#scheduleCompactionWrite(),
     );
     this.#schedule = options.schedule;
-    this.#watermark = options.watermark((error) => this.#fail(error));
+    this.#watermark = options.watermark((error) => this.#stopAfterFailure(error));
     this.#maxBlockBytes = options.maxBlockBytes;
     this.#state = options.state;
   }
@@ -126,7 +126,7 @@ export class DurableLog implements LogStore {
   }
 
   /** Whether the log was closed without a failure. Only then may another log be opened on the same database. */
-  get isReleased(): boolean {
+  get isClosedCleanly(): boolean {
     return this.#released;
   }
 
@@ -142,11 +142,11 @@ export class DurableLog implements LogStore {
       'writes to the log must not overlap',
     );
     this.#isIdle = false;
-    if (this.#isCompactionWrite) this.#deferredWrite = () => this.#write(write, done);
-    else this.#write(write, done);
+    if (this.#isCompactionWrite) this.#deferredWrite = () => this.#startWrite(write, done);
+    else this.#startWrite(write, done);
   }
 
-  #write(write: LogWrite, done: LogWriteCallback): void {
+  #startWrite(write: LogWrite, done: LogWriteCallback): void {
     assertWriteContinuesLog(write, this.#state);
     assert(
       (write.truncateFrom ?? Infinity) > this.#compaction.through,
@@ -154,9 +154,9 @@ export class DurableLog implements LogStore {
     );
     this.#busy = true;
     const from = write.truncateFrom;
-    if (this.#failure !== null) queueMicrotask(() => this.#finish(done));
-    else if (from !== null && from <= this.#state.end.index) this.#truncateAndCommit(from, write, done);
-    else this.#watermark.whenBatchAllowed(() => this.#commit(write, null, done));
+    if (this.#failure !== null) queueMicrotask(() => this.#completeWrite(done));
+    else if (from !== null && from <= this.#state.end.index) this.#truncateAndWriteBatch(from, write, done);
+    else this.#watermark.whenBatchAllowed(() => this.#writeBatch(write, null, done));
   }
 
   #scheduleCompactionWrite(): void {
@@ -176,7 +176,7 @@ export class DurableLog implements LogStore {
     this.#isIdle = true;
     // This empty write only serves to delete compacted blocks. If it fails, `#failure` stores the error, and the next
     // call of `write` reports it.
-    this.#write({ seq: 0, append: [], truncateFrom: null, hardState: null, commitHint }, () => {
+    this.#startWrite({ seq: 0, append: [], truncateFrom: null, hardState: null, commitHint }, () => {
       const next = this.#deferredWrite;
       this.#isCompactionWrite = false;
       this.#deferredWrite = null;
@@ -187,7 +187,10 @@ export class DurableLog implements LogStore {
   compact(through: LogIndex, onCompacted: (base: LogIndex) => void): void {
     assert(through <= this.#state.end.index, 'the index to compact through must not exceed the last index');
     this.#onCompacted = onCompacted;
-    this.#compaction.compactThrough(through, through === this.#state.end.index ? this.#state.end : null);
+    this.#compaction.allowCompactionThrough(
+      through,
+      through === this.#state.end.index ? this.#state.end : null,
+    );
   }
 
   read(
@@ -243,9 +246,9 @@ export class DurableLog implements LogStore {
     this.#released = this.#failure === null;
   }
 
-  #commit(write: LogWrite, truncation: Truncation | null, done: LogWriteCallback): void {
+  #writeBatch(write: LogWrite, truncation: Truncation | null, done: LogWriteCallback): void {
     if (this.#failure !== null) {
-      this.#finish(done);
+      this.#completeWrite(done);
       return;
     }
     const start = truncation?.end ?? this.#state.end;
@@ -276,8 +279,8 @@ export class DurableLog implements LogStore {
     this.#engine.write({ deletes, puts }, (error) => {
       this.#deleteEpoch += epochStep;
       if (error === null) this.#onBatchDurable(state, truncation, compacted, isSmall);
-      else this.#fail(error);
-      this.#finish(done);
+      else this.#stopAfterFailure(error);
+      this.#completeWrite(done);
       if (error === null && compacted !== null) this.#onCompacted(compacted.base.index);
     });
   }
@@ -299,13 +302,15 @@ export class DurableLog implements LogStore {
    * a crash the truncated entries would look like lost data. To prevent that, this method first lowers the watermark to
    * the end of the last block that the truncation leaves unchanged.
    */
-  #truncateAndCommit(from: LogIndex, write: LogWrite, done: LogWriteCallback): void {
+  #truncateAndWriteBatch(from: LogIndex, write: LogWrite, done: LogWriteCallback): void {
     callbackify(() => this.#planTruncation(from))((error: Error | null, plan) => {
       if (error === null) {
-        this.#watermark.lower(plan.intactEnd, () => this.#commit(write, plan.truncation, done));
+        this.#watermark.lowerBeforeTruncation(plan.intactEnd, () =>
+          this.#writeBatch(write, plan.truncation, done),
+        );
       } else {
-        this.#fail(error);
-        this.#finish(done);
+        this.#stopAfterFailure(error);
+        this.#completeWrite(done);
       }
     });
   }
@@ -331,12 +336,12 @@ export class DurableLog implements LogStore {
   /**
    * Records a failure and stops all further writes: after a failure LevelDB may acknowledge writes that it then loses.
    */
-  #fail(error: Error): void {
+  #stopAfterFailure(error: Error): void {
     this.#failure ??= ioError('the log could not be written', error);
     this.#watermark.stop();
   }
 
-  #finish(done: LogWriteCallback): void {
+  #completeWrite(done: LogWriteCallback): void {
     this.#busy = false;
     done(this.#failure);
     if (!this.#busy) this.#onIdle?.();

@@ -88,11 +88,11 @@ export class DurableWatermark {
    */
   whenBatchAllowed(start: () => void): void {
     if (this.#unrecorded < MAX_UNRECORDED_POINTS) return start();
-    this.#whenIdle(() => {
+    this.#afterPendingWrite(() => {
       // The update of the watermark file has finished, but it omits batches that became durable while it ran. If too
       // many batches are still unrecorded, update the file again before the next batch starts.
       if (this.#unrecorded < MAX_UNRECORDED_POINTS || this.#stopped) start();
-      else this.#sync(start);
+      else this.#writeWatermarkFile(start);
     });
   }
 
@@ -108,15 +108,15 @@ export class DurableWatermark {
    * Lowers the log end recorded in the watermark file to `end`, and calls `done` when that is durable. Call this before
    * a truncation, so that the truncated entries do not look like lost data after a crash.
    */
-  lower(end: ChainPoint, done: () => void): void {
+  lowerBeforeTruncation(end: ChainPoint, done: () => void): void {
     this.#durable = { writes: this.#durable.writes, end };
-    this.#whenIdle(() => this.#sync(done));
+    this.#afterPendingWrite(() => this.#writeWatermarkFile(done));
   }
 
   /** Records all durable batches in the watermark file, then calls `done`. No batch may be in flight. */
   flush(done: () => void): void {
-    this.#whenIdle(() => {
-      if (this.#unrecorded > 0) this.#sync(done);
+    this.#afterPendingWrite(() => {
+      if (this.#unrecorded > 0) this.#writeWatermarkFile(done);
       else done();
     });
   }
@@ -127,7 +127,7 @@ export class DurableWatermark {
   }
 
   #syncIfBehind(): void {
-    if (!this.#stopped && this.#writing === null && this.#unrecorded > 0) this.#sync(() => {});
+    if (!this.#stopped && this.#writing === null && this.#unrecorded > 0) this.#writeWatermarkFile(() => {});
   }
 
   #scheduleIdleSync(): void {
@@ -141,7 +141,7 @@ export class DurableWatermark {
     });
   }
 
-  #whenIdle(fn: () => void): void {
+  #afterPendingWrite(fn: () => void): void {
     if (this.#writing === null) {
       fn();
       return;
@@ -150,7 +150,7 @@ export class DurableWatermark {
     this.#afterWriting = fn;
   }
 
-  #sync(done: () => void): void {
+  #writeWatermarkFile(done: () => void): void {
     assert.equal(this.#writing, null, 'writes of the watermark file must not overlap');
     const next: Watermark = { sequence: this.#written.sequence + 1, ...this.#durable };
     this.#writing = next;

@@ -1,6 +1,6 @@
 /**
  * Reads as much of a log as possible, continuing past damage. This file does not decide whether a node could start with
- * the log; recovery.ts does.
+ * the log; recovery-checks.ts does.
  */
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
@@ -30,7 +30,7 @@ export async function* walkLog(
     const page = await readBlocks(engine, next, PAGE_BYTES);
     if (page.length === 0) return;
     for (const record of page) {
-      const { pieces, end: after } = readBlock(record, end);
+      const { pieces, end: after } = decodeBlockToItems(record, end);
       for (const piece of pieces) {
         const index = piece.kind === 'entry' ? piece.entry.index : piece.index;
         if (index > to) return;
@@ -50,7 +50,7 @@ function damageItem(index: LogIndex, what: string): LogWalkItem {
  * Decodes a stored block of log entries into entries and damage reports. `before` is where the previous block ended, or
  * null if that is unknown.
  */
-function readBlock(
+function decodeBlockToItems(
   { key, value }: EngineRecord,
   before: ChainPoint | null,
 ): { readonly pieces: readonly LogWalkItem[]; readonly end: ChainPoint | null } {

@@ -11,11 +11,11 @@ import type {
   LogFolderStatus,
   OpenEngineOptions,
 } from '../contract/interfaces.ts';
-import { LOG_FOLDER } from '../directory/folder.ts';
+import { LOG_FOLDER } from '../directory/folder-inspection.ts';
 import { NodeFileEngine } from '../disk/file-engine.ts';
 import { listDataDirectory, listFolder } from '../disk/local-disk.ts';
 import { takeLock } from '../disk/lock.ts';
-import { logFiles, reportDamage } from '../disk/log-files.ts';
+import { logDatabaseFiles, throwOrWarnOnDamage } from '../disk/log-files.ts';
 import { type DatabaseContents, type FileDamage, readDatabase } from '../level-files/read-database.ts';
 import { OfflineEngine } from './offline-engine.ts';
 
@@ -57,26 +57,26 @@ export class OfflineDirectory implements DirectoryHandle, AsyncDisposable {
 
   /** Rejects with CORRUPT if a node could not start with this log. */
   async openLog({ onHarmlessDamage }: OpenEngineOptions): Promise<KeyValueEngine> {
-    const { unusable } = await this.#read();
-    if (unusable !== null) reportDamage(this.path, unusable, onHarmlessDamage);
+    const { unusable } = await this.#loadDatabaseContents();
+    if (unusable !== null) throwOrWarnOnDamage(this.path, unusable, onHarmlessDamage);
     return await this.openDamagedLog();
   }
 
   /** Opens whatever can still be read of the log, even if it is damaged. */
   async openDamagedLog(): Promise<KeyValueEngine> {
-    return new OfflineEngine(await this.#read());
+    return new OfflineEngine(await this.#loadDatabaseContents());
   }
 
   /** Returns all damage found in the log's LevelDB files. File names are relative to the data directory. */
   async findLogDamage(): Promise<readonly FileDamage[]> {
-    const { damages } = await this.#read();
+    const { damages } = await this.#loadDatabaseContents();
     return damages.map((damage) => ({ ...damage, file: `${LOG_FOLDER}/${damage.file}` }));
   }
 
-  async #read(): Promise<DatabaseContents> {
+  async #loadDatabaseContents(): Promise<DatabaseContents> {
     if (this.#log !== null) return this.#log;
     const names = (await listFolder(path.join(this.path, LOG_FOLDER))) ?? [];
-    this.#log = await readDatabase(logFiles(names, this.files));
+    this.#log = await readDatabase(logDatabaseFiles(names, this.files));
     return this.#log;
   }
 

@@ -1,5 +1,5 @@
 /** A read-only view of a LevelDB database, parsed directly from its files. Writes are kept in memory only. */
-import { takeUpToBytes } from '../contract/page-limit.ts';
+import { takeUpToBytes } from '../contract/take-up-to-bytes.ts';
 import type { EngineBatch, EngineRecord, KeyValueEngine } from '../contract/interfaces.ts';
 import type { DatabaseContents } from '../level-files/read-database.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { callbackify } from 'node:util';
 import type { FileEngine } from '../contract/interfaces.ts';
 import { nonessentialWriteError } from '../contract/errors.ts';
-import { dataFile } from './manifest.ts';
+import { snapshotDataPath } from './manifest.ts';
 
 type ChunkCallback = (error: Error | null) => void;
 
@@ -28,7 +28,7 @@ export class ChunkFile {
         error === null ? null : nonessentialWriteError(`snapshot ${this.#id} could not be written`, error),
       );
     };
-    const name = dataFile(this.#id);
+    const name = snapshotDataPath(this.#id);
     // The first chunk creates the file, and replaces what an earlier attempt may have left.
     if (position === 0) callbackify(() => this.#files.replace(name, chunk))(written);
     else this.#files.overwrite(name, position * this.#chunkBytes, chunk, written);

@@ -17,12 +17,12 @@ const ID = /^(\d{1,16})-[0-9a-f]{8}$/u;
  */
 const FILE = /^snapshots\/(\d{1,16}-[0-9a-f]{8})(?:\.manifest)?(?:\.new)?$/u;
 
-export function dataFile(id: string): string {
+export function snapshotDataPath(id: string): string {
   return `${SNAPSHOT_FOLDER}/${id}`;
 }
 
-export function manifestFile(id: string): string {
-  return `${dataFile(id)}.manifest`;
+export function snapshotManifestPath(id: string): string {
+  return `${snapshotDataPath(id)}.manifest`;
 }
 
 /** Returns the id of the snapshot that a file belongs to, or null for any other file. */

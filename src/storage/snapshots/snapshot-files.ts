@@ -21,13 +21,13 @@ import type {
 } from './interfaces.ts';
 import {
   chunkRange,
-  dataFile,
+  snapshotDataPath,
   decodeManifest,
   encodeManifest,
   isManifest,
   isSnapshotId,
   isValidChunk,
-  manifestFile,
+  snapshotManifestPath,
   snapshotIdOfFile,
 } from './manifest.ts';
 import { ReceivedSnapshot } from './received-snapshot.ts';
@@ -93,7 +93,8 @@ export class SnapshotFiles implements SnapshotStore {
     if (isNeeded || this.#options.hadSnapshots) {
       const names = new Set(await this.#options.directory.list());
       for (const id of new Set([...names].map(snapshotIdOfFile))) {
-        if (id !== null && names.has(manifestFile(id))) await this.#loadManifest(id, names.has(dataFile(id)));
+        if (id !== null && names.has(snapshotManifestPath(id)))
+          await this.#loadManifest(id, names.has(snapshotDataPath(id)));
         else if (id !== null) this.#unfinished.add(id);
       }
     }
@@ -112,7 +113,7 @@ export class SnapshotFiles implements SnapshotStore {
   /**
    * Removes from `manifests` the snapshots that end before `base`, the log's last compacted index. Keeps their files.
    */
-  unlistBelow(base: LogIndex): void {
+  forgetSnapshotsBefore(base: LogIndex): void {
     this.#manifests = this.#manifests.filter(({ last }) => last.index >= base);
   }
 
@@ -123,7 +124,7 @@ export class SnapshotFiles implements SnapshotStore {
       id,
       chunkBytes: this.chunkBytes,
       file: new ChunkFile(this.#files, id, this.chunkBytes),
-      publish: (manifest) => this.#publish(manifest),
+      publish: (manifest) => this.#commitManifest(manifest),
     });
   }
 
@@ -140,7 +141,7 @@ export class SnapshotFiles implements SnapshotStore {
       readStoredChunk: (chunk) => this.#readValidChunk(manifest, chunk),
       chunkBytes: this.chunkBytes,
       file: new ChunkFile(this.#files, manifest.id, this.chunkBytes),
-      publish: () => this.#publish(manifest),
+      publish: () => this.#commitManifest(manifest),
     });
   }
 
@@ -154,7 +155,7 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   async isManifestIntact(manifest: SnapshotManifest): Promise<boolean> {
-    const record = await this.#files.read(manifestFile(manifest.id));
+    const record = await this.#files.read(snapshotManifestPath(manifest.id));
     const isThere = record !== null && Buffer.compare(record, encodeManifest(manifest)) === 0;
     return isThere || !this.#manifests.includes(manifest);
   }
@@ -168,7 +169,7 @@ export class SnapshotFiles implements SnapshotStore {
 
   async deleteAllExcept(ids: ReadonlySet<string>): Promise<void> {
     this.#manifests = this.#manifests.filter(({ id }) => ids.has(id));
-    await this.#delete((id) => !ids.has(id) && !this.#isInUse(id));
+    await this.#enqueueDeletion((id) => !ids.has(id) && !this.#isInUse(id));
   }
 
   async discard(id: string): Promise<void> {
@@ -177,7 +178,7 @@ export class SnapshotFiles implements SnapshotStore {
     this.#unfinished.delete(id);
     // Wait for pending writes before deleting: a write in progress would create the file again.
     this.#deleting = this.#deleting.then(() => this.#files.idle());
-    await this.#delete((each) => each === id && !this.#isInUse(id));
+    await this.#enqueueDeletion((each) => each === id && !this.#isInUse(id));
   }
 
   async idle(): Promise<void> {
@@ -187,7 +188,7 @@ export class SnapshotFiles implements SnapshotStore {
 
   async #loadManifest(id: string, hasData: boolean): Promise<void> {
     const { warn, clusterId } = this.#options;
-    const record = await this.#files.read(manifestFile(id));
+    const record = await this.#files.read(snapshotManifestPath(id));
     const manifest = record === null ? null : decodeManifest(record, this.chunkBytes);
     const isValid = manifest !== null && manifest.id === id;
     if (!isValid || !hasData) this.#hasLostSnapshot = true;
@@ -195,20 +196,20 @@ export class SnapshotFiles implements SnapshotStore {
     else if (!hasData) warn(`the data of snapshot ${id} is missing`);
     else if (manifest.clusterId !== (clusterId() ?? manifest.clusterId))
       warn(`snapshot ${id} belongs to another cluster`);
-    else this.#add(manifest);
+    else this.#addManifest(manifest);
   }
 
   /**
    * Deletes the files of the snapshots whose id satisfies `shouldDelete`. The predicate is evaluated again just before
    * each file is deleted. Calls are serialized.
    */
-  async #delete(shouldDelete: (id: string) => boolean): Promise<void> {
-    const deleting = this.#deleting.then(() => this.#deleteNow(shouldDelete));
+  async #enqueueDeletion(shouldDelete: (id: string) => boolean): Promise<void> {
+    const deleting = this.#deleting.then(() => this.#deleteMatchingFiles(shouldDelete));
     this.#deleting = deleting.catch(() => {});
     await deleting;
   }
 
-  async #deleteNow(shouldDelete: (id: string) => boolean): Promise<void> {
+  async #deleteMatchingFiles(shouldDelete: (id: string) => boolean): Promise<void> {
     const names = (await this.#options.directory.list()) ?? [];
     // Delete in reverse name order, so that `x.manifest` is deleted before its data file `x`. A crash then never leaves
     // a manifest without data.
@@ -236,21 +237,21 @@ export class SnapshotFiles implements SnapshotStore {
     );
   }
 
-  async #publish(manifest: SnapshotManifest): Promise<void> {
+  async #commitManifest(manifest: SnapshotManifest): Promise<void> {
     const { id } = manifest;
     const receiving = this.#receiving;
     assert(id === this.#creatingId || id === receiving?.id, `snapshot ${id} was replaced by another one`);
-    await this.#files.replace(manifestFile(id), encodeManifest(manifest)).catch((error: Error) => {
+    await this.#files.replace(snapshotManifestPath(id), encodeManifest(manifest)).catch((error: Error) => {
       throw nonessentialWriteError(`the manifest of snapshot ${id} could not be written`, error);
     });
-    this.#add(manifest);
+    this.#addManifest(manifest);
     this.#unfinished.delete(id);
     this.#hasLostSnapshot = false;
     if (id === this.#creatingId) this.#creatingId = null;
     if (id === receiving?.id && this.#receiving === receiving) this.#receiving = null;
   }
 
-  #add(manifest: SnapshotManifest): void {
+  #addManifest(manifest: SnapshotManifest): void {
     const others = this.#manifests.filter(({ id }) => id !== manifest.id);
     this.#manifests = [manifest, ...others].toSorted((a, b) => b.last.index - a.last.index);
   }
@@ -265,9 +266,11 @@ export class SnapshotFiles implements SnapshotStore {
 
   async #readValidChunk(manifest: SnapshotManifest, position: number): Promise<Uint8Array | null> {
     const [from, to] = chunkRange(manifest, position, this.chunkBytes);
-    const chunk = await this.#files.readPart(dataFile(manifest.id), from, to - from).catch((error: Error) => {
-      throw ioError(`snapshot ${manifest.id} could not be read`, error);
-    });
+    const chunk = await this.#files
+      .readPart(snapshotDataPath(manifest.id), from, to - from)
+      .catch((error: Error) => {
+        throw ioError(`snapshot ${manifest.id} could not be read`, error);
+      });
     return chunk !== null && isValidChunk(manifest, position, chunk, this.chunkBytes) ? chunk : null;
   }
 }

@@ -4,7 +4,7 @@
  * checks.
  */
 import type { Socket } from 'node:net';
-import { networkOf } from '../../wire/names/networks.ts';
+import { ipv4AddressOrIpv6Prefix } from '../../wire/names/networks.ts';
 import type { Clock } from '../sockets/clock.ts';
 
 interface TrackedConnection {
@@ -45,7 +45,7 @@ export class ConnectionLimit {
    */
   add(socket: Socket): Socket | null {
     if (this.#connections.has(socket)) return null;
-    const network = networkOf(socket.remoteAddress ?? '');
+    const network = ipv4AddressOrIpv6Prefix(socket.remoteAddress ?? '');
     const neighbours = (this.#byNetwork.get(network) ?? new Set()).add(socket);
     this.#connections.set(socket, { network, at: this.#clock.now() });
     this.#byNetwork.set(network, neighbours);

@@ -38,7 +38,9 @@ export function checkRequestHeaders(
   method = 'GET',
 ): HttpRejection | null {
   const mayRead = method === 'GET' || method === 'OPTIONS' ? rules.mayRead : undefined;
-  return checkHost(headers.host, rules) ?? checkOrigin(headers, rules, mayRead) ?? checkEmbedding(headers);
+  return (
+    checkHost(headers.host, rules) ?? checkOrigin(headers, rules, mayRead) ?? checkCrossSiteEmbedding(headers)
+  );
 }
 
 export function checkUpgradeHeaders(headers: IncomingHttpHeaders, rules: HeaderRules): HttpRejection | null {
@@ -114,7 +116,7 @@ function checkOrigin(
  * responses. But it could make the node take snapshots repeatedly, or learn from load errors which keys exist. Ordinary
  * links to the node are allowed.
  */
-function checkEmbedding(headers: IncomingHttpHeaders): HttpRejection | null {
+function checkCrossSiteEmbedding(headers: IncomingHttpHeaders): HttpRejection | null {
   const site = headers['sec-fetch-site'];
   const isCrossOrigin = site === 'cross-site' || site === 'same-site';
   if (!isCrossOrigin || headers.origin !== undefined || headers['sec-fetch-dest'] === 'document') return null;

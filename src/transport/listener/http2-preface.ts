@@ -45,7 +45,11 @@ export function detachFromHttpServer(socket: Socket, sent: Buffer): void {
  * Selects the protocol during the TLS handshake (ALPN). Prefers HTTP/1.1, because WebSocket needs it. So HTTP/2 is
  * selected only for clients that do not offer HTTP/1.1, such as gRPC clients.
  */
-export function chooseProtocol({ protocols }: { readonly protocols: readonly string[] }): string | undefined {
+export function selectAlpnProtocol({
+  protocols,
+}: {
+  readonly protocols: readonly string[];
+}): string | undefined {
   if (protocols.includes('http/1.1')) return 'http/1.1';
   return protocols.includes('h2') ? 'h2' : undefined;
 }

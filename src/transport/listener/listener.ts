@@ -21,18 +21,18 @@ import type { Clock } from '../sockets/clock.ts';
 import { bindError } from './bind-error.ts';
 import { serverTlsOptions } from '../sockets/tls-keys.ts';
 import type { TlsKeys } from '../sockets/tls-keys.ts';
-import { chooseProtocol, detachFromHttpServer, extractHttp2Preface } from './http2-preface.ts';
-import { isChunked, isParseError, stopAtLastRequest } from './parser-stop.ts';
+import { selectAlpnProtocol, detachFromHttpServer, extractHttp2Preface } from './http2-preface.ts';
+import { isChunked, isParseError, stopParserAfterLastRequest } from './parser-stop.ts';
 import { LISTENER_LIMITS } from './listener-options.ts';
 import type { AnyRequest, ListenerLimits, ListenerOptions, ListenerStats } from './listener-options.ts';
 import { resumeAsPlainHttp, isForWebSocket, afterResponse } from './non-websocket-upgrade.ts';
 import { OpenHttp2Requests } from './open-http2-requests.ts';
-import { OpenSockets } from './open-sockets.ts';
+import { OpenWebSockets } from './open-websockets.ts';
 import { ConnectionLimit } from './connection-limit.ts';
 import { formatRawRejection, sendRejection } from './rejections.ts';
 import { createSecureServer } from './secure-server.ts';
 import { SmallChunkGuard } from './small-chunk-guard.ts';
-import { socketLimits } from '../sockets/socket-options.ts';
+import { socketLimits } from '../sockets/websocket-options.ts';
 import { trackPartialMessages } from './partial-messages.ts';
 
 const CLOSE_TIMEOUT_MS = 1_000;
@@ -55,7 +55,7 @@ export class Listener {
   readonly #clock: Clock;
   readonly #server: Server | SecureServer;
   readonly #upgrader: WebSocketServer;
-  readonly #webSockets: OpenSockets;
+  readonly #webSockets: OpenWebSockets;
   /** Connections that have sent neither a first frame nor a request, apart from one without credentials. */
   readonly #pending: ConnectionLimit;
   /** The HTTP connections that have sent a request, least recently used first. */
@@ -82,7 +82,7 @@ export class Listener {
     this.#options = options;
     this.#limits = { ...LISTENER_LIMITS, ...options.limits };
     this.#clock = options.clock ?? systemClock;
-    this.#webSockets = new OpenSockets(this.#clock, this.#limits, options.reject);
+    this.#webSockets = new OpenWebSockets(this.#clock, this.#limits, options.reject);
     this.#pending = new ConnectionLimit(this.#limits.maxPendingConnections, this.#clock, EVICTION_GRACE_MS);
     this.#http = new ConnectionLimit(options.maxConnections, this.#clock, 0);
     this.#maxWebSockets = options.maxConnections;
@@ -114,7 +114,7 @@ export class Listener {
     const options = {
       maxHeaderSize: maxHeaderBytes,
       headersTimeout: headersTimeoutMs,
-      // Limits the time for receiving a whole request. `#awaitBody` aborts a request sooner if its body stalls.
+      // Limits the time for receiving a whole request. `#armBodyTimeout` aborts a request sooner if its body stalls.
       requestTimeout: requestTimeoutMs,
       keepAliveTimeout: this.#limits.idleTimeoutMs,
       // How often Node.js looks for requests that are too slow. The default is 30 s.
@@ -133,13 +133,13 @@ export class Listener {
             {
               ...options,
               ...serverTlsOptions(tls.keys, tls.minVersion),
-              ...(this.#options.onHttp2 === undefined ? {} : { ALPNCallback: chooseProtocol }),
+              ...(this.#options.onHttp2 === undefined ? {} : { ALPNCallback: selectAlpnProtocol }),
             },
             { clock: this.#clock, handshakeTimeoutMs: headersTimeoutMs },
             {
               onSecured: (socket, before) => {
                 if (this.#pending.remove(before)) this.#onConnection(socket);
-                this.#chunkGuard.countStreamed(socket);
+                this.#chunkGuard.monitorTlsRecords(socket);
               },
               onHttp2: (socket) => this.#serveHttp2(socket),
               onHandshakeError: () => {
@@ -154,14 +154,14 @@ export class Listener {
       if (socket.bytesRead === 0) this.#onConnection(socket);
     });
     server.on(tls === undefined ? 'connection' : 'secureConnection', (socket: Socket) => {
-      stopAtLastRequest(socket, () => this.#ending.has(socket) || socket.destroyed);
-      this.#chunkGuard.countParsed(socket);
+      stopParserAfterLastRequest(socket, () => this.#ending.has(socket) || socket.destroyed);
+      this.#chunkGuard.monitorHttpParser(socket);
     });
     server.on('checkExpectation', (request, response) =>
-      this.#reject(request, response, UNKNOWN_EXPECTATION),
+      this.#rejectRequest(request, response, UNKNOWN_EXPECTATION),
     );
     server.on('request', (request, response) => this.#onRequest(request, response));
-    server.on('upgrade', (request, socket, head) => this.#upgrade(request, socket, head));
+    server.on('upgrade', (request, socket, head) => this.#onUpgradeRequest(request, socket, head));
     server.on('clientError', (error, socket) => this.#onClientError(error, socket));
     return server;
   }
@@ -210,17 +210,17 @@ export class Listener {
       this.#webSocketsOverLimit += this.#webSockets.size - this.#maxWebSockets;
       this.#webSockets.terminateOldest(this.#maxWebSockets);
     }
-    this.#resize(this.#pending, maxSilent);
+    this.#resizeAndEvict(this.#pending, maxSilent);
     this.#resizeHttpLimit();
   }
 
   /** Gives HTTP connections the file descriptors that WebSockets do not use. */
   #resizeHttpLimit(): void {
     const left = this.#maxEstablished - Math.min(this.#webSockets.size, this.#maxWebSockets);
-    this.#resize(this.#http, Math.min(this.#options.maxConnections, left));
+    this.#resizeAndEvict(this.#http, Math.min(this.#options.maxConnections, left));
   }
 
-  #resize(limit: ConnectionLimit, max: number): void {
+  #resizeAndEvict(limit: ConnectionLimit, max: number): void {
     for (const socket of limit.resize(max)) {
       this.#displaced += 1;
       socket.destroy();
@@ -276,10 +276,10 @@ export class Listener {
       this.#http.remove(socket);
     });
     this.#resizeHttpLimit();
-    this.#admit(socket, this.#pending);
+    this.#addAndEvictIfFull(socket, this.#pending);
   }
 
-  #admit(socket: Socket, limit: ConnectionLimit): void {
+  #addAndEvictIfFull(socket: Socket, limit: ConnectionLimit): void {
     const displaced = limit.add(socket);
     if (displaced === null) return;
     this.#displaced += 1;
@@ -302,18 +302,18 @@ export class Listener {
       this.#checkServesHttp() ??
       this.#options.reject?.(request, 'response') ??
       this.#checkNotPipelined(request) ??
-      this.#checkContentLength(request);
-    if (rejection === null) this.#serve(request, response);
-    else this.#reject(request, response, rejection);
+      this.#checkAnonymousChunkedBody(request);
+    if (rejection === null) this.#serveHttpRequest(request, response);
+    else this.#rejectRequest(request, response, rejection);
   }
 
-  #reject(request: IncomingMessage, response: ServerResponse, rejection: HttpRejection): void {
+  #rejectRequest(request: IncomingMessage, response: ServerResponse, rejection: HttpRejection): void {
     this.#rejected += 1;
     this.#ending.add(request.socket);
     sendRejection(response, rejection);
   }
 
-  #serve(request: IncomingMessage, response: ServerResponse): void {
+  #serveHttpRequest(request: IncomingMessage, response: ServerResponse): void {
     const { socket } = request;
     this.#activeResponses.set(socket, response);
     response.once('close', () => this.#activeResponses.delete(socket));
@@ -326,14 +326,14 @@ export class Listener {
       this.#chunkGuard.identified.add(socket);
       this.#pending.remove(socket);
       this.#http.remove(socket);
-      this.#admit(socket, this.#http);
+      this.#addAndEvictIfFull(socket, this.#http);
     }
-    if (hasBody(request)) this.#awaitBody(request, response);
+    if (hasBody(request)) this.#armBodyTimeout(request, response);
     this.#options.onRequest?.(request, response);
   }
 
   /** Aborts the request with status 408 if no part of its body arrives for `bodyTimeoutMs`. */
-  #awaitBody(request: IncomingMessage, response: ServerResponse): void {
+  #armBodyTimeout(request: IncomingMessage, response: ServerResponse): void {
     const { responseTimeoutMs, bodyTimeoutMs } = this.#limits;
     const { socket } = request;
     const stopped = (): void => {
@@ -372,13 +372,13 @@ export class Listener {
   /**
    * Refuses a chunked body without credentials. Its chunks can be single bytes, and each costs as much as a large one.
    */
-  #checkContentLength(request: IncomingMessage): HttpRejection | null {
+  #checkAnonymousChunkedBody(request: IncomingMessage): HttpRejection | null {
     if (!isChunked(request) || this.#options.isAnonymous?.(request) !== true) return null;
     const message = 'a request without a certificate or token needs a Content-Length';
     return { status: 411, code: 'INVALID_ARGUMENT', message };
   }
 
-  #upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
+  #onUpgradeRequest(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     if (!isForWebSocket(request)) {
       return afterResponse(socket, this.#activeResponses.get(socket), () => {
         resumeAsPlainHttp(this.#server, request, socket, head);
@@ -388,7 +388,7 @@ export class Listener {
       checkSingleHost(request.rawHeaders) ??
       checkUpgradeHeaders(request.headers, this.#options) ??
       this.#options.reject?.(request, 'webSocket') ??
-      this.#checkCapacity();
+      this.#checkWebSocketCapacity();
     if (rejection === null) {
       this.#upgrader.handleUpgrade(request, socket, head, (webSocket) =>
         this.#onWebSocketOpen(webSocket, request),
@@ -408,7 +408,7 @@ export class Listener {
     socket.end(formatRawRejection(rejection));
   }
 
-  #checkCapacity(): HttpRejection | null {
+  #checkWebSocketCapacity(): HttpRejection | null {
     if (this.#closing !== null)
       return { status: 503, code: 'OVERLOADED', message: 'this node is stopping; use another node' };
     if (this.#webSockets.size < this.#maxWebSockets) return null;
@@ -421,7 +421,7 @@ export class Listener {
   #onWebSocketOpen(webSocket: WebSocket, request: IncomingMessage): void {
     const { socket } = request;
     this.#chunkGuard.identified.add(socket);
-    if (this.#http.remove(socket)) this.#admit(socket, this.#pending);
+    if (this.#http.remove(socket)) this.#addAndEvictIfFull(socket, this.#pending);
     this.#webSockets.add(webSocket, request, () => this.#pending.remove(socket));
     this.#options.onConnection(webSocket, request);
     if (webSocket.listenerCount('unfinished') > 0) trackPartialMessages(webSocket, socket);
@@ -443,7 +443,7 @@ export class Listener {
 
   #serveHttp2(socket: Socket): void {
     this.#pending.remove(socket);
-    this.#admit(socket, this.#http);
+    this.#addAndEvictIfFull(socket, this.#http);
     this.#options.onHttp2?.(socket, {
       checkRequest: (request) => this.#checkHttp2Request(request),
       track: (request, end) => this.#calls.add(request, end),

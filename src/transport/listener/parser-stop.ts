@@ -13,7 +13,7 @@ const STOP = 2;
  * Skips every request that arrives once `isLast` returns true, and a chunked body of the request that made it true.
  * Call it after the HTTP server has taken the connection.
  */
-export function stopAtLastRequest(socket: Duplex, isLast: () => boolean): void {
+export function stopParserAfterLastRequest(socket: Duplex, isLast: () => boolean): void {
   const parser = parserOf(socket);
   if (parser === null || !('onIncoming' in parser)) return;
   const { onIncoming } = parser;

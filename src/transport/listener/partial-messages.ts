@@ -11,7 +11,7 @@ const PIECE_BYTES = 512;
 /**
  * If fewer bytes than this are still counted as buffered after a WebSocket message is complete, the count is reset to
  * 0. Such a small remainder may be just the frame headers of a fragmented message, which has up to 16 fragments
- * (socket-options.ts).
+ * (websocket-options.ts).
  */
 const MAX_LEFTOVER_BYTES = 256;
 
@@ -24,7 +24,7 @@ export function trackPartialMessages(webSocket: WebSocket, connection: Duplex): 
   let pieces = 0;
   let reported = 0;
   const onComplete = (length: number): void => {
-    bytes -= length + headBytes(length);
+    bytes -= length + frameHeaderBytes(length);
     pieces = 0;
   };
   webSocket.on('message', (data) => onComplete(Buffer.isBuffer(data) ? data.length : 0));
@@ -44,7 +44,7 @@ export function trackPartialMessages(webSocket: WebSocket, connection: Duplex): 
 /**
  * Returns the header size of a masked WebSocket frame with this payload length. Clients always mask (RFC 6455 §5.2).
  */
-function headBytes(length: number): number {
+function frameHeaderBytes(length: number): number {
   if (length < 126) return 6;
   return length < 65_536 ? 8 : 14;
 }

@@ -2,7 +2,7 @@
 import type { ServerResponse } from 'node:http';
 import type { HttpRejection } from './header-checks.ts';
 import type { FrameSocket } from '../sockets/frame-socket.ts';
-import { CLOSE_UNAUTHORIZED, closeWith } from '../sockets/socket-options.ts';
+import { CLOSE_UNAUTHORIZED, closeWith } from '../sockets/websocket-options.ts';
 
 export function sendRejection(response: ServerResponse, rejection: HttpRejection): void {
   const headers = { 'content-type': 'application/json', 'cache-control': 'no-store', connection: 'close' };

@@ -51,23 +51,23 @@ export class SmallChunkGuard {
   }
 
   /** Counts the pieces that the HTTP/1.1 parser reads. Call it after the HTTP server has taken the connection. */
-  countParsed(socket: Duplex): void {
+  monitorHttpParser(socket: Duplex): void {
     const reject = (): void => {
       if (this.#options.isResponsePending(socket) && !socket.destroyed)
         socket.write(formatRawRejection(SMALL_CHUNKS));
-      this.#close(socket);
-      skipChunks(socket);
+      this.#dropAbusiveConnection(socket);
+      abortRequestAndSkipBody(socket);
     };
-    countChunks(
+    installBodyChunkCounter(
       socket,
-      createPieceCounter(this.#options.clock, () => MAX_PIECES.chunks, reject),
+      createSmallChunkCounter(this.#options.clock, () => MAX_PIECES.chunks, reject),
     );
-    if (socket instanceof TLSSocket) countParsedRecords(socket, this.#recordCounter(socket));
+    if (socket instanceof TLSSocket) installTlsRecordCounter(socket, this.#createTlsRecordCounter(socket));
   }
 
   /** Counts the records that pass through the socket's stream, as those of WebSocket and HTTP/2 do. */
-  countStreamed(socket: TLSSocket): void {
-    const count = this.#recordCounter(socket);
+  monitorTlsRecords(socket: TLSSocket): void {
+    const count = this.#createTlsRecordCounter(socket);
     const push = socket.push.bind(socket);
     socket.push = (record: unknown, encoding) => {
       if (Buffer.isBuffer(record)) count(record.length);
@@ -75,25 +75,25 @@ export class SmallChunkGuard {
     };
   }
 
-  #recordCounter(socket: Duplex): PieceCounter {
+  #createTlsRecordCounter(socket: Duplex): SmallChunkCounter {
     const maxIdentified = this.#options.isForNodes ? Number.POSITIVE_INFINITY : MAX_PIECES.identifiedRecords;
     const max = (): number => (this.identified.has(socket) ? maxIdentified : MAX_PIECES.anonymousRecords);
-    return createPieceCounter(this.#options.clock, max, () => this.#close(socket));
+    return createSmallChunkCounter(this.#options.clock, max, () => this.#dropAbusiveConnection(socket));
   }
 
-  #close(socket: Duplex): void {
+  #dropAbusiveConnection(socket: Duplex): void {
     if (socket.destroyed) return;
     this.#options.onClose();
     socket.destroy();
-    deferReads(this.#options.httpConnections(), this.#options.clock);
+    pauseReadsForOneTurn(this.#options.httpConnections(), this.#options.clock);
   }
 }
 
 /** Receives the size of each piece. */
-type PieceCounter = (bytes: number) => void;
+type SmallChunkCounter = (bytes: number) => void;
 
 /** Returns a counter that calls `exceeded` for each small piece beyond `max()` in a turn. */
-function createPieceCounter(clock: Clock, max: () => number, exceeded: () => void): PieceCounter {
+function createSmallChunkCounter(clock: Clock, max: () => number, exceeded: () => void): SmallChunkCounter {
   let pieces = 0;
   return (bytes) => {
     if (bytes >= SMALL_BYTES) return;
@@ -106,11 +106,11 @@ function createPieceCounter(clock: Clock, max: () => number, exceeded: () => voi
   };
 }
 
-const chunkCounters = new WeakMap<object, PieceCounter>();
+const chunkCounters = new WeakMap<object, SmallChunkCounter>();
 /** Node.js reuses a parser for other connections, together with its callback for chunks. */
 const wrappedParsers = new WeakSet<object>();
 
-function countChunks(socket: Duplex, count: PieceCounter): void {
+function installBodyChunkCounter(socket: Duplex, count: SmallChunkCounter): void {
   const parser = parserOf(socket);
   if (parser === null) return;
   chunkCounters.set(socket, count);
@@ -127,7 +127,7 @@ function wrapChunkCallback(parser: object): void {
 }
 
 /** Counts the records that the HTTP parser reads. They bypass the socket's stream. */
-function countParsedRecords(socket: Duplex, count: PieceCounter): void {
+function installTlsRecordCounter(socket: Duplex, count: SmallChunkCounter): void {
   const parser = parserOf(socket);
   if (parser === null) return;
   // The parser reports the number of bytes, or an error.
@@ -138,7 +138,7 @@ function countParsedRecords(socket: Duplex, count: PieceCounter): void {
  * Aborts the request whose body is being parsed, and makes the parser skip the other chunks that it has already read.
  * They can be ten thousand. The caller must close the connection, and accept no further request on it.
  */
-function skipChunks(socket: Duplex): void {
+function abortRequestAndSkipBody(socket: Duplex): void {
   const parser = parserOf(socket);
   if (parser === null) return;
   const slot: unknown = Reflect.get(parser.constructor, 'kOnBody');
@@ -161,7 +161,7 @@ function skipChunks(socket: Duplex): void {
  * hundreds of them must not be handled in one turn. `socket.pause` would not do: the HTTP server and the handlers own
  * that state.
  */
-function deferReads(sockets: readonly Duplex[], clock: Clock): void {
+function pauseReadsForOneTurn(sockets: readonly Duplex[], clock: Clock): void {
   const call = (method: 'readStop' | 'readStart'): void => {
     for (const socket of sockets) {
       const handle = Object(Reflect.get(socket, '_handle'));

@@ -8,7 +8,7 @@
  *   a long round trip   the first attempt keeps running and succeeds, and the later attempts are aborted
  */
 import type { Endpoint } from '../../wire/names/endpoints.ts';
-import { fromTlsError } from '../../wire/tls-failures.ts';
+import { errorFromTlsFailure } from '../../wire/tls-failures.ts';
 import type { Cancel, Clock } from '../sockets/clock.ts';
 import type { DialledSocket, DialPeer } from '../sockets/frame-socket.ts';
 import type { LinkTuning } from './link-tuning.ts';
@@ -141,7 +141,7 @@ export class Dialler {
   }
 
   #restartDialTimeout(): void {
-    this.#schedule(this.#options.tuning.dialTimeoutMs, () => this.#backOff());
+    this.#setRetryTimer(this.#options.tuning.dialTimeoutMs, () => this.#backOff());
   }
 
   #backOff(): void {
@@ -149,10 +149,10 @@ export class Dialler {
     const pauseMs = Math.min(maxBackoffMs, minBackoffMs * 2 ** this.#failures);
     this.#failures = Math.min(this.#failures + 1, 16);
     // Randomize the backoff by up to half, so that nodes that were disconnected together do not all retry together.
-    this.#schedule(pauseMs * (0.5 + this.#options.random() / 2), () => this.#dial());
+    this.#setRetryTimer(pauseMs * (0.5 + this.#options.random() / 2), () => this.#dial());
   }
 
-  #schedule(delayMs: number, next: () => void): void {
+  #setRetryTimer(delayMs: number, next: () => void): void {
     this.#setState({ name: 'trying', cancel: this.#options.clock.schedule(delayMs, next) });
   }
 
@@ -168,7 +168,7 @@ export class Dialler {
  * errors such as ECONNREFUSED, which only mean that the network or the node is down.
  */
 function describeWrongServer(error: Error): string | null {
-  const failure = fromTlsError(error);
+  const failure = errorFromTlsFailure(error);
   if (failure !== null) return failure.message;
   return 'code' in error && !String(error.code).startsWith('HPE_') ? null : error.message;
 }

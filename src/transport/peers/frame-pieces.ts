@@ -67,7 +67,7 @@ export class FrameAssembler {
   }
 
   /** Returns true if a piece has arrived since the last call and the frame is still incomplete. */
-  takeProgress(): boolean {
+  hasGrownSinceLastCall(): boolean {
     const hasGrown = this.#hasGrown;
     this.#hasGrown = false;
     return hasGrown;

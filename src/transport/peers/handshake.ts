@@ -31,7 +31,7 @@ import type { ErrorCode } from '../../wire/errors.ts';
 import type { Genesis, PeerHello } from '../../wire/messages/peer-protocol.ts';
 import {
   INITIAL_FEATURE_LEVEL,
-  negotiate,
+  negotiateVersion,
   describeRequiredRelease,
   releaseOfLevel,
   type VersionRange,
@@ -117,22 +117,22 @@ function membersOf({ genesis, members }: HandshakeContext): MemberIncarnations |
 export function checkHello(own: HandshakeContext, other: PeerHello): HandshakeResult {
   const { self } = own;
   const rejected =
-    checkCommonLevel(self, other) ??
+    checkCommonFeatureLevel(self, other) ??
     checkSameCluster(own, other) ??
     checkCertifiedNodeId(own.certified ?? null, other.nodeId) ??
     checkNodeIds(own, other) ??
-    checkIncarnation(own, other) ??
-    checkClusterLevel(own, other) ??
+    checkPeerIsMember(own, other) ??
+    checkClusterFeatureLevel(own, other) ??
     checkSameVoters(own, other) ??
     checkEqualSettings(self, other);
   return rejected ?? { accept: true, warnings: settingsWarnings(self, other) };
 }
 
-function reject(code: ErrorCode, what: string, advice: string): HandshakeRejected {
+function handshakeRejection(code: ErrorCode, what: string, advice: string): HandshakeRejected {
   return { accept: false, code, message: `${what}; ${advice}` };
 }
 
-function levelsOf({ minLevel: min, maxLevel: max }: PeerIdentity): VersionRange {
+function featureLevelRangeOf({ minLevel: min, maxLevel: max }: PeerIdentity): VersionRange {
   return { min, max };
 }
 
@@ -140,24 +140,24 @@ function formatLevelRange({ min, max }: VersionRange): string {
   return `${releaseOfLevel(min)} to ${releaseOfLevel(max)}`;
 }
 
-function checkCommonLevel(self: PeerIdentity, other: PeerHello): HandshakeRejected | null {
-  const [own, theirs] = [levelsOf(self), levelsOf(other)];
-  if (negotiate(own, theirs) !== null) return null;
-  return reject(
+function checkCommonFeatureLevel(self: PeerIdentity, other: PeerHello): HandshakeRejected | null {
+  const [own, theirs] = [featureLevelRangeOf(self), featureLevelRangeOf(other)];
+  if (negotiateVersion(own, theirs) !== null) return null;
+  return handshakeRejection(
     'PROTOCOL_MISMATCH',
     `${self.nodeId} supports the feature levels ${formatLevelRange(own)}, ${other.nodeId} ${formatLevelRange(theirs)}`,
     'run versions of Quorate that have a level in common on all nodes',
   );
 }
 
-function checkClusterLevel(
+function checkClusterFeatureLevel(
   { self, genesis, level = INITIAL_FEATURE_LEVEL }: HandshakeContext,
   other: PeerHello,
 ): HandshakeRejected | null {
   if (genesis === null) return null;
-  const needed = describeRequiredRelease(level, levelsOf(other));
+  const needed = describeRequiredRelease(level, featureLevelRangeOf(other));
   if (needed === null) return null;
-  return reject(
+  return handshakeRejection(
     'PROTOCOL_MISMATCH',
     `cluster "${self.clusterName}" has the feature level ${releaseOfLevel(level)}, which ${other.nodeId} does not support`,
     `run ${needed} on ${other.nodeId}`,
@@ -166,14 +166,14 @@ function checkClusterLevel(
 
 function checkSameCluster({ self, genesis }: HandshakeContext, other: PeerHello): HandshakeRejected | null {
   if (other.clusterName !== self.clusterName) {
-    return reject(
+    return handshakeRejection(
       'WRONG_CLUSTER',
       `${self.nodeId} belongs to cluster "${self.clusterName}", ${other.nodeId} to "${other.clusterName}"`,
       'give both nodes the same cluster name, or each the addresses of its own cluster',
     );
   }
   if (genesis === null || other.clusterId === null || other.clusterId === genesis.clusterId) return null;
-  return reject(
+  return handshakeRejection(
     'WRONG_CLUSTER',
     `two clusters are named "${self.clusterName}": ${self.nodeId} belongs to ${genesis.clusterId}, ` +
       `${other.nodeId} to ${other.clusterId}`,
@@ -183,7 +183,7 @@ function checkSameCluster({ self, genesis }: HandshakeContext, other: PeerHello)
 
 export function checkCertifiedNodeId(certified: string | null, nodeId: string): HandshakeRejected | null {
   if (certified === null || certified === nodeId) return null;
-  return reject(
+  return handshakeRejection(
     'WRONG_NODE',
     `a node with the id ${nodeId} uses the certificate of ${certified}`,
     'give every node the certificate that was made for its id',
@@ -197,17 +197,21 @@ function checkNodeIds(own: HandshakeContext, other: PeerHello): HandshakeRejecte
       other.incarnation === self.incarnation
         ? `${self.nodeId} has connected to itself, or to a process with a copy of its data directory`
         : `two nodes have the id ${self.nodeId}`;
-    return reject('WRONG_NODE', who, 'give every node an id, an address and a data directory of its own');
+    return handshakeRejection(
+      'WRONG_NODE',
+      who,
+      'give every node an id, an address and a data directory of its own',
+    );
   }
   if (other.expects !== self.nodeId) {
-    return reject(
+    return handshakeRejection(
       'WRONG_NODE',
       `${other.nodeId} expected ${other.expects} at the address of ${self.nodeId}`,
       `correct the address of ${other.expects} in the list of peers of ${other.nodeId}`,
     );
   }
   if (dialled !== null && other.nodeId !== dialled) {
-    return reject(
+    return handshakeRejection(
       'WRONG_NODE',
       `${self.nodeId} expected ${dialled} at the address of ${other.nodeId}`,
       `correct the address of ${dialled} in the list of peers of ${self.nodeId}`,
@@ -216,14 +220,14 @@ function checkNodeIds(own: HandshakeContext, other: PeerHello): HandshakeRejecte
   if (own.genesis === null && !self.voters.includes(other.nodeId)) {
     // The list need not be corrected: the member greets this node, which then asks to join.
     if (other.clusterId !== null) return notMemberRejection(self.nodeId, self.clusterName);
-    return reject(
+    return handshakeRejection(
       'WRONG_NODE',
       `${other.nodeId} is not in the list of peers of ${self.nodeId} (${self.voters.join(', ')})`,
       'give all nodes the same list of peers',
     );
   }
   if (dialled !== null || shouldDial(other.nodeId, self.nodeId)) return null;
-  return reject(
+  return handshakeRejection(
     'PROTOCOL_MISMATCH',
     `${other.nodeId} has connected to ${self.nodeId}, but the node with the smaller id has to open the connection`,
     'run the same version of Quorate on both nodes',
@@ -237,14 +241,14 @@ function checkSameVoters(side: HandshakeContext, other: PeerHello): HandshakeRej
   const own = foundingVoters(side).toSorted();
   const theirs = other.voters.toSorted();
   if (own.length === theirs.length && own.every((id, at) => id === theirs[at])) return null;
-  return reject(
+  return handshakeRejection(
     'WRONG_CLUSTER',
     `${self.nodeId} has the voters ${own.join(', ')}; ${other.nodeId} has ${theirs.join(', ')}`,
     'give all nodes the same list of peers',
   );
 }
 
-function checkIncarnation(own: HandshakeContext, other: PeerHello): HandshakeRejected | null {
+function checkPeerIsMember(own: HandshakeContext, other: PeerHello): HandshakeRejected | null {
   const { genesis } = own;
   if (genesis === null) return null;
   if (membersOf(own)?.get(other.nodeId)?.includes(other.incarnation) === true) return null;
@@ -264,7 +268,7 @@ function checkEqualSettings(self: PeerIdentity, other: PeerHello): HandshakeReje
     return own !== undefined && theirs !== undefined && own !== theirs;
   });
   if (unequal.length === 0) return null;
-  return reject(
+  return handshakeRejection(
     'CONFIG_INVALID',
     unequal.map((name) => describeSettingMismatch(name, self, other)).join('; '),
     `give ${unequal.join(', ')} the same value on all nodes`,

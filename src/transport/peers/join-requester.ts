@@ -16,9 +16,9 @@ import { dialWebSocket } from '../sockets/dial-socket.ts';
 import type { FrameSocket } from '../sockets/frame-socket.ts';
 import { linkTuning } from './link-tuning.ts';
 import type { LinkTuning } from './link-tuning.ts';
-import { groupAddressesByPeer } from './peer-links-io.ts';
-import type { PeerLinksOptions } from './peer-links-io.ts';
-import { CLOSE_GOING_AWAY } from '../sockets/socket-options.ts';
+import { groupAddressesByPeer } from './peer-links-types.ts';
+import type { PeerLinksOptions } from './peer-links-types.ts';
+import { CLOSE_GOING_AWAY } from '../sockets/websocket-options.ts';
 
 /** The pause between two requests to the same node. Retrying sooner would only get the same rejection. */
 const PAUSE_MS = 1_000;

@@ -35,7 +35,7 @@ export interface LinkCounters {
 export type RejectMessage = Extract<PeerMessage, { type: 'reject' }>;
 
 /** What is known of the other node before its first message. */
-export interface RemoteEnd {
+export interface ExpectedPeerIds {
   /** The node that we connected to; null if it connected to us. */
   readonly dialled: string | null;
   /**

@@ -15,10 +15,16 @@ import { splitFrame, FrameAssembler, MAX_WHOLE_FRAME_BYTES } from './frame-piece
 import type { FramePiece } from './frame-pieces.ts';
 import type { FrameSocket } from '../sockets/frame-socket.ts';
 import type { HandshakeRejected } from './handshake.ts';
-import type { LinkCounters, LinkCloseReason, LinkOwner, RemoteEnd, RejectMessage } from './link-owner.ts';
+import type {
+  LinkCounters,
+  LinkCloseReason,
+  LinkOwner,
+  ExpectedPeerIds,
+  RejectMessage,
+} from './link-owner.ts';
 import { handshakeTimeoutHeartbeats, HEALTHY_TICK_HEARTBEATS } from './link-tuning.ts';
 import { Outbox } from './outbox.ts';
-import { CLOSE_GOING_AWAY, CLOSE_POLICY, closeWith } from '../sockets/socket-options.ts';
+import { CLOSE_GOING_AWAY, CLOSE_POLICY, closeWith } from '../sockets/websocket-options.ts';
 
 type LinkPhase =
   | { readonly name: 'greeting' }
@@ -38,13 +44,13 @@ const ARRIVING: readonly PeerMessage[] = [{ type: 'arriving' }];
 
 interface PeerLinkParts {
   readonly socket: FrameSocket;
-  readonly remote: RemoteEnd;
+  readonly remote: ExpectedPeerIds;
   readonly owner: LinkOwner<PeerLink>;
   readonly maxResponseHeartbeats: number;
 }
 
 export class PeerLink {
-  readonly remote: RemoteEnd;
+  readonly remote: ExpectedPeerIds;
   readonly counters: LinkCounters = {
     framesSent: 0,
     framesReceived: 0,
@@ -78,7 +84,7 @@ export class PeerLink {
     this.#outbox = new Outbox(owner.tuning);
     this.#partial = new FrameAssembler(owner.maxFrameBytes);
     socket.on('message', (data, isBinary) => this.#onFrame(data, isBinary));
-    socket.on('close', () => this.#end('closed'));
+    socket.on('close', () => this.#markClosed('closed'));
     socket.on('error', (error) => this.#onSocketError(error));
     if (remote.dialled !== null) this.#sendFrame([owner.createHello(remote.dialled)]);
   }
@@ -139,7 +145,7 @@ export class PeerLink {
     if (this.#silentHeartbeats > this.#maxSilentHeartbeats()) return this.terminate('silent');
     this.#stalledHeartbeats = this.bufferedBytes > bufferedBytesHard ? this.#stalledHeartbeats + 1 : 0;
     if (this.#stalledHeartbeats > maxStalledHeartbeats) return this.terminate('stalled');
-    if (this.#partial.takeProgress()) {
+    if (this.#partial.hasGrownSinceLastCall()) {
       // A large frame from the peer is still arriving, and the peer's heartbeats and responses are queued behind it.
       // Each node could therefore conclude that the other has failed. As a sign of life, send an `arriving` message to
       // the peer, and also deliver one to this node as if the peer had sent it.
@@ -163,7 +169,7 @@ export class PeerLink {
    * disconnect at once.
    */
   terminate(reason: LinkCloseReason): void {
-    this.#end(reason);
+    this.#markClosed(reason);
     this.#socket.terminate();
   }
 
@@ -174,14 +180,14 @@ export class PeerLink {
     this.#sendFrame([{ type: 'reject', code, message }]);
     closeWith(this.#socket, CLOSE_POLICY, code);
     this.#owner.onPeerRejected(hello, rejection);
-    this.#end('rejected');
+    this.#markClosed('rejected');
   }
 
   /** Sends the queued messages, and then closes the connection with a close frame. */
   stop(): void {
     this.flush();
     closeWith(this.#socket, CLOSE_GOING_AWAY, 'the node is stopping');
-    this.#end('stopping');
+    this.#markClosed('stopping');
   }
 
   #onFrame(data: unknown, isBinary: boolean): void {
@@ -193,10 +199,10 @@ export class PeerLink {
     this.#silentHeartbeats = 0;
     this.counters.framesReceived += 1;
     this.counters.bytesReceived += data.length;
-    this.#read(data, 'whole');
+    this.#decodeAndHandleFrame(data, 'whole');
   }
 
-  #read(frame: Uint8Array, arrival: 'whole' | 'in pieces'): void {
+  #decodeAndHandleFrame(frame: Uint8Array, arrival: 'whole' | 'in pieces'): void {
     const decoded = decodePeerFrame(frame, this.#phase.name === 'greeting' ? HELLO_LIMITS : this.#owner);
     if (!decoded.ok) return this.#closeAsInvalid(decoded.reason);
     const messages = decoded.value;
@@ -209,14 +215,14 @@ export class PeerLink {
     while (!this.isUp) {
       const message = messages[at];
       if (message === undefined) return;
-      if (this.#handshake(message) === 'ended') return;
+      if (this.#onHandshakeMessage(message) === 'ended') return;
       // Skip handshake messages. An ordinary message can also complete the handshake; that one must be delivered.
       if (!this.isUp || message.type === 'hello') at += 1;
     }
     this.#deliver(at === 0 ? messages : messages.slice(at));
   }
 
-  #handshake(message: PeerMessage): 'continue' | 'ended' {
+  #onHandshakeMessage(message: PeerMessage): 'continue' | 'ended' {
     const isUnidentified = this.#phase.name === 'greeting' && this.remote.dialled === null;
     if (message.type === 'reject' && !isUnidentified) this.#onRejectedByPeer(message);
     else if (isUnidentified && message.type === 'joinRequest') this.#onJoinRequest(message);
@@ -233,7 +239,7 @@ export class PeerLink {
   #onJoinRequest(request: JoinRequest): void {
     this.#sendFrame([this.#owner.handleJoinRequest(this, request)]);
     closeWith(this.#socket, CLOSE_GOING_AWAY, 'the join request was answered');
-    this.#end('closed');
+    this.#markClosed('closed');
   }
 
   #hasEnded(): boolean {
@@ -260,7 +266,7 @@ export class PeerLink {
   }
 
   #deliver(messages: readonly PeerMessage[]): void {
-    const payload = messages.every(isPayload) ? messages : messages.filter(isPayload);
+    const payload = messages.every(isApplicationMessage) ? messages : messages.filter(isApplicationMessage);
     if (payload.length > 0) this.#owner.onMessages(this, payload);
     if (payload.length === messages.length) return;
     for (const message of messages) {
@@ -274,21 +280,21 @@ export class PeerLink {
     const frame = this.#partial.add(piece);
     if (frame === 'too large' || frame === 'too fragmented')
       this.#closeAsInvalid(`a frame in pieces that is ${frame}`);
-    else if (frame !== 'incomplete') this.#read(frame, 'in pieces');
+    else if (frame !== 'incomplete') this.#decodeAndHandleFrame(frame, 'in pieces');
   }
 
   #onRejectedByPeer(rejection: RejectMessage): void {
     if (this.#hasEnded()) return;
     this.#owner.onRejectedByPeer(this, rejection);
     closeWith(this.#socket, CLOSE_POLICY, rejection.code);
-    this.#end('rejected');
+    this.#markClosed('rejected');
   }
 
   #closeAsInvalid(reason: string): void {
     if (this.#hasEnded()) return;
     this.#owner.onInvalidFrame(this, reason);
     closeWith(this.#socket, CLOSE_POLICY, `FRAME_INVALID: ${reason}`);
-    this.#end('invalid');
+    this.#markClosed('invalid');
   }
 
   /**
@@ -298,10 +304,10 @@ export class PeerLink {
   #onSocketError(error: Error): void {
     if (this.#hasEnded() || !('code' in error) || !String(error.code).startsWith('WS_ERR_')) return;
     this.#owner.onInvalidFrame(this, error.message);
-    this.#end('invalid');
+    this.#markClosed('invalid');
   }
 
-  #end(reason: LinkCloseReason): void {
+  #markClosed(reason: LinkCloseReason): void {
     if (this.#phase.name === 'ended') return;
     const wasUp = this.isUp;
     this.#phase = { name: 'ended', hello: this.hello };
@@ -326,6 +332,6 @@ function isPiece(message: PeerMessage): message is FramePiece {
   return message.type === 'piece';
 }
 
-function isPayload({ type }: PeerMessage): boolean {
+function isApplicationMessage({ type }: PeerMessage): boolean {
   return type !== 'ping' && type !== 'piece' && type !== 'reject' && type !== 'hello';
 }

@@ -18,11 +18,11 @@ import {
   checkCertifiedNodeId,
   createHello,
 } from './handshake.ts';
-import type { LinkCloseReason, LinkOwner, RemoteEnd } from './link-owner.ts';
+import type { LinkCloseReason, LinkOwner, ExpectedPeerIds } from './link-owner.ts';
 import { handshakeTimeoutHeartbeats, HEALTHY_TICK_HEARTBEATS, linkTuning } from './link-tuning.ts';
 import type { LinkTuning } from './link-tuning.ts';
 import { PeerLink } from './peer-link.ts';
-import { groupAddressesByPeer } from './peer-links-io.ts';
+import { groupAddressesByPeer } from './peer-links-types.ts';
 import type {
   KnownMembers,
   LinkWarning,
@@ -30,10 +30,10 @@ import type {
   PeerLinksOptions,
   PeerLinksStats,
   RejectedPeer,
-} from './peer-links-io.ts';
+} from './peer-links-types.ts';
 import { duplicateNodeWarning, wrongServerWarning, sanitizeWarning, WarningFilter } from './warnings.ts';
 
-interface PeerSlot {
+interface PeerState {
   readonly id: string;
   /** Opens the connection to this peer; null if the peer is the side that connects. */
   readonly dialler: Dialler | null;
@@ -66,7 +66,7 @@ export class PeerLinks {
   readonly #clock: Clock;
   readonly #tuning: LinkTuning;
   readonly #owner: LinkOwner<PeerLink>;
-  readonly #slots = new Map<string, PeerSlot>();
+  readonly #slots = new Map<string, PeerState>();
   /** All connections that are not fully closed, including connections that have not completed the handshake. */
   readonly #connections = new Map<FrameSocket, PeerLink>();
   readonly #warnings = new WarningFilter();
@@ -91,7 +91,7 @@ export class PeerLinks {
     this.#owner = this.#createLinkOwner();
     const found = groupAddressesByPeer(options.peers);
     for (const id of new Set([...found.keys(), ...(options.members?.keys() ?? [])])) {
-      if (id !== options.self.nodeId) this.#slots.set(id, this.#newSlot(id, found.get(id) ?? []));
+      if (id !== options.self.nodeId) this.#slots.set(id, this.#createPeerState(id, found.get(id) ?? []));
     }
     for (const id of options.members === undefined ? options.self.voters : []) {
       if (id !== options.self.nodeId && !this.#slots.has(id))
@@ -111,7 +111,7 @@ export class PeerLinks {
   /** Takes over an incoming connection. `certified` is the node id in the peer's certificate; null without TLS. */
   readonly accept = (socket: FrameSocket, certified: string | null = null): void => {
     if (this.#state === 'closed') socket.terminate();
-    else this.#connect(socket, { dialled: null, certified }, this.#tuning.maxHelloWaitHeartbeats);
+    else this.#createLink(socket, { dialled: null, certified }, this.#tuning.maxHelloWaitHeartbeats);
   };
 
   isUp(peer: string): boolean {
@@ -142,14 +142,14 @@ export class PeerLinks {
    */
   setGenesis(genesis: Genesis): void {
     this.#genesis = genesis;
-    for (const { link } of this.#slots.values()) if (link !== null) this.#recheckHello(link);
+    for (const { link } of this.#slots.values()) if (link !== null) this.#rejectIfNoLongerAccepted(link);
   }
 
   /**
    * Repeats the handshake checks on an existing connection, after the cluster or its members have changed. Closes the
    * connection and returns true if the peer is no longer accepted.
    */
-  #recheckHello(link: PeerLink): boolean {
+  #rejectIfNoLongerAccepted(link: PeerLink): boolean {
     if (link.hello === null) return false;
     const verdict = this.#owner.checkHello(link, link.hello);
     if (!verdict.accept) link.reject(link.hello, verdict);
@@ -162,7 +162,7 @@ export class PeerLinks {
     this.#members = members;
     this.#level = level;
     const found = groupAddressesByPeer(peers);
-    for (const slot of this.#slots.values()) if (!members.has(slot.id)) this.#remove(slot);
+    for (const slot of this.#slots.values()) if (!members.has(slot.id)) this.#scheduleDisconnect(slot);
     for (const id of members.keys()) {
       const addresses = found.get(id) ?? [];
       const known = this.#slots.get(id);
@@ -171,20 +171,20 @@ export class PeerLinks {
       // this node replays old membership changes from its log.
       known?.cancelRemoval?.();
       if (known !== undefined) known.cancelRemoval = null;
-      if (known?.link) this.#recheckHello(known.link);
+      if (known?.link) this.#rejectIfNoLongerAccepted(known.link);
       if (id === this.#options.self.nodeId || known !== undefined) continue;
-      const slot = this.#newSlot(id, addresses);
+      const slot = this.#createPeerState(id, addresses);
       this.#slots.set(id, slot);
       if (this.#state === 'running') slot.dialler?.start();
     }
   }
 
   /** Disconnects a removed member after a delay. The delay gives a removed leader time to transfer its leadership. */
-  #remove(slot: PeerSlot): void {
+  #scheduleDisconnect(slot: PeerState): void {
     slot.cancelRemoval ??= this.#clock.schedule(REMOVAL_DELAY_HEARTBEATS * this.#options.heartbeatMs, () => {
       const { id, dialler, link } = slot;
       dialler?.stop();
-      if (link !== null && !this.#recheckHello(link)) link.terminate('rejected');
+      if (link !== null && !this.#rejectIfNoLongerAccepted(link)) link.terminate('rejected');
       this.#slots.delete(id);
     });
   }
@@ -241,7 +241,7 @@ export class PeerLinks {
     cancel();
   }
 
-  #newSlot(id: string, addresses: readonly Endpoint[]): PeerSlot {
+  #createPeerState(id: string, addresses: readonly Endpoint[]): PeerState {
     const { self, maxFrameBytes, random } = this.#options;
     const dial = this.#options.dial ?? dialWebSocket;
     const options = { id, maxFrameBytes, random, clock: this.#clock, tuning: this.#tuning, dial };
@@ -252,13 +252,13 @@ export class PeerLinks {
           roundTripMs / this.#options.heartbeatMs,
         );
         const other = { dialled: id, certified: null };
-        slot.link = this.#connect(socket, other, maxResponseHeartbeats);
+        slot.link = this.#createLink(socket, other, maxResponseHeartbeats);
       },
       onWrongServer: (address: Endpoint, reason: string) =>
         this.#warn(wrongServerWarning(id, address, reason)),
     };
     const dialler = shouldDial(self.nodeId, id) ? new Dialler(options, addresses, handlers) : null;
-    const slot: PeerSlot = {
+    const slot: PeerState = {
       id,
       dialler,
       link: null,
@@ -271,7 +271,7 @@ export class PeerLinks {
     return slot;
   }
 
-  #connect(socket: FrameSocket, other: RemoteEnd, maxResponseHeartbeats: number): PeerLink {
+  #createLink(socket: FrameSocket, other: ExpectedPeerIds, maxResponseHeartbeats: number): PeerLink {
     const link = new PeerLink({ socket, remote: other, owner: this.#owner, maxResponseHeartbeats });
     this.#connections.set(socket, link);
     socket.on('close', () => this.#connections.delete(socket));
@@ -310,9 +310,9 @@ export class PeerLinks {
           hello,
         ),
       createHello: (peer) => createHello({ self, genesis: this.#genesis }, peer),
-      onHelloAccepted: (link, hello) => this.#onHelloAccepted(link, this.#slotOf(hello.nodeId)),
+      onHelloAccepted: (link, hello) => this.#onHelloAccepted(link, this.#requirePeerState(hello.nodeId)),
       onUp: (hello) => {
-        this.#slotOf(hello.nodeId).dialler?.resetBackoff();
+        this.#requirePeerState(hello.nodeId).dialler?.resetBackoff();
         this.#handlers.onUp(hello.nodeId, hello);
       },
       onMessages: (link, messages) => this.#handlers.onMessages(peerOf(link) ?? '', messages),
@@ -340,7 +340,7 @@ export class PeerLinks {
     };
   }
 
-  #onHelloAccepted(link: PeerLink, slot: PeerSlot): void {
+  #onHelloAccepted(link: PeerLink, slot: PeerState): void {
     const old = slot.link;
     slot.link = link;
     if (old === null) return;
@@ -365,7 +365,7 @@ export class PeerLinks {
   /**
    * Returns the state kept for a peer whose hello was accepted. It always exists, because only members are accepted.
    */
-  #slotOf(id: string): PeerSlot {
+  #requirePeerState(id: string): PeerState {
     const slot = this.#slots.get(id);
     if (slot === undefined) throw new Error(`accepted a hello from ${id}, which is not a known peer`);
     return slot;

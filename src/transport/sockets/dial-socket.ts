@@ -8,7 +8,7 @@ import { systemLookup } from './system-lookup.ts';
 import { PEER_SUBPROTOCOL } from '../../wire/versions.ts';
 import { systemClock } from './clock.ts';
 import type { DialledSocket, DialPeer } from './frame-socket.ts';
-import { socketLimits, zeroMask } from './socket-options.ts';
+import { socketLimits, zeroMask } from './websocket-options.ts';
 
 /** One instance for the whole process, because all look-ups share the threads of Node.js. */
 const { lookup } = new DnsLookupQueue({

@@ -1,4 +1,4 @@
-import { UINT53_BYTES, uint53Of } from './uint53.ts';
+import { UINT53_BYTES, uint53FromHalves } from './uint53.ts';
 
 const NOTHING = new Uint8Array(0);
 
@@ -32,28 +32,28 @@ export class ByteReader {
   }
 
   byte(): number {
-    const at = this.#take(1);
+    const at = this.#advanceOffset(1);
     return at < 0 ? 0 : (this.#bytes[at] ?? 0);
   }
 
   uint16(): number {
-    const at = this.#take(2);
+    const at = this.#advanceOffset(2);
     return at < 0 ? 0 : this.#uint16(at);
   }
 
   uint32(): number {
-    const at = this.#take(4);
+    const at = this.#advanceOffset(4);
     return at < 0 ? 0 : this.#uint32(at);
   }
 
   /** Reads an 8-byte unsigned integer. Returns -1 if it exceeds `Number.MAX_SAFE_INTEGER`. */
   uint53(): number {
-    const at = this.#take(UINT53_BYTES);
-    return at < 0 ? 0 : uint53Of(this.#uint32(at), this.#uint32(at + 4));
+    const at = this.#advanceOffset(UINT53_BYTES);
+    return at < 0 ? 0 : uint53FromHalves(this.#uint32(at), this.#uint32(at + 4));
   }
 
   int64(): bigint {
-    const at = this.#take(8);
+    const at = this.#advanceOffset(8);
     // Fast path: return 0n without creating a DataView. Most session and lease ids in requests are 0 (none).
     if (at < 0 || (this.#uint32(at) === 0 && this.#uint32(at + 4) === 0)) return 0n;
     const { buffer, byteOffset } = this.#bytes;
@@ -62,23 +62,23 @@ export class ByteReader {
 
   /** Reads a byte string that is prefixed with a 1-byte length. */
   bytes8(): Uint8Array {
-    return this.#slice(this.byte());
+    return this.#readBytes(this.byte());
   }
 
   /** Reads a byte string that is prefixed with a 2-byte length. */
   bytes16(): Uint8Array {
-    const at = this.#take(2);
-    return at < 0 ? NOTHING : this.#slice(this.#uint16(at));
+    const at = this.#advanceOffset(2);
+    return at < 0 ? NOTHING : this.#readBytes(this.#uint16(at));
   }
 
   /** Reads a byte string that is prefixed with a 4-byte length. */
   bytes32(): Uint8Array {
-    const at = this.#take(4);
-    return at < 0 ? NOTHING : this.#slice(this.#uint32(at));
+    const at = this.#advanceOffset(4);
+    return at < 0 ? NOTHING : this.#readBytes(this.#uint32(at));
   }
 
-  #slice(length: number): Uint8Array {
-    const at = this.#take(length);
+  #readBytes(length: number): Uint8Array {
+    const at = this.#advanceOffset(length);
     // Create a plain Uint8Array view even if the input is a Buffer, whose `subarray` takes twice as long.
     return at < 0 ? NOTHING : new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset + at, length);
   }
@@ -92,7 +92,7 @@ export class ByteReader {
   }
 
   /** Advances by `count` bytes and returns the offset at which they start; -1 if the input is too short. */
-  #take(count: number): number {
+  #advanceOffset(count: number): number {
     const at = this.#at;
     if (this.#isTruncated || at + count > this.#end) {
       this.#isTruncated = true;

@@ -1,4 +1,4 @@
-import type { Bytes } from '../../kv/contract/operation.ts';
+import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import { allocate } from './allocate.ts';
 import { QuorateError } from '../errors.ts';
 import { setUint53, UINT53_BYTES } from './uint53.ts';
@@ -21,7 +21,7 @@ export class ByteWriter {
   }
 
   byte(value: number): void {
-    const at = this.#take(1);
+    const at = this.#reserveBytes(1);
     this.#bytes[at] = value;
   }
 
@@ -35,7 +35,7 @@ export class ByteWriter {
     if (!Number.isSafeInteger(value) || value < 0) {
       throw new QuorateError('INVALID_ARGUMENT', `${value} is not an integer from 0 to 2^53 - 1`);
     }
-    const at = this.#take(UINT53_BYTES);
+    const at = this.#reserveBytes(UINT53_BYTES);
     setUint53(this.#view(), at, value);
   }
 
@@ -44,7 +44,7 @@ export class ByteWriter {
     if (BigInt.asIntN(64, value) !== value) {
       throw new QuorateError('INVALID_ARGUMENT', `${value} does not fit in 64 bits`);
     }
-    const at = this.#take(8);
+    const at = this.#reserveBytes(8);
     this.#view().setBigInt64(at, value);
   }
 
@@ -68,12 +68,12 @@ export class ByteWriter {
   }
 
   #append(bytes: Bytes): void {
-    const at = this.#take(bytes.length);
+    const at = this.#reserveBytes(bytes.length);
     this.#bytes.set(bytes, at);
   }
 
   /** Reserves `count` bytes and returns their offset. May replace `#bytes` with a larger buffer. */
-  #take(count: number): number {
+  #reserveBytes(count: number): number {
     const at = this.#at;
     this.#at = at + count;
     if (this.#at > this.#bytes.length) {

@@ -28,12 +28,12 @@ export class ChunkedBytes {
     if (count > this.#length) return null;
     const chunk = this.#chunks[0] ?? NOTHING;
     const from = this.#at;
-    if (from + count > chunk.length) return new ByteReader(this.#join(count));
+    if (from + count > chunk.length) return new ByteReader(this.#takeAcrossChunks(count));
     this.#consumeFromFirstChunk(count);
     return new ByteReader(chunk, from, from + count);
   }
 
-  #join(count: number): Uint8Array {
+  #takeAcrossChunks(count: number): Uint8Array {
     const piece = new Uint8Array(count);
     for (let filled = 0; filled < count; ) {
       const chunk = this.#chunks[0] ?? NOTHING;

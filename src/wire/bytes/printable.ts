@@ -4,7 +4,7 @@
 export const CONTROL_CHARACTERS = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
 /** Escapes all control characters. */
-export function printable(text: string): string {
+export function escapeControlCharacters(text: string): string {
   return text.replace(CONTROL_CHARACTERS, escapeCharacter);
 }
 

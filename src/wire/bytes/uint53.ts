@@ -15,10 +15,10 @@ export function setUint53(view: DataView, at: number, value: number): void {
 
 /** Reads an 8-byte unsigned integer. Returns -1 if it exceeds `Number.MAX_SAFE_INTEGER`. */
 export function getUint53(view: DataView, at: number): number {
-  return uint53Of(view.getUint32(at), view.getUint32(at + 4));
+  return uint53FromHalves(view.getUint32(at), view.getUint32(at + 4));
 }
 
 /** Combines the upper and lower 32 bits of a number. Returns -1 if the result is not a safe integer. */
-export function uint53Of(high: number, low: number): number {
+export function uint53FromHalves(high: number, low: number): number {
   return high > MAX_HIGH ? -1 : high * TWO_32 + low;
 }

@@ -42,7 +42,7 @@ export function packFrame<T>(messages: readonly T[], shape: Shape<T>): Uint8Arra
  */
 export function unpackFrame<T>(frame: Uint8Array, shape: Shape<T>, limits: FrameLimits): DecodeResult<T[]> {
   return tryDecode(() => {
-    const { reader, count } = beginFrame(frame, limits);
+    const { reader, count } = readFrameHeader(frame, limits);
     const messages: T[] = [];
     while (messages.length < count) messages.push(shape.read(reader));
     reader.expectEnd();
@@ -54,7 +54,7 @@ export function unpackFrame<T>(frame: Uint8Array, shape: Shape<T>, limits: Frame
  * Checks a frame's size and reads how many messages it contains. Throws for an invalid frame, so call it within
  * `tryDecode`, which turns the exception into a failed result.
  */
-export function beginFrame(
+export function readFrameHeader(
   frame: Uint8Array,
   { maxFrameBytes, maxElements = frame.length }: FrameLimits,
 ): { readonly reader: WireReader; readonly count: number } {

@@ -2,7 +2,7 @@
  * Decodes a frame a few messages at a time, so that a node can do other work in between. Decoding can take much longer
  * than the frame's size suggests: 2 MiB can contain 130,000 keys, or 1,000 transactions with 128 comparisons each.
  */
-import { beginFrame, tryDecode } from './frame.ts';
+import { readFrameHeader, tryDecode } from './frame.ts';
 import type { FrameLimits, DecodeResult } from './frame.ts';
 import type { Shape } from './shape.ts';
 import { WireReader } from './wire-reader.ts';
@@ -66,9 +66,9 @@ export class IncrementalFrameDecoder<T> {
     costOf: CostEstimator<T>,
   ): DecodeResult<IncrementalFrameDecoder<T>> {
     return tryDecode(() => {
-      const { reader, count } = beginFrame(frame, limits);
+      const { reader, count } = readFrameHeader(frame, limits);
       if (frame.length > MAX_IN_PLACE_BYTES) {
-        const validator = beginFrame(frame, limits).reader;
+        const validator = readFrameHeader(frame, limits).reader;
         for (let message = 0; message < count; message += 1) validator.skip();
         validator.expectEnd();
       }
@@ -91,7 +91,7 @@ export class IncrementalFrameDecoder<T> {
       let cost = 0;
       while (this.#remaining > 0 && cost * ELEMENT_US < maxUs) {
         const { at, elements } = this.#reader;
-        const message = this.#next();
+        const message = this.#decodeNextMessage();
         messages.push(message);
         this.#remaining -= 1;
         const bytes = this.#reader.at - at;
@@ -107,7 +107,7 @@ export class IncrementalFrameDecoder<T> {
    * Decodes the next message. Decoded byte fields are views of their input. So a small message in a large frame is
    * copied first, to keep the message from retaining the whole frame.
    */
-  #next(): T {
+  #decodeNextMessage(): T {
     if (this.#frame.length <= MAX_IN_PLACE_BYTES) return this.#shape.read(this.#reader);
     const from = this.#reader.at;
     this.#reader.skip();

@@ -19,10 +19,10 @@ export class SchemaMismatchError extends Error {
 }
 
 export function throwMismatch(expected: string, wire: WireValue): never {
-  throw new SchemaMismatchError(`expected ${expected}, got ${describe(wire)}`);
+  throw new SchemaMismatchError(`expected ${expected}, got ${describeWireValue(wire)}`);
 }
 
-function describe(wire: WireValue): string {
+function describeWireValue(wire: WireValue): string {
   if (wire === null) return 'nil';
   if (isBytes(wire)) return `${wire.length} bytes`;
   if (Array.isArray(wire)) return `a list of ${wire.length}`;
@@ -123,7 +123,7 @@ export function list<T>(shape: Shape<T>, maxRead = Infinity): Shape<readonly T[]
  * Returns the schema of a list that usually has one item. A single item is sent without the enclosing list. `shape`
  * must not encode an item as a list, or the decoder would mistake a single item for several.
  */
-export function oneOrMore<T>(shape: Shape<T>): Shape<readonly T[]> {
+export function singleOrListShape<T>(shape: Shape<T>): Shape<readonly T[]> {
   const several = list(shape);
   return {
     toWire: (values) => {
@@ -135,7 +135,7 @@ export function oneOrMore<T>(shape: Shape<T>): Shape<readonly T[]> {
 }
 
 /** Returns the schema of a string enum. A value is sent as its index in `names`. */
-export function oneOf<T extends string>(...names: readonly T[]): Shape<T> {
+export function enumShape<T extends string>(...names: readonly T[]): Shape<T> {
   return {
     toWire: (value) => names.indexOf(value),
     read: (from) => {
@@ -170,12 +170,12 @@ type VariantShapes<D extends string, U extends Discriminated<D>> = {
 type Discriminated<D extends string> = Readonly<Record<D, string>>;
 
 /** Returns the schema of a union that is discriminated by `type`. A value is sent as the tuple [tag, ...fields]. */
-export function variants<U extends Discriminated<'type'>>(cases: VariantShapes<'type', U>): Shape<U> {
-  return union<'type', U>('type', cases);
+export function unionByTypeShape<U extends Discriminated<'type'>>(cases: VariantShapes<'type', U>): Shape<U> {
+  return taggedUnionShape<'type', U>('type', cases);
 }
 
 /** Returns the schema of a union that is discriminated by the field whose name is `by`. */
-export function union<D extends string, U extends Discriminated<D>>(
+export function taggedUnionShape<D extends string, U extends Discriminated<D>>(
   by: D,
   cases: VariantShapes<D, U>,
 ): Shape<U> {

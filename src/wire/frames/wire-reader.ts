@@ -122,13 +122,13 @@ export class WireReader {
     }
     const type = this.#bytes[this.#at] ?? 0;
     // Skip any float, so that a number out of range is an error of its message and not of the frame.
-    if (type === 0xca || type === 0xcb) return void this.#take(type === 0xca ? 5 : 9);
+    if (type === 0xca || type === 0xcb) return void this.#advanceOffset(type === 0xca ? 5 : 9);
     if (type < 0xc4 || type > 0xc6) {
       this.read();
       return;
     }
     this.#at += 1;
-    this.#take(type === 0xc4 ? this.#byte() : type === 0xc5 ? this.#uint16() : this.#uint32());
+    this.#advanceOffset(type === 0xc4 ? this.#byte() : type === 0xc5 ? this.#uint16() : this.#uint32());
   }
 
   /** Reads a value of any type. */
@@ -136,9 +136,9 @@ export class WireReader {
     const type = this.#byte();
     if (type < 0x80) return type;
     if (type >= 0xe0) return type - 256;
-    if (type >= 0xa0 && type < 0xc0) return this.#text(type & 0x1f);
+    if (type >= 0xa0 && type < 0xc0) return this.#readString(type & 0x1f);
     if (type < 0x90) throw new InvalidFrameError('unexpected map in a frame');
-    if (type < 0xa0 || type === 0xdc || type === 0xdd) return this.#list();
+    if (type < 0xa0 || type === 0xdc || type === 0xdd) return this.#readList();
     return this.#readByTypeByte(type);
   }
 
@@ -151,13 +151,13 @@ export class WireReader {
       case 0xc3:
         return true;
       case 0xc4:
-        return this.#binary(this.#byte());
+        return this.#readBinary(this.#byte());
       case 0xc5:
-        return this.#binary(this.#uint16());
+        return this.#readBinary(this.#uint16());
       case 0xc6:
-        return this.#binary(this.#uint32());
+        return this.#readBinary(this.#uint32());
       case 0xcb:
-        return this.#float();
+        return this.#readFloatAsSafeInteger();
       case 0xcc:
         return this.#byte();
       case 0xcd:
@@ -165,28 +165,28 @@ export class WireReader {
       case 0xce:
         return this.#uint32();
       case 0xcf:
-        return this.#scratch(8).getBigUint64(0);
+        return this.#readIntoScratchView(8).getBigUint64(0);
       case 0xd0:
-        return this.#scratch(1).getInt8(0);
+        return this.#readIntoScratchView(1).getInt8(0);
       case 0xd1:
-        return this.#scratch(2).getInt16(0);
+        return this.#readIntoScratchView(2).getInt16(0);
       case 0xd2:
-        return this.#scratch(4).getInt32(0);
+        return this.#readIntoScratchView(4).getInt32(0);
       case 0xd3:
-        return this.#scratch(8).getBigInt64(0);
+        return this.#readIntoScratchView(8).getBigInt64(0);
       case 0xd9:
-        return this.#text(this.#byte());
+        return this.#readString(this.#byte());
       case 0xda:
-        return this.#text(this.#uint16());
+        return this.#readString(this.#uint16());
       case 0xdb:
-        return this.#text(this.#uint32());
+        return this.#readString(this.#uint32());
       default:
         throw new InvalidFrameError(`unexpected type 0x${type.toString(16)} in a frame`);
     }
   }
 
   /** Reads a list whose type byte was just consumed. */
-  #list(): WireValue {
+  #readList(): WireValue {
     this.#at -= 1;
     const length = this.enterList();
     const values: WireValue[] = [];
@@ -195,15 +195,15 @@ export class WireReader {
     return values;
   }
 
-  #float(): number {
-    const value = this.#scratch(8).getFloat64(0);
+  #readFloatAsSafeInteger(): number {
+    const value = this.#readIntoScratchView(8).getFloat64(0);
     // Accept only safe integers. Negative zero is refused too, because it would not survive being encoded again.
     if (Number.isSafeInteger(value) && !Object.is(value, -0)) return value;
     throw new InvalidFrameError('unexpected float in a frame');
   }
 
-  #text(length: number): string {
-    const at = this.#take(length);
+  #readString(length: number): string {
+    const at = this.#advanceOffset(length);
     try {
       return readUtf8(this.#bytes, at, at + length);
     } catch {
@@ -211,8 +211,8 @@ export class WireReader {
     }
   }
 
-  #binary(length: number): Uint8Array {
-    const at = this.#take(length);
+  #readBinary(length: number): Uint8Array {
+    const at = this.#advanceOffset(length);
     // Create a plain Uint8Array view even if the frame is a Buffer, whose `subarray` takes twice as long.
     return new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset + at, length);
   }
@@ -225,16 +225,16 @@ export class WireReader {
   }
 
   #uint16(): number {
-    return this.#scratch(2).getUint16(0);
+    return this.#readIntoScratchView(2).getUint16(0);
   }
 
   #uint32(): number {
-    return this.#scratch(4).getUint32(0);
+    return this.#readIntoScratchView(4).getUint32(0);
   }
 
   /** Consumes the `count` bytes of a number, and returns `SCRATCH` with a copy of them at its start. */
-  #scratch(count: number): DataView {
-    const from = this.#take(count);
+  #readIntoScratchView(count: number): DataView {
+    const from = this.#advanceOffset(count);
     for (let at = 0; at < count; at += 1) SCRATCH.setUint8(at, this.#bytes[from + at] ?? 0);
     return SCRATCH;
   }
@@ -243,7 +243,7 @@ export class WireReader {
    * Advances by `count` bytes and returns the offset at which they start. Throws `InvalidFrameError` if the frame is
    * too short.
    */
-  #take(count: number): number {
+  #advanceOffset(count: number): number {
     const at = this.#at;
     this.#at = at + count;
     if (this.#at > this.#bytes.length) throw new InvalidFrameError(TRUNCATED);

@@ -1,4 +1,4 @@
-import type { Bytes, KeyRange } from '../../kv/contract/operation.ts';
+import type { Bytes, KeyRange } from '../../kv/contract/operation-and-query-types.ts';
 
 /** Returns the range of all keys that begin with `prefix`; an empty prefix means all keys. */
 export function prefixRange(prefix: Bytes): KeyRange {

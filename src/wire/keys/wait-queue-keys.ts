@@ -9,7 +9,7 @@
  * Each prefix ends with #, which an escaped name cannot contain, so no prefix is a prefix of another. In a name, # is
  * escaped as %23 and % as %25.
  */
-import type { Bytes } from '../../kv/contract/operation.ts';
+import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../errors.ts';
 import { encoder } from '../bytes/text-coders.ts';
 

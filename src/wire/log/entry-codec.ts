@@ -67,7 +67,7 @@ export function decodeEntries(bytes: Uint8Array): readonly Entry[] | null {
   let at = 0;
   while (at < bytes.length) {
     const entry = decodeEntryAt(bytes, view, at);
-    if (entry === null || !isSuccessor(entry, previous)) return null;
+    if (entry === null || !followsPreviousEntry(entry, previous)) return null;
     entries.push(entry);
     previous = entry;
     at += ENTRY_HEADER_BYTES + view.getUint32(at + 17);
@@ -98,7 +98,7 @@ function decodeEntryAt(bytes: Uint8Array, view: DataView, at: number): Entry | n
   }
 }
 
-function isSuccessor(entry: Entry, previous: Entry | null): boolean {
+function followsPreviousEntry(entry: Entry, previous: Entry | null): boolean {
   return previous === null || (entry.index === previous.index + 1 && entry.term >= previous.term);
 }
 

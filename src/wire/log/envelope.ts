@@ -17,7 +17,7 @@
  * entry. Operations are validated before they enter the log, so a malformed envelope is a bug, and the decoder throws.
  */
 import type { Principal, PrincipalWeights } from '../../kv/contract/principal.ts';
-import { decodeAcknowledged } from '../operations/acknowledged-operation.ts';
+import { decodeOperationWithAck } from '../operations/acknowledged-operation.ts';
 import { allocate } from '../bytes/allocate.ts';
 import { isPrincipal } from '../names/principals.ts';
 import { getUint53, setUint53 } from '../bytes/uint53.ts';
@@ -66,7 +66,7 @@ export const ANY_SIZE = { maxKeyBytes: Number.MAX_SAFE_INTEGER, maxValueBytes: N
  * Returns an upper bound for the bytes that the request adds to a log entry. The result includes the client's name,
  * although the entry stores that name only once for all requests of the client.
  */
-export function requestBytes({ principal, operation }: EncodedRequest): number {
+export function maxEncodedRequestBytes({ principal, operation }: EncodedRequest): number {
   return PRINCIPAL_HEADER_BYTES + principal.length + REQUEST_HEADER_BYTES + operation.length;
 }
 
@@ -132,7 +132,7 @@ function envelopeBytes(
 
 /** Decodes the data of a command entry. Throws if it is malformed. Keys and values are views of `data`. */
 export function decodeEnvelope(data: Uint8Array): Envelope {
-  const view = checkedView(data);
+  const view = validateHeaderAndGetView(data);
   const count = view.getUint32(REQUESTS_OFFSET);
   const { principals, end: start } = decodePrincipals(data, view);
   const requests: CommittedRequest[] = [];
@@ -145,10 +145,10 @@ export function decodeEnvelope(data: Uint8Array): Envelope {
     const operationAt = at + REQUEST_HEADER_BYTES;
     const end = operationAt + view.getUint32(at + 20);
     if (end > data.length) throw new Error(`request ${ordinal} of an envelope is truncated`);
-    const decoded = decodeAcknowledged(data, ANY_SIZE, operationAt, end);
+    const decoded = decodeOperationWithAck(data, ANY_SIZE, operationAt, end);
     if (!decoded.ok) throw new Error(`request ${ordinal} of an envelope: ${decoded.message}`);
     const { ackDistance, operation } = decoded.value;
-    const sequence = checkedUint53(view, at + 8);
+    const sequence = readUint53OrThrow(view, at + 8);
     requests.push({
       session: view.getBigInt64(at),
       sequence,
@@ -161,7 +161,7 @@ export function decodeEnvelope(data: Uint8Array): Envelope {
     at = end;
   }
   if (at !== data.length) throw new Error('unexpected bytes after the last request of an envelope');
-  return { clusterTimeMs: checkedUint53(view, TIME_OFFSET), requests };
+  return { clusterTimeMs: readUint53OrThrow(view, TIME_OFFSET), requests };
 }
 
 function decodePrincipals(
@@ -184,16 +184,16 @@ function decodePrincipals(
 
 /** Returns the leader's timestamp in a command entry, without decoding the entry's requests. */
 export function peekClusterTime(data: Uint8Array): number {
-  return checkedUint53(checkedView(data), TIME_OFFSET);
+  return readUint53OrThrow(validateHeaderAndGetView(data), TIME_OFFSET);
 }
 
-function checkedUint53(view: DataView, at: number): number {
+function readUint53OrThrow(view: DataView, at: number): number {
   const value = getUint53(view, at);
   if (value < 0) throw new Error(`the number at offset ${at} of an envelope is 2^53 or larger`);
   return value;
 }
 
-function checkedView(data: Uint8Array): DataView {
+function validateHeaderAndGetView(data: Uint8Array): DataView {
   if (data.length < HEADER_BYTES)
     throw new Error(`an envelope of ${data.length} bytes is shorter than its header`);
   const view = new DataView(data.buffer, data.byteOffset, data.byteLength);

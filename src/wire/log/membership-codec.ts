@@ -25,20 +25,20 @@ export function encodeMembership({
   level,
 }: Membership): Uint8Array {
   const bytes: number[] = [];
-  for (const ids of [voters, outgoing, learners]) writeTexts(bytes, ids.length, ids);
+  for (const ids of [voters, outgoing, learners]) writeStringList(bytes, ids.length, ids);
   if (roster === undefined) {
     if (invited.length > 0 || level !== undefined)
       throw new Error('a membership without a roster cannot store invited names or a feature level');
     return Uint8Array.from(bytes);
   }
   const texts = roster.flatMap(({ id, address }) => [id, address]);
-  writeTexts(bytes, roster.length, texts);
-  writeTexts(bytes, invited.length, invited);
+  writeStringList(bytes, roster.length, texts);
+  writeStringList(bytes, invited.length, invited);
   if (level !== undefined) bytes.push(level >>> 8, level & 0xff);
   return Uint8Array.from(bytes);
 }
 
-function writeTexts(bytes: number[], count: number, texts: readonly string[]): void {
+function writeStringList(bytes: number[], count: number, texts: readonly string[]): void {
   bytes.push(count >>> 8, count & 0xff);
   for (const text of texts) {
     const encoded = encoder.encode(text);
@@ -52,7 +52,7 @@ function writeTexts(bytes: number[], count: number, texts: readonly string[]): v
 export function decodeMembership(data: Uint8Array): Membership | null {
   const from = new ByteReader(data);
   const lists = { voters: readIds(from), outgoing: readIds(from), learners: readIds(from) };
-  const roster = from.isComplete ? undefined : readRoster(from);
+  const roster = from.isComplete ? undefined : readMemberAddresses(from);
   const invited = roster === undefined ? [] : readList(from, () => readText(from));
   const level = from.isComplete ? undefined : from.uint16();
   if (!from.isComplete || lists.voters.length === 0) return null;
@@ -72,7 +72,7 @@ function readIds(from: ByteReader): readonly MemberId[] {
   return readList(from, () => readId(from));
 }
 
-function readRoster(from: ByteReader): readonly MemberRecord[] {
+function readMemberAddresses(from: ByteReader): readonly MemberRecord[] {
   return readList(from, () => ({ id: readId(from), address: readText(from) }));
 }
 

@@ -30,10 +30,10 @@ import {
   list,
   SchemaMismatchError,
   nullable,
-  oneOf,
-  oneOrMore,
+  enumShape,
+  singleOrListShape,
   record,
-  variants,
+  unionByTypeShape,
 } from '../frames/shape.ts';
 import type { Shape } from '../frames/shape.ts';
 import type { WireReader } from '../frames/wire-reader.ts';
@@ -55,8 +55,8 @@ import { MAX_TXN_ITEMS_READ } from '../operations/txn-decode-budget.ts';
 /** The id of a request, from 1. In a `failed` message, a node also uses 0 to refer to the whole connection. */
 const requestId = integer(1, 2 ** 32 - 1);
 const timeoutMs = integer(0, 2 ** 31 - 1);
-const level: Shape<ReadLevel> = oneOf<ReadLevel>('linearizable', 'local', 'bounded');
-const plainLevel = oneOf<Extract<RequestedReadLevel, string>>('linearizable', 'local');
+const level: Shape<ReadLevel> = enumShape<ReadLevel>('linearizable', 'local', 'bounded');
+const plainLevel = enumShape<Extract<RequestedReadLevel, string>>('linearizable', 'local');
 const bound = record<Exclude<RequestedReadLevel, string>>({ maxStalenessMs: integer(1, 2 ** 31 - 1) });
 /**
  * The schema of a read's consistency level. `linearizable` and `local` are sent as numbers. A bounded-staleness level
@@ -84,8 +84,8 @@ const limits: Shape<ClientLimits> = record<ClientLimits>({
 /** The tags of the messages that open a request. Their first field is its id. */
 const REQUEST_TAGS = { write: 1, read: 2, watch: 5 } as const;
 
-function clientMessage(query: Shape<AnyQuery>): Shape<ClientMessage> {
-  return variants<ClientMessage>({
+function clientMessageShape(query: Shape<AnyQuery>): Shape<ClientMessage> {
+  return unionByTypeShape<ClientMessage>({
     hello: {
       tag: 0,
       fields: { minProtocol: count, maxProtocol: count, client: name, clusterId: nullable(name) },
@@ -106,7 +106,7 @@ function clientMessage(query: Shape<AnyQuery>): Shape<ClientMessage> {
         id: requestId,
         range: keyRange,
         from: integer(1),
-        filter: oneOf<WatchFilter>('all', 'puts', 'deletes'),
+        filter: enumShape<WatchFilter>('all', 'puts', 'deletes'),
         previous: bool,
         progressMs: timeoutMs,
         creditBytes: count,
@@ -117,7 +117,7 @@ function clientMessage(query: Shape<AnyQuery>): Shape<ClientMessage> {
   });
 }
 
-const clientMessageEncoder = clientMessage(
+const clientMessageEncoder = clientMessageShape(
   queryShape(() => {
     throw new SchemaMismatchError('this schema only encodes client messages');
   }),
@@ -126,9 +126,9 @@ const clientMessageEncoder = clientMessage(
  * The schema for decoding client messages. Only nodes need it. The calls are marked as pure, so that a bundler can drop
  * the operation decoders from a browser build.
  */
-const clientMessageDecoder = /* @__PURE__ */ clientMessage(/* @__PURE__ */ queryShape(decodeReadTxn));
+const clientMessageDecoder = /* @__PURE__ */ clientMessageShape(/* @__PURE__ */ queryShape(decodeReadTxn));
 
-const serverMessage: Shape<ServerMessage> = variants<ServerMessage>({
+const serverMessage: Shape<ServerMessage> = unionByTypeShape<ServerMessage>({
   welcome: { tag: 0, fields: { protocol: count, clusterId: name, nodeId: name, topology, limits } },
   writeResponse: { tag: 1, fields: { id: requestId, term: count, response } },
   readResponse: {
@@ -149,7 +149,10 @@ const serverMessage: Shape<ServerMessage> = variants<ServerMessage>({
   goodbye: { tag: 5, fields: {} },
   pong: { tag: 6, fields: { nonce: count } },
   progress: { tag: 7, fields: { id: requestId, revision: count } },
-  events: { tag: 8, fields: { ids: oneOrMore(requestId), revision: count, more: bool, events: bytes } },
+  events: {
+    tag: 8,
+    fields: { ids: singleOrListShape(requestId), revision: count, more: bool, events: bytes },
+  },
 });
 
 export function encodeClientMessages(messages: readonly ClientMessage[]): Uint8Array {
@@ -161,21 +164,21 @@ export function decodeClientFrame(
   frame: Uint8Array,
   frameLimits: FrameLimits,
 ): DecodeResult<ClientMessage[]> {
-  return unpackFrame(frame, clientMessageDecoder, withMaxElements(frameLimits));
+  return unpackFrame(frame, clientMessageDecoder, withDefaultElementLimit(frameLimits));
 }
 
 /**
  * Opens a client's frame for decoding in parts, so that a large frame does not block the node. A request with an
  * invalid field becomes an `InvalidRequest`, and the frame's other messages are decoded as usual.
  */
-export function openClientFrame(
+export function createClientFrameDecoder(
   frame: Uint8Array,
   frameLimits: FrameLimits,
 ): DecodeResult<IncrementalFrameDecoder<ReceivedMessage>> {
   return IncrementalFrameDecoder.open(
     frame,
     { read: readClientMessage },
-    withMaxElements(frameLimits),
+    withDefaultElementLimit(frameLimits),
     estimateDecodeCost,
   );
 }
@@ -220,7 +223,7 @@ function estimateDecodeCost(message: ReceivedMessage, length: number): number {
   return peekOperationType(message.operation) === 'txn' ? txnCost : 0;
 }
 
-function withMaxElements({
+function withDefaultElementLimit({
   maxFrameBytes,
   maxElements = MAX_CLIENT_FRAME_ELEMENTS,
 }: FrameLimits): FrameLimits {

@@ -10,7 +10,7 @@ import type {
   KeyRange,
   OperationResponse,
   Revision,
-} from '../../kv/contract/operation.ts';
+} from '../../kv/contract/operation-and-query-types.ts';
 import type { ErrorCode, ErrorDetails, Outcome } from '../errors.ts';
 
 /** The types in requests and responses. The SDK imports them from here. */
@@ -27,7 +27,7 @@ export type {
   LeaseInfo,
   Operand,
   Operation,
-  OwnedFence,
+  FencedPrefixWithCreator,
   Query,
   QueryResult,
   OperationResponse,
@@ -39,7 +39,7 @@ export type {
   TxnOperation,
   TxnResponse,
   TxnStep,
-} from '../../kv/contract/operation.ts';
+} from '../../kv/contract/operation-and-query-types.ts';
 
 /**
  * The id that a client gives a request, from 1 to 2^32-1. It must be unique among the connection's pending requests.

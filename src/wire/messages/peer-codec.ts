@@ -23,8 +23,8 @@ import { RESOURCES } from './peer-protocol.ts';
 import type {
   ForwardResult,
   Genesis,
-  GenesisVoter,
-  InitObjection,
+  FoundingVoter,
+  ClusterInitObjection,
   PeerMessage,
   SnapshotManifest,
 } from './peer-protocol.ts';
@@ -37,9 +37,9 @@ import {
   SchemaMismatchError,
   throwMismatch,
   nullable,
-  oneOf,
+  enumShape,
   record,
-  variants,
+  unionByTypeShape,
 } from '../frames/shape.ts';
 import type { Shape } from '../frames/shape.ts';
 import { count, errorCode, name, outcome, freeText } from './shared-shapes.ts';
@@ -96,12 +96,12 @@ const clusterTime: Shape<ClusterTimeReading> = record<ClusterTimeReading>({ term
 
 const head = { from: memberId, to: memberId, term: count };
 
-const raftMessage: Shape<Message> = variants<Message>({
+const raftMessage: Shape<Message> = unionByTypeShape<Message>({
   preVote: { tag: 1, fields: { ...head, last: position } },
   preVoteResponse: { tag: 2, fields: { ...head, granted: bool, ahead: nullable(position) } },
   vote: {
     tag: 3,
-    fields: { ...head, last: position, reason: oneOf<'election' | 'transfer'>('election', 'transfer') },
+    fields: { ...head, last: position, reason: enumShape<'election' | 'transfer'>('election', 'transfer') },
   },
   voteResponse: { tag: 4, fields: { ...head, granted: bool, clusterTime: nullable(clusterTime) } },
   append: {
@@ -135,12 +135,12 @@ const hexId: Shape<string> = {
   },
 };
 
-const founders = list(record<GenesisVoter>({ id: name, incarnation: hexId }));
+const founders = list(record<FoundingVoter>({ id: name, incarnation: hexId }));
 
 const genesis: Shape<Genesis> = record<Genesis>({ clusterId: hexId, clusterName: name, voters: founders });
 
-const initObjection = record<InitObjection>({
-  reason: oneOf<InitObjection['reason']>('cluster', 'unlinked', 'young'),
+const initObjection = record<ClusterInitObjection>({
+  reason: enumShape<ClusterInitObjection['reason']>('cluster', 'unlinked', 'young'),
   nodes: list(name),
 });
 
@@ -167,8 +167,8 @@ const settings: Shape<Readonly<Record<string, string>>> = {
  * and later requests refer to it by index.
  */
 const forwardedRequests: Shape<readonly EncodedRequest[]> = {
-  toWire: (requests) => requestListShape(internedPrincipals()).toWire(requests),
-  read: (from) => requestListShape(internedPrincipals()).read(from),
+  toWire: (requests) => requestListShape(internedPrincipalShape()).toWire(requests),
+  read: (from) => requestListShape(internedPrincipalShape()).read(from),
 };
 
 function requestListShape(principal: Shape<Principal>): Shape<readonly EncodedRequest[]> {
@@ -187,7 +187,7 @@ function requestListShape(principal: Shape<Principal>): Shape<readonly EncodedRe
  * Returns a stateful schema for the client identities in one message. It sends an identity as a string the first time,
  * and as an index after that.
  */
-function internedPrincipals(): Shape<Principal> {
+function internedPrincipalShape(): Shape<Principal> {
   const indexes = new Map<Principal, number>();
   const named: Principal[] = [];
   const add = (principal: Principal): void => {
@@ -260,14 +260,16 @@ const membership: Shape<Membership> = {
       );
     const lists = { voters: ids.read(from), outgoing: ids.read(from), learners: ids.read(from) };
     const value =
-      length === 3 ? lists : withInvited({ ...lists, roster: roster.read(from) }, invited.read(from));
+      length === 3
+        ? lists
+        : withInvitedNodeNames({ ...lists, roster: roster.read(from) }, invited.read(from));
     const level = length === 6 ? { level: count.read(from) } : {};
     from.leaveList();
     return { ...value, ...level };
   },
 };
 
-function withInvited(value: Membership, names: readonly string[]): Membership {
+function withInvitedNodeNames(value: Membership, names: readonly string[]): Membership {
   return names.length === 0 ? value : { ...value, invited: names };
 }
 
@@ -321,7 +323,7 @@ const snapshotManifest: Shape<SnapshotManifest> = record<SnapshotManifest>({
 
 const batch = count;
 
-const peerMessage: Shape<PeerMessage> = variants<PeerMessage>({
+const peerMessage: Shape<PeerMessage> = unionByTypeShape<PeerMessage>({
   hello: {
     tag: 10,
     fields: {
@@ -352,7 +354,7 @@ const peerMessage: Shape<PeerMessage> = variants<PeerMessage>({
   snapshot: { tag: 20, fields: { manifest: nullable(snapshotManifest) } },
   partRequest: { tag: 21, fields: { id: snapshotId, part: count } },
   part: { tag: 22, fields: { id: snapshotId, part: count, bytes: nullable(bytes) } },
-  space: { tag: 23, fields: { of: oneOf(...RESOURCES), isShort: bool } },
+  space: { tag: 23, fields: { of: enumShape(...RESOURCES), isShort: bool } },
   logRegression: { tag: 27, fields: {} },
   durableWrites: { tag: 28, fields: { writes: count } },
   rememberedWrites: { tag: 29, fields: { writes: count } },

@@ -6,13 +6,13 @@
 import type { Message } from '../../raft/contract/message.ts';
 import type { Membership } from '../../raft/contract/membership.ts';
 import type { LogIndex, LogOutline, LogPosition, Term, TermRun } from '../../raft/contract/types.ts';
-import type { Bytes } from '../../kv/contract/operation.ts';
+import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import type { EncodedRequest } from '../log/envelope.ts';
 import type { ErrorCode, Outcome } from '../errors.ts';
 
 /** The resources that a growing store uses up. */
-export type Resource = 'disk' | 'memory';
-export const RESOURCES: readonly Resource[] = ['disk', 'memory'];
+export type StorageResourceKind = 'disk' | 'memory';
+export const RESOURCES: readonly StorageResourceKind[] = ['disk', 'memory'];
 
 export type PeerMessage =
   | PeerHello
@@ -32,7 +32,7 @@ export type PeerMessage =
       readonly membership: Membership;
       readonly index: LogIndex;
     }
-  | InitMessage
+  | ClusterInitMessage
   /**
    * Carries the cluster's founding record: its id and first voters. When a cluster is created, the node with the
    * smallest id sends this message to every voter. Later, any member sends it to voters that missed it.
@@ -95,7 +95,7 @@ export type PeerMessage =
       readonly digest: string;
     }
   /** Reports whether the sender is short of disk space or memory. Repeated for as long as the shortage lasts. */
-  | { readonly type: 'space'; readonly of: Resource; readonly isShort: boolean }
+  | { readonly type: 'space'; readonly of: StorageResourceKind; readonly isShort: boolean }
   /** A keepalive, sent when the connection is otherwise idle. */
   | { readonly type: 'ping' }
   /**
@@ -109,12 +109,12 @@ export type PeerMessage =
   | { readonly type: 'arriving' };
 
 /** The messages with which empty nodes carry out `quorate init` (server/cluster/bootstrap.ts). */
-export type InitMessage =
+export type ClusterInitMessage =
   /** Asks whether the receiver objects to a new cluster. It must object if it has run for less than `minUptimeMs`. */
   | { readonly type: 'initPoll'; readonly round: number; readonly minUptimeMs: number }
-  | { readonly type: 'initResponse'; readonly round: number; readonly objection: InitObjection | null }
+  | { readonly type: 'initResponse'; readonly round: number; readonly objection: ClusterInitObjection | null }
   /** Tells the node with the smallest id that none of these data directories has objected. */
-  | { readonly type: 'initAgreed'; readonly voters: readonly GenesisVoter[] };
+  | { readonly type: 'initAgreed'; readonly voters: readonly FoundingVoter[] };
 
 /**
  * Why a node does not agree to a new cluster:
@@ -123,12 +123,12 @@ export type InitMessage =
  *   unlinked   the node is not connected to `nodes`
  *   young      the node has only just started, so the members of an existing cluster may not have reached it yet
  */
-export interface InitObjection {
+export interface ClusterInitObjection {
   readonly reason: 'cluster' | 'unlinked' | 'young';
   readonly nodes: readonly string[];
 }
 
-/** What a member tells about its history (server/cluster/forks.ts). Both messages also answer `joinRequest`. */
+/** What a member tells about its history (server/cluster/fork-detector.ts). Both messages also answer `joinRequest`. */
 export type LogHistoryMessage =
   /** Precedes the first message of the sender's Raft core, and the first one after each change of its log's terms. */
   | { readonly type: 'outline'; readonly outline: LogOutline }
@@ -187,10 +187,10 @@ export interface Genesis {
   readonly clusterId: string;
   readonly clusterName: string;
   /** The founding voters, sorted by id. */
-  readonly voters: readonly GenesisVoter[];
+  readonly voters: readonly FoundingVoter[];
 }
 
-export interface GenesisVoter {
+export interface FoundingVoter {
   readonly id: string;
   readonly incarnation: string;
 }

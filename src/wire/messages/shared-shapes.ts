@@ -8,7 +8,7 @@ import type {
   KeyRange,
   KvRecord,
   LeaseInfo,
-  OwnedFence,
+  FencedPrefixWithCreator,
   ReadTxn,
   OperationResponse,
   Resolution,
@@ -18,7 +18,7 @@ import type {
   SessionInfo,
   StepFailure,
   StepResult,
-} from '../../kv/contract/operation.ts';
+} from '../../kv/contract/operation-and-query-types.ts';
 import { type OpName, type ResponseFieldTypes, type ResponseOf, SPECS } from '../../ops/index.ts';
 import { MAX_KEYS_IN_READ } from '../defaults.ts';
 import { isErrorCode, QuorateError } from '../errors.ts';
@@ -35,11 +35,11 @@ import {
   SchemaMismatchError,
   throwMismatch,
   nullable,
-  oneOf,
+  enumShape,
   record,
   text,
-  union,
-  variants,
+  taggedUnionShape,
+  unionByTypeShape,
 } from '../frames/shape.ts';
 import type { FieldShapes, Shape } from '../frames/shape.ts';
 import { isReadOnly } from '../operations/txn-check.ts';
@@ -61,7 +61,7 @@ export const freeText: Shape<string> = {
   toWire: (value) => value.slice(0, MAX_FREE_TEXT_LENGTH),
 };
 
-export const outcome: Shape<Outcome> = oneOf<Outcome>('applied', 'not-applied', 'unknown');
+export const outcome: Shape<Outcome> = enumShape<Outcome>('applied', 'not-applied', 'unknown');
 
 /** An error code. It is sent as its name, because a numeric index would change when codes are added. */
 export const errorCode: Shape<ErrorCode> = {
@@ -148,7 +148,7 @@ const filter: Shape<RevisionFilter | undefined> = {
   toWire: (value) => (value === undefined ? null : revisionFilter.toWire(value)),
   read: (from) => (from.skipNil() ? undefined : revisionFilter.read(from)),
 };
-const getOrScan = variants<GetQuery | ScanQuery>({ get, scan });
+const getOrScan = unionByTypeShape<GetQuery | ScanQuery>({ get, scan });
 const historical = { tag: 3, fields: { revision: count, read: getOrScan, filter } };
 
 /** Decodes a transaction that only reads. */
@@ -163,7 +163,7 @@ export function decodeReadTxn(encoded: Uint8Array): ReadTxn {
 }
 const TAG_TXN = 4;
 
-const nonTxnQuery = variants<Exclude<AnyQuery, ReadTxn>>({
+const nonTxnQuery = unionByTypeShape<Exclude<AnyQuery, ReadTxn>>({
   get,
   scan,
   historical,
@@ -222,7 +222,11 @@ const sessionInfo: Shape<SessionInfo> = record<SessionInfo>({
   responseBytes: count,
 });
 
-const ownedFence: Shape<OwnedFence> = record<OwnedFence>({ prefix: bytes, waitQueue: bytes, principal });
+const ownedFence: Shape<FencedPrefixWithCreator> = record<FencedPrefixWithCreator>({
+  prefix: bytes,
+  waitQueue: bytes,
+  principal,
+});
 
 const stepFailures = {
   CONFLICT: { tag: 1, fields: { current: nullable(kvRecord) } },
@@ -236,9 +240,12 @@ const stepFailures = {
   FENCED: { tag: 16, fields: { current: nullable(count) } },
 };
 
-const failure = union<'code', Failure>('code', {
+const failure = taggedUnionShape<'code', Failure>('code', {
   ...stepFailures,
-  TXN_FAILED: { tag: 7, fields: { at: freeText, cause: union<'code', StepFailure>('code', stepFailures) } },
+  TXN_FAILED: {
+    tag: 7,
+    fields: { at: freeText, cause: taggedUnionShape<'code', StepFailure>('code', stepFailures) },
+  },
   SESSION_EXPIRED: { tag: 8, fields: {} },
   SESSION_NOT_OWNED: { tag: 19, fields: { owner: principal } },
   SEQUENCE_ACKNOWLEDGED: { tag: 9, fields: { acknowledgedThrough: count } },
@@ -253,7 +260,7 @@ const failure = union<'code', Failure>('code', {
 const getResultFields = { records: list(nullable(kvRecord)) };
 const scanResultFields = { records: list(kvRecord), count, more: bool };
 const historicalResult = {
-  result: variants<GetResult | ScanResult>({
+  result: unionByTypeShape<GetResult | ScanResult>({
     get: { tag: 1, fields: getResultFields },
     scan: { tag: 2, fields: scanResultFields },
   }),
@@ -284,7 +291,7 @@ const RESPONSE_FIELDS: { readonly [T in keyof ResponseFieldTypes]: Shape<Respons
   record: nullable(kvRecord),
   records: list(kvRecord),
   results: list(stepResult),
-  resolution: variants<Resolution>({
+  resolution: unionByTypeShape<Resolution>({
     applied: { tag: 1, fields: { response: resolvedResponse } },
     never: { tag: 2, fields: {} },
   }),
@@ -293,12 +300,12 @@ const RESPONSE_FIELDS: { readonly [T in keyof ResponseFieldTypes]: Shape<Respons
 /** The tag of a failure among the responses. The response to an operation has its tag, or one more from this tag on. */
 const TAG_FAILURE = 4;
 
-type ResponseCases = {
+type ResponseShapesByOperation = {
   readonly [N in OpName]: { readonly tag: number; readonly fields: FieldShapes<Omit<ResponseOf<N>, 'type'>> };
 };
 
 /** Returns the schemas of the responses to the operations that `isWanted` selects. Use only the selected ones. */
-function responseCases(isWanted: (spec: object) => boolean): ResponseCases {
+function buildResponseShapes(isWanted: (spec: object) => boolean): ResponseShapesByOperation {
   const cases: Record<string, object> = {};
   for (const [type, spec] of Object.entries(SPECS)) {
     const fields: Record<string, object> = { revision: count };
@@ -306,27 +313,28 @@ function responseCases(isWanted: (spec: object) => boolean): ResponseCases {
       fields[field] = RESPONSE_FIELDS[fieldType];
     if (isWanted(spec)) cases[type] = { tag: spec.tag < TAG_FAILURE ? spec.tag : spec.tag + 1, fields };
   }
-  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the type `OperationResponse` is derived from the same fields
-  return cases as ResponseCases;
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the type `OperationResponse` is derived from the
+  // same fields
+  return cases as ResponseShapesByOperation;
 }
 
-const responses = responseCases(() => true);
+const responses = buildResponseShapes(() => true);
 const txnResponse = responses.txn.fields;
 
-export const response: Shape<OperationResponse> = variants<OperationResponse>({
+export const response: Shape<OperationResponse> = unionByTypeShape<OperationResponse>({
   ...responses,
   failure: { tag: TAG_FAILURE, fields: { revision: count, failure } },
 });
 
-const stepResults = variants<StepResult>({
-  ...responseCases((spec) => 'touches' in spec),
+const stepResults = unionByTypeShape<StepResult>({
+  ...buildResponseShapes((spec) => 'touches' in spec),
   get: { tag: 4, fields: getResultFields },
   scan: { tag: 5, fields: scanResultFields },
   historical: { tag: 6, fields: historicalResult },
   txn: { tag: 7, fields: txnResponse },
 });
 
-export const queryResult: Shape<AnyQueryResult> = variants<AnyQueryResult>({
+export const queryResult: Shape<AnyQueryResult> = unionByTypeShape<AnyQueryResult>({
   get: { tag: 1, fields: getResultFields },
   scan: { tag: 2, fields: scanResultFields },
   historical: { tag: 3, fields: historicalResult },

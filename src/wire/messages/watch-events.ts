@@ -1,8 +1,8 @@
 /** Encodes watch events separately from their message, so that all watchers of a key can share the encoded bytes. */
-import type { Bytes, KvRecord, Revision } from '../../kv/contract/operation.ts';
+import type { Bytes, KvRecord, Revision } from '../../kv/contract/operation-and-query-types.ts';
 import { packFrame, unpackFrame } from '../frames/frame.ts';
 import type { FrameLimits, DecodeResult } from '../frames/frame.ts';
-import { bytes, nullable, variants } from '../frames/shape.ts';
+import { bytes, nullable, unionByTypeShape } from '../frames/shape.ts';
 import type { Shape } from '../frames/shape.ts';
 import { count, kvRecord } from './shared-shapes.ts';
 
@@ -19,7 +19,7 @@ export type WireWatchEvent =
       readonly previous: KvRecord | null;
     };
 
-const event: Shape<WireWatchEvent> = variants<WireWatchEvent>({
+const event: Shape<WireWatchEvent> = unionByTypeShape<WireWatchEvent>({
   put: { tag: 1, fields: { record: kvRecord, previous: nullable(kvRecord) } },
   delete: { tag: 2, fields: { key: bytes, revision: count, previous: nullable(kvRecord) } },
 });

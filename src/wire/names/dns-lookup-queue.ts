@@ -62,7 +62,7 @@ export class DnsLookupQueue {
       if (error !== null || options.all === true) done(error, addresses);
       else done(null, addresses[0]?.address ?? '', addresses[0]?.family);
     };
-    const name = this.#stateOf(`${host} ${options.family ?? 0}`);
+    const name = this.#getOrCreateHostState(`${host} ${options.family ?? 0}`);
     const isRunning = name.running !== null;
     name.running ??= { since: this.#service.now(), waiting: [] };
     const { addresses, running } = name;
@@ -70,10 +70,10 @@ export class DnsLookupQueue {
     // Answer asynchronously, as `dns.lookup` does.
     if (isUnanswered && addresses.length > 0) this.#service.queueMicrotask(() => callback(null, addresses));
     else running.waiting.push(callback);
-    if (!isRunning) this.#begin(host, options, name);
+    if (!isRunning) this.#startOrQueueLookup(host, options, name);
   };
 
-  #stateOf(key: string): HostLookupState {
+  #getOrCreateHostState(key: string): HostLookupState {
     const known = this.#names.get(key);
     if (known !== undefined) return known;
     if (this.#names.size >= MAX_NAMES)
@@ -83,7 +83,7 @@ export class DnsLookupQueue {
     return name;
   }
 
-  #begin(host: string, options: LookupOptions, name: HostLookupState): void {
+  #startOrQueueLookup(host: string, options: LookupOptions, name: HostLookupState): void {
     if (!name.hasTimedOut) return this.#runLookup(host, options, name, () => {});
     const next = (): void => {
       this.#slowQueue.shift();

@@ -13,7 +13,7 @@ const SECURE_SCHEME = 'quorates://';
 /** The default endpoints: the addresses of the local cluster that `quorate demo` starts. */
 export const DEFAULT_ENDPOINTS = `${SCHEME}127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420`;
 
-export function isSecure(url: string): boolean {
+export function hasTlsScheme(url: string): boolean {
   return url.startsWith(SECURE_SCHEME);
 }
 

@@ -19,11 +19,11 @@ export function asMemberId(text: string): MemberId {
   return text as MemberId;
 }
 
-export function nameOf(id: MemberId): string {
+export function nodeNameOf(id: MemberId): string {
   const end = id.indexOf(SEPARATOR);
   return end === -1 ? id : id.slice(0, end);
 }
 
 export function incarnationOf(id: MemberId): string {
-  return id.slice(nameOf(id).length + SEPARATOR.length);
+  return id.slice(nodeNameOf(id).length + SEPARATOR.length);
 }

@@ -12,7 +12,7 @@ export function unmapIpv4(address: string): string {
  * since one machine may use any address in its /64. A link-local address is returned whole, because all machines on a
  * link share its prefix.
  */
-export function networkOf(address: string): string {
+export function ipv4AddressOrIpv6Prefix(address: string): string {
   const plain = unmapIpv4(address);
   if (!plain.includes(':') || plain === '::1' || plain.startsWith('fe80:')) return plain;
   const [front = [], back = []] = plain.split('::').map((part) => part.split(':').filter(Boolean));

@@ -4,7 +4,7 @@
  * escapes.
  */
 import type { Principal, ClientPrincipal } from '../../kv/contract/principal.ts';
-import { networkOf } from './networks.ts';
+import { ipv4AddressOrIpv6Prefix } from './networks.ts';
 import { encoder } from '../bytes/text-coders.ts';
 
 /**
@@ -14,13 +14,13 @@ import { encoder } from '../bytes/text-coders.ts';
 const MAX_PRINCIPAL_LENGTH = 800;
 const PRINCIPAL = /^(?:cert|token|address):[!-~]*$/u;
 
-export function namedPrincipal(kind: 'cert' | 'token', name: string): ClientPrincipal {
+export function certOrTokenPrincipal(kind: 'cert' | 'token', name: string): ClientPrincipal {
   return `${kind}:${percentEncode(name)}`;
 }
 
 /** Returns the identity of a client that has no certificate or token. `::1` gets the same identity as `127.0.0.1`. */
 export function addressPrincipal(address: string): ClientPrincipal {
-  const network = networkOf(address);
+  const network = ipv4AddressOrIpv6Prefix(address);
   return `address:${network === '::1' ? '127.0.0.1' : percentEncode(network)}`;
 }
 

@@ -9,11 +9,11 @@
  * An operation without this prefix acknowledges nothing. A session stores at most 1,024 responses, so 2 bytes are
  * enough.
  */
-import type { Operation } from '../../kv/contract/operation.ts';
+import type { Operation } from '../../kv/contract/operation-and-query-types.ts';
 import { allocate } from '../bytes/allocate.ts';
 import { ByteReader } from '../bytes/byte-reader.ts';
 import type { Decoded, OperationLimits } from './decode-result.ts';
-import { reject } from './decode-result.ts';
+import { decodeFailure } from './decode-result.ts';
 import { QuorateError } from '../errors.ts';
 import { ACKNOWLEDGED_FORMAT as FORMAT, ACKNOWLEDGEMENT_BYTES as HEADER_BYTES } from './header.ts';
 import { readOperation } from './operation-codec.ts';
@@ -24,7 +24,7 @@ const MAX_ACK_DISTANCE = 0xffff;
  * Prefixes an encoded operation with an acknowledgement. `ackDistance` is the request's sequence number minus the
  * sequence number up to which the client has received all responses.
  */
-export function withAcknowledgement(ackDistance: number, operation: Uint8Array): Uint8Array {
+export function prependSessionAck(ackDistance: number, operation: Uint8Array): Uint8Array {
   if (!Number.isInteger(ackDistance) || ackDistance < 1 || ackDistance > MAX_ACK_DISTANCE) {
     throw new QuorateError(
       'INVALID_ARGUMENT',
@@ -39,7 +39,7 @@ export function withAcknowledgement(ackDistance: number, operation: Uint8Array):
   return bytes;
 }
 
-export interface AcknowledgedOperation {
+export interface OperationWithAck {
   /** The request's sequence number minus the last acknowledged sequence number; null if nothing is acknowledged. */
   readonly ackDistance: number | null;
   readonly operation: Operation;
@@ -49,23 +49,21 @@ export interface AcknowledgedOperation {
  * Decodes the operation in the range [from, end) of `bytes`, with its optional acknowledgement prefix. Keys and values
  * in the result are views of `bytes`.
  */
-export function decodeAcknowledged(
+export function decodeOperationWithAck(
   bytes: Uint8Array,
   limits: OperationLimits,
   from = 0,
   end: number = bytes.length,
-): Decoded<AcknowledgedOperation> {
+): Decoded<OperationWithAck> {
   if (bytes[from] !== FORMAT || from === end)
     return withAckDistance(null, readOperation(new ByteReader(bytes, from, end), limits));
-  if (from + HEADER_BYTES > end) return reject('INVALID_ARGUMENT', 'an acknowledgement is truncated');
+  if (from + HEADER_BYTES > end) return decodeFailure('INVALID_ARGUMENT', 'an acknowledgement is truncated');
   const ackDistance = 256 * (bytes[from + 1] ?? 0) + (bytes[from + 2] ?? 0);
-  if (ackDistance === 0) return reject('INVALID_ARGUMENT', 'a request cannot acknowledge its own response');
+  if (ackDistance === 0)
+    return decodeFailure('INVALID_ARGUMENT', 'a request cannot acknowledge its own response');
   return withAckDistance(ackDistance, readOperation(new ByteReader(bytes, from + HEADER_BYTES, end), limits));
 }
 
-function withAckDistance(
-  ackDistance: number | null,
-  decoded: Decoded<Operation>,
-): Decoded<AcknowledgedOperation> {
+function withAckDistance(ackDistance: number | null, decoded: Decoded<Operation>): Decoded<OperationWithAck> {
   return decoded.ok ? { ok: true, value: { ackDistance, operation: decoded.value } } : decoded;
 }

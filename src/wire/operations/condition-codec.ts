@@ -1,5 +1,5 @@
 /** Encodes and decodes the conditions of a write. Each condition is a type byte followed by an 8-byte number. */
-import type { Condition } from '../../kv/contract/operation.ts';
+import type { Condition } from '../../kv/contract/operation-and-query-types.ts';
 import type { ByteReader } from '../bytes/byte-reader.ts';
 import type { ByteWriter } from '../bytes/byte-writer.ts';
 import { UINT53_BYTES } from '../bytes/uint53.ts';

@@ -1,14 +1,14 @@
 /** Decodes and validates the fields of an operation, by their types. field-writers.ts describes the bytes. */
 import { type FieldTypes, type Operation, type OpName, OPS } from '../../ops/index.ts';
 import type { Bytes, Condition } from '../../ops/records.ts';
-import type { OptionalType } from '../../ops/spec.ts';
+import type { OptionalFieldType } from '../../ops/spec.ts';
 import type { ByteReader } from '../bytes/byte-reader.ts';
 import {
-  checkKey,
-  checkValue,
+  checkKeyLength,
+  checkValueSize,
   type Decoded,
   type OperationLimits,
-  reject,
+  decodeFailure,
   type DecodeFailure,
 } from './decode-result.ts';
 import {
@@ -42,7 +42,7 @@ interface OperationInput {
 /**
  * Reads the fields of one operation. It continues after a failure, so that the caller can tell if bytes are missing.
  */
-class FieldSource {
+class OperationFieldReader {
   readonly input: OperationInput;
   /** The first reason to reject the operation. */
   failure: DecodeFailure | null = null;
@@ -61,26 +61,26 @@ class FieldSource {
   }
 
   require(isValid: boolean, message: string): void {
-    if (!isValid) this.failure ??= reject('INVALID_ARGUMENT', message);
+    if (!isValid) this.failure ??= decodeFailure('INVALID_ARGUMENT', message);
   }
 
   /** `appendedBytes` is what the state machine will append to the key. */
   key(appendedBytes = 0): Bytes {
     const key = this.input.reader.bytes16();
-    this.failure ??= checkKey(key, this.input.limits, false, appendedBytes);
+    this.failure ??= checkKeyLength(key, this.input.limits, false, appendedBytes);
     return key;
   }
 
   /** Reads the start or end of a range, which may be empty. */
   bound(): Bytes {
     const key = this.input.reader.bytes16();
-    this.failure ??= checkKey(key, this.input.limits, true);
+    this.failure ??= checkKeyLength(key, this.input.limits, true);
     return key;
   }
 
   value(): Bytes {
     const value = this.input.reader.bytes32();
-    this.failure ??= checkValue(value, this.input.limits);
+    this.failure ??= checkValueSize(value, this.input.limits);
     return value;
   }
 
@@ -94,7 +94,7 @@ class FieldSource {
 /** A transaction has a decoder of its own, which limits its size while it reads (txn-codec.ts). */
 type NonTxnName = Exclude<OpName, 'txn'>;
 type NonTxnFieldType = Exclude<keyof FieldTypes, 'compares' | 'steps'>;
-type FieldReader<T> = (from: FieldSource, input: OperationInput, name: string, type: OpName) => T;
+type FieldReader<T> = (from: OperationFieldReader, input: OperationInput, name: string, type: OpName) => T;
 
 const ttlMs: FieldReader<number> = (from, { reader }) => {
   const ms = reader.uint53();
@@ -112,7 +112,9 @@ const ids: FieldReader<readonly bigint[]> = (_, { reader }) => {
 };
 
 const READERS: {
-  readonly [T in NonTxnFieldType]: FieldReader<FieldTypes[T] | (T extends OptionalType ? undefined : never)>;
+  readonly [T in NonTxnFieldType]: FieldReader<
+    FieldTypes[T] | (T extends OptionalFieldType ? undefined : never)
+  >;
 } = {
   key: (from, { flags }) => from.key((flags & FLAG_SEQUENTIAL) === 0 ? 0 : SEQUENTIAL_SUFFIX_BYTES),
   fencedPrefix: (from) => from.key(),
@@ -172,7 +174,7 @@ const NON_TXN_OPS: Readonly<
 /** Reads everything that follows the conditions. The caller must check that the input is complete. */
 export function readFields(type: NonTxnName, input: OperationInput): Decoded<Operation> {
   const { request } = NON_TXN_OPS[type];
-  const from = new FieldSource(input);
+  const from = new OperationFieldReader(input);
   const operation: Record<string, unknown> = { type };
   for (const name in request) {
     const fieldType = request[name];

@@ -15,7 +15,7 @@
  *   compares, steps       see txn-codec.ts
  */
 import { type FieldTypes, type Operation, SPECS } from '../../ops/index.ts';
-import type { OptionalType } from '../../ops/spec.ts';
+import type { OptionalFieldType } from '../../ops/spec.ts';
 import type { ByteWriter } from '../bytes/byte-writer.ts';
 import {
   FLAG_FENCE,
@@ -35,14 +35,16 @@ const key: FieldWriter<Uint8Array> = (to, bytes) => to.key(bytes);
 const count: FieldWriter<number> = (to, number) => to.uint53(number);
 const int64: FieldWriter<bigint | undefined> = (to, number = 0n) => to.int64(number);
 
-function list<T>(writeItem: FieldWriter<T>): FieldWriter<readonly T[]> {
+function listWriter<T>(writeItem: FieldWriter<T>): FieldWriter<readonly T[]> {
   return (to, items, encode) => {
     to.length16(items.length);
     for (const item of items) writeItem(to, item, encode);
   };
 }
 
-type FieldValue<T extends keyof FieldTypes> = FieldTypes[T] | (T extends OptionalType ? undefined : never);
+type FieldValue<T extends keyof FieldTypes> =
+  | FieldTypes[T]
+  | (T extends OptionalFieldType ? undefined : never);
 
 const WRITERS: { readonly [T in keyof FieldTypes]: FieldWriter<FieldValue<T>> } = {
   key,
@@ -62,8 +64,8 @@ const WRITERS: { readonly [T in keyof FieldTypes]: FieldWriter<FieldValue<T>> } 
   sessionTtlMs: count,
   int64,
   secret: int64,
-  ids: list(int64),
-  renewedIds: list(int64),
+  ids: listWriter(int64),
+  renewedIds: listWriter(int64),
   lease: (to, lease = 0n) => {
     if (lease === 'keep') return FLAG_KEEP_LEASE;
     if (lease === 0n) return 0;
@@ -79,8 +81,8 @@ const WRITERS: { readonly [T in keyof FieldTypes]: FieldWriter<FieldValue<T>> } 
   returnPrevious: (_, isSet) => (isSet ? FLAG_PREVIOUS : 0),
   sequential: (_, isSet) => (isSet ? FLAG_SEQUENTIAL : 0),
   conditions: () => 0,
-  compares: list(writeCompare),
-  steps: list(writeStep),
+  compares: listWriter(writeCompare),
+  steps: listWriter(writeStep),
 };
 
 /** Writes everything that follows the conditions, and returns the flags for the header. */

@@ -26,7 +26,7 @@ const TYPE_OF_TAG: (OpName | undefined)[] = [];
 for (const type of Object.keys(OPS).filter((name): name is OpName => name in OPS))
   TYPE_OF_TAG[OPS[type].tag] = type;
 
-export function typeOfTag(tag: number): OpName | undefined {
+export function operationTypeOfTag(tag: number): OpName | undefined {
   return TYPE_OF_TAG[tag];
 }
 
@@ -45,13 +45,13 @@ export function nameOfOperation(bytes: Uint8Array): string {
   return peekOperationType(bytes) ?? 'write';
 }
 
-export function hasFlag(bytes: Uint8Array, flag: number): boolean {
+export function peekOperationFlag(bytes: Uint8Array, flag: number): boolean {
   return ((bytes[headerOffset(bytes) + FLAGS_OFFSET] ?? 0) & flag) !== 0;
 }
 
 /** Returns the key of a write to a single key, or null for other operations. The key is the first field of a write. */
 export function peekKey(bytes: Uint8Array): Uint8Array | null {
-  if (!('touches' in (peekOperationSpec(bytes) ?? {})) || hasFlag(bytes, FLAG_RANGE)) return null;
+  if (!('touches' in (peekOperationSpec(bytes) ?? {})) || peekOperationFlag(bytes, FLAG_RANGE)) return null;
   const body = headerOffset(bytes) + HEADER_BYTES;
   const at = body + (bytes[body - 1] ?? 0) * CONDITION_BYTES;
   const length = 256 * (bytes[at] ?? 0) + (bytes[at + 1] ?? 0);

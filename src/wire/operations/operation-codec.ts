@@ -17,11 +17,11 @@ import { ByteReader } from '../bytes/byte-reader.ts';
 import { ByteWriter } from '../bytes/byte-writer.ts';
 import { QuorateError } from '../errors.ts';
 import { MAX_CONDITIONS, decodeConditions, writeCondition } from './condition-codec.ts';
-import { checkKey, checkValue, reject } from './decode-result.ts';
+import { checkKeyLength, checkValueSize, decodeFailure } from './decode-result.ts';
 import type { Decoded, OperationLimits } from './decode-result.ts';
 import { INVALID_FLAGS, readFields } from './field-readers.ts';
 import { writeFields } from './field-writers.ts';
-import { FLAGS_OFFSET, FORMAT, HEADER_BYTES, typeOfTag } from './header.ts';
+import { FLAGS_OFFSET, FORMAT, HEADER_BYTES, operationTypeOfTag } from './header.ts';
 import { decodeTxn } from './txn-codec.ts';
 import { TxnDecodeBudget } from './txn-decode-budget.ts';
 
@@ -94,31 +94,31 @@ export function readOperation(
   outer?: TxnDecodeBudget,
 ): Decoded<Operation> {
   const format = reader.byte();
-  if (format !== FORMAT) return reject('INVALID_ARGUMENT', `unknown operation format ${format}`);
+  if (format !== FORMAT) return decodeFailure('INVALID_ARGUMENT', `unknown operation format ${format}`);
   const tag = reader.byte();
-  const type = typeOfTag(tag);
-  if (type === undefined) return reject('INVALID_ARGUMENT', `unknown operation kind ${tag}`);
+  const type = operationTypeOfTag(tag);
+  if (type === undefined) return decodeFailure('INVALID_ARGUMENT', `unknown operation kind ${tag}`);
   const flags = reader.byte();
   const conditions = decodeConditions(reader);
-  if (conditions === null) return reject('INVALID_ARGUMENT', WRONG_LENGTH_MESSAGE);
+  if (conditions === null) return decodeFailure('INVALID_ARGUMENT', WRONG_LENGTH_MESSAGE);
   const isBare = flags === 0 && conditions.length === 0;
   if (type === 'put' && isBare) {
     const key = reader.bytes16();
     const value = reader.bytes32();
-    if (!reader.isComplete) return reject('INVALID_ARGUMENT', WRONG_LENGTH_MESSAGE);
+    if (!reader.isComplete) return decodeFailure('INVALID_ARGUMENT', WRONG_LENGTH_MESSAGE);
     const put = { type, key, value, conditions, returnPrevious: false };
-    return checkKey(key, limits, false) ?? checkValue(value, limits) ?? { ok: true, value: put };
+    return checkKeyLength(key, limits, false) ?? checkValueSize(value, limits) ?? { ok: true, value: put };
   }
   if (type === 'txn') {
-    if (!isBare) return reject('INVALID_ARGUMENT', INVALID_FLAGS);
+    if (!isBare) return decodeFailure('INVALID_ARGUMENT', INVALID_FLAGS);
     const budget = outer ?? new TxnDecodeBudget();
     const txn = decodeTxn(reader, limits, budget, (nested) =>
       readOperation(new ByteReader(nested), limits, budget),
     );
-    return txn.ok && !reader.isComplete ? reject('INVALID_ARGUMENT', WRONG_LENGTH_MESSAGE) : txn;
+    return txn.ok && !reader.isComplete ? decodeFailure('INVALID_ARGUMENT', WRONG_LENGTH_MESSAGE) : txn;
   }
   const decoded = readFields(type, { reader, limits, flags, conditions });
-  if (!reader.isComplete) return reject('INVALID_ARGUMENT', WRONG_LENGTH_MESSAGE);
+  if (!reader.isComplete) return decodeFailure('INVALID_ARGUMENT', WRONG_LENGTH_MESSAGE);
   const problem = decoded.ok ? (SPECS[type].check?.(decoded.value, limits) ?? null) : null;
-  return problem === null ? decoded : reject('INVALID_ARGUMENT', problem);
+  return problem === null ? decoded : decodeFailure('INVALID_ARGUMENT', problem);
 }

@@ -9,4 +9,4 @@ export const REVISION_BOUNDS = [
   'maxCreateRevision',
 ] as const;
 
-export type RevisionBound = (typeof REVISION_BOUNDS)[number];
+export type RevisionFilterFieldName = (typeof REVISION_BOUNDS)[number];

@@ -10,8 +10,8 @@ import type {
   ReadTxn,
   TxnOperation,
   TxnStep,
-} from '../../kv/contract/operation.ts';
-import { accessesOf, rangeOf } from '../../ops/access.ts';
+} from '../../kv/contract/operation-and-query-types.ts';
+import { declaredKeyAccessesOf, rangeOf } from '../../ops/touched-keys.ts';
 import { isRead } from '../../ops/index.ts';
 import type { ErrorCode } from '../errors.ts';
 
@@ -45,7 +45,7 @@ function isReadOnlyStep(step: TxnStep): step is ReadStep {
 export function checkTxn(txn: TxnOperation, maxOperations: number = MAX_TXN_OPERATIONS): TxnRejection | null {
   const tooLarge = checkTxnSize(txn, maxOperations);
   if (tooLarge !== null) return tooLarge;
-  const duplicateAt = writesOf(txn, '').duplicateAt;
+  const duplicateAt = collectTxnWriteSet(txn, '').duplicateAt;
   if (duplicateAt === null) return null;
   return { code: 'DUPLICATE_KEY', message: `${duplicateAt} writes a key that an earlier operation writes` };
 }
@@ -58,7 +58,7 @@ export function checkTxnSize(
   txn: TxnOperation,
   maxOperations: number = MAX_TXN_OPERATIONS,
 ): TxnRejection | null {
-  const size = sizeOf(txn);
+  const size = measureTxn(txn);
   if (size.depth > MAX_TXN_DEPTH) {
     const message = `transactions nested ${size.depth} deep; the limit is ${MAX_TXN_DEPTH}`;
     return { code: 'TOO_MANY_OPERATIONS', message };
@@ -76,7 +76,7 @@ interface TxnSize {
   readonly depth: number;
 }
 
-function sizeOf(txn: TxnOperation): TxnSize {
+function measureTxn(txn: TxnOperation): TxnSize {
   const [one, other] = [sizeOfSteps(txn.do), sizeOfSteps(txn.otherwise)];
   return {
     steps: Math.max(one.steps, other.steps),
@@ -88,9 +88,9 @@ function sizeOf(txn: TxnOperation): TxnSize {
 function sizeOfSteps(list: readonly TxnStep[]): TxnSize {
   let [steps, compares, depth] = [0, 0, 0];
   for (const step of list) {
-    steps += countSteps(step);
+    steps += stepCountOf(step);
     if (step.type !== 'txn') continue;
-    const nested = sizeOf(step);
+    const nested = measureTxn(step);
     steps += nested.steps;
     compares += nested.compares;
     depth = Math.max(depth, nested.depth);
@@ -98,7 +98,7 @@ function sizeOfSteps(list: readonly TxnStep[]): TxnSize {
   return { steps, compares, depth };
 }
 
-function countSteps(step: TxnStep): number {
+function stepCountOf(step: TxnStep): number {
   const read = step.type === 'historical' ? step.read : step;
   return read.type === 'get' ? Math.max(1, read.keys.length) : 1;
 }
@@ -115,7 +115,7 @@ interface TxnWriteSet {
  * Collects the keys and ranges that a transaction may write, and detects duplicate writes. As in etcd, the two branches
  * may write the same key, but two steps of one branch may not.
  */
-function writesOf(txn: TxnOperation, path: string): TxnWriteSet {
+function collectTxnWriteSet(txn: TxnOperation, path: string): TxnWriteSet {
   const branches = [writesOfSteps(txn.do, `${path}do`), writesOfSteps(txn.otherwise, `${path}otherwise`)];
   return {
     keys: branches.flatMap(({ keys }) => keys),
@@ -142,12 +142,12 @@ function writesOfSteps(steps: readonly TxnStep[], path: string): TxnWriteSet {
 }
 
 function writesOfStep(step: TxnStep, at: string): TxnWriteSet {
-  if (step.type === 'txn') return writesOf(step, `${at}.`);
+  if (step.type === 'txn') return collectTxnWriteSet(step, `${at}.`);
   const keys: string[] = [];
   const ranges: Latin1Range[] = [];
-  for (const access of isRead(step) ? [] : accessesOf(step)) {
+  for (const access of isRead(step) ? [] : declaredKeyAccessesOf(step)) {
     if (access.does === 'write') keys.push(toLatin1(access.key) + (access.isPrefix ? UNKNOWN_SUFFIX : ''));
-    if (access.does === 'delete') ranges.push(textRange(rangeOf(access)));
+    if (access.does === 'delete') ranges.push(toLatin1Range(rangeOf(access)));
   }
   return { keys, ranges, duplicateAt: null };
 }
@@ -165,7 +165,7 @@ interface Latin1Range {
   readonly end: string | null;
 }
 
-function textRange({ start, end }: KeyRange): Latin1Range {
+function toLatin1Range({ start, end }: KeyRange): Latin1Range {
   const first = toLatin1(start);
   if (end === null) return { start: first, end: `${first}\0` };
   return { start: first, end: end.length === 0 ? null : toLatin1(end) };

@@ -25,11 +25,11 @@ import type {
   ScanQuery,
   TxnOperation,
   TxnStep,
-} from '../../kv/contract/operation.ts';
+} from '../../kv/contract/operation-and-query-types.ts';
 import { isRead, isWrite } from '../../ops/index.ts';
 import type { ByteReader } from '../bytes/byte-reader.ts';
 import type { ByteWriter } from '../bytes/byte-writer.ts';
-import { checkKey, checkValue, reject } from './decode-result.ts';
+import { checkKeyLength, checkValueSize, decodeFailure } from './decode-result.ts';
 import type { Decoded, OperationLimits } from './decode-result.ts';
 import { REVISION_BOUNDS } from './revision-bounds.ts';
 import type { TxnDecodeBudget } from './txn-decode-budget.ts';
@@ -127,17 +127,20 @@ export function decodeTxn(
   const otherwise = readList(source, readStep);
   if (!otherwise.ok) return otherwise;
   budget.leave();
-  return accept({ type: 'txn', when: when.value, do: first.value, otherwise: otherwise.value });
+  return decodeSuccess({ type: 'txn', when: when.value, do: first.value, otherwise: otherwise.value });
 }
 
-interface TxnInput {
+interface TxnDecodeContext {
   readonly reader: ByteReader;
   readonly limits: OperationLimits;
   readonly budget: TxnDecodeBudget;
   readonly decode: OperationDecoder;
 }
 
-function readList<T>(source: TxnInput, read: (source: TxnInput) => Decoded<T>): Decoded<readonly T[]> {
+function readList<T>(
+  source: TxnDecodeContext,
+  read: (source: TxnDecodeContext) => Decoded<T>,
+): Decoded<readonly T[]> {
   const items: T[] = [];
   const length = source.reader.uint16();
   const tooMany = source.budget.countItems(length);
@@ -147,41 +150,44 @@ function readList<T>(source: TxnInput, read: (source: TxnInput) => Decoded<T>): 
     if (!item.ok) return item;
     items.push(item.value);
   }
-  return accept(items);
+  return decodeSuccess(items);
 }
 
-function readCompare(source: TxnInput): Decoded<Compare> {
+function readCompare(source: TxnDecodeContext): Decoded<Compare> {
   const { reader } = source;
-  const what = nameOf(OPERAND, reader.byte());
-  const operator = nameOf(OPERATOR, reader.byte());
+  const what = enumNameOfCode(OPERAND, reader.byte());
+  const operator = enumNameOfCode(OPERATOR, reader.byte());
   const flags = reader.byte();
   if (what === null || operator === null || (flags | FLAG_RANGE) !== FLAG_RANGE) {
-    return reject('INVALID_ARGUMENT', 'a compare has an unknown field, operator or flag');
+    return decodeFailure('INVALID_ARGUMENT', 'a compare has an unknown field, operator or flag');
   }
   const target = readRange(source, (flags & FLAG_RANGE) !== 0);
   if (!target.ok) return target;
   const operand = readOperand(source, what);
-  return operand.ok ? accept({ target: target.value, operator, operand: operand.value }) : operand;
+  return operand.ok ? decodeSuccess({ target: target.value, operator, operand: operand.value }) : operand;
 }
 
-function readOperand({ reader, limits }: TxnInput, type: Operand['type']): Decoded<Operand> {
-  if (type === 'lease') return accept({ type, lease: reader.int64() });
+function readOperand({ reader, limits }: TxnDecodeContext, type: Operand['type']): Decoded<Operand> {
+  if (type === 'lease') return decodeSuccess({ type, lease: reader.int64() });
   if (type === 'value') {
     const value = reader.bytes32();
-    return checkValue(value, limits) ?? accept({ type, value });
+    return checkValueSize(value, limits) ?? decodeSuccess({ type, value });
   }
   const number = reader.uint53();
-  return number < 0 ? reject('INVALID_ARGUMENT', `${type} must be less than 2^53`) : accept({ type, number });
+  return number < 0
+    ? decodeFailure('INVALID_ARGUMENT', `${type} must be less than 2^53`)
+    : decodeSuccess({ type, number });
 }
 
-function readRange({ reader, limits }: TxnInput, isRange: boolean): Decoded<KeyRange> {
+function readRange({ reader, limits }: TxnDecodeContext, isRange: boolean): Decoded<KeyRange> {
   const start = reader.bytes16();
   const end = isRange ? reader.bytes16() : null;
-  const failure = checkKey(start, limits, isRange) ?? (end === null ? null : checkKey(end, limits, true));
-  return failure ?? accept({ start, end });
+  const failure =
+    checkKeyLength(start, limits, isRange) ?? (end === null ? null : checkKeyLength(end, limits, true));
+  return failure ?? decodeSuccess({ start, end });
 }
 
-function readStep(source: TxnInput): Decoded<TxnStep> {
+function readStep(source: TxnDecodeContext): Decoded<TxnStep> {
   const { reader, decode } = source;
   const kind = reader.byte();
   if (kind === KIND_OPERATION) {
@@ -189,21 +195,21 @@ function readStep(source: TxnInput): Decoded<TxnStep> {
     if (!operation.ok) return operation;
     const step = operation.value;
     return isWrite(step) || step.type === 'txn'
-      ? accept(step)
-      : reject('INVALID_ARGUMENT', `${step.type} is not allowed in a transaction`);
+      ? decodeSuccess(step)
+      : decodeFailure('INVALID_ARGUMENT', `${step.type} is not allowed in a transaction`);
   }
-  if (kind === KIND_FILTERED) return readFiltered(source);
-  return kind === KIND_HISTORICAL ? readHistorical(source) : readGetOrScan(source, kind);
+  if (kind === KIND_FILTERED) return readRevisionFilteredQuery(source);
+  return kind === KIND_HISTORICAL ? readHistoricalQuery(source) : readGetOrScan(source, kind);
 }
 
-function readHistorical(source: TxnInput): Decoded<HistoricalQuery> {
+function readHistoricalQuery(source: TxnDecodeContext): Decoded<HistoricalQuery> {
   const revision = source.reader.uint53();
-  if (revision < 0) return reject('INVALID_ARGUMENT', 'the revision must be less than 2^53');
+  if (revision < 0) return decodeFailure('INVALID_ARGUMENT', 'the revision must be less than 2^53');
   const read = readGetOrScan(source, source.reader.byte());
-  return read.ok ? accept({ type: 'historical', revision, read: read.value }) : read;
+  return read.ok ? decodeSuccess({ type: 'historical', revision, read: read.value }) : read;
 }
 
-function readFiltered(source: TxnInput): Decoded<HistoricalQuery> {
+function readRevisionFilteredQuery(source: TxnDecodeContext): Decoded<HistoricalQuery> {
   const { reader } = source;
   const [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision] = [
     reader.uint53(),
@@ -213,36 +219,39 @@ function readFiltered(source: TxnInput): Decoded<HistoricalQuery> {
   ];
   const filter = { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision };
   if (REVISION_BOUNDS.some((bound) => filter[bound] < 0))
-    return reject('INVALID_ARGUMENT', 'a revision bound must be less than 2^53');
+    return decodeFailure('INVALID_ARGUMENT', 'a revision bound must be less than 2^53');
   if (reader.byte() !== KIND_HISTORICAL) {
-    return reject('INVALID_ARGUMENT', 'a revision filter must precede a read at a revision (step kind 4)');
+    return decodeFailure(
+      'INVALID_ARGUMENT',
+      'a revision filter must precede a read at a revision (step kind 4)',
+    );
   }
-  const historical = readHistorical(source);
-  return historical.ok ? accept({ ...historical.value, filter }) : historical;
+  const historical = readHistoricalQuery(source);
+  return historical.ok ? decodeSuccess({ ...historical.value, filter }) : historical;
 }
 
-function readGetOrScan(source: TxnInput, kind: number): Decoded<GetQuery | ScanQuery> {
+function readGetOrScan(source: TxnDecodeContext, kind: number): Decoded<GetQuery | ScanQuery> {
   if (kind === KIND_SCAN) return readScan(source);
-  if (kind !== KIND_GET) return reject('INVALID_ARGUMENT', `unknown step kind ${kind}`);
+  if (kind !== KIND_GET) return decodeFailure('INVALID_ARGUMENT', `unknown step kind ${kind}`);
   const keys = readList(source, readKey);
-  return keys.ok ? accept({ type: 'get', keys: keys.value }) : keys;
+  return keys.ok ? decodeSuccess({ type: 'get', keys: keys.value }) : keys;
 }
 
-function readKey({ reader, limits }: TxnInput): Decoded<Bytes> {
+function readKey({ reader, limits }: TxnDecodeContext): Decoded<Bytes> {
   const key = reader.bytes16();
-  return checkKey(key, limits, false) ?? accept(key);
+  return checkKeyLength(key, limits, false) ?? decodeSuccess(key);
 }
 
-function readScan(source: TxnInput): Decoded<ScanQuery> {
+function readScan(source: TxnDecodeContext): Decoded<ScanQuery> {
   const flags = source.reader.byte();
   if ((flags | FLAGS_SCAN) !== FLAGS_SCAN) {
-    return reject('INVALID_ARGUMENT', 'a scan has unknown flags');
+    return decodeFailure('INVALID_ARGUMENT', 'a scan has unknown flags');
   }
   const range = readRange(source, (flags & FLAG_RANGE) !== 0);
   if (!range.ok) return range;
   const limit = source.reader.uint53();
-  if (limit < 0) return reject('INVALID_ARGUMENT', 'the scan limit must be less than 2^53');
-  return accept({
+  if (limit < 0) return decodeFailure('INVALID_ARGUMENT', 'the scan limit must be less than 2^53');
+  return decodeSuccess({
     type: 'scan',
     range: range.value,
     limit,
@@ -252,11 +261,11 @@ function readScan(source: TxnInput): Decoded<ScanQuery> {
   });
 }
 
-function accept<T>(value: T): Decoded<T> {
+function decodeSuccess<T>(value: T): Decoded<T> {
   return { ok: true, value };
 }
 
-function nameOf<K extends string>(table: Readonly<Record<K, number>>, number: number): K | null {
+function enumNameOfCode<K extends string>(table: Readonly<Record<K, number>>, number: number): K | null {
   for (const name in table) if (table[name] === number) return name;
   return null;
 }

@@ -1,4 +1,4 @@
-import { type DecodeFailure, reject } from './decode-result.ts';
+import { type DecodeFailure, decodeFailure } from './decode-result.ts';
 import { MAX_TXN_DEPTH, MAX_TXN_OPERATIONS } from './txn-check.ts';
 
 /**
@@ -20,7 +20,7 @@ export class TxnDecodeBudget {
   enter(): DecodeFailure | null {
     this.#depth += 1;
     if (this.#depth <= MAX_TXN_DEPTH) return null;
-    return reject('TOO_MANY_OPERATIONS', `transactions nest at most ${MAX_TXN_DEPTH} deep`);
+    return decodeFailure('TOO_MANY_OPERATIONS', `transactions nest at most ${MAX_TXN_DEPTH} deep`);
   }
 
   leave(): void {
@@ -31,6 +31,6 @@ export class TxnDecodeBudget {
   countItems(length: number): DecodeFailure | null {
     this.#items += length;
     if (this.#items <= MAX_TXN_ITEMS_READ) return null;
-    return reject('TOO_MANY_OPERATIONS', `a transaction has at most ${MAX_TXN_OPERATIONS} operations`);
+    return decodeFailure('TOO_MANY_OPERATIONS', `a transaction has at most ${MAX_TXN_OPERATIONS} operations`);
   }
 }

@@ -16,7 +16,7 @@
  * are 8-byte big-endian numbers; ids and leases are signed.
  */
 import type { Principal } from '../../kv/contract/principal.ts';
-import type { KvRecord, OperationResponse } from '../../kv/contract/operation.ts';
+import type { KvRecord, OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
 import type { StateRow } from '../../kv/contract/state-row.ts';
 import type { ByteReader } from '../bytes/byte-reader.ts';
 import { isPrincipal } from '../names/principals.ts';

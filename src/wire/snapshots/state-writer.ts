@@ -9,7 +9,7 @@
  *
  *   ├──────────────── chunk ────────────────┤── overflow ──┤
  */
-import type { Bytes } from '../../kv/contract/operation.ts';
+import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import type { StateRow } from '../../kv/contract/state-row.ts';
 import { QuorateError } from '../errors.ts';
 import { packFrame } from '../frames/frame.ts';

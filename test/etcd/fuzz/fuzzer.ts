@@ -6,7 +6,7 @@
  */
 import { Random } from '../../../scripts/support/random.mjs';
 import { waitFor } from '../../../scripts/support/wait-for.mjs';
-import { METHODS_BY_GRPC_PATH } from '../../../src/etcd/methods/table.ts';
+import { METHODS_BY_GRPC_PATH } from '../../../src/etcd/methods/method-table.ts';
 import type { Json } from '../../../src/etcd/protobuf/types.ts';
 import { EmptyMessage } from '../../../src/etcd/schema/cluster.ts';
 import { WatchCreateRequest } from '../../../src/etcd/schema/watch.ts';

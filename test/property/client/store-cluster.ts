@@ -1,5 +1,5 @@
 import { createStateMachine } from '../../../src/kv/index.ts';
-import { decodeAcknowledged } from '../../../src/wire/operations/acknowledged-operation.ts';
+import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
 import type {
   ClientMessage,
   Operation,
@@ -242,7 +242,7 @@ export class StoreCluster {
     const [response] = this.#machine.apply(this.#machine.appliedIndex + 1, 0, requests);
     if (response === undefined) throw new Error('one request, one response');
     if (this.#machine.revision > before) {
-      const decoded = decodeAcknowledged(operation, DEFAULT_LIMITS);
+      const decoded = decodeOperationWithAck(operation, DEFAULT_LIMITS);
       if (decoded.ok) this.applied(decoded.value.operation);
     }
     return response;

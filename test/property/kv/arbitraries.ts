@@ -17,10 +17,10 @@ import type {
   Txn,
   TxnOperation,
   WriteOperation,
-} from '../../../src/kv/contract/operation.ts';
+} from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { PageLimits } from '../../../src/kv/contract/request.ts';
 import { RandomSource } from '../../../src/sim/kernel/random.ts';
-import { generatorsFor } from '../../../src/sim/model/operations.ts';
+import { writeGeneratorsFor } from '../../../src/sim/model/operations.ts';
 import { ClientKnowledge } from '../../../src/sim/workload/requests/client-knowledge.ts';
 import { createWriteSource } from '../../../src/sim/workload/requests/writes.ts';
 
@@ -122,7 +122,7 @@ const USES = ['registers', 'counters', 'set', 'txn'] as const;
 
 /** A write from the simulator's table of operations, so that a new operation is tested without a change here. */
 const anyWriteOfTable: fc.Arbitrary<WriteOperation> = fc
-  .tuple(fc.constantFrom(...USES.flatMap(generatorsFor)), fc.nat(), anyKey, anyValue)
+  .tuple(fc.constantFrom(...USES.flatMap(writeGeneratorsFor)), fc.nat(), anyKey, anyValue)
   .map(([{ draw }, seed, key, value]) => {
     const source = createWriteSource(new RandomSource(seed).stream('write'), new ClientKnowledge(), () => '');
     return draw({ ...source, key: () => key, value: () => value });

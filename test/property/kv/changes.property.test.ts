@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Change } from '../../../src/kv/records/changes.ts';
+import type { Change } from '../../../src/kv/records/change-log.ts';
 import { createStateMachine } from '../../../src/kv/index.ts';
-import { inRange, textBytes, textRange } from '../../../src/kv/tables/key-text.ts';
+import { inRange, latin1ToBytes, toLatin1Range } from '../../../src/kv/tables/key-text.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { request } from '../../unit/kv/store.ts';
 import { runs } from '../../support/runs.ts';
@@ -14,7 +14,7 @@ const anyPieces = fc.array(fc.integer({ min: 1, max: 12 }), { minLength: 1, maxL
 
 function plainChange(change: Change) {
   const { revision, text, isDeletion } = change;
-  return { revision, key: textBytes(text), isDeletion, after: change.after(), before: change.before() };
+  return { revision, key: latin1ToBytes(text), isDeletion, after: change.after(), before: change.before() };
 }
 
 /** Reads the changes page by page, as for a watch that is behind. */
@@ -51,14 +51,14 @@ test('changes can be read from any revision in the history, in pages of any size
       }
       const model = new Reference();
       model.apply(0, operations);
-      const range = textRange(keys);
+      const range = toLatin1Range(keys);
       const from = Math.max(1, model.state.compactRevision) + above;
       const expected = model
         .changesFrom(from)
         .filter(({ key }) => inRange(key, range))
         .map(({ revision, key, before, after }) => ({
           revision,
-          key: textBytes(key),
+          key: latin1ToBytes(key),
           isDeletion: after === null,
           after,
           before,

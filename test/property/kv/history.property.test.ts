@@ -9,7 +9,7 @@ import type {
   Query,
   QueryResult,
   ScanQuery,
-} from '../../../src/kv/contract/operation.ts';
+} from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { anyKey, anyLimits, anyOperation, anyScan } from './arbitraries.ts';
 import { Reference } from './reference.ts';

@@ -9,7 +9,7 @@ import type {
   Operation,
   OperationResponse,
   Revision,
-} from '../../../src/kv/contract/operation.ts';
+} from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
 import { CanonicalEncoder } from '../../../src/kv/digest/canonical-encoder.ts';
 import { SetDigest } from '../../../src/kv/digest/set-digest.ts';
@@ -22,9 +22,16 @@ import {
   SessionHasher,
 } from '../../../src/kv/digest/state-hash.ts';
 import { stepRequest } from '../../../src/sim/model/requests.ts';
-import { DEFAULT_CONTEXT } from '../../../src/sim/model/row.ts';
-import type { ModelSessionLimits } from '../../../src/sim/model/row.ts';
-import { advanceTime, EMPTY_STATE, find, list, recordsAt, textBytes } from '../../../src/sim/model/state.ts';
+import { DEFAULT_CONTEXT } from '../../../src/sim/model/operation-model.ts';
+import type { ModelSessionLimits } from '../../../src/sim/model/operation-model.ts';
+import {
+  advanceTime,
+  EMPTY_STATE,
+  findRecord,
+  recordsInRange,
+  recordsAt,
+  textBytes,
+} from '../../../src/sim/model/state.ts';
 import type { KeyChange, ModelState } from '../../../src/sim/model/state.ts';
 import { request } from '../../unit/kv/store.ts';
 
@@ -66,11 +73,11 @@ export class Reference {
   }
 
   get(key: Bytes, revision = this.state.revision): KvRecord | null {
-    return find(recordsAt(this.state, revision), key);
+    return findRecord(recordsAt(this.state, revision), key);
   }
 
   within(range: KeyRange, revision = this.state.revision): KvRecord[] {
-    return list(recordsAt(this.state, revision), range);
+    return recordsInRange(recordsAt(this.state, revision), range);
   }
 
   /** Returns all changes from this revision on, the oldest first. */

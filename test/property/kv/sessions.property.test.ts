@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 import { createStateMachine, type SessionLimits } from '../../../src/kv/index.ts';
-import type { ResponseToStore } from '../../../src/sim/model/row.ts';
+import type { ResponseToStore } from '../../../src/sim/model/operation-model.ts';
 import type { ModelSession, ModelState } from '../../../src/sim/model/state.ts';
 import { encoded, Reference } from './reference.ts';
 import { anyEntry, requestOf } from './session-steps.ts';

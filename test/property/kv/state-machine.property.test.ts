@@ -9,7 +9,7 @@ import type {
   Operation,
   QueryResult,
   ScanQuery,
-} from '../../../src/kv/contract/operation.ts';
+} from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { anyKey, anyLimits, anyOperation, anyRange, anyScan, anyTimelessOperation } from './arbitraries.ts';
 import { Reference } from './reference.ts';

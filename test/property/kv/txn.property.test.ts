@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 import { createStateMachine } from '../../../src/kv/index.ts';
-import type { Operation, TxnStep } from '../../../src/kv/contract/operation.ts';
+import type { Operation, TxnStep } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { checkTxn } from '../../../src/wire/operations/txn-check.ts';
 import { anyOperation, anyReadTxn, anyTxn } from './arbitraries.ts';
 import { Reference } from './reference.ts';

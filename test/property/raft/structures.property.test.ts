@@ -123,7 +123,7 @@ class WriteModel {
 
   /** A write makes the disk equal to the log at the time of the call. */
   issue(): void {
-    const seq = this.queue.issue({ term: this.#serial, votedFor: null }, this.log.length, 0);
+    const seq = this.queue.recordIssuedWrite({ term: this.#serial, votedFor: null }, this.log.length, 0);
     this.#open.push({ seq, content: [...this.log] });
   }
 

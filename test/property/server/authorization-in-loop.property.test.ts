@@ -6,8 +6,13 @@
 import { deepStrictEqual } from 'node:assert';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { AnyQuery, Bytes, KvRecord, Operation } from '../../../src/kv/contract/operation.ts';
-import { keyText } from '../../../src/kv/tables/key-text.ts';
+import type {
+  AnyQuery,
+  Bytes,
+  KvRecord,
+  Operation,
+} from '../../../src/kv/contract/operation-and-query-types.ts';
+import { keyToLatin1 } from '../../../src/kv/tables/key-text.ts';
 import { AccessRules } from '../../../src/server/authorization/access-rules.ts';
 import type { ClientMessage, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { waitQueuePrefix, toSequentialKey } from '../../../src/wire/keys/wait-queue-keys.ts';
@@ -174,11 +179,11 @@ const ALL = {
  * exists.
  */
 function putOnBoth(nodes: readonly Node[], form: Form, keys: readonly [Bytes, Bytes]): readonly unknown[] {
-  const isAmong = (pattern: RegExp): boolean => keys.some((key) => pattern.test(keyText(key)));
+  const isAmong = (pattern: RegExp): boolean => keys.some((key) => pattern.test(keyToLatin1(key)));
   return nodes.map((node, at) => {
     const key = at === 0 || isAmong(form.readable) || isAmong(form.writable) ? keys[0] : keys[1];
-    const value = Uint8Array.of(form.readable.test(keyText(key)) ? 0 : at);
-    const lease = form.writable.test(keyText(key)) ? 0n : LEASE_OF_OPS;
+    const value = Uint8Array.of(form.readable.test(keyToLatin1(key)) ? 0 : at);
+    const lease = form.writable.test(keyToLatin1(key)) ? 0n : LEASE_OF_OPS;
     return node.send(OPS, (id) => write(id, put(key, value, { lease })));
   });
 }
@@ -196,7 +201,7 @@ test('a principal receives nothing that depends on keys it may not read, and cha
         for (const keys of before) putOnBoth(nodes, form, keys);
         const [session = 0n] = nodes.map((node) => node.sessionWithAllKeys());
         const unwritable = (): unknown =>
-          nodes.map((node) => node.records().filter(({ key }) => !form.writable.test(keyText(key))));
+          nodes.map((node) => node.records().filter(({ key }) => !form.writable.test(keyToLatin1(key))));
         for (const [ask, keys] of steps) {
           const kept = unwritable();
           const [one = [], other] = nodes.map((node) => node.send(APP, (id) => ask(id, session)));

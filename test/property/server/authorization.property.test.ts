@@ -7,8 +7,8 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Principal } from '../../../src/kv/contract/principal.ts';
 import { createStateMachine } from '../../../src/kv/index.ts';
-import { textRange } from '../../../src/kv/tables/key-text.ts';
-import type { Bytes, KvRecord, Operation } from '../../../src/kv/contract/operation.ts';
+import { toLatin1Range } from '../../../src/kv/tables/key-text.ts';
+import type { Bytes, KvRecord, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { AccessRules } from '../../../src/server/authorization/access-rules.ts';
 import {
@@ -86,7 +86,7 @@ function isAllowed(rules: AccessRules, needs: readonly AccessRight[]): boolean {
 }
 
 function may(rules: AccessRules, right: 'read' | 'write', key: Bytes): boolean {
-  return isAllowed(rules, [{ right, keys: textRange({ start: key, end: null }) }]);
+  return isAllowed(rules, [{ right, keys: toLatin1Range({ start: key, end: null }) }]);
 }
 
 /** If the principal may write a key but not read it, it learns whether the key exists. So only the values differ. */

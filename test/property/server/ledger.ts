@@ -1,5 +1,5 @@
-import { isQueryResult } from '../../../src/kv/contract/query-kinds.ts';
-import type { QueryResult, OperationResponse } from '../../../src/kv/contract/operation.ts';
+import { isRecordQueryResult } from '../../../src/kv/contract/query-kinds.ts';
+import type { QueryResult, OperationResponse } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 
 export type ResponseMessage = Extract<ServerMessage, { type: 'writeResponse' | 'readResponse' | 'failed' }>;
@@ -57,7 +57,7 @@ export class Ledger {
         return this.#written(asked, response.response);
       case 'readResponse':
         this.counts.answered += 1;
-        if (!isQueryResult(response.result)) throw new Error('nobody asks for leases and fences');
+        if (!isRecordQueryResult(response.result)) throw new Error('nobody asks for leases and fences');
         return this.#read(asked, response.revision, response.result);
     }
   }

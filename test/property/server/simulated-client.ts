@@ -1,4 +1,4 @@
-import type { Operation } from '../../../src/kv/contract/operation.ts';
+import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { ClientMessage, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import {

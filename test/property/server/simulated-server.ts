@@ -4,7 +4,7 @@ import type { LogWrite } from '../../../src/raft/contract/io.ts';
 import { Raft } from '../../../src/raft/raft.ts';
 import type { MemberId } from '../../../src/raft/contract/types.ts';
 import { CORE_LIMITS } from '../../../src/server/config/core-tuning.ts';
-import type { ConnectionId, LoopEvent, LoopPorts } from '../../../src/server/loop/loop-io.ts';
+import type { ConnectionId, LoopEvent, LoopPorts } from '../../../src/server/loop/loop-types.ts';
 import { NodeMetrics } from '../../../src/server/metrics/node-metrics.ts';
 import { NodeLoop } from '../../../src/server/node/node-loop.ts';
 import { PauseDetector } from '../../../src/server/node/pause-detector.ts';

@@ -1,8 +1,8 @@
 /** Compares watches with a simple model for any order of writes, new watches, credits and compactions. */
 import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
-import { inRange, keyText, textRange } from '../../../src/kv/tables/key-text.ts';
-import type { DataOperation, KeyRange } from '../../../src/kv/contract/operation.ts';
+import { inRange, keyToLatin1, toLatin1Range } from '../../../src/kv/tables/key-text.ts';
+import type { DataOperation, KeyRange } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { WatchFilter } from '../../../src/wire/messages/client-protocol.ts';
 import { decodeWatchEvents } from '../../../src/wire/messages/watch-events.ts';
 import type { WireWatchEvent } from '../../../src/wire/messages/watch-events.ts';
@@ -56,7 +56,7 @@ interface Wanted {
 const everything: KeyRange = { start: new Uint8Array(0), end: new Uint8Array(0) };
 /** Changes many keys in one revision. */
 const anyMany: fc.Arbitrary<DataOperation> = fc.oneof(
-  fc.uniqueArray(anyKey, { minLength: 2, maxLength: 9, selector: keyText }).map((keys) => {
+  fc.uniqueArray(anyKey, { minLength: 2, maxLength: 9, selector: keyToLatin1 }).map((keys) => {
     const puts = keys.map(
       (key) => ({ type: 'put', key, value: key, conditions: [], returnPrevious: false }) as const,
     );
@@ -157,7 +157,7 @@ class Watcher {
   }
 
   #expected(): { readonly revision: number; readonly events: WireWatchEvent[] }[] {
-    const range = textRange(this.#wanted.range);
+    const range = toLatin1Range(this.#wanted.range);
     const batches: { readonly revision: number; readonly events: WireWatchEvent[] }[] = [];
     for (const event of this.#model.changesFrom(this.from)) {
       const isDeletion = event.after === null;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { openOfflineDirectory, checkStart } from '../../../src/server/inspection/offline-directory.ts';
+import { openOfflineDirectory, checkNodeCanStart } from '../../../src/server/inspection/offline-directory.ts';
 import { listLog } from '../../../src/server/inspection/log-listing.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { openLogIn } from '../../unit/storage/fixtures.ts';
@@ -23,7 +23,7 @@ async function inspected(folder: string): Promise<{ readonly verdict: string; re
   await using place = await openOfflineDirectory(folder);
   let damage = 0;
   for await (const line of listLog(place, 1, 1_000)) if ('damage' in line) damage += 1;
-  const found = await checkStart(place);
+  const found = await checkNodeCanStart(place);
   return { verdict: found.verdict === 'rejected' ? found.error.code : found.verdict, damage };
 }
 

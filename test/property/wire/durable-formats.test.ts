@@ -1,12 +1,12 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeEntries, encodeEntries } from '../../../src/wire/log/entry-codec.ts';
-import { namedPrincipal } from '../../../src/wire/names/principals.ts';
+import { certOrTokenPrincipal } from '../../../src/wire/names/principals.ts';
 import {
   decodeEnvelope,
   encodeEnvelope,
   peekClusterTime,
-  requestBytes,
+  maxEncodedRequestBytes,
 } from '../../../src/wire/log/envelope.ts';
 import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { operation } from '../../support/arbitraries/operations.ts';
@@ -71,7 +71,7 @@ describe('an envelope', () => {
     sequence: fc.maxSafeNat(),
     principal: fc.oneof(
       fc.constant('node' as const),
-      fc.string({ unit: 'binary', maxLength: 3 }).map((name) => namedPrincipal('cert', name)),
+      fc.string({ unit: 'binary', maxLength: 3 }).map((name) => certOrTokenPrincipal('cert', name)),
     ),
     isConfined: fc.boolean(),
   });
@@ -82,7 +82,7 @@ describe('an envelope', () => {
       fc.property(fc.maxSafeNat(), requests, (clusterTimeMs, list) => {
         const encoded = list.map(([rest, op]) => ({ ...rest, operation: encodeOperation(op) }));
         const data = encodeEnvelope(clusterTimeMs, encoded);
-        const maxBytes = encoded.reduce((sum, each) => sum + requestBytes(each), HEADER_BYTES);
+        const maxBytes = encoded.reduce((sum, each) => sum + maxEncodedRequestBytes(each), HEADER_BYTES);
         expect(data.length).toBeLessThanOrEqual(maxBytes);
         expect(peekClusterTime(data)).toBe(clusterTimeMs);
         const expected = list.map(([rest, op]) => ({

@@ -13,7 +13,7 @@ import type {
   ScanQuery,
   Txn,
   TxnOperation,
-} from '../../../src/kv/contract/operation.ts';
+} from '../../../src/kv/contract/operation-and-query-types.ts';
 import { type FieldTypes, isWrite, SPECS } from '../../../src/ops/index.ts';
 import type { OpSpec } from '../../../src/ops/spec.ts';
 import { bytes, count, int64, key } from './values.ts';

@@ -15,7 +15,7 @@ import type {
   StepResult,
   TxnResponse,
   WriteResponse,
-} from '../../../src/kv/contract/operation.ts';
+} from '../../../src/kv/contract/operation-and-query-types.ts';
 import { ids } from './operations.ts';
 import { bytes, count, int64, key, name, orNull } from './values.ts';
 

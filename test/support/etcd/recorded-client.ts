@@ -7,7 +7,7 @@ import type {
   Operation,
   OperationResponse,
   StepResult,
-} from '../../../src/kv/contract/operation.ts';
+} from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { PartialMessage } from '../../../src/etcd/protobuf/message.ts';
 import type { KeyValue, PutResponse, RangeResponse } from '../../../src/etcd/schema/kv.ts';
 import type { ClientOperation, RecordedOutcome } from '../../../src/sim/linearizability/index.ts';

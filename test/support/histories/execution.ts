@@ -16,7 +16,7 @@ import type {
   PutOperation,
   Query,
   OperationResponse,
-} from '../../../src/kv/contract/operation.ts';
+} from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { ClientOperation, CommittedEntry, Interval } from '../../../src/sim/linearizability/index.ts';
 import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
 

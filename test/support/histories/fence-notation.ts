@@ -1,5 +1,8 @@
 /** The notation for operations on fenced prefixes; notation.ts describes the grammar. */
-import type { FenceOperation, OperationResponse } from '../../../src/kv/contract/operation.ts';
+import type {
+  FenceOperation,
+  OperationResponse,
+} from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { Words } from './words.ts';
 
 export const FENCE_VERBS: readonly string[] = ['fence', 'free'];

@@ -1,5 +1,9 @@
 /** The notation for operations on leases and their keys; notation.ts describes the grammar. */
-import type { LeaseOperation, PutOperation, OperationResponse } from '../../../src/kv/contract/operation.ts';
+import type {
+  LeaseOperation,
+  PutOperation,
+  OperationResponse,
+} from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { Words } from './words.ts';
 
 export const LEASE_VERBS: readonly string[] = ['grant', 'renew', 'revoke', 'expire'];

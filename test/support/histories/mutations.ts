@@ -2,7 +2,7 @@
  * Changes legal histories in typical wrong ways. Some results are legal histories again, so a checker does not have to
  * reject all of them.
  */
-import type { KvRecord } from '../../../src/kv/contract/operation.ts';
+import type { KvRecord } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type {
   ClientOperation,
   RecordedReadOperation,

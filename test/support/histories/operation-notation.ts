@@ -13,7 +13,7 @@ import type {
   OperationResponse,
   ScanQuery,
   TxnOperation,
-} from '../../../src/kv/contract/operation.ts';
+} from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { ClientOperation, Interval, RecordedOutcome } from '../../../src/sim/linearizability/index.ts';
 import { UNSTATED } from '../../../src/sim/linearizability/index.ts';
 import { FENCE_VERBS, fenceResponse, fenceStep } from './fence-notation.ts';

@@ -9,7 +9,7 @@
  * The puts are recorded, so that the checkers can derive from the log which keys must exist.
  */
 import { QuorateError } from '../../../src/client/index.ts';
-import type { PutOperation } from '../../../src/kv/contract/operation.ts';
+import type { PutOperation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { Database } from '../cluster.ts';
 import type { RecordingClient } from './recording-client.ts';
 import { E_MS } from './scenario.ts';

@@ -139,7 +139,8 @@ export const cutMidFrame: Scenario = {
 export const halfOpen: Scenario = {
   row: 25,
   name: 'a half-open connection between leader and follower',
-  promise: 'both nodes close it after ten to twelve heartbeats, and are connected again within E of the repair',
+  promise:
+    'both nodes close it after ten to twelve heartbeats, and are connected again within E of the repair',
   nodes: 3,
   needs: ['halfOpen'],
   minOperations: 60,

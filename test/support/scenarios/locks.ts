@@ -4,7 +4,7 @@ import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
-import type { Operation } from '../../../src/kv/contract/operation.ts';
+import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { waitQueuePrefix } from '../../../src/wire/keys/wait-queue-keys.ts';
 import type { Heard } from './recorder.ts';
 import { MAX_LATE_MS, putWith } from './lease-audit.ts';

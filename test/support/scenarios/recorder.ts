@@ -2,7 +2,12 @@
  * The history of a run, with one clock. Each operation is added before it is sent, with an unknown result, and is
  * updated when its response arrives. So a recorder that ends early has not lost any operation that may have taken effect.
  */
-import type { Operation, Query, OperationResponse, Revision } from '../../../src/kv/contract/operation.ts';
+import type {
+  Operation,
+  Query,
+  OperationResponse,
+  Revision,
+} from '../../../src/kv/contract/operation-and-query-types.ts';
 import type {
   RecordedReadResponse,
   ClientOperation,

@@ -2,10 +2,10 @@
  * A client with one operation at a time, which it records. After an operation with an unknown result it continues under
  * another name, because that operation may still take effect.
  */
-import { isQueryResult } from '../../../src/kv/contract/query-kinds.ts';
+import { isRecordQueryResult } from '../../../src/kv/contract/query-kinds.ts';
 import { EngineDriver } from '../../../src/client/requests/driver.ts';
 import type { ResponseMessage } from '../../../src/client/engine/state/request.ts';
-import { parseWriteId } from '../../../src/client/requests/resolve.ts';
+import { parseWriteId } from '../../../src/client/requests/resolve-write.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import type { FaultNode } from '../faults/vocabulary.ts';
@@ -120,7 +120,7 @@ function heardFrom(response: ResponseMessage): Heard {
       }
       return { type: 'writeResponse', response: response.response };
     case 'readResponse':
-      if (!isQueryResult(response.result)) throw new Error('nobody asked for leases and fences');
+      if (!isRecordQueryResult(response.result)) throw new Error('nobody asked for leases and fences');
       return {
         type: 'readResponse',
         response: { revision: response.revision, level: response.level, result: response.result },

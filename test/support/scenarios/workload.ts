@@ -4,7 +4,7 @@
  * all the time and must refuse them. A few clients choose their nodes with the SDK and use sessions, as real programs
  * do.
  */
-import type { Bytes, Condition, Operation } from '../../../src/kv/contract/operation.ts';
+import type { Bytes, Condition, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { prefixRange } from '../../../src/wire/keys/ranges.ts';
 import type { FaultableCluster } from '../faults/vocabulary.ts';
 import type { Asked, Heard, Recorder } from './recorder.ts';

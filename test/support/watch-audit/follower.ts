@@ -2,7 +2,7 @@
 import { waitFor } from '../../../scripts/support/wait-for.mjs';
 import { QuorateError } from '../../../src/client/index.ts';
 import type { Entry, WatchBatch } from '../../../src/client/index.ts';
-import type { KvRecord } from '../../../src/kv/contract/operation.ts';
+import type { KvRecord } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { WatchNotification, WatchHistory } from '../../../src/sim/invariants/service/watches.ts';
 import { formatEvents } from '../../../src/sim/invariants/service/watches.ts';
 import { prefixRange } from '../../../src/wire/keys/ranges.ts';

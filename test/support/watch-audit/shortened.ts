@@ -1,7 +1,7 @@
 /** Shortens values for the history. Large ones are compared by their digests. */
 import { createHash } from 'node:crypto';
 
-import type { KvRecord } from '../../../src/kv/contract/operation.ts';
+import type { KvRecord } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { WireWatchEvent } from '../../../src/wire/messages/watch-events.ts';
 
 const MAX_VALUE_BYTES = 64;

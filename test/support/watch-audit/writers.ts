@@ -3,9 +3,9 @@
  * effect once and its response contains the revision. Together they know what each revision has changed, without asking
  * the nodes that serve the watches.
  */
-import type { KvRecord } from '../../../src/kv/contract/operation.ts';
+import type { KvRecord } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { RevisionEvents } from '../../../src/sim/invariants/service/watches.ts';
-import { NODE_RECORD_PREFIXES } from '../../../src/wire/keys/node-records.ts';
+import { NODE_RECORD_PREFIXES } from '../../../src/wire/keys/system-key-prefixes.ts';
 import type { WireWatchEvent } from '../../../src/wire/messages/watch-events.ts';
 import type { Database } from '../cluster.ts';
 import { shortened } from './shortened.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { diagnose, writeRejectionReason, unhealthyReason } from '../../../src/health/diagnose.ts';
-import { buildReport } from '../../../src/cli/cluster/status.ts';
+import { buildReport } from '../../../src/cli/cluster/fetch-status.ts';
 import type { ClusterReport } from '../../../src/health/report.ts';
 import type { ParsedStatus } from '../../../src/health/status.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';

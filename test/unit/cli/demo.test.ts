@@ -4,7 +4,11 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Command } from 'commander';
 import { describe, expect, test, vi } from 'vitest';
-import { closeFolder, openFolder, readMarker } from '../../../src/cli/demo/data-folder.ts';
+import {
+  deleteFolderIfTemporary,
+  prepareDataFolder,
+  readMarkerFile,
+} from '../../../src/cli/demo/data-folder.ts';
 import { assertPortsFree, assignPorts, isPortFree } from '../../../src/cli/demo/ports.ts';
 import { restartNode, SHELL_COMMANDS } from '../../../src/cli/demo/shell-program.ts';
 import { splitWords } from '../../../src/cli/demo/shell.ts';
@@ -91,21 +95,21 @@ describe('the data folder of a demo', () => {
   test('is kept if the user named it, and records the number of nodes', async () => {
     await using place = await scratch();
     const kept = path.join(place.path, 'deep', 'demo');
-    expect(await readMarker(kept)).toBe(null);
-    await closeFolder(await openFolder(kept, { nodes: 5, isFounded: false }));
-    expect(await readMarker(kept)).toEqual({ nodes: 5, isFounded: false });
+    expect(await readMarkerFile(kept)).toBe(null);
+    await deleteFolderIfTemporary(await prepareDataFolder(kept, { nodes: 5, isFounded: false }));
+    expect(await readMarkerFile(kept)).toEqual({ nodes: 5, isFounded: false });
   });
 
   test('is temporary if the user named none, and is deleted at the end', async () => {
-    const folder = await openFolder(undefined, { nodes: 3, isFounded: false });
+    const folder = await prepareDataFolder(undefined, { nodes: 3, isFounded: false });
     expect(folder.temporary).toBe(true);
-    await closeFolder(folder);
+    await deleteFolderIfTemporary(folder);
     await expect(readdir(folder.path)).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
   test('causes DATA_DIR_UNUSABLE if it is temporary and cannot be created', async () => {
     vi.stubEnv('TMPDIR', '/nowhere');
-    const opening = openFolder(undefined, { nodes: 3, isFounded: false });
+    const opening = prepareDataFolder(undefined, { nodes: 3, isFounded: false });
     vi.unstubAllEnvs();
     await expect(opening).rejects.toMatchObject({ code: 'DATA_DIR_UNUSABLE' });
   });
@@ -113,8 +117,8 @@ describe('the data folder of a demo', () => {
   test('is refused and left unchanged if it contains files of another program', async () => {
     await using place = await scratch();
     await writeFile(path.join(place.path, 'letter.txt'), 'mine');
-    await expect(readMarker(place.path)).rejects.toMatchObject({ code: 'DATA_DIR_UNUSABLE' });
-    await expect(readMarker(path.join(place.path, 'letter.txt'))).rejects.toMatchObject({
+    await expect(readMarkerFile(place.path)).rejects.toMatchObject({ code: 'DATA_DIR_UNUSABLE' });
+    await expect(readMarkerFile(path.join(place.path, 'letter.txt'))).rejects.toMatchObject({
       code: 'DATA_DIR_UNUSABLE',
     });
     expect(await readdir(place.path)).toEqual(['letter.txt']);

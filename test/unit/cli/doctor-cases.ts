@@ -1,4 +1,4 @@
-import { buildReport } from '../../../src/cli/cluster/status.ts';
+import { buildReport } from '../../../src/cli/cluster/fetch-status.ts';
 import type { ClusterReport } from '../../../src/health/report.ts';
 import type { ParsedStatus } from '../../../src/health/status.ts';
 import { knownStatus } from '../../support/known-status.ts';

@@ -1,4 +1,4 @@
-import { CAUSES } from '../../../src/health/causes.ts';
+import { CAUSES } from '../../../src/health/finding-causes.ts';
 import { formatDuration } from '../../../src/health/format.ts';
 import { THRESHOLD_TABLE } from '../../../src/health/thresholds.ts';
 import { markdownTable } from '../../support/markdown-table.ts';

@@ -7,9 +7,9 @@ import {
   type Finding,
   needsAction,
   sortBySeverity,
-} from '../../../src/health/causes.ts';
+} from '../../../src/health/finding-causes.ts';
 import { diagnose } from '../../../src/health/diagnose.ts';
-import { pollUntilConfirmed, printDiagnosis } from '../../../src/cli/doctor/doctor.ts';
+import { pollUntilFindingsRepeat, printDiagnosis } from '../../../src/cli/doctor/doctor.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
 import {
   type Change,
@@ -464,7 +464,7 @@ async function diagnosed(...looks: readonly ClusterReport[]) {
     pauses.push(ms);
     return Promise.resolve();
   };
-  const { findings } = await pollUntilConfirmed(look, pause);
+  const { findings } = await pollUntilFindingsRepeat(look, pause);
   return { causes: findings.map(({ cause }) => cause), pauses, looks: next };
 }
 

@@ -6,9 +6,9 @@ import type { ProbeCall } from '../../../src/cli/drill/client-impact.ts';
 import { computeReliability } from '../../../src/cli/drill/failovers.ts';
 import type { FailoverRecord } from '../../../src/cli/drill/failovers.ts';
 import { requireLeaderForDrill, drillRejectionReason } from '../../../src/cli/drill/run-drill.ts';
-import { summarizeDrills } from '../../../src/cli/drill/records.ts';
-import type { DrillRecord } from '../../../src/cli/drill/records.ts';
-import { formatCoarseDuration, printReport } from '../../../src/cli/drill/print-results.ts';
+import { summarizeDrills } from '../../../src/cli/drill/drill-records.ts';
+import type { DrillRecord } from '../../../src/cli/drill/drill-records.ts';
+import { formatCoarseDuration, printFailureHistory } from '../../../src/cli/drill/print-results.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
 import { knownStatus } from '../../support/known-status.ts';
 import { fakeIo } from './fake-io.ts';
@@ -140,7 +140,7 @@ test.each(['table', 'raw'] as const)(
     const evil = { ...record('2026-12-01 (\u001b[31m)', null), node: 'n1\u001b[2J' };
     const lost = { ...failover('2026-12-01 (\u001b[31m)', 10), from: 'n1\u001b[2J' };
     const past = { drills: [evil], failovers: [lost] };
-    await printReport(new Output(io.stdout, { format, color: false, lines: true }), past, 0);
+    await printFailureHistory(new Output(io.stdout, { format, color: false, lines: true }), past, 0);
     expect(io.said.out()).not.toContain('\u001b');
   },
 );

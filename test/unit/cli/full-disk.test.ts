@@ -1,9 +1,9 @@
 import { open, readdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { openFolder } from '../../../src/cli/demo/data-folder.ts';
+import { prepareDataFolder } from '../../../src/cli/demo/data-folder.ts';
 import { runCli } from '../../../src/cli/program.ts';
-import { writeAll } from '../../../src/cli/snapshot/atomic-save.ts';
+import { writeAllAndSync } from '../../../src/cli/snapshot/atomic-save.ts';
 import { encodeStateAsBackup } from '../../../src/server/backups/backup-of-state.ts';
 import { restoreNewCluster } from '../../../src/server/backups/new-cluster.ts';
 import { nonessentialWriteError } from '../../../src/storage/contract/errors.ts';
@@ -21,7 +21,9 @@ test('a demo without enough disk space leaves no folder behind', async () => {
   const parent = await temporaryFolder();
   vi.stubEnv('TMPDIR', parent);
   vi.mocked(writeFile).mockRejectedValueOnce(new Error('ENOSPC: no space left on device'));
-  const opening = openFolder(undefined, { nodes: 3, isFounded: false }).finally(() => vi.unstubAllEnvs());
+  const opening = prepareDataFolder(undefined, { nodes: 3, isFounded: false }).finally(() =>
+    vi.unstubAllEnvs(),
+  );
   await expect(opening).rejects.toMatchObject({ code: 'DATA_DIR_UNUSABLE' });
   expect(await readdir(parent)).toEqual([]);
 });
@@ -31,7 +33,7 @@ test('a backup without enough disk space fails', { tags: ['linux'] }, async () =
   const pieces = (async function* () {
     yield Buffer.from('a');
   })();
-  await expect(writeAll(target, pieces)).rejects.toMatchObject({
+  await expect(writeAllAndSync(target, pieces)).rejects.toMatchObject({
     code: 'IO_FAILED',
     outcome: 'not-applied',
   });

@@ -1,6 +1,6 @@
 import stringWidth from 'string-width';
 import { describe, expect, test } from 'vitest';
-import { bytesToCell, bytesToJson } from '../../../src/cli/terminal/bytes-text.ts';
+import { bytesToPrintableText, bytesToJson } from '../../../src/cli/terminal/bytes-text.ts';
 import { EXIT, exitCodeOf } from '../../../src/cli/terminal/exit-codes.ts';
 import { formatError } from '../../../src/cli/terminal/format-error.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
@@ -93,10 +93,10 @@ describe('a table', () => {
   });
 
   test('stored data cannot move the cursor or change colours', () => {
-    expect(bytesToCell(Buffer.from('a\u001b[31mb\n\tc\u202ed\u0000'))).toBe(
+    expect(bytesToPrintableText(Buffer.from('a\u001b[31mb\n\tc\u202ed\u0000'))).toBe(
       'a\\x1b[31mb\\n\\tc\\u{202e}d\\x00',
     );
-    expect(bytesToCell(Uint8Array.of(0xff, 0xfe))).toBe('b64://4=');
+    expect(bytesToPrintableText(Uint8Array.of(0xff, 0xfe))).toBe('b64://4=');
   });
 });
 

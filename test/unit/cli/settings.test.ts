@@ -3,11 +3,15 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { bindPorts } from '../../../src/server/node/listeners.ts';
-import { explainSettings, readSettingsFile, resolveSettings } from '../../../src/server/config/resolve.ts';
+import {
+  listEffectiveSettings,
+  readSettingsFile,
+  resolveSettings,
+} from '../../../src/server/config/resolve.ts';
 import type { SettingsInput } from '../../../src/server/config/sources.ts';
 import { closestSpelling } from '../../../src/server/config/spelling.ts';
-import { toFlagName, toEnvName } from '../../../src/server/config/names.ts';
-import { SETTINGS } from '../../../src/server/config/table.ts';
+import { toFlagName, toEnvName } from '../../../src/server/config/flag-and-env-names.ts';
+import { SETTINGS } from '../../../src/server/config/setting-definitions.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 
 const PEERS = 'n2=127.0.0.1:7411,n1=127.0.0.1:7401,n3=127.0.0.1:7421';
@@ -134,7 +138,7 @@ describe('the source of a setting', () => {
   });
 
   test('every setting is printed with its value and source, also if a required one is missing', () => {
-    const rows = explainSettings({ flags: { id: 'n1' }, env: { QUORATE_HEARTBEAT_MS: '20' } });
+    const rows = listEffectiveSettings({ flags: { id: 'n1' }, env: { QUORATE_HEARTBEAT_MS: '20' } });
     expect(rows.map(({ key }) => key)).toEqual(SETTINGS.map(({ key }) => key));
     expect(rows.find(({ key }) => key === 'id')).toMatchObject({ value: 'n1', source: { name: '--id' } });
     expect(rows.find(({ key }) => key === 'data')).toMatchObject({ value: null });

@@ -1,9 +1,9 @@
 import stringWidth from 'string-width';
 import { describe, expect, test } from 'vitest';
 import { parseCounters, ratesBetween } from '../../../src/cli/top/counters.ts';
-import { renderFrame } from '../../../src/cli/top/frame.ts';
+import { renderFrame } from '../../../src/cli/top/render-frame.ts';
 import { computeClusterStats, type ClusterSample } from '../../../src/cli/top/cluster-stats.ts';
-import { Screen } from '../../../src/cli/top/top.ts';
+import { AlternateScreen } from '../../../src/cli/top/top.ts';
 import {
   formatMetrics,
   type MetricFamily,
@@ -131,7 +131,7 @@ describe('a frame', () => {
 describe('a screen', () => {
   test('is opened once, updated in place and restored once, however often that is requested', () => {
     const io = fakeIo({ columns: 80 });
-    const screen = new Screen(io.stdout);
+    const screen = new AlternateScreen(io.stdout);
     screen.restore();
     expect(io.said.out()).toBe('');
     screen.draw(['a']);
@@ -145,7 +145,7 @@ describe('a screen', () => {
 
   test('is never written below its lower edge', () => {
     const io = fakeIo({ columns: 80 });
-    new Screen(Object.assign(io.stdout, { rows: 2 })).draw(['a', 'b', 'c']);
+    new AlternateScreen(Object.assign(io.stdout, { rows: 2 })).draw(['a', 'b', 'c']);
     expect(io.said.out()).toContain('b');
     expect(io.said.out()).not.toContain('c');
   });

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 
 import { connect, json, type Db } from '../../../src/client/index.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import { decodeAcknowledged } from '../../../src/wire/operations/acknowledged-operation.ts';
+import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
 import type { Operation, OperationResponse } from '../../../src/wire/messages/client-protocol.ts';
 import { found, LIMITS, record, ScriptedNode, type WriteMessage } from './scripted-node.ts';
 
@@ -18,7 +18,7 @@ async function nodeReplying(response: OperationResponse): Promise<ScriptedNode> 
 
 function operationOf(message: WriteMessage | undefined): Operation {
   if (message === undefined) throw new Error('nothing was written');
-  const decoded = decodeAcknowledged(message.operation, LIMITS);
+  const decoded = decodeOperationWithAck(message.operation, LIMITS);
   if (!decoded.ok) throw new Error(decoded.message);
   return decoded.value.operation;
 }

@@ -6,7 +6,7 @@ import type {
 } from '../../../src/wire/messages/client-protocol.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { OPS } from '../../../src/ops/index.ts';
-import type { DialRequest } from '../../../src/client/engine/connections.ts';
+import type { DialRequest } from '../../../src/client/engine/connection-pool.ts';
 import { Engine, type EngineOptions } from '../../../src/client/engine/engine.ts';
 import type { WatchUpdate, WatchParams } from '../../../src/client/engine/state/open-watch.ts';
 import type { RequestResult } from '../../../src/client/engine/state/request.ts';

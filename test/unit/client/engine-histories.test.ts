@@ -1,7 +1,7 @@
 /** A client works with one cluster and one history. */
 import { describe, expect, test } from 'vitest';
 
-import { REVISION_READ_MS, SEED_WAIT_MS } from '../../../src/client/engine/rules/timing.ts';
+import { REVISION_READ_MS, SEED_WAIT_MS } from '../../../src/client/engine/rules/timeouts-and-limits.ts';
 import { answered, EngineBench, LOCAL_READ, READ, RENEWAL, topology, WRITE } from './engine-bench.ts';
 import { failed, written } from './scripted-node.ts';
 

@@ -1,7 +1,11 @@
 import { describe, expect, test, vi } from 'vitest';
 
 import { PendingRequests } from '../../../src/client/engine/state/pending-requests.ts';
-import { DISCOVERY_DELAY_MS, SEED_WAIT_MS, OUTDATED_MS } from '../../../src/client/engine/rules/timing.ts';
+import {
+  DISCOVERY_DELAY_MS,
+  SEED_WAIT_MS,
+  OUTDATED_MS,
+} from '../../../src/client/engine/rules/timeouts-and-limits.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';

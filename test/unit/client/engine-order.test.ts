@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 
-import { decodeAcknowledged } from '../../../src/wire/operations/acknowledged-operation.ts';
+import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
@@ -25,7 +25,7 @@ function putsTo(bench: EngineBench, ...addresses: readonly string[]): string[] {
   return addresses
     .flatMap((address) => bench.framesTo(address).flat())
     .flatMap((message) => {
-      const decoded = message.type === 'write' && decodeAcknowledged(message.operation, DEFAULT_LIMITS);
+      const decoded = message.type === 'write' && decodeOperationWithAck(message.operation, DEFAULT_LIMITS);
       if (decoded === false || !decoded.ok || decoded.value.operation.type !== 'put') return [];
       const { key, value } = decoded.value.operation;
       return [`${Buffer.from(key).toString()}=${Buffer.from(value).toString()}`];

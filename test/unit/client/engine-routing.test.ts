@@ -12,8 +12,8 @@ import {
   WRITE,
 } from './engine-bench.ts';
 import { failed, LIMITS, written } from './scripted-node.ts';
-import { MAX_LINK_BYTES, MAX_WAITING } from '../../../src/client/engine/rules/timing.ts';
-import { maxPayloadBytes } from '../../../src/client/engine/rules/request-payload.ts';
+import { MAX_LINK_BYTES, MAX_WAITING } from '../../../src/client/engine/rules/timeouts-and-limits.ts';
+import { payloadSizeUpperBound } from '../../../src/client/engine/rules/request-payload.ts';
 
 test('requests that are submitted together are sent in one frame, in their order', () => {
   const bench = EngineBench.threeNodes();
@@ -309,7 +309,7 @@ test('a renewal is sent at once while large writes are waiting for their respons
   const bench = onQuickLine();
   const large = {
     kind: 'write',
-    operation: new Uint8Array(MAX_LINK_BYTES / 8 - maxPayloadBytes(EMPTY)),
+    operation: new Uint8Array(MAX_LINK_BYTES / 8 - payloadSizeUpperBound(EMPTY)),
   } as const;
   for (let count = 0; count < 20; count += 1) bench.submit(large);
   const renewal = bench.submit(RENEWAL);

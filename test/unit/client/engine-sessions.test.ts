@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { OperationResponse, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
-import { decodeAcknowledged } from '../../../src/wire/operations/acknowledged-operation.ts';
+import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
-import { SESSION_RETRY_MS, MAX_WINDOW } from '../../../src/client/engine/rules/timing.ts';
+import { SESSION_RETRY_MS, MAX_WINDOW } from '../../../src/client/engine/rules/timeouts-and-limits.ts';
 import { EngineBench, newLeader, READ } from './engine-bench.ts';
 import { LIMITS } from './scripted-node.ts';
 
@@ -23,7 +23,7 @@ function writesTo(bench: EngineBench, address: string): string[] {
     .flat()
     .flatMap((message) => {
       if (message.type !== 'write') return [];
-      const decoded = decodeAcknowledged(message.operation, DEFAULT_LIMITS);
+      const decoded = decodeOperationWithAck(message.operation, DEFAULT_LIMITS);
       if (!decoded.ok) throw new Error(decoded.message);
       const { ackDistance, operation } = decoded.value;
       const said = ackDistance === null ? '' : ` back ${ackDistance}`;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import type { Operation, TxnStep } from '../../../src/kv/contract/operation.ts';
+import type { Operation, TxnStep } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { prefixRange } from '../../../src/wire/keys/ranges.ts';
 import { EngineBench, newLeader } from './engine-bench.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
 import { connect, QuorateError, type Db, type LockToken } from '../../../src/client/index.ts';
-import type { PutOperation } from '../../../src/kv/contract/operation.ts';
+import type { PutOperation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { waitQueuePrefix } from '../../../src/wire/keys/wait-queue-keys.ts';
 import { StoreNode } from './store-node.ts';
 

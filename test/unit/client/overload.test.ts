@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { connect } from '../../../src/client/index.ts';
-import { MAX_WAITING } from '../../../src/client/engine/rules/timing.ts';
+import { MAX_WAITING } from '../../../src/client/engine/rules/timeouts-and-limits.ts';
 import { answered, EngineBench, READ, WRITE } from './engine-bench.ts';
 import { failed, ScriptedNode, written } from './scripted-node.ts';
 

@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { mergeByArrival, RequestQueue } from '../../../src/client/engine/queues/request-queue.ts';
 import { PendingRequests } from '../../../src/client/engine/state/pending-requests.ts';
 import { newRequest, type PendingRequest } from '../../../src/client/engine/state/request.ts';
-import { ID_RANGES, RequestIds } from '../../../src/client/engine/rules/request-ids.ts';
+import { ID_RANGES, RequestIdAllocator } from '../../../src/client/engine/rules/request-ids.ts';
 import { DeadlineTree } from '../../../src/client/engine/rules/deadline-tree.ts';
 
 const PLACES = 64;
@@ -13,7 +13,7 @@ function request(id: number): PendingRequest {
 
 test('new request ids skip the table slot that a long-lived request still occupies', () => {
   const open = new PendingRequests();
-  const ids = new RequestIds(ID_RANGES.requests);
+  const ids = new RequestIdAllocator(ID_RANGES.requests);
   const patient = request(ids.take(open));
   open.add(patient);
   for (let count = 0; count < 10 * PLACES; count += 1) {
@@ -30,7 +30,7 @@ test('new request ids skip the table slot that a long-lived request still occupi
 
 test('all open requests are found by their number and iterated in order, however many there are', () => {
   const open = new PendingRequests();
-  const ids = new RequestIds(ID_RANGES.requests);
+  const ids = new RequestIdAllocator(ID_RANGES.requests);
   const requests = Array.from({ length: 10 * PLACES }, () => {
     const each = request(ids.take(open));
     open.add(each);

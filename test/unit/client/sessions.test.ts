@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { connectWithPlatform } from '../../../src/client/connect.ts';
 import { connect, QuorateError } from '../../../src/client/index.ts';
-import type { Operation } from '../../../src/kv/contract/operation.ts';
-import { fromFailure } from '../../../src/wire/failures.ts';
+import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
+import { errorFromFailure } from '../../../src/wire/failure-to-error.ts';
 import { nodePlatform } from '../../support/scenarios/node-platform.ts';
 import { StoreNode } from './store-node.ts';
 import { ignoreStalls } from '../../support/ignore-stalls.ts';
@@ -102,7 +102,7 @@ test('resolving a write of an expired session fails with an explanation and the 
 test('resolve rethrows a SESSION_NOT_OWNED error that it is given', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
-  const doubtful = fromFailure({ code: 'SESSION_NOT_OWNED', owner: 'token:before' });
+  const doubtful = errorFromFailure({ code: 'SESSION_NOT_OWNED', owner: 'token:before' });
   expect(await failureOf(db.resolve(doubtful))).toBe(doubtful);
 });
 

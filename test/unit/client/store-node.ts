@@ -1,5 +1,5 @@
 import { createStateMachine } from '../../../src/kv/index.ts';
-import type { AnyQuery, Operation } from '../../../src/kv/contract/operation.ts';
+import type { AnyQuery, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { LeaderView } from '../../../src/server/loop/leader-view.ts';
 import { checkQuery, checkRequest } from '../../../src/server/authorization/request-checks.ts';
@@ -8,7 +8,7 @@ import { toInternalRequest } from '../../../src/server/writes/write-batches.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { decodeEnvelope, encodeEnvelope, type EncodedRequest } from '../../../src/wire/log/envelope.ts';
-import { decodeAcknowledged } from '../../../src/wire/operations/acknowledged-operation.ts';
+import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
 import { readLevelName } from '../../../src/wire/messages/read-level.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../src/wire/versions.ts';
 import { failed, ScriptedNode, type WatchMessage } from './scripted-node.ts';
@@ -67,7 +67,7 @@ export class StoreNode implements AsyncDisposable {
       watch: (message, to) => store.#watch(store.node.conversations.indexOf(to), message),
       sessions: false,
       write: ({ id, session, sequence, operation }, to) => {
-        const decoded = decodeAcknowledged(operation, DEFAULT_LIMITS);
+        const decoded = decodeOperationWithAck(operation, DEFAULT_LIMITS);
         if (!decoded.ok) throw new Error(decoded.message);
         const rejection = checkRequest(
           { session, sequence, operation },

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { mergeEvents } from '../../../src/dashboard/data/events.ts';
-import { toLoadSeries } from '../../../src/dashboard/data/load.ts';
+import { toLoadSeries } from '../../../src/dashboard/data/load-series.ts';
 import { EventHistory } from '../../../src/dashboard/data/event-history.ts';
 import {
   parseEventsReport,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ClusterTracker } from '../../../src/dashboard/data/cluster.ts';
+import { ClusterTracker } from '../../../src/dashboard/data/cluster-tracker.ts';
 import { summarizeHealth } from '../../../src/dashboard/data/health-summary.ts';
 import { diagnose } from '../../../src/health/diagnose.ts';
 import { clusterReportOf } from '../../../src/health/report.ts';

@@ -1,11 +1,17 @@
 import { expect, test } from 'vitest';
-import { keysPath, keysView, parseKeyPage, valuePath, valueView } from '../../../src/dashboard/views/keys.ts';
+import {
+  listKeysUrlPath,
+  keysView,
+  parseKeyPage,
+  readValueUrlPath,
+  valueView,
+} from '../../../src/dashboard/views/key-browser-view.ts';
 import { textContentOf } from '../../../src/dashboard/views/virtual-dom.ts';
 
 test('the key list is a local read without values, and keys with any bytes are escaped in URLs', () => {
-  expect(keysPath('a/../b&c')).toBe('v1/kv/?level=local&keysOnly&limit=50&prefix=a%2F..%2Fb%26c');
+  expect(listKeysUrlPath('a/../b&c')).toBe('v1/kv/?level=local&keysOnly&limit=50&prefix=a%2F..%2Fb%26c');
   const { keys } = parseKeyPage({ records: [{ key: '..' }, { key: { b64: '/wE=' } }] });
-  expect(keys.map(({ name, escaped }) => [name, valuePath(escaped)])).toEqual([
+  expect(keys.map(({ name, escaped }) => [name, readValueUrlPath(escaped)])).toEqual([
     ['..', 'v1/kv/?level=local&limit=1&prefix=..'],
     ['ff 01', 'v1/kv/?level=local&limit=1&prefix=%ff%01'],
   ]);

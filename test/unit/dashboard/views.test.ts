@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { linksView, nodesView } from '../../../src/dashboard/views/nodes-view.ts';
+import { connectionMatrixView, nodesView } from '../../../src/dashboard/views/nodes-view.ts';
 import { minutesShown, timelineOf } from '../../../src/dashboard/views/timeline-view.ts';
 import { textContentOf } from '../../../src/dashboard/views/virtual-dom.ts';
 import {
@@ -7,7 +7,7 @@ import {
   formatDuration,
   formatList,
   formatMilliseconds,
-  roundUp,
+  roundUpToAxisLimit,
 } from '../../../src/dashboard/data/format.ts';
 import { clusterOf, reportOf } from './reports.ts';
 
@@ -28,7 +28,7 @@ test('a new node is shown as a learner, and never as stopped', () => {
 
 test('the table of links explains its symbols in words, and shows nothing for nodes that do not answer', () => {
   const { members } = clusterOf(reportOf('n1', {}, ['n3']), reportOf('n2', {}, ['n3']), null);
-  const rows = linksView(members)
+  const rows = connectionMatrixView(members)
     .map(textContentOf)
     .join(' ')
     .split(/(?=n\d {2}|n\d · )/u);
@@ -60,5 +60,5 @@ test('numbers are formatted for people', () => {
     'a and b',
     'a, b and c',
   ]);
-  expect([0, 10, 11, 21, 51, 1_200].map(roundUp)).toEqual([10, 10, 20, 50, 100, 2_000]);
+  expect([0, 10, 11, 21, 51, 1_200].map(roundUpToAxisLimit)).toEqual([10, 10, 20, 50, 100, 2_000]);
 });

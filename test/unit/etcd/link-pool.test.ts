@@ -4,12 +4,12 @@ import { expect, test } from 'vitest';
 import { LinkPool } from '../../../src/etcd/link/link-pool.ts';
 import type { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import type { Principal } from '../../../src/kv/contract/principal.ts';
-import { MeasuredWork } from '../../../src/server/scheduling/measured-work.ts';
+import { AsyncWorkMeter } from '../../../src/server/scheduling/async-work-meter.ts';
 import { hostClock, newScheduler } from '../../support/scheduler.ts';
 import { clientPort } from '../../support/client-port.ts';
 
 test('when a proxy sends calls of many principals, only the links of the 256 most recent principals stay open', () => {
-  const links = new LinkPool(new MeasuredWork(newScheduler().io, hostClock).wait);
+  const links = new LinkPool(new AsyncWorkMeter(newScheduler().io, hostClock).wait);
   const proxy = new Socket();
   const port = clientPort();
   const linkOf = (principal: Principal): NodeLink =>

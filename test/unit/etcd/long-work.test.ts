@@ -2,13 +2,13 @@ import { Readable } from 'node:stream';
 
 import { expect, test } from 'vitest';
 
-import { sortInSteps } from '../../../src/etcd/calls/kv/long-lists.ts';
+import { sortInSteps } from '../../../src/etcd/calls/kv/incremental-map-sort.ts';
 import { readJsonMessages } from '../../../src/etcd/gateway/json-messages.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { encodeInSteps, isLargeMessage, stringifyInSteps } from '../../../src/etcd/protobuf/large-message.ts';
 import { TooManyFields } from '../../../src/etcd/protobuf/wire.ts';
 import { TxnRequest, TxnResponse } from '../../../src/etcd/schema/kv.ts';
-import { MeasuredWork } from '../../../src/server/scheduling/measured-work.ts';
+import { AsyncWorkMeter } from '../../../src/server/scheduling/async-work-meter.ts';
 import { hostClock, newScheduler } from '../../support/scheduler.ts';
 import { stoppedClock } from '../../support/stopped-clock.ts';
 import { ManualClock } from '../transport/manual-clock.ts';
@@ -112,7 +112,7 @@ test('when the time budget of an event loop turn is used up, waiting principals 
     clock: { ...stoppedClock(), now: () => now, endOfTurn },
     budgets: { io: { maxUs: 8_000 } },
   });
-  const { wait } = new MeasuredWork(io, { now: () => now });
+  const { wait } = new AsyncWorkMeter(io, { now: () => now });
   const done: string[] = [];
   const work = async (principal: string): Promise<void> => {
     await wait(`token:${principal}`);
@@ -143,7 +143,7 @@ test('a principal with a lasting backlog is paused while another principal is se
     },
   });
   const { pauses } = io;
-  const { wait } = new MeasuredWork(io, clock);
+  const { wait } = new AsyncWorkMeter(io, clock);
   io.recordArrival('token:bulk');
   io.recordArrival('token:other');
   io.onFlushed();

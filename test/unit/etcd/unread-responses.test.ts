@@ -4,7 +4,7 @@ import { expect, test, vi } from 'vitest';
 
 import { NodeLink, PENDING_BYTES } from '../../../src/etcd/link/node-link.ts';
 import type { ClientPort } from '../../../src/server/clients/client-port.ts';
-import type { LoopEvent } from '../../../src/server/loop/loop-io.ts';
+import type { LoopEvent } from '../../../src/server/loop/loop-types.ts';
 import { clientMemory } from '../../support/client-memory.ts';
 import { clientPort } from '../../support/client-port.ts';
 
@@ -77,8 +77,8 @@ test('the parts of a long response are written one at a time, and later answers 
       setImmediate(done);
     },
   });
-  const long = link.writeTo(stream, [Buffer.from('a'), Buffer.from('b'), Buffer.from('c')]);
-  const short = link.writeTo(stream, [Buffer.from('d')]);
+  const long = link.writeResponseInOrder(stream, [Buffer.from('a'), Buffer.from('b'), Buffer.from('c')]);
+  const short = link.writeResponseInOrder(stream, [Buffer.from('d')]);
   expect(link.unsentBytes).toBe(4 * (1 + PENDING_BYTES));
   await Promise.all([long, short]);
   expect(seen).toEqual(['a', 'b', 'c', 'd'].map((each) => `${each} with 1 waiting`));
@@ -88,6 +88,6 @@ test('the parts of a long response are written one at a time, and later answers 
 test('a response to a stream that has ended is dropped', async () => {
   const { link } = clientWithin(64 * MIB);
   const stream = new Writable({ write: () => {} }).end('never taken');
-  await link.writeTo(stream, [Buffer.from('late')]);
+  await link.writeResponseInOrder(stream, [Buffer.from('late')]);
   expect([stream.errored, link.unsentBytes]).toEqual([null, 0]);
 });

@@ -1,7 +1,7 @@
 /** Prometheus cannot call `diagnose`, so these tests keep its rules in step with the findings. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { type FindingCause, CAUSES } from '../../../src/health/causes.ts';
+import { type FindingCause, CAUSES } from '../../../src/health/finding-causes.ts';
 import { threshold } from '../../../src/health/thresholds.ts';
 
 const DAY_MS = 86_400_000;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import type { Condition, Operation } from '../../../src/kv/contract/operation.ts';
+import type { Condition, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { ALL, bytes, one, put, remove, Store, text } from './store.ts';
 
 /** `a` is written twice: createRevision 2, modRevision 3, version 2. */

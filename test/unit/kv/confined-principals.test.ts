@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Principal } from '../../../src/kv/index.ts';
-import type { Operation, OperationResponse } from '../../../src/kv/contract/operation.ts';
+import type { Operation, OperationResponse } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { bytes, request, Store } from './store.ts';
 
 const OWNER = 'address:10.0.0.7';

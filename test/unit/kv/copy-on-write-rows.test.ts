@@ -18,20 +18,20 @@ test('a table copies a changed row only while a snapshot is being taken, and the
   });
   const change = (value: string): void => {
     for (const row of rows.values()) {
-      captured.beforeChange(row);
+      captured.copyBeforeChange(row);
       row.value = value;
     }
   };
   change('c');
   expect(told).toEqual([]);
-  captured.begin();
+  captured.beginSnapshot();
   change('d');
   change('e');
   expect([...captured.pages(1)]).toEqual([[], [], ['c'], ['c'], []]);
   change('f');
-  captured.end();
+  captured.endSnapshot();
   change('g');
   expect(told).toEqual(['c', 'c']);
-  captured.begin();
+  captured.beginSnapshot();
   expect([...captured.pages(9)]).toEqual([['g', 'g']]);
 });

@@ -6,7 +6,11 @@ import {
   type OperationResponse,
   StateRestorer,
 } from '../../../src/kv/index.ts';
-import type { Fence, PutOperation, WriteOperation } from '../../../src/kv/contract/operation.ts';
+import type {
+  Fence,
+  PutOperation,
+  WriteOperation,
+} from '../../../src/kv/contract/operation-and-query-types.ts';
 import { between, bytes, increment, one, PAGE, put, remove, Store, text } from './store.ts';
 
 const WAIT_QUEUE = '~lock/a#';

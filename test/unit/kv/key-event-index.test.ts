@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ALL_IN_MEMORY } from '../../../src/kv/rows/cold-blocks.ts';
+import { ALL_IN_MEMORY } from '../../../src/kv/rows/memory-options.ts';
 import { KeyEventIndex } from '../../../src/kv/history/key-event-index.ts';
 import { EventRing } from '../../../src/kv/history/event-ring.ts';
 import { ValueBlocks } from '../../../src/kv/rows/value-blocks.ts';
@@ -12,7 +12,7 @@ test('a history event links to the next event of the same key, and the link is r
   const other = events.appendCreation('b', 2, 0, HASH);
   const second = events.appendCreation('a', 3, first, HASH);
   const chains = new KeyEventIndex(events, first, events.next);
-  expect([...chains.link()]).toEqual([]);
+  expect([...chains.buildInSteps()]).toEqual([]);
   events.listener = chains;
   const third = events.appendCreation('a', 4, second, HASH);
   events.appendCreation('a', 5, third, HASH);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import type { KvRecord } from '../../../src/kv/contract/operation.ts';
+import type { KvRecord } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { ALL, between, bytes, one, PAGE, put, remove, Store, text } from './store.ts';
 
 function storeOf(...keys: readonly string[]): Store {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
-import { ALL_IN_MEMORY } from '../../../src/kv/rows/cold-blocks.ts';
-import type { KvRecord } from '../../../src/kv/contract/operation.ts';
+import { ALL_IN_MEMORY } from '../../../src/kv/rows/memory-options.ts';
+import type { KvRecord } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { RecordRows, type RowNumber } from '../../../src/kv/rows/record-rows.ts';
 import { ValueBlocks } from '../../../src/kv/rows/value-blocks.ts';
 import { ValueDefragmenter } from '../../../src/kv/rows/value-defragmenter.ts';
@@ -60,8 +60,8 @@ test('empty pages of rows are released except for one, and rows that are allocat
   const second = Array.from({ length: 20_000 }, (_, i) => put(i));
   expect(rows.pageCount).toBe(5);
   expect(new Set([...kept, ...second]).size).toBe(20_001);
-  expect(second.every((row, i) => rows.text(row) === `key ${i}` && rows.version(row) === i)).toBe(true);
-  expect(kept.map((row) => rows.text(row))).toEqual(['key 10000']);
+  expect(second.every((row, i) => rows.keyTextOf(row) === `key ${i}` && rows.version(row) === i)).toBe(true);
+  expect(kept.map((row) => rows.keyTextOf(row))).toEqual(['key 10000']);
 });
 
 test('an empty value uses no block', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 
-import type { Operation, TxnOperation } from '../../../src/kv/contract/operation.ts';
+import type { Operation, TxnOperation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { ALL, bytes, one, PAGE, remove, SCAN, Store } from './store.ts';
 
 const MIB = 1 << 20;

@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest';
 
-import type { RevisionFilter, ScanQuery, TxnOperation } from '../../../src/kv/contract/operation.ts';
+import type {
+  RevisionFilter,
+  ScanQuery,
+  TxnOperation,
+} from '../../../src/kv/contract/operation-and-query-types.ts';
 import { ALL, bytes, PAGE, put, remove, one, SCAN, Store, text } from './store.ts';
 
 const NO_BOUND: RevisionFilter = {

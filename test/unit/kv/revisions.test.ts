@@ -26,7 +26,7 @@ test('an operation with several changes creates one revision for all of them', (
   const state = new KvState();
   const revisions = [0, 1].map((ordinal) => {
     state.beginOperation(ordinal);
-    return [state.revisionOfChange(), state.revisionOfChange()];
+    return [state.allocateRevision(), state.allocateRevision()];
   });
   expect(revisions).toEqual([
     [2, 2],

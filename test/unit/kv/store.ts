@@ -10,7 +10,7 @@ import type {
   HistoricalQuery,
   QueryResult,
   ScanQuery,
-} from '../../../src/kv/contract/operation.ts';
+} from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import type { PageLimits, CommittedRequest } from '../../../src/kv/contract/request.ts';
 

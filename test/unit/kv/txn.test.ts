@@ -6,7 +6,7 @@ import type {
   Operand,
   OperationResponse,
   TxnOperation,
-} from '../../../src/kv/contract/operation.ts';
+} from '../../../src/kv/contract/operation-and-query-types.ts';
 import { ALL, between, bytes, compact, increment, one, put, remove, SCAN, Store, text } from './store.ts';
 
 type Parts = Partial<Omit<TxnOperation, 'type'>>;

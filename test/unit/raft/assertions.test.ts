@@ -34,14 +34,14 @@ function follower(): RaftState {
 function leader(): RaftState {
   const core = follower();
   becomeCandidate(core, 'election', [], 0);
-  core.writes.acknowledge(core.writes.issue({ term: 3, votedFor: core.id }, 3, 0));
+  core.writes.acknowledge(core.writes.recordIssuedWrite({ term: 3, votedFor: core.id }, 3, 0));
   becomeLeader(core, 0);
   return core;
 }
 
 test('the term never decreases, in memory or on disk', () => {
   expect(() => becomeFollower(follower(), 1, null, 0)).toThrow('the term must not decrease');
-  expect(() => leader().writes.issue({ term: 2, votedFor: null }, 3, 0)).toThrow(
+  expect(() => leader().writes.recordIssuedWrite({ term: 2, votedFor: null }, 3, 0)).toThrow(
     'the term must not decrease',
   );
 });
@@ -49,7 +49,9 @@ test('the term never decreases, in memory or on disk', () => {
 test('a vote never changes within its term, in memory or on disk', () => {
   expect(() => castVote(leader(), nodeId('B'))).toThrow('the vote must not change');
   for (const votedFor of [null, nodeId('B')])
-    expect(() => leader().writes.issue({ term: 3, votedFor }, 3, 0)).toThrow('the vote must not change');
+    expect(() => leader().writes.recordIssuedWrite({ term: 3, votedFor }, 3, 0)).toThrow(
+      'the vote must not change',
+    );
 });
 
 test('the commit index never decreases or passes the end of the log', () => {

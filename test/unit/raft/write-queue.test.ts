@@ -6,7 +6,7 @@ const HARD_STATE = { term: 1, votedFor: null };
 describe('an acknowledgement of the disk', () => {
   test('covers its own write and every earlier one', () => {
     const writes = new WriteQueue(HARD_STATE, 0);
-    for (const lastIndex of [1, 2, 3]) writes.issue(HARD_STATE, lastIndex, 0);
+    for (const lastIndex of [1, 2, 3]) writes.recordIssuedWrite(HARD_STATE, lastIndex, 0);
     writes.acknowledge(2);
     expect(writes.durable.index).toBe(2);
     expect(writes.inFlight).toBe(1);
@@ -17,17 +17,17 @@ describe('an acknowledgement of the disk', () => {
 
   test('does not cover later writes', () => {
     const writes = new WriteQueue(HARD_STATE, 0);
-    writes.issue(HARD_STATE, 4, 0);
-    writes.issue({ term: 2, votedFor: null }, 9, 0);
+    writes.recordIssuedWrite(HARD_STATE, 4, 0);
+    writes.recordIssuedWrite({ term: 2, votedFor: null }, 9, 0);
     writes.acknowledge(1);
     expect(writes.durable).toEqual({ ...HARD_STATE, index: 4 });
   });
 
   test('does not cover entries that replaced those of its write', () => {
     const writes = new WriteQueue(HARD_STATE, 4);
-    writes.issue(HARD_STATE, 6, 0);
+    writes.recordIssuedWrite(HARD_STATE, 6, 0);
     writes.truncateFrom(5);
-    writes.issue(HARD_STATE, 5, 0);
+    writes.recordIssuedWrite(HARD_STATE, 5, 0);
     writes.acknowledge(1);
     expect(writes.durable.index).toBe(4);
   });

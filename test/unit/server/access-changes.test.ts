@@ -11,7 +11,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 
-import { Authenticator } from '../../../src/server/access/access.ts';
+import { Authenticator } from '../../../src/server/access/authenticator.ts';
 import { formatTokenLine, newToken } from '../../../src/server/access/tokens.ts';
 import { bindPorts } from '../../../src/server/node/listeners.ts';
 import type { Logger } from '../../../src/server/host/logger.ts';

@@ -13,7 +13,7 @@ import { WebSocket } from 'ws';
 
 import { connect } from '../../../src/client/index.ts';
 import type { AuditRecord } from '../../../src/server/host/audit.ts';
-import { Authenticator } from '../../../src/server/access/access.ts';
+import { Authenticator } from '../../../src/server/access/authenticator.ts';
 import { ExpiryWarnings } from '../../../src/server/access/expiry-warnings.ts';
 import { formatTokenLine, newToken } from '../../../src/server/access/tokens.ts';
 import { bindPorts } from '../../../src/server/node/listeners.ts';
@@ -260,7 +260,7 @@ test('an expiring certificate is logged once a day: as a warning before it expir
   const ending = new ExpiryWarnings(log);
   const day = 86_400_000;
   for (const now of [0, 10 * day, 10 * day + 5_000, 11 * day, 40 * day, 40 * day + 5_000, 41 * day]) {
-    ending.check('n1', 40 * day, now);
+    ending.warnIfExpiring('n1', 40 * day, now);
   }
   expect(told).toEqual(['warn', 'warn', 'error', 'error']);
 });

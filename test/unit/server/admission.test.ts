@@ -3,7 +3,7 @@ import { AdmissionControl } from '../../../src/server/clients/admission.ts';
 import { CORE_LIMITS } from '../../../src/server/config/core-tuning.ts';
 import { toReadRequest, RequestTable } from '../../../src/server/requests/request-table.ts';
 import { MAX_LEASES } from '../../../src/kv/leases/lease-table.ts';
-import type { ReadTxn } from '../../../src/kv/contract/operation.ts';
+import type { ReadTxn } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { ReadRequest, WriteRequest } from '../../../src/server/requests/request-table.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { from } from './sender.ts';

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import type { Operation } from '../../../src/kv/contract/operation.ts';
+import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { Applier } from '../../../src/server/writes/applier.ts';
 import { AppendedWrites } from '../../../src/server/writes/appended-writes.ts';
 import { toInternalRequest } from '../../../src/server/writes/write-batches.ts';

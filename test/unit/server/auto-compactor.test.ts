@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { createStateMachine } from '../../../src/kv/index.ts';
-import type { Operation } from '../../../src/kv/contract/operation.ts';
+import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import {
   EVENTS_PER_TURN,

@@ -6,7 +6,11 @@ import type {
   BootstrapAction,
   BootstrapInput,
 } from '../../../src/server/cluster/bootstrap.ts';
-import type { Genesis, InitMessage, InitObjection } from '../../../src/wire/messages/peer-protocol.ts';
+import type {
+  Genesis,
+  ClusterInitMessage,
+  ClusterInitObjection,
+} from '../../../src/wire/messages/peer-protocol.ts';
 
 const VOTERS = ['a', 'b', 'c'];
 
@@ -18,7 +22,7 @@ function up(nodeId: string): BootstrapInput {
   return { type: 'linkUp', hello: fresh(nodeId) };
 }
 
-function from(nodeId: string, message: InitMessage): BootstrapInput {
+function from(nodeId: string, message: ClusterInitMessage): BootstrapInput {
   return { type: 'initMessage', from: nodeId, message, uptimeMs: 0 };
 }
 
@@ -47,8 +51,8 @@ describe('the bootstrap of a node', () => {
   const start: BootstrapInput = { type: 'start', stored: null };
 
   const init: BootstrapInput = { type: 'init', minUptimeMs: 0, uptimeMs: 0 };
-  const agreed: InitMessage = { type: 'initAgreed', voters: genesis.voters };
-  const poll: InitMessage = { type: 'initPoll', round: 1, minUptimeMs: 0 };
+  const agreed: ClusterInitMessage = { type: 'initAgreed', voters: genesis.voters };
+  const poll: ClusterInitMessage = { type: 'initPoll', round: 1, minUptimeMs: 0 };
 
   test('stores a new genesis record when all have answered init, and sends it and starts voting only when it is durable', () => {
     expect(feed('a', start, up('b'), up('c'), init, agrees('b'), agrees('c'), { type: 'stored' })).toEqual([
@@ -75,7 +79,7 @@ describe('the bootstrap of a node', () => {
   const foreign: BootstrapInput = { type: 'linkUp', hello: { ...fresh('c'), clusterId: 'other' } };
   const greeted: BootstrapInput = { type: 'clusterExists', member: 'd' };
 
-  test.for<[string, readonly BootstrapInput[], InitObjection]>([
+  test.for<[string, readonly BootstrapInput[], ClusterInitObjection]>([
     [
       'a peer has disconnected',
       [up('b'), { type: 'linkDown', peer: 'b' }, up('c')],

@@ -113,7 +113,7 @@ test.for([0, 1, 123_456_789])(
     let probes = 0;
     for (let ordinal = 0; ordinal < 100; ordinal += 1) {
       progress.beginOperation(ordinal);
-      const id = progress.generateId((each) => ++probes > 0 && taken.has(each));
+      const id = progress.generateLeaseOrSessionId((each) => ++probes > 0 && taken.has(each));
       expect(id > 0n && id < 2n ** 63n).toBe(true);
       taken.add(id);
     }

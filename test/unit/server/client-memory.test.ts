@@ -40,7 +40,7 @@ test('answers count towards the memory limit before they are sent', () => {
   const bench = new MemoryBench();
   bench.memory.reserve(60);
   expect(bench.memory.hasBudgetFor('token:modest')).toBe(false);
-  bench.memory.onFlushed();
+  bench.memory.releasePendingResponses();
   expect([bench.wakes, bench.memory.hasBudgetFor('token:modest')]).toEqual([1, true]);
 });
 

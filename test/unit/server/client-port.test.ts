@@ -5,7 +5,7 @@ import type { Principal } from '../../../src/kv/contract/principal.ts';
 import { FrameIntake } from '../../../src/server/clients/frame-intake.ts';
 import { ReconnectDelays } from '../../../src/server/clients/reconnect-delays.ts';
 import { serveWebSocket } from '../../../src/server/clients/websocket-adapter.ts';
-import { interruptionError } from '../../../src/server/node/failures.ts';
+import { interruptionError } from '../../../src/server/node/node-errors.ts';
 import type { FrameSocket } from '../../../src/transport/index.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../../src/wire/messages/client-codec.ts';
 import type { ClientMessage, ReceivedMessage } from '../../../src/wire/messages/client-protocol.ts';
@@ -237,7 +237,7 @@ test('clients that connect before the node is ready get staggered retry-after ti
   const toldMs = (now: number): unknown => {
     const socket = new FullSocket();
     const connect = (): never => {
-      throw delays.rejection(null, 'opening the data directory', now);
+      throw delays.notServingError(null, 'opening the data directory', now);
     };
     serveWebSocket(socket, { principal: 'token:ci', protocol: 'websocket' }, connect, intake);
     const told = decodeServerFrame(socket.frames[0] ?? new Uint8Array(), { maxFrameBytes: 1_000 });

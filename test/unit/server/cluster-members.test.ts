@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { MemberRecord, Membership, MembershipAt } from '../../../src/raft/contract/membership.ts';
 import type { MemberId } from '../../../src/raft/contract/types.ts';
 import { type MembershipCore, ClusterMembers } from '../../../src/server/cluster/cluster-members.ts';
-import type { LoopEvent } from '../../../src/server/loop/loop-io.ts';
+import type { LoopEvent } from '../../../src/server/loop/loop-types.ts';
 import { resolveSettings } from '../../../src/server/config/resolve.ts';
 import type { IdentityRecord } from '../../../src/storage/index.ts';
 import type { KnownMembers } from '../../../src/transport/index.ts';
@@ -73,7 +73,7 @@ test('a founding node that missed membership changes stores the current members 
   const n3 = new Node('n3', 'n1 n2 n3', 'n1 n2 n3');
   n3.becomes({ voters: namesIn('n1 n2 n3').map(idOf), outgoing: [], learners: [] }, 0);
   const told = { index: 40, membership: membershipOf('n1 n3 n4') };
-  await n3.members.adopt(told, n3.links);
+  await n3.members.adoptMembership(told, n3.links);
   expect(n3.linkedWith).toEqual(['n1', 'n3', 'n4']);
   expect(n3.identity.membership).toEqual(told);
 });
@@ -82,7 +82,7 @@ test('a leader that returns with a long uncommitted tail learns the current memb
   const n1 = new Node('n1', 'n1 n2 n3', 'n1 n2 n3');
   n1.becomes(membershipOf('n1 n2 n3'), 10);
   n1.becomes(membershipOf('n1 n2'), 60, false);
-  await n1.members.adopt({ index: 40, membership: membershipOf('n1 n4 n5') }, n1.links);
+  await n1.members.adoptMembership({ index: 40, membership: membershipOf('n1 n4 n5') }, n1.links);
   expect(n1.linkedWith).toEqual(expect.arrayContaining(['n4', 'n5']));
   n1.becomes(membershipOf('n1 n4 n5'), 40);
   expect(n1.linkedWith).toEqual(['n1', 'n4', 'n5']);
@@ -95,14 +95,14 @@ test('a member that announces a new address is dialled there, and the leader sto
   const asked = { ...QUESTION, address };
   expect(n1.members.respondToJoin(asked, null, n1.links)).toMatchObject({ type: 'admitted', index: 10 });
   expect(n1.linked?.peers).toContainEqual({ id: 'n3', address: { host: '10.0.0.9', port: 7401 } });
-  expect(n1.members.confirmedMoves(() => 'n3:7401')).toEqual([]);
-  expect(n1.members.confirmedMoves(() => address)).toEqual([asked]);
+  expect(n1.members.movedMemberJoinRequests(() => 'n3:7401')).toEqual([]);
+  expect(n1.members.movedMemberJoinRequests(() => address)).toEqual([asked]);
 
   const roster = membershipOf('n1 n2 n3').roster?.map((each) =>
     each.id === idOf('n3') ? { ...each, address } : each,
   );
   n1.becomes({ ...membershipOf('n1 n2 n3'), roster: roster ?? [] }, 20);
-  expect(n1.members.confirmedMoves(() => address)).toEqual([]);
+  expect(n1.members.movedMemberJoinRequests(() => address)).toEqual([]);
 });
 
 test('if two members reach a third at different addresses, its address in the log changes only once', () => {
@@ -125,7 +125,7 @@ test('if two members reach a third at different addresses, its address in the lo
     node.members.respondToJoin({ ...QUESTION, address }, null, node.links);
   for (let round = 0; round < 10; round += 1) {
     for (const [node, reachedAt] of reached) {
-      for (const { address } of node.members.confirmedMoves(() => reachedAt)) {
+      for (const { address } of node.members.movedMemberJoinRequests(() => reachedAt)) {
         moves.push(address);
         write(address);
       }

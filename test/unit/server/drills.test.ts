@@ -6,7 +6,7 @@ import {
   Drills,
   checkDrillPreconditions,
 } from '../../../src/server/drills/drills.ts';
-import { ALL_DRILLS, MAX_DRILL_RECORDS } from '../../../src/server/drills/records.ts';
+import { ALL_DRILLS, MAX_DRILL_RECORDS } from '../../../src/server/drills/drill-record-txn.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { PAGE, Store, text } from '../kv/store.ts';
 import type { FaultInjector } from '../../../src/server/host/faults.ts';

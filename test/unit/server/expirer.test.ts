@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Operation } from '../../../src/kv/contract/operation.ts';
+import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { decodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { EXPIRY_CHECK_INTERVAL_MS } from '../../../src/server/leader/expirer.ts';

@@ -1,7 +1,7 @@
 /** An exception fails one request, except while an entry is applied. */
 import { expect, test } from 'vitest';
 
-import type { AnyQuery } from '../../../src/kv/contract/operation.ts';
+import type { AnyQuery } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { AccessRules } from '../../../src/server/authorization/access-rules.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { Failover } from '../../../src/server/loop/leader-view.ts';
-import { scanDatedRecords } from '../../../src/server/events/dated-records.ts';
+import { datedRecordsQuery } from '../../../src/server/events/dated-records.ts';
 import { MAX_FAILOVER_RECORDS, FailoverRecorder } from '../../../src/server/leader/failover-recorder.ts';
-import { FAILOVERS_PREFIX } from '../../../src/wire/keys/node-records.ts';
+import { FAILOVERS_PREFIX } from '../../../src/wire/keys/system-key-prefixes.ts';
 import { PAGE, Store, text } from '../kv/store.ts';
 import { machineClient } from '../../support/machine-client.ts';
 
@@ -55,7 +55,7 @@ class NewLeader {
   }
 
   get records(): readonly string[] {
-    const all = { ...scanDatedRecords(FAILOVERS_PREFIX), keysOnly: false };
+    const all = { ...datedRecordsQuery(FAILOVERS_PREFIX), keysOnly: false };
     const found = this.store.machine.query(all, PAGE);
     return found.type === 'scan' ? found.records.map(({ key, value }) => `${text(key)} ${text(value)}`) : [];
   }

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 
 import type { LogOutline } from '../../../src/raft/contract/types.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
-import { findForkPoint, mustStop } from '../../../src/server/cluster/fork-point.ts';
+import { findForkPoint, mustStopAfterFork } from '../../../src/server/cluster/fork-point.ts';
 
 /** `runs` are written as `FROM@TERM` or `FROM@TERM#ID`. The id is the term unless it is given. */
 function log(runs: string, lastIndex: number, committed: number, more: Partial<LogOutline> = {}): LogOutline {
@@ -60,14 +60,14 @@ test.each<readonly [string, LogOutline, LogOutline]>([
   ['has changed its voters too, and later, but has fewer', side(9, true, 'AD', 19), side(7, true, 'ABC', 8)],
 ])('the node stops that %s', (_name, loser, winner) => {
   for (const isLasting of [false, true]) {
-    expect(mustStop(loser, winner, 5, isLasting)).toBe(true);
-    expect(mustStop(winner, loser, 5, isLasting)).toBe(false);
+    expect(mustStopAfterFork(loser, winner, 5, isLasting)).toBe(true);
+    expect(mustStopAfterFork(winner, loser, 5, isLasting)).toBe(false);
   }
 });
 
 const stops = (hasLeader: boolean, isLasting: boolean): readonly boolean[] => [
-  mustStop(side(7, hasLeader), side(9, hasLeader), 5, isLasting),
-  mustStop(side(9, hasLeader), side(7, hasLeader), 5, isLasting),
+  mustStopAfterFork(side(7, hasLeader), side(9, hasLeader), 5, isLasting),
+  mustStopAfterFork(side(9, hasLeader), side(7, hasLeader), 5, isLasting),
 ];
 
 test('with the same voters, neither side stops without a leader, and one does if both keep theirs', () => {

@@ -3,13 +3,13 @@ import { expect, test } from 'vitest';
 import { createStateMachine } from '../../../src/kv/index.ts';
 import { AccessRules } from '../../../src/server/authorization/access-rules.ts';
 import { HttpBackend } from '../../../src/server/http/backend.ts';
-import type { LoopEvent } from '../../../src/server/loop/loop-io.ts';
+import type { LoopEvent } from '../../../src/server/loop/loop-types.ts';
 import { NodeMetrics } from '../../../src/server/metrics/node-metrics.ts';
 import type { NodeStatus } from '../../../src/server/status/node-status.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { httpBodies } from '../../support/http-bodies.ts';
 import { put } from '../kv/store.ts';
-import { interruptionError } from '../../../src/server/node/failures.ts';
+import { interruptionError } from '../../../src/server/node/node-errors.ts';
 import { clientPort } from '../../support/client-port.ts';
 
 const READ = {
@@ -56,7 +56,7 @@ function requests(
   );
   const closeAll = (why: 'behind' | 'stopping'): void => {
     port.closeAll(interruptionError(why));
-    http.interrupt(interruptionError(why));
+    http.rejectOpenTransfers(interruptionError(why));
   };
   return { http, closeAll };
 }

@@ -20,7 +20,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
 import { freeAddresses } from '../../../scripts/support/free-ports.mjs';
-import { Authenticator } from '../../../src/server/access/access.ts';
+import { Authenticator } from '../../../src/server/access/authenticator.ts';
 import { formatTokenLine, newToken } from '../../../src/server/access/tokens.ts';
 import { Drills } from '../../../src/server/drills/drills.ts';
 import { serveHttp } from '../../../src/server/http/routes.ts';

@@ -4,7 +4,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { Authenticator } from '../../../src/server/access/access.ts';
+import { Authenticator } from '../../../src/server/access/authenticator.ts';
 import { RulesFile } from '../../../src/server/access/rules-file.ts';
 import { formatTokenLine } from '../../../src/server/access/tokens.ts';
 import { openAuditTrail } from '../../../src/server/audit/trail.ts';

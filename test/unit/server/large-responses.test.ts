@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import type { Operation } from '../../../src/kv/contract/operation.ts';
+import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { MemoryBlocks } from '../../../src/sim/disk/index.ts';
 import { bytes, put } from '../kv/store.ts';
 import { Bench, STEPS_PER_TURN, write } from './loop-bench.ts';

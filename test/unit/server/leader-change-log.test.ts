@@ -12,8 +12,8 @@ it('a node logs the loss of a leader and each later leader, but not the first le
   const sees = (leader: string | null, term: number, now: number, isTransfer = false): void => {
     const known = leader === null ? null : asMemberId(leader);
     view.update({ leader: known, term, role: 'follower', isTransfer }, now);
-    reports.turn(view, log, now);
-    reports.turn(view, log, now);
+    reports.logLeaderChange(view, log, now);
+    reports.logLeaderChange(view, log, now);
   };
   sees(null, 0, 0);
   sees('n2', 1, 10);
@@ -45,7 +45,7 @@ it('a leadership transfer is not reported as a lost leader, unless no successor 
   const sees = (leader: string | null, term: number, isTransfer: boolean): void => {
     const known = leader === null ? null : asMemberId(leader);
     view.update({ leader: known, term, role: 'follower', isTransfer }, term);
-    const loss = reports.turn(view, log, term);
+    const loss = reports.logLeaderChange(view, log, term);
     if (loss !== null) losses.push(loss);
   };
   const losses: unknown[] = [];
@@ -70,7 +70,7 @@ it('a starting node logs once if it finds no leader', () => {
   const reports = new LeaderChangeLog();
   const view = new LeaderView(asMemberId('n1'), 0);
   for (const now of [5, 9_000, 10_006, 20_000]) {
-    reports.turn(view, { error: say, warn: say, info: say, debug: say }, now);
+    reports.logLeaderChange(view, { error: say, warn: say, info: say, debug: say }, now);
   }
   expect(lines).toHaveLength(1);
   expect(lines[0]).toContain('no leader yet');

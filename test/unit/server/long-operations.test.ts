@@ -4,7 +4,7 @@ import type {
   Operation,
   TxnOperation,
   TxnStep,
-} from '../../../src/kv/contract/operation.ts';
+} from '../../../src/kv/contract/operation-and-query-types.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { ALL, between, one, put, remove, SCAN } from '../kv/store.ts';

@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest';
-import type { HistoricalQuery, Query, QueryResult, ReadTxn } from '../../../src/kv/contract/operation.ts';
+import type {
+  HistoricalQuery,
+  Query,
+  QueryResult,
+  ReadTxn,
+} from '../../../src/kv/contract/operation-and-query-types.ts';
 import { LongReads } from '../../../src/server/reads/long-reads.ts';
 import {
   toReadRequest,
@@ -140,7 +145,7 @@ test('a long read restarts and lets writes pass when the writes that wait for it
   };
   const turn = (now: number, waitingBytes: number): void => {
     scheduler.beginTurn(now);
-    reads.turn(now, { isBehind: waitingBytes > 0, waitingBytes });
+    reads.runWithinBudget(now, { isBehind: waitingBytes > 0, waitingBytes });
   };
   ask(toReadRequest(from(1), read(101, compareAll), 0));
   turn(0, 0);
@@ -183,7 +188,7 @@ test('a read does not restart because of a write that has just arrived, however 
   for (let turn = 0; turn < TURNS; turn += 1) {
     expect({ told, begun }).toEqual({ told: 0, begun: turn === 0 ? 1 : 2 });
     scheduler.beginTurn(2_000 * turn);
-    reads.turn(2_000 * turn, { isBehind: turn === TURNS - 1, waitingBytes: 0 });
+    reads.runWithinBudget(2_000 * turn, { isBehind: turn === TURNS - 1, waitingBytes: 0 });
   }
   expect({ told, begun }).toEqual({ told: 1, begun: 2 });
 });
@@ -213,7 +218,7 @@ test('with many queued small reads, each is checked for cancellation only a few 
   }
   for (let turn = 1; turn <= 2 * CLIENTS; turn += 1) {
     scheduler.beginTurn(turn);
-    reads.turn(turn, { isBehind: false, waitingBytes: 0 });
+    reads.runWithinBudget(turn, { isBehind: false, waitingBytes: 0 });
   }
   expect(told).toBe(CLIENTS);
   expect(looks).toBeLessThan(10 * CLIENTS);

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import type { PrincipalWeights } from '../../../src/kv/contract/principal.ts';
-import { ALL_IN_MEMORY, type MemoryOptions } from '../../../src/kv/rows/cold-blocks.ts';
+import { ALL_IN_MEMORY, type MemoryOptions } from '../../../src/kv/rows/memory-options.ts';
 import { createStateMachine } from '../../../src/kv/index.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { Raft } from '../../../src/raft/raft.ts';
@@ -11,7 +11,7 @@ import type { AccessRules } from '../../../src/server/authorization/access-rules
 import type { KeyRangeSet } from '../../../src/server/authorization/key-ranges.ts';
 import type { AuditRecord } from '../../../src/server/host/audit.ts';
 import { CORE_LIMITS } from '../../../src/server/config/core-tuning.ts';
-import type { ConnectionId, LoopPorts } from '../../../src/server/loop/loop-io.ts';
+import type { ConnectionId, LoopPorts } from '../../../src/server/loop/loop-types.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { NodeMetrics } from '../../../src/server/metrics/node-metrics.ts';
 import { NodeLoop } from '../../../src/server/node/node-loop.ts';

@@ -8,7 +8,7 @@ import {
   planLevelUpgrade,
   planAddressChange,
   type MembershipContext,
-} from '../../../src/server/cluster/changes.ts';
+} from '../../../src/server/cluster/membership-plans.ts';
 import { SupportedLevels } from '../../../src/server/cluster/supported-levels.ts';
 import { nextMembership } from '../../../src/server/leader/learner-promoter.ts';
 import { memberId } from '../../../src/wire/names/member-id.ts';

@@ -6,9 +6,9 @@ import type {
   Operation,
   ReadStep,
   ReadTxn,
-} from '../../../src/kv/contract/operation.ts';
+} from '../../../src/kv/contract/operation-and-query-types.ts';
 import { checkQuery, checkRequest } from '../../../src/server/authorization/request-checks.ts';
-import { withAcknowledgement } from '../../../src/wire/operations/acknowledged-operation.ts';
+import { prependSessionAck } from '../../../src/wire/operations/acknowledged-operation.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../src/wire/versions.ts';
@@ -33,13 +33,13 @@ test('clients may grant and end leases and sessions, but only the leader may exp
   for (const type of ['leaseExpire', 'sessionExpire'] as const) {
     const expire = encodeOperation({ type, ids: [1n], term: 1 });
     expect(check(expire)).toMatchObject({ code: 'INVALID_ARGUMENT' });
-    expect(check(withAcknowledgement(1, expire), 1n, 2)).toMatchObject({ code: 'INVALID_ARGUMENT' });
+    expect(check(prependSessionAck(1, expire), 1n, 2)).toMatchObject({ code: 'INVALID_ARGUMENT' });
   }
 });
 
 test('a request in a session has a sequence number, with or without an acknowledgement', () => {
   expect(check(INCREMENT, 7n, 1)).toBeNull();
-  expect(check(withAcknowledgement(1, INCREMENT), 7n, 2)).toBeNull();
+  expect(check(prependSessionAck(1, INCREMENT), 7n, 2)).toBeNull();
   expect(check(INCREMENT, 7n, 0)).toMatchObject({ code: 'INVALID_ARGUMENT' });
 });
 

@@ -3,7 +3,7 @@ import { SequenceMap } from '../../../src/kv/tables/sequence-map.ts';
 import { WriteForwarder } from '../../../src/server/writes/write-forwarder.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { LeaderView } from '../../../src/server/loop/leader-view.ts';
-import type { LoopPorts } from '../../../src/server/loop/loop-io.ts';
+import type { LoopPorts } from '../../../src/server/loop/loop-types.ts';
 import { rejectForwardedWrites } from '../../../src/server/node/peer-messages.ts';
 import { toWriteRequest, type WriteRequest } from '../../../src/server/requests/request-table.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 
 import { Deferred } from '../../../src/server/host/deferred.ts';
-import { openOfflineDirectory, checkStart } from '../../../src/server/inspection/offline-directory.ts';
+import { openOfflineDirectory, checkNodeCanStart } from '../../../src/server/inspection/offline-directory.ts';
 import { findDatabaseDamage } from '../../../src/storage/level-files/read-database.ts';
 import { findTableDamage, readTable } from '../../../src/storage/level-files/table-file.ts';
 import { LOCAL_DISK } from '../../../src/storage/disk/local-disk.ts';
@@ -133,7 +133,7 @@ test('a single node with a damaged table block refuses to start with CORRUPT, an
   };
   {
     await using place = await openOfflineDirectory(folder);
-    expect(await checkStart(place)).toMatchObject({ verdict: 'rejected', error: { code: 'CORRUPT' } });
+    expect(await checkNodeCanStart(place)).toMatchObject({ verdict: 'rejected', error: { code: 'CORRUPT' } });
   }
   await expect(openLogIn(folder)).rejects.toMatchObject(rejection);
 });
@@ -143,7 +143,10 @@ test('a single node starts with a warning if only the filters of a LevelDB table
   const warning = /^log\/\d+\.ldb, at byte \d+: its filters are damaged; Quorate still uses the file/u;
   {
     await using place = await openOfflineDirectory(folder);
-    expect(await checkStart(place)).toEqual({ verdict: 'repaired', how: [expect.stringMatching(warning)] });
+    expect(await checkNodeCanStart(place)).toEqual({
+      verdict: 'repaired',
+      how: [expect.stringMatching(warning)],
+    });
   }
   const { directory, log } = await openLogIn(folder);
   expect(log.recovered.last.index).toBe(20);

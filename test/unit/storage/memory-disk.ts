@@ -1,4 +1,4 @@
-import { takeUpToBytes } from '../../../src/storage/contract/page-limit.ts';
+import { takeUpToBytes } from '../../../src/storage/contract/take-up-to-bytes.ts';
 import type {
   EngineBatch,
   EngineRecord,

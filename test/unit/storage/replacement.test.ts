@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { newIdentity, type IdentityRecord } from '../../../src/storage/directory/identity.ts';
-import { hasOtherVoters } from '../../../src/storage/directory/replacement.ts';
+import { hasOtherVoters } from '../../../src/storage/directory/data-loss.ts';
 import { memberId } from '../../../src/wire/names/member-id.ts';
 
 const LONE = '1'.repeat(32);

@@ -12,7 +12,11 @@ test('a frame that arrives in pieces reports progress after each piece, and is r
   for (const round of [1, 2]) {
     const pieces = splitFrame(FRAME);
     expect(pieces.length, `round ${round}`).toBe(7);
-    const found = pieces.map((piece) => [partial.add(piece), partial.takeProgress(), partial.takeProgress()]);
+    const found = pieces.map((piece) => [
+      partial.add(piece),
+      partial.hasGrownSinceLastCall(),
+      partial.hasGrownSinceLastCall(),
+    ]);
     expect(found.slice(0, -1)).toEqual(pieces.slice(1).map(() => ['incomplete', true, false]));
     expect(found.at(-1)).toEqual([Buffer.from(FRAME), false, false]);
   }

@@ -9,7 +9,7 @@ import { listen } from '../../../src/transport/listener/listener.ts';
 import type { Listener } from '../../../src/transport/listener/listener.ts';
 import type { ListenerLimits } from '../../../src/transport/listener/listener-options.ts';
 import { PeerLinks } from '../../../src/transport/peers/peer-links.ts';
-import type { LinkWarning, PeerStats } from '../../../src/transport/peers/peer-links-io.ts';
+import type { LinkWarning, PeerStats } from '../../../src/transport/peers/peer-links-types.ts';
 import type { Endpoint } from '../../../src/wire/names/endpoints.ts';
 import type { Genesis, PeerHello, PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
 import { PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';

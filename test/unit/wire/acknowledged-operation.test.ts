@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import {
-  decodeAcknowledged,
-  withAcknowledgement,
+  decodeOperationWithAck,
+  prependSessionAck,
 } from '../../../src/wire/operations/acknowledged-operation.ts';
 import type { Operation } from '../../../src/wire/messages/client-protocol.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../src/wire/log/envelope.ts';
@@ -17,13 +17,13 @@ const encoded = encodeOperation(operation);
 
 describe('an operation with acknowledged responses', () => {
   it('has a prefix of three bytes with the distance to the acknowledged sequence, and is otherwise unchanged', () => {
-    const bytes = withAcknowledgement(0x0102, encoded);
+    const bytes = prependSessionAck(0x0102, encoded);
     expect(Buffer.from(bytes).toString('hex')).toBe(`020102${Buffer.from(encoded).toString('hex')}`);
-    expect(plainBytes(decodeAcknowledged(bytes, LIMITS))).toEqual({
+    expect(plainBytes(decodeOperationWithAck(bytes, LIMITS))).toEqual({
       ok: true,
       value: { ackDistance: 0x0102, operation },
     });
-    expect(plainBytes(decodeAcknowledged(encoded, LIMITS))).toEqual({
+    expect(plainBytes(decodeOperationWithAck(encoded, LIMITS))).toEqual({
       ok: true,
       value: { ackDistance: null, operation },
     });
@@ -32,10 +32,10 @@ describe('an operation with acknowledged responses', () => {
   it.each([
     ['its own response', [2, 0, 0, ...encoded]],
     ['nothing that could be read', [2, 1]],
-    ['itself once more', [...withAcknowledgement(1, withAcknowledgement(1, encoded))]],
+    ['itself once more', [...prependSessionAck(1, prependSessionAck(1, encoded))]],
     ['in a format to come', [3, 0, 1, ...encoded]],
   ])('is refused when it acknowledges %s', (_, bytes) => {
-    expect(decodeAcknowledged(Uint8Array.from(bytes), LIMITS)).toMatchObject({ ok: false });
+    expect(decodeOperationWithAck(Uint8Array.from(bytes), LIMITS)).toMatchObject({ ok: false });
   });
 
   it('reveals its key without being decoded if it is a single-key write, and no key otherwise', () => {
@@ -53,7 +53,7 @@ describe('an operation with acknowledged responses', () => {
     ];
     for (const [write, text] of writes) {
       const plain = encodeOperation(write);
-      const told = [plain, withAcknowledgement(1, plain)].map((bytes) => peekKey(bytes));
+      const told = [plain, prependSessionAck(1, plain)].map((bytes) => peekKey(bytes));
       expect(told.map((found) => found && Buffer.from(found).toString())).toEqual([
         text ?? null,
         text ?? null,
@@ -63,7 +63,7 @@ describe('an operation with acknowledged responses', () => {
 
   it('cannot be created with a distance that does not fit in two bytes', () => {
     for (const back of [0, -1, 0x1_0000, 1.5]) {
-      expect(codeOf(() => withAcknowledgement(back, encoded))).toBe('INVALID_ARGUMENT');
+      expect(codeOf(() => prependSessionAck(back, encoded))).toBe('INVALID_ARGUMENT');
     }
   });
 
@@ -73,7 +73,7 @@ describe('an operation with acknowledged responses', () => {
       sequence: 8,
       principal: 'node' as const,
       isConfined: false,
-      operation: withAcknowledgement(back, encoded),
+      operation: prependSessionAck(back, encoded),
     }));
     const through = decodeEnvelope(encodeEnvelope(1, requests)).requests.map(
       ({ acknowledgedThrough }) => acknowledgedThrough,
@@ -89,7 +89,7 @@ describe('an operation on sessions or leases', () => {
     [2 ** 40, true],
     [2 ** 40 + 1, false],
   ])('sessionOpen with a TTL of %d ms is accepted: %s', (ttlMs, ok) => {
-    expect(decodeAcknowledged(encodeOperation({ type: 'sessionOpen', ttlMs }), LIMITS).ok).toBe(ok);
+    expect(decodeOperationWithAck(encodeOperation({ type: 'sessionOpen', ttlMs }), LIMITS).ok).toBe(ok);
   });
 
   it.each([
@@ -111,7 +111,7 @@ describe('an operation on sessions or leases', () => {
       const step = [1, 0, 0, 0, bytes.length, ...bytes];
       const txn = [1, 5, 0, 0, 0, 0, 0, 1, ...step, 0, 0];
       for (const wrong of [bytes.subarray(0, -1), [...bytes, 0], flagged, txn]) {
-        expect(decodeAcknowledged(Uint8Array.from(wrong), LIMITS)).toMatchObject({
+        expect(decodeOperationWithAck(Uint8Array.from(wrong), LIMITS)).toMatchObject({
           code: 'INVALID_ARGUMENT',
         });
       }

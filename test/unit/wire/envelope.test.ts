@@ -3,7 +3,7 @@ import {
   decodeEnvelope,
   encodeEnvelope,
   peekClusterTime,
-  requestBytes,
+  maxEncodedRequestBytes,
 } from '../../../src/wire/log/envelope.ts';
 import type { EncodedRequest } from '../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
@@ -35,7 +35,9 @@ describe('an envelope', () => {
 
   it('contains an operation exactly as its client encoded it', () => {
     expect(Buffer.from(sound).includes(Buffer.from(request.operation))).toBe(true);
-    expect(encodeEnvelope(1, [request]).length - encodeEnvelope(1, []).length).toBe(requestBytes(request));
+    expect(encodeEnvelope(1, [request]).length - encodeEnvelope(1, []).length).toBe(
+      maxEncodedRequestBytes(request),
+    );
   });
 
   it('contains the name of a principal once, however many requests it has', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ERROR_CODES, ERROR_MEANINGS, isErrorCode, QuorateError } from '../../../src/wire/errors.ts';
-import { fromFailedMessage, fromFailure } from '../../../src/wire/failures.ts';
+import { errorFromFailedMessage, errorFromFailure } from '../../../src/wire/failure-to-error.ts';
 import { errorsPage } from './errors-page.ts';
 import { SERVER_MESSAGES } from './samples.ts';
 
@@ -100,18 +100,18 @@ describe('the error for a rejection by the state machine', () => {
       7,
     ],
   ])('contains the current revision if a condition failed', (failure, message, currentRevision) => {
-    const error = fromFailure(failure);
+    const error = errorFromFailure(failure);
     expect(error).toMatchObject({ code: 'CONFLICT', message, outcome: 'not-applied', retryable: false });
     expect(error.details).toEqual({ currentRevision });
   });
 
   it('contains the oldest or newest readable revision if the requested one is out of range', () => {
-    expect(fromFailure({ code: 'COMPACTED', compactRevision: 40 })).toMatchObject({
+    expect(errorFromFailure({ code: 'COMPACTED', compactRevision: 40 })).toMatchObject({
       code: 'COMPACTED',
       message: 'history begins at revision 40',
       details: { compactRevision: 40 },
     });
-    expect(fromFailure({ code: 'FUTURE_REVISION', revision: 41 })).toMatchObject({
+    expect(errorFromFailure({ code: 'FUTURE_REVISION', revision: 41 })).toMatchObject({
       code: 'FUTURE_REVISION',
       message: 'the newest revision is 41',
       details: { revision: 41 },
@@ -120,19 +120,21 @@ describe('the error for a rejection by the state machine', () => {
 
   it('names the step at which a transaction failed', () => {
     const at = 'do[1].otherwise[0]';
-    const error = fromFailure({ code: 'TXN_FAILED', at, cause: { code: 'CONFLICT', current: null } });
+    const error = errorFromFailure({ code: 'TXN_FAILED', at, cause: { code: 'CONFLICT', current: null } });
     expect(error).toMatchObject({
       code: 'CONFLICT',
       message: 'do[1].otherwise[0]: the condition does not hold: the key does not exist',
       details: { currentRevision: 0, at },
     });
-    const again = fromFailure({ code: 'TXN_FAILED', at, cause: { code: 'DUPLICATE_KEY' } });
+    const again = errorFromFailure({ code: 'TXN_FAILED', at, cause: { code: 'DUPLICATE_KEY' } });
     expect(again).toMatchObject({ code: 'DUPLICATE_KEY', details: { at } });
   });
 
   it('says why a counter could not be incremented', () => {
-    expect(fromFailure({ code: 'NOT_A_COUNTER' }).message).toBe('the value is not a decimal 64-bit integer');
-    expect(fromFailure({ code: 'COUNTER_OVERFLOW', value: 2n ** 63n - 1n }).message).toBe(
+    expect(errorFromFailure({ code: 'NOT_A_COUNTER' }).message).toBe(
+      'the value is not a decimal 64-bit integer',
+    );
+    expect(errorFromFailure({ code: 'COUNTER_OVERFLOW', value: 2n ** 63n - 1n }).message).toBe(
       '9223372036854775807 plus the amount does not fit in 64 bits',
     );
   });
@@ -140,5 +142,5 @@ describe('the error for a rejection by the state machine', () => {
 
 it('an error from a node keeps its code, message, outcome and details at the client', () => {
   const { code, message, outcome, details } = SERVER_MESSAGES.failed;
-  expect(fromFailedMessage(SERVER_MESSAGES.failed)).toMatchObject({ code, message, outcome, details });
+  expect(errorFromFailedMessage(SERVER_MESSAGES.failed)).toMatchObject({ code, message, outcome, details });
 });

@@ -5,7 +5,7 @@ import {
   encodeClientMessages,
   encodeServerMessages,
 } from '../../../src/wire/messages/client-codec.ts';
-import { namedPrincipal } from '../../../src/wire/names/principals.ts';
+import { certOrTokenPrincipal } from '../../../src/wire/names/principals.ts';
 import {
   MAX_CLIENT_FRAME_ELEMENTS,
   maxClientFrameBytes,
@@ -17,7 +17,7 @@ import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { decodePeerFrame, encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
 import { prefixRange } from '../../../src/wire/keys/ranges.ts';
-import { negotiate } from '../../../src/wire/versions.ts';
+import { negotiateVersion } from '../../../src/wire/versions.ts';
 import { CLIENT_MESSAGES, RAFT_MESSAGES } from './samples.ts';
 
 const MIB = 1024 * 1024;
@@ -43,7 +43,7 @@ describe.each([
 
   it('can be forwarded from a follower to the leader, and replicated from there in one entry', () => {
     const limits = { maxFrameBytes: maxPeerFrameBytes(maxRequestBytes) };
-    const principal = namedPrincipal('cert', '\u{1f512}'.repeat(64));
+    const principal = certOrTokenPrincipal('cert', '\u{1f512}'.repeat(64));
     const request = {
       session: -(2n ** 63n),
       sequence: Number.MAX_SAFE_INTEGER,
@@ -108,7 +108,7 @@ describe('protocol versions', () => {
     [{ min: 3, max: 4 }, { min: 1, max: 2 }, null],
     [{ min: 1, max: 4 }, { min: 3, max: 2 }, null],
   ])('%j and %j agree on %s', (own, other, agreed) => {
-    expect(negotiate(own, other)).toBe(agreed);
+    expect(negotiateVersion(own, other)).toBe(agreed);
   });
 });
 

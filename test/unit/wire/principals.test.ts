@@ -1,8 +1,11 @@
 import { expect, test } from 'vitest';
-import { addressPrincipal, namedPrincipal, isPrincipal } from '../../../src/wire/names/principals.ts';
+import { addressPrincipal, certOrTokenPrincipal, isPrincipal } from '../../../src/wire/names/principals.ts';
 
 test('the identity of a principal contains its kind, so a token named n1 is not the node n1', () => {
-  expect([namedPrincipal('cert', 'n1'), namedPrincipal('token', 'n1')]).toEqual(['cert:n1', 'token:n1']);
+  expect([certOrTokenPrincipal('cert', 'n1'), certOrTokenPrincipal('token', 'n1')]).toEqual([
+    'cert:n1',
+    'token:n1',
+  ]);
 });
 
 test.each([
@@ -27,12 +30,12 @@ test.each([
   ['\u001b[2J\n', 'cert:%1B[2J%0A'],
   ['\ud800', 'cert:%EF%BF%BD'],
 ])('the name %j is written in printable ASCII characters without spaces', (name, principal) => {
-  expect(namedPrincipal('cert', name)).toBe(principal);
+  expect(certOrTokenPrincipal('cert', name)).toBe(principal);
   expect(isPrincipal(principal)).toBe(true);
 });
 
 test('the identity of a principal has a limited length, however long its name is', () => {
-  const principal = namedPrincipal('cert', '\u{1f512}'.repeat(10_000));
+  const principal = certOrTokenPrincipal('cert', '\u{1f512}'.repeat(10_000));
   expect(principal.length).toBeLessThanOrEqual(800);
   expect(isPrincipal(principal)).toBe(true);
   expect(isPrincipal(`cert:${'a'.repeat(800)}`)).toBe(false);

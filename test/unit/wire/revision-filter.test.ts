@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import type { HistoricalQuery, TxnOperation } from '../../../src/kv/contract/operation.ts';
+import type { HistoricalQuery, TxnOperation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { decodeClientFrame, encodeClientMessages } from '../../../src/wire/messages/client-codec.ts';
 import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';

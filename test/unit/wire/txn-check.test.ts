@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import type { KeyRange, TxnOperation, TxnStep } from '../../../src/kv/contract/operation.ts';
+import type { KeyRange, TxnOperation, TxnStep } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { checkTxn, isReadOnly } from '../../../src/wire/operations/txn-check.ts';
 

@@ -9,9 +9,9 @@
 import { RequestQueue } from './request-queue.ts';
 import type { LeaderView } from '../state/node-connection.ts';
 import type { PendingRequests } from '../state/pending-requests.ts';
-import { keyOf, type PendingRequest } from '../state/request.ts';
-import type { Routes } from '../state/routing.ts';
-import type { Millis } from '../rules/timing.ts';
+import { writtenKeyOf, type PendingRequest } from '../state/request.ts';
+import type { UsableConnections } from '../state/routing.ts';
+import type { Millis } from '../rules/timeouts-and-limits.ts';
 
 /**
  * The state of one key: its blockers (earlier writes that await a retry or are in flight on another connection), and
@@ -47,7 +47,7 @@ export class KeyWriteOrder {
    *
    * Returns the writes in flight if the route has changed, and an empty list otherwise.
    */
-  updateRoute({ writeLink: link }: Routes, open: PendingRequests): readonly PendingRequest[] {
+  updateRoute({ writeLink: link }: UsableConnections, open: PendingRequests): readonly PendingRequest[] {
     const writeLink = link?.view ?? null;
     if (writeLink === this.#writeRoute) return [];
     this.#writeRoute = writeLink;
@@ -69,7 +69,7 @@ export class KeyWriteOrder {
     // A write refused with NO_SPACE must not block later writes to its key, because a later write may be a deletion
     // that frees space.
     if (request.bestError?.code === 'NO_SPACE') return this.unblock(request);
-    const key = keyOf(request);
+    const key = writtenKeyOf(request);
     if (key === null) return;
     const state = this.#keys.get(key);
     if (state === undefined)
@@ -83,7 +83,7 @@ export class KeyWriteOrder {
    * be sent.
    */
   orderedRetryAt(request: PendingRequest, at: Millis): Millis {
-    const state = this.#keys.get(keyOf(request) ?? '');
+    const state = this.#keys.get(writtenKeyOf(request) ?? '');
     if (state?.blockers.has(request) !== true) return at;
     state.retryAt = Math.max(state.retryAt, at);
     return state.retryAt;
@@ -91,7 +91,7 @@ export class KeyWriteOrder {
 
   unblock(request: PendingRequest): void {
     if (this.#keys.size === 0) return;
-    const key = keyOf(request) ?? '';
+    const key = writtenKeyOf(request) ?? '';
     const blockers = this.#keys.get(key)?.blockers;
     if (blockers?.delete(request) === true && blockers.size === 0) this.#free.push(key);
   }
@@ -101,7 +101,7 @@ export class KeyWriteOrder {
    * a separate queue for that key.
    */
   mustWait(request: PendingRequest): boolean {
-    const state = this.#keys.size === 0 ? undefined : this.#keys.get(keyOf(request) ?? '');
+    const state = this.#keys.size === 0 ? undefined : this.#keys.get(writtenKeyOf(request) ?? '');
     if (state === undefined) return false;
     if (request.attempts === 0) {
       request.lane?.remove(request);

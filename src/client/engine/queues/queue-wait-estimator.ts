@@ -1,4 +1,4 @@
-import type { Millis } from '../rules/timing.ts';
+import type { Millis } from '../rules/timeouts-and-limits.ts';
 
 /**
  * Estimates how long a new request would wait in the client's send queue, from the rate at which requests leave the

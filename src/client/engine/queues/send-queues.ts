@@ -10,9 +10,9 @@ import type { PendingRequests } from '../state/pending-requests.ts';
 import { QueueWaitEstimator } from './queue-wait-estimator.ts';
 import type { PendingRequest } from '../state/request.ts';
 import type { RetryBudget } from '../rules/retry-policy.ts';
-import { lacksSession } from '../sessions/session-writes.ts';
-import { type Millis, MAX_WAITING_BYTES, MAX_WAITING, maxWaitMs } from '../rules/timing.ts';
-import { isUrgent, needsLeader, type RequestPayload } from '../rules/request-payload.ts';
+import { needsSequenceNumber } from '../sessions/session-writes.ts';
+import { type Millis, MAX_WAITING_BYTES, MAX_WAITING, maxQueueWaitMs } from '../rules/timeouts-and-limits.ts';
+import { isKeepAliveRequest, needsLeader, type RequestPayload } from '../rules/request-payload.ts';
 import { REVISION_READ } from '../state/rollback-detector.ts';
 
 export class SendQueues {
@@ -84,7 +84,7 @@ export class SendQueues {
   admits(timeoutMs: Millis, now: Millis): boolean {
     if (this.size === 0) return true;
     if (this.size >= MAX_WAITING || this.#bytes >= MAX_WAITING_BYTES) return false;
-    return this.#waitEstimator.waitMs(this.#queued, now) <= maxWaitMs(timeoutMs);
+    return this.#waitEstimator.waitMs(this.#queued, now) <= maxQueueWaitMs(timeoutMs);
   }
 
   /**
@@ -92,7 +92,7 @@ export class SendQueues {
    * requests the queue limit is twice `MAX_WAITING`. For urgent ones, such as lease renewals, it is three times.
    */
   canAccept(payload: RequestPayload): boolean {
-    return this.size < (isUrgent(payload) ? 3 : 2) * MAX_WAITING;
+    return this.size < (isKeepAliveRequest(payload) ? 3 : 2) * MAX_WAITING;
   }
 
   /**
@@ -135,15 +135,15 @@ export class SendQueues {
 
   delay(request: PendingRequest, until: Millis): void {
     this.order.block(request);
-    this.#delay(request, this.order.orderedRetryAt(request, until), this.#delayed);
+    this.#enqueueDelayed(request, this.order.orderedRetryAt(request, until), this.#delayed);
   }
 
   awaitToken(request: PendingRequest): void {
     this.order.block(request);
-    this.#delay(request, request.deadline, this.#awaitingToken);
+    this.#enqueueDelayed(request, request.deadline, this.#awaitingToken);
   }
 
-  #delay(request: PendingRequest, until: Millis, lane: RequestQueue): void {
+  #enqueueDelayed(request: PendingRequest, until: Millis, lane: RequestQueue): void {
     this.#open.setTimer(request, until);
     request.phase = DELAYED;
     lane.push(request);
@@ -193,8 +193,8 @@ export class SendQueues {
   }
 
   #queueFor(request: PendingRequest): RequestQueue {
-    if (isUrgent(request.payload)) return this.#urgentLane;
-    if (lacksSession(request)) return this.#unnumberedLane;
+    if (isKeepAliveRequest(request.payload)) return this.#urgentLane;
+    if (needsSequenceNumber(request)) return this.#unnumberedLane;
     // Writes wait for this read, so it must not queue behind them.
     if (request.payload === REVISION_READ) return this.#anyLane;
     return needsLeader(request.payload) ? this.#leaderLane : this.#anyLane;

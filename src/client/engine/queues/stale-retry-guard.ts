@@ -17,12 +17,12 @@
  */
 import {
   FLAG_SEQUENTIAL,
-  hasFlag,
+  peekOperationFlag,
   peekOperationSpec,
   peekOperationType,
 } from '../../../wire/operations/header.ts';
 import type { PendingRequests } from '../state/pending-requests.ts';
-import { keyOf, type PendingRequest } from '../state/request.ts';
+import { writtenKeyOf, type PendingRequest } from '../state/request.ts';
 
 export class StaleRetryGuard {
   #sends = 0;
@@ -44,7 +44,7 @@ export class StaleRetryGuard {
     this.#sends += 1;
     request.sendNumber = this.#sends;
     if (this.#byKey.size === 0 && this.#sends > this.#keptUntil) this.#inFlight = null;
-    if (this.#inFlight !== null && isSingleKeyWrite(request)) insert(this.#inFlight, request);
+    if (this.#inFlight !== null && isSingleKeyWrite(request)) addToKeyIndex(this.#inFlight, request);
   }
 
   /**
@@ -52,7 +52,7 @@ export class StaleRetryGuard {
    * retry.
    */
   rejected(request: PendingRequest): void {
-    this.#track(request, request.sendNumber);
+    this.#trackRetryCandidate(request, request.sendNumber);
   }
 
   /**
@@ -61,20 +61,20 @@ export class StaleRetryGuard {
    * cannot have been applied ahead of this write.
    */
   markUnknown(request: PendingRequest): void {
-    this.#track(request, this.#sends);
+    this.#trackRetryCandidate(request, this.#sends);
   }
 
   settled(request: PendingRequest): void {
-    if (this.#inFlight !== null) remove(this.#inFlight, request);
+    if (this.#inFlight !== null) removeFromKeyIndex(this.#inFlight, request);
     if (request.staleAfter === null) return;
     request.staleAfter = null;
     request.waitsFor = null;
-    remove(this.#byKey, request);
+    removeFromKeyIndex(this.#byKey, request);
   }
 
   markMaybeApplied(later: PendingRequest): void {
     if (this.#byKey.size === 0 || !isSingleKeyWrite(later)) return;
-    for (const earlier of this.#byKey.get(keyOf(later) ?? '') ?? [])
+    for (const earlier of this.#byKey.get(writtenKeyOf(later) ?? '') ?? [])
       if (isSupersededBy(earlier, later)) earlier.isSuperseded = true;
   }
 
@@ -85,39 +85,41 @@ export class StaleRetryGuard {
    */
   mustWait(request: PendingRequest, open: PendingRequests): boolean {
     if (request.staleAfter === null) return false;
-    if (request.waitsFor?.phase.at !== 'inFlight') request.waitsFor = this.#laterInFlight(request, open);
+    if (request.waitsFor?.phase.at !== 'inFlight')
+      request.waitsFor = this.#findSupersedingWrite(request, open);
     return request.waitsFor !== null;
   }
 
-  #laterInFlight(request: PendingRequest, open: PendingRequests): PendingRequest | null {
+  #findSupersedingWrite(request: PendingRequest, open: PendingRequests): PendingRequest | null {
     if (this.#inFlight === null) {
       this.#inFlight = new Map();
       this.#keptUntil = this.#sends + open.size;
-      for (const each of open.all(isInFlight)) if (isSingleKeyWrite(each)) insert(this.#inFlight, each);
+      for (const each of open.all(isInFlight))
+        if (isSingleKeyWrite(each)) addToKeyIndex(this.#inFlight, each);
     }
-    for (const later of this.#inFlight.get(keyOf(request) ?? '') ?? []) {
-      if (!isInFlight(later)) remove(this.#inFlight, later);
+    for (const later of this.#inFlight.get(writtenKeyOf(request) ?? '') ?? []) {
+      if (!isInFlight(later)) removeFromKeyIndex(this.#inFlight, later);
       else if (isSupersededBy(request, later)) return later;
     }
     return null;
   }
 
-  #track(request: PendingRequest, behindSend: number): void {
+  #trackRetryCandidate(request: PendingRequest, behindSend: number): void {
     if (request.staleAfter !== null || !isSingleKeyWrite(request)) return;
     request.staleAfter = behindSend;
-    insert(this.#byKey, request);
+    addToKeyIndex(this.#byKey, request);
   }
 }
 
-function insert(byKey: Map<string, Set<PendingRequest>>, request: PendingRequest): void {
-  const key = keyOf(request) ?? '';
+function addToKeyIndex(byKey: Map<string, Set<PendingRequest>>, request: PendingRequest): void {
+  const key = writtenKeyOf(request) ?? '';
   const others = byKey.get(key);
   if (others === undefined) byKey.set(key, new Set([request]));
   else others.add(request);
 }
 
-function remove(byKey: Map<string, Set<PendingRequest>>, request: PendingRequest): void {
-  const key = keyOf(request) ?? '';
+function removeFromKeyIndex(byKey: Map<string, Set<PendingRequest>>, request: PendingRequest): void {
+  const key = writtenKeyOf(request) ?? '';
   const others = byKey.get(key);
   if (others?.delete(request) === true && others.size === 0) byKey.delete(key);
 }
@@ -128,7 +130,9 @@ function isInFlight({ phase }: PendingRequest): boolean {
 
 function isSupersededBy(earlier: PendingRequest, later: PendingRequest): boolean {
   return (
-    later.id > earlier.id && later.sendNumber > (earlier.staleAfter ?? Infinity) && !commute(earlier, later)
+    later.id > earlier.id &&
+    later.sendNumber > (earlier.staleAfter ?? Infinity) &&
+    !writesCommute(earlier, later)
   );
 }
 
@@ -138,14 +142,14 @@ function isSupersededBy(earlier: PendingRequest, later: PendingRequest): boolean
  */
 function isSingleKeyWrite(request: PendingRequest): boolean {
   return (
-    keyOf(request) !== null &&
+    writtenKeyOf(request) !== null &&
     request.payload.kind === 'write' &&
-    !hasFlag(request.payload.operation, FLAG_SEQUENTIAL)
+    !peekOperationFlag(request.payload.operation, FLAG_SEQUENTIAL)
   );
 }
 
 /** Whether both requests are the same operation, and one whose order does not matter. */
-function commute({ payload: one }: PendingRequest, { payload: other }: PendingRequest): boolean {
+function writesCommute({ payload: one }: PendingRequest, { payload: other }: PendingRequest): boolean {
   if (one.kind !== 'write' || other.kind !== 'write') return false;
   return (
     peekOperationType(one.operation) === peekOperationType(other.operation) &&

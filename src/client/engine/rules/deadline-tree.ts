@@ -1,4 +1,4 @@
-import type { Millis } from './timing.ts';
+import type { Millis } from './timeouts-and-limits.ts';
 
 /**
  * Stores a due time for each slot (`slot`) of a table, and finds the slots that are due. It is a binary tree in which
@@ -19,32 +19,32 @@ export class DeadlineTree {
 
   /** Returns the due time of the slot with index `slot`; Infinity if it has none. */
   at(slot: number): Millis {
-    return this.#time(this.#slots + slot);
+    return this.#dueTimeOfNode(this.#slots + slot);
   }
 
   /** The earliest due time of all slots; Infinity if no slot has one. */
   get next(): Millis {
-    return this.#time(1);
+    return this.#dueTimeOfNode(1);
   }
 
   set(slot: number, time: Millis): void {
     let at = this.#slots + slot;
     let earliest = time;
-    while (at > 0 && this.#time(at) !== earliest) {
+    while (at > 0 && this.#dueTimeOfNode(at) !== earliest) {
       this.#times[at] = earliest;
-      earliest = Math.min(earliest, this.#time(at ^ 1));
+      earliest = Math.min(earliest, this.#dueTimeOfNode(at ^ 1));
       at >>= 1;
     }
   }
 
   /** Returns the indexes of all slots that are due at `now`. `from` is the root of the subtree to search. */
   dueBy(now: Millis, from = 1): number[] {
-    if (this.#time(from) > now) return [];
+    if (this.#dueTimeOfNode(from) > now) return [];
     if (from >= this.#slots) return [from - this.#slots];
     return [2 * from, 2 * from + 1].flatMap((below) => this.dueBy(now, below));
   }
 
-  #time(at: number): Millis {
+  #dueTimeOfNode(at: number): Millis {
     return this.#times[at] ?? Infinity;
   }
 }

@@ -8,7 +8,7 @@ export const ID_RANGES = {
   watches: { first: HALF, last: 2 * HALF - 1 },
 } as const;
 
-export class RequestIds {
+export class RequestIdAllocator {
   readonly #first: number;
   readonly #last: number;
   #next: number;
@@ -21,13 +21,13 @@ export class RequestIds {
 
   /** Returns the next id that is not in use according to `open`. Wraps around at the end of the range. */
   take(open: { has(id: number): boolean }): number {
-    while (open.has(this.#next)) this.#next = this.#after(this.#next);
+    while (open.has(this.#next)) this.#next = this.#nextIdAfter(this.#next);
     const id = this.#next;
-    this.#next = this.#after(id);
+    this.#next = this.#nextIdAfter(id);
     return id;
   }
 
-  #after(id: number): number {
+  #nextIdAfter(id: number): number {
     return id === this.#last ? this.#first : id + 1;
   }
 }

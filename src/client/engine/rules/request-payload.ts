@@ -6,7 +6,7 @@ import type {
 } from '../../../wire/messages/client-protocol.ts';
 import { nameOfOperation } from '../../../wire/operations/header.ts';
 import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
-import { isSheddable, isKeepAlive } from '../../../wire/operations/write-priority.ts';
+import { isSheddable, isRenewalOrSessionOpen } from '../../../wire/operations/write-priority.ts';
 import { isLinearizable } from '../../../wire/messages/read-level.ts';
 
 /** What a request asks for. The kind decides how the request is routed and whether it may be repeated. */
@@ -37,7 +37,7 @@ const MESSAGE_OVERHEAD_BYTES = 64;
 const KEY_OVERHEAD_BYTES = 5;
 
 /** Returns an upper bound of the request's size in a frame, in bytes. */
-export function maxPayloadBytes(payload: RequestPayload): number {
+export function payloadSizeUpperBound(payload: RequestPayload): number {
   if (payload.kind === 'connect') return 0;
   const payloadBytes = payload.kind === 'read' ? bytesOfQuery(payload.query) : payload.operation.length;
   return MESSAGE_OVERHEAD_BYTES + payloadBytes;
@@ -70,8 +70,8 @@ export function bypassesOverloadCheck(payload: RequestPayload): boolean {
  * Whether the request renews a lease or session, or opens a session. Such a request is sent before all others, even on
  * a connection that is full.
  */
-export function isUrgent(payload: RequestPayload): boolean {
-  return payload.kind === 'repeat' && isKeepAlive(payload.operation);
+export function isKeepAliveRequest(payload: RequestPayload): boolean {
+  return payload.kind === 'repeat' && isRenewalOrSessionOpen(payload.operation);
 }
 
 export function isWrite({ payload }: { readonly payload: RequestPayload }): boolean {

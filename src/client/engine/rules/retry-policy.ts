@@ -8,7 +8,7 @@ import {
   REDIAL_CAP_MS,
   RETRY_BASE_MS,
   RETRY_CAP_MS,
-} from './timing.ts';
+} from './timeouts-and-limits.ts';
 
 /** Returns a uniformly distributed number in [0, 1). */
 export type RandomFunction = () => number;

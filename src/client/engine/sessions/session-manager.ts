@@ -12,7 +12,7 @@
  */
 import type { OperationResponse } from '../../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../../wire/errors.ts';
-import { fromFailure } from '../../../wire/failures.ts';
+import { errorFromFailure } from '../../../wire/failure-to-error.ts';
 import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
 import type { RequestResult } from '../state/request.ts';
 import type { RandomFunction } from '../rules/retry-policy.ts';
@@ -24,10 +24,10 @@ import {
   SESSION_RETRY_MS,
   SESSION_REQUEST_MS,
   SESSION_TTL_MS,
-} from '../rules/timing.ts';
+} from '../rules/timeouts-and-limits.ts';
 import type { RequestPayload } from '../rules/request-payload.ts';
 
-export interface SessionRequests {
+export interface SessionRequestSender {
   /** Sends a request. `onSettled` is called once, with its result. */
   submit(
     payload: RequestPayload,
@@ -70,7 +70,7 @@ export interface SessionStatus {
 }
 
 export class SessionManager {
-  readonly #requests: SessionRequests;
+  readonly #requests: SessionRequestSender;
   readonly #retry: boolean;
   readonly #ttlMs: Millis;
   readonly #random: RandomFunction;
@@ -78,7 +78,7 @@ export class SessionManager {
   #renewAt: Millis = Infinity;
 
   constructor(
-    requests: SessionRequests,
+    requests: SessionRequestSender,
     { retry, sessionTtlMs = SESSION_TTL_MS }: SessionOptions,
     random: RandomFunction,
   ) {
@@ -96,7 +96,7 @@ export class SessionManager {
     return (draw() << 31n) + draw();
   }
 
-  get #renewMs(): Millis {
+  get #renewalIntervalMs(): Millis {
     return this.#ttlMs / RENEWALS_PER_TTL;
   }
 
@@ -163,11 +163,12 @@ export class SessionManager {
     this.#renewAt = Infinity;
     const renew = encodeOperation({ type: 'sessionRenew', ids: [session] });
     this.#requests.submit({ kind: 'repeat', operation: renew }, SESSION_REQUEST_MS, now, (settlement) => {
-      const response = responseIn(settlement);
+      const response = operationResponseOf(settlement);
       if (response?.type === 'sessionRenew' && response.ttlsMs[0] === 0) return this.lost(session);
       if (this.#state.kind !== 'open' || this.#state.sequences.session !== session) return;
       const isRenewed = response?.type === 'sessionRenew';
-      this.#renewAt = now + (isRenewed ? this.#renewMs : Math.min(RENEW_RETRY_MS, this.#renewMs));
+      this.#renewAt =
+        now + (isRenewed ? this.#renewalIntervalMs : Math.min(RENEW_RETRY_MS, this.#renewalIntervalMs));
     });
   }
 
@@ -183,12 +184,12 @@ export class SessionManager {
       SESSION_REQUEST_MS,
       now,
       (settlement) => {
-        const response = responseIn(settlement);
-        const rejected = rejectionIn(settlement);
+        const response = operationResponseOf(settlement);
+        const rejected = sessionRejectionOf(settlement);
         this.#state = { kind: 'none' };
         if (response?.type === 'sessionOpen') {
           this.#state = { kind: 'open', sequences: new SequenceWindow(response.session) };
-          this.#renewAt = now + this.#renewMs;
+          this.#renewAt = now + this.#renewalIntervalMs;
         } else if (rejected !== null) {
           this.#state = { kind: 'rejected', rejection: rejected, retryAt: now + SESSION_RETRY_MS };
         } else if (settlement.ok) {
@@ -206,12 +207,12 @@ export class SessionManager {
  * Returns why the cluster refused a session, or null. A client that may write no key gets no session. Its writes are
  * sent all the same, so that each error and the audit trail name the key.
  */
-function rejectionIn(settlement: RequestResult): QuorateError | null {
+function sessionRejectionOf(settlement: RequestResult): QuorateError | null {
   if (!settlement.ok) return settlement.error.code === 'PERMISSION_DENIED' ? settlement.error : null;
-  const response = responseIn(settlement);
-  return response?.type === 'failure' ? fromFailure(response.failure) : null;
+  const response = operationResponseOf(settlement);
+  return response?.type === 'failure' ? errorFromFailure(response.failure) : null;
 }
 
-function responseIn(settlement: RequestResult): OperationResponse | null {
+function operationResponseOf(settlement: RequestResult): OperationResponse | null {
   return settlement.ok && settlement.response.type === 'writeResponse' ? settlement.response.response : null;
 }

@@ -3,13 +3,13 @@
  * session has expired, the write is retried in a new session, but only if it is certain that it was not applied.
  */
 import type { QuorateError } from '../../../wire/errors.ts';
-import { withSessionRejection, withOperationId } from '../state/failures.ts';
+import { withSessionRejection, withOperationId } from '../state/request-errors.ts';
 import type { PendingRequest, WriteResponseMessage } from '../state/request.ts';
 import { WriteSequence } from '../state/sequence-window.ts';
 import type { SessionManager } from './session-manager.ts';
 
 /** Whether the request is a waiting write that has no sequence number yet. */
-export function lacksSession({ payload, slot, phase }: PendingRequest): boolean {
+export function needsSequenceNumber({ payload, slot, phase }: PendingRequest): boolean {
   return payload.kind === 'write' && slot === null && (phase.at === 'queued' || phase.at === 'delayed');
 }
 
@@ -21,7 +21,7 @@ export function hasFreeSequence(manager: SessionManager | null): boolean {
 /** Assigns a sequence number to a write that has none, if a session is open. */
 export function assignSequence(request: PendingRequest, manager: SessionManager | null): void {
   const sequences = manager?.current ?? null;
-  if (sequences === null || !lacksSession(request)) return;
+  if (sequences === null || !needsSequenceNumber(request)) return;
   request.slot = new WriteSequence(sequences, sequences.take());
 }
 
@@ -69,7 +69,7 @@ export function releaseSequence(request: PendingRequest): void {
  * - With a session: the write's id (`session/sequence`), with which `db.resolve` can look up the outcome.
  * - Without a session: the reason why the cluster refused to open one, if it did.
  */
-export function settleSequence(
+export function settleSequenceAndTagError(
   request: PendingRequest,
   error: QuorateError | null,
   manager: SessionManager | null,

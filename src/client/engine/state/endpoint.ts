@@ -7,7 +7,7 @@ import {
   REDIAL_SHUTDOWN_MS,
   REDIAL_REJECTED_MS,
   STABLE_CONNECTION_MS,
-} from '../rules/timing.ts';
+} from '../rules/timeouts-and-limits.ts';
 
 /** Error codes of permanent rejections: connecting again would give the same error. */
 const PERMANENT_CODES: readonly ErrorCode[] = [

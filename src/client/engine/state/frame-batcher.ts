@@ -36,7 +36,7 @@ export class FrameBatcher {
       this.#filling.set(connection, { messages: [message], bytes });
       return;
     }
-    if (filling.bytes + bytes > FRAME_BYTES_TARGET) this.#close(connection, filling);
+    if (filling.bytes + bytes > FRAME_BYTES_TARGET) this.#finishFrame(connection, filling);
     filling.messages.push(message);
     filling.bytes += bytes;
   }
@@ -53,13 +53,13 @@ export class FrameBatcher {
   }
 
   take(): readonly OutgoingFrame[] {
-    for (const [connection, filling] of this.#filling) this.#close(connection, filling);
+    for (const [connection, filling] of this.#filling) this.#finishFrame(connection, filling);
     const frames = this.#frames;
     this.#frames = [];
     return frames;
   }
 
-  #close(connection: ConnectionId, filling: PartialFrame): void {
+  #finishFrame(connection: ConnectionId, filling: PartialFrame): void {
     if (filling.messages.length === 0) return;
     this.#frames.push({ connection, messages: filling.messages });
     filling.messages = [];

@@ -15,8 +15,8 @@ import {
   SUSPECT_MS,
   MIN_UPLOAD_BYTES,
   MIN_UPLOAD_BYTES_PER_MS,
-} from '../rules/timing.ts';
-import { isUrgent, isWrite, type RequestPayload } from '../rules/request-payload.ts';
+} from '../rules/timeouts-and-limits.ts';
+import { isKeepAliveRequest, isWrite, type RequestPayload } from '../rules/request-payload.ts';
 
 /** The number that identifies a socket within this client. It is never reused. */
 export type ConnectionId = number;
@@ -46,7 +46,7 @@ export const DELAYED: RequestPhase = { at: 'delayed' };
 export const SETTLED: RequestPhase = { at: 'settled' };
 
 /** The fields of a request that `NodeConnection` needs. */
-interface LinkRequest {
+interface ConnectionRequest {
   readonly payload: RequestPayload;
   readonly bytes: number;
   phase: RequestPhase;
@@ -118,42 +118,44 @@ export class NodeConnection {
 
   /**
    * Whether the connection can take this request now. An idle connection takes a request of any size. Urgent requests
-   * (`isUrgent`) ignore the byte limit and may use twice the node's limit of requests in flight.
+   * (`isKeepAliveRequest`) ignore the byte limit and may use twice the node's limit of requests in flight.
    */
-  canAccept({ payload, bytes }: LinkRequest): boolean {
+  canAccept({ payload, bytes }: ConnectionRequest): boolean {
     const most = Math.max(1, this.limits.maxInFlight);
-    if (isUrgent(payload)) return this.inFlight < 2 * most;
+    if (isKeepAliveRequest(payload)) return this.inFlight < 2 * most;
     const maxBytes = this.#measuredBytesPerMs === null ? MAX_FIRST_UPLOAD_BYTES : MAX_LINK_BYTES;
     return this.inFlight === 0 || (this.inFlight < most && this.#bytes + bytes <= maxBytes);
   }
 
-  add(request: LinkRequest, sentAt: Millis): void {
+  add(request: ConnectionRequest, sentAt: Millis): void {
     this.inFlight += 1;
     this.#bytes += request.bytes;
     request.phase = { at: 'inFlight', link: this, sentAt, bytes: this.#bytes };
   }
 
   /** Estimates, from the upload speed, when the node will have received the whole request. */
-  arrivesBy({ phase }: LinkRequest): Millis {
-    return phase.at === 'inFlight' ? phase.sentAt + uploadBytes(phase.bytes) / this.#uploadBytesPerMs : 0;
+  arrivesBy({ phase }: ConnectionRequest): Millis {
+    return phase.at === 'inFlight'
+      ? phase.sentAt + bytesAboveInstantUpload(phase.bytes) / this.#uploadBytesPerMs
+      : 0;
   }
 
   /**
    * Records that the request was answered, and updates the measured upload speed. The response proves that the node has
    * received the request and all bytes that were sent before it.
    */
-  onResponse(request: LinkRequest, now: Millis): void {
+  onResponse(request: ConnectionRequest, now: Millis): void {
     const { phase } = request;
     if (isWrite(request)) this.#viewAtLastWrite = this.view;
-    if (phase.at !== 'inFlight' || uploadBytes(phase.bytes) === 0) return;
+    if (phase.at !== 'inFlight' || bytesAboveInstantUpload(phase.bytes) === 0) return;
     this.#measuredBytesPerMs = Math.max(
       MIN_UPLOAD_BYTES_PER_MS,
-      uploadBytes(phase.bytes) / (now - phase.sentAt),
+      bytesAboveInstantUpload(phase.bytes) / (now - phase.sentAt),
     );
   }
 
   /** Removes a request from this connection's counts of requests and bytes in flight. */
-  release(request: LinkRequest): void {
+  release(request: ConnectionRequest): void {
     this.inFlight -= 1;
     this.#bytes -= request.bytes;
   }
@@ -180,7 +182,7 @@ export class NodeConnection {
   becomesOutdated(term: number, now: Millis): boolean {
     if (this.view.term >= term) this.#outdatedSince = null;
     else this.#outdatedSince ??= now;
-    if (now < this.#outdatedAt) return false;
+    if (now < this.#staleTermDeadline) return false;
     this.#outdatedSince = Infinity;
     return true;
   }
@@ -200,15 +202,15 @@ export class NodeConnection {
 
   /** If a ping is due, records it as sent and returns its nonce; otherwise returns null. */
   ping(now: Millis): number | null {
-    if (this.#pingedAt !== null || now < this.#pingAt()) return null;
+    if (this.#pingedAt !== null || now < this.#nextPingDueAt()) return null;
     // The ping is queued behind the bytes in flight, so its timeout starts after their estimated upload time.
-    this.#pingedAt = now + uploadBytes(this.#bytes) / this.#uploadBytesPerMs;
+    this.#pingedAt = now + bytesAboveInstantUpload(this.#bytes) / this.#uploadBytesPerMs;
     this.#lastPingAt = now;
     this.#nonce += 1;
     return this.#nonce;
   }
 
-  #pingAt(): Millis {
+  #nextPingDueAt(): Millis {
     const isBusy = this.inFlight > 0 || this.watches.size > 0;
     const silentAt = this.#lastReceivedAt + (isBusy ? PING_BUSY_MS : PING_IDLE_MS);
     return Math.min(silentAt, this.#lastPingAt + MAX_PING_INTERVAL_MS);
@@ -222,24 +224,24 @@ export class NodeConnection {
   }
 
   wakeAt(now: Millis): Millis {
-    return Math.min(this.#outdatedAt, this.#nextPingCheckAt(now));
+    return Math.min(this.#staleTermDeadline, this.#nextPingCheckAt(now));
   }
 
   /**
    * When the client gives up on a node that has missed a change of leader, and resends its requests elsewhere. Infinity
    * if the node is up to date. Also Infinity while a frame is arriving, because that frame may report the new leader.
    */
-  get #outdatedAt(): Millis {
+  get #staleTermDeadline(): Millis {
     return this.#outdatedSince === null || this.isArriving ? Infinity : this.#outdatedSince + OUTDATED_MS;
   }
 
   #nextPingCheckAt(now: Millis): Millis {
-    if (this.#pingedAt === null) return this.#pingAt();
+    if (this.#pingedAt === null) return this.#nextPingDueAt();
     return this.isSuspect(now) ? this.#pingedAt + DEAD_MS : this.#pingedAt + SUSPECT_MS;
   }
 }
 
 /** Returns the number of bytes for which upload time is estimated. The first `MIN_UPLOAD_BYTES` count as instant. */
-function uploadBytes(bytes: number): number {
+function bytesAboveInstantUpload(bytes: number): number {
   return Math.max(0, bytes - MIN_UPLOAD_BYTES);
 }

@@ -22,7 +22,7 @@ import {
   WATCH_CREDIT_STEP_BYTES,
   MIN_WATCH_IDLE_TIMEOUT_MS,
   WATCH_WINDOW_BYTES,
-} from '../rules/timing.ts';
+} from '../rules/timeouts-and-limits.ts';
 
 export type WatchId = number;
 

@@ -1,6 +1,6 @@
 /**
  * A hash table of all pending requests by id. A request's slot is its id modulo the table size. There are no
- * collisions, because `RequestIds` skips any id whose slot is occupied.
+ * collisions, because `RequestIdAllocator` skips any id whose slot is occupied.
  *
  * A Map would put more load on the garbage collector. As a Map is filled and emptied, it allocates one internal table
  * after another, and each old table refers to the next. The collector would therefore copy thousands of requests that
@@ -9,7 +9,7 @@
 import type { NodeConnection } from './node-connection.ts';
 import type { PendingRequest } from './request.ts';
 import { DeadlineTree } from '../rules/deadline-tree.ts';
-import type { Millis } from '../rules/timing.ts';
+import type { Millis } from '../rules/timeouts-and-limits.ts';
 
 const MIN_SLOTS = 64;
 

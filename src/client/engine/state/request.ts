@@ -10,7 +10,7 @@
  * A failed write has outcome `unknown` if it was in flight when it failed, or if an earlier attempt got no definite
  * answer (`outcomeUnknown`).
  */
-import { withAcknowledgement } from '../../../wire/operations/acknowledged-operation.ts';
+import { prependSessionAck } from '../../../wire/operations/acknowledged-operation.ts';
 import { peekKey } from '../../../wire/operations/header.ts';
 import type {
   Bytes,
@@ -23,8 +23,8 @@ import type { QuorateError } from '../../../wire/errors.ts';
 import { toLatin1 } from '../../../wire/operations/txn-check.ts';
 import { type NodeConnection, type RequestPhase, QUEUED } from './node-connection.ts';
 import type { WriteSequence } from './sequence-window.ts';
-import type { Millis } from '../rules/timing.ts';
-import { maxPayloadBytes, type RequestPayload } from '../rules/request-payload.ts';
+import type { Millis } from '../rules/timeouts-and-limits.ts';
+import { payloadSizeUpperBound, type RequestPayload } from '../rules/request-payload.ts';
 
 type WriteMessage = Extract<ClientMessage, { type: 'write' }>;
 export type WriteResponseMessage = Extract<ServerMessage, { type: 'writeResponse' }>;
@@ -75,7 +75,10 @@ export interface PendingRequest {
   slot: WriteSequence | null;
   /** The most informative error of all attempts so far. It is reported if the request times out. */
   bestError: QuorateError | null;
-  /** The key that the request writes; null if it does not write a single key. Undefined until `keyOf` computes it. */
+  /**
+   * The key that the request writes; null if it does not write a single key. Undefined until `writtenKeyOf` computes
+   * it.
+   */
   key: string | null | undefined;
   /**
    * The serial number of this request's latest attempt. The client numbers all attempts of all requests in the order in
@@ -118,7 +121,7 @@ export function newRequest(
     id,
     receiver,
     payload,
-    bytes: maxPayloadBytes(payload),
+    bytes: payloadSizeUpperBound(payload),
     submittedAt: now,
     deadline: now + timeoutMs,
     phase: QUEUED,
@@ -150,7 +153,7 @@ export type RequestResult = { readonly id: RequestId; readonly receiver: ResultR
  * Resolves or rejects the caller's promise. Does nothing for a request that the engine itself made, because its
  * callback has already run.
  */
-export function settle(settlement: RequestResult): void {
+export function settleCallerPromise(settlement: RequestResult): void {
   const { receiver } = settlement;
   if (receiver === null || typeof receiver === 'function') return;
   if (settlement.ok) receiver.resolve(settlement.response);
@@ -158,7 +161,7 @@ export function settle(settlement: RequestResult): void {
 }
 
 /** Returns the key that the request writes; null unless it writes a single key. The result is cached in the request. */
-export function keyOf(request: PendingRequest): string | null {
+export function writtenKeyOf(request: PendingRequest): string | null {
   if (request.key === undefined) {
     const key = request.payload.kind === 'write' ? peekKey(request.payload.operation) : null;
     request.key = key === null ? null : toLatin1(key);
@@ -187,7 +190,7 @@ function sessionFields(
   if (slot === null) return { session: 0n, sequence: 0, operation };
   const { session, sequence } = slot;
   const back = slot.ackOffset();
-  return { session, sequence, operation: back === null ? operation : withAcknowledgement(back, operation) };
+  return { session, sequence, operation: back === null ? operation : prependSessionAck(back, operation) };
 }
 
 const MAY_FAIL: ReadonlySet<string> = new Set(['get', 'historical', 'txn']);

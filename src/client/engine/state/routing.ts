@@ -3,11 +3,11 @@ import type { NodeConnection } from './node-connection.ts';
 import type { OpenWatch } from './open-watch.ts';
 import { mayApplyTwice, type PendingRequest } from './request.ts';
 import type { RandomFunction } from '../rules/retry-policy.ts';
-import type { Millis } from '../rules/timing.ts';
+import type { Millis } from '../rules/timeouts-and-limits.ts';
 import { isWrite, needsLeader } from '../rules/request-payload.ts';
 
 /** The connections that requests can use now. Computed anew each time the engine sends queued requests. */
-export interface Routes {
+export interface UsableConnections {
   /** The usable connections. Excludes nodes that are shutting down, were removed, or have an overdue ping. */
   readonly links: readonly NodeConnection[];
   /** The connection to the leader; null if it is not among `links`. */
@@ -25,7 +25,7 @@ export function computeRoutes(
   links: readonly NodeConnection[],
   leaderId: string | null,
   now: Millis,
-): Routes {
+): UsableConnections {
   const usable = links.filter((link) => !link.leaving && !link.isSuspect(now));
   const leader = usable.find((link) => link.nodeId === leaderId) ?? null;
   return {
@@ -43,7 +43,7 @@ export function computeRoutes(
  * other nodes would only forward it to the leader. If the leader is not available, a write goes to the forwarding node
  * `routes.writeLink`. All other requests go to the least busy node.
  */
-export function route(request: PendingRequest, routes: Routes): NodeConnection | null {
+export function chooseConnection(request: PendingRequest, routes: UsableConnections): NodeConnection | null {
   const { leader, writeLink } = routes;
   if (leader !== null && needsLeader(request.payload) && leader !== request.avoid) {
     return leader.canAccept(request) ? leader : null;
@@ -59,12 +59,16 @@ export function route(request: PendingRequest, routes: Routes): NodeConnection |
  * Whether an unanswered request may be resent to another node. A write without a session must stay, because it could be
  * applied twice. A write that was sent to the leader stays too, because another node would only forward it there.
  */
-export function mayResendElsewhere(request: PendingRequest, from: NodeConnection, routes: Routes): boolean {
+export function mayResendElsewhere(
+  request: PendingRequest,
+  from: NodeConnection,
+  routes: UsableConnections,
+): boolean {
   const stays = mayApplyTwice(request) || (from === routes.leader && isWrite(request));
-  return !stays && hasAlternative(from, routes);
+  return !stays && hasOtherUsableConnection(from, routes);
 }
 
-export function hasAlternative(to: NodeConnection, routes: Routes): boolean {
+export function hasOtherUsableConnection(to: NodeConnection, routes: UsableConnections): boolean {
   return routes.links.some((link) => link !== to);
 }
 
@@ -79,9 +83,9 @@ function leastBusy(links: readonly NodeConnection[]): NodeConnection | null {
  * Among those, picks the node that serves the fewest of this client's watches. Ties are broken at random, to spread
  * clients over the nodes.
  */
-export function routeWatch(
+export function chooseWatchConnection(
   { avoid }: OpenWatch,
-  { links }: Routes,
+  { links }: UsableConnections,
   random: RandomFunction,
 ): NodeConnection | null {
   const others = links.filter((link) => link !== avoid);

@@ -10,7 +10,7 @@
  * There are two exceptions. If the session runs out of sequence numbers, the oldest such write is acknowledged. If the
  * cluster stores too many responses, all such writes are acknowledged. Their outcomes can then no longer be looked up.
  */
-import { MAX_WINDOW } from '../rules/timing.ts';
+import { MAX_WINDOW } from '../rules/timeouts-and-limits.ts';
 
 export class SequenceWindow {
   readonly session: bigint;
@@ -39,12 +39,13 @@ export class SequenceWindow {
    * number.
    */
   get hasFree(): boolean {
-    return this.#inFlight < this.#window && (!this.#isFull || this.#unknown.has(this.#through + 1));
+    return this.#inFlightCount < this.#window && (!this.#isFull || this.#unknown.has(this.#through + 1));
   }
 
   /** Returns the sequence number for the next write. `hasFree` must be true. */
   take(): number {
-    while (this.#isFull && this.#unknown.delete(this.#through + 1)) this.#settle(this.#through + 1);
+    while (this.#isFull && this.#unknown.delete(this.#through + 1))
+      this.#markAcknowledgeable(this.#through + 1);
     this.#next += 1;
     return this.#next - 1;
   }
@@ -60,14 +61,14 @@ export class SequenceWindow {
    * cluster can drop their responses.
    */
   shrinkWindow(sequence: number): void {
-    for (const unknown of this.#unknown) this.#settle(unknown);
+    for (const unknown of this.#unknown) this.#markAcknowledgeable(unknown);
     this.#unknown.clear();
     if (sequence <= this.#shrunkThrough) return;
     this.#shrunkThrough = this.#next - 1;
-    this.#window = Math.max(1, Math.floor(Math.min(this.#window, this.#inFlight) / 2));
+    this.#window = Math.max(1, Math.floor(Math.min(this.#window, this.#inFlightCount) / 2));
   }
 
-  get #inFlight(): number {
+  get #inFlightCount(): number {
     return this.#next - 1 - this.#through - this.#settled.size - this.#unknown.size;
   }
 
@@ -81,13 +82,13 @@ export class SequenceWindow {
    */
   settled(sequence: number): void {
     this.#unknown.delete(sequence);
-    this.#settle(sequence);
+    this.#markAcknowledgeable(sequence);
     this.#window = Math.min(MAX_WINDOW, this.#window + 1);
   }
 
   /** Releases the sequence number of a write that the cluster has refused. Its retry gets a new number. */
   release(sequence: number): void {
-    this.#settle(sequence);
+    this.#markAcknowledgeable(sequence);
   }
 
   /** Records that a write failed with outcome `unknown`. The cluster must keep its response for `db.resolve`. */
@@ -104,7 +105,7 @@ export class SequenceWindow {
     return this.#through === 0 ? null : sequence - Math.min(this.#through, sequence - 1);
   }
 
-  #settle(sequence: number): void {
+  #markAcknowledgeable(sequence: number): void {
     if (sequence <= this.#through) return;
     // Fast path for the usual case, in which writes complete in order.
     if (sequence === this.#through + 1) this.#through = sequence;

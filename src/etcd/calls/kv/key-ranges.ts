@@ -1,10 +1,10 @@
 /** Converts key ranges and records between etcd's representation and Quorate's. */
-import type { Bytes, Compare, KeyRange, KvRecord } from '../../../kv/contract/operation.ts';
+import type { Bytes, Compare, KeyRange, KvRecord } from '../../../kv/contract/operation-and-query-types.ts';
 import { KEY_BYTES_HARD_LIMIT } from '../../../wire/defaults.ts';
 import { prefixRange } from '../../../wire/keys/ranges.ts';
 import type { PartialMessage } from '../../protobuf/message.ts';
 import type { KeyValue } from '../../schema/kv.ts';
-import { etcdError } from '../../contract/status.ts';
+import { etcdError } from '../../contract/etcd-errors.ts';
 
 /** Estimated memory overhead of one record or watch event, in addition to its key and value. */
 export const RECORD_BYTES = 256;
@@ -18,9 +18,9 @@ const TO_THE_END: Bytes = new Uint8Array(0);
 export function toKeyRange(key: Bytes, end: Bytes): KeyRange | null {
   if (key.length === 0) throw etcdError('emptyKey');
   if (end.length === 0) return key.length > KEY_BYTES_HARD_LIMIT ? null : { start: key, end: null };
-  const start = firstKeyFrom(key);
+  const start = clampBoundToKeyLimit(key);
   if (start.length === 0 || isReversedRange(key, end)) return null;
-  const range = { start, end: isOpenEnd(end) ? TO_THE_END : firstKeyFrom(end) };
+  const range = { start, end: isOpenEnd(end) ? TO_THE_END : clampBoundToKeyLimit(end) };
   return Buffer.compare(range.start, range.end) === 0 ? null : range;
 }
 
@@ -37,7 +37,7 @@ function isOpenEnd(end: Bytes): boolean {
  * Returns the first key that can exist at or after `bound`; an empty key if there is none. etcd accepts bounds of any
  * length, and the node only those that are not longer than a key.
  */
-function firstKeyFrom(bound: Bytes): Bytes {
+function clampBoundToKeyLimit(bound: Bytes): Bytes {
   if (bound.length <= KEY_BYTES_HARD_LIMIT) return bound;
   return prefixRange(bound.subarray(0, KEY_BYTES_HARD_LIMIT)).end ?? TO_THE_END;
 }
@@ -49,7 +49,7 @@ export function toKeyRangeOrEmpty(key: Bytes, end: Bytes): KeyRange {
 }
 
 /** Returns the comparison that the key was created at `revision`; with 0, that the key does not exist. */
-export function compareCreateRevision(key: Bytes, revision: number): Compare {
+export function createRevisionEquals(key: Bytes, revision: number): Compare {
   const target = toKeyRangeOrEmpty(key, new Uint8Array(0));
   // No record has a negative revision, and none has the highest one.
   const number = revision < 0 ? Number.MAX_SAFE_INTEGER : revision;

@@ -1,11 +1,11 @@
 /** Implements etcd's method `KV.Range`, which reads a key or a range of keys. */
-import type { KvRecord, RevisionFilter } from '../../../kv/contract/operation.ts';
+import type { KvRecord, RevisionFilter } from '../../../kv/contract/operation-and-query-types.ts';
 import type { PartialMessage } from '../../protobuf/message.ts';
 import { UNKNOWN_VALUE } from '../../protobuf/types.ts';
 import type { RangeRequest, RangeResponse } from '../../schema/kv.ts';
 import { type CallContext, responseHeader } from '../../contract/call-context.ts';
-import { type EtcdError, etcdError } from '../../contract/status.ts';
-import { mapInSlices, sortInSteps } from './long-lists.ts';
+import { type EtcdError, etcdError } from '../../contract/etcd-errors.ts';
+import { mapInSlices, sortInSteps } from './incremental-map-sort.ts';
 import { toKeyValue, toKeyRange } from './key-ranges.ts';
 import { RevisionReader } from './revision-reader.ts';
 
@@ -78,7 +78,11 @@ export async function buildRangeResponse(
   if (request.count_only) return { count };
   const limit = request.limit > 0 ? request.limit : Infinity;
   const found = hasRevisionFilter(request)
-    ? await mapInSlices(records, (slice) => slice.filter((record) => isWithinBounds(record, request)), call)
+    ? await mapInSlices(
+        records,
+        (slice) => slice.filter((record) => matchesRevisionFilter(record, request)),
+        call,
+      )
     : limitsBeforeSorting(request)
       ? records.slice(0, limit + 1)
       : records;
@@ -111,7 +115,7 @@ function hasRevisionFilter(request: RangeRequest): boolean {
  * Whether a record passes the request's filters on create and mod revision. A maximum of 0 means no limit, and a
  * negative maximum matches no record.
  */
-function isWithinBounds({ modRevision, createRevision }: KvRecord, request: RangeRequest): boolean {
+function matchesRevisionFilter({ modRevision, createRevision }: KvRecord, request: RangeRequest): boolean {
   const { min_mod_revision: minMod, max_mod_revision: maxMod } = request;
   const { min_create_revision: minCreate, max_create_revision: maxCreate } = request;
   return (

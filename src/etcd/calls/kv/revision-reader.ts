@@ -9,10 +9,10 @@ import type {
   KvRecord,
   Read,
   RevisionFilter,
-} from '../../../kv/contract/operation.ts';
+} from '../../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { CallContext } from '../../contract/call-context.ts';
-import { EtcdError, GRPC } from '../../contract/status.ts';
+import { EtcdError, GRPC } from '../../contract/etcd-errors.ts';
 import { RECORD_BYTES } from './key-ranges.ts';
 
 const CURRENT_REVISION = 0;

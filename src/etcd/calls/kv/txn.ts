@@ -16,16 +16,16 @@ import type {
   TxnOperation,
   TxnResponse,
   TxnStep,
-} from '../../../kv/contract/operation.ts';
+} from '../../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { isReadOnly } from '../../../wire/operations/txn-check.ts';
 import type { PartialMessage } from '../../protobuf/message.ts';
 import { UNKNOWN_VALUE } from '../../protobuf/types.ts';
 import type * as schema from '../../schema/kv.ts';
-import { etcdError, type EtcdError } from '../../contract/status.ts';
+import { etcdError, type EtcdError } from '../../contract/etcd-errors.ts';
 import { type CallContext, responseHeader } from '../../contract/call-context.ts';
-import { executeWrite, toKeyValues, toPutOperation, validatePut } from './kv.ts';
-import { mapInSlices, sortInSteps } from './long-lists.ts';
+import { executeWrite, toKeyValues, toPutOperation, validatePut } from './put-delete-compact.ts';
+import { mapInSlices, sortInSteps } from './incremental-map-sort.ts';
 import { readRangeFromSnapshot, buildRangeResponse, validateRange } from './range.ts';
 import { toKeyValue, rangesOverlap, toKeyRange, toKeyRangeOrEmpty } from './key-ranges.ts';
 import { RevisionReader } from './revision-reader.ts';
@@ -186,7 +186,7 @@ class TxnWriteLog {
 
   constructor(response: TxnResponse) {
     this.revision = response.revision;
-    this.hasChanges = hasChanged(response);
+    this.hasChanges = hasModifiedKeys(response);
     this.#reached = this.hasChanges ? response.revision - 1 : response.revision;
   }
 
@@ -200,8 +200,8 @@ class TxnWriteLog {
   }
 }
 
-function hasChanged(result: StepResult): boolean {
-  if (result.type === 'txn') return result.results.some(hasChanged);
+function hasModifiedKeys(result: StepResult): boolean {
+  if (result.type === 'txn') return result.results.some(hasModifiedKeys);
   return result.type === 'put' || (result.type === 'delete' && result.deleted > 0);
 }
 

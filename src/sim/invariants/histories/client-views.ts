@@ -5,7 +5,7 @@
  *   c1a writes revision 90; older copies elect a leader; c1a reads revision 41         <- broken
  *   c1a writes revision 90; a backup is restored; c1a writes in the new cluster        <- broken
  */
-import type { Revision } from '../../../kv/contract/operation.ts';
+import type { Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import type { ClientOperation } from '../../linearizability/index.ts';
 import { InvariantViolation } from '../model/invariant.ts';
 
@@ -17,7 +17,7 @@ export class MonotonicClientViews {
   /** The first revision of each restored cluster. Each cluster stays below the first revision of the next. */
   readonly #firstRevisions: Revision[] = [];
 
-  restored(firstRevision: Revision): void {
+  onClusterRestored(firstRevision: Revision): void {
     this.#firstRevisions.push(firstRevision);
   }
 

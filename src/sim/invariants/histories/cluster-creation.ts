@@ -27,7 +27,7 @@ export class ClusterCreation implements Invariant {
   }
 
   /** The number of clusters that `init` has founded. */
-  get founded(): number {
+  get foundedClusterCount(): number {
     return this.#founded;
   }
 
@@ -41,7 +41,7 @@ export class ClusterCreation implements Invariant {
     this.#checkCluster(cluster, null, nowMs);
   }
 
-  restored(cluster: string): void {
+  onClusterRestored(cluster: string): void {
     this.#clusters.add(cluster);
   }
 

@@ -7,7 +7,7 @@
  *
  * The check follows the directory of each node, whatever member id it has.
  */
-import { nameOf } from '../../../wire/names/member-id.ts';
+import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { type Invariant, InvariantViolation, type Observation } from '../model/invariant.ts';
 import { areForked, HistoryTree, type HistoryPoint, ancestorAt } from './history-tree.ts';
 
@@ -37,18 +37,18 @@ export class CommittedEntriesKept implements Invariant {
   }
 
   /** How often a history has branched off another. */
-  get forks(): number {
-    return this.#tree.forks;
+  get forkCount(): number {
+    return this.#tree.forkCount;
   }
 
   /** Returns the last entry that the node knows to be committed; null if that is unknown. */
   lastCommittedOf(name: string): HistoryPoint | null {
-    return this.#of(name).lastCommitted;
+    return this.#trackedNode(name).lastCommitted;
   }
 
   /** Reports that the simulator has damaged or replaced the node's directory. */
   onDataLost(name: string): void {
-    this.#of(name).lastCommitted = null;
+    this.#trackedNode(name).lastCommitted = null;
   }
 
   /** Reports that a node runs on an older copy of its directory, so that a second history is possible. */
@@ -57,10 +57,10 @@ export class CommittedEntriesKept implements Invariant {
   }
 
   observe(observation: Observation, nowMs: number): void {
-    const name = nameOf(observation.node);
-    const node = this.#of(name);
+    const name = nodeNameOf(observation.node);
+    const node = this.#trackedNode(name);
     if (observation.type === 'opened' || observation.type === 'founded') {
-      if (observation.node !== node.member) this.#checkDiscard(node, nowMs);
+      if (observation.node !== node.member) this.#checkDirectoryDiscard(node, nowMs);
       node.member = observation.node;
       node.cluster = observation.cluster;
     } else if (observation.type === 'ended') {
@@ -73,30 +73,34 @@ export class CommittedEntriesKept implements Invariant {
       node.hasEnded = false;
       node.applied = null;
     } else if (observation.type === 'restored' && node.cluster !== null) {
-      this.#advance(
+      this.#advanceAndCheckFork(
         node,
         this.#tree.findSnapshotPoint(node.cluster, observation.last, this.#markOf(name)),
         nowMs,
       );
     } else if (observation.type === 'applied' && node.applied !== null) {
-      this.#advance(node, this.#tree.after(node.applied, observation.entry, this.#markOf(name)), nowMs);
+      this.#advanceAndCheckFork(
+        node,
+        this.#tree.findOrAddChild(node.applied, observation.entry, this.#markOf(name)),
+        nowMs,
+      );
     }
   }
 
-  #of(name: string): TrackedNode {
+  #trackedNode(name: string): TrackedNode {
     const node = this.#nodes.get(name) ?? new TrackedNode();
     this.#nodes.set(name, node);
     return node;
   }
 
-  #advance(node: TrackedNode, point: HistoryPoint | null, nowMs: number): void {
+  #advanceAndCheckFork(node: TrackedNode, point: HistoryPoint | null, nowMs: number): void {
     const { member, lastCommitted } = node;
     node.applied = point;
     if (point === null) {
       node.lastCommitted = null;
       return;
     }
-    if (this.#tree.forks > 0 && !this.#allowFork) {
+    if (this.#tree.forkCount > 0 && !this.#allowFork) {
       const detail = `another node has applied a different entry than its ${point.index}@${point.term}`;
       throw new InvariantViolation(ONE_HISTORY, member, nowMs, detail);
     }
@@ -108,7 +112,7 @@ export class CommittedEntriesKept implements Invariant {
   }
 
   /** Checks a node that has replaced its directory by itself. Its history must remain on another node. */
-  #checkDiscard(node: TrackedNode, nowMs: number): void {
+  #checkDirectoryDiscard(node: TrackedNode, nowMs: number): void {
     const { member, lastCommitted } = node;
     node.lastCommitted = null;
     const others = [...this.#nodes.values()].map((other) => other.lastCommitted);

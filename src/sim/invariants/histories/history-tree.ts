@@ -29,12 +29,12 @@ export class HistoryTree {
   #forks = 0;
 
   /** How often a history has branched off another. */
-  get forks(): number {
+  get forkCount(): number {
     return this.#forks;
   }
 
   /** Returns the point that `entry` leads to from `parent`. */
-  after(parent: HistoryPoint, entry: Entry, mark: string): HistoryPoint {
+  findOrAddChild(parent: HistoryPoint, entry: Entry, mark: string): HistoryPoint {
     const { index, term } = entry;
     const hash = this.#hashes.of(entry);
     const known = parent.children.find((child) => child.term === term && child.hash === hash);
@@ -78,7 +78,7 @@ export class HistoryTree {
 }
 
 /** Whether the history up to `later` includes `earlier`. */
-function includes(later: HistoryPoint, earlier: HistoryPoint): boolean {
+function descendsFrom(later: HistoryPoint, earlier: HistoryPoint): boolean {
   for (let point: HistoryPoint | null = later; point !== null; point = point.branch.from)
     if (point.branch === earlier.branch) return earlier.index <= point.index;
   return false;
@@ -87,7 +87,7 @@ function includes(later: HistoryPoint, earlier: HistoryPoint): boolean {
 /** Whether the points belong to two different histories of one cluster. */
 export function areForked(one: HistoryPoint | null, other: HistoryPoint | null): boolean {
   if (one === null || other?.cluster !== one.cluster) return false;
-  return !includes(one, other) && !includes(other, one);
+  return !descendsFrom(one, other) && !descendsFrom(other, one);
 }
 
 /** Returns the history of `point` up to `index`. */

@@ -8,7 +8,7 @@
  *   gave the lock to token 57      refuse token 42, although its sequential key is first in the backup
  *   renewed a lease of 3 s         keep that lease for 3 s, because its holder counts on it
  */
-import type { Revision } from '../../../kv/contract/operation.ts';
+import type { Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import { InvariantViolation } from '../model/invariant.ts';
 
 export const REVISIONS_ABOVE_OLD = 'a restored cluster begins above all earlier revisions';
@@ -46,7 +46,7 @@ export class RestoreInvariants {
     this.#leases.set(lease, cluster);
   }
 
-  acceptedOldToken(token: Revision, what: string): void {
+  failOnAcceptedOldToken(token: Revision, what: string): void {
     this.#fail(NO_OLD_TOKEN, `${what} succeeds with token ${token} from the backup`);
   }
 

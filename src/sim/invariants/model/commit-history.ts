@@ -30,7 +30,7 @@ export class CommitHistory {
   }
 
   /** The node that first reported the commit of the entry at `lastIndex`. */
-  get reporter(): MemberId | null {
+  get lastCommitReporter(): MemberId | null {
     return this.#reporter;
   }
 
@@ -38,7 +38,7 @@ export class CommitHistory {
    * The term of the leader that first reported `lastIndex` as its commit index. null if that term is unknown, for
    * example because a node applied the entry before any leader reported it.
    */
-  get committedIn(): Term | null {
+  get lastCommitTerm(): Term | null {
     return this.#committedIn;
   }
 
@@ -47,7 +47,7 @@ export class CommitHistory {
   }
 
   /** The highest index that was committed in a term below `term`. */
-  highestBefore(term: Term): LogIndex {
+  highestIndexBeforeTerm(term: Term): LogIndex {
     let highest = 0;
     for (const [committedIn, index] of this.#highest) {
       if (committedIn < term && index > highest) highest = index;
@@ -66,7 +66,7 @@ export class CommitHistory {
       case 'turned':
         return this.#recordCommit(node, observation.status.committed);
       case 'applied':
-        return this.#apply(node, observation.entry.index, observation.entry.term);
+        return this.#recordApplied(node, observation.entry.index, observation.entry.term);
       case 'opened':
       case 'founded':
       case 'answered':
@@ -95,7 +95,7 @@ export class CommitHistory {
     if (shadow.isLeader) this.#committedIn = shadow.ledTerm;
   }
 
-  #apply(node: MemberId, index: LogIndex, term: Term): void {
+  #recordApplied(node: MemberId, index: LogIndex, term: Term): void {
     this.#recordCommit(node, index - 1);
     if (index !== this.lastIndex + 1) return;
     this.#push(node, this.#shadows.of(node), term);

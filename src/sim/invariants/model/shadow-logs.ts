@@ -58,7 +58,7 @@ export class NodeShadow {
     const excused = this.incarnation === 0;
     this.durableBefore = excused ? found : { term: this.disk.term, votedFor: this.disk.votedFor };
     const held = this.disk.describe();
-    const isThere = excused || this.#replay(found, terms, base);
+    const isThere = excused || this.#replayPendingUntilMatch(found, terms, base);
     this.lossError = isThere ? null : this.#dataLossError(found, entries, held);
     this.pending.length = 0;
     this.disk.setHardState(found);
@@ -74,7 +74,7 @@ export class NodeShadow {
     this.running = false;
   }
 
-  persist(write: LogWrite): void {
+  recordIssuedWrite(write: LogWrite): void {
     const inOrder = this.#nextSeq === 0 || write.seq === this.#nextSeq;
     this.#nextSeq = write.seq + 1;
     this.pending.push(write);
@@ -82,7 +82,7 @@ export class NodeShadow {
     this.orderError = inOrder ? hole : `write #${write.seq} is out of order`;
   }
 
-  durable(through: number): void {
+  markDurableThrough(through: number): void {
     let done = 0;
     for (const write of this.pending) {
       if (write.seq > through) break;
@@ -98,7 +98,7 @@ export class NodeShadow {
   }
 
   /** Returns whether the state found at a start equals the durable state plus some prefix of the pending writes. */
-  #replay(found: HardState, terms: readonly Term[], base: LogPosition): boolean {
+  #replayPendingUntilMatch(found: HardState, terms: readonly Term[], base: LogPosition): boolean {
     const isFound = (): boolean =>
       this.disk.equals(found, terms) || this.#isResetToSnapshot(found, terms, base);
     if (isFound()) return true;
@@ -147,9 +147,9 @@ export class ShadowLogs {
       case 'ended':
         return shadow.ended();
       case 'persist':
-        return shadow.persist(observation.write);
+        return shadow.recordIssuedWrite(observation.write);
       case 'durable':
-        return shadow.durable(observation.through);
+        return shadow.markDurableThrough(observation.through);
       case 'sent':
         if (observation.message.type === 'append') shadow.markLeader(observation.message.term);
         return;

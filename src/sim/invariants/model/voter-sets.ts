@@ -32,7 +32,7 @@ export class VoterSets {
    * constructor, which may be out of date: a node gets a new member id if its data directory is damaged before the
    * cluster has formed.
    */
-  started({ memberships: [first] }: DurableState): void {
+  loadInitialVoters({ memberships: [first] }: DurableState): void {
     if (first?.index === 0) this.#founders = first.membership;
   }
 
@@ -46,17 +46,17 @@ export class VoterSets {
    * joint membership entry has two sets (new and old voters); any other entry has one.
    */
   voterSetsFor(index: LogIndex): readonly (readonly MemberId[])[] {
-    const last = this.#committedIn(0, index).at(-1);
+    const last = this.#committedMemberships(0, index).at(-1);
     const { voters, outgoing } = last?.membership ?? this.#founders;
     return last?.index === index && outgoing.length > 0 ? [voters, outgoing] : [voters];
   }
 
   /** Returns the indexes of the committed membership entries in (after, through]. */
-  changesIn(after: LogIndex, through: LogIndex): readonly LogIndex[] {
-    return this.#committedIn(after, through).map(({ index }) => index);
+  membershipIndexesBetween(after: LogIndex, through: LogIndex): readonly LogIndex[] {
+    return this.#committedMemberships(after, through).map(({ index }) => index);
   }
 
-  #committedIn(after: LogIndex, through: LogIndex): readonly MembershipEntry[] {
+  #committedMemberships(after: LogIndex, through: LogIndex): readonly MembershipEntry[] {
     if (this.#changes.size === 0) return [];
     return [...this.#changes.values()]
       .filter(({ index, term }) => index > after && index <= through && this.#history.termAt(index) === term)

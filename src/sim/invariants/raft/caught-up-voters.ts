@@ -23,7 +23,7 @@ const SAMPLE_MS = 100;
  */
 const GAP_MS = 100;
 
-interface Sample {
+interface CommitIndexSample {
   /** When the sample was taken, measured in the leader's running time (`awakeMs`), which excludes process pauses. */
   readonly atMs: number;
   readonly committed: LogIndex;
@@ -34,7 +34,7 @@ class NodeProgress {
   turnedAtMs = 0;
   awakeMs = 0;
   /** Samples of the leader's commit index, oldest first. Only one sample older than `LAG_MS` is kept. */
-  readonly samples: Sample[] = [];
+  readonly samples: CommitIndexSample[] = [];
   /**
    * The highest index that was ever on this node's disk. It stays the same if the disk later loses data, because the
    * leader cannot know of that loss.
@@ -55,12 +55,12 @@ export class CaughtUpVoters implements Invariant {
   observe(observation: Observation, nowMs: number): void {
     const { node } = observation;
     const known = this.#progress.of(node);
-    if (observation.type === 'turned') this.#onTurn(known, observation.status, nowMs);
+    if (observation.type === 'turned') this.#sampleCommitIndex(known, observation.status, nowMs);
     else if (observation.type === 'persist') this.#checkPromotions(node, observation.write, nowMs);
     else known.stored = Math.max(known.stored, this.#shadows.of(node).disk.log.lastIndex);
   }
 
-  #onTurn(known: NodeProgress, status: RaftStatus, nowMs: number): void {
+  #sampleCommitIndex(known: NodeProgress, status: RaftStatus, nowMs: number): void {
     const { samples } = known;
     known.awakeMs += Math.min(nowMs - known.turnedAtMs, GAP_MS);
     known.turnedAtMs = nowMs;

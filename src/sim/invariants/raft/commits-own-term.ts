@@ -24,7 +24,7 @@ export class CommitsOwnTerm implements Invariant {
   }
 
   observe(_observation: Observation, nowMs: number): void {
-    const { lastIndex, committedIn, reporter } = this.#history;
+    const { lastIndex, lastCommitTerm: committedIn, lastCommitReporter: reporter } = this.#history;
     if (lastIndex === this.#judged) return;
     this.#judged = lastIndex;
     const term = this.#history.termAt(lastIndex);

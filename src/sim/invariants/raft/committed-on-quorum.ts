@@ -41,7 +41,7 @@ export class CommittedOnQuorum implements Invariant {
   observe(observation: Observation, nowMs: number): void {
     if (observation.type === 'persist') this.#voterSets.recordWrite(observation.write);
     if (observation.type === 'started') {
-      this.#voterSets.started(observation.recovered);
+      this.#voterSets.loadInitialVoters(observation.recovered);
       this.#checkCommitHint(observation.node, observation.recovered.commitHint, nowMs);
     }
     if (this.#history.lastIndex > this.#checkedIndex) this.#checkNewCommits(nowMs);
@@ -53,7 +53,7 @@ export class CommittedOnQuorum implements Invariant {
    */
   #checkNewCommits(nowMs: number): void {
     const { lastIndex } = this.#history;
-    const changes = this.#voterSets.changesIn(this.#checkedIndex, lastIndex);
+    const changes = this.#voterSets.membershipIndexesBetween(this.#checkedIndex, lastIndex);
     this.#checkedIndex = lastIndex;
     for (const index of new Set([...changes, lastIndex])) this.#checkIndex(index, nowMs);
   }
@@ -64,7 +64,7 @@ export class CommittedOnQuorum implements Invariant {
     const { holders, voters } = lack;
     throw new InvariantViolation(
       this.name,
-      this.#history.reporter,
+      this.#history.lastCommitReporter,
       nowMs,
       `it calls ${this.#formatPosition(index)} committed, which is on the disks of ${formatMembers(holders)} only, ` +
         `out of ${voters.length} voters`,

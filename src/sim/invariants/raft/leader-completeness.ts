@@ -39,7 +39,7 @@ export class LeaderCompleteness implements Invariant {
     const judged = this.#checked.of(node);
     if (judged.term === term) return;
     judged.term = term;
-    const index = this.#history.highestBefore(term);
+    const index = this.#history.highestIndexBeforeTerm(term);
     if (index === 0) return;
     const { log } = this.#shadows.of(node).written;
     const own = log.termAt(index);

@@ -12,10 +12,10 @@
  *
  * test/property/sim/quiet-leases.test.ts checks long leases through failovers in a cluster that writes nothing else.
  */
-import type { Operation, OperationResponse } from '../../../kv/contract/operation.ts';
+import type { Operation, OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
 import type { CommittedEntry } from '../../linearizability/index.ts';
 import { step } from '../../model/operations.ts';
-import { DEFAULT_CONTEXT } from '../../model/row.ts';
+import { DEFAULT_CONTEXT } from '../../model/operation-model.ts';
 import { advanceTime, EMPTY_STATE } from '../../model/state.ts';
 import { InvariantViolation } from '../model/invariant.ts';
 
@@ -67,14 +67,14 @@ export function checkLeaseExpiry(
   const led = new TimeWithLeader(faultFreeMs);
   const lateMs: number[] = [];
   for (const entry of log) {
-    led.committed(entry);
+    led.recordCommit(entry);
     const { index, term, atMs } = entry;
     state = advanceTime(state, entry.clusterTimeMs);
     for (const [ordinal, { operation }] of entry.requests.entries()) {
       if (!operation.type.startsWith('lease')) continue;
       const done = step(state, operation, { ...DEFAULT_CONTEXT, index, term, ordinal });
       ({ state } = done);
-      for (const id of renewedBy(operation, done.response)) {
+      for (const id of leasesGrantedOrRenewed(operation, done.response)) {
         const lease = state.leases.get(id);
         if (lease !== undefined) renewed.set(id, { ttlMs: lease.ttlMs, atMs, withLeaderMs: led.ms });
       }
@@ -97,7 +97,7 @@ function checkLateness(id: bigint, ttlMs: number, lateMs: number, nowMs: number)
 }
 
 /** Returns the leases that the operation grants or renews. */
-function renewedBy(operation: Operation, response: OperationResponse): readonly bigint[] {
+function leasesGrantedOrRenewed(operation: Operation, response: OperationResponse): readonly bigint[] {
   if (operation.type === 'leaseRenew') return operation.ids;
   return response.type === 'leaseGrant' ? [response.lease] : [];
 }
@@ -116,7 +116,7 @@ class TimeWithLeader {
     return this.#ms;
   }
 
-  committed(entry: ProposedEntry): void {
+  recordCommit(entry: ProposedEntry): void {
     const last = this.#last;
     this.#last = entry;
     if (last?.term !== entry.term) return;

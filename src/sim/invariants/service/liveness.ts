@@ -144,7 +144,7 @@ export class Liveness {
     if (this.#healedAtMs === null) return;
     const { leaderWithinMs, progressWithinMs, convergeWithinMs } = this.#options;
     const healthyMs = nowMs - this.#healedAtMs;
-    if (healthyMs >= leaderWithinMs && this.#stable === null) this.#stable = this.#findLeader(nowMs);
+    if (healthyMs >= leaderWithinMs && this.#stable === null) this.#stable = this.#requireAgreedLeader(nowMs);
     if (healthyMs >= progressWithinMs && !this.#progressed && this.#loadStoppedAtMs === null) {
       throw new InvariantViolation(
         PROGRESS,
@@ -178,8 +178,8 @@ export class Liveness {
     );
   }
 
-  #findLeader(nowMs: number): { term: number; leader: MemberId } {
-    const views = this.#running();
+  #requireAgreedLeader(nowMs: number): { term: number; leader: MemberId } {
+    const views = this.#runningHealthyNodes();
     const [first] = views;
     const leader = first?.[1].leader ?? null;
     const term = first?.[1].term ?? 0;
@@ -195,7 +195,7 @@ export class Liveness {
   }
 
   #checkConvergence(nowMs: number): void {
-    const views = this.#running();
+    const views = this.#runningHealthyNodes();
     const [first] = views;
     if (first === undefined) return;
     const applied = views.map(([node, seen]) => `${node} has applied ${seen.applied}`).join(', ');
@@ -220,7 +220,7 @@ export class Liveness {
     }
   }
 
-  #running(): [MemberId, ObservedNode][] {
+  #runningHealthyNodes(): [MemberId, ObservedNode][] {
     return [...this.#nodes.all()].filter(([node, seen]) => seen.running && this.#healthyNodes.includes(node));
   }
 }

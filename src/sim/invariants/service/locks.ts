@@ -7,11 +7,11 @@
  *   b                                gets lock, 57 ── reads 7 ── writes 8 with 57   │
  *                                                           must be rejected, or b's increment would be lost
  */
-import type { Revision } from '../../../kv/contract/operation.ts';
+import type { Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import { InvariantViolation } from '../model/invariant.ts';
 
 /** The combined knowledge of all clients of the lock at one moment, based on the responses that they have received. */
-export interface LockKnowledge {
+export interface ObservedLockState {
   /** The highest fencing token that has been granted. */
   readonly token: Revision;
   /** The number of acknowledged increments of the counter that the lock protects. */
@@ -27,7 +27,7 @@ export const LOCK_RELEASED = 'a lock is free when its holders are gone';
 
 export class LockChecker {
   readonly #now: () => number;
-  #known: LockKnowledge = { token: 0, done: 0, isFenced: false };
+  #known: ObservedLockState = { token: 0, done: 0, isFenced: false };
   #begun = 0;
   #grants = 0;
   #rejections = 0;
@@ -40,7 +40,7 @@ export class LockChecker {
    * What the lock's clients have learnt from responses so far. A client saves this value before it sends a request.
    * When it reports the response to this class, it passes the saved value as the argument `before`.
    */
-  get known(): LockKnowledge {
+  get known(): ObservedLockState {
     return this.#known;
   }
 
@@ -50,11 +50,11 @@ export class LockChecker {
   }
 
   /** Records that the protected prefix is fenced from now on, so that writes under it need the lock's token. */
-  onFenced(): void {
+  onFencingEnabled(): void {
     this.#known = { ...this.#known, isFenced: true };
   }
 
-  onGranted(token: Revision, before: LockKnowledge): void {
+  onGranted(token: Revision, before: ObservedLockState): void {
     if (token < before.token) this.#fail(TOKENS_INCREASE, `${token} was granted after ${before.token}`);
     if (token <= this.#known.token) return;
     this.#known = { ...this.#known, token };
@@ -65,7 +65,7 @@ export class LockChecker {
    * Checks a write or a lock verification that succeeded with the fencing token `token`. Throws if a newer token had
    * been granted before the request was sent.
    */
-  onTokenAccepted(token: Revision, before: LockKnowledge): void {
+  onTokenAccepted(token: Revision, before: ObservedLockState): void {
     if (token < before.token)
       this.#fail(STALE_TOKEN_REJECTED, `token ${token} was accepted after token ${before.token} was granted`);
   }
@@ -78,7 +78,7 @@ export class LockChecker {
    * Checks a write that succeeded without a valid fencing token. Throws if the key prefix already required a token when
    * the write was sent.
    */
-  onUnfencedWrite(what: string, before: LockKnowledge): void {
+  onUnfencedWrite(what: string, before: ObservedLockState): void {
     if (before.isFenced) this.#fail(TOKEN_REQUIRED, `${what} succeeded without a valid token`);
   }
 
@@ -91,7 +91,7 @@ export class LockChecker {
     this.#known = { ...this.#known, done: this.#known.done + 1 };
   }
 
-  checkCounter(count: number, before: LockKnowledge): void {
+  checkCounter(count: number, before: ObservedLockState): void {
     if (count < before.done)
       this.#fail(NO_LOST_UPDATE, `${before.done} updates were acknowledged, but the counter is ${count}`);
     if (count > this.#begun)

@@ -10,7 +10,7 @@
  */
 import { createStateMachine } from '../../../kv/index.ts';
 import type { SessionLimits } from '../../../kv/index.ts';
-import type { OperationResponse, Revision } from '../../../kv/contract/operation.ts';
+import type { OperationResponse, Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { CommittedEntry, CommittedLog } from '../../linearizability/index.ts';
 import type { WasSessionFull } from '../../linearizability/replay/check-replay.ts';
@@ -46,16 +46,16 @@ export function checkReplicas(
   const events = new EventCounts();
   const kept = new StoredResponses();
   for (const entry of log) {
-    fillGap(still, entry.index);
+    applyEmptyEntriesBefore(still, entry.index);
     applyAndCheckDigest(still, entry, kept, nowMs);
-    fillGap(whole, entry.index);
+    applyEmptyEntriesBefore(whole, entry.index);
     whole.apply(entry.index, entry.clusterTimeMs, entry.requests, entry.term);
-    events.after(whole);
+    events.recordAppliedEntry(whole);
   }
   for (const { node, machine } of replicas) {
     if (machine.appliedIndex < whole.appliedIndex) continue;
     const { compactRevision, eventCount } = machine.history;
-    const promised = events.from(compactRevision);
+    const promised = events.minEventsSince(compactRevision);
     if (eventCount >= promised) continue;
     const detail = `it holds ${eventCount} events, where its history from revision ${compactRevision} on has ${promised}`;
     throw new InvariantViolation('history is kept', node, nowMs, detail);
@@ -70,7 +70,7 @@ export function findSessionFullRejections(log: CommittedLog, sessionLimits: Sess
   const machine = createStateMachine(sessionLimits);
   const rejected = new Set<string>();
   for (const { index, term, clusterTimeMs, requests } of log) {
-    fillGap(machine, index);
+    applyEmptyEntriesBefore(machine, index);
     for (const [ordinal, response] of machine.apply(index, clusterTimeMs, requests, term).entries()) {
       if (response.type === 'failure' && response.failure.code === 'TOO_MANY_UNACKNOWLEDGED')
         rejected.add(`${index}/${ordinal}`);
@@ -83,7 +83,7 @@ export function findSessionFullRejections(log: CommittedLog, sessionLimits: Sess
  * Applies empty entries up to `index` - 1. The state machine needs consecutive indexes, but the recorded log omits
  * entries without requests.
  */
-function fillGap(machine: StateMachine, index: number): void {
+function applyEmptyEntriesBefore(machine: StateMachine, index: number): void {
   while (machine.appliedIndex < index - 1) machine.apply(machine.appliedIndex + 1, FROZEN_CLOCK_MS, []);
 }
 
@@ -166,7 +166,7 @@ class EventCounts {
    * state machine reports only its total number of events. So the count before the entry's first revision is exact. For
    * each later revision this method stores an upper bound, using the fact that every revision has at least one event.
    */
-  after({ revision, history }: StateMachine): void {
+  recordAppliedEntry({ revision, history }: StateMachine): void {
     this.#below.set(this.#revision + 1, this.#total);
     for (let at = this.#revision + 2; at <= revision; at += 1) {
       this.#below.set(at, history.eventCount - (revision - at + 1));
@@ -176,7 +176,7 @@ class EventCounts {
   }
 
   /** Returns a lower bound for the number of events in revision `compactRevision` and all later revisions. */
-  from(compactRevision: Revision): number {
+  minEventsSince(compactRevision: Revision): number {
     return this.#total - (this.#below.get(compactRevision) ?? 0);
   }
 }

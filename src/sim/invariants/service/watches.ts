@@ -11,8 +11,8 @@
  */
 import { createStateMachine } from '../../../kv/index.ts';
 import type { SessionLimits, StateMachine } from '../../../kv/index.ts';
-import { inRange, keyText, textRange } from '../../../kv/tables/key-text.ts';
-import type { KeyRange, KvRecord, Revision } from '../../../kv/contract/operation.ts';
+import { inRange, keyToLatin1, toLatin1Range } from '../../../kv/tables/key-text.ts';
+import type { KeyRange, KvRecord, Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import type { WatchFilter } from '../../../wire/messages/client-protocol.ts';
 import type { WireWatchEvent } from '../../../wire/messages/watch-events.ts';
 import type { TimedEntry } from './lease-expiry.ts';
@@ -72,7 +72,7 @@ export function findWatchMismatch(
   dueMs: number,
 ): string | null {
   const due = made.flatMap(({ revision, atMs, events }) => {
-    const wanted = events.filter((event) => isWanted(history, event));
+    const wanted = events.filter((event) => matchesWatch(history, event));
     return wanted.length === 0 ? [] : [{ revision, atMs, events: formatEvents(wanted, history.previous) }];
   });
   let next = 0;
@@ -97,9 +97,9 @@ export function findWatchMismatch(
   return `did not receive ${missed.revision}, committed at ${missed.atMs.toFixed(1)} ms`;
 }
 
-function isWanted({ range, filter }: WatchHistory, event: WireWatchEvent): boolean {
+function matchesWatch({ range, filter }: WatchHistory, event: WireWatchEvent): boolean {
   if (filter === (event.type === 'put' ? 'deletes' : 'puts')) return false;
-  return inRange(keyText(event.type === 'put' ? event.record.key : event.key), textRange(range));
+  return inRange(keyToLatin1(event.type === 'put' ? event.record.key : event.key), toLatin1Range(range));
 }
 
 /**
@@ -112,7 +112,7 @@ export function formatEvents(events: readonly WireWatchEvent[], previous: boolea
     const what =
       event.type === 'put'
         ? `put ${recordText(event.record)}`
-        : `delete ${keyText(event.key)}@${event.revision}`;
+        : `delete ${keyToLatin1(event.key)}@${event.revision}`;
     return what + before;
   });
   return words.toSorted().join('; ');
@@ -121,7 +121,7 @@ export function formatEvents(events: readonly WireWatchEvent[], previous: boolea
 function recordText(record: KvRecord | null): string {
   if (record === null) return 'nothing';
   const { key, value, createRevision, modRevision, version, lease } = record;
-  return `${keyText(key)}=${keyText(value)}@${createRevision}-${modRevision}.${version}/${lease}`;
+  return `${keyToLatin1(key)}=${keyToLatin1(value)}@${createRevision}-${modRevision}.${version}/${lease}`;
 }
 
 /** Returns the changes of a whole log by executing it again. */
@@ -137,7 +137,7 @@ export function replayRevisions(
     const last = machine.revision;
     machine.apply(index, clusterTimeMs, requests, term);
     for (let revision = last + 1; revision <= machine.revision; revision += 1) {
-      const after = stateAt(machine, revision) ?? changedState(machine, before, revision);
+      const after = stateAt(machine, revision) ?? applyRevisionChanges(machine, before, revision);
       made.push({ revision, atMs, events: diffStates(before, after, revision) });
       before = after;
     }
@@ -150,7 +150,7 @@ export function replayRevisions(
  * that can no longer be read, because the same log entry created and compacted it. Only here does the watch check trust
  * the state machine's own list of changes.
  */
-function changedState(
+function applyRevisionChanges(
   { changes }: StateMachine,
   before: ReadonlyMap<string, KvRecord>,
   revision: Revision,
@@ -183,7 +183,7 @@ function stateAt(machine: StateMachine, revision: Revision): ReadonlyMap<string,
   const response = machine.query(query, PAGE);
   const result = response.type === 'historical' ? response.result : response;
   if (result.type !== 'scan') return null;
-  return new Map(result.records.map((record) => [keyText(record.key), record]));
+  return new Map(result.records.map((record) => [keyToLatin1(record.key), record]));
 }
 
 function diffStates(

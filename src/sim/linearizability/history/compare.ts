@@ -2,17 +2,22 @@
  * Compares what a client sent and received with the log and with the reference model. The comparisons walk over the
  * fields, so they need no case for each operation.
  */
-import type { Operation, Query, QueryResult, OperationResponse } from '../../../kv/contract/operation.ts';
+import type {
+  Operation,
+  Query,
+  QueryResult,
+  OperationResponse,
+} from '../../../kv/contract/operation-and-query-types.ts';
 import { pageOf, read } from '../../model/reads.ts';
-import { UNKNOWN } from '../../model/row.ts';
-import { bytesText, list } from '../../model/state.ts';
+import { UNKNOWN } from '../../model/operation-model.ts';
+import { bytesText, recordsInRange } from '../../model/state.ts';
 import type { RecordMap } from '../../model/state.ts';
 import { UNSTATED } from './history.ts';
 
 type PlainObject = Readonly<Record<string, unknown>>;
 
 /** Is called if a client received the number `received` for a field that is `UNKNOWN` in the model's `owner`. */
-export type OnRevealed = (owner: PlainObject, name: string, received: number) => void;
+export type OnUnknownFieldLearned = (owner: PlainObject, name: string, received: number) => void;
 
 /** The numbers that a history may leave `UNSTATED`. */
 const OPTIONAL = new Set(['revision', 'createRevision', 'modRevision', 'version', 'ttlMs']);
@@ -25,7 +30,7 @@ export function sameOperation(a: Operation, b: Operation): boolean {
 function equal(a: unknown, b: unknown): boolean {
   if (a === b) return true;
   if (a instanceof Uint8Array) return b instanceof Uint8Array && sameBytes(a, b);
-  if (!hasFields(a) || !hasFields(b)) return false;
+  if (!isObject(a) || !isObject(b)) return false;
   if (Array.isArray(a)) return a.length === b['length'] && a.every((item, at) => equal(item, b[at]));
   for (const name in a) if (!equal(a[name], b[name])) return false;
   for (const name in b) if (a[name] === undefined && b[name] !== undefined) return false;
@@ -34,18 +39,18 @@ function equal(a: unknown, b: unknown): boolean {
 
 /** Returns a text that identifies the operation's content, for use as a map key. */
 export function operationKey(operation: Operation): string {
-  return textOf(operation);
+  return canonicalText(operation);
 }
 
-function textOf(value: unknown): string {
+function canonicalText(value: unknown): string {
   if (value instanceof Uint8Array) return `${value.length}:${bytesText(value)}`;
-  if (Array.isArray(value)) return `[${value.map(textOf).join(',')}]`;
-  if (!hasFields(value)) return String(value);
+  if (Array.isArray(value)) return `[${value.map(canonicalText).join(',')}]`;
+  if (!isObject(value)) return String(value);
   // The history and the log may have the fields of equal operations in different orders.
   const names = Object.keys(value).filter((name) => value[name] !== undefined);
   return `{${names
     .toSorted()
-    .map((name) => `${name}=${textOf(value[name])}`)
+    .map((name) => `${name}=${canonicalText(value[name])}`)
     .join(',')}}`;
 }
 
@@ -53,16 +58,20 @@ function textOf(value: unknown): string {
 export function responsesMatch(
   expected: OperationResponse | QueryResult,
   received: OperationResponse | QueryResult,
-  learn?: OnRevealed,
+  learn?: OnUnknownFieldLearned,
 ): boolean {
   return fieldsMatch(expected, received, learn);
 }
 
-function fieldsMatch(expected: unknown, received: unknown, learn: OnRevealed | undefined): boolean {
+function fieldsMatch(
+  expected: unknown,
+  received: unknown,
+  learn: OnUnknownFieldLearned | undefined,
+): boolean {
   if (expected === received) return true;
   if (expected === UNKNOWN) return typeof received === 'number' && received > 0;
   if (expected instanceof Uint8Array) return received instanceof Uint8Array && sameBytes(expected, received);
-  if (!hasFields(expected) || !hasFields(received)) return false;
+  if (!isObject(expected) || !isObject(received)) return false;
   if (Array.isArray(expected)) {
     return (
       expected.length === received['length'] &&
@@ -103,7 +112,7 @@ export function readMatches(
   records: RecordMap,
   query: Exclude<Query, { readonly type: 'txn' }>,
   received: QueryResult,
-  learn?: OnRevealed,
+  learn?: OnUnknownFieldLearned,
 ): boolean {
   if (query.type !== 'historical') {
     const maxRecords = received.type === 'scan' ? received.count : 0;
@@ -116,14 +125,14 @@ export function readMatches(
   // A page of an earlier revision contains exactly the records up to the key `resume`, where the next page starts, or
   // all records if `resume` is null. The page may be empty.
   const last = received.resume === null ? null : bytesText(received.resume);
-  const found = list(records, inner.range).filter(({ key }) => {
+  const found = recordsInRange(records, inner.range).filter(({ key }) => {
     return last === null || (inner.reverse ? bytesText(key) >= last : bytesText(key) <= last);
   });
   const page = pageOf(found, inner, { maxRecords: Infinity, maxBytes: Infinity });
   return !page.more && responsesMatch({ ...page, more: last !== null }, received.result);
 }
 
-function hasFields(value: unknown): value is PlainObject {
+function isObject(value: unknown): value is PlainObject {
   return typeof value === 'object' && value !== null;
 }
 

@@ -14,7 +14,7 @@ import type {
   StepResult,
   TxnOperation,
   TxnStep,
-} from '../../../kv/contract/operation.ts';
+} from '../../../kv/contract/operation-and-query-types.ts';
 import { isRead } from '../../../ops/index.ts';
 import { bytesText, NO_LEASE } from '../../model/state.ts';
 import { UNSTATED } from './history.ts';
@@ -36,7 +36,7 @@ export function timeText(ms: number): string {
 export function describeWrite(operation: Operation): string {
   if (operation.type === 'put') {
     const { sequential, key, value, conditions, lease, fence } = operation;
-    const what = `${bytes(key)} = ${value === 'keep' ? 'the present value' : bytes(value)}`;
+    const what = `${formatBytes(key)} = ${value === 'keep' ? 'the present value' : formatBytes(value)}`;
     const options = `${conditionsText(conditions)}${leaseText(lease)}${fenceText(fence)}`;
     return `${sequential === undefined ? 'put' : 'put sequential'} ${what}${options}`;
   }
@@ -73,7 +73,7 @@ function fieldsText(fields: object): string {
 }
 
 function valueText(value: unknown): string {
-  if (value instanceof Uint8Array) return bytes(value);
+  if (value instanceof Uint8Array) return formatBytes(value);
   if (Array.isArray(value)) return `[${value.map(valueText).join(', ')}]`;
   return typeof value === 'object' && value !== null ? `(${fieldsText(value)})` : String(value);
 }
@@ -89,7 +89,7 @@ function resultText(result: QueryResult): string {
     case 'scan':
       return `${result.count}${result.more ? ' and more' : ''}${recordsText(result.records)}`;
     case 'historical':
-      return `${resultText(result.result)}${result.resume === null ? '' : ` up to ${bytes(result.resume)}`}`;
+      return `${resultText(result.result)}${result.resume === null ? '' : ` up to ${formatBytes(result.resume)}`}`;
     case 'txn':
       return describeResponse(result);
     case 'failure':
@@ -109,7 +109,7 @@ function describeOutcome(operation: ClientOperation): string {
 }
 
 function queryText(query: Query): string {
-  if (query.type === 'get') return `get ${query.keys.map(bytes).join(', ')}`;
+  if (query.type === 'get') return `get ${query.keys.map(formatBytes).join(', ')}`;
   if (query.type === 'txn') return txnText(query);
   if (query.type === 'historical') return `${queryText(query.read)} as of revision ${query.revision}`;
   const { range, limit, reverse, keysOnly, countOnly } = query;
@@ -122,7 +122,8 @@ function queryText(query: Query): string {
 function txnText({ when, do: first, otherwise }: TxnOperation): string {
   const compares = when.map(({ target, operator, operand }) => {
     const { type } = operand;
-    const to = type === 'value' ? bytes(operand.value) : type === 'lease' ? operand.lease : operand.number;
+    const to =
+      type === 'value' ? formatBytes(operand.value) : type === 'lease' ? operand.lease : operand.number;
     return `${type} of ${rangeText(target)} ${operator} ${to}`;
   });
   return `txn when (${compares.join(', ')}) do (${stepsText(first)}) otherwise (${stepsText(otherwise)})`;
@@ -138,8 +139,8 @@ function stepText(result: StepResult): string {
 }
 
 function rangeText({ start, end }: KeyRange): string {
-  if (end === null) return bytes(start);
-  return `[${bytes(start)}, ${end.length === 0 ? '…' : bytes(end)})`;
+  if (end === null) return formatBytes(start);
+  return `[${formatBytes(start)}, ${end.length === 0 ? '…' : formatBytes(end)})`;
 }
 
 function leaseText(lease: PutOperation['lease']): string {
@@ -148,7 +149,7 @@ function leaseText(lease: PutOperation['lease']): string {
 }
 
 function fenceText(fence: Fence | undefined): string {
-  return fence === undefined ? '' : ` with token ${fence.token} of ${bytes(fence.waitQueue)}`;
+  return fence === undefined ? '' : ` with token ${fence.token} of ${formatBytes(fence.waitQueue)}`;
 }
 
 function conditionsText(conditions: readonly Condition[]): string {
@@ -185,14 +186,14 @@ function recordText(record: KvRecord | null): string {
     record.version === UNSTATED ? '' : `v${record.version}`,
     record.lease === NO_LEASE ? '' : ` on lease ${record.lease}`,
   ].join('');
-  return `${bytes(record.key)} = ${bytes(record.value)}${stamp === '' ? '' : ` ${stamp}`}`;
+  return `${formatBytes(record.key)} = ${formatBytes(record.value)}${stamp === '' ? '' : ` ${stamp}`}`;
 }
 
 function revisionText(revision: number): string {
   return revision === UNSTATED ? 'revision not stated' : `revision ${revision}`;
 }
 
-function bytes(given: Bytes): string {
+function formatBytes(given: Bytes): string {
   const text = bytesText(given);
   const quoted = /^[\w./:-]+$/u.test(text) ? text : JSON.stringify(text);
   return quoted.length <= MAX_TEXT ? quoted : `${quoted.slice(0, MAX_TEXT)}… (${given.length} bytes)`;

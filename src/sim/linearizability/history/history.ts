@@ -10,7 +10,7 @@ import type {
   QueryResult,
   OperationResponse,
   Revision,
-} from '../../../kv/contract/operation.ts';
+} from '../../../kv/contract/operation-and-query-types.ts';
 import type { ReadLevel } from '../../../wire/messages/client-protocol.ts';
 import type { CommittedRequest } from '../../../kv/contract/request.ts';
 

@@ -1,30 +1,30 @@
 /**
  * Reads and writes a history of client operations as JSON Lines, one operation on each line. The fields are those of
- * history.ts; a field that has a default in json-tables.ts may be omitted. See docs/linearizability-checkers.md.
+ * history.ts; a field that has a default in operation-codecs.ts may be omitted. See docs/linearizability-checkers.md.
  */
 import { READ_LEVELS } from '../../../wire/messages/read-level.ts';
 import { MalformedHistory } from './validate.ts';
 import type { RecordedReadResponse, ClientOperation, History, RecordedOutcome } from './history.ts';
 import { endMs, number, oneOf, record, text, union, JsonShapeError, withDefault } from './json-shape.ts';
 import type { JsonShape } from './json-shape.ts';
-import { operationShape, queryShape, responseShape, resultShape, unstated } from './json-tables.ts';
+import { operationShape, queryShape, responseShape, resultShape, unstated } from './operation-codecs.ts';
 
 const level = withDefault(oneOf(...READ_LEVELS), 'linearizable');
 const response = record<RecordedReadResponse>({ revision: unstated, level, result: resultShape });
 const interval = { client: text, callId: number, callMs: number, returnMs: endMs };
 
 const operations = union<'type', ClientOperation>('type', {
-  write: { ...interval, operation: operationShape, outcome: outcomeOf(responseShape) },
+  write: { ...interval, operation: operationShape, outcome: outcomeShape(responseShape) },
   read: {
     ...interval,
     query: queryShape,
     level,
     minRevision: withDefault(number, 0),
-    outcome: outcomeOf(response),
+    outcome: outcomeShape(response),
   },
 });
 
-function outcomeOf<Output>(output: JsonShape<Output>): JsonShape<RecordedOutcome<Output>> {
+function outcomeShape<Output>(output: JsonShape<Output>): JsonShape<RecordedOutcome<Output>> {
   return union<'type', RecordedOutcome<Output>>('type', { ok: { output }, failed: {}, unknown: {} });
 }
 

@@ -13,23 +13,23 @@ export class JsonShapeError extends Error {
   override readonly name = 'Unshapely';
 }
 
-function reject(path: string, expected: string): never {
+function throwShapeError(path: string, expected: string): never {
   throw new JsonShapeError(`${path === '' ? 'the line' : path} is not ${expected}`);
 }
 
 export const number: JsonShape<number> = {
   encode: (value) => value,
-  decode: (json, path) => (typeof json === 'number' ? json : reject(path, 'a number')),
+  decode: (json, path) => (typeof json === 'number' ? json : throwShapeError(path, 'a number')),
 };
 
 export const flag: JsonShape<boolean> = {
   encode: (value) => value,
-  decode: (json, path) => (typeof json === 'boolean' ? json : reject(path, 'true or false')),
+  decode: (json, path) => (typeof json === 'boolean' ? json : throwShapeError(path, 'true or false')),
 };
 
 export const text: JsonShape<string> = {
   encode: (value) => value,
-  decode: (json, path) => (typeof json === 'string' ? json : reject(path, 'a string')),
+  decode: (json, path) => (typeof json === 'string' ? json : throwShapeError(path, 'a string')),
 };
 
 /** The JSON codec for an operation's return time. Infinity is written as null, because JSON cannot represent it. */
@@ -41,7 +41,9 @@ export const endMs: JsonShape<number> = {
 export const bigint: JsonShape<bigint> = {
   encode: (value) => value.toString(),
   decode: (json, path) =>
-    typeof json === 'string' && /^-?\d+$/u.test(json) ? BigInt(json) : reject(path, 'a string of digits'),
+    typeof json === 'string' && /^-?\d+$/u.test(json)
+      ? BigInt(json)
+      : throwShapeError(path, 'a string of digits'),
 };
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
@@ -59,7 +61,7 @@ export const bytes: JsonShape<Uint8Array> = {
     const { base64 } = fieldsOf(json, path);
     return typeof base64 === 'string'
       ? Uint8Array.from(Buffer.from(base64, 'base64'))
-      : reject(path, 'a string or {"base64": …}');
+      : throwShapeError(path, 'a string or {"base64": …}');
   },
 };
 
@@ -76,7 +78,7 @@ export function list<T>(shape: JsonShape<T>): JsonShape<readonly T[]> {
     decode: (json, path) =>
       Array.isArray(json)
         ? json.map((item: unknown, at) => shape.decode(item, `${path}[${at}]`))
-        : reject(path, 'a list'),
+        : throwShapeError(path, 'a list'),
   };
 }
 
@@ -107,7 +109,8 @@ export function withDefault<T>(shape: JsonShape<T>, missing: T): JsonShape<T> {
 export function oneOf<T extends string>(...names: readonly T[]): JsonShape<T> {
   return {
     encode: (value) => value,
-    decode: (json, path) => names.find((name) => name === json) ?? reject(path, `one of ${names.join(', ')}`),
+    decode: (json, path) =>
+      names.find((name) => name === json) ?? throwShapeError(path, `one of ${names.join(', ')}`),
   };
 }
 
@@ -117,7 +120,7 @@ export function record<T extends object>(fields: JsonFields<T>): JsonShape<T> {
   const columns = listFields(fields);
   return {
     encode: (value) => encodeFields(columns, value),
-    decode: (json, path) => typed<T>(decodeFields(columns, fieldsOf(json, path), path)),
+    decode: (json, path) => uncheckedCast<T>(decodeFields(columns, fieldsOf(json, path), path)),
   };
 }
 
@@ -146,8 +149,9 @@ export function derivedUnion<D extends string, U extends Tagged<D>>(
     decode: (json, path) => {
       const fields = fieldsOf(json, path);
       const kind = text.decode(fields[by], `${path}.${by}`);
-      const columns = kinds.get(kind) ?? reject(`${path}.${by}`, `one of ${[...kinds.keys()].join(', ')}`);
-      return typed<U>({ [by]: kind, ...decodeFields(columns, fields, path) });
+      const columns =
+        kinds.get(kind) ?? throwShapeError(`${path}.${by}`, `one of ${[...kinds.keys()].join(', ')}`);
+      return uncheckedCast<U>({ [by]: kind, ...decodeFields(columns, fields, path) });
     },
   };
 }
@@ -162,7 +166,7 @@ function listFields(fields: object): readonly JsonField[] {
 }
 
 function encodeFields(columns: readonly JsonField[], value: object): Record<string, unknown> {
-  const fields = typed<Readonly<Record<string, unknown>>>(value);
+  const fields = uncheckedCast<Readonly<Record<string, unknown>>>(value);
   return Object.fromEntries(columns.map(({ name, shape }) => [name, shape.encode(fields[name])]));
 }
 
@@ -180,7 +184,8 @@ function decodeFields(
 }
 
 function fieldsOf(json: unknown, path: string): Readonly<Record<string, unknown>> {
-  if (typeof json !== 'object' || json === null || Array.isArray(json)) return reject(path, 'an object');
+  if (typeof json !== 'object' || json === null || Array.isArray(json))
+    return throwShapeError(path, 'an object');
   return { ...json };
 }
 
@@ -188,7 +193,7 @@ function fieldsOf(json: unknown, path: string): Readonly<Record<string, unknown>
  * The only type assertion in this file. It is safe because `JsonFields` and `UnionCases` tie each field to its type.
  */
 // oxlint-disable-next-line typescript/no-unnecessary-type-parameters
-function typed<T>(value: object): T {
+function uncheckedCast<T>(value: object): T {
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion
   return value as T;
 }

@@ -3,6 +3,6 @@ export class NotModelled extends Error {
   override readonly name = 'NotModelled';
 }
 
-export function notModelled(what: string): never {
+export function throwNotModelled(what: string): never {
   throw new NotModelled(`cannot check this history: the model does not support ${what}`);
 }

@@ -15,7 +15,7 @@ export function validateHistory(history: History): void {
   const byClient = new Map<string, ClientOperation[]>();
   for (const operation of history) {
     checkInterval(operation);
-    if (callIds.has(operation.callId)) throw new MalformedHistory(`${nameOf(operation)} appears twice`);
+    if (callIds.has(operation.callId)) throw new MalformedHistory(`${describeCall(operation)} appears twice`);
     callIds.add(operation.callId);
     const own = byClient.get(operation.client);
     if (own === undefined) byClient.set(operation.client, [operation]);
@@ -26,13 +26,18 @@ export function validateHistory(history: History): void {
 
 function checkInterval(operation: ClientOperation): void {
   const { callMs, returnMs, outcome } = operation;
-  if (!Number.isFinite(callMs)) throw new MalformedHistory(`${nameOf(operation)} was called at ${callMs}`);
+  if (!Number.isFinite(callMs))
+    throw new MalformedHistory(`${describeCall(operation)} was called at ${callMs}`);
   if (outcome.type === 'unknown') {
     if (returnMs === Infinity) return;
-    throw new MalformedHistory(`${nameOf(operation)} is of unknown outcome, so it must end at Infinity`);
+    throw new MalformedHistory(
+      `${describeCall(operation)} is of unknown outcome, so it must end at Infinity`,
+    );
   }
   if (Number.isFinite(returnMs) && returnMs >= callMs) return;
-  throw new MalformedHistory(`${nameOf(operation)} was called at ${callMs} and returned at ${returnMs}`);
+  throw new MalformedHistory(
+    `${describeCall(operation)} was called at ${callMs} and returned at ${returnMs}`,
+  );
 }
 
 /**
@@ -44,7 +49,7 @@ function checkOneAtATime(own: ClientOperation[]): void {
   let previous: ClientOperation | null = null;
   for (const operation of own) {
     if (previous !== null && operation.callMs < previous.returnMs) {
-      throw new MalformedHistory(`${nameOf(operation)} began while ${nameOf(previous)} was open`);
+      throw new MalformedHistory(`${describeCall(operation)} began while ${describeCall(previous)} was open`);
     }
     if (operation.outcome.type !== 'unknown') previous = operation;
   }
@@ -54,6 +59,6 @@ function endOf({ callMs, returnMs, outcome }: ClientOperation): number {
   return outcome.type === 'unknown' ? callMs : returnMs;
 }
 
-function nameOf({ client, callId }: ClientOperation): string {
+function describeCall({ client, callId }: ClientOperation): string {
   return `call ${callId} of client ${client}`;
 }

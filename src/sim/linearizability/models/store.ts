@@ -23,15 +23,15 @@ import type {
   OperationResponse,
   Revision,
   StepFailure,
-} from '../../../kv/contract/operation.ts';
+} from '../../../kv/contract/operation-and-query-types.ts';
 import { recordsOfLease, withLease, withoutLease } from '../../model/leases.ts';
 import { step } from '../../model/operations.ts';
-import { DEFAULT_CONTEXT, UNKNOWN } from '../../model/row.ts';
-import type { Oracle, RevisionField } from '../../model/row.ts';
+import { DEFAULT_CONTEXT, UNKNOWN } from '../../model/operation-model.ts';
+import type { Oracle, RevisionField } from '../../model/operation-model.ts';
 import { bytesText, EMPTY_STATE, NO_LEASE } from '../../model/state.ts';
 import type { ModelState } from '../../model/state.ts';
 import { readMatches, responsesMatch, ANY_HISTORICAL_RESULT, asQueryResult } from '../history/compare.ts';
-import type { OnRevealed } from '../history/compare.ts';
+import type { OnUnknownFieldLearned } from '../history/compare.ts';
 import { UNSTATED } from '../history/history.ts';
 import type { ClientOperation } from '../history/history.ts';
 import type { Model, TimedCall } from './model.ts';
@@ -203,7 +203,7 @@ class GuessingOracle implements Oracle {
     return this.#guess() ? failure : ANY_HISTORICAL_RESULT;
   }
 
-  readonly learn: OnRevealed = ({ key, version }, field, revision) => {
+  readonly learn: OnUnknownFieldLearned = ({ key, version }, field, revision) => {
     if (!(key instanceof Uint8Array) || typeof version !== 'number') return;
     if (field !== 'createRevision' && field !== 'modRevision') return;
     this.#facts.push({ record: { key, version }, field, revision });

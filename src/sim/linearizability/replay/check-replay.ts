@@ -6,10 +6,10 @@
  *
  * The caller must pass the complete log, from the first entry until after the last operation of the history.
  */
-import type { Operation } from '../../../kv/contract/operation.ts';
+import type { Operation } from '../../../kv/contract/operation-and-query-types.ts';
 import { isLinearizable } from '../../../wire/messages/read-level.ts';
-import { DEFAULT_CONTEXT } from '../../model/row.ts';
-import type { ModelSessionLimits } from '../../model/row.ts';
+import { DEFAULT_CONTEXT } from '../../model/operation-model.ts';
+import type { ModelSessionLimits } from '../../model/operation-model.ts';
 import { validateHistory, MalformedHistory } from '../history/validate.ts';
 import { describeOperation } from '../history/describe.ts';
 import { UNSTATED } from '../history/history.ts';

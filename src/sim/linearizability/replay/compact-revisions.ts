@@ -4,7 +4,7 @@
  * the old compact revision or the new compact revision. A read served at a later revision must have seen the new
  * compact revision.
  */
-import type { Failure, Revision } from '../../../kv/contract/operation.ts';
+import type { Failure, Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import { describeOperation } from '../history/describe.ts';
 import { lowerBoundOf } from './lower-bound.ts';
 import type { CompletedRead } from './reads.ts';

@@ -2,14 +2,18 @@
  * Matches each request in the log with the client operation that sent it. An acknowledged write is matched by the
  * revision in its response. The remaining requests are matched with writes whose outcome is unknown.
  */
-import type { Operation, OperationResponse, TxnStep } from '../../../kv/contract/operation.ts';
+import type {
+  Operation,
+  OperationResponse,
+  TxnStep,
+} from '../../../kv/contract/operation-and-query-types.ts';
 import { responsesMatch, operationKey, sameOperation } from '../history/compare.ts';
 import { describeOperation, describeResponse, describeWrite } from '../history/describe.ts';
 import type { ClientOperation, History, RecordedWriteOperation } from '../history/history.ts';
 import type { CompletedOperations } from './completed-operations.ts';
 import type { ReplayedRequest } from './replayed-request.ts';
 import type { ViolationCollector } from './violation.ts';
-import { NODE_RECORD_PREFIXES } from '../../../wire/keys/node-records.ts';
+import { NODE_RECORD_PREFIXES } from '../../../wire/keys/system-key-prefixes.ts';
 
 export interface AckedWrite {
   readonly write: RecordedWriteOperation;

@@ -1,15 +1,15 @@
 /** Checks each answered read: its data must match the replayed log, and its level and revision must be as requested. */
-import type { Query, QueryResult, Revision } from '../../../kv/contract/operation.ts';
+import type { Query, QueryResult, Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import { isLinearizable } from '../../../wire/messages/read-level.ts';
 import { step } from '../../model/operations.ts';
-import { DEFAULT_CONTEXT } from '../../model/row.ts';
+import { DEFAULT_CONTEXT } from '../../model/operation-model.ts';
 import type { ModelState } from '../../model/state.ts';
 import { readMatches, responsesMatch, asQueryResult } from '../history/compare.ts';
 import { MalformedHistory } from '../history/validate.ts';
 import { describeOperation } from '../history/describe.ts';
 import { UNSTATED } from '../history/history.ts';
 import type { RecordedReadResponse, History, RecordedReadOperation } from '../history/history.ts';
-import { notModelled } from '../history/not-modelled.ts';
+import { throwNotModelled } from '../history/not-modelled.ts';
 import { lowerBoundOf } from './lower-bound.ts';
 import type { ReplayedRequest } from './replayed-request.ts';
 import type { ViolationCollector } from './violation.ts';
@@ -48,7 +48,7 @@ function dataRevisionOf(
   if (query.type === 'txn') return revision;
   if (result.type === 'failure') return null;
   if (query.type !== 'historical') return revision;
-  return query.filter === undefined ? query.revision : notModelled('a filter of revisions');
+  return query.filter === undefined ? query.revision : throwNotModelled('a filter of revisions');
 }
 
 /**

@@ -1,10 +1,14 @@
 /**
  * Replays the committed log to compute each request's expected response and its position in the linearization order.
  */
-import type { Operation, OperationResponse, Revision } from '../../../kv/contract/operation.ts';
+import type {
+  Operation,
+  OperationResponse,
+  Revision,
+} from '../../../kv/contract/operation-and-query-types.ts';
 import type { CommittedRequest } from '../../../kv/contract/request.ts';
 import { stepRequest } from '../../model/requests.ts';
-import type { ModelSessionLimits } from '../../model/row.ts';
+import type { ModelSessionLimits } from '../../model/operation-model.ts';
 import { advanceTime, EMPTY_STATE } from '../../model/state.ts';
 import type { CommittedLog } from '../history/history.ts';
 import { compareRead } from './reads.ts';
@@ -46,7 +50,7 @@ export interface LeaseEnd {
  *   the write that created it               4    6
  *   operations that only saw it        3    5    7
  */
-export function positionOfChange(revision: number): number {
+export function linearizationRankOfWrite(revision: number): number {
   return 2 * revision;
 }
 
@@ -114,7 +118,7 @@ function toReplayedRequest(
   const { index, ordinal, operation, response } = done;
   const { revision } = response;
   const changed = revision > before;
-  const position = changed ? positionOfChange(revision) : positionOfRead(before);
+  const position = changed ? linearizationRankOfWrite(revision) : positionOfRead(before);
   return { index, ordinal, operation, response, position, changed, owner: null };
 }
 
@@ -129,7 +133,7 @@ function leaseEndsBy(operation: Operation, response: OperationResponse): readonl
       : response.type === 'leaseExpire'
         ? response.expired
         : [];
-  return leases.map((lease) => ({ lease, deleted, revision, position: positionOfChange(revision) }));
+  return leases.map((lease) => ({ lease, deleted, revision, position: linearizationRankOfWrite(revision) }));
 }
 
 /**

@@ -1,9 +1,9 @@
-import type { Operation, OperationResponse } from '../../../kv/contract/operation.ts';
+import type { Operation, OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
 import type { ClientOperation } from '../history/history.ts';
 
 /**
  * One executed request from the log, with the response that the replay checker computed for it. `position` is its rank
- * in the linearization order (see `positionOfChange`).
+ * in the linearization order (see `linearizationRankOfWrite`).
  */
 export interface ReplayedRequest {
   readonly index: number;

@@ -46,7 +46,7 @@ export class AvailabilityAudit {
   }
 
   /** Determines the healthy majority again. Call this whenever a fault begins or ends. */
-  refresh(): void {
+  refreshHealthyMajority(): void {
     if (this.#isOver) return;
     const { nodes, network, isImpaired } = this.#cluster;
     const healthy = healthyMajority(nodes, network.conditions, isImpaired);
@@ -66,7 +66,7 @@ export class AvailabilityAudit {
    * @throws InvariantViolation
    */
   check(): void {
-    this.refresh();
+    this.refreshHealthyMajority();
     const nowMs = this.#cluster.kernel.now();
     this.#service.check(nowMs);
     const due = this.#service.nodesToProbe(nowMs);
@@ -82,7 +82,7 @@ export class AvailabilityAudit {
 
   /** Checks that every member has answered its final probe. @throws InvariantViolation */
   checkAllServed(): void {
-    this.#service.checkAll(this.#cluster.kernel.now());
+    this.#service.checkFinalProbesAnswered(this.#cluster.kernel.now());
   }
 
   #probe(node: SimulatedNode, prober: Prober): void {

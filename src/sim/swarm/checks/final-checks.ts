@@ -11,15 +11,15 @@ import type { WatchHistory } from '../../invariants/service/watches.ts';
 import { checkLinearizability } from '../../linearizability/index.ts';
 import type { History } from '../../linearizability/index.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
-import { behindMs } from '../plan/clock-drift.ts';
+import { maxClockLossMs } from '../plan/clock-drift.ts';
 import type { RunPlan } from '../plan/plan.ts';
-import type { KvRecord, ScanQuery } from '../../../kv/contract/operation.ts';
+import type { KvRecord, ScanQuery } from '../../../kv/contract/operation-and-query-types.ts';
 import type { LockChecker } from '../../invariants/service/locks.ts';
 import { COUNT, WAIT_QUEUE_RANGE } from '../../workload/requests/lock-keys.ts';
 import { parseCount } from '../../workload/lock-holder.ts';
 
 /** An entry of the log with the times at which it was first written and first applied. */
-export interface ArchivedEntry {
+export interface EntryWithTimes {
   readonly entry: Entry;
   readonly proposedAtMs: number;
   readonly atMs: number;
@@ -28,7 +28,7 @@ export interface ArchivedEntry {
 export interface RunRecord {
   readonly history: History;
   /** All committed entries, from index 1 on. */
-  readonly committed: readonly ArchivedEntry[];
+  readonly committed: readonly EntryWithTimes[];
   readonly nodes: readonly SimulatedNode[];
   /** The periods without faults and without after-effects of earlier faults. */
   readonly faultFree: readonly FaultFreePeriod[];
@@ -75,7 +75,7 @@ export function runFinalChecks(
   return checkLeaseExpiry(
     entries,
     (fromMs, toMs) => faultFree.reduce((sum, each) => sum + overlapMs(each, fromMs, toMs), 0),
-    (fromMs, toMs) => behindMs(plan, fromMs, toMs),
+    (fromMs, toMs) => maxClockLossMs(plan, fromMs, toMs),
   );
 }
 

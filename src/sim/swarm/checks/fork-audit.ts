@@ -8,7 +8,7 @@
  */
 import { membersOf, votersOf } from '../../../raft/members/quorum.ts';
 import type { MemberId, RaftStatus } from '../../../raft/index.ts';
-import { nameOf } from '../../../wire/names/member-id.ts';
+import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
 import { areForked, type HistoryPoint } from '../../invariants/histories/history-tree.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
@@ -61,7 +61,7 @@ export class ForkAudit {
    * Ends a run. Waits until the nodes have done what they must do by themselves. Then calls `empty` for each stopped
    * node, and waits until the cluster has recovered as far as it can. `check` must keep being called meanwhile.
    */
-  async repair(kernel: Kernel, empty: (node: SimulatedNode) => void): Promise<void> {
+  async wipeForkedNodesAndWait(kernel: Kernel, empty: (node: SimulatedNode) => void): Promise<void> {
     for (let emptied = 0; ; ) {
       await kernel.run(kernel.now() + POLL_MS);
       const isSettled = this.#sinceMs.size === 0;
@@ -140,7 +140,7 @@ export class ForkAudit {
   }
 
   #membersOf({ status }: ServingNode): readonly SimulatedNode[] {
-    const names = membersOf(status.membership).map(nameOf);
+    const names = membersOf(status.membership).map(nodeNameOf);
     return this.#nodes.filter(({ id }) => names.includes(id));
   }
 }
@@ -152,7 +152,7 @@ function isInSameCluster(node: SimulatedNode, { lastCommitted }: ServingNode): b
 }
 
 function findForkedMembers(leader: ServingNode, serving: readonly ServingNode[]): readonly ForkProblem[] {
-  const names = membersOf(leader.status.membership).map(nameOf);
+  const names = membersOf(leader.status.membership).map(nodeNameOf);
   return serving
     .filter(
       ({ node, lastCommitted }) => names.includes(node.id) && areForked(lastCommitted, leader.lastCommitted),

@@ -30,8 +30,8 @@ export class ForkTolerantChecks {
 
   /** Reports that `hosts` get the directories of a restored cluster. */
   restored({ genesis, start }: RestoredCluster, hosts: readonly SimulatedNode[]): void {
-    this.creation.restored(genesis.clusterId);
-    this.views.restored(start.revision);
+    this.creation.onClusterRestored(genesis.clusterId);
+    this.views.onClusterRestored(start.revision);
     for (const { id } of hosts) this.committedEntries.onDataLost(id);
   }
 }

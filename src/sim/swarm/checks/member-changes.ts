@@ -1,11 +1,11 @@
 /** Determines the cluster's current members, and checks that membership changes complete in time. */
 import type { Membership } from '../../../raft/contract/membership.ts';
 import { membersOf } from '../../../raft/members/quorum.ts';
-import { nameOf } from '../../../wire/names/member-id.ts';
+import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { RunPlan } from '../plan/plan.ts';
-import type { CommittedArchive } from './archive.ts';
+import type { CommittedArchive } from './committed-archive.ts';
 
 /**
  * The time allowed for a node to join as a voter. It covers three delays:
@@ -33,7 +33,7 @@ export function currentMembers(
   { size }: Pick<RunPlan, 'size'>,
 ): readonly SimulatedNode[] {
   if (committed === null) return nodes.slice(0, size);
-  const members = membersOf(committed).map(nameOf);
+  const members = membersOf(committed).map(nodeNameOf);
   return nodes.filter(({ id }) => members.includes(id));
 }
 
@@ -46,7 +46,7 @@ export function checkReadyNodeIsVoter(
   archive: CommittedArchive,
   nowMs: number,
 ): void {
-  if (archive.hasConfirmed(member)) return;
+  if (archive.wasEverCommittedVoter(member)) return;
   const detail = 'it reports that it is ready, but no final membership with its vote is committed';
   throw new InvariantViolation('a ready node has a committed vote', member, nowMs, detail);
 }

@@ -15,12 +15,12 @@ import { Liveness, livenessOptions } from '../../invariants/service/liveness.ts'
 import type { ClientOperation, History } from '../../linearizability/index.ts';
 import { SERVED } from '../../workload/bulk-client.ts';
 import { BY_DEADLINE } from '../../workload/recording/call-recorder.ts';
-import { behindMs } from '../plan/clock-drift.ts';
+import { maxClockLossMs } from '../plan/clock-drift.ts';
 import type { RunPlan } from '../plan/plan.ts';
-import { CommittedArchive } from './archive.ts';
+import { CommittedArchive } from './committed-archive.ts';
 import { type FaultFreePeriod, runFinalChecks, type RunRecord } from './final-checks.ts';
 
-export type ToleranceState =
+export type FaultToleranceState =
   | { readonly type: 'intact majority' | 'no majority' }
   | { readonly type: 'over'; readonly leases: LeaseExpiryStats };
 
@@ -33,16 +33,16 @@ export class SingleHistoryChecks {
   /** The requests without a response, by their call id. */
   readonly #open = new Map<number, ClientOperation>();
   readonly #faultFreePeriods: FaultFreePeriod[] = [];
-  #tolerance: ToleranceState = { type: 'intact majority' };
+  #tolerance: FaultToleranceState = { type: 'intact majority' };
 
   constructor(plan: RunPlan, founders: readonly MemberId[]) {
     this.#plan = plan;
-    const boundedAge = new BoundedStaleness((fromMs, toMs) => behindMs(plan, fromMs, toMs));
+    const boundedAge = new BoundedStaleness((fromMs, toMs) => maxClockLossMs(plan, fromMs, toMs));
     this.#invariants = new Invariants(founders, { ...plan.timing, others: plan.spares }, [boundedAge]);
     this.liveness = new Liveness(livenessOptions(plan.timing.maxElectionTimeoutMs));
   }
 
-  get tolerance(): ToleranceState['type'] {
+  get tolerance(): FaultToleranceState['type'] {
     return this.#tolerance.type;
   }
 
@@ -90,13 +90,16 @@ export class SingleHistoryChecks {
     this.liveness.onFaultsBegin();
   }
 
-  lostMajority(nowMs: number): void {
+  onMajorityLost(nowMs: number): void {
     this.onFaultsBegin(nowMs);
     this.#tolerance = { type: 'no majority' };
   }
 
   /** Ends the checks and judges the responses so far. Later calls return the same result. @throws InvariantViolation */
-  end(state: Pick<RunRecord, 'nodes' | 'watchers' | 'hasRecovered'>, nowMs: number): LeaseExpiryStats {
+  finishAndRunFinalChecks(
+    state: Pick<RunRecord, 'nodes' | 'watchers' | 'hasRecovered'>,
+    nowMs: number,
+  ): LeaseExpiryStats {
     if (this.#tolerance.type === 'over') return this.#tolerance.leases;
     this.onFaultsBegin(nowMs);
     const history = [...this.#history, ...this.#open.values()];

@@ -3,7 +3,7 @@
  * majority. A node counts as damaged until it is a voter again with a new data directory.
  */
 import type { MemberId } from '../../../raft/contract/types.ts';
-import { hasOtherVoters } from '../../../storage/directory/replacement.ts';
+import { hasOtherVoters } from '../../../storage/directory/data-loss.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
 
@@ -19,7 +19,7 @@ export interface VoterView {
   /** The voters of the last committed membership; empty until the cluster is founded. */
   readonly voters: readonly MemberId[];
   /** Every list of voters of which the cluster needs a majority now, or will once a proposed change is committed. */
-  readonly electorates: readonly (readonly MemberId[])[];
+  readonly requiredVoterSets: readonly (readonly MemberId[])[];
 }
 
 export class DamagedNodes {
@@ -35,7 +35,7 @@ export class DamagedNodes {
   }
 
   /** True while at least one damaged node has not recovered. */
-  get hasAny(): boolean {
+  get isAnyRecovering(): boolean {
     return this.#nodes.some((node) => this.isRecovering(node));
   }
 
@@ -44,10 +44,10 @@ export class DamagedNodes {
    * not serve.
    */
   get hasIntactMajority(): boolean {
-    const { electorates } = this.#cluster;
+    const { requiredVoterSets } = this.#cluster;
     if (this.#lost.size === 0) return true;
     const isKnown = this.#nodes.some(({ member, disk }) => !this.#lost.has(member) && disk.knowsItsCluster);
-    return isKnown && electorates.every((voters) => this.#isMajority(voters, null));
+    return isKnown && requiredVoterSets.every((voters) => this.#isMajorityIntact(voters, null));
   }
 
   isLost(member: MemberId): boolean {
@@ -55,10 +55,10 @@ export class DamagedNodes {
   }
 
   /** Whether the cluster keeps an intact majority if this node loses its data now. */
-  canLoseData(node: SimulatedNode): boolean {
-    const { electorates } = this.#cluster;
-    if (electorates.length === 0 || node.running?.core === null) return false;
-    return electorates.every((voters) => this.#isMajority(voters, node.member));
+  keepsMajorityWithout(node: SimulatedNode): boolean {
+    const { requiredVoterSets } = this.#cluster;
+    if (requiredVoterSets.length === 0 || node.running?.core === null) return false;
+    return requiredVoterSets.every((voters) => this.#isMajorityIntact(voters, node.member));
   }
 
   /**
@@ -67,10 +67,10 @@ export class DamagedNodes {
    */
   mayRemove({ member }: SimulatedNode): boolean {
     const remaining = this.#cluster.voters.filter((voter) => voter !== member);
-    return this.#isMajority(remaining, null);
+    return this.#isMajorityIntact(remaining, null);
   }
 
-  #isMajority(voters: readonly MemberId[], without: MemberId | null): boolean {
+  #isMajorityIntact(voters: readonly MemberId[], without: MemberId | null): boolean {
     return 2 * voters.filter((voter) => voter !== without && !this.#lost.has(voter)).length > voters.length;
   }
 

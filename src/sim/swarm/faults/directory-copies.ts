@@ -12,7 +12,7 @@ import {
   decodePeerWriteCounts,
   PEER_WRITE_COUNTS_FILE,
 } from '../../../storage/directory/peer-write-counts.ts';
-import { memberId, nameOf } from '../../../wire/names/member-id.ts';
+import { memberId, nodeNameOf } from '../../../wire/names/member-id.ts';
 import { type DiskImage, readIdentity } from '../../disk/index.ts';
 import { InvariantViolation, type Observation } from '../../invariants/model/invariant.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
@@ -52,8 +52,8 @@ export class RolledBackNodes {
     if (type === 'turned' && observation.status.role === 'leader')
       this.#term = Math.max(this.#term, observation.status.term);
     if (this.#older.size === 0) return false;
-    const isOlder = this.#older.get(nameOf(node))?.member === node;
-    if (type === 'opened' && !isOlder) this.#older.delete(nameOf(node));
+    const isOlder = this.#older.get(nodeNameOf(node))?.member === node;
+    if (type === 'opened' && !isOlder) this.#older.delete(nodeNameOf(node));
     return isOlder && type !== 'ended';
   }
 
@@ -67,7 +67,7 @@ export class RolledBackNodes {
     if (observation.type !== 'sent' || !this.#affectsQuorum(observation.message)) return null;
     const { type, to } = observation.message;
     const peer = this.#nodes.find(({ member, isRunning }) => member === to && isRunning);
-    const writes = this.#older.get(nameOf(node))?.writes ?? 0;
+    const writes = this.#older.get(nodeNameOf(node))?.writes ?? 0;
     if (peer === undefined || writeCountKnownTo(peer, node) > writes) return null;
     return `the older copy of ${node} sends ${type} to ${to}, which has not stored its later writes`;
   }

@@ -1,5 +1,5 @@
 /** The faults that damage or replace data directories. Each method returns false if its fault has no effect. */
-import { nameOf } from '../../../wire/names/member-id.ts';
+import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import type { Damage, DiskImage } from '../../disk/index.ts';
 import type { CrashKind, SimulatedNode } from '../../node/simulated-node.ts';
 import type { FaultSpec } from '../plan/faults.ts';
@@ -26,14 +26,14 @@ export class DirectoryFaults {
       node.onReady.add(() => void (this.#first ??= copyDirectories(targets.nodes)));
   }
 
-  takeCopies(): void {
+  saveDirectoryCopies(): void {
     this.#latest = copyDirectories(this.#targets.nodes);
   }
 
   /** Damages the node's data, unless the cluster would lose its majority. */
   damage(node: SimulatedNode, damage: Damage, crashKind: CrashKind = 'kill'): boolean {
     const { damaged, onDataLost } = this.#targets;
-    if (!damaged.canLoseData(node)) return false;
+    if (!damaged.keepsMajorityWithout(node)) return false;
     node.crash(crashKind);
     const isDamaged = node.disk.damage(damage);
     if (isDamaged) onDataLost(node);
@@ -41,15 +41,15 @@ export class DirectoryFaults {
   }
 
   /** Replaces the node's directory with a copy, unless the cluster would lose its majority. */
-  copy(node: SimulatedNode, of: SpecOfKind<'copied directory'>['of']): boolean {
+  replaceWithCopy(node: SimulatedNode, of: SpecOfKind<'copied directory'>['of']): boolean {
     const { nodes, damaged } = this.#targets;
     const other = nodes.find((each) => each !== node && each.isRunning);
-    const copy = of === 'itself' ? this.#latest?.get(node) : other?.disk.snapshot();
-    return damaged.canLoseData(node) && this.#rollBack(node, copy);
+    const replaceWithCopy = of === 'itself' ? this.#latest?.get(node) : other?.disk.snapshot();
+    return damaged.keepsMajorityWithout(node) && this.#rollBack(node, replaceWithCopy);
   }
 
-  empty({ group }: SpecOfKind<'emptied directories'>, active: ActiveFault): boolean {
-    const emptied = this.#nodesIn(group).filter((node) => this.#empty(node));
+  wipeDirectories({ group }: SpecOfKind<'emptied directories'>, active: ActiveFault): boolean {
+    const emptied = this.#nodesIn(group).filter((node) => this.#killAndWipe(node));
     active.cleanups.push(() => this.#startLater(emptied, 0));
     return emptied.length > 0;
   }
@@ -61,7 +61,7 @@ export class DirectoryFaults {
     active.cleanups.push(() => void (isOver = true));
     const replace = (node: SimulatedNode): void => {
       if (isOver) return;
-      this.#empty(node);
+      this.#killAndWipe(node);
       this.#startLater([node], REPLACE_MS);
       const next = (): void => {
         node.onReady.delete(next);
@@ -70,7 +70,7 @@ export class DirectoryFaults {
       };
       node.onReady.add(next);
     };
-    if (!members().includes(first) || !damaged.canLoseData(first)) return false;
+    if (!members().includes(first) || !damaged.keepsMajorityWithout(first)) return false;
     replace(first);
     return true;
   }
@@ -86,7 +86,7 @@ export class DirectoryFaults {
     const absent = this.#nodesIn(behind);
     for (const node of absent) node.crash('kill');
     active.cleanups.push(() => this.#startLater(absent, 0));
-    this.#after(active, AGE_SHARE, () => {
+    this.#scheduleDuringFault(active, AGE_SHARE, () => {
       const older = this.#nodesIn(group).filter((node) => this.#rollBack(node, copies.get(node)));
       this.#startLater([...older, ...absent], REPLACE_MS);
       done();
@@ -94,7 +94,7 @@ export class DirectoryFaults {
     return true;
   }
 
-  restoreLater(spec: SpecOfKind<'restored backup'>, active: ActiveFault): boolean {
+  backUpAndScheduleRestore(spec: SpecOfKind<'restored backup'>, active: ActiveFault): boolean {
     const { restores, members } = this.#targets;
     const backup = restores.save();
     if (backup === null) return false;
@@ -102,28 +102,33 @@ export class DirectoryFaults {
       const hosts = this.#nodesIn(spec.group).filter((node) => members().includes(node));
       if (hosts.length > 0) restores.restore(backup, hosts, spec.members === 'all' ? members() : hosts);
     };
-    for (let time = 1; time <= spec.times; time += 1) this.#after(active, time * AGE_SHARE, restore);
+    for (let time = 1; time <= spec.times; time += 1)
+      this.#scheduleDuringFault(active, time * AGE_SHARE, restore);
     return true;
   }
 
-  #empty(node: SimulatedNode): boolean {
+  #killAndWipe(node: SimulatedNode): boolean {
     node.crash('kill');
     this.#targets.onDataLost(node);
     node.emptyDirectory();
     return true;
   }
 
-  #rollBack(node: SimulatedNode, copy: DiskImage | undefined): boolean {
-    const member = copy === undefined ? null : readMemberId(copy);
-    if (copy === undefined || member === null) return false;
+  #rollBack(node: SimulatedNode, replaceWithCopy: DiskImage | undefined): boolean {
+    const member = replaceWithCopy === undefined ? null : readMemberId(replaceWithCopy);
+    if (replaceWithCopy === undefined || member === null) return false;
     const present = node.disk.snapshot();
-    if (member === readMemberId(present) && readWriteCount(copy) === readWriteCount(present)) return false;
+    if (member === readMemberId(present) && readWriteCount(replaceWithCopy) === readWriteCount(present))
+      return false;
     const { onDataLost, onRollback, note } = this.#targets;
     node.crash('kill');
-    note(() => `${node.id} gets a copy of the directory of ${member}, after ${readWriteCount(copy)} writes`);
+    note(
+      () =>
+        `${node.id} gets a copy of the directory of ${member}, after ${readWriteCount(replaceWithCopy)} writes`,
+    );
     onDataLost(node);
-    node.disk.restore(copy);
-    if (nameOf(member) === node.id) onRollback(node, member, copy);
+    node.disk.restore(replaceWithCopy);
+    if (nodeNameOf(member) === node.id) onRollback(node, member, replaceWithCopy);
     return true;
   }
 
@@ -137,7 +142,7 @@ export class DirectoryFaults {
   }
 
   /** Runs the task after this share of the fault's duration, unless the fault has ended by then. */
-  #after(active: ActiveFault, share: number, task: () => void): void {
+  #scheduleDuringFault(active: ActiveFault, share: number, task: () => void): void {
     active.cleanups.push(this.#targets.kernel.schedule(share * active.fault.forMs, task));
   }
 }

@@ -5,18 +5,18 @@ import type { CrashKind, SimulatedNode } from '../../node/simulated-node.ts';
 import type { ActiveFault } from './active-fault.ts';
 import {
   afterDiskSteps,
-  breakTransfers,
-  changeMembers,
+  interruptSnapshotTransfers,
+  keepRequestingMemberChange,
   crashInTruncation,
-  damageAtMoment,
+  onDamageTrigger,
 } from './triggered-faults.ts';
 import { DirectoryFaults } from './directory-faults.ts';
 import type { ScheduledFault, FaultSpec, FaultKind, FaultTarget } from '../plan/faults.ts';
 import * as effects from '../plan/fault-effects.ts';
 import type { FaultTargets } from './fault-targets.ts';
 import type { LinkQuality, NetworkConditions } from '../../network/network-conditions.ts';
-import { blockedLinks, delayedLinks } from '../plan/blocked-links.ts';
-import type { HostNames } from '../plan/blocked-links.ts';
+import { blockedLinks, delayedLinks } from '../plan/link-faults.ts';
+import type { HostNames } from '../plan/link-faults.ts';
 import { responseLossPercent, duplicateRate } from '../plan/fault-effects.ts';
 
 /**
@@ -62,16 +62,16 @@ export class SimulatedFaultInjector {
         `fault: ${JSON.stringify(fault.spec)} for ${fault.forMs} ms${node === null ? '' : `, on ${node.id}`}`,
     );
     const active: ActiveFault = { fault, node, sinceMs: kernel.now(), down: true, cleanups: [] };
-    if (!(node === null ? this.#injectOnGroup(active) : this.#injectOnNode(node, active))) return;
+    if (!(node === null ? this.#injectUntargetedFault(active) : this.#injectOnNode(node, active))) return;
     this.#counts.set(fault.spec.kind, (this.#counts.get(fault.spec.kind) ?? 0) + 1);
     this.#active.add(active);
-    if (fault.spec.kind === 'flap') this.#flap(active, fault.spec.everyMs);
+    if (fault.spec.kind === 'flap') this.#toggleLinksPeriodically(active, fault.spec.everyMs);
     if (fault.spec.kind === 'stale leader') this.#setLinksLater(active, 'down', fault.spec.slowMs);
-    if (fault.spec.kind === 'crash in truncation') this.#waitForTruncation(active, fault.spec);
+    if (fault.spec.kind === 'crash in truncation') this.#armCrashOnTruncation(active, fault.spec);
     if (node !== null && fault.spec.kind === 'resets')
-      this.#resetPeriodically(active, node.id, fault.spec.everyMs);
-    this.#apply();
-    if (!effects.waitsForEvent(fault.spec)) kernel.schedule(fault.forMs, () => this.#end(active));
+      this.#resetSocketsPeriodically(active, node.id, fault.spec.everyMs);
+    this.#applyActiveFaults();
+    if (!effects.waitsForEvent(fault.spec)) kernel.schedule(fault.forMs, () => this.#endFault(active));
   }
 
   /**
@@ -79,13 +79,13 @@ export class SimulatedFaultInjector {
    * of the faults may last.
    */
   healAll(): number {
-    for (const active of this.#active) this.#end(active);
-    this.#targets.network.conditions.unclog();
+    for (const active of this.#active) this.#endFault(active);
+    this.#targets.network.conditions.clearLinkStalls();
     for (const node of this.#targets.nodes) {
       node.resume();
       this.#targets.restart(node);
     }
-    this.#directories.takeCopies();
+    this.#directories.saveDirectoryCopies();
     const isStopping = this.#targets.nodes.some((node) => node.isStopping);
     return Math.max(isStopping ? MAX_STOP_MS : 0, this.#slowUntilMs - this.#targets.kernel.now());
   }
@@ -102,14 +102,14 @@ export class SimulatedFaultInjector {
         node.levels = { ...node.levels, max: spec.maxLevel };
         return this.#crash(node, 'kill');
       case 'left behind': {
-        this.#waitUntilBehind(active, lastIndexOf(node), () => this.#end(active));
+        this.#waitUntilBehind(active, lastIndexOf(node), () => this.#endFault(active));
         return this.#crash(node, spec.crashKind);
       }
       case 'broken transfer':
         // A fault on a node that is down never becomes active, so its disk handlers would never be removed. Return
         // before registering them.
         if (!node.isRunning) return false;
-        active.cleanups.push(...breakTransfers(spec, this.#targets));
+        active.cleanups.push(...interruptSnapshotTransfers(spec, this.#targets));
         this.#waitUntilBehind(active, lastIndexOf(node), () => this.#targets.restart(node));
         return this.#crash(node, 'kill');
       case 'crash at step':
@@ -136,34 +136,34 @@ export class SimulatedFaultInjector {
         node.jumpClock(spec.aheadMs);
         return node.isRunning;
       case 'clog':
-        this.#clog(node, forMs);
+        this.#stallPeerLinks(node, forMs);
         return true;
       case 'damage':
         if (spec.moment === 'at once') return this.#directories.damage(node, spec.damage);
         active.cleanups.push(
-          damageAtMoment(node, spec.moment, () => {
+          onDamageTrigger(node, spec.moment, () => {
             this.#directories.damage(node, spec.damage);
             this.#targets.kernel.schedule(forMs, () => this.#targets.restart(node));
           }),
         );
         return true;
       case 'slow shutdown':
-        this.#after(active, spec.lateMs, () => node.stop());
+        this.#scheduleWhileActive(active, spec.lateMs, () => node.stop());
         return true;
       case 'copied directory':
-        return this.#directories.copy(node, spec.of);
+        return this.#directories.replaceWithCopy(node, spec.of);
       case 'rolling replacement':
         return this.#directories.replaceOneByOne(node, active);
       case 'second init':
         return this.#targets.inits.sendInit(node);
       case 'growth':
         if (this.#targets.members().includes(node)) return false;
-        active.cleanups.push(changeMembers(node, this.#targets, 'add'));
+        active.cleanups.push(keepRequestingMemberChange(node, this.#targets, 'add'));
         return true;
       case 'short disk':
         return node.freeBytes !== null;
       case 'other members':
-        active.cleanups.push(changeMembers(node, this.#targets));
+        active.cleanups.push(keepRequestingMemberChange(node, this.#targets));
         return true;
       case 'crash in truncation':
       case 'resets':
@@ -190,15 +190,15 @@ export class SimulatedFaultInjector {
   }
 
   /** Applies a fault that has no single target. Returns false if it has no effect. */
-  #injectOnGroup(active: ActiveFault): boolean {
+  #injectUntargetedFault(active: ActiveFault): boolean {
     const { spec } = active.fault;
-    if (spec.kind === 'emptied directories') return this.#directories.empty(spec, active);
-    if (spec.kind === 'restored backup') return this.#directories.restoreLater(spec, active);
+    if (spec.kind === 'emptied directories') return this.#directories.wipeDirectories(spec, active);
+    if (spec.kind === 'restored backup') return this.#directories.backUpAndScheduleRestore(spec, active);
     if (spec.kind !== 'older copies') return true;
     active.down = false;
     return this.#directories.scheduleRollback(spec, active, () => {
       active.down = spec.isApart;
-      this.#apply();
+      this.#applyActiveFaults();
     });
   }
 
@@ -209,7 +209,7 @@ export class SimulatedFaultInjector {
   }
 
   #waitUntilBehind(active: ActiveFault, last: LogIndex, then: () => void): void {
-    this.#after(active, POLL_MS, () => {
+    this.#scheduleWhileActive(active, POLL_MS, () => {
       const isBehind = this.#targets.nodes.some(
         (node) => (node.running?.core?.raft.status().base.index ?? 0) > last,
       );
@@ -218,7 +218,10 @@ export class SimulatedFaultInjector {
     });
   }
 
-  #waitForTruncation(active: ActiveFault, spec: Extract<FaultSpec, { kind: 'crash in truncation' }>): void {
+  #armCrashOnTruncation(
+    active: ActiveFault,
+    spec: Extract<FaultSpec, { kind: 'crash in truncation' }>,
+  ): void {
     const { kernel, nodes, restart } = this.#targets;
     for (const node of nodes) {
       const died = (): void => void kernel.schedule(spec.downMs, () => restart(node));
@@ -227,57 +230,60 @@ export class SimulatedFaultInjector {
     this.#setLinksLater(active, 'up', active.fault.forMs);
   }
 
-  #resetPeriodically(active: ActiveFault, host: string, everyMs: number): void {
-    this.#after(active, everyMs, () => {
-      this.#targets.network.reset(host);
-      this.#resetPeriodically(active, host, everyMs);
+  #resetSocketsPeriodically(active: ActiveFault, host: string, everyMs: number): void {
+    this.#scheduleWhileActive(active, everyMs, () => {
+      this.#targets.network.resetRandomConnection(host);
+      this.#resetSocketsPeriodically(active, host, everyMs);
     });
   }
 
-  #clog(node: SimulatedNode, forMs: number): void {
+  #stallPeerLinks(node: SimulatedNode, forMs: number): void {
     const { kernel, network, hosts } = this.#targets;
     for (const other of hosts.nodes) {
-      network.conditions.clog(node.id, other, kernel.now() + forMs);
-      network.conditions.clog(other, node.id, kernel.now() + forMs);
+      network.conditions.stallLinkUntil(node.id, other, kernel.now() + forMs);
+      network.conditions.stallLinkUntil(other, node.id, kernel.now() + forMs);
     }
   }
 
-  #flap(active: ActiveFault, everyMs: number): void {
-    this.#after(active, everyMs, () => {
+  #toggleLinksPeriodically(active: ActiveFault, everyMs: number): void {
+    this.#scheduleWhileActive(active, everyMs, () => {
       active.down = !active.down;
-      this.#apply();
-      this.#flap(active, everyMs);
+      this.#applyActiveFaults();
+      this.#toggleLinksPeriodically(active, everyMs);
     });
   }
 
   #setLinksLater(active: ActiveFault, state: 'up' | 'down', afterMs: number): void {
     active.down = state === 'up';
-    this.#after(active, afterMs, () => {
+    this.#scheduleWhileActive(active, afterMs, () => {
       active.down = state === 'down';
-      this.#apply();
+      this.#applyActiveFaults();
     });
   }
 
   /** Runs the task after `afterMs`, unless the fault has ended by then. */
-  #after(active: ActiveFault, afterMs: number, task: () => void): void {
+  #scheduleWhileActive(active: ActiveFault, afterMs: number, task: () => void): void {
     this.#targets.kernel.schedule(afterMs, () => {
       if (this.#active.has(active)) task();
     });
   }
 
-  #end(active: ActiveFault): void {
+  #endFault(active: ActiveFault): void {
     if (!this.#active.delete(active)) return;
     const { spec } = active.fault;
     const { node } = active;
-    this.#slowUntilMs = Math.max(this.#slowUntilMs, this.#targets.kernel.now() + effects.afterEffectMs(spec));
+    this.#slowUntilMs = Math.max(
+      this.#slowUntilMs,
+      this.#targets.kernel.now() + effects.lingeringEffectMs(spec),
+    );
     if (node !== null && 'rate' in spec) node.setClockRate(1);
     for (const unwatch of active.cleanups) unwatch();
     if (node !== null && !node.isRunning) this.#targets.restart(node);
-    this.#apply();
+    this.#applyActiveFaults();
   }
 
   /** Recomputes the network, disk and client-load settings from all faults that are currently active. */
-  #apply(): void {
+  #applyActiveFaults(): void {
     const { network, nodes, linkQuality, hosts, flood } = this.#targets;
     const active = [...this.#active];
     applyNetworkFaults(network.conditions, active, hosts, linkQuality);

@@ -5,10 +5,10 @@ import type { Kernel } from '../../kernel/kernel.ts';
 import type { Network } from '../../network/network.ts';
 import type { LinkQuality } from '../../network/network-conditions.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
-import type { HostNames } from '../plan/blocked-links.ts';
+import type { HostNames } from '../plan/link-faults.ts';
 import type { DamagedNodes } from './damaged-nodes.ts';
 import type { InitOperator } from './init-operator.ts';
-import type { BackupRestorer } from './restores.ts';
+import type { BackupRestorer } from './backup-restorer.ts';
 
 export interface FaultTargets {
   readonly kernel: Kernel;

@@ -27,11 +27,11 @@ export class InitOperator {
     return !this.#hasSucceeded || [...this.#open].some(({ node, process }) => node.running === process);
   }
 
-  begin(turn: number): void {
+  retryInitUntilSuccess(turn: number): void {
     const node = this.#founders[turn % this.#founders.length];
     if (this.#hasSucceeded || node === undefined) return;
     this.sendInit(node);
-    this.#kernel.schedule(RETRY_MS, () => this.begin(turn + 1));
+    this.#kernel.schedule(RETRY_MS, () => this.retryInitUntilSuccess(turn + 1));
   }
 
   /** Sends one request. Returns false if the node is down, or if an operator would know that `init` has succeeded. */

@@ -39,27 +39,29 @@ export class MixedVersions {
    * @throws InvariantViolation
    */
   observe(observation: Observation, nowMs: number): void {
-    if (observation.type === 'persist') this.#persisted(observation.write.append, nowMs);
-    if (observation.type === 'applied') this.#applied(observation.entry, nowMs);
+    if (observation.type === 'persist') this.#recordProposedLevels(observation.write.append, nowMs);
+    if (observation.type === 'applied') this.#checkCommittedLevel(observation.entry, nowMs);
   }
 
   /** Tracks the highest level without checking it, for a cluster that may have two histories. */
   trackLevel(observation: Observation): void {
     if (observation.type !== 'persist') return;
-    for (const entry of observation.write.append) this.#level = Math.max(this.#level, levelIn(entry));
+    for (const entry of observation.write.append) this.#level = Math.max(this.#level, featureLevelOf(entry));
   }
 
-  #persisted(entries: readonly Entry[], nowMs: number): void {
+  #recordProposedLevels(entries: readonly Entry[], nowMs: number): void {
     for (const entry of entries) {
-      const level = levelIn(entry);
+      const level = featureLevelOf(entry);
       if (level <= (this.#raised.get(entry.term)?.level ?? this.#level)) continue;
-      const without = this.#members().filter((node) => node.supportedUntilMs(level) < nowMs - UNNOTICED_MS);
+      const without = this.#members().filter(
+        (node) => node.lastSupportedLevelAtMs(level) < nowMs - UNNOTICED_MS,
+      );
       this.#raised.set(entry.term, { level, without });
     }
   }
 
-  #applied(entry: Entry, nowMs: number): void {
-    const level = levelIn(entry);
+  #checkCommittedLevel(entry: Entry, nowMs: number): void {
+    const level = featureLevelOf(entry);
     if (level <= this.#level) return;
     this.#level = level;
     const [node] = this.#raised.get(entry.term)?.without ?? [];
@@ -91,7 +93,7 @@ export class MixedVersions {
   }
 }
 
-function levelIn(entry: Entry): number {
+function featureLevelOf(entry: Entry): number {
   return entry.kind === 'membership'
     ? (entry.membership.level ?? INITIAL_FEATURE_LEVEL)
     : INITIAL_FEATURE_LEVEL;

@@ -3,18 +3,18 @@
  * one fault and returns one or more functions that cancel it.
  */
 import { membersOf } from '../../../raft/members/quorum.ts';
-import type { MemberChange } from '../../../server/cluster/changes.ts';
-import type { DurableStep } from '../../disk/index.ts';
+import type { MemberChange } from '../../../server/cluster/membership-plans.ts';
+import type { DiskWriteStage } from '../../disk/index.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { FaultSpec } from '../plan/faults.ts';
 import type { FaultTargets } from './fault-targets.ts';
 
-type TriggeredSpec<K extends FaultSpec['kind']> = Extract<FaultSpec, { kind: K }>;
+type FaultSpecOfKind<K extends FaultSpec['kind']> = Extract<FaultSpec, { kind: K }>;
 type RemoveTrigger = () => void;
 
 /**
  * Calls `act` after `steps` more disk steps of the node. A disk step is one stage of a durable disk operation, such as
- * the start or the completion of a write (see `DurableStep`).
+ * the start or the completion of a write (see `DiskWriteStage`).
  */
 export function afterDiskSteps(node: SimulatedNode, steps: number, act: () => void): RemoveTrigger {
   let left = steps;
@@ -26,11 +26,11 @@ export function afterDiskSteps(node: SimulatedNode, steps: number, act: () => vo
 
 /**
  * Crashes the node during each log truncation, `steps` disk steps after the truncation begins. A disk step is one stage
- * of a disk operation (see `DurableStep`). Then calls `died`, which must restart the node.
+ * of a disk operation (see `DiskWriteStage`). Then calls `died`, which must restart the node.
  */
 export function crashInTruncation(
   node: SimulatedNode,
-  { crashKind, steps }: TriggeredSpec<'crash in truncation'>,
+  { crashKind, steps }: FaultSpecOfKind<'crash in truncation'>,
   died: () => void,
 ): RemoveTrigger {
   let left: number | null = null;
@@ -48,8 +48,8 @@ export function crashInTruncation(
  * Interrupts snapshot transfers: each time a receiver has written `chunks` more chunks, crashes or stops the sender or
  * the receiver, and restarts it after `downMs`.
  */
-export function breakTransfers(
-  { end, how, chunks, downMs }: TriggeredSpec<'broken transfer'>,
+export function interruptSnapshotTransfers(
+  { end, how, chunks, downMs }: FaultSpecOfKind<'broken transfer'>,
   { kernel, nodes, restart }: Pick<FaultTargets, 'kernel' | 'nodes' | 'restart'>,
 ): readonly RemoveTrigger[] {
   const restartLater = (node: SimulatedNode): void => {
@@ -61,7 +61,7 @@ export function breakTransfers(
   return nodes.map((receiver) => {
     let left = chunks;
     return onDiskStep(receiver, ({ isSnapshotFile, moment }) => {
-      if (!isSnapshotFile || moment !== 'completes' || !receiver.isBehind) return;
+      if (!isSnapshotFile || moment !== 'completes' || !receiver.needsSnapshot) return;
       left -= 1;
       if (left > 0) return;
       left = chunks;
@@ -74,9 +74,9 @@ export function breakTransfers(
   });
 }
 
-export function damageAtMoment(
+export function onDamageTrigger(
   node: SimulatedNode,
-  moment: TriggeredSpec<'damage'>['moment'],
+  moment: FaultSpecOfKind<'damage'>['moment'],
   destroy: () => void,
 ): RemoveTrigger {
   return onDiskStep(node, (step) => {
@@ -101,7 +101,7 @@ const MIN_VOTERS = 2;
  * Removes the node from the cluster if it is a member, and adds it otherwise; `only` restricts that to adding. The
  * request is sent to the current leader again and again until the returned function is called.
  */
-export function changeMembers(
+export function keepRequestingMemberChange(
   node: SimulatedNode,
   { kernel, nodes, damaged }: Pick<FaultTargets, 'kernel' | 'nodes' | 'damaged'>,
   only?: 'add',
@@ -124,7 +124,7 @@ export function changeMembers(
   };
 }
 
-function onDiskStep(node: SimulatedNode, listener: (step: DurableStep) => void): RemoveTrigger {
+function onDiskStep(node: SimulatedNode, listener: (step: DiskWriteStage) => void): RemoveTrigger {
   node.diskStepListeners.add(listener);
   return () => node.diskStepListeners.delete(listener);
 }

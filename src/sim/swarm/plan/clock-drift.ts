@@ -12,7 +12,7 @@ type ClockFaultPlan = Pick<RunPlan, 'faults' | 'timing'>;
 const ROUNDING_MS = 2;
 
 /** Returns the maximum number of milliseconds that a leader's clock may have gained between `fromMs` and `toMs`. */
-export function aheadMs({ faults, timing }: ClockFaultPlan, fromMs: number, toMs: number): number {
+export function maxClockGainMs({ faults, timing }: ClockFaultPlan, fromMs: number, toMs: number): number {
   const parts = faults.map((fault) => {
     const { spec } = fault;
     if (spec.kind === 'clock') return Math.max(0, spec.rate - 1) * overlapMs(fault, fromMs, toMs);
@@ -23,7 +23,7 @@ export function aheadMs({ faults, timing }: ClockFaultPlan, fromMs: number, toMs
 }
 
 /** Returns the maximum number of milliseconds that a node's clock may have lost between `fromMs` and `toMs`. */
-export function behindMs({ faults }: ClockFaultPlan, fromMs: number, toMs: number): number {
+export function maxClockLossMs({ faults }: ClockFaultPlan, fromMs: number, toMs: number): number {
   const parts = faults.map((fault) => {
     if (!('rate' in fault.spec)) return 0;
     return Math.max(0, 1 - fault.spec.rate) * overlapMs(fault, fromMs, toMs);

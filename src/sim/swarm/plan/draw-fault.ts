@@ -29,7 +29,7 @@ export function drawFaultSpec(
         downMs: draws.pick([1, 100, 1_000]),
       };
     case 'partition':
-      return { kind, group: drawGroup(draws, size), clientsToo: draws.chance(40) };
+      return { kind, group: drawNodeSubset(draws, size), clientsToo: draws.chance(40) };
     case 'isolate':
       return { kind, target, way: draws.pick(['both', 'both', 'in', 'out']) };
     case 'stale leader':
@@ -42,19 +42,24 @@ export function drawFaultSpec(
       };
     case 'bridge': {
       const bridge = draws.below(size);
-      return { kind, bridge, group: drawGroup(draws, size).filter((node) => node !== bridge) };
+      return { kind, bridge, group: drawNodeSubset(draws, size).filter((node) => node !== bridge) };
     }
     case 'one-way':
-      return { kind, pairs: drawPairs(draws, size) };
+      return { kind, pairs: drawDirectedLinks(draws, size) };
     case 'slow links':
       return {
         kind,
-        pairs: drawPairs(draws, size),
+        pairs: drawDirectedLinks(draws, size),
         lateMs: draws.pick([50, 200, 500, 1_500]),
         clientsToo: draws.chance(50),
       };
     case 'slow shutdown':
-      return { kind, target: 'leader', group: drawGroup(draws, size), lateMs: draws.pick([50, 200, 500]) };
+      return {
+        kind,
+        target: 'leader',
+        group: drawNodeSubset(draws, size),
+        lateMs: draws.pick([50, 200, 500]),
+      };
     case 'late copies':
       return { kind, percent: draws.pick([5, 20, 50]), lateMs: draws.pick([50, 300, 2_000]) };
     case 'lost responses':
@@ -110,9 +115,9 @@ export function drawFaultSpec(
     case 'other version':
       return { kind, target, maxLevel: draws.pick([FEATURE_LEVELS.max, NEXT_LEVEL, NEXT_LEVEL, NEXT_LEVEL]) };
     case 'emptied directories':
-      return { kind, group: draws.chance(25) ? allNodeNumbers(size) : drawGroup(draws, size) };
+      return { kind, group: draws.chance(25) ? allNodeNumbers(size) : drawNodeSubset(draws, size) };
     case 'older copies':
-      return { kind, ...drawOlderCopies(draws, size) };
+      return { kind, ...drawDirectoryRollback(draws, size) };
     case 'restored backup':
       return { kind, ...drawRestoredNodes(draws, size), times: draws.between(1, 2) };
     case 'growth':
@@ -134,7 +139,7 @@ function drawTarget(draws: RandomStream, size: number): FaultTarget {
 }
 
 /** Returns a random subset of the node numbers that is neither empty nor the whole cluster. */
-function drawGroup(draws: RandomStream, size: number): readonly number[] {
+function drawNodeSubset(draws: RandomStream, size: number): readonly number[] {
   const group = allNodeNumbers(size).filter(() => draws.chance(50));
   if (group.length === 0 || group.length === size) return [draws.below(size)];
   return group;
@@ -144,7 +149,7 @@ function allNodeNumbers(size: number): readonly number[] {
   return Array.from({ length: size }, (_, i) => i);
 }
 
-function drawOlderCopies(
+function drawDirectoryRollback(
   draws: RandomStream,
   size: number,
 ): Omit<Extract<FaultSpec, { kind: 'older copies' }>, 'kind'> {
@@ -154,7 +159,7 @@ function drawOlderCopies(
   const of = draws.pick(['now', 'now', 'first'] as const);
   if (draws.chance(40))
     return {
-      group: draws.chance(25) ? allNodeNumbers(size) : drawGroup(draws, size),
+      group: draws.chance(25) ? allNodeNumbers(size) : drawNodeSubset(draws, size),
       behind: [],
       of,
       isApart,
@@ -176,11 +181,11 @@ function drawRestoredNodes(
     { group: allNodeNumbers(size + SPARES), members: 'all' },
     { group: allNodeNumbers(size + SPARES).filter((node) => node !== one), members: 'all' },
     { group: [one], members: 'group' },
-    { group: drawGroup(draws, size), members: 'group' },
+    { group: drawNodeSubset(draws, size), members: 'group' },
   ] as const);
 }
 
-function drawPairs(draws: RandomStream, size: number): readonly (readonly [number, number])[] {
+function drawDirectedLinks(draws: RandomStream, size: number): readonly (readonly [number, number])[] {
   const pairs: (readonly [number, number])[] = [];
   const percent = draws.pick([10, 30, 60]);
   for (let from = 0; from < size; from += 1) {

@@ -57,13 +57,14 @@ export function drawLifecycleFaults(
   const founders = shape.founders ?? (grows && source.stream('founders').chance(60) ? 1 : size);
   const grown = grows && founders === size ? size + SPARES : size;
   const faults = chosen.flatMap(({ kind, draws }): readonly ScheduledFault[] => {
-    if (kind === 'growth') return rounds.flatMap((round) => drawGrowth(round, draws, founders, grown));
+    if (kind === 'growth')
+      return rounds.flatMap((round) => drawMemberAdditions(round, draws, founders, grown));
     if (kind === 'second init') return [drawDuringBootstrap(kind, draws, founders)];
     const early =
       kind === 'emptied directories' && draws.chance(40) ? [drawDuringBootstrap(kind, draws, founders)] : [];
     // These faults can end the checks that assume one history, so most of them come late in the run.
     const late = Array.from({ length: draws.between(1 - early.length, 2) }, () =>
-      drawInRound(
+      drawFaultInRound(
         draws.pick(rounds.flatMap((round, position) => Array<FaultRound>(position + 1).fill(round))),
         kind,
         draws,
@@ -76,7 +77,7 @@ export function drawLifecycleFaults(
 }
 
 /** Adds every spare node. Each round does so, because other faults may prevent it or remove the node again. */
-function drawGrowth(
+function drawMemberAdditions(
   round: FaultRound,
   draws: RandomStream,
   founders: number,
@@ -102,7 +103,7 @@ function drawDuringBootstrap(kind: FaultKind, draws: RandomStream, founders: num
   };
 }
 
-function drawInRound(
+function drawFaultInRound(
   { fromMs, healAtMs }: FaultRound,
   kind: FaultKind,
   draws: RandomStream,

@@ -9,7 +9,7 @@ import type { NodeLimits } from '../../../server/config/settings.ts';
 import { RandomSource } from '../../kernel/random.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import { HEALTHY_LINKS } from '../../network/network-conditions.ts';
-import { BOUNDED } from '../../workload/requests/levels.ts';
+import { BOUNDED } from '../../workload/requests/read-levels.ts';
 import { withMinorityOutage } from './minority-outage.ts';
 import { drawLifecycleFaults, LIFECYCLE_KINDS } from './draw-lifecycle-faults.ts';
 import { drawFloodSettings, drawExtraFaults, EXTRA_KINDS } from './draw-extra-faults.ts';
@@ -125,8 +125,8 @@ export function drawPlan(seed: number, options: PlanOptions = {}): RunPlan {
   const shape = source.stream('shape');
   // A single founder grows to `size` nodes.
   const size = options.size === undefined || options.size === 1 ? shape.pick([3, 3, 5]) : options.size;
-  const rounds = roundsOf(options.durationMs ?? DURATION_MS);
-  const kinds = drawKinds(source.stream('kinds'), kindsFor(options));
+  const rounds = splitIntoFaultRounds(options.durationMs ?? DURATION_MS);
+  const kinds = drawKinds(source.stream('kinds'), allowedFaultKinds(options));
   const isLight = options.load === 'light';
   const clients = shape.between(2, isLight ? 2 : 4);
   const { watches = options.snapshots, locks = watches, extras = locks } = options;
@@ -176,7 +176,7 @@ export function drawPlan(seed: number, options: PlanOptions = {}): RunPlan {
   };
 }
 
-function roundsOf(durationMs: number): readonly FaultRound[] {
+function splitIntoFaultRounds(durationMs: number): readonly FaultRound[] {
   const eachMs = durationMs / ROUNDS;
   return Array.from({ length: ROUNDS }, (_, i) => ({
     fromMs: i * eachMs,
@@ -189,7 +189,7 @@ function roundsOf(durationMs: number): readonly FaultRound[] {
  * Returns the kinds of faults that the options allow. Without snapshots, 'left behind' is excluded, because that fault
  * waits for a log compaction.
  */
-function kindsFor({ snapshots, load, kinds: wanted }: PlanOptions): readonly FaultKind[] {
+function allowedFaultKinds({ snapshots, load, kinds: wanted }: PlanOptions): readonly FaultKind[] {
   const all = (wanted ?? FAULT_KINDS).filter(
     (kind) => !EXTRA_KINDS.includes(kind) && !LIFECYCLE_KINDS.includes(kind),
   );

@@ -67,7 +67,7 @@ export function freeSpaceShare(specs: readonly FaultSpec[]): number | null {
 const SPACE_REPORT_MS = 2_500;
 
 /** Returns for how many milliseconds the effects of a fault may continue after the fault has ended. */
-export function afterEffectMs(spec: FaultSpec): number {
+export function lingeringEffectMs(spec: FaultSpec): number {
   if (spec.kind === 'short disk') return SPACE_REPORT_MS;
   return 'lateMs' in spec ? spec.lateMs : (diskFaultsOf(spec).slowSyncMs?.maxMs ?? 0);
 }

@@ -4,7 +4,7 @@
  * the link is blocked when they arrive. Sockets, HTTP parsing and HTTP/2 are not simulated.
  */
 import type { ResponseMessage } from '../../../client/engine/state/request.ts';
-import { isQueryResult } from '../../../kv/contract/query-kinds.ts';
+import { isRecordQueryResult } from '../../../kv/contract/query-kinds.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { RequestedReadLevel } from '../../../wire/messages/client-protocol.ts';
 import { addressPrincipal } from '../../../wire/names/principals.ts';
@@ -14,7 +14,7 @@ import { ClientLoop } from '../recording/client-loop.ts';
 import { CallRecorder, type HistorySink } from '../recording/call-recorder.ts';
 import type { ClientTiming } from '../recording/random-client.ts';
 import type { ClientContext } from '../recording/simulated-client.ts';
-import { withRandomLevel } from '../requests/levels.ts';
+import { withRandomLevel } from '../requests/read-levels.ts';
 import { ClientKnowledge } from '../requests/client-knowledge.ts';
 import { drawOperation } from '../requests/operations.ts';
 import type { ProtocolTranslator, ProtocolRequest } from './protocol.ts';
@@ -60,9 +60,9 @@ export class AdapterClient {
 
   async #run(): Promise<void> {
     const { draws, timing } = this.#parts;
-    while (this.#loop.isOn) {
+    while (this.#loop.shouldRun) {
       await new Promise<void>((resolve) => this.#after(draws.below(timing.maxThinkMs), resolve));
-      if (this.#loop.isOn) await this.#sendNext();
+      if (this.#loop.shouldRun) await this.#sendNext();
     }
   }
 
@@ -85,7 +85,7 @@ export class AdapterClient {
         this.open = 0;
       });
     if (response?.type === 'writeResponse') this.#knowledge.learnFromWrite(response.response);
-    if (response?.type === 'readResponse' && isQueryResult(response.result))
+    if (response?.type === 'readResponse' && isRecordQueryResult(response.result))
       this.#knowledge.learnFromRead(response.revision, response.result);
   }
 
@@ -132,7 +132,7 @@ export class AdapterClient {
 
   #transmit(from: string, to: string, arrive: () => void): void {
     const { kernel, network } = this.#parts.world;
-    this.#after(network.conditions.delayMs(from, to, kernel.now()), () => {
+    this.#after(network.conditions.drawLatencyMs(from, to, kernel.now()), () => {
       if (!network.conditions.isBlocked(from, to)) arrive();
     });
   }

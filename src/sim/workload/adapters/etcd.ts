@@ -4,12 +4,12 @@
  */
 import type { ResponseMessage } from '../../../client/engine/state/request.ts';
 import type { CallContext } from '../../../etcd/contract/call-context.ts';
-import { ETCD_ERRORS, toEtcdError } from '../../../etcd/contract/status.ts';
+import { ETCD_ERRORS, toEtcdError } from '../../../etcd/contract/etcd-errors.ts';
 import { JSON_FORMAT } from '../../../etcd/gateway/server.ts';
 import { PREFIX_BYTES } from '../../../etcd/grpc/framing.ts';
 import { PROTOBUF_FORMAT } from '../../../etcd/grpc/server.ts';
 import { NodeLink } from '../../../etcd/link/node-link.ts';
-import { METHODS_BY_GRPC_PATH } from '../../../etcd/methods/table.ts';
+import { METHODS_BY_GRPC_PATH } from '../../../etcd/methods/method-table.ts';
 import type { PartialMessage, MessageType } from '../../../etcd/protobuf/message.ts';
 import type { Json } from '../../../etcd/protobuf/types.ts';
 import * as schema from '../../../etcd/schema/kv.ts';
@@ -21,7 +21,7 @@ import type {
   StepResult,
   TxnOperation,
   TxnStep,
-} from '../../../kv/contract/operation.ts';
+} from '../../../kv/contract/operation-and-query-types.ts';
 import { type ErrorCode, type Outcome, QuorateError } from '../../../wire/errors.ts';
 import { isReadOnly } from '../../../wire/operations/txn-check.ts';
 import type { WorkloadRequest } from '../requests/operations.ts';
@@ -48,76 +48,81 @@ const EXPECTED: readonly (readonly [keyof typeof ETCD_ERRORS, ErrorCode, Outcome
   ['futureRevision', 'FUTURE_REVISION', 'not-applied'],
 ];
 
-export function overEtcd(encoding: Encoding): ProtocolTranslator {
+export function createEtcdTranslator(encoding: Encoding): ProtocolTranslator {
   return (request) =>
-    request.type === 'read' ? readOf(request, encoding) : writeOf(request.operation, encoding);
+    request.type === 'read' ? toEtcdRead(request, encoding) : toEtcdWrite(request.operation, encoding);
 }
 
-function writeOf(drawn: Operation, encoding: Encoding): ProtocolRequest | null {
-  if (drawn.type === 'txn') return txnOf(drawn, encoding);
+function toEtcdWrite(drawn: Operation, encoding: Encoding): ProtocolRequest | null {
+  if (drawn.type === 'txn') return toEtcdTxn(drawn, encoding);
   if (drawn.type !== 'put' && drawn.type !== 'delete') return null;
   const operation = { ...drawn, conditions: [] };
-  const { request_put: put, request_delete_range: deletion = {} } = requestOf(operation);
+  const { request_put: put, request_delete_range: deletion = {} } = toEtcdRequestOp(operation);
   const serve = async (arrival: IncomingRequest): Promise<ResponseMessage> => {
     const to = { encoding, arrival };
     if (put !== undefined)
-      return toWriteResponse(putResponse(await call('Put', schema.PutRequest, put, schema.PutResponse, to)));
-    const response = await call(
+      return toWriteResponse(
+        fromEtcdPutResponse(await callKvMethod('Put', schema.PutRequest, put, schema.PutResponse, to)),
+      );
+    const response = await callKvMethod(
       'DeleteRange',
       schema.DeleteRangeRequest,
       deletion,
       schema.DeleteRangeResponse,
       to,
     );
-    return toWriteResponse(deleteResponse(response));
+    return toWriteResponse(fromEtcdDeleteResponse(response));
   };
   return { meaning: { type: 'write', operation }, serve };
 }
 
-function txnOf(drawn: TxnOperation, encoding: Encoding): ProtocolRequest | null {
+function toEtcdTxn(drawn: TxnOperation, encoding: Encoding): ProtocolRequest | null {
   const operation = {
     ...drawn,
-    do: drawn.do.flatMap(toPlainSteps),
-    otherwise: drawn.otherwise.flatMap(toPlainSteps),
+    do: drawn.do.flatMap(toEtcdCompatibleSteps),
+    otherwise: drawn.otherwise.flatMap(toEtcdCompatibleSteps),
   };
   if (isReadOnly(operation)) return null;
   const request = {
-    compare: drawn.when.map(compareOf),
-    success: drawn.do.flatMap(toPlainSteps).map(requestOf),
-    failure: drawn.otherwise.flatMap(toPlainSteps).map(requestOf),
+    compare: drawn.when.map(toEtcdCompare),
+    success: drawn.do.flatMap(toEtcdCompatibleSteps).map(toEtcdRequestOp),
+    failure: drawn.otherwise.flatMap(toEtcdCompatibleSteps).map(toEtcdRequestOp),
   };
   const serve = async (arrival: IncomingRequest): Promise<ResponseMessage> => {
-    const response = await call('Txn', schema.TxnRequest, request, schema.TxnResponse, { encoding, arrival });
+    const response = await callKvMethod('Txn', schema.TxnRequest, request, schema.TxnResponse, {
+      encoding,
+      arrival,
+    });
     const { succeeded, responses } = response;
     return toWriteResponse({
       type: 'txn',
       revision: revisionOf(response),
       succeeded,
-      results: responses.map(resultOf),
+      results: responses.map(fromEtcdResponseOp),
     });
   };
   return { meaning: { type: 'write', operation }, serve };
 }
 
-type PlainStep = Extract<TxnStep, { type: 'put' | 'delete' | 'get' }>;
+type EtcdCompatibleStep = Extract<TxnStep, { type: 'put' | 'delete' | 'get' }>;
 
 /** Reduces a step to one that the adapter puts into the log unchanged; to none if there is no such step. */
-function toPlainSteps(step: TxnStep): readonly PlainStep[] {
+function toEtcdCompatibleSteps(step: TxnStep): readonly EtcdCompatibleStep[] {
   if (step.type === 'get') return [{ ...step, keys: step.keys.slice(0, 1) }];
   return step.type === 'put' || step.type === 'delete' ? [{ ...step, conditions: [] }] : [];
 }
 
-function requestOf(step: PlainStep): PartialMessage<schema.RequestOp> {
+function toEtcdRequestOp(step: EtcdCompatibleStep): PartialMessage<schema.RequestOp> {
   if (step.type === 'get') return { request_range: { key: step.keys[0] } };
   const { returnPrevious: prev_kv } = step;
-  if (step.type === 'delete') return { request_delete_range: { ...boundsOf(step.target), prev_kv } };
+  if (step.type === 'delete') return { request_delete_range: { ...toEtcdKeyRange(step.target), prev_kv } };
   return { request_put: { key: step.key, value: step.value === 'keep' ? undefined : step.value, prev_kv } };
 }
 
 const RESULTS = { '=': 'EQUAL', '!=': 'NOT_EQUAL', '<': 'LESS', '>': 'GREATER' } as const;
 
-function compareOf({ target, operator, operand }: Compare): PartialMessage<schema.Compare> {
-  const compare = { ...boundsOf(target), result: RESULTS[operator] };
+function toEtcdCompare({ target, operator, operand }: Compare): PartialMessage<schema.Compare> {
+  const compare = { ...toEtcdKeyRange(target), result: RESULTS[operator] };
   switch (operand.type) {
     case 'value':
       return { ...compare, target: 'VALUE', value: operand.value };
@@ -132,11 +137,14 @@ function compareOf({ target, operator, operand }: Compare): PartialMessage<schem
   }
 }
 
-function boundsOf({ start, end }: KeyRange): Pick<PartialMessage<schema.RangeRequest>, 'key' | 'range_end'> {
+function toEtcdKeyRange({
+  start,
+  end,
+}: KeyRange): Pick<PartialMessage<schema.RangeRequest>, 'key' | 'range_end'> {
   return { key: start, range_end: end?.length === 0 ? Uint8Array.of(0) : (end ?? undefined) };
 }
 
-function readOf(
+function toEtcdRead(
   drawn: Extract<WorkloadRequest, { type: 'read' }>,
   encoding: Encoding,
 ): ProtocolRequest | null {
@@ -148,12 +156,21 @@ function readOf(
     arrival: IncomingRequest,
   ): Promise<schema.RangeResponse> => {
     const sent = { ...request, serializable: level === 'local' };
-    return await call('Range', schema.RangeRequest, sent, schema.RangeResponse, { encoding, arrival });
+    return await callKvMethod('Range', schema.RangeRequest, sent, schema.RangeResponse, {
+      encoding,
+      arrival,
+    });
   };
   if (query.type === 'scan') {
     const { limit, reverse, keysOnly: keys_only, countOnly: count_only } = query;
     const order = reverse ? 'DESCEND' : 'NONE';
-    const request = { ...boundsOf(query.range), limit, sort_order: order, keys_only, count_only } as const;
+    const request = {
+      ...toEtcdKeyRange(query.range),
+      limit,
+      sort_order: order,
+      keys_only,
+      count_only,
+    } as const;
     const serve = async (arrival: IncomingRequest): Promise<ResponseMessage> => {
       const response = await range(request, arrival);
       const records = response.kvs.map(recordOf);
@@ -175,7 +192,7 @@ function readOf(
       { key: get.keys[0], revision: query.type === 'historical' ? query.revision : 0 },
       arrival,
     );
-    const result = getResult(response);
+    const result = fromEtcdRangeResponse(response);
     return toReadResponse(
       revisionOf(response),
       level,
@@ -186,7 +203,7 @@ function readOf(
 }
 
 /** Encodes a request, passes it to the adapter's method, and decodes the response. */
-async function call<Request, Response>(
+async function callKvMethod<Request, Response>(
   name: string,
   requestType: MessageType<Request>,
   request: PartialMessage<Request>,
@@ -195,7 +212,7 @@ async function call<Request, Response>(
 ): Promise<Response> {
   const method = METHODS_BY_GRPC_PATH.get(`/etcdserverpb.KV/${name}`);
   if (method?.kind !== 'unary') throw new Error(`the adapter has no method ${name}`);
-  const context = callOf(arrival);
+  const context = createCallContext(arrival);
   try {
     if (encoding === 'grpc') {
       const parts = await method.respond(PROTOBUF_FORMAT, requestType.encode(request), context);
@@ -214,7 +231,14 @@ async function call<Request, Response>(
   }
 }
 
-function callOf({ node, principal, address, timeoutMs, signal, nextTurn }: IncomingRequest): CallContext {
+function createCallContext({
+  node,
+  principal,
+  address,
+  timeoutMs,
+  signal,
+  nextTurn,
+}: IncomingRequest): CallContext {
   const link = new NodeLink({
     connect: (adapter) => node.connect({ principal, address, protocol: 'etcd' }, adapter),
     turn: nextTurn,
@@ -226,43 +250,45 @@ function callOf({ node, principal, address, timeoutMs, signal, nextTurn }: Incom
     timeoutMs,
     signal,
     requiresLeader: false,
-    actions: unused,
+    actions: throwUnsupported,
     node: {
       identity: () => identity,
-      cluster: unused,
-      term: unused,
-      memberIdOf: unused,
+      cluster: throwUnsupported,
+      term: throwUnsupported,
+      memberIdOf: throwUnsupported,
       needsCredentials: false,
     },
   };
 }
 
-function unused(): never {
+function throwUnsupported(): never {
   throw new Error('the simulator has only the methods of the service KV');
 }
 
-function resultOf({
+function fromEtcdResponseOp({
   response_put: put,
   response_delete_range: deletion,
   response_range: range,
 }: schema.ResponseOp): StepResult {
-  if (put !== undefined) return putResponse(put);
-  if (deletion !== undefined) return deleteResponse(deletion);
-  if (range !== undefined) return getResult(range);
+  if (put !== undefined) return fromEtcdPutResponse(put);
+  if (deletion !== undefined) return fromEtcdDeleteResponse(deletion);
+  if (range !== undefined) return fromEtcdRangeResponse(range);
   throw new Error('a step of a transaction has no response');
 }
 
-function putResponse(response: schema.PutResponse): Extract<StepResult, { type: 'put' }> {
+function fromEtcdPutResponse(response: schema.PutResponse): Extract<StepResult, { type: 'put' }> {
   const previous = response.prev_kv === undefined ? null : recordOf(response.prev_kv);
   return { type: 'put', revision: revisionOf(response), previous };
 }
 
-function deleteResponse(response: schema.DeleteRangeResponse): Extract<StepResult, { type: 'delete' }> {
+function fromEtcdDeleteResponse(
+  response: schema.DeleteRangeResponse,
+): Extract<StepResult, { type: 'delete' }> {
   const { deleted, prev_kvs: previous } = response;
   return { type: 'delete', revision: revisionOf(response), deleted, previous: previous.map(recordOf) };
 }
 
-function getResult({ kvs: [found] }: schema.RangeResponse): Extract<StepResult, { type: 'get' }> {
+function fromEtcdRangeResponse({ kvs: [found] }: schema.RangeResponse): Extract<StepResult, { type: 'get' }> {
   return { type: 'get', records: [found === undefined ? null : recordOf(found)] };
 }
 

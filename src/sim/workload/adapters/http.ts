@@ -7,9 +7,9 @@ import type {
   KvRecord,
   Operation,
   OperationResponse,
-} from '../../../kv/contract/operation.ts';
+} from '../../../kv/contract/operation-and-query-types.ts';
 import { handleKeyRequest, type KeyResponse } from '../../../server/http/kv.ts';
-import { HttpTarget } from '../../../server/http/target.ts';
+import { HttpTarget } from '../../../server/http/request-target.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { READ_LEVELS } from '../../../wire/messages/read-level.ts';
 import { bytes } from '../requests/keys.ts';
@@ -34,12 +34,17 @@ const EMPTY = new Uint8Array(0);
 const LOGGED_FAILURES: ReadonlySet<string> = new Set(['CONFLICT', 'NOT_A_COUNTER', 'COUNTER_OVERFLOW']);
 
 export const overHttp: ProtocolTranslator = (request) =>
-  request.type === 'read' ? readOf(request) : writeOf(request.operation);
+  request.type === 'read' ? toHttpRead(request) : toHttpWrite(request.operation);
 
-function writeOf(operation: Operation): ProtocolRequest | null {
+function toHttpWrite(operation: Operation): ProtocolRequest | null {
   if (operation.type === 'put' && operation.value !== 'keep') {
-    const sent: KeyRequestParts = ['PUT', operation.key, operation.conditions.map(paramOf), operation.value];
-    return write({ ...operation, returnPrevious: false }, sent, (revision) => ({
+    const sent: KeyRequestParts = [
+      'PUT',
+      operation.key,
+      operation.conditions.map(conditionToQueryParam),
+      operation.value,
+    ];
+    return buildWriteRequest({ ...operation, returnPrevious: false }, sent, (revision) => ({
       type: 'put',
       revision,
       previous: null,
@@ -47,7 +52,7 @@ function writeOf(operation: Operation): ProtocolRequest | null {
   }
   if (operation.type === 'increment') {
     const sent: KeyRequestParts = ['POST', operation.key, [`increment=${operation.by}`]];
-    return write(operation, sent, (revision, json) => ({
+    return buildWriteRequest(operation, sent, (revision, json) => ({
       type: 'increment',
       revision,
       value: BigInt(String(fieldOf(json, 'value'))),
@@ -55,8 +60,12 @@ function writeOf(operation: Operation): ProtocolRequest | null {
   }
   if (operation.type !== 'delete' || operation.target.end !== null) return null;
   if (operation.conditions.some(({ type }) => type === 'absent')) return null;
-  const sent: KeyRequestParts = ['DELETE', operation.target.start, operation.conditions.map(paramOf)];
-  return write({ ...operation, returnPrevious: false }, sent, (revision, json) => ({
+  const sent: KeyRequestParts = [
+    'DELETE',
+    operation.target.start,
+    operation.conditions.map(conditionToQueryParam),
+  ];
+  return buildWriteRequest({ ...operation, returnPrevious: false }, sent, (revision, json) => ({
     type: 'delete',
     revision,
     deleted: Number(fieldOf(json, 'deleted')),
@@ -64,13 +73,13 @@ function writeOf(operation: Operation): ProtocolRequest | null {
   }));
 }
 
-function paramOf(condition: Condition): string {
+function conditionToQueryParam(condition: Condition): string {
   if (condition.type === 'revision') return `ifRevision=${condition.modRevision}`;
   if (condition.type === 'version') return `ifVersion=${condition.version}`;
   return condition.type === 'absent' ? 'ifAbsent' : 'ifPresent';
 }
 
-function write(
+function buildWriteRequest(
   operation: Operation,
   sent: KeyRequestParts,
   parseResponse: (revision: number, json: unknown) => OperationResponse,
@@ -86,7 +95,7 @@ function write(
   return { meaning: { type: 'write', operation }, serve };
 }
 
-function readOf(request: Extract<WorkloadRequest, { type: 'read' }>): ProtocolRequest | null {
+function toHttpRead(request: Extract<WorkloadRequest, { type: 'read' }>): ProtocolRequest | null {
   const { query, level, minRevision } = request;
   const inner = query.type === 'historical' ? query.read : query;
   const params = [
@@ -99,8 +108,8 @@ function readOf(request: Extract<WorkloadRequest, { type: 'read' }>): ProtocolRe
     const get = { ...inner, keys: [key] };
     const serve = async (arrival: IncomingRequest): Promise<ResponseMessage> => {
       const response = await send(['GET', key, params], arrival);
-      const result = { type: 'get', records: [recordIn(response, key)] } as const;
-      return responseOf(
+      const result = { type: 'get', records: [recordFromResponse(response, key)] } as const;
+      return parseReadResponse(
         response,
         query.type === 'historical' ? { type: 'historical', result, resume: null } : result,
       );
@@ -123,12 +132,12 @@ function readOf(request: Extract<WorkloadRequest, { type: 'read' }>): ProtocolRe
     if (!Array.isArray(records)) throw new Error('the response to a scan has no records');
     const result = {
       type: 'scan',
-      records: records.map(recordOf),
+      records: records.map(recordFromJson),
       count: Number(count),
       more: more === true,
     } as const;
     const resume = typeof last === 'string' ? bytes(last) : null;
-    return responseOf(
+    return parseReadResponse(
       response,
       query.type === 'historical' ? { type: 'historical', result, resume } : result,
     );
@@ -150,7 +159,10 @@ async function send(
   );
 }
 
-function responseOf({ headers }: KeyResponse, result: Parameters<typeof toReadResponse>[2]): ResponseMessage {
+function parseReadResponse(
+  { headers }: KeyResponse,
+  result: Parameters<typeof toReadResponse>[2],
+): ResponseMessage {
   const level = READ_LEVELS.find((each) => each === headers['quorate-level']);
   if (level === undefined) throw new Error('the response to a read has no level');
   return toReadResponse(
@@ -161,7 +173,7 @@ function responseOf({ headers }: KeyResponse, result: Parameters<typeof toReadRe
   );
 }
 
-function recordIn(response: KeyResponse, key: Bytes): KvRecord | null {
+function recordFromResponse(response: KeyResponse, key: Bytes): KvRecord | null {
   const { headers, content } = response;
   if (QuorateError.is(content) && content.code === 'NOT_FOUND') return null;
   return {
@@ -174,7 +186,7 @@ function recordIn(response: KeyResponse, key: Bytes): KvRecord | null {
   };
 }
 
-function recordOf(json: unknown): KvRecord {
+function recordFromJson(json: unknown): KvRecord {
   return {
     key: bytes(String(fieldOf(json, 'key'))),
     value: bytes(String(fieldOf(json, 'value'))),

@@ -10,9 +10,9 @@
  */
 import type { EngineDriver } from '../../../client/requests/driver.ts';
 import type { ResponseMessage } from '../../../client/engine/state/request.ts';
-import { parseWriteId } from '../../../client/requests/resolve.ts';
-import type { OperationResponse } from '../../../kv/contract/operation.ts';
-import { isQueryResult } from '../../../kv/contract/query-kinds.ts';
+import { parseWriteId } from '../../../client/requests/resolve-write.ts';
+import type { OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
+import { isRecordQueryResult } from '../../../kv/contract/query-kinds.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { ReadLevel } from '../../../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
@@ -70,7 +70,9 @@ export class CallRecorder {
     const callId = this.#recording.nextCallId();
     const callMs = this.#recording.kernel.now();
     const call = { client: `${this.#name}.${this.#generation}`, callId, callMs };
-    this.#recording.note(() => `${call.client} asks ${callId}: ${textOf(request)}, within ${timeoutMs} ms`);
+    this.#recording.note(
+      () => `${call.client} asks ${callId}: ${formatForTrace(request)}, within ${timeoutMs} ms`,
+    );
     this.#recording.sent?.(toUnknownOperation(request, call));
     this.#open += 1;
     try {
@@ -119,7 +121,7 @@ export class CallRecorder {
     response: ResponseMessage,
   ): ResponseMessage | null {
     const returnMs = this.#recording.kernel.now();
-    this.#recording.note(() => `${call.client} hears ${call.callId}: ${textOf(response)}`);
+    this.#recording.note(() => `${call.client} hears ${call.callId}: ${formatForTrace(response)}`);
     if (request.type === 'write' && response.type === 'writeResponse') {
       const output = response.response;
       if (output.type === 'failure' && output.failure.code === 'SESSION_EXPIRED')
@@ -129,11 +131,11 @@ export class CallRecorder {
     } else if (
       request.type === 'read' &&
       response.type === 'readResponse' &&
-      isQueryResult(response.result)
+      isRecordQueryResult(response.result)
     ) {
       const { revision, level, result } = response;
       const output = { revision, level, result };
-      this.#checkBound(request, response.ageMs);
+      this.#checkStalenessBound(request, response.ageMs);
       this.#recording.record({
         ...call,
         returnMs,
@@ -159,11 +161,11 @@ export class CallRecorder {
     if (error.outcome !== 'unknown' || request.type !== 'write') return this.#recordNotApplied(request, call);
     const { operation } = error.details;
     if (operation === undefined) return this.#recordUnknown(request, call);
-    return await this.#resolve(request, call, operation);
+    return await this.#resolveUnknownWrite(request, call, operation);
   }
 
   /** Asks the cluster for the outcome of a write that failed with an unknown outcome, and records the result. */
-  async #resolve(
+  async #resolveUnknownWrite(
     request: WorkloadRequest,
     call: RecordedCall,
     operation: string,
@@ -178,7 +180,9 @@ export class CallRecorder {
         return null;
       });
     if (response?.type !== 'writeResponse') return this.#recordUnknown(request, call);
-    this.#recording.note(() => `${call.client} resolves ${call.callId}: ${textOf(response.response)}`);
+    this.#recording.note(
+      () => `${call.client} resolves ${call.callId}: ${formatForTrace(response.response)}`,
+    );
     this.#checkResponseRetained(response.response);
     if (response.response.type !== 'resolve') return this.#recordUnknown(request, call);
     this.#driver.resolved(session, sequence);
@@ -202,7 +206,7 @@ export class CallRecorder {
     );
   }
 
-  #checkBound({ level }: Extract<WorkloadRequest, { type: 'read' }>, ageMs: number): void {
+  #checkStalenessBound({ level }: Extract<WorkloadRequest, { type: 'read' }>, ageMs: number): void {
     if (typeof level === 'string' || (ageMs >= 0 && ageMs <= level.maxStalenessMs)) return;
     const detail = `a read that allowed ${level.maxStalenessMs} ms was answered with an age of ${ageMs}`;
     throw new InvariantViolation(
@@ -241,7 +245,7 @@ type RecordedRequest =
 
 /**
  * Converts a request to the form that the history stores. For a read this drops the staleness bound, which
- * `#checkBound` verifies separately.
+ * `#checkStalenessBound` verifies separately.
  */
 function toRecordedRequest(request: WorkloadRequest): RecordedRequest {
   return request.type === 'read' ? { ...request, level: readLevelName(request.level) } : request;
@@ -265,7 +269,7 @@ const UNEXPECTED: ReadonlySet<string> = new Set([
 ]);
 
 /** Formats a request or response as a single line for the simulation trace. */
-function textOf(value: object): string {
+function formatForTrace(value: object): string {
   return JSON.stringify(value, (_key, each: unknown) => {
     if (typeof each === 'bigint') return `${each}`;
     if (each instanceof Uint8Array) return Buffer.from(each).toString();

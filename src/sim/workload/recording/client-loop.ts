@@ -2,7 +2,7 @@ import type { HistorySink } from './call-recorder.ts';
 
 /**
  * Starts and stops the main loop of a simulated client, and ensures that the loop never runs twice at the same time.
- * The loop function must return once `isOn` is false.
+ * The loop function must return once `shouldRun` is false.
  */
 export class ClientLoop {
   readonly #recording: HistorySink;
@@ -15,7 +15,7 @@ export class ClientLoop {
     this.#run = run;
   }
 
-  get isOn(): boolean {
+  get shouldRun(): boolean {
     return this.#isOn;
   }
 

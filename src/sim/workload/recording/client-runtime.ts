@@ -41,13 +41,13 @@ export class ClientRuntime {
   }
 }
 
-/** Returns the request for a lease whose id the cluster chooses. `leaseOf` extracts the id from the response. */
-export function leaseGrant(ttlMs: number): RequestPayload {
+/** Returns the request for a lease whose id the cluster chooses. `grantedLeaseId` extracts the id from the response. */
+export function leaseGrantRequest(ttlMs: number): RequestPayload {
   return { kind: 'write', operation: encodeOperation({ type: 'leaseGrant', id: 0n, ttlMs }) };
 }
 
 /** Returns the lease id in the response to a grant; null if the grant was refused or had no response. */
-export function leaseOf(response: ResponseMessage | null): bigint | null {
+export function grantedLeaseId(response: ResponseMessage | null): bigint | null {
   return response?.type === 'writeResponse' && response.response.type === 'leaseGrant'
     ? response.response.lease
     : null;

@@ -1,6 +1,6 @@
 /** Chooses the identity (certificate, token or address) with which a simulated client machine connects to nodes. */
 import type { ClientPrincipal } from '../../../kv/contract/principal.ts';
-import { addressPrincipal, namedPrincipal } from '../../../wire/names/principals.ts';
+import { addressPrincipal, certOrTokenPrincipal } from '../../../wire/names/principals.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 
 const ADDRESSES = 3;
@@ -11,8 +11,8 @@ const ADDRESSES = 3;
  */
 export function drawPrincipal(host: string, draws: RandomStream): () => ClientPrincipal {
   return draws.pick([
-    () => namedPrincipal('cert', host),
-    () => namedPrincipal('token', 'fleet'),
+    () => certOrTokenPrincipal('cert', host),
+    () => certOrTokenPrincipal('token', 'fleet'),
     () => addressPrincipal(host),
     () => addressPrincipal(`${host}.${draws.below(ADDRESSES)}`),
   ]);

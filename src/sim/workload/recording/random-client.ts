@@ -1,10 +1,10 @@
 /** A client that sends random requests, one at a time, on the small set of keys that all clients share. */
-import { isQueryResult } from '../../../kv/contract/query-kinds.ts';
+import { isRecordQueryResult } from '../../../kv/contract/query-kinds.ts';
 import type { EngineDriver } from '../../../client/requests/driver.ts';
 import type { ResponseMessage } from '../../../client/engine/state/request.ts';
 import type { RequestedReadLevel } from '../../../wire/messages/client-protocol.ts';
 import type { RandomStream } from '../../kernel/random.ts';
-import { withRandomLevel } from '../requests/levels.ts';
+import { withRandomLevel } from '../requests/read-levels.ts';
 import { ClientKnowledge } from '../requests/client-knowledge.ts';
 import { drawOperation } from '../requests/operations.ts';
 import type { RequestMix } from '../requests/operations.ts';
@@ -88,16 +88,16 @@ export class RandomClient {
     const request = withRandomLevel(drawn, this.#levels, this.#draws);
     this.#recorder
       .send(request, this.#draws.pick(this.#timing.timeoutsMs))
-      .then((response) => this.#remember(response))
+      .then((response) => this.#learnFromResponse(response))
       .catch((error: unknown) => this.#recording.fail(error))
       .finally(() => {
         if (this.#working) this.#scheduleNext();
       });
   }
 
-  #remember(response: ResponseMessage | null): void {
+  #learnFromResponse(response: ResponseMessage | null): void {
     if (response?.type === 'writeResponse') this.#knowledge.learnFromWrite(response.response);
-    if (response?.type === 'readResponse' && isQueryResult(response.result)) {
+    if (response?.type === 'readResponse' && isRecordQueryResult(response.result)) {
       this.#knowledge.learnFromRead(response.revision, response.result);
     }
   }

@@ -8,7 +8,7 @@ import type {
   QueryResult,
   OperationResponse,
   Revision,
-} from '../../../kv/contract/operation.ts';
+} from '../../../kv/contract/operation-and-query-types.ts';
 
 export interface KnownState {
   /** The last known record of each key. */

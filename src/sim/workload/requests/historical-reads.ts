@@ -1,5 +1,9 @@
 /** Generates reads of earlier revisions, and compactions. Some of these requests are invalid and must be refused. */
-import type { CompactOperation, HistoricalQuery, Revision } from '../../../kv/contract/operation.ts';
+import type {
+  CompactOperation,
+  HistoricalQuery,
+  Revision,
+} from '../../../kv/contract/operation-and-query-types.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import { drawGet, drawScan } from './keys.ts';
 import type { KnownState } from './client-knowledge.ts';

@@ -1,5 +1,5 @@
 /** The small set of keys that all simulated clients share, and functions that draw random reads of those keys. */
-import type { GetQuery, KeyRange, ScanQuery } from '../../../kv/contract/operation.ts';
+import type { GetQuery, KeyRange, ScanQuery } from '../../../kv/contract/operation-and-query-types.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 
 /** The range of the keys s0 … s5, which clients use as the elements of a set. */
@@ -42,7 +42,7 @@ export function singleKey(key: string): KeyRange {
 }
 
 export function drawGet(draws: RandomStream): GetQuery {
-  return get(drawRegisterKey(draws), drawCounterKey(draws), drawSetKey(draws));
+  return getQuery(drawRegisterKey(draws), drawCounterKey(draws), drawSetKey(draws));
 }
 
 export function drawScan(draws: RandomStream): ScanQuery {
@@ -56,7 +56,7 @@ export function drawScan(draws: RandomStream): ScanQuery {
   };
 }
 
-export function get(...keys: readonly string[]): GetQuery {
+export function getQuery(...keys: readonly string[]): GetQuery {
   return { type: 'get', keys: keys.map(bytes) };
 }
 

@@ -3,7 +3,7 @@
  * delete a range (keys.ts) that includes the keys of the lock's wait queue. Such a delete releases the lock, but leaves
  * the protected keys intact.
  */
-import type { FenceOperation, KeyRange } from '../../../kv/contract/operation.ts';
+import type { FenceOperation, KeyRange } from '../../../kv/contract/operation-and-query-types.ts';
 import { waitQueuePrefix } from '../../../wire/keys/wait-queue-keys.ts';
 import { bytes } from './keys.ts';
 

@@ -8,13 +8,13 @@
  *   s0 … s5   a set: put, delete, range delete, scan, count
  *   all keys  transactions, reads of earlier revisions, compactions
  */
-import type { Operation, Query, Revision } from '../../../kv/contract/operation.ts';
+import type { Operation, Query, Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import type { RequestedReadLevel } from '../../../wire/messages/client-protocol.ts';
 import { isReadOnly } from '../../../wire/operations/txn-check.ts';
 import type { RandomStream } from '../../kernel/random.ts';
-import { generatorsFor } from '../../model/operations.ts';
+import { writeGeneratorsFor } from '../../model/operations.ts';
 import { drawRandomTxn } from './random-transaction.ts';
-import { drawCounterKey, drawGet, drawScan, get, drawRegisterKey } from './keys.ts';
+import { drawCounterKey, drawGet, drawScan, getQuery, drawRegisterKey } from './keys.ts';
 import type { KnownState } from './client-knowledge.ts';
 import { drawCompact, drawHistoricalRead } from './historical-reads.ts';
 import { drawReadTxn, drawTxn } from './transactions.ts';
@@ -40,7 +40,7 @@ interface WeightedRequest {
   readonly draw: (draws: RandomStream, known: KnownState, unique: string) => WorkloadRequest;
 }
 
-const WRITES = (['registers', 'counters', 'set'] as const).flatMap(generatorsFor).map(
+const WRITES = (['registers', 'counters', 'set'] as const).flatMap(writeGeneratorsFor).map(
   ({ weight, draw }): WeightedRequest => ({
     weight,
     draw: (draws, known, unique) => ({
@@ -53,10 +53,10 @@ const WRITES = (['registers', 'counters', 'set'] as const).flatMap(generatorsFor
 /** All requests except transactions, reads of earlier revisions and compactions. */
 const SINGLE: readonly WeightedRequest[] = [
   ...WRITES,
-  { weight: 18, draw: (draws, known) => read(get(drawRegisterKey(draws)), draws, known) },
-  { weight: 8, draw: (draws, known) => read(get(drawCounterKey(draws)), draws, known) },
-  { weight: 4, draw: (draws, known) => read(drawGet(draws), draws, known) },
-  { weight: 12, draw: (draws, known) => read(drawScan(draws), draws, known) },
+  { weight: 18, draw: (draws, known) => drawReadRequest(getQuery(drawRegisterKey(draws)), draws, known) },
+  { weight: 8, draw: (draws, known) => drawReadRequest(getQuery(drawCounterKey(draws)), draws, known) },
+  { weight: 4, draw: (draws, known) => drawReadRequest(drawGet(draws), draws, known) },
+  { weight: 12, draw: (draws, known) => drawReadRequest(drawScan(draws), draws, known) },
 ];
 
 export function drawOperation(
@@ -65,8 +65,8 @@ export function drawOperation(
   unique: string,
   mix: RequestMix = 'mixed',
 ): WorkloadRequest {
-  let request = drawAny(draws, known, unique);
-  while (!fitsMix(request, mix)) request = drawAny(draws, known, unique);
+  let request = drawAnyRequest(draws, known, unique);
+  while (!fitsMix(request, mix)) request = drawAnyRequest(draws, known, unique);
   return request;
 }
 
@@ -74,7 +74,7 @@ function fitsMix({ type }: WorkloadRequest, mix: RequestMix): boolean {
   return mix === 'mixed' || type === 'read';
 }
 
-function drawAny(draws: RandomStream, known: KnownState, unique: string): WorkloadRequest {
+function drawAnyRequest(draws: RandomStream, known: KnownState, unique: string): WorkloadRequest {
   if (draws.chance(COMPLEX_PERCENT)) return drawComplexRequest(draws, known, unique);
   return pickWeighted(draws, SINGLE).draw(draws, known, unique);
 }
@@ -84,18 +84,18 @@ function drawComplexRequest(draws: RandomStream, known: KnownState, unique: stri
   const kind = draws.below(100);
   if (kind < 25) return { type: 'write', operation: drawTxn(draws, known, unique) };
   if (kind < 60) return drawTxnRequest(draws, known, unique);
-  if (kind < 65) return read(drawReadTxn(draws, known), draws, known);
-  if (kind < 95) return read(drawHistoricalRead(draws, known), draws, known);
+  if (kind < 65) return drawReadRequest(drawReadTxn(draws, known), draws, known);
+  if (kind < 95) return drawReadRequest(drawHistoricalRead(draws, known), draws, known);
   return { type: 'write', operation: drawCompact(draws, known) };
 }
 
 /** Draws a random transaction. If it only reads, it is sent as a read request, as the SDK does. */
 function drawTxnRequest(draws: RandomStream, known: KnownState, unique: string): WorkloadRequest {
   const operation = drawRandomTxn(draws, known, unique);
-  return isReadOnly(operation) ? read(operation, draws, known) : { type: 'write', operation };
+  return isReadOnly(operation) ? drawReadRequest(operation, draws, known) : { type: 'write', operation };
 }
 
-function read(query: Query, draws: RandomStream, known: KnownState): WorkloadRequest {
+function drawReadRequest(query: Query, draws: RandomStream, known: KnownState): WorkloadRequest {
   const level = draws.chance(80) ? 'linearizable' : 'local';
   const minRevision = draws.chance(20) ? known.revision : 0;
   return { type: 'read', query, level, minRevision };

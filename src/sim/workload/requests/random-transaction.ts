@@ -10,10 +10,10 @@ import type {
   Operand,
   TxnOperation,
   TxnStep,
-} from '../../../kv/contract/operation.ts';
+} from '../../../kv/contract/operation-and-query-types.ts';
 import type { RandomStream } from '../../kernel/random.ts';
-import { generatorsFor } from '../../model/operations.ts';
-import type { WriteSource } from '../../model/row.ts';
+import { writeGeneratorsFor } from '../../model/operations.ts';
+import type { RandomWriteInputs } from '../../model/operation-model.ts';
 import { drawAnyKey, drawRange, bytes, drawGet, drawScan, singleKey } from './keys.ts';
 import type { KnownState } from './client-knowledge.ts';
 import { drawHistoricalRead } from './historical-reads.ts';
@@ -24,7 +24,11 @@ const OPERATORS = ['=', '!=', '<', '>'] as const;
 const OPERANDS = ['value', 'value', 'version', 'createRevision', 'modRevision', 'lease'] as const;
 
 /** The kinds of steps: the writes from the table of operations, a read, and a nested transaction. */
-const STEPS = [...generatorsFor('txn'), { weight: 20, kind: 'read' }, { weight: 10, kind: 'txn' }] as const;
+const STEPS = [
+  ...writeGeneratorsFor('txn'),
+  { weight: 20, kind: 'read' },
+  { weight: 10, kind: 'txn' },
+] as const;
 
 /** Two contradictory conditions, with which a put always fails. */
 const IMPOSSIBLE: readonly Condition[] = [{ type: 'absent' }, { type: 'present' }];
@@ -36,7 +40,7 @@ export function drawRandomTxn(draws: RandomStream, known: KnownState, unique: st
 class TxnGenerator {
   readonly #draws: RandomStream;
   readonly #known: KnownState;
-  readonly #source: WriteSource;
+  readonly #source: RandomWriteInputs;
 
   constructor(draws: RandomStream, known: KnownState, unique: string) {
     this.#draws = draws;
@@ -49,28 +53,28 @@ class TxnGenerator {
   }
 
   txn(depth: number): TxnOperation {
-    const when = this.#several(0, 2, () => this.#compare());
-    return { type: 'txn', when, do: this.#branch(depth), otherwise: this.#branch(depth) };
+    const when = this.#drawList(0, 2, () => this.#drawCompare());
+    return { type: 'txn', when, do: this.#drawBranch(depth), otherwise: this.#drawBranch(depth) };
   }
 
-  #branch(depth: number): readonly TxnStep[] {
-    if (this.#draws.chance(30)) return this.#several(0, 2, () => this.#read());
-    const steps = this.#several(1, 3, () => this.#step(depth));
+  #drawBranch(depth: number): readonly TxnStep[] {
+    if (this.#draws.chance(30)) return this.#drawList(0, 2, () => this.#drawReadStep());
+    const steps = this.#drawList(1, 3, () => this.#drawStep(depth));
     // Sometimes append a put that must fail, to test that the earlier steps are rolled back.
     return this.#draws.chance(20) ? [...steps, this.#failingPut()] : steps;
   }
 
-  #several<Item>(least: number, most: number, draw: () => Item): readonly Item[] {
+  #drawList<Item>(least: number, most: number, draw: () => Item): readonly Item[] {
     return Array.from({ length: this.#draws.between(least, most) }, draw);
   }
 
-  #step(depth: number): TxnStep {
+  #drawStep(depth: number): TxnStep {
     const choice = pickWeighted(this.#draws, STEPS);
     if ('draw' in choice) return choice.draw(this.#source);
-    return choice.kind === 'read' || depth === MAX_DEPTH ? this.#read() : this.txn(depth + 1);
+    return choice.kind === 'read' || depth === MAX_DEPTH ? this.#drawReadStep() : this.txn(depth + 1);
   }
 
-  #read(): TxnStep {
+  #drawReadStep(): TxnStep {
     const kind = this.#draws.below(100);
     if (kind < 40) return drawGet(this.#draws);
     return kind < 70 ? drawScan(this.#draws) : drawHistoricalRead(this.#draws, this.#known);
@@ -81,14 +85,14 @@ class TxnGenerator {
     return { type: 'put', key, value, conditions: IMPOSSIBLE, returnPrevious: this.#draws.chance(30) };
   }
 
-  #compare(): Compare {
+  #drawCompare(): Compare {
     const key = drawAnyKey(this.#draws);
     const target = this.#draws.chance(20) ? drawRange(this.#draws) : singleKey(key);
-    const operand = this.#operand(this.#known.records.get(key));
+    const operand = this.#drawOperand(this.#known.records.get(key));
     return { target, operator: this.#draws.pick(OPERATORS), operand };
   }
 
-  #operand(known: KvRecord | undefined): Operand {
+  #drawOperand(known: KvRecord | undefined): Operand {
     const type = this.#draws.pick(OPERANDS);
     if (type === 'value') return { type, value: known?.value ?? bytes('0') };
     if (type === 'lease') return { type, lease: BigInt(this.#draws.below(2)) };

@@ -5,18 +5,24 @@
  *   transfer   moves an amount from one counter to the other, unless the source is 0 or missing
  *   nested     a transaction in a transaction, with a delete, a scan and a step that may fail
  */
-import type { Compare, Query, ReadTxn, TxnOperation, TxnStep } from '../../../kv/contract/operation.ts';
+import type {
+  Compare,
+  Query,
+  ReadTxn,
+  TxnOperation,
+  TxnStep,
+} from '../../../kv/contract/operation-and-query-types.ts';
 import type { RandomStream } from '../../kernel/random.ts';
-import { bytes, get, singleKey, SET } from './keys.ts';
+import { bytes, getQuery, singleKey, SET } from './keys.ts';
 import type { KnownState } from './client-knowledge.ts';
 
 export function drawTxn(draws: RandomStream, known: KnownState, unique: string): TxnOperation {
   const kind = draws.below(3);
-  if (kind === 0) return drawSwap(draws, known, unique);
-  return kind === 1 ? drawTransfer(draws) : drawNested(draws, known, unique);
+  if (kind === 0) return drawCompareAndSwap(draws, known, unique);
+  return kind === 1 ? drawTransfer(draws) : drawNestedTxn(draws, known, unique);
 }
 
-function drawSwap(draws: RandomStream, known: KnownState, unique: string): TxnOperation {
+function drawCompareAndSwap(draws: RandomStream, known: KnownState, unique: string): TxnOperation {
   const first = draws.below(4);
   const [a, b] = [`r${first}`, `r${(first + draws.between(1, 3)) % 4}`];
   return {
@@ -26,7 +32,7 @@ function drawSwap(draws: RandomStream, known: KnownState, unique: string): TxnOp
       ...(draws.chance(50) ? [compareWithKnown(b, draws, known)] : []),
     ],
     do: [put(a, `${unique}a`), put(b, `${unique}b`)],
-    otherwise: draws.chance(50) ? [get(a, b)] : [],
+    otherwise: draws.chance(50) ? [getQuery(a, b)] : [],
   };
 }
 
@@ -50,18 +56,18 @@ function drawTransfer(draws: RandomStream): TxnOperation {
       compare(from, '>', { type: 'version', number: 0 }),
       compare(from, '!=', { type: 'value', value: bytes('0') }),
     ],
-    do: [increment(from, -amount), increment(to, amount), get(from, to)],
+    do: [increment(from, -amount), increment(to, amount), getQuery(from, to)],
     otherwise: [increment(from, amount)],
   };
 }
 
-function drawNested(draws: RandomStream, known: KnownState, unique: string): TxnOperation {
+function drawNestedTxn(draws: RandomStream, known: KnownState, unique: string): TxnOperation {
   const register = `r${draws.below(4)}`;
   const member = `s${draws.below(6)}`;
   const inner: TxnOperation = {
     type: 'txn',
     when: [{ target: SET, operator: '<', operand: { type: 'version', number: draws.between(2, 4) } }],
-    do: [remove(member), SCAN],
+    do: [deleteStep(member), SCAN],
     otherwise: [put(member, `${unique}m`)],
   };
   // Sometimes increment a key that usually holds text. That step then fails, and the earlier steps must be rolled back.
@@ -79,8 +85,8 @@ export function drawReadTxn(draws: RandomStream, known: KnownState): ReadTxn {
   return {
     type: 'txn',
     when: [compareWithKnown(register, draws, known)],
-    do: [get(register, 'n0', 'n1')],
-    otherwise: [get(register), SCAN],
+    do: [getQuery(register, 'n0', 'n1')],
+    otherwise: [getQuery(register), SCAN],
   };
 }
 
@@ -101,7 +107,7 @@ function put(key: string, value: string): TxnStep {
   return { type: 'put', key: bytes(key), value: bytes(value), conditions: [], returnPrevious: false };
 }
 
-function remove(key: string): TxnStep {
+function deleteStep(key: string): TxnStep {
   return { type: 'delete', target: singleKey(key), conditions: [], returnPrevious: true };
 }
 

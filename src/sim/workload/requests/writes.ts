@@ -1,7 +1,7 @@
 /** Draws random writes with the generators in the table of operations (sim/model/operations.ts). */
-import type { Bytes, Condition } from '../../../kv/contract/operation.ts';
+import type { Bytes, Condition } from '../../../kv/contract/operation-and-query-types.ts';
 import type { RandomStream } from '../../kernel/random.ts';
-import type { WriteSource } from '../../model/row.ts';
+import type { RandomWriteInputs } from '../../model/operation-model.ts';
 import { drawAnyKey, drawRange, bytes, drawCounterKey, drawSetKey, drawRegisterKey, SET } from './keys.ts';
 import type { KnownState } from './client-knowledge.ts';
 
@@ -9,12 +9,16 @@ const KEYS = {
   register: drawRegisterKey,
   counter: drawCounterKey,
   member: drawSetKey,
-  text: textKey,
+  text: drawNonCounterKey,
   any: drawAnyKey,
 };
 
 /** Returns the random parts for the generators. `value` must return a text that is unique within the run. */
-export function createWriteSource(random: RandomStream, known: KnownState, value: () => string): WriteSource {
+export function createWriteSource(
+  random: RandomStream,
+  known: KnownState,
+  value: () => string,
+): RandomWriteInputs {
   return {
     random,
     key: (kind) => bytes(KEYS[kind](random)),
@@ -39,7 +43,7 @@ export function pickWeighted<Choice extends { readonly weight: number }>(
 }
 
 /** Draws a key for a string value. Counter keys are excluded, because their values must remain numeric. */
-function textKey(random: RandomStream): string {
+function drawNonCounterKey(random: RandomStream): string {
   const key = drawAnyKey(random);
   return key.startsWith('n') ? drawRegisterKey(random) : key;
 }

@@ -3,7 +3,7 @@
  * parts and checks all invariants, with no other faults than those of the test.
  */
 import type { EngineDriver } from '../../../../src/client/requests/driver.ts';
-import type { Operation } from '../../../../src/kv/contract/operation.ts';
+import type { Operation } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import { HEALTHY_DISK, type LatencyRange } from '../../../../src/sim/disk/index.ts';
 import { Kernel } from '../../../../src/sim/kernel/kernel.ts';
 import { RandomSource } from '../../../../src/sim/kernel/random.ts';
@@ -15,10 +15,10 @@ import { Network } from '../../../../src/sim/network/network.ts';
 import { NetworkConditions, type DirectedLink } from '../../../../src/sim/network/network-conditions.ts';
 import { SimulatedNode } from '../../../../src/sim/node/simulated-node.ts';
 import type { SimulationContext } from '../../../../src/sim/node/simulated-node.ts';
-import { CommittedArchive } from '../../../../src/sim/swarm/checks/archive.ts';
+import { CommittedArchive } from '../../../../src/sim/swarm/checks/committed-archive.ts';
 import { drawPlan } from '../../../../src/sim/swarm/plan/draw-plan.ts';
 import type { RaftTiming } from '../../../../src/sim/swarm/plan/plan.ts';
-import { hostsOf, settingsOf } from '../../../../src/sim/swarm/plan/settings.ts';
+import { hostsOf, nodeSettingsOf } from '../../../../src/sim/swarm/plan/node-settings.ts';
 import { createClients } from '../../../../src/sim/workload/all-clients.ts';
 import type { HistorySink } from '../../../../src/sim/workload/recording/call-recorder.ts';
 import { ClientMachine, simulatedDriver } from '../../../../src/sim/workload/recording/simulated-client.ts';
@@ -115,7 +115,7 @@ export class LinkedCluster implements SimulationContext {
       trace: new TraceHash(),
     });
     this.network.conditions.linkQuality = plan.linkQuality;
-    const settings = settingsOf(plan);
+    const settings = nodeSettingsOf(plan);
     this.nodes = settings.map(
       (each) => new SimulatedNode(each, { ...plan, ...(scrubPace === undefined ? {} : { scrubPace }) }, this),
     );
@@ -283,7 +283,7 @@ export class LinkedCluster implements SimulationContext {
   }
 
   observe(seen: Observation): void {
-    const observation = this.#archive.fillCompacted(seen);
+    const observation = this.#archive.observeAndFillCompacted(seen);
     if (observation.type === 'applied') this.#archive.add(observation.entry, this.nowMs);
     try {
       this.#invariants.observe(observation, this.nowMs);

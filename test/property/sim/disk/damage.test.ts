@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { Damage, DiskFaults, DurableStep, DiskFaultKind } from '../../../../src/sim/disk/index.ts';
+import type { Damage, DiskFaults, DiskWriteStage, DiskFaultKind } from '../../../../src/sim/disk/index.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import { anyStep, EMPTY, type Model, type Step } from '../../storage/model.ts';
 import { runs } from '../../../support/runs.ts';
@@ -77,7 +77,7 @@ describe('damage to a closed directory', () => {
         if (rests || damage.kind === 'lost tail') await life.rest();
         life.crash('power cut');
         fc.pre(life.disk.damage(damage));
-        expect(life.disk.injected.of(damage.kind)).toBe(1);
+        expect(life.disk.injectedFaultCounts.of(damage.kind)).toBe(1);
         const { found, rejection } = await reopen(life);
         if (rejection === null) expect(life.lawful).toContainEqual(found);
         else expect(['CORRUPT', 'RECOVERING', 'FORMAT_UNSUPPORTED']).toContain(rejection);
@@ -256,7 +256,7 @@ describe('a disk on which one operation fails', () => {
           }
           await life.rest();
           life.crash('power cut');
-          happened += life.disk.injected.of(kind);
+          happened += life.disk.injectedFaultCounts.of(kind);
           const { found, rejection } = await reopen(life);
           if (rejection === null) expect(life.lawful).toContainEqual(found);
           else expect(['CORRUPT', 'RECOVERING']).toContain(rejection);
@@ -276,7 +276,7 @@ function fallIll(
   life: StorageLife,
   faults: Partial<DiskFaults>,
   health: Partial<DiskFaults>,
-  until?: DurableStep['operation'],
+  until?: DiskWriteStage['operation'],
 ): void {
   life.disk.setFaults(faults);
   life.crashesAt = ({ operation }) => {

@@ -42,7 +42,7 @@ describe('the journal of a disk image', () => {
           if (isKept) alone.apply(change);
         }
         const entries = [...journal.entries];
-        const lost = journal.retain((entry) => script[entries.indexOf(entry)]?.[1] === true);
+        const lost = journal.undoAllExcept((entry) => script[entries.indexOf(entry)]?.[1] === true);
         expect(lost).toBe(script.filter(([, isKept]) => !isKept).length);
         expect(contents(image)).toEqual(contents(alone));
       }),

@@ -26,7 +26,7 @@ async function replaceState(life: StorageLife): Promise<void> {
     const right = snapshotAt(RIGHT, directory.snapshots.chunkBytes, { chunks: 2 });
     await fetchSnapshot(directory.snapshots, right);
     await life.log.close();
-    await directory.trustOnlySnapshot(right.manifest);
+    await directory.keepOnlyTrustedSnapshot(right.manifest);
   };
   await life.settled(replacing());
 }

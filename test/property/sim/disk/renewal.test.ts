@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { DurableStep, ProcessEnd } from '../../../../src/sim/disk/index.ts';
+import type { DiskWriteStage, ProcessEnd } from '../../../../src/sim/disk/index.ts';
 import { StorageLife } from './storage-life.ts';
 
 /** A directory with a log of three entries, of a cluster with three nodes. */
@@ -38,7 +38,7 @@ test.each(['exit', 'power cut'] as const)(
       const life = await livedIn(steps);
       const { incarnation } = life.directory.identity;
       let left = steps;
-      life.crashesAt = (_step: DurableStep) => {
+      life.crashesAt = (_step: DiskWriteStage) => {
         left -= 1;
         return left === 0 ? how : null;
       };

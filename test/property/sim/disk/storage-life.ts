@@ -2,7 +2,7 @@ import type { Entry } from '../../../../src/raft/contract/entry.ts';
 import { Kernel } from '../../../../src/sim/kernel/kernel.ts';
 import { RandomSource } from '../../../../src/sim/kernel/random.ts';
 import {
-  type DurableStep,
+  type DiskWriteStage,
   type ProcessDisk,
   type ProcessEnd,
   SimulatedDisk,
@@ -33,7 +33,7 @@ export class StorageLife {
   /** The known commit index. Entries up to it are never truncated. */
   committed = 0;
   /** Called at every durable step. A result other than null ends the process there. */
-  crashesAt: (step: DurableStep) => ProcessEnd | null = () => null;
+  crashesAt: (step: DiskWriteStage) => ProcessEnd | null = () => null;
   readonly #random: RandomSource;
   #process: ProcessDisk | null = null;
   #directory: DataDirectory | null = null;

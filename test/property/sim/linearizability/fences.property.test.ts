@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { createStateMachine } from '../../../../src/kv/index.ts';
-import type { Operation, OperationResponse } from '../../../../src/kv/contract/operation.ts';
+import type { Operation, OperationResponse } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import {
   checkBlackBox,
   checkLinearizability,

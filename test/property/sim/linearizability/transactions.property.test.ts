@@ -10,7 +10,7 @@ import type {
   Operation,
   OperationResponse,
   StepResult,
-} from '../../../../src/kv/contract/operation.ts';
+} from '../../../../src/kv/contract/operation-and-query-types.ts';
 import { toInternalRequest } from '../../../../src/server/writes/write-batches.ts';
 import {
   checkBlackBox,

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { expect, test } from 'vitest';
 
 import { connect, type Db } from '../../../../src/client/index.ts';
-import type { Operation } from '../../../../src/kv/contract/operation.ts';
-import { decodeAcknowledged } from '../../../../src/wire/operations/acknowledged-operation.ts';
+import type { Operation } from '../../../../src/kv/contract/operation-and-query-types.ts';
+import { decodeOperationWithAck } from '../../../../src/wire/operations/acknowledged-operation.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
 import { peekOperationType } from '../../../../src/wire/operations/header.ts';
 import { failed } from '../scripted-node.ts';
@@ -227,7 +227,7 @@ test('a lock request that is refused with SESSION_NOT_OWNED is repeated, and get
   store.node.script = {
     ...store.node.script,
     write: (message, to) => {
-      const decoded = decodeAcknowledged(message.operation, DEFAULT_LIMITS);
+      const decoded = decodeOperationWithAck(message.operation, DEFAULT_LIMITS);
       const isSequential = decoded.ok && hasSequentialPut(decoded.value.operation);
       if (isSequential) attempts += 1;
       if (!isSequential || attempts > 1) return write?.(message, to);

@@ -4,7 +4,7 @@ import {
   INTERVAL_MS,
   MAX_RECORDED,
   RejectionRateLimiter,
-} from '../../../../src/server/audit/rejection-limit.ts';
+} from '../../../../src/server/audit/rejection-rate-limiter.ts';
 import type { AuditRecord } from '../../../../src/server/host/audit.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';
 

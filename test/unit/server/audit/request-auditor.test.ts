@@ -1,10 +1,10 @@
 /** Requests go through the real loop of a node that leads alone. */
 import { describe, expect, it } from 'vitest';
 import type { ClientPrincipal } from '../../../../src/kv/contract/principal.ts';
-import type { Operation, TxnStep } from '../../../../src/kv/contract/operation.ts';
+import type { Operation, TxnStep } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import { AccessRules } from '../../../../src/server/authorization/access-rules.ts';
 import { KeyRangeSet } from '../../../../src/server/authorization/key-ranges.ts';
-import { parseKeys } from '../../../../src/server/config/key-patterns.ts';
+import { parseKeyRange } from '../../../../src/server/config/key-patterns.ts';
 import type { AuditRecord } from '../../../../src/server/host/audit.ts';
 import type { ClientMessage } from '../../../../src/wire/messages/client-protocol.ts';
 import { between, bytes, compact, put } from '../../kv/store.ts';
@@ -21,7 +21,7 @@ const HELLO: ClientMessage = {
   clusterId: null,
 };
 
-const rangeOf = (text: string) => parseKeys(text) ?? expect.unreachable(`${text} is no key`);
+const rangeOf = (text: string) => parseKeyRange(text) ?? expect.unreachable(`${text} is no key`);
 
 /** One client for each of the two principals. */
 class Node {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { MAX_RECORDED } from '../../../../src/server/audit/rejection-limit.ts';
+import { MAX_RECORDED } from '../../../../src/server/audit/rejection-rate-limiter.ts';
 import { openAuditTrail } from '../../../../src/server/audit/trail.ts';
 import type { AuditRecord } from '../../../../src/server/host/audit.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { ClientPrincipal } from '../../../../src/kv/contract/principal.ts';
-import { textRange } from '../../../../src/kv/tables/key-text.ts';
+import { toLatin1Range } from '../../../../src/kv/tables/key-text.ts';
 import { AccessRules } from '../../../../src/server/authorization/access-rules.ts';
-import { formatKeys, parseKeys } from '../../../../src/server/config/key-patterns.ts';
+import { formatKeyRange, parseKeyRange } from '../../../../src/server/config/key-patterns.ts';
 import type { AccessRight } from '../../../../src/server/authorization/required-rights.ts';
 import { waitQueuePrefix, toSequentialKey } from '../../../../src/wire/keys/wait-queue-keys.ts';
 
@@ -21,7 +21,7 @@ cert:ops       all
 function needOf(text: string): AccessRight {
   const [, right = '', keys = ''] = /^(\S+) ?(.*)$/u.exec(text) ?? [];
   if (right === 'observe' || right === 'snapshot' || right === 'all') return { right };
-  const range = parseKeys(keys);
+  const range = parseKeyRange(keys);
   if (range === null || (right !== 'read' && right !== 'write')) throw new Error(`no need: ${text}`);
   return { right, keys: range };
 }
@@ -31,7 +31,7 @@ function rejection(principal: ClientPrincipal, ...needs: readonly string[]): str
 }
 
 function isFree(kind: 'lock' | 'queue', name: string): boolean {
-  const keys = textRange({ start: toSequentialKey(waitQueuePrefix(kind, name), 42), end: null });
+  const keys = toLatin1Range({ start: toSequentialKey(waitQueuePrefix(kind, name), 42), end: null });
   return RULES.rightsOf('cert:app')?.check([{ right: 'write', keys }]) === null;
 }
 
@@ -167,6 +167,6 @@ it.each([
   'ü/*',
   '"#x"',
 ])('the keys %s are unchanged by parsing and printing', (text) => {
-  const keys = parseKeys(text);
-  expect(keys === null ? null : formatKeys(keys)).toBe(text);
+  const keys = parseKeyRange(text);
+  expect(keys === null ? null : formatKeyRange(keys)).toBe(text);
 });

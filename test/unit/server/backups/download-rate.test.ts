@@ -5,7 +5,7 @@ import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { expect, test, vi } from 'vitest';
 import { enforceMinRate, serveBackup } from '../../../../src/server/http/serve-backup.ts';
-import { HttpTarget } from '../../../../src/server/http/target.ts';
+import { HttpTarget } from '../../../../src/server/http/request-target.ts';
 import type { HttpNode } from '../../../../src/server/http/http-node.ts';
 
 const PIECE = Buffer.alloc(64 * 1024);

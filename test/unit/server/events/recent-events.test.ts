@@ -40,13 +40,13 @@ test('a node keeps its last 256 log lines as events, without debug lines and err
 test('the request load is stored as one latency histogram per second, and idle seconds are omitted', () => {
   const load = new RequestLoad();
   const meters = new NodeMetrics();
-  load.turn(meters, 1_000);
+  load.sampleIfDue(meters, 1_000);
   for (const ms of [0, 1, 2, 40, 60_000]) meters.recordResponse('write', ms);
-  load.turn(meters, 1_500);
-  load.turn(meters, 2_010);
-  load.turn(meters, 3_010);
+  load.sampleIfDue(meters, 1_500);
+  load.sampleIfDue(meters, 2_010);
+  load.sampleIfDue(meters, 3_010);
   meters.recordResponse('read', 3);
-  load.turn(meters, 4_010);
+  load.sampleIfDue(meters, 4_010);
   expect(load.between(0, 10_000)).toEqual([
     { atMs: 2_010, forMs: 1_010, reads: [], writes: [2, 1, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 1] },
     { atMs: 4_010, forMs: 1_000, reads: [0, 0, 1], writes: [] },
@@ -57,9 +57,9 @@ test('the request load stays correct when a restart of the Raft core resets the 
   const load = new RequestLoad();
   const before = new NodeMetrics();
   for (let each = 0; each < 5; each += 1) before.recordResponse('read', 0);
-  load.turn(before, 1_000);
+  load.sampleIfDue(before, 1_000);
   const after = new NodeMetrics();
   after.recordResponse('read', 0);
-  load.turn(after, 2_000);
+  load.sampleIfDue(after, 2_000);
   expect(load.between(0, 10_000).map(({ reads }) => reads)).toEqual([[5], [1]]);
 });

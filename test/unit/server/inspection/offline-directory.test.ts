@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
 
-import { openOfflineDirectory, checkStart } from '../../../../src/server/inspection/offline-directory.ts';
+import {
+  openOfflineDirectory,
+  checkNodeCanStart,
+} from '../../../../src/server/inspection/offline-directory.ts';
 import { openFolder } from '../../storage/fixtures.ts';
 import { survivor } from './survivor.ts';
 
@@ -10,7 +13,7 @@ test('an inspection reports a node that waits to recover lost data, with the rea
   await directory.replaceWithEmpty('a block is gone');
   await directory.close();
   await using place = await openOfflineDirectory(folder);
-  expect(await checkStart(place)).toMatchObject({
+  expect(await checkNodeCanStart(place)).toMatchObject({
     verdict: 'rejected',
     error: { code: 'RECOVERING', message: expect.stringContaining('a block is gone') },
   });

@@ -1,4 +1,4 @@
-import type { Operation } from '../../../../src/kv/contract/operation.ts';
+import type { Operation } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import type { Entry } from '../../../../src/raft/contract/entry.ts';
 import { encodeEnvelope } from '../../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';

@@ -185,7 +185,7 @@ export class SnapshotNode {
   /** Does what the loop does after an entry, and when the timer of the snapshots is due. */
   turn(): void {
     this.snapshots.onEntryApplied({ bytes: this.logBytes, replayMs: this.replayMs });
-    this.snapshots.review();
+    this.snapshots.beginOrPruneIfDue();
   }
 
   /** Consensus reports this repeatedly. */

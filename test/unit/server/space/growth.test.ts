@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Operation, TxnStep } from '../../../../src/kv/contract/operation.ts';
+import type { Operation, TxnStep } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import { mayGrowStore } from '../../../../src/server/space/shortage-tracker.ts';
 import { OPERATIONS } from '../../wire/samples.ts';
 

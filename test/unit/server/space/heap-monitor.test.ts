@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { LoopEvent } from '../../../../src/server/loop/loop-io.ts';
+import type { LoopEvent } from '../../../../src/server/loop/loop-types.ts';
 import { HeapMonitor, POLL_INTERVAL_MS } from '../../../../src/server/space/heap-monitor.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';
 import type { HeapMeter, FullGcStats } from '../../../../src/server/host/node-host.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Operation } from '../../../../src/kv/contract/operation.ts';
+import type { Operation } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import type { MemberId } from '../../../../src/raft/contract/types.ts';
 import { asMemberId } from '../../../../src/wire/names/member-id.ts';
 import { GONE_AFTER_MS, TRANSFER_RETRY_MS } from '../../../../src/server/space/shortage-tracker.ts';

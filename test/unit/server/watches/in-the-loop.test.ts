@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Operation } from '../../../../src/kv/contract/operation.ts';
+import type { Operation } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import type { ClientMessage, ServerMessage } from '../../../../src/wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { decodeWatchEvents } from '../../../../src/wire/messages/watch-events.ts';

@@ -115,7 +115,7 @@ export function serveWatches(scheduler: Scheduler, timers: TimerQueue, watches: 
   scheduler.beginTurn(now);
   timers.runDue(now);
   watches.onApplied();
-  if (scheduler.runStateTasks()) watches.afterTasks();
+  if (scheduler.runStateTasks()) watches.resetSendBudget();
 }
 
 export function inWords(message: Told): string {

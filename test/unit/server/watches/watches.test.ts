@@ -281,7 +281,7 @@ describe('a node', () => {
     const bench = new WatchBench();
     bench.watch(1);
     bench.watch(1, { creditBytes: 0 }, 2);
-    expect(bench.watches.failBatch('NO_QUORUM', 'no leader')).toBe(true);
+    expect(bench.watches.failSomeWatches('NO_QUORUM', 'no leader')).toBe(true);
     expect([bench.heard(1), bench.heard(1, 2)]).toEqual([
       ['through 0', 'NO_QUORUM {}'],
       ['through 0', 'NO_QUORUM {}'],
@@ -292,9 +292,12 @@ describe('a node', () => {
   it('that can no longer serve watches ends a thousand per turn', () => {
     const bench = new WatchBench();
     for (let id = 1; id <= 1_500; id += 1) bench.watch(id, {}, id);
-    expect([bench.watches.failBatch('NO_QUORUM', 'no leader'), bench.watches.count]).toEqual([false, 500]);
+    expect([bench.watches.failSomeWatches('NO_QUORUM', 'no leader'), bench.watches.count]).toEqual([
+      false,
+      500,
+    ]);
     bench.turn();
-    expect([bench.watches.failBatch('NO_QUORUM', 'no leader'), bench.watches.count]).toEqual([true, 0]);
+    expect([bench.watches.failSomeWatches('NO_QUORUM', 'no leader'), bench.watches.count]).toEqual([true, 0]);
   });
 });
 

@@ -34,7 +34,7 @@ describe('a disk without faults', () => {
       const bench = new DiskBench(seed);
       const opened = await bench.open();
       await putEach(bench, opened, 'ab');
-      expect(DISK_FAULT_KINDS.filter((kind) => bench.disk.injected.of(kind) > 0)).toEqual([]);
+      expect(DISK_FAULT_KINDS.filter((kind) => bench.disk.injectedFaultCounts.of(kind) > 0)).toEqual([]);
       bench.put(opened.engine, 'c');
       opened.process.detach('power cut');
       found.add(await bench.records());
@@ -64,8 +64,8 @@ describe('a disk that reports syncs without doing them', () => {
     const again = await bench.open();
     again.process.detach('power cut');
     expect(await bench.records()).toBe('a=a b=b');
-    expect(bench.disk.injected.of('lying sync')).toBeGreaterThan(1);
-    expect(bench.disk.injected.of('unsynced write lost')).toBe(0);
+    expect(bench.disk.injectedFaultCounts.of('lying sync')).toBeGreaterThan(1);
+    expect(bench.disk.injectedFaultCounts.of('unsynced write lost')).toBe(0);
   });
 });
 
@@ -79,7 +79,7 @@ describe('a sync', () => {
     expect(bench.heard).toEqual([]);
     await bench.pass(11);
     expect(bench.heard).toEqual(['a stored']);
-    expect(bench.disk.injected.of('slow sync')).toBe(1);
+    expect(bench.disk.injectedFaultCounts.of('slow sync')).toBe(1);
   });
 
   it('that hangs completes when the fault ends, unless its process has ended before', async () => {
@@ -88,7 +88,7 @@ describe('a sync', () => {
     bench.disk.setFaults({ stuck: true });
     bench.put(engine, 'a');
     await bench.pass(60_000);
-    expect([bench.heard, bench.disk.injected.of('stuck sync')]).toEqual([[], 1]);
+    expect([bench.heard, bench.disk.injectedFaultCounts.of('stuck sync')]).toEqual([[], 1]);
     bench.disk.setFaults({ stuck: false });
     await bench.pass(0);
     expect(bench.heard).toEqual(['a stored']);
@@ -114,7 +114,7 @@ describe('LevelDB', () => {
     expect(bench.heard).toEqual(['a stored', 'b EIO', 'c EIO']);
     opened.process.detach('exit');
     expect(await bench.records()).toBe('a=a b=b');
-    expect(bench.disk.injected.of('write error')).toBe(1);
+    expect(bench.disk.injectedFaultCounts.of('write error')).toBe(1);
   });
 
   it('acknowledges writes again once a full disk has space, but loses those writes when the process ends', async () => {
@@ -129,7 +129,7 @@ describe('LevelDB', () => {
     expect(await bench.recordsOf(opened.engine)).toBe('a=a c=c d=d');
     opened.process.detach('exit');
     expect(await bench.records()).toBe('a=a');
-    expect(bench.disk.injected.of('lost write')).toBe(2);
+    expect(bench.disk.injectedFaultCounts.of('lost write')).toBe(2);
   });
 });
 
@@ -154,7 +154,7 @@ describe('a write', () => {
     await putEach(bench, opened, 'b');
     opened.process.detach('exit');
     expect(await bench.records()).toBe('a=b');
-    expect(bench.disk.injected.of('misdirected write')).toBe(1);
+    expect(bench.disk.injectedFaultCounts.of('misdirected write')).toBe(1);
   });
 
   it('to a file can be torn at sector boundaries by a power cut, but a replaced file is either old or new', async () => {

@@ -152,7 +152,7 @@ async function timesOfWrites(lostWritePercent: number): Promise<readonly number[
     );
     await bench.pass(10);
   }
-  expect(bench.disk.injected.of('lost write') > 0).toBe(lostWritePercent > 0);
+  expect(bench.disk.injectedFaultCounts.of('lost write') > 0).toBe(lostWritePercent > 0);
   return times;
 }
 

@@ -74,8 +74,8 @@ describe('a cluster begins only by init or a restore', () => {
     const facts = { isInitRunning: () => false, isLost: () => true };
     expect(judged(new ClusterCreation(facts), twice)).toThrow('no init is running');
     const invariant = new ClusterCreation(facts);
-    invariant.restored('c');
-    invariant.restored('d');
+    invariant.onClusterRestored('c');
+    invariant.onClusterRestored('d');
     expect(judged(invariant, twice)).not.toThrow();
   });
 

@@ -6,7 +6,7 @@ const newBook = (): LockChecker => new LockChecker(() => 7);
 /** Token 42 was granted and has counted to 2. Token 57 comes after it. */
 function twoHolders(): LockChecker {
   const book = newBook();
-  book.onFenced();
+  book.onFencingEnabled();
   book.onGranted(42, book.known);
   for (const count of [0, 1]) {
     book.checkCounter(count, book.known);
@@ -48,7 +48,7 @@ test('a successful write with an old fencing token after the next one was grante
 test('a successful write without a fencing token to a fenced prefix is a violation', () => {
   const book = newBook();
   const before = book.known;
-  book.onFenced();
+  book.onFencingEnabled();
   book.onUnfencedWrite('a put', before);
   expect(() => book.onUnfencedWrite('a put', book.known)).toThrow('a put succeeded without a valid token');
 });

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import type { KvRecord, Operation } from '../../../../src/kv/contract/operation.ts';
+import type { KvRecord, Operation } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import { checkBlackBox, checkReplay } from '../../../../src/sim/linearizability/index.ts';
 import type { ClientOperation, CommittedEntry } from '../../../../src/sim/linearizability/index.ts';
 import { resolveUnknownWrites } from '../../../../src/sim/linearizability/resolve-unknown-writes.ts';
 import type { ResolvedHistory } from '../../../../src/sim/linearizability/resolve-unknown-writes.ts';
-import { positionOfChange } from '../../../../src/sim/linearizability/replay/replay-log.ts';
+import { linearizationRankOfWrite } from '../../../../src/sim/linearizability/replay/replay-log.ts';
 import { bytes, put, request } from '../../kv/store.ts';
 import type { CommittedRequest } from '../../../../src/kv/contract/request.ts';
 
@@ -94,7 +94,7 @@ test('the search gets the end of a lease from the log, as a call whose times are
   expect(history).toHaveLength(4);
   // No later operation with its own place in the log has returned, so it is not certain that this one took effect.
   expect(leaseEnds).toMatchObject([{ operation: { id: LEASE }, callMs: 1, returnMs: Infinity }]);
-  expect(leaseEnds.map(({ callId }) => positions.get(callId))).toEqual([positionOfChange(5)]);
+  expect(leaseEnds.map(({ callId }) => positions.get(callId))).toEqual([linearizationRankOfWrite(5)]);
 
   const soon = settled([...WRITES, wrote(3, put('z', '1'), 5)], logOf(...START, EXPIRE, put('z', '1')));
   const output = { type: 'leaseRevoke', revision: 4, deleted: 2 };

@@ -6,7 +6,7 @@ import type {
   QueryResult,
   OperationResponse,
   TxnStep,
-} from '../../../../src/kv/contract/operation.ts';
+} from '../../../../src/kv/contract/operation-and-query-types.ts';
 import { UNSTATED } from '../../../../src/sim/linearizability/index.ts';
 import type { ClientOperation } from '../../../../src/sim/linearizability/index.ts';
 import { storeCall, storeModel } from '../../../../src/sim/linearizability/models/store.ts';

@@ -32,21 +32,21 @@ describe('late copies of messages', () => {
     const copies = new WriteDuplicator();
     const by = socket();
     copies.onRequest(by, encodeClientMessages([write(1, 5n), write(2, 5n)]));
-    const [copy, ...others] = copies.onResponse(by, responseTo(2));
+    const [copy, ...others] = copies.duplicateAnsweredWrites(by, responseTo(2));
     expect(others).toEqual([]);
     const decoded = decodeClientFrame(copy ?? new Uint8Array(0), LIMITS);
     expect(decoded).toMatchObject({
       ok: true,
       value: [{ type: 'write', id: 2 + 2 ** 31, session: 5n, sequence: 7 }],
     });
-    expect(copies.onResponse(by, responseTo(2))).toEqual([]);
+    expect(copies.duplicateAnsweredWrites(by, responseTo(2))).toEqual([]);
   });
 
   it('are never created for writes without a session, or for requests of another connection', () => {
     const copies = new WriteDuplicator();
     const by = socket();
     copies.onRequest(by, encodeClientMessages([write(1, 0n), write(2, 5n)]));
-    expect(copies.onResponse(by, responseTo(1))).toEqual([]);
-    expect(copies.onResponse(socket(), responseTo(2))).toEqual([]);
+    expect(copies.duplicateAnsweredWrites(by, responseTo(1))).toEqual([]);
+    expect(copies.duplicateAnsweredWrites(socket(), responseTo(2))).toEqual([]);
   });
 });

@@ -27,7 +27,7 @@ describe('a connection', () => {
   test('is closed at the other end when the process at one end is killed', async () => {
     const bench = new NetworkBench();
     await bench.connected();
-    bench.network.processKilled(bench.b);
+    bench.network.closeConnectionsOf(bench.b);
     bench.b.isAlive = false;
     await bench.pass(50);
     expect(bench.heardByA).toEqual(['open', 'close']);
@@ -39,11 +39,11 @@ describe('a reset', () => {
     const bench = new NetworkBench();
     const socket = await bench.connected();
     socket.send(frame('under way'));
-    bench.network.reset('a');
+    bench.network.resetRandomConnection('a');
     await bench.pass(50);
     expect(bench.heardByA).toEqual(['open', 'read ECONNRESET', 'close']);
     expect(bench.heardByB).toEqual(['read ECONNRESET', 'close']);
-    bench.network.reset('a');
+    bench.network.resetRandomConnection('a');
     await bench.pass(50);
     expect(bench.heardByA).toHaveLength(3);
   });
@@ -120,7 +120,7 @@ describe('a machine that is lost', () => {
   test('leaves its connections half-open: the peer sees no close, and the data that the peer sends is lost', async () => {
     const bench = new NetworkBench();
     const socket = await bench.connected();
-    bench.network.machineLost(bench.b);
+    bench.network.dropConnectionsSilently(bench.b);
     bench.b.isAlive = false;
     socket.send(frame('into the void'));
     await bench.pass(60_000);
@@ -130,7 +130,7 @@ describe('a machine that is lost', () => {
   test('resets old connections when it runs again and data arrives', async () => {
     const bench = new NetworkBench();
     const socket = await bench.connected();
-    bench.network.machineLost(bench.b);
+    bench.network.dropConnectionsSilently(bench.b);
     bench.b.isAlive = false;
     bench.b = new Resident('b');
     bench.listen();
@@ -159,7 +159,7 @@ test('a direction that is blocked until a given time delivers nothing before it,
   const bench = new NetworkBench();
   const socket = await bench.connected();
   const sent = Array.from({ length: 50 }, (_, i) => `frame ${i}`);
-  bench.conditions.clog('a', 'b', bench.kernel.now() + 3_000.3);
+  bench.conditions.stallLinkUntil('a', 'b', bench.kernel.now() + 3_000.3);
   for (const text of sent) {
     socket.send(frame(text));
     await bench.pass(7.1);

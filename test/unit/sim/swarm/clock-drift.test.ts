@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { aheadMs, behindMs } from '../../../../src/sim/swarm/plan/clock-drift.ts';
+import { maxClockGainMs, maxClockLossMs } from '../../../../src/sim/swarm/plan/clock-drift.ts';
 import type { ScheduledFault } from '../../../../src/sim/swarm/plan/faults.ts';
 
 const timing = { heartbeatMs: 50, minElectionTimeoutMs: 300, maxElectionTimeoutMs: 600 };
-const rounding = aheadMs({ faults: [], timing }, 0, 1_000);
+const rounding = maxClockGainMs({ faults: [], timing }, 0, 1_000);
 
 function ahead(fault: ScheduledFault, fromMs: number, toMs: number): number {
-  return aheadMs({ faults: [fault], timing }, fromMs, toMs) - rounding;
+  return maxClockGainMs({ faults: [fault], timing }, fromMs, toMs) - rounding;
 }
 
 function jump(far: number): ScheduledFault {
@@ -18,7 +18,7 @@ test('the allowance for a fast clock counts only the part of the fault that lies
   expect(ahead(fast, 0, 5_000)).toBe(500);
   expect(ahead(fast, 1_300, 5_000)).toBe(200);
   expect(ahead(fast, 2_000, 5_000)).toBe(0);
-  expect(behindMs({ faults: [fast], timing }, 0, 5_000)).toBe(rounding);
+  expect(maxClockLossMs({ faults: [fast], timing }, 0, 5_000)).toBe(rounding);
 });
 
 test('the allowance for a forward clock jump is at most one election timeout, however large the jump is', () => {
@@ -29,5 +29,5 @@ test('the allowance for a forward clock jump is at most one election timeout, ho
 
 test('the allowance for a slow clock includes the time that the clock of a stale leader loses', () => {
   const spec = { kind: 'stale leader', target: 'leader', rate: 0.2, slowMs: 0, companions: 0 } as const;
-  expect(behindMs({ faults: [{ atMs: 0, forMs: 1_000, spec }], timing }, 0, 500) - rounding).toBe(400);
+  expect(maxClockLossMs({ faults: [{ atMs: 0, forMs: 1_000, spec }], timing }, 0, 500) - rounding).toBe(400);
 });

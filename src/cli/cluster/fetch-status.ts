@@ -1,0 +1,192 @@
+/** Requests the status of every node over HTTP. This works even if the cluster has no quorum. */
+import type { IncomingMessage } from 'node:http';
+import { TWO_CLUSTERS_HINT, describeTwoClusters } from '../../health/cluster-identity.ts';
+import { clusterReportOf, currentMembers, NO_RESPONSE } from '../../health/report.ts';
+import type { ClusterReport, NodeReport } from '../../health/report.ts';
+import { type StatusMember, parseStatus } from '../../health/status.ts';
+import {
+  QuorateError,
+  formatEndpoint,
+  parseEndpoints,
+  errorFromTlsFailure,
+} from '../../server/cli-exports.ts';
+import { sendHttpRequest, readErrorResponse } from './http-request.ts';
+import type { ConnectionSettings } from './http-request.ts';
+
+/** The result of a status request to one address. */
+export interface StatusResult extends Omit<NodeReport, 'id'> {
+  /** Set if the request failed for a permanent TLS reason, such as an untrusted certificate. */
+  readonly rejection?: QuorateError | null;
+}
+
+const MAX_BODY_BYTES = 1024 * 1024;
+const ACCESS_DENIED_CODES: ReadonlySet<string> = new Set(['UNAUTHENTICATED', 'PERMISSION_DENIED']);
+
+export async function fetchNodeStatus(
+  connection: ConnectionSettings,
+  client: string,
+  timeoutMs: number,
+): Promise<StatusResult> {
+  const signal = AbortSignal.timeout(timeoutMs);
+  const fromMs = Date.now();
+  try {
+    const status = parseStatus(JSON.parse(await fetchResponseBody(connection, client, '/v1/status', signal)));
+    if (status === null) throw new Error('it is not a Quorate node, or one of another version');
+    return { client, status, error: null, requestTime: { fromMs, untilMs: Date.now() } };
+  } catch (error) {
+    const rejection =
+      error instanceof Error ? errorFromTlsFailure(error, connection.tls !== undefined) : null;
+    const why = signal.aborted ? NO_RESPONSE : (rejection?.message ?? describeError(error));
+    // A node that denies this principal its status has still shown that it runs.
+    const isRunning = QuorateError.is(error) && ACCESS_DENIED_CODES.has(error.code);
+    return { client, status: null, error: why, rejection, isRunning };
+  }
+}
+
+/** Sends an HTTP request to a node and returns the response body. Rejects with the node's error unless it is a 200. */
+export async function fetchResponseBody(
+  connection: ConnectionSettings,
+  client: string,
+  path: string,
+  signal: AbortSignal,
+  method: 'GET' | 'POST' = 'GET',
+): Promise<string> {
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    sendHttpRequest(connection, client, path, signal, resolve, method).on('error', reject);
+  });
+  if (response.statusCode !== 200) throw await readErrorResponse(response);
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of response) {
+    if (!Buffer.isBuffer(chunk)) continue;
+    chunks.push(chunk);
+    bytes += chunk.length;
+    if (bytes > MAX_BODY_BYTES) throw new Error('its response is too long for a Quorate node');
+  }
+  return Buffer.concat(chunks).toString('utf8');
+}
+
+function describeError(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  if (error instanceof SyntaxError) return 'its response is not JSON';
+  return 'code' in error && typeof error.code === 'string' ? error.code : error.message;
+}
+
+/**
+ * Requests the status from the given endpoints, and then from all members that those nodes list. `nodeIdsByAddress`
+ * maps client addresses to node ids, so that the report can name a node that does not answer.
+ *
+ * The report describes one cluster. Throws WRONG_CLUSTER if the given endpoints belong to several. A node of another
+ * cluster at the address of a member counts as not answering.
+ */
+export async function fetchClusterReport(
+  connection: ConnectionSettings,
+  timeoutMs: number,
+  nodeIdsByAddress: ReadonlyMap<string, string> = new Map(),
+): Promise<ClusterReport> {
+  const responses = await fetchAllStatuses(connection, timeoutMs);
+  const endpoints = listEndpoints(connection);
+  const given = responses.filter(({ client }) => endpoints.includes(client));
+  const [own, ...others] = new Set(given.flatMap(({ status }) => status?.clusterId ?? []));
+  const conflict = describeTwoClusters(distinctNodes(responses));
+  if (conflict === null) return buildReport(responses, nodeIdsByAddress);
+  const hasOneId = responses.every(({ status }) => (status?.clusterId ?? own) === own);
+  if (own === undefined || others.length > 0 || hasOneId) {
+    throw new QuorateError('WRONG_CLUSTER', conflict, { details: { hint: TWO_CLUSTERS_HINT } });
+  }
+  const ofOwn = responses.map((response): StatusResult => {
+    const clusterId = response.status?.clusterId ?? own;
+    if (clusterId === own) return response;
+    const error = `a node of another cluster answers: ${clusterId}`;
+    return { client: response.client, status: null, error, otherClusterId: clusterId };
+  });
+  return buildReport(ofOwn, nodeIdsByAddress);
+}
+
+/** Like `fetchClusterReport`, but reports every node that answers, even if they belong to several clusters. */
+export async function fetchReportOfAllNodes(
+  connection: ConnectionSettings,
+  timeoutMs: number,
+): Promise<ClusterReport> {
+  return buildReport(await fetchAllStatuses(connection, timeoutMs), new Map());
+}
+
+function listEndpoints({ endpoints }: ConnectionSettings): readonly string[] {
+  return parseEndpoints(endpoints).map(formatEndpoint);
+}
+
+async function fetchAllStatuses(
+  connection: ConnectionSettings,
+  timeoutMs: number,
+): Promise<readonly StatusResult[]> {
+  const asked = new Map<string, StatusResult>();
+  let next = listEndpoints(connection);
+  while (next.length > 0) {
+    const responses = await Promise.all(
+      [...new Set(next)].map((client) => fetchNodeStatus(connection, client, timeoutMs)),
+    );
+    for (const response of responses) asked.set(response.client, response);
+    const named = responses.flatMap(({ status }) => status?.members ?? []).map(({ client }) => client);
+    next = named.filter((client) => client !== '' && !asked.has(client));
+  }
+  return [...asked.values()];
+}
+
+/**
+ * Combines the responses into a report with one entry for each node. Throws if no node answered. If every member
+ * answered at some address, the addresses that did not answer are left out of the report.
+ */
+export function buildReport(
+  responses: readonly StatusResult[],
+  nodeIdsByAddress: ReadonlyMap<string, string>,
+): ClusterReport {
+  const up = distinctNodes(responses);
+  const silent = responses.filter(({ status }) => status === null);
+  if (up.length === 0) {
+    const tried = silent.map(({ client, error }) => `${client} ${error}`).join(', ');
+    const code = silent.find(({ rejection = null }) => rejection !== null)?.rejection?.code;
+    throw new QuorateError(code ?? 'UNAVAILABLE', `no node answers (tried ${tried})`);
+  }
+  const absent = buildMissingMemberReports(up, currentMembers(clusterReportOf(up)), silent, nodeIdsByAddress);
+  return clusterReportOf([...up, ...absent].toSorted((a, b) => a.id.localeCompare(b.id)));
+}
+
+/** Returns the nodes that answered. A node that answered at two addresses is listed once. */
+function distinctNodes(responses: readonly StatusResult[]): readonly NodeReport[] {
+  const nodes = new Map<string, NodeReport>();
+  for (const { status, ...response } of responses) {
+    if (status === null) continue;
+    const key = `${status.clusterId} ${status.id}`;
+    if (!nodes.has(key)) nodes.set(key, { ...response, id: status.id, status });
+  }
+  return [...nodes.values()];
+}
+
+/**
+ * Returns a report for each member that did not answer. A report may lack the member's client address, because only the
+ * nodes that are connected to a member know that address.
+ */
+function buildMissingMemberReports(
+  up: readonly NodeReport[],
+  members: readonly StatusMember[],
+  silent: readonly StatusResult[],
+  nodeIdsByAddress: ReadonlyMap<string, string>,
+): readonly NodeReport[] {
+  const present = new Set(up.map(({ id }) => id));
+  const ids = members.flatMap(({ id }) => (present.has(id) ? [] : [id]));
+  const named = up
+    .flatMap(({ status }) => status?.members ?? [])
+    .flatMap(({ id, client }) => (client === '' || present.has(id) ? [] : [[client, id] as const]));
+  const known = new Map([...nodeIdsByAddress, ...named]);
+  const others = silent.filter(({ client }) => !known.has(client));
+  return ids.map((id) => {
+    const home = silent.find(({ client }) => known.get(client) === id);
+    // If exactly one member did not answer, and exactly one unidentified address did not answer, assume that the
+    // address belongs to that member.
+    const found = home ?? (ids.length === 1 && others.length === 1 ? others[0] : undefined);
+    if (found !== undefined) return { ...found, id };
+    const tried = others.map(({ client, error }) => `${client} ${error}`).join(', ');
+    const error = `no other node is connected to it${tried === '' ? '' : ` (tried ${tried})`}`;
+    return { id, client: '', status: null, error };
+  });
+}

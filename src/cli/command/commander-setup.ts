@@ -1,0 +1,71 @@
+/** Configures Commander, the library that parses arguments. Quorate prints errors and sets the exit code itself. */
+import type { Command, CommanderError } from 'commander';
+import type { SettingKind } from '../../server/config/setting-kinds.ts';
+import { QuorateError } from '../../server/cli-exports.ts';
+import type { Io } from '../terminal/io.ts';
+
+const HELP_WIDTH = 100;
+const MAX_HELP_WIDTH = 110;
+
+/**
+ * Makes Commander write to `io` and throw instead of exiting. Call this before adding commands, because they copy the
+ * configuration when they are created.
+ */
+export function configureCommander(program: Command, io: Io): void {
+  program
+    .exitOverride()
+    .showHelpAfterError(false)
+    .configureOutput({
+      writeOut: (text) => void io.stdout.write(text),
+      // Suppress Commander's error lines: the caller prints the thrown error in the format of all other errors.
+      writeErr: (text) => {
+        if (!text.startsWith('error:')) io.stderr.write(text);
+      },
+      getOutHelpWidth: () => Math.min(io.stdout.columns ?? HELP_WIDTH, MAX_HELP_WIDTH),
+      getErrHelpWidth: () => Math.min(io.stderr.columns ?? HELP_WIDTH, MAX_HELP_WIDTH),
+    });
+}
+
+/** Rewrites `help lease grant` as `lease grant --help`. Commander reads only one word after `help`. */
+export function rewriteHelpCommand(program: Command, words: readonly string[]): readonly string[] {
+  const path = words.filter((word) => word !== 'help');
+  if (words[0] !== 'help' || path.length === 0 || path.some((word) => word.startsWith('-'))) return words;
+  let command = program;
+  for (const word of path) {
+    const next = command.commands.find((each) => [each.name(), ...each.aliases()].includes(word));
+    if (next === undefined) return command.error(`error: unknown command '${word}'`);
+    command = next;
+  }
+  return [...path, '--help'];
+}
+
+/** Converts a Commander error to INVALID_ARGUMENT. `help` is appended to the hint and says where to read more. */
+export function toUsageError(error: CommanderError, help: string): QuorateError {
+  if (error.code === 'commander.help') {
+    return new QuorateError('INVALID_ARGUMENT', 'no command was given', { cause: error });
+  }
+  const [sentence = '', ...more] = error.message.replace(/^error: /, '').split('\n');
+  const suggestion = more.join(' ').replace(/^\((.*)\)$/, '$1 ');
+  const dashed = /unknown option '-[^-]/.test(sentence);
+  const dashes = dashed ? 'a value that begins with a dash comes after --; ' : '';
+  const hint = (suggestion === '' ? dashes : suggestion) + help;
+  return new QuorateError('INVALID_ARGUMENT', rewordCommanderError(sentence), {
+    cause: error,
+    details: { hint },
+  });
+}
+
+/** Rewrites Commander's message for an invalid value to the form `--timeout is "5": it must be a time like 3s`. */
+function rewordCommanderError(sentence: string): string {
+  return sentence
+    .replace(/^option '.*?(--[\w-]+).*?' argument '(.*)' is invalid\. /su, '$1 is "$2": ')
+    .replace(/^command-argument value '(.*)' is invalid for argument '(.*?)'\. /su, '$2 is "$1": ')
+    .replace(/\.$/u, '');
+}
+
+/** Parses a flag's value with the parser of a node setting. Throws INVALID_ARGUMENT with the name of the flag. */
+export function parseFlagValue<T>(flag: string, kind: SettingKind<T>, text: string): T {
+  const result = kind.parse(text);
+  if (result.ok) return result.value;
+  throw new QuorateError('INVALID_ARGUMENT', `${flag} is "${text}"; allowed: ${result.rule}`);
+}

@@ -1,0 +1,378 @@
+/**
+ * Keeps one connection to each known node, so that a new leader is already connected after a failover. Decides when to
+ * connect, ping and disconnect. Each address goes through these phases:
+ *
+ *   idle ──► dialing ──► open ──► idle, with a backoff that grows with each consecutive failure
+ *
+ * Unless the options name a cluster id, the client settles on a cluster only when every address of its URL has answered
+ * or failed once, or `SEED_WAIT_MS` after the first handshake. If it has met two clusters by then, it uses neither.
+ */
+import type { ServerMessage, Topology } from '../../wire/messages/client-protocol.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
+import { CLIENT_PROTOCOL } from '../../wire/versions.ts';
+import { ClusterView, hasTwoLeaders, reportedLeader, memberIdsByAddress } from './cluster-view.ts';
+import { Endpoint, isPermanentRejection } from './state/endpoint.ts';
+import {
+  protocolViolation,
+  twoClustersError,
+  noNodeReachableError,
+  pingTimeoutError,
+} from './state/request-errors.ts';
+import { type ConnectionId, NodeConnection } from './state/node-connection.ts';
+import type { FrameBatcher } from './state/frame-batcher.ts';
+import type { RandomFunction } from './rules/retry-policy.ts';
+import {
+  DIAL_TIMEOUT_MS,
+  DISCOVERY_DELAY_MS,
+  MAX_ENDPOINTS,
+  type Millis,
+  SEED_WAIT_MS,
+} from './rules/timeouts-and-limits.ts';
+
+export interface ConnectionPoolOptions {
+  /** The addresses from the connection URL, as `host:port`. There must be at least one. */
+  readonly seeds: readonly string[];
+  /** Whether to connect to the members that the nodes report, in addition to the addresses in `seeds`. */
+  readonly discover: boolean;
+  readonly clusterId: string | null;
+  /** The name that this client sends to the nodes in its hello message. */
+  readonly clientName: string;
+}
+
+export interface DialRequest {
+  readonly connection: ConnectionId;
+  /** `host:port`. */
+  readonly address: string;
+}
+
+export interface ConnectionEvents {
+  /** Called when a connection is established while the client has no other. */
+  connected(): void;
+  /** Called when an established connection is closed. Its requests in flight will never be answered. */
+  linkLost(link: NodeConnection, failure: QuorateError, now: Millis): void;
+}
+
+type WelcomeMessage = Extract<ServerMessage, { type: 'welcome' }>;
+type FailedMessage = Extract<ServerMessage, { type: 'failed' }>;
+
+interface ConnectionPoolDependencies {
+  readonly options: ConnectionPoolOptions;
+  readonly random: RandomFunction;
+  readonly outbox: FrameBatcher;
+  readonly events: ConnectionEvents;
+}
+
+export class ConnectionPool {
+  readonly view: ClusterView;
+  readonly #options: ConnectionPoolOptions;
+  readonly #random: RandomFunction;
+  readonly #outbox: FrameBatcher;
+  readonly #events: ConnectionEvents;
+  readonly #endpoints = new Map<string, Endpoint>();
+  readonly #byConnection = new Map<ConnectionId, Endpoint>();
+  /** Maps each member's address to its id, according to the latest membership report. */
+  #memberIds: ReadonlyMap<string, string> = new Map();
+  /** The established connections, in the order of their endpoints. */
+  #links: readonly NodeConnection[] = [];
+  #dials: DialRequest[] = [];
+  #closes: ConnectionId[] = [];
+  #nextConnection: ConnectionId = 1;
+  #seedsMs = SEED_WAIT_MS;
+  #hasTwoLeaders = false;
+  /**
+   * When the client stops waiting for the addresses of its URL. Infinity before the first handshake; null once settled.
+   */
+  #settlesAt: Millis | null;
+
+  constructor({ options, random, outbox, events }: ConnectionPoolDependencies) {
+    this.#options = options;
+    this.#random = random;
+    this.#outbox = outbox;
+    this.#events = events;
+    this.#settlesAt = options.clusterId === null ? Infinity : null;
+    this.view = new ClusterView(options.clusterId);
+    for (const address of options.seeds) this.#endpoints.set(address, new Endpoint(address, true, null));
+  }
+
+  /** Whether the client has stopped waiting for the addresses of its URL to name their cluster. */
+  get isSettled(): boolean {
+    return this.#settlesAt === null;
+  }
+
+  /** Shortens the wait for the addresses of the URL, so that it leaves time for a call with this timeout. */
+  capSeedWait(timeoutMs: Millis): void {
+    this.#seedsMs = Math.min(this.#seedsMs, timeoutMs / 4);
+  }
+
+  /**
+   * Returns an error if the addresses lead to two clusters, unless the program has named one by its id; otherwise null.
+   */
+  conflict(): QuorateError | null {
+    const isConflict = this.#hasTwoLeaders || (this.#options.clusterId === null && this.#hasOtherCluster());
+    return isConflict ? twoClustersError([...this.#endpoints.values()], this.view.clusterId) : null;
+  }
+
+  #hasOtherCluster(): boolean {
+    for (const { failure } of this.#endpoints.values()) if (failure?.code === 'WRONG_CLUSTER') return true;
+    return false;
+  }
+
+  get endpoints(): Iterable<Endpoint> {
+    return this.#endpoints.values();
+  }
+
+  get links(): readonly NodeConnection[] {
+    return this.#links;
+  }
+
+  /** Must be called whenever an endpoint enters or leaves the phase `open`. */
+  #rebuildOpenConnections(): void {
+    this.#links = [...this.#endpoints.values()].flatMap(({ phase }) =>
+      phase.kind === 'open' ? phase.link : [],
+    );
+  }
+
+  leader(): string | null {
+    return reportedLeader(this.#links);
+  }
+
+  /** Returns the state of an established connection; undefined if its handshake is incomplete or it has closed. */
+  linkOf(connection: ConnectionId): NodeConnection | undefined {
+    const phase = this.#byConnection.get(connection)?.phase;
+    return phase?.kind === 'open' ? phase.link : undefined;
+  }
+
+  opened(connection: ConnectionId): void {
+    if (!this.#byConnection.has(connection)) return;
+    const { min, max } = CLIENT_PROTOCOL;
+    const { clientName: client } = this.#options;
+    const { clusterId } = this.view;
+    this.#outbox.add(connection, { type: 'hello', minProtocol: min, maxProtocol: max, client, clusterId });
+  }
+
+  /** Handles a socket that has closed or failed to open. */
+  lost(connection: ConnectionId, failure: QuorateError, now: Millis): void {
+    const endpoint = this.#unregister(connection);
+    if (endpoint !== undefined) this.#onClosed(endpoint, failure, now);
+  }
+
+  /** Closes a connection on the client's initiative, and records `failure` as the reason. */
+  drop(connection: ConnectionId, failure: QuorateError, now: Millis): void {
+    const endpoint = this.#unregister(connection);
+    if (endpoint === undefined) return;
+    this.#closes.push(connection);
+    this.#onClosed(endpoint, failure, now);
+  }
+
+  #unregister(connection: ConnectionId): Endpoint | undefined {
+    const endpoint = this.#byConnection.get(connection);
+    this.#byConnection.delete(connection);
+    this.#outbox.forget(connection);
+    return endpoint;
+  }
+
+  #onClosed(endpoint: Endpoint, failure: QuorateError, now: Millis): void {
+    const { phase } = endpoint;
+    if (phase.kind === 'open' && phase.link.leaving && phase.link.inFlight === 0) endpoint.onClosed(now);
+    else endpoint.failed(failure, now, this.#random);
+    this.#rebuildOpenConnections();
+    this.#hasTwoLeaders &&= hasTwoLeaders(this.#links);
+    if (!this.#isSeedOrMember(endpoint)) this.#endpoints.delete(endpoint.address);
+    if (phase.kind === 'open') this.#events.linkLost(phase.link, failure, now);
+  }
+
+  onWelcome(connection: ConnectionId, welcome: WelcomeMessage, now: Millis): void {
+    const endpoint = this.#byConnection.get(connection);
+    if (endpoint === undefined) return;
+    if (endpoint.phase.kind === 'open') {
+      return this.drop(connection, protocolViolation(endpoint.phase.link, 'sent a second welcome'), now);
+    }
+    const ours = this.view.clusterId;
+    if (ours !== null && welcome.clusterId !== ours) {
+      const message = `the node belongs to cluster ${welcome.clusterId}, not to ${ours}`;
+      return this.drop(connection, new QuorateError('WRONG_CLUSTER', message), now);
+    }
+    if (this.#isConnectedTo(welcome.nodeId))
+      return this.#dropDuplicate(endpoint, connection, welcome.nodeId, now);
+    this.view.clusterId = welcome.clusterId;
+    this.view.limits = welcome.limits;
+    if (this.#settlesAt === Infinity) this.#settlesAt = now + this.#seedsMs;
+    if (this.#links.length === 0) this.#events.connected();
+    const { nodeId, limits, topology } = welcome;
+    const link = new NodeConnection(connection, { nodeId, limits, view: topology }, now);
+    endpoint.onWelcome(link);
+    this.#rebuildOpenConnections();
+    this.#applyTopology(topology, now);
+  }
+
+  /** Closes a duplicate connection: its node is already connected under another address. */
+  #dropDuplicate(endpoint: Endpoint, connection: ConnectionId, nodeId: string, now: Millis): void {
+    this.#unregister(connection);
+    this.#closes.push(connection);
+    endpoint.nodeId = nodeId;
+    endpoint.onClosed(now);
+  }
+
+  /** Handles a node's rejection of the whole connection: closes it, and records the rejection as the reason. */
+  rejected(connection: ConnectionId, failed: FailedMessage, now: Millis): void {
+    this.drop(connection, errorFromFailedMessage(failed), now);
+  }
+
+  topologyChanged(link: NodeConnection, topology: Topology, now: Millis): void {
+    link.view = topology;
+    this.#applyTopology(topology, now);
+  }
+
+  #applyTopology(topology: Topology, now: Millis): void {
+    this.#hasTwoLeaders = hasTwoLeaders(this.#links);
+    if (this.view.update(topology) && this.#options.discover) this.#addMemberEndpoints(topology, now);
+    for (const endpoint of this.#endpoints.values())
+      if (!this.#isSeedOrMember(endpoint)) this.#removeEndpoint(endpoint, now);
+  }
+
+  #addMemberEndpoints(topology: Topology, now: Millis): void {
+    const named = memberIdsByAddress(topology, this.#endpoints.values());
+    for (const [address, nodeId] of named) {
+      const known = this.#endpoints.get(address);
+      if (known !== undefined) known.expectNode(nodeId);
+      else if (this.#endpoints.size < MAX_ENDPOINTS) {
+        const endpoint = new Endpoint(address, false, nodeId);
+        endpoint.phase = { kind: 'idle', dialAt: now + DISCOVERY_DELAY_MS };
+        this.#endpoints.set(address, endpoint);
+      }
+    }
+    this.#memberIds = named;
+  }
+
+  #isSeedOrMember(endpoint: Endpoint): boolean {
+    return endpoint.seed || this.#memberIds.has(endpoint.address);
+  }
+
+  /** Removes an address that no longer belongs to a member. Requests in flight on its connection may still finish. */
+  #removeEndpoint(endpoint: Endpoint, now: Millis): void {
+    const { phase } = endpoint;
+    switch (phase.kind) {
+      case 'idle':
+        this.#endpoints.delete(endpoint.address);
+        break;
+      case 'dialing':
+        this.drop(phase.connection, new QuorateError('UNAVAILABLE', 'it is no longer a member'), now);
+        break;
+      case 'open':
+        // This node is no longer a member. Stop using it only once the client is connected to another usable node.
+        // Until then, this node may still be able to forward requests to the cluster.
+        phase.link.leaving ||= [...this.#endpoints.values()].some(
+          (other) => other.isUsable && this.#isSeedOrMember(other),
+        );
+        break;
+    }
+  }
+
+  /**
+   * Opens the connections whose reconnect delay is over, and closes those that are dead or no longer needed.
+   * `isInGrace` is true shortly after this process was paused. Connections do not time out during that period,
+   * because the nodes' responses may be waiting unread in the sockets.
+   */
+  advance(now: Millis, isInGrace: boolean): void {
+    for (const endpoint of this.#endpoints.values()) {
+      const { phase } = endpoint;
+      switch (phase.kind) {
+        case 'idle':
+          if (phase.dialAt <= now && this.#shouldDial(endpoint)) this.#dial(endpoint, now);
+          break;
+        case 'dialing':
+          if (phase.deadline <= now && !isInGrace) {
+            const message = `no welcome within ${DIAL_TIMEOUT_MS} ms`;
+            this.drop(phase.connection, new QuorateError('UNAVAILABLE', message), now);
+          }
+          break;
+        case 'open':
+          this.#closeIfDeadOrDrained(phase.link, now, isInGrace);
+          break;
+      }
+    }
+    if (this.#settlesAt === null || this.#settlesAt === Infinity) return;
+    const isOver = now >= this.#settlesAt && !isInGrace;
+    if (isOver || ![...this.#endpoints.values()].some(({ isPendingSeed }) => isPendingSeed))
+      this.#settlesAt = null;
+  }
+
+  #closeIfDeadOrDrained(link: NodeConnection, now: Millis, isInGrace: boolean): void {
+    if (link.isDead(now) && !isInGrace) return this.drop(link.connection, pingTimeoutError(link, now), now);
+    if (link.leaving && link.inFlight === 0) {
+      this.drop(link.connection, new QuorateError('SHUTTING_DOWN', 'the node is stopping'), now);
+    }
+  }
+
+  /**
+   * Sends the pings that are due. Call it after sending the queued requests: a connection with requests in flight has a
+   * shorter ping interval, so sending a request can make a ping due.
+   */
+  sendDuePings(now: Millis): void {
+    for (const link of this.#links) {
+      const nonce = link.ping(now);
+      if (nonce !== null) this.#outbox.add(link.connection, { type: 'ping', nonce });
+    }
+  }
+
+  #dial(endpoint: Endpoint, now: Millis): void {
+    const connection = this.#nextConnection++;
+    endpoint.phase = { kind: 'dialing', connection, deadline: now + DIAL_TIMEOUT_MS };
+    this.#byConnection.set(connection, endpoint);
+    this.#dials.push({ connection, address: endpoint.address });
+  }
+
+  /** Whether to connect to this endpoint: false if its node is already connected under another address. */
+  #shouldDial(endpoint: Endpoint): boolean {
+    return endpoint.nodeId === null || !this.#isConnectedTo(endpoint.nodeId);
+  }
+
+  #isConnectedTo(nodeId: string): boolean {
+    for (const link of this.#links) if (link.nodeId === nodeId && !link.leaving) return true;
+    return false;
+  }
+
+  extendTimeouts(pausedMs: Millis): void {
+    for (const endpoint of this.#endpoints.values()) endpoint.extendTimeouts(pausedMs);
+  }
+
+  /** Returns an error if every endpoint has refused this client for a permanent reason; otherwise null. */
+  rejectedByAll(): QuorateError | null {
+    for (const { phase, failure } of this.#endpoints.values()) {
+      if (phase.kind !== 'idle' || !isPermanentRejection(failure)) return null;
+    }
+    return this.unreachable();
+  }
+
+  /** Returns the error for requests that fail because no node is reachable. */
+  unreachable(): QuorateError {
+    return noNodeReachableError([...this.#endpoints.values()]);
+  }
+
+  closeAll(): void {
+    this.#closes.push(...this.#byConnection.keys());
+    this.#byConnection.clear();
+    this.#endpoints.clear();
+    this.#rebuildOpenConnections();
+    this.#dials = [];
+  }
+
+  take(): { readonly dials: readonly DialRequest[]; readonly closes: readonly ConnectionId[] } {
+    const taken = { dials: this.#dials, closes: this.#closes };
+    this.#dials = [];
+    this.#closes = [];
+    return taken;
+  }
+
+  wakeAt(now: Millis): Millis {
+    let wakeAt = this.#settlesAt ?? Infinity;
+    for (const endpoint of this.#endpoints.values()) {
+      const { phase } = endpoint;
+      if (phase.kind === 'dialing') wakeAt = Math.min(wakeAt, phase.deadline);
+      if (phase.kind === 'open') wakeAt = Math.min(wakeAt, phase.link.wakeAt(now));
+      if (phase.kind === 'idle' && this.#shouldDial(endpoint)) wakeAt = Math.min(wakeAt, phase.dialAt);
+    }
+    return wakeAt;
+  }
+}

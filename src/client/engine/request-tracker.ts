@@ -1,0 +1,411 @@
+/**
+ * Tracks all pending requests. Each request succeeds or fails exactly once, no later than its deadline. A write without
+ * a session is retried only if a node has answered that the write was not applied.
+ */
+import { type QuorateError, withoutStackTrace } from '../../wire/errors.ts';
+import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
+import { type NodeConnection, SETTLED } from './state/node-connection.ts';
+import { PendingRequests } from './state/pending-requests.ts';
+import type { FrameBatcher } from './state/frame-batcher.ts';
+import { StaleRetryGuard } from './queues/stale-retry-guard.ts';
+import { ID_RANGES, RequestIdAllocator } from './rules/request-ids.ts';
+import {
+  type ResponseMessage,
+  type NodeResponse,
+  matchesRequest,
+  type ResultReceiver,
+  mayApplyTwice,
+  type FailedMessage,
+  toClientMessage,
+  newRequest,
+  type PendingRequest,
+  type RequestResult,
+} from './state/request.ts';
+import { type RandomFunction, RetryBudget, retryDelayMs } from './rules/retry-policy.ts';
+import { mayResendElsewhere, chooseConnection, type UsableConnections } from './state/routing.ts';
+import { REVISION_READ, type RollbackDetector } from './state/rollback-detector.ts';
+import { SessionManager, type SessionOptions } from './sessions/session-manager.ts';
+import {
+  hasFreeSequence,
+  needsSequenceNumber,
+  releaseSequence,
+  settleSequenceAndTagError,
+  assignSequence,
+  decideRetry,
+} from './sessions/session-writes.ts';
+import {
+  serverTimeoutMs,
+  CLEANUP_TIMEOUT_MS,
+  type Millis,
+  MIN_RESEND_MS,
+  resendAfterMs,
+  REVISION_READ_MS,
+} from './rules/timeouts-and-limits.ts';
+import { scheduleResends } from './resends.ts';
+import { SendQueues } from './queues/send-queues.ts';
+import { bypassesOverloadCheck, isWrite, type RequestPayload } from './rules/request-payload.ts';
+
+import * as failures from './state/request-errors.ts';
+
+export interface RequestTrackerOptions extends SessionOptions {
+  /** Whether writes use a session, in which they take effect exactly once. */
+  readonly sessions: boolean;
+}
+
+export class RequestTracker {
+  readonly #outbox: FrameBatcher;
+  readonly #random: RandomFunction;
+  readonly #retry: boolean;
+  readonly #history: RollbackDetector;
+  readonly #ids = new RequestIdAllocator(ID_RANGES.requests);
+  readonly #open = new PendingRequests();
+  readonly #budget = new RetryBudget();
+  readonly #staleRetries = new StaleRetryGuard();
+  readonly waiting = new SendQueues(this.#open);
+  readonly #connectCalls = new Set<PendingRequest>();
+  /** Opens and renews the client's session; null if sessions are disabled. */
+  readonly sessions: SessionManager | null;
+  #settled: RequestResult[] = [];
+
+  constructor(
+    outbox: FrameBatcher,
+    random: RandomFunction,
+    seen: RollbackDetector,
+    options: RequestTrackerOptions,
+  ) {
+    this.#history = seen;
+    this.#outbox = outbox;
+    this.#random = random;
+    this.#retry = options.retry;
+    this.sessions = options.sessions ? this.#createSessionManager(options) : null;
+  }
+
+  #createSessionManager(options: SessionOptions): SessionManager {
+    return new SessionManager(
+      {
+        submit: this.submit.bind(this),
+        bestError: (id) => this.#open.get(id)?.bestError ?? null,
+        rejected: (error) => this.#failWhere(needsSequenceNumber, failures.noSessionError(error)),
+      },
+      options,
+      this.#random,
+    );
+  }
+
+  get openCount(): number {
+    return this.#open.size;
+  }
+
+  submit(payload: RequestPayload, timeoutMs: Millis, now: Millis, receiver: ResultReceiver = null): number {
+    const id = this.#ids.take(this.#open);
+    const { waiting } = this;
+    const isOwn = typeof receiver === 'function';
+    if (
+      !isOwn &&
+      !(bypassesOverloadCheck(payload) ? waiting.canAccept(payload) : waiting.admits(timeoutMs, now))
+    ) {
+      this.#settled.push({ id, receiver, ok: false, error: failures.queueFullError() });
+      return id;
+    }
+    const request = newRequest(id, payload, timeoutMs, now, receiver);
+    this.#open.add(request);
+    if (payload.kind === 'connect') this.#connectCalls.add(request);
+    else waiting.enqueue(request);
+    return id;
+  }
+
+  /** Fails a request that its caller has aborted, and cancels it at the node if it is in flight. */
+  abort(id: number, reason: unknown): void {
+    const request = this.#open.get(id);
+    if (request !== undefined) this.#cancelAndFail(request, failures.abortedError(request, reason));
+  }
+
+  /** Completes the pending `connect` calls. Called once the client has settled on a cluster. */
+  onConnected(): void {
+    for (const request of this.#connectCalls) this.#succeed(request, { type: 'connected' });
+  }
+
+  /**
+   * Handles a node's response. Returns false if the response does not match its request; the caller must then close the
+   * connection. A response that proves a fork leaves its request open, and the caller must close the client.
+   */
+  onResponse(link: NodeConnection, message: NodeResponse, now: Millis): boolean {
+    const inFlight = this.#open.inFlight(link, message.id);
+    // Accept a late response to a read even if the read has since been resent to another node. If the response was slow
+    // because it is large, waiting for the other node would take just as long again.
+    const request = inFlight ?? (message.type === 'readResponse' ? this.#open.get(message.id) : undefined);
+    if (request === undefined) return true;
+    if (!matchesRequest(request, message)) return false;
+    if (!this.#history.admits(request, message, link.nodeId)) return true;
+    if (inFlight === undefined) this.#outbox.cancel(request);
+    else link.onResponse(request, now);
+    const action = message.type === 'writeResponse' ? decideRetry(request, message, this.sessions) : 'final';
+    if (action === 'final') this.#succeed(request, message);
+    else {
+      link.release(request);
+      this.#staleRetries.rejected(request);
+      if (action === 'renumber') releaseSequence(request);
+      this.waiting.delay(
+        request,
+        action === 'renumber' ? now : now + retryDelayMs(request.attempts, this.#random),
+      );
+    }
+    return true;
+  }
+
+  rejected(link: NodeConnection, failed: FailedMessage, now: Millis): void {
+    const request = this.#open.inFlight(link, failed.id);
+    if (request === undefined) return;
+    const error = withoutStackTrace(() => errorFromFailedMessage(failed));
+    const safe = !mayApplyTwice(request) || error.outcome === 'not-applied';
+    // A node that reports TIMEOUT has usually used up nearly all of the caller's time, so a retry is pointless. Retry
+    // only if time is left, which happens when the node has capped a long timeout at its own maximum.
+    const isOver = error.code === 'TIMEOUT' && request.deadline - now < MIN_RESEND_MS;
+    const mayGoOn = this.#retry && safe && error.retryable && !isOver;
+    if (!mayGoOn) return this.#fail(request, failures.finalError(request, error));
+    link.release(request);
+    if (error.outcome === 'not-applied') this.#staleRetries.rejected(request);
+    else this.#markOutcomeUnknown(request);
+    // If the write was certainly not applied, release its session sequence number; the retry gets a new one. A session
+    // has a limited window of numbers. Holding one during a long retry delay could block later writes, even the
+    // deletions that would free space on a full cluster.
+    if (!request.outcomeUnknown) releaseSequence(request);
+    request.bestError = failures.moreInformativeError(request.bestError, error);
+    // Prefer another node for the retry. The exception is a write that the leader refused with OVERLOADED, because
+    // another node would only forward the write to the leader.
+    request.avoid = isWrite(request) && error.code === 'OVERLOADED' && link.isLeader ? null : link;
+    const atLeastMs = error.details.retryAfterMs ?? 0;
+    const leaves = error.code === 'SHUTTING_DOWN' && request.attempts === 1;
+    const delayMs = leaves ? 0 : atLeastMs + retryDelayMs(request.attempts, this.#random);
+    this.waiting.delay(request, now + delayMs);
+  }
+
+  /**
+   * Handles a lost connection. Its requests in flight are retried if retries are enabled. Writes without a session
+   * cannot be retried safely, so they fail with outcome `unknown`.
+   */
+  linkLost(link: NodeConnection, failure: QuorateError, now: Millis): void {
+    for (const request of this.#open.allInFlight(link)) {
+      const error = failures.connectionLostError(request, link, failure);
+      if (mayApplyTwice(request) || !this.#retry) {
+        this.#fail(request, error);
+        continue;
+      }
+      link.release(request);
+      this.#markOutcomeUnknown(request);
+      request.bestError = failures.moreInformativeError(request.bestError, error);
+      const delayMs = request.attempts === 1 ? 0 : retryDelayMs(request.attempts, this.#random);
+      this.waiting.delay(request, now + delayMs);
+    }
+  }
+
+  /** Records that a write will be retried although the outcome of its last attempt is unknown. Ignores reads. */
+  #markOutcomeUnknown(request: PendingRequest): void {
+    if (!isWrite(request)) return;
+    request.outcomeUnknown = true;
+    this.#staleRetries.markMaybeApplied(request);
+    this.#staleRetries.markUnknown(request);
+  }
+
+  /** Retries at once the requests that were refused with NO_QUORUM. Called when a new leader is known. */
+  leaderFound(): void {
+    this.waiting.endDelaysOf((request) => {
+      const matches = request.bestError?.code === 'NO_QUORUM';
+      if (matches) request.skipsBudget = true;
+      return matches;
+    });
+  }
+
+  /** Fails every request that is not in flight. Called when all endpoints have refused this client permanently. */
+  failWaiting(error: QuorateError): void {
+    this.#failWhere(({ phase }) => phase.at !== 'inFlight', error);
+  }
+
+  #failWhere(matches: (request: PendingRequest) => boolean, error: QuorateError): void {
+    for (const request of this.#open.all(matches)) this.#fail(request, error);
+  }
+
+  /**
+   * Fails the requests whose deadline has passed. `isInGrace` is true shortly after this process was paused. Requests
+   * in flight do not time out during that period, because their responses may be waiting unread in a socket.
+   * `queuedError` builds the error for a request that times out while it is queued. `cause` returns a better
+   * explanation, if any.
+   */
+  expire(
+    now: Millis,
+    isInGrace: boolean,
+    queuedError: (request: PendingRequest) => QuorateError,
+    cause: () => QuorateError | null,
+  ): void {
+    for (const request of this.#open.dueBy(now)) {
+      const { deadline, phase } = request;
+      if (deadline > now || (isInGrace && phase.at === 'inFlight')) continue;
+      const final = withoutStackTrace(() =>
+        phase.at === 'inFlight' ? failures.noResponseError(request, phase.link, now) : queuedError(request),
+      );
+      request.bestError = cause() ?? request.bestError;
+      this.#cancelAndFail(request, failures.finalError(request, final));
+    }
+  }
+
+  /** Queues the requests whose retry delay is over. */
+  endDelays(now: Millis): void {
+    this.waiting.advance(now, this.#budget);
+  }
+
+  /**
+   * Resends requests to another node if their node is silent, is slow to answer, or has not heard of the newest leader.
+   * Only requests that are safe to repeat are resent.
+   */
+  resendUnanswered(links: Iterable<NodeConnection>, routes: UsableConnections, now: Millis): void {
+    if (!this.#retry) return;
+    scheduleResends(links, routes.term, this.#open, now);
+    for (const request of this.#open.dueBy(now)) {
+      if (request.phase.at !== 'inFlight') continue;
+      const { link } = request.phase;
+      if (!mayResendElsewhere(request, link, routes) || !(request.skipsBudget || this.#budget.take(now))) {
+        this.#open.setTimer(request, now + MIN_RESEND_MS);
+        continue;
+      }
+      link.release(request);
+      this.#outbox.cancel(request);
+      this.#markOutcomeUnknown(request);
+      request.avoid = link;
+      request.skipsBudget = true;
+      this.waiting.enqueue(request);
+    }
+  }
+
+  /** Sends the queued requests for which a suitable connection has room. */
+  dispatch(routes: UsableConnections, now: Millis): void {
+    this.sessions?.advance(now, () => this.waiting.needsSession);
+    if (routes.links.length === 0) return;
+    if (this.#history.state === 'unverified') this.#startRollbackCheck(now);
+    for (const request of this.waiting.order.updateRoute(routes, this.#open))
+      this.#staleRetries.markUnknown(request);
+    for (const queue of this.waiting.queues(() => hasFreeSequence(this.sessions))) {
+      for (const request of queue) {
+        if (this.waiting.isHeldBack(request)) continue;
+        const link = chooseConnection(request, routes);
+        if (link === null || (this.#history.state === 'verifying' && isWrite(request))) break;
+        if (request.isSuperseded) {
+          this.#fail(request, failures.staleRetryError(request));
+          continue;
+        }
+        if (this.#staleRetries.mustWait(request, this.#open)) continue;
+        this.waiting.remove(request);
+        const mayTry = request.attempts === 0 || request.skipsBudget || this.#budget.take(now);
+        if (mayTry) this.#send(request, link, now);
+        else this.waiting.awaitToken(request);
+      }
+    }
+  }
+
+  #startRollbackCheck(now: Millis): void {
+    this.#history.state = 'verifying';
+    this.submit(REVISION_READ, REVISION_READ_MS, now, (settlement) => {
+      this.#history.state =
+        !settlement.ok && settlement.error.retryable && this.#retry ? 'unverified' : 'trusted';
+    });
+  }
+
+  #send(request: PendingRequest, link: NodeConnection, now: Millis): void {
+    const { maxRequestBytes } = link.limits;
+    if (request.bytes > maxRequestBytes) {
+      return this.#fail(request, failures.requestTooLarge(request.bytes, maxRequestBytes));
+    }
+    assignSequence(request, this.sessions);
+    if (request.attempts === 0) {
+      this.#budget.firstAttempt();
+      request.seenBefore = this.#history.revision;
+    }
+    request.attempts += 1;
+    this.#staleRetries.sent(request);
+    request.skipsBudget = false;
+    const leftMs = request.deadline - now;
+    link.add(request, now);
+    if (this.#retry)
+      this.#open.setTimer(request, Math.max(now + resendAfterMs(leftMs), link.arrivesBy(request)));
+    this.waiting.order.sent(request);
+    this.#outbox.add(link.connection, toClientMessage(request, serverTimeoutMs(leftMs)), request.bytes);
+  }
+
+  closeAll(failure: QuorateError | null): void {
+    for (const request of this.#open.all()) {
+      this.#fail(request, failures.clientClosedError(failures.outcomeIfFailedNow(request), failure));
+    }
+  }
+
+  /** Sends the request that closes the client's session, without waiting for the response. */
+  closeSession(link: NodeConnection): void {
+    const operation = this.sessions?.closeOperation() ?? null;
+    if (operation === null) return;
+    const request = newRequest(
+      this.#ids.take(this.#open),
+      { kind: 'repeat', operation },
+      CLEANUP_TIMEOUT_MS,
+      0,
+    );
+    this.#outbox.add(link.connection, toClientMessage(request, CLEANUP_TIMEOUT_MS), request.bytes);
+  }
+
+  get hasSettled(): boolean {
+    return this.#settled.length > 0;
+  }
+
+  take(): readonly RequestResult[] {
+    const settled = this.#settled;
+    this.#settled = [];
+    return settled;
+  }
+
+  wakeAt(now: Millis): Millis {
+    const tokenAt = this.waiting.needsRetryToken ? this.#budget.availableAt(now) : Infinity;
+    return Math.min(this.#open.nextDue, tokenAt, this.sessions?.wakeAt ?? Infinity);
+  }
+
+  #cancelAndFail(request: PendingRequest, error: QuorateError): void {
+    this.#outbox.cancel(request);
+    this.#fail(request, error);
+  }
+
+  #succeed(request: PendingRequest, response: ResponseMessage): void {
+    if (!this.#remove(request)) return;
+    if (response.type === 'writeResponse' && response.response.type !== 'failure')
+      this.#staleRetries.markMaybeApplied(request);
+    if (request.attempts > 1) this.#budget.refund();
+    settleSequenceAndTagError(request, null, this.sessions);
+    this.#deliverResult(request, { id: request.id, receiver: request.receiver, ok: true, response });
+  }
+
+  #fail(request: PendingRequest, error: QuorateError): void {
+    const known = failures.withUnknownIfMaybeApplied(request, error);
+    if (!this.#remove(request)) return;
+    if (known.outcome === 'unknown') this.#staleRetries.markMaybeApplied(request);
+    const { id, receiver } = request;
+    this.#deliverResult(request, {
+      id,
+      receiver,
+      ok: false,
+      error: settleSequenceAndTagError(request, known, this.sessions) ?? known,
+    });
+  }
+
+  #deliverResult({ receiver }: PendingRequest, settlement: RequestResult): void {
+    if (typeof receiver === 'function') receiver(settlement);
+    else this.#settled.push(settlement);
+  }
+
+  /** Removes the request from all queues and tables. Returns false if it has already succeeded or failed. */
+  #remove(request: PendingRequest): boolean {
+    const { phase } = request;
+    if (phase.at === 'settled') return false;
+    if (phase.at === 'inFlight') phase.link.release(request);
+    else if (!this.#connectCalls.delete(request)) this.waiting.remove(request);
+    request.phase = SETTLED;
+    this.waiting.order.unblock(request);
+    this.#staleRetries.settled(request);
+    this.#open.delete(request);
+    return true;
+  }
+}

@@ -1,0 +1,186 @@
+/** The engine's timeouts and limits, with their reasons. Times are in milliseconds. */
+
+/**
+ * Timeouts that detect an unresponsive node. Together they close its connection within 5 s:
+ *
+ *   PING_IDLE_MS  after the last frame   an idle connection is pinged
+ *   PING_BUSY_MS  after the last frame   a connection with requests or watches is pinged
+ *   SUSPECT_MS    after the ping         the node gets no new requests, and repeatable ones are resent elsewhere
+ *   DEAD_MS       after the ping         the connection is closed, and its requests are retried or fail
+ */
+export const PING_IDLE_MS = 1_500;
+export const PING_BUSY_MS = 500;
+export const SUSPECT_MS = 500;
+export const DEAD_MS = 3_000;
+/**
+ * Longest interval between pings, even while the node keeps sending. A node disconnects clients that send nothing for
+ * 30 s. Without these pings, it would disconnect a client that only receives watch events.
+ */
+export const MAX_PING_INTERVAL_MS = 10_000;
+
+/**
+ * Timeout for connecting to a node, including the handshake. It is long because a busy node handles handshakes one
+ * after the other, and clients that gave up and reconnected would only add to its backlog.
+ */
+export const DIAL_TIMEOUT_MS = 10_000;
+
+/**
+ * Delay before connecting to a newly discovered member. Connecting starts a DNS lookup, and an unanswered lookup keeps
+ * Node.js from exiting for ten seconds. With the delay, a short-lived program exits before the lookup starts.
+ */
+export const DISCOVERY_DELAY_MS = 250;
+
+/**
+ * How long a new client waits, after its first handshake, for the other addresses of its URL to name their cluster.
+ * Only a silent node causes this wait, and the wait takes at most a quarter of the first call's timeout.
+ */
+export const SEED_WAIT_MS = 250;
+
+/**
+ * Timeout of the read with which a client checks the revision after an outage. The read is repeated if it times out.
+ */
+export const REVISION_READ_MS = 5_000;
+
+/**
+ * Base and upper bound of the backoff between attempts to connect. The upper bound is low so that clients reconnect
+ * soon after a network outage.
+ */
+export const REDIAL_BASE_MS = 25;
+export const REDIAL_CAP_MS = 1_000;
+/** Delay before reconnecting after a permanent rejection, such as WRONG_CLUSTER or PROTOCOL_MISMATCH. */
+export const REDIAL_REJECTED_MS = 5_000;
+/** Delay before reconnecting to a node that has announced its shutdown. The node needs time to stop and restart. */
+export const REDIAL_SHUTDOWN_MS = 300;
+/** A connection that has lasted this long resets the reconnect backoff to its minimum. */
+export const STABLE_CONNECTION_MS = 1_000;
+
+/**
+ * Base and upper bound of the exponential backoff before a request is retried. The backoff uses full jitter (AWS
+ * Architecture Blog, "Exponential Backoff And Jitter").
+ */
+export const RETRY_BASE_MS = 20;
+export const RETRY_CAP_MS = 500;
+
+const RESEND_SHARE = 1 / 3;
+export const MIN_RESEND_MS = 750;
+
+/**
+ * Returns how long to wait for a response before resending a request to another node. That is a third of the request's
+ * remaining time, but at least `MIN_RESEND_MS`, which is enough for a typical election.
+ */
+export function resendAfterMs(leftMs: number): number {
+  return Math.max(MIN_RESEND_MS, leftMs * RESEND_SHARE);
+}
+
+/**
+ * If a node has not learned of the newest leader within this time, the client resends that node's requests to another
+ * node. Healthy nodes learn of a new leader almost at once, so such a node is probably a partitioned former leader.
+ */
+export const OUTDATED_MS = 100;
+
+/**
+ * The lowest upload speed that the client assumes (1 Mbit/s), and the estimate until it has measured the speed. The
+ * client extends its ping and resend timeouts by the estimated upload time. Otherwise a large upload would make the
+ * node seem dead, and the client would send a second copy over the same slow network.
+ */
+export const MIN_UPLOAD_BYTES_PER_MS = 125;
+/** Uploads up to this size are assumed to take no time, and are not used to measure the upload speed. */
+export const MIN_UPLOAD_BYTES: number = 64 * 1024;
+/**
+ * Maximum bytes in flight on a connection whose upload speed has not been measured yet. A larger request is sent alone.
+ * Bytes in flight extend the ping timeout by their estimated upload time, which delays the detection of a hung node.
+ * This limit keeps that delay to 1.6 s (the 192 KiB beyond `MIN_UPLOAD_BYTES`, at 1 Mbit/s).
+ */
+export const MAX_FIRST_UPLOAD_BYTES: number = 256 * 1024;
+
+/**
+ * Parameters of the retry budget, a token bucket. A retry takes one token, and waits if there is none. Each new request
+ * adds 0.1 tokens, and each second adds 20, so that idle clients can retry too. `BUDGET_CAP` tokens are enough for one
+ * failover of a busy client.
+ */
+export const BUDGET_PER_REQUEST = 0.1;
+export const BUDGET_PER_SECOND = 20;
+export const BUDGET_CAP = 512;
+
+const RESPONSE_MARGIN_SHARE = 0.05;
+const MAX_RESPONSE_MARGIN_MS = 100;
+
+/**
+ * Returns the timeout to send to the node: a little less than the caller's remaining time, so that the node's more
+ * informative error arrives before the client's own timeout.
+ */
+export function serverTimeoutMs(leftMs: number): number {
+  const marginMs = Math.min(MAX_RESPONSE_MARGIN_MS, leftMs * RESPONSE_MARGIN_SHARE);
+  return Math.max(1, Math.floor(leftMs - marginMs));
+}
+
+/** The cluster removes a session that is not renewed for this long. The time is long enough to survive a failover. */
+export const SESSION_TTL_MS = 60_000;
+/** Number of renewals of a session or lease per time to live. Renewing early leaves time to retry a failed renewal. */
+export const RENEWALS_PER_TTL = 3;
+export const RENEW_RETRY_MS = 1_000;
+export const SESSION_REQUEST_MS = 5_000;
+/**
+ * Delay before asking for a session again after the cluster has refused one. It is long so that many refused clients do
+ * not flood the leader with these requests.
+ */
+export const SESSION_RETRY_MS = 30_000;
+/** Timeout of each cleanup step, such as revoking a lease, ending the session or closing the sockets of a client. */
+export const CLEANUP_TIMEOUT_MS = 1_000;
+/**
+ * Maximum number of writes in flight per session. To deduplicate retries, the cluster stores the responses to at most
+ * 1,024 writes per session, so this limit must be lower.
+ */
+export const MAX_WINDOW = 1_000;
+
+/** Maximum number of requests in the client's queues. Further requests are refused with OVERLOADED. */
+export const MAX_WAITING = 16_384;
+export const MAX_WAITING_BYTES: number = 64 * 1024 * 1024;
+/** Duration of a typical disk stall on a busy node. */
+const DISK_STALL_MS = 750;
+
+/**
+ * Returns how long a request with this timeout may wait in the client's queue. The client refuses a request whose
+ * expected wait is longer. The result leaves time for one disk stall on a node (`DISK_STALL_MS`), but is always between
+ * a quarter and half of the timeout.
+ */
+export function maxQueueWaitMs(timeoutMs: number): number {
+  return Math.max(timeoutMs / 4, Math.min(timeoutMs / 2, timeoutMs - DISK_STALL_MS));
+}
+/** Maximum total size of the unanswered requests on one connection. This also bounds the socket's send buffer. */
+export const MAX_LINK_BYTES: number = 8 * 1024 * 1024;
+/** The `retryAfterMs` of the OVERLOADED error for a request that is refused because the client's queue is full. */
+export const OVERLOADED_RETRY_MS = 50;
+
+/**
+ * The flow-control window of a watch: the maximum bytes of events that a node has sent and the program has not read
+ * yet. At a round-trip time of 100 ms, it allows 10 MiB/s. The events of a single revision may exceed the window. To
+ * save messages, the client grants the node more bytes only in steps of at least `WATCH_CREDIT_STEP_BYTES`.
+ */
+export const WATCH_WINDOW_BYTES: number = 1024 * 1024;
+export const WATCH_CREDIT_STEP_BYTES: number = WATCH_WINDOW_BYTES / 4;
+/**
+ * How often a node reports the current revision to an idle watch. After a failover the watch resumes from that
+ * revision; without these reports it might ask for a revision that is already compacted.
+ */
+export const WATCH_PROGRESS_MS = 5_000;
+/**
+ * The client reopens a watch if its node sends neither events nor progress reports for three reporting intervals. This
+ * constant is the minimum of that timeout.
+ */
+export const MIN_WATCH_IDLE_TIMEOUT_MS = DEAD_MS;
+
+/** Maximum number of node addresses, configured and discovered together. Further discovered members are ignored. */
+export const MAX_ENDPOINTS = 32;
+
+/**
+ * If the engine's timer fires more than this many milliseconds late, answers may be waiting unread in the sockets. The
+ * engine then suspends the timeouts of requests in flight for the same duration, so that it can read the responses
+ * first. The value is small because timers are often late in a busy program.
+ */
+export const LATE_TIMER_GRACE_MS = 20;
+/** If a timer fires this late, the engine assumes that this process was paused, and extends its timeouts. */
+export const PROCESS_PAUSE_MS = 250;
+
+/** A time or duration in milliseconds. Times come from a monotonic clock and are passed to the engine as arguments. */
+export type Millis = number;

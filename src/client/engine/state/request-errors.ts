@@ -1,0 +1,230 @@
+/** Creates the engine's errors, and chooses which error the caller gets if a request has failed several times. */
+import { type ErrorCode, type Outcome, QuorateError, withoutStackTrace } from '../../../wire/errors.ts';
+import { type Endpoint, isPermanentRejection } from './endpoint.ts';
+import type { NodeConnection } from './node-connection.ts';
+import type { PendingRequest } from './request.ts';
+import { type Millis, OVERLOADED_RETRY_MS } from '../rules/timeouts-and-limits.ts';
+import { isWrite } from '../rules/request-payload.ts';
+
+/**
+ * Ranks error codes by how well they explain why a request timed out; higher is better. A problem of the whole cluster
+ * ranks above a problem of one node, and both rank above a missing answer.
+ */
+const RANKS: Partial<Record<ErrorCode, number>> = {
+  NO_QUORUM: 4,
+  RECOVERING: 3,
+  OVERLOADED: 3,
+  SHUTTING_DOWN: 2,
+  UNAVAILABLE: 1,
+  TIMEOUT: 0,
+};
+
+/**
+ * Returns how well an error explains a failure; higher is better. Error codes that are missing from `RANKS` state a
+ * specific cause, so they rank highest.
+ */
+function informativenessOf(error: QuorateError): number {
+  return RANKS[error.code] ?? Infinity;
+}
+
+/** Returns the more informative of two errors; the newer error if they rank equally. */
+export function moreInformativeError(older: QuorateError | null, newer: QuorateError): QuorateError {
+  return older !== null && informativenessOf(older) > informativenessOf(newer) ? older : newer;
+}
+
+/**
+ * Returns the error for a request that will not be retried again. The error code comes from the most informative error
+ * of all attempts. The outcome (`unknown` or `not-applied`) comes from the last error, `final`.
+ */
+export function finalError(request: PendingRequest, final: QuorateError): QuorateError {
+  const bestError = moreInformativeError(request.bestError, final);
+  if (bestError === final) return final;
+  const { outcome } = final;
+  if (bestError.outcome === outcome) return bestError;
+  const message = `${bestError.message}; then ${final.message}`;
+  return new QuorateError(bestError.code, message, { outcome, details: bestError.details, cause: bestError });
+}
+
+export function queueFullError(): QuorateError {
+  const message = 'too many requests are waiting in this client';
+  const details = { retryAfterMs: OVERLOADED_RETRY_MS };
+  return withoutStackTrace(() => new QuorateError('OVERLOADED', message, { details }));
+}
+
+/** Returns the error for a call of a closed client. `failure` is set if the client has closed itself. */
+export function clientClosedError(outcome: Outcome, failure: QuorateError | null): QuorateError {
+  const effect = outcome === 'unknown' ? '; the write had been sent and may still be applied' : '';
+  const { code = 'CLOSED', message = 'the client was closed', details = {} } = failure ?? {};
+  return new QuorateError(code, `${message}${effect}`, { outcome, details });
+}
+
+export function abortedError(request: PendingRequest, reason: unknown): QuorateError {
+  const outcome = outcomeIfFailedNow(request);
+  const effect =
+    outcome === 'unknown' ? 'it had been sent and may still be applied' : 'it will not be applied';
+  const subject = isWrite(request) ? `the write was aborted; ${effect}` : 'the call was aborted';
+  return new QuorateError('ABORTED', subject, { outcome, cause: reason });
+}
+
+export function alreadyAbortedError({ reason }: AbortSignal): QuorateError {
+  return new QuorateError('ABORTED', 'the call was aborted', { outcome: 'not-applied', cause: reason });
+}
+
+/**
+ * Returns the outcome to report if the request fails now. It is `unknown` for a write that is in flight or whose
+ * earlier attempt may have been applied. It is `not-applied` for all other requests.
+ */
+export function outcomeIfFailedNow(request: PendingRequest): Outcome {
+  return isWrite(request) && (request.outcomeUnknown || request.phase.at === 'inFlight')
+    ? 'unknown'
+    : 'not-applied';
+}
+
+/** Changes the error's outcome from `not-applied` to `unknown` if an earlier attempt of the write may take effect. */
+export function withUnknownIfMaybeApplied(request: PendingRequest, error: QuorateError): QuorateError {
+  if (!request.outcomeUnknown || !isWrite(request) || error.outcome !== 'not-applied') return error;
+  const message = `${error.message}; an earlier attempt may have been applied`;
+  return new QuorateError(error.code, message, { outcome: 'unknown', details: error.details, cause: error });
+}
+
+/**
+ * Returns the error for a write that is not retried, because a later write to the same key may have been applied and
+ * the retry would undo it.
+ */
+export function staleRetryError({ bestError }: PendingRequest): QuorateError {
+  const why = bestError?.message ?? 'the session stores too many responses';
+  const message = `${why}; it was not repeated, as a later write may have changed the key`;
+  const options = { outcome: 'not-applied', details: bestError?.details ?? {} } as const;
+  return new QuorateError(bestError?.code ?? 'OVERLOADED', message, options);
+}
+
+export function withOperationId(error: QuorateError, operation: string): QuorateError {
+  const details = { ...error.details, operation };
+  return new QuorateError(error.code, error.message, { outcome: error.outcome, details, cause: error.cause });
+}
+
+/**
+ * Extends the message of `error` to say that the write was sent without a session, and why. This explains why
+ * `db.resolve` cannot look up the write's outcome.
+ */
+export function withSessionRejection(error: QuorateError, rejection: QuorateError): QuorateError {
+  const message = `${error.message}; it was sent without a session: ${rejection.message}`;
+  const hint = rejection.details.hint ?? error.details.hint;
+  const details = hint === undefined ? error.details : { ...error.details, hint };
+  return new QuorateError(error.code, message, { outcome: error.outcome, details, cause: error.cause });
+}
+
+export function connectionLostError(
+  request: PendingRequest,
+  link: NodeConnection,
+  cause: QuorateError,
+): QuorateError {
+  const outcome = outcomeIfFailedNow(request);
+  const effect = outcome === 'unknown' ? 'before the write was answered' : 'before it answered';
+  return new QuorateError(
+    'UNAVAILABLE',
+    `the connection to ${link.nodeId} broke ${effect}: ${cause.message}`,
+    {
+      outcome,
+      cause,
+    },
+  );
+}
+
+export function noResponseError(request: PendingRequest, link: NodeConnection, now: Millis): QuorateError {
+  const outcome = outcomeIfFailedNow(request);
+  const waitedMs = Math.round(now - request.submittedAt);
+  const effect = outcome === 'unknown' ? '; the write may have been applied, or may still be' : '';
+  return new QuorateError('TIMEOUT', `${link.nodeId} did not answer within ${waitedMs} ms${effect}`, {
+    outcome,
+  });
+}
+
+export function allNodesUnresponsiveError(links: readonly NodeConnection[]): QuorateError {
+  const names = links.map(({ nodeId }) => nodeId).join(', ');
+  return new QuorateError('UNAVAILABLE', `connected, but no response from ${names}`);
+}
+
+export function queueTimeoutError(request: PendingRequest, now: Millis): QuorateError {
+  const waitedMs = Math.round(now - request.submittedAt);
+  const never = request.attempts === 0 ? ' and was never sent' : '';
+  const message = `the request waited ${waitedMs} ms for its turn on a connection${never}`;
+  return new QuorateError('TIMEOUT', message, { outcome: 'not-applied' });
+}
+
+export function noLeaderError(links: readonly NodeConnection[]): QuorateError {
+  const names = links.map(({ nodeId }) => nodeId).join(', ');
+  return new QuorateError('NO_QUORUM', `connected to ${names}, but without a leader`);
+}
+
+/**
+ * Returns the error for a write that could not get a session. Its outcome is always `not-applied`: the write was never
+ * sent, even if the outcome of opening the session is unknown.
+ */
+export function noSessionError(cause: QuorateError): QuorateError {
+  if (cause.outcome === 'not-applied') return cause;
+  const message = `no session could be opened: ${cause.message}`;
+  return new QuorateError(cause.code, message, { outcome: 'not-applied', details: cause.details, cause });
+}
+
+export function requestTooLarge(actual: number, limit: number): QuorateError {
+  const message = `a request of ${actual} bytes; the limit is ${limit}`;
+  return new QuorateError('REQUEST_TOO_LARGE', message, { details: { actual, limit } });
+}
+
+/** Returns the error for a watch whose next revision was compacted. It tells the caller how to start again. */
+export function watchCompactedError(next: number, cause: QuorateError): QuorateError {
+  const message = `cannot watch from revision ${next}: ${cause.message}; restart from a snapshot`;
+  return new QuorateError('COMPACTED', message, { details: cause.details, cause });
+}
+
+export function watchStalledError({ nodeId }: { readonly nodeId: string }): QuorateError {
+  return new QuorateError('UNAVAILABLE', `${nodeId} no longer reports on the watch`);
+}
+
+export function watchStartTimeoutError(): QuorateError {
+  return new QuorateError('TIMEOUT', 'no node has accepted the watch in time', { outcome: 'not-applied' });
+}
+
+export function protocolViolation(link: NodeConnection, what: string): QuorateError {
+  return new QuorateError('FRAME_INVALID', `${link.nodeId} ${what}`);
+}
+
+export function pingTimeoutError(link: NodeConnection, now: Millis): QuorateError {
+  return new QuorateError('UNAVAILABLE', `no message for ${Math.round(link.silentMs(now))} ms`);
+}
+
+export interface FailedEndpoint {
+  readonly address: string;
+  readonly seed: boolean;
+  readonly failure: QuorateError | null;
+}
+
+/** Returns the error for a client that can reach no node. The message lists each address with its failure. */
+export function noNodeReachableError(tried: readonly FailedEndpoint[]): QuorateError {
+  const attempts = tried.map(({ address, failure }) => {
+    // Remove the address from the message, because Node.js includes it too: `connect ECONNREFUSED 127.0.0.1:7400`.
+    const met = failure?.message.replace(` ${address}`, '') ?? 'no response yet';
+    return `${address}: ${met}`;
+  });
+  const message = `no endpoint could be reached (${attempts.join('; ')})`;
+  const cause = tried.find(({ failure }) => failure !== null)?.failure ?? undefined;
+  // If every address in the URL has refused permanently, report the rejection's code instead of UNAVAILABLE. Discovered
+  // addresses do not count, because they may belong to a former cluster and never answer again.
+  if (cause !== undefined && tried.every(({ seed, failure }) => !seed || isPermanentRejection(failure))) {
+    return new QuorateError(cause.code, message, { details: cause.details, cause });
+  }
+  const hint = 'check that the nodes run, and their client addresses';
+  return new QuorateError('UNAVAILABLE', message, { cause, details: { hint } });
+}
+
+/** Returns the error for a client whose addresses lead to its own cluster and to another one. */
+export function twoClustersError(endpoints: readonly Endpoint[], clusterId: string | null): QuorateError {
+  const met = endpoints.map(({ address, phase, failure }) => {
+    return `${address}: ${phase.kind === 'open' ? `cluster ${clusterId}` : (failure?.message ?? 'no response yet')}`;
+  });
+  const hint =
+    'after a restore from a backup, stop the old nodes and open a new client; quorate doctor lists both clusters';
+  const message = `this client has met two clusters (${met.join('; ')})`;
+  return new QuorateError('WRONG_CLUSTER', message, { details: { hint } });
+}

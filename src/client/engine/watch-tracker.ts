@@ -1,0 +1,286 @@
+/** Tracks all open watches. Each watch is served by one node, and moves to another node if that node fails. */
+import type { RequestId, ServerMessage } from '../../wire/messages/client-protocol.ts';
+import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
+import type { QuorateError } from '../../wire/errors.ts';
+import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
+import type { DecodeResult } from '../../wire/frames/frame.ts';
+import { decodeWatchEvents } from '../../wire/messages/watch-events.ts';
+import {
+  moreInformativeError,
+  clientClosedError,
+  watchCompactedError,
+  watchStalledError,
+} from './state/request-errors.ts';
+import type { NodeConnection } from './state/node-connection.ts';
+import { OpenWatch, type WatchId, type WatchUpdate, type WatchParams } from './state/open-watch.ts';
+import type { FrameBatcher } from './state/frame-batcher.ts';
+import { ID_RANGES, RequestIdAllocator } from './rules/request-ids.ts';
+import { type RandomFunction, retryDelayMs } from './rules/retry-policy.ts';
+import { hasOtherUsableConnection, type UsableConnections, chooseWatchConnection } from './state/routing.ts';
+import type { RollbackDetector } from './state/rollback-detector.ts';
+import { type Millis, STABLE_CONNECTION_MS } from './rules/timeouts-and-limits.ts';
+
+type WatchMessage = Extract<ServerMessage, { type: 'progress' | 'events' }>;
+type FailedMessage = Extract<ServerMessage, { type: 'failed' }>;
+
+export interface WatchStatus {
+  /** The node that serves the watch; null if there is none. */
+  readonly node: string | null;
+  /** How long the current node has served the watch, in milliseconds; 0 if no node serves it. */
+  readonly attachedMs: Millis;
+  /** All changes up to this revision were reported. */
+  readonly revision: number;
+}
+
+export class WatchTracker {
+  readonly #outbox: FrameBatcher;
+  readonly #random: RandomFunction;
+  readonly #retry: boolean;
+  readonly #history: RollbackDetector;
+  readonly #requestIds = new RequestIdAllocator(ID_RANGES.watches);
+  readonly #open = new Map<WatchId, OpenWatch>();
+  /** Watches that are waiting to be attached to a node. */
+  readonly #waiting = new Set<OpenWatch>();
+  /** New watches that no node has accepted yet. A watch can time out only while it is in this set. */
+  readonly #unaccepted = new Set<OpenWatch>();
+  #updates: WatchUpdate[] = [];
+  #lastId: WatchId = 0;
+  /** When to check next for watches whose node has stopped sending events and progress. */
+  #nextCheck: Millis = Infinity;
+
+  constructor(
+    outbox: FrameBatcher,
+    random: RandomFunction,
+    seen: RollbackDetector,
+    { retry }: { readonly retry: boolean },
+  ) {
+    this.#history = seen;
+    this.#outbox = outbox;
+    this.#random = random;
+    this.#retry = retry;
+  }
+
+  /** Opens a watch. It fails unless a node accepts it within `timeoutMs`. */
+  open(terms: WatchParams, timeoutMs: Millis, now: Millis): WatchId {
+    this.#lastId += 1;
+    const watch = new OpenWatch(this.#lastId, terms, now + timeoutMs);
+    this.#open.set(watch.id, watch);
+    this.#unaccepted.add(watch);
+    this.#waiting.add(watch);
+    return watch.id;
+  }
+
+  /** Closes a watch. Its owner receives no further notifications. */
+  close(id: WatchId): void {
+    const watch = this.#open.get(id);
+    if (watch !== undefined) this.#remove(watch);
+  }
+
+  consumed(id: WatchId, bytes: number): void {
+    const watch = this.#open.get(id);
+    watch?.consumed(bytes);
+    if (watch !== undefined) this.#sendFlowControlCredit(watch);
+  }
+
+  status(id: WatchId, now: Millis): WatchStatus | null {
+    const watch = this.#open.get(id);
+    if (watch === undefined) return null;
+    const { attachment, next } = watch;
+    const attachedMs = attachment === null ? 0 : now - attachment.since;
+    return { node: attachment?.link.nodeId ?? null, attachedMs, revision: next - 1 };
+  }
+
+  /**
+   * Handles an events or progress message from a node. Returns null if the message is valid. Otherwise returns a
+   * description of the protocol violation, and the caller must close the connection.
+   */
+  onMessage(link: NodeConnection, message: WatchMessage, now: Millis): string | null {
+    if (message.type === 'progress')
+      return this.#applyMessage(link, message.id, now, (watch) => watch.progress(message));
+    // If more events of this revision will follow, these events must be buffered. Copy their bytes in that case,
+    // because `message.events` points into the received frame and would keep all of it in memory.
+    const encoded = message.more ? new Uint8Array(message.events) : message.events;
+    const events = decodeWatchEvents(encoded, { maxFrameBytes: MAX_SERVER_FRAME_BYTES });
+    if (!events.ok) return events.reason;
+    for (const id of message.ids) {
+      const violation = this.#applyMessage(link, id, now, (watch) => watch.events(message, events.value));
+      if (violation !== null) return violation;
+    }
+    return null;
+  }
+
+  #applyMessage(
+    link: NodeConnection,
+    id: RequestId,
+    now: Millis,
+    apply: (watch: OpenWatch) => DecodeResult<WatchUpdate | null>,
+  ): string | null {
+    const watch = link.watches.get(id);
+    // Ignore a late message for a watch that was closed or has moved to another node.
+    if (watch?.attachment === undefined || watch.attachment === null) return null;
+    watch.attachment.lastEventAt = now;
+    this.#unaccepted.delete(watch);
+    const { next } = watch;
+    const applied = apply(watch);
+    if (!applied.ok) return applied.reason;
+    // A watch may begin in the future. Only a revision to which it has advanced is known to exist.
+    if (watch.next > next) this.#history.observe(watch.next - 1);
+    if (applied.value !== null) this.#updates.push(applied.value);
+    this.#sendFlowControlCredit(watch);
+    return null;
+  }
+
+  /** Handles a `failed` message for a watch. Returns false if no watch on this connection has the message's id. */
+  failed(link: NodeConnection, failed: FailedMessage, now: Millis): boolean {
+    const watch = link.watches.get(failed.id);
+    if (watch === undefined) return false;
+    const error = errorFromFailedMessage(failed);
+    link.watches.delete(failed.id);
+    if (error.code === 'COMPACTED') this.#failWatch(watch, watchCompactedError(watch.next, error));
+    else if (!error.retryable) this.#failWatch(watch, error);
+    else this.#retryLater(watch, error, now);
+    return true;
+  }
+
+  linkLost(link: NodeConnection, failure: QuorateError, now: Millis): void {
+    const watches = [...link.watches.values()];
+    link.watches.clear();
+    for (const watch of watches) this.#retryLater(watch, failure, now);
+  }
+
+  /** Detaches the watch from a node that cannot serve it and schedules a retry. Ends the watch if retries are off. */
+  #retryLater(watch: OpenWatch, error: QuorateError, now: Millis): void {
+    const { attachment } = watch;
+    if (!this.#retry) return this.#failWatch(watch, error);
+    const settled = attachment !== null && now - attachment.since >= STABLE_CONNECTION_MS;
+    watch.failures = settled ? 1 : watch.failures + 1;
+    const delayMs = watch.failures === 1 ? 0 : retryDelayMs(watch.failures, this.#random);
+    watch.retryAt = now + Math.max(delayMs, error.details.retryAfterMs ?? 0);
+    watch.avoid = attachment?.link ?? null;
+    watch.bestError = moreInformativeError(watch.bestError, error);
+    this.#detach(watch);
+    this.#waiting.add(watch);
+  }
+
+  /** Moves watches away from nodes that are silent or shutting down, and attaches each waiting watch to a node. */
+  dispatch(links: Iterable<NodeConnection>, routes: UsableConnections, now: Millis): void {
+    for (const link of links) {
+      const isGoingAway = link.watches.size > 0 && !routes.links.includes(link);
+      if (isGoingAway && hasOtherUsableConnection(link, routes)) this.#requeueWatchesOf(link);
+    }
+    if (now >= this.#nextCheck) this.#retryStalledWatches(now);
+    for (const watch of this.#waiting) {
+      if (watch.retryAt > now) continue;
+      const link = chooseWatchConnection(watch, routes, this.#random);
+      if (link === null) return;
+      this.#attach(watch, link, now);
+    }
+  }
+
+  #requeueWatchesOf(link: NodeConnection): void {
+    for (const watch of link.watches.values()) {
+      this.#detach(watch);
+      this.#waiting.add(watch);
+    }
+  }
+
+  #retryStalledWatches(now: Millis): void {
+    this.#nextCheck = Infinity;
+    for (const watch of this.#open.values()) {
+      const { attachment } = watch;
+      if (attachment === null) continue;
+      const due = attachment.lastEventAt + watch.idleTimeoutMs;
+      if (watch.isStalled(now)) this.#retryLater(watch, watchStalledError(attachment.link), now);
+      else this.#scheduleStallCheck(due > now ? due : now + watch.idleTimeoutMs);
+    }
+  }
+
+  #scheduleStallCheck(at: Millis): void {
+    this.#nextCheck = Math.min(this.#nextCheck, at);
+  }
+
+  #attach(watch: OpenWatch, link: NodeConnection, now: Millis): void {
+    const id = this.#requestIds.take(link.watches);
+    const { range, filter, previous, progressMs } = watch.terms;
+    const creditBytes = watch.attach({ link, request: id, since: now });
+    this.#waiting.delete(watch);
+    link.watches.set(id, watch);
+    this.#scheduleStallCheck(now + watch.idleTimeoutMs);
+    const terms = { range, from: watch.next, filter, previous, progressMs, creditBytes };
+    this.#outbox.add(
+      link.connection,
+      { type: 'watch', id, ...terms },
+      range.start.length + (range.end?.length ?? 0) + ATTACH_BYTES,
+    );
+  }
+
+  #detach(watch: OpenWatch): void {
+    const { attachment } = watch;
+    if (attachment === null) return;
+    const { link, request } = attachment;
+    if (link.watches.delete(request)) this.#outbox.add(link.connection, { type: 'cancel', id: request });
+    watch.detach();
+  }
+
+  #sendFlowControlCredit(watch: OpenWatch): void {
+    const bytes = watch.creditDue();
+    if (bytes === null || watch.attachment === null) return;
+    const { link, request } = watch.attachment;
+    this.#outbox.add(link.connection, { type: 'credit', id: request, bytes });
+  }
+
+  /** Fails the watches that no node has accepted before their deadline. */
+  expire(now: Millis, why: () => QuorateError): void {
+    for (const watch of this.#unaccepted) {
+      if (watch.deadline <= now) this.#failWatch(watch, moreInformativeError(watch.bestError, why()));
+    }
+  }
+
+  /** Fails all watches that are not attached to a node. */
+  failWaiting(error: QuorateError): void {
+    for (const watch of this.#waiting) this.#failWatch(watch, error);
+  }
+
+  closeAll(failure: QuorateError | null): void {
+    for (const watch of this.#open.values())
+      this.#failWatch(watch, clientClosedError('not-applied', failure));
+  }
+
+  #failWatch(watch: OpenWatch, error: QuorateError): void {
+    this.#remove(watch);
+    this.#updates.push({ watch: watch.id, type: 'ended', error });
+  }
+
+  #remove(watch: OpenWatch): void {
+    this.#detach(watch);
+    this.#open.delete(watch.id);
+    this.#waiting.delete(watch);
+    this.#unaccepted.delete(watch);
+  }
+
+  /** Extends the watches' silence timeouts by `pausedMs`, the time for which this process was paused. */
+  extendTimeouts(pausedMs: Millis): void {
+    for (const { attachment } of this.#open.values())
+      if (attachment !== null) attachment.lastEventAt += pausedMs;
+  }
+
+  take(): readonly WatchUpdate[] {
+    const news = this.#updates;
+    this.#updates = [];
+    return news;
+  }
+
+  /**
+   * Returns when the next timeout or retry of a watch is due. Ignores retries that are already overdue. Those watches
+   * are waiting for a usable node, so a connection event will wake them and they need no timer.
+   */
+  wakeAt(now: Millis): Millis {
+    let wakeAt = this.#open.size === 0 ? Infinity : this.#nextCheck;
+    for (const { retryAt } of this.#waiting) if (retryAt > now) wakeAt = Math.min(wakeAt, retryAt);
+    for (const { deadline } of this.#unaccepted) wakeAt = Math.min(wakeAt, deadline);
+    return wakeAt;
+  }
+}
+
+/** Estimated size in bytes of the message that opens a watch, not counting its keys. */
+const ATTACH_BYTES = 64;

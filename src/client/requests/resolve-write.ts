@@ -1,0 +1,90 @@
+/** Asks the cluster for the outcome of a write that failed with outcome `unknown`. */
+import type { OperationResponse } from '../../wire/messages/client-protocol.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { errorFromFailure } from '../../wire/failure-to-error.ts';
+import { encodeOperation } from '../../wire/operations/operation-codec.ts';
+import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
+import type { EngineDriver } from './driver.ts';
+import { withBigintJson } from '../arguments/bigint-json.ts';
+import {
+  toIncrementResult,
+  toDeleteResult,
+  type DeleteResult,
+  type IncrementResult,
+  toPutResult,
+  type PutResult,
+  writeResponseOf,
+} from './responses.ts';
+import { WHOLE_STORE } from '../arguments/keyspace-view.ts';
+
+export type ResolvedWrite =
+  /**
+   * The write was applied. For a put, delete or increment, `result` is what the call would have returned. For a
+   * transaction, `result` says whether the comparisons held. For a lease grant, it has the lease id.
+   */
+  | {
+      readonly outcome: 'applied';
+      readonly revision: number;
+      readonly result: ResolvedResult | undefined;
+    }
+  /** The write was not applied and never will be. `error` is the reason if the cluster refused the write. */
+  | { readonly outcome: 'not-applied'; readonly error: QuorateError | undefined };
+
+export type ResolvedResult =
+  | PutResult
+  | DeleteResult
+  | IncrementResult
+  | { readonly succeeded: boolean }
+  | { readonly lease: bigint };
+
+export interface WriteId {
+  readonly session: bigint;
+  readonly sequence: number;
+}
+
+/** Extracts the session and sequence number of a write from its error, or from the error's `details.operation`. */
+export function parseWriteId(operation: unknown): WriteId {
+  const text = QuorateError.is(operation) ? operation.details.operation : operation;
+  const match = typeof text === 'string' ? /^(\d{1,19})\/(\d{1,15})$/.exec(text) : null;
+  if (match !== null) return { session: BigInt(match[1] ?? ''), sequence: Number(match[2]) };
+  // If the write failed because its session is gone, rethrow that error: the outcome can no longer be looked up.
+  if (QuorateError.is(operation) && isSessionGone(operation)) throw operation;
+  const message = 'only an error with details.operation can be resolved';
+  throw new QuorateError('INVALID_ARGUMENT', message);
+}
+
+function isSessionGone({ code }: QuorateError): boolean {
+  return code === 'SESSION_EXPIRED' || code === 'SESSION_NOT_OWNED';
+}
+
+/** Asks the cluster for the outcome of a write, and then allows the cluster to drop the write's stored response. */
+export async function resolveWrite(
+  driver: EngineDriver,
+  { session, sequence }: WriteId,
+  limits: TimeoutAndSignal,
+): Promise<ResolvedWrite> {
+  const operation = encodeOperation({ type: 'resolve', session, sequence });
+  const response = await driver.call({ kind: 'repeat', operation }, limits);
+  const resolved = toResolvedWrite(writeResponseOf('resolve', response));
+  driver.resolved(session, sequence);
+  return resolved;
+}
+
+function toResolvedWrite({ resolution }: Extract<OperationResponse, { type: 'resolve' }>): ResolvedWrite {
+  if (resolution.type === 'never') return { outcome: 'not-applied', error: undefined };
+  const { response } = resolution;
+  if (response.type === 'failure')
+    return { outcome: 'not-applied', error: errorFromFailure(response.failure) };
+  if (response.type === 'txn' && !response.succeeded && response.results.length === 0) {
+    return { outcome: 'not-applied', error: new QuorateError('CONFLICT', 'its condition did not hold') };
+  }
+  return { outcome: 'applied', revision: response.revision, result: resultOf(response) };
+}
+
+function resultOf(response: OperationResponse): ResolvedResult | undefined {
+  if (response.type === 'put') return toPutResult(response, WHOLE_STORE);
+  if (response.type === 'delete') return toDeleteResult(response, WHOLE_STORE);
+  if (response.type === 'increment') return toIncrementResult(response);
+  if (response.type === 'txn') return { succeeded: response.succeeded };
+  return response.type === 'leaseGrant' ? withBigintJson({ lease: response.lease }) : undefined;
+}

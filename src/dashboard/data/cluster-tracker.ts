@@ -1,0 +1,233 @@
+/** Keeps the latest status of each member, from which `src/health` derives the findings that the page shows. */
+import { clusterReportOf, currentMembers, NO_RESPONSE } from '../../health/report.ts';
+import type { ClusterReport, NodeReport } from '../../health/report.ts';
+import { isLinked, type ParsedStatus } from '../../health/status.ts';
+
+/**
+ * Why the page has no status from a node. `silent`: the connection fails. `late`: the node does not respond in time.
+ * `rejecting`: the node responds, but refuses the page's request. `locked`: the node requires a valid access token.
+ */
+export type PollFailure = 'silent' | 'late' | 'rejecting' | 'locked';
+
+const ERRORS: Readonly<Record<PollFailure, string>> = {
+  silent: 'the browser cannot connect',
+  late: NO_RESPONSE,
+  rejecting: 'the request of this page is rejected',
+  locked: 'the access token is rejected',
+};
+
+export interface MemberView {
+  readonly id: string;
+  /** `voter`, `learner` (no vote yet) or `leaving` (its removal is in progress). */
+  readonly role: string;
+  /** The member's client address as HOST:PORT; empty while it is unknown. */
+  readonly address: string;
+  /** The latest status from this member, however old; null if it has never answered. */
+  readonly report: ParsedStatus | null;
+  /**
+   * `hidden`: the member runs, but the page cannot read its status, for example because the browser cannot resolve its
+   * host name. `unknown`: its first response is still pending.
+   */
+  readonly condition: 'responding' | 'hidden' | 'down' | 'unknown';
+  /** When the member last started or stopped responding to the page, as a `performance.now()` time. */
+  readonly since: number;
+  /**
+   * The number of committed entries that the member has not applied. Entries committed within the last
+   * `REPLICATION_GRACE_MS` are not counted. To hide short spikes, this is the smaller of the values from the member's
+   * last two reports.
+   */
+  readonly behind: number;
+}
+
+interface PollState {
+  /** When the request for `report` was sent and answered, by the time of day. */
+  requestTime?: NodeReport['requestTime'];
+  /** Set while a node of another cluster answers at the member's address: the id of that cluster. */
+  otherClusterId?: string | undefined;
+  address: string;
+  report: ParsedStatus | null;
+  failure: PollFailure | null;
+  /** The number of requests in a row without a response. */
+  misses: number;
+  previousLag: number;
+  behind: number;
+  /** When the node last started or stopped responding to the page, as a `performance.now()` time. */
+  since: number;
+}
+
+/**
+ * Entries that were committed less than this long ago do not count towards a node's lag, because replication takes time
+ * and the nodes are not polled at the same instant.
+ */
+const REPLICATION_GRACE_MS = 500;
+const COMMITS_KEPT = 16;
+
+export class ClusterTracker {
+  readonly #polls = new Map<string, PollState>();
+  readonly #commits: { readonly at: number; readonly index: number }[] = [];
+  /** The id of the home node, which served the page; null until that node has answered a status request. */
+  #home: string | null = null;
+  /** The cluster id of the home node; null while it has none. */
+  #clusterId: string | null = null;
+  #failure: PollFailure | null = null;
+
+  get homeNodeId(): string | null {
+    return this.#home;
+  }
+
+  /** Why the last status request to the node that served this page failed; null if it did not. */
+  get failure(): PollFailure | null {
+    return this.#home === null ? this.#failure : (this.#polls.get(this.#home)?.failure ?? null);
+  }
+
+  /** Whether the node that served the page refuses its access token, which may have been valid earlier. */
+  get needsToken(): boolean {
+    return this.failure === 'locked';
+  }
+
+  /** Records a status from the node that served the page, and thereby learns that node's id. */
+  recordHomeStatus(report: ParsedStatus, now: number, requestTime?: NodeReport['requestTime']): void {
+    this.#home = report.id;
+    this.#clusterId = report.clusterId;
+    this.#failure = null;
+    this.recordStatus(report.id, report, now, requestTime);
+  }
+
+  /** Whether the status comes from another cluster than that of the home node. */
+  isOtherCluster({ clusterId }: ParsedStatus): boolean {
+    return clusterId !== null && this.#clusterId !== null && clusterId !== this.#clusterId;
+  }
+
+  recordStatus(id: string, report: ParsedStatus, now: number, requestTime?: NodeReport['requestTime']): void {
+    if (this.isOtherCluster(report))
+      return this.recordFailure(id, 'rejecting', now, report.clusterId ?? undefined);
+    for (const member of report.members) this.#trackMemberAddress(member.id, member.client, now);
+    const contact = this.#polls.get(id);
+    if (contact === undefined) return;
+    if (contact.failure !== null || contact.report === null) contact.since = now;
+    contact.failure = null;
+    contact.otherClusterId = undefined;
+    contact.misses = 0;
+    contact.report = report;
+    contact.requestTime = requestTime;
+    const lag = Math.max(0, this.#commitIndexAt(now - REPLICATION_GRACE_MS) - report.appliedIndex);
+    contact.behind = Math.min(lag, contact.previousLag);
+    contact.previousLag = lag;
+    this.#commits.push({ at: now, index: report.commitIndex });
+    if (this.#commits.length > COMMITS_KEPT) this.#commits.shift();
+  }
+
+  /**
+   * Records a failed status request. `id` is null if the request went to the node that served the page and that node's
+   * id is not known yet.
+   */
+  recordFailure(id: string | null, failure: PollFailure, now: number, otherClusterId?: string): void {
+    if (id === null) {
+      this.#failure = failure;
+      return;
+    }
+    const contact = this.#polls.get(id);
+    if (contact === undefined) return;
+    if (contact.failure === null) contact.since = now;
+    contact.failure = failure;
+    contact.otherClusterId = otherClusterId;
+    contact.misses += 1;
+  }
+
+  /**
+   * The ids and addresses of the nodes to poll. Excludes the node that served the page, which is polled at the page's
+   * own URL.
+   */
+  get addresses(): ReadonlyMap<string, string> {
+    const known = this.members.filter(({ id, address }) => address !== '' && id !== this.#home);
+    return new Map(known.map(({ id, address }) => [id, address]));
+  }
+
+  /** The current members, sorted by id. */
+  get members(): readonly MemberView[] {
+    return this.#currentMembers
+      .flatMap(({ id, role }) => {
+        const contact = this.#polls.get(id);
+        return contact === undefined ? [] : [this.#buildMemberView(id, role, contact)];
+      })
+      .toSorted((a, b) => a.id.localeCompare(b.id, 'en', { numeric: true }));
+  }
+
+  /** The input of `diagnose`: what the page knows about each current member. */
+  get report(): ClusterReport {
+    const nodes = this.members.map(({ id, address, report, condition }): NodeReport => {
+      const { failure = null, requestTime, otherClusterId } = this.#polls.get(id) ?? {};
+      const node = { id, client: address, requestTime, otherClusterId };
+      if (condition === 'responding') return { ...node, status: report, error: null };
+      if (condition === 'unknown') return { ...node, status: null, error: null };
+      const error = failure === null ? 'its address is unknown' : ERRORS[failure];
+      return { ...node, status: null, error, isRunning: isRejectionByNode(failure) };
+    });
+    // The node that served the page may be no member any more, and still report a fork.
+    const homeNodeId = this.#home === null ? undefined : this.#polls.get(this.#home);
+    const status = homeNodeId?.failure === null ? homeNodeId.report : null;
+    if (status === null || nodes.some(({ id }) => id === status.id)) return clusterReportOf(nodes);
+    return clusterReportOf([
+      ...nodes,
+      { id: status.id, client: homeNodeId?.address ?? '', status, error: null },
+    ]);
+  }
+
+  /** The member list that the responding nodes report. If no node responds, their last reports are used instead. */
+  get #currentMembers(): Readonly<ParsedStatus['members']> {
+    const recordStatus = [...this.#polls].filter(([, { report }]) => report !== null);
+    const present = recordStatus.filter(([, { failure }]) => failure === null);
+    const nodes = (present.length === 0 ? recordStatus : present).map(([id, { address, report }]) => ({
+      id,
+      client: address,
+      status: report,
+      error: null,
+    }));
+    return currentMembers(clusterReportOf(nodes));
+  }
+
+  #trackMemberAddress(id: string, client: string, now: number): void {
+    const contact = this.#polls.get(id);
+    if (contact === undefined)
+      this.#polls.set(id, {
+        address: client,
+        report: null,
+        failure: null,
+        misses: 0,
+        previousLag: 0,
+        behind: 0,
+        since: now,
+      });
+    else if (client !== '') contact.address = client;
+  }
+
+  #buildMemberView(
+    id: string,
+    role: string,
+    { address, report, failure, misses, since, behind, otherClusterId }: PollState,
+  ): MemberView {
+    const others = [...this.#polls].flatMap(([other, contact]) =>
+      other !== id && contact.failure === null ? (contact.report ?? []) : [],
+    );
+    const isConnected = others.some((status) => isLinked(status, id));
+    const isRejected = others.some(({ rejectedPeers }) => rejectedPeers.some(({ peer }) => peer === id));
+    return { id, role, address, report, since, behind, condition: conditionOf() };
+
+    function conditionOf(): MemberView['condition'] {
+      // After a single failed poll, treat the node as busy rather than down if other nodes are still connected to it.
+      const isBusy = misses === 1 && isConnected && otherClusterId === undefined;
+      if ((failure === null || isBusy) && report !== null) return 'responding';
+      if (failure === null && address !== '') return 'unknown';
+      // A node that does not respond, or has no known address, counts as running if another node is in contact with it.
+      return isConnected || isRejected || isRejectionByNode(failure) ? 'hidden' : 'down';
+    }
+  }
+
+  #commitIndexAt(time: number): number {
+    return this.#commits.reduce((most, { at, index }) => (at <= time ? Math.max(most, index) : most), 0);
+  }
+}
+
+function isRejectionByNode(failure: PollFailure | null): boolean {
+  return failure === 'rejecting' || failure === 'locked';
+}

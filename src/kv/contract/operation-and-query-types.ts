@@ -1,0 +1,31 @@
+/**
+ * Everything that the state machine takes and returns: the operations of `src/ops`, the queries, and their responses.
+ */
+import type { Failure } from '../../ops/failures.ts';
+import type { ReadTxn, TxnResponse } from '../../ops/index.ts';
+import type { Read, ReadResult } from '../../ops/reads.ts';
+import type {
+  FenceQuery,
+  FenceResult,
+  LeaseQuery,
+  LeaseResult,
+  SessionQuery,
+  SessionResult,
+} from './metadata-queries.ts';
+
+export type * from '../../ops/failures.ts';
+export type * from '../../ops/index.ts';
+export type * from '../../ops/reads.ts';
+export type * from '../../ops/records.ts';
+export type { Txn } from '../../ops/txn.ts';
+export type * from './metadata-queries.ts';
+
+export type Query = Read | ReadTxn;
+/** Every query that a node answers. */
+export type AnyQuery = Query | MetadataQuery;
+export type AnyQueryResult = QueryResult | MetadataResult;
+/** Queries about leases, fences and sessions. */
+export type MetadataQuery = LeaseQuery | FenceQuery | SessionQuery;
+export type MetadataResult = LeaseResult | FenceResult | SessionResult;
+
+export type QueryResult = ReadResult | TxnResponse | { readonly type: 'failure'; readonly failure: Failure };

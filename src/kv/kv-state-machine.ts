@@ -1,0 +1,269 @@
+import { declaredKeyAccessesOf, rangeOf } from '../ops/touched-keys.ts';
+import { isWrite } from '../ops/index.ts';
+import { runRead } from './records/reads.ts';
+import { invariant } from './contract/assert.ts';
+import { CopyOnWriteCapture, type StateCapture } from './state/capture.ts';
+import { ChangeLog, type ChangePosition } from './records/change-log.ts';
+import { ALL_IN_MEMORY, type MemoryOptions } from './rows/memory-options.ts';
+import type { HistoryInfo } from './history/compaction.ts';
+import { runFenceQuery } from './fences/fence-operations.ts';
+import { toLatin1Range } from './tables/key-text.ts';
+import { runLeaseQuery } from './leases/lease-operations.ts';
+import { type NewClusterIdentity, resetStateForNewCluster } from './state/new-cluster.ts';
+import type { Principal } from './contract/principal.ts';
+import type {
+  AnyQuery,
+  AnyQueryResult,
+  FenceQuery,
+  FenceResult,
+  KeyRange,
+  LeaseQuery,
+  LeaseResult,
+  Operation,
+  Query,
+  QueryResult,
+  OperationResponse,
+  Revision,
+  SessionQuery,
+  SessionResult,
+  TxnStep,
+} from './contract/operation-and-query-types.ts';
+import { executeEntryRequests } from './operations/execute-operations.ts';
+import { isFenceQuery, isLeaseQuery, isSessionQuery } from './contract/query-kinds.ts';
+import type { PageLimits, CommittedRequest } from './contract/request.ts';
+import { SESSION_LIMITS, type SessionLimits } from './sessions/session-table.ts';
+import { runSessionQuery } from './sessions/session-operations.ts';
+import type { StateMachine, TableOccupancies } from './state-machine.ts';
+import { KvState } from './state/state.ts';
+import { runReadTxn, TXN_PAGE_LIMITS } from './operations/txn.ts';
+import { runToCompletion, type Resumable } from './entry/unfinished-entry.ts';
+import type { ValueStorageStats } from './rows/value-blocks.ts';
+
+/**
+ * The default for the `term` argument of `apply`. No leader has term 0, so with this default `leaseExpire` and
+ * `sessionExpire` do nothing.
+ */
+const NO_TERM = 0;
+/**
+ * `cleanUp(maxEvents)` frees up to `maxEvents` history events, and examines up to `maxEvents * DEFRAG_COST_PER_EVENT`
+ * values for defragmentation. With this ratio, both jobs take about equally long.
+ */
+const DEFRAG_COST_PER_EVENT = 10;
+
+/**
+ * Creates an empty state machine. Only tests should override `sessionLimits`, because all nodes must use the same
+ * limits. `memory` may differ between nodes: no response or digest depends on it.
+ */
+export function createStateMachine(
+  sessionLimits: SessionLimits = SESSION_LIMITS,
+  memory: MemoryOptions = ALL_IN_MEMORY,
+): StateMachine {
+  return stateMachineFromState(new KvState(sessionLimits, memory));
+}
+
+export function stateMachineFromState(state: KvState): StateMachine {
+  return new KvStateMachine(state);
+}
+
+class KvStateMachine implements StateMachine {
+  readonly changes: ChangeLog;
+  readonly #state: KvState;
+
+  constructor(state: KvState) {
+    this.#state = state;
+    this.changes = new ChangeLog(state.tables.records, state.tables.history, state.unfinished);
+  }
+
+  get appliedIndex(): number {
+    return this.#state.appliedIndex;
+  }
+
+  get revision(): Revision {
+    return this.#state.revision;
+  }
+
+  get clusterTimeMs(): number {
+    return this.#state.clusterTimeMs;
+  }
+
+  get keyCount(): number {
+    return this.#state.tables.records.size;
+  }
+
+  get sessionCount(): number {
+    return this.#state.tables.sessions.size;
+  }
+
+  apply(
+    index: number,
+    clusterTimeMs: number,
+    requests: readonly CommittedRequest[],
+    term = NO_TERM,
+  ): OperationResponse[] {
+    const responses = this.begin(index, clusterTimeMs, requests, term);
+    while (responses.length < requests.length) this.advance(1);
+    return responses;
+  }
+
+  begin(
+    index: number,
+    clusterTimeMs: number,
+    requests: readonly CommittedRequest[],
+    term: number,
+    isAwaited: (ordinal: number) => boolean = () => true,
+  ): OperationResponse[] {
+    const responses: OperationResponse[] = [];
+    this.#state.unfinished.finish();
+    this.#state.beginEntry(index, clusterTimeMs, term);
+    this.#state.unfinished.begin(executeEntryRequests(this.#state, requests, responses, isAwaited));
+    return responses;
+  }
+
+  get isUnfinished(): boolean {
+    return this.#state.unfinished.hasWork;
+  }
+
+  advance(maxSteps: number): number {
+    return this.#state.unfinished.advance(maxSteps);
+  }
+
+  estimateKeyCount(operation: Operation | TxnStep): number {
+    const { records, leases } = this.#state.tables;
+    const within = (range: KeyRange): number =>
+      range.end === null ? 0 : records.count(toLatin1Range(range));
+    if (operation.type === 'txn') {
+      const ofSteps = (steps: readonly TxnStep[]): number =>
+        sum(steps.map((step) => this.estimateKeyCount(step)));
+      const compared = sum(operation.when.map(({ target }) => within(target)));
+      return compared + Math.max(ofSteps(operation.do), ofSteps(operation.otherwise));
+    }
+    if (isWrite(operation))
+      return sum(declaredKeyAccessesOf(operation).map((access) => within(rangeOf(access))));
+    if (operation.type === 'leaseRevoke') return leases.find(operation.id)?.keys.size ?? 0;
+    if (operation.type !== 'scan' || operation.countOnly) return 0;
+    return Math.min(within(operation.range), TXN_PAGE_LIMITS.maxPageRecords);
+  }
+
+  get tableOccupancies(): TableOccupancies {
+    const { sessions, leases, fences } = this.#state.tables;
+    return {
+      sessions: sessions.quotas.usage,
+      leases: leases.quotas.usage,
+      fences: fences.quotas.usage,
+      lastFencedWrite: fences.lastFencedWrite,
+    };
+  }
+
+  get leaseCount(): number {
+    return this.#state.tables.leases.size;
+  }
+
+  leaseOwner(id: bigint): Principal | null {
+    return this.#state.tables.leases.find(id)?.owner.principal ?? null;
+  }
+
+  get earliestDeadlineMs(): number {
+    const { leases, sessions } = this.#state.tables;
+    return Math.min(leases.earliestDeadlineMs, sessions.earliestDeadlineMs);
+  }
+
+  leasesDue(clusterTimeMs: number, max: number): bigint[] {
+    this.#state.unfinished.finish();
+    return this.#state.tables.leases.expiredIds(clusterTimeMs, max);
+  }
+
+  sessionsDue(clusterTimeMs: number, max: number): bigint[] {
+    this.#state.unfinished.finish();
+    return this.#state.tables.sessions.expiredIds(clusterTimeMs, max);
+  }
+
+  query(query: Query, limits: PageLimits): QueryResult;
+  query(query: LeaseQuery, limits: PageLimits): LeaseResult;
+  query(query: FenceQuery, limits: PageLimits): FenceResult;
+  query(query: SessionQuery, limits: PageLimits): SessionResult;
+  query(query: AnyQuery, limits: PageLimits): AnyQueryResult;
+  query(query: AnyQuery, limits: PageLimits): AnyQueryResult {
+    return runToCompletion(this.#runQuery(query, limits, 0));
+  }
+
+  queryInSteps(query: Query, limits: PageLimits): Resumable<QueryResult>;
+  queryInSteps(query: AnyQuery, limits: PageLimits, clusterTimeMs?: number): Resumable<AnyQueryResult>;
+  queryInSteps(query: AnyQuery, limits: PageLimits, clusterTimeMs = 0): Resumable<AnyQueryResult> {
+    const work = this.#runQuery(query, limits, clusterTimeMs);
+    return 'next' in work ? this.#assertUnchangedBetweenSteps(work) : work;
+  }
+
+  *#assertUnchangedBetweenSteps<T>(work: Generator<unknown, T>): Generator<unknown, T> {
+    const index = this.appliedIndex;
+    for (;;) {
+      invariant(index === this.appliedIndex, 'no entry may be applied while a query runs in steps');
+      const { done, value } = work.next();
+      if (done === true) return value;
+      yield;
+    }
+  }
+
+  #runQuery(query: AnyQuery, limits: PageLimits, clusterTimeMs: number): Resumable<AnyQueryResult> {
+    this.#state.unfinished.finish();
+    if (isLeaseQuery(query)) return runLeaseQuery(this.#state, query, limits, clusterTimeMs);
+    if (isFenceQuery(query)) return runFenceQuery(this.#state, query, limits);
+    if (isSessionQuery(query)) return runSessionQuery(this.#state, query, limits, clusterTimeMs);
+    const view = this.#state.readView();
+    return query.type === 'txn' ? runReadTxn(view, query) : runRead(view, query, limits);
+  }
+
+  get history(): HistoryInfo {
+    this.#state.unfinished.finish();
+    const { tables, revision, clusterTimeMs, times } = this.#state;
+    const { compactRevision, events } = tables.history;
+    return {
+      compactRevision,
+      revision,
+      clusterTimeMs,
+      eventCount: events.next - events.front,
+      revisionAt: (timeMs) => times.revisionAt(timeMs),
+    };
+  }
+
+  get hasCompactedEvents(): boolean {
+    return this.#state.tables.history.hasCompactedEvents;
+  }
+
+  get isFragmented(): boolean {
+    return this.#state.values.isFragmented;
+  }
+
+  cleanUp(maxEvents: number, before: ChangePosition = Number.POSITIVE_INFINITY): number {
+    this.#state.unfinished.finish();
+    const { history, records } = this.#state.tables;
+    records.defragmenter.advance(maxEvents * DEFRAG_COST_PER_EVENT);
+    return history.freeCompactedEvents(Math.min(maxEvents, before - history.events.front));
+  }
+
+  get values(): ValueStorageStats {
+    return this.#state.values.status;
+  }
+
+  close(): void {
+    this.#state.values.close();
+  }
+
+  digest(): string {
+    this.#state.unfinished.finish();
+    return this.#state.digest();
+  }
+
+  capture(): StateCapture {
+    this.#state.unfinished.finish();
+    return new CopyOnWriteCapture(this.#state);
+  }
+
+  beginNewCluster(beginning: NewClusterIdentity): void {
+    this.#state.unfinished.finish();
+    resetStateForNewCluster(this.#state, beginning);
+  }
+}
+
+function sum(counts: readonly number[]): number {
+  return counts.reduce((all, count) => all + count, 0);
+}

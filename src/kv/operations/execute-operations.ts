@@ -1,0 +1,301 @@
+/** Executes operations on the state and returns their responses. */
+import {
+  type HandlerResult,
+  type OperationHandlers,
+  isWrite,
+  type OperationOf,
+  type OpName,
+  type ResponseOf,
+} from '../../ops/index.ts';
+import { ResponseSizeLimiter, resultTooLarge } from '../records/response-size.ts';
+import { unreachable } from '../contract/assert.ts';
+import { isInt64, parseCounter, formatCounter } from '../records/counter.ts';
+import { checkFence, FENCE_HANDLERS } from '../fences/fence-operations.ts';
+import { keyToLatin1, latin1ToBytes, toLatin1Range, type TextRange } from '../tables/key-text.ts';
+import { NO_LEASE } from '../../ops/records.ts';
+import { findRenewableLease, LEASE_HANDLERS } from '../leases/lease-operations.ts';
+import type {
+  Bytes,
+  CompactOperation,
+  Condition,
+  DeleteOperation,
+  Failure,
+  FailureResponse,
+  IncrementOperation,
+  KeyRange,
+  KvRecord,
+  Operation,
+  PutOperation,
+  OperationResponse,
+  WriteOperation,
+  WriteResponse,
+} from '../contract/operation-and-query-types.ts';
+import type { RowNumber } from '../rows/record-rows.ts';
+import type { RecordTable } from '../records/record-table.ts';
+import type { CommittedRequest } from '../contract/request.ts';
+import {
+  storedResponseOrRejection,
+  isSessionOperation,
+  SESSION_HANDLERS,
+} from '../sessions/session-operations.ts';
+import type { KvState } from '../state/state.ts';
+import { withSequentialSuffix } from './sequential-key.ts';
+import { performTxn } from './txn.ts';
+import type { Resumable } from '../entry/unfinished-entry.ts';
+
+/**
+ * Applying an entry is split into steps, and reading this many bytes of values from disk counts as one step. The server
+ * runs about 2,000 steps per event-loop turn. So one turn reads at most 8 MiB, plus the values of one response.
+ */
+const COPIED_BYTES_PER_STEP = 4_096;
+
+/**
+ * Executes the requests of a log entry in order, and yields between the steps of a long request. The state must not be
+ * read while the generator is paused. Each response is pushed to `responses` as soon as it is known. For example, a
+ * range delete has its response before all its keys are deleted.
+ */
+export function* executeEntryRequests(
+  state: KvState,
+  requests: readonly CommittedRequest[],
+  responses: OperationResponse[],
+  isAwaited: (ordinal: number) => boolean,
+): Generator<unknown, void> {
+  let ordinal = 0;
+  for (const request of requests) {
+    const { session, operation } = request;
+    const isInSession = session !== 0n && !isSessionOperation(operation);
+    state.beginOperation(ordinal, isInSession || isAwaited(ordinal) ? 'value' : 'length', request);
+    const copiedBytes = state.values.coldReadBytes;
+    let response = isInSession ? storedResponseOrRejection(state, request) : null;
+    if (response === null) {
+      const done = executeOperation(state, operation);
+      response = 'next' in done ? yield* done : done;
+      if (isInSession) state.tables.sessions.storeResponse(session, request.sequence, response);
+    }
+    responses.push(response);
+    const rest = state.takeDeferredWork();
+    if (rest !== null) yield* rest;
+    // Yield once for every `COPIED_BYTES_PER_STEP` bytes of values that this request read from disk. The server can
+    // then send these values to the client before the next request loads more of them into memory.
+    for (let bytes = state.values.coldReadBytes - copiedBytes; bytes >= COPIED_BYTES_PER_STEP; ) {
+      bytes -= COPIED_BYTES_PER_STEP;
+      yield;
+    }
+    ordinal += 1;
+  }
+}
+
+/** What each operation does. A write reaches its handler only after its fence has been checked. */
+const HANDLERS: OperationHandlers<KvState, OpName> = {
+  put: executePut,
+  delete: executeDelete,
+  increment: executeIncrement,
+  compact: executeCompact,
+  txn: (state, txn) => performTxn(state, txn, (step) => checkFenceAndWrite(state, step)),
+  ...SESSION_HANDLERS,
+  ...LEASE_HANDLERS,
+  ...FENCE_HANDLERS,
+};
+
+function callOperationHandler<N extends OpName>(
+  state: KvState,
+  type: N,
+  operation: OperationOf<N>,
+): HandlerResult<N> {
+  return HANDLERS[type](state, operation);
+}
+
+function executeOperation(state: KvState, operation: Operation): Resumable<OperationResponse> {
+  if (isWrite(operation)) return checkFenceAndWrite(state, withSequentialSuffix(state, operation));
+  return callOperationHandler(state, operation.type, operation);
+}
+
+/**
+ * Checks the write's fencing token, then executes the write. A put with the `sequential` flag must first pass
+ * through `withSequentialSuffix`, which appends the revision to the put's key.
+ */
+function checkFenceAndWrite(
+  state: KvState,
+  operation: WriteOperation,
+): Resumable<WriteResponse | FailureResponse> {
+  const fenceFailure = checkFence(state, operation);
+  if (fenceFailure !== null) return failureResponse(state, fenceFailure);
+  return callOperationHandler(state, operation.type, operation);
+}
+
+function executePut(
+  state: KvState,
+  { key, value, conditions, returnPrevious, lease: wanted = NO_LEASE }: PutOperation,
+): HandlerResult<'put'> {
+  const { records } = state.tables;
+  const text = keyToLatin1(key);
+  const row = records.find(text);
+  const readsCurrent = conditions.length > 0 || returnPrevious;
+  const current =
+    readsCurrent && row !== undefined ? readCurrentRecord(state, row, key, returnPrevious) : null;
+  if (!areConditionsMet(conditions, current)) return conflictResponse(state, row, key);
+  const lease = wanted === 'keep' ? leaseOf(records, row) : wanted;
+  if (wanted !== 'keep' && wanted !== NO_LEASE && findRenewableLease(state, wanted) === null) {
+    return failureResponse(state, { code: 'LEASE_NOT_FOUND', lease: wanted });
+  }
+  const written = value === 'keep' ? valueOf(records, row) : value;
+  if (written === null) return conflictResponse(state, row, key);
+  const revision = state.allocateRevision();
+  records.put(text, row, key, written, revision, lease);
+  return { type: 'put', revision, previous: returnPrevious ? current : null };
+}
+
+/**
+ * Reads a key's current record in order to check a write's conditions. Set `withValue` only if the response must
+ * include the previous value. Conditions never use the value, and reading it may need a disk access.
+ */
+function readCurrentRecord(
+  { tables, valueMode }: KvState,
+  row: RowNumber,
+  key: Bytes,
+  withValue: boolean,
+): KvRecord {
+  return tables.records.read(row, key, withValue ? valueMode : 'nothing');
+}
+
+/**
+ * Returns a `CONFLICT` failure that contains the key's current record. Many requests may conflict on the same key, so
+ * this uses `get` rather than `read`: only `get` moves frequently read values from disk back into memory.
+ */
+function conflictResponse(state: KvState, row: RowNumber | undefined, key: Bytes): FailureResponse {
+  const current = row === undefined ? null : state.tables.records.get(row, key, state.valueMode);
+  return failureResponse(state, { code: 'CONFLICT', current });
+}
+
+function valueOf(records: RecordTable, row: RowNumber | undefined): Bytes | null {
+  return row === undefined ? null : records.value(row);
+}
+
+function leaseOf(records: RecordTable, row: RowNumber | undefined): bigint {
+  return row === undefined ? NO_LEASE : records.lease(row);
+}
+
+function executeDelete(state: KvState, operation: DeleteOperation): HandlerResult<'delete'> {
+  const { target } = operation;
+  return target.end === null
+    ? removeKey(state, target.start, operation)
+    : removeRange(state, target, operation);
+}
+
+function removeKey(
+  state: KvState,
+  key: Bytes,
+  { conditions, returnPrevious }: DeleteOperation,
+): HandlerResult<'delete'> {
+  const { records } = state.tables;
+  const text = keyToLatin1(key);
+  const row = records.find(text);
+  const current = row === undefined ? null : readCurrentRecord(state, row, key, returnPrevious);
+  if (!areConditionsMet(conditions, current)) return conflictResponse(state, row, key);
+  if (row === undefined || current === null) return deleteResponse(state, 0, []);
+  records.remove(text, row, state.allocateRevision());
+  return deleteResponse(state, 1, returnPrevious ? [current] : []);
+}
+
+function removeRange(state: KvState, target: KeyRange, operation: DeleteOperation): HandlerResult<'delete'> {
+  // Fail a range delete with conditions, because a condition applies to one record. This is only a safeguard: the
+  // server refuses such requests before they enter the log.
+  if (operation.conditions.length > 0) return failureResponse(state, { code: 'CONFLICT', current: null });
+  const range = toLatin1Range(target);
+  if (state.tables.records.count(range) === 0) return deleteResponse(state, 0, []);
+  return operation.returnPrevious
+    ? removeRangeWithPrevious(state, range)
+    : startRangeDelete(state, range, []);
+}
+
+/**
+ * Deletes a range and returns the deleted records, yielding after each record that it reads. If the records do not fit
+ * in one response, it fails and deletes nothing.
+ */
+function* removeRangeWithPrevious(
+  state: KvState,
+  range: TextRange,
+): Generator<unknown, ResponseOf<'delete'> | FailureResponse> {
+  const { records } = state.tables;
+  const size = new ResponseSizeLimiter();
+  const found: KvRecord[] = [];
+  for (const text of records.eachKey(range)) {
+    const record = records.read(records.rowOf(text), latin1ToBytes(text), state.valueMode);
+    if (!size.addAndCheckLimit(record)) return failureResponse(state, resultTooLarge());
+    found.push(record);
+    yield;
+  }
+  return startRangeDelete(state, range, found);
+}
+
+function startRangeDelete(
+  state: KvState,
+  range: TextRange,
+  previous: readonly KvRecord[],
+): ResponseOf<'delete'> {
+  const { count, work } = state.tables.records.removeRange(range, state.allocateRevision());
+  state.deferWork(work);
+  return deleteResponse(state, count, previous);
+}
+
+function deleteResponse(state: KvState, count: number, previous: readonly KvRecord[]): ResponseOf<'delete'> {
+  return { type: 'delete', revision: state.revision, deleted: count, previous };
+}
+
+/** Adds to a counter. Adding 0 to an existing counter changes nothing and creates no revision. */
+function executeIncrement(state: KvState, { key, by }: IncrementOperation): HandlerResult<'increment'> {
+  const { records } = state.tables;
+  const text = keyToLatin1(key);
+  const row = records.find(text);
+  const before = row === undefined ? 0n : parseCounter(records.value(row));
+  if (before === null) return failureResponse(state, { code: 'NOT_A_COUNTER' });
+  const value = before + by;
+  if (!isInt64(value)) return failureResponse(state, { code: 'COUNTER_OVERFLOW', value: before });
+  if (row === undefined || by !== 0n) {
+    records.put(text, row, key, formatCounter(value), state.allocateRevision(), leaseOf(records, row));
+  }
+  return { type: 'increment', revision: state.revision, value };
+}
+
+/**
+ * Makes `revision` the oldest readable revision. Fails if history is already compacted that far, or if `revision` is
+ * greater than the current revision plus one.
+ */
+function executeCompact(state: KvState, { revision }: CompactOperation): HandlerResult<'compact'> {
+  const { history } = state.tables;
+  if (revision > state.revision + 1)
+    return failureResponse(state, { code: 'FUTURE_REVISION', revision: state.revision });
+  if (revision <= history.compactRevision)
+    return failureResponse(state, { code: 'COMPACTED', compactRevision: history.compactRevision });
+  history.compact(revision);
+  state.times.forgetBelow(revision);
+  return { type: 'compact', revision: state.revision, compactRevision: revision };
+}
+
+function failureResponse(state: KvState, failure: Failure): FailureResponse {
+  return { type: 'failure', revision: state.revision, failure };
+}
+
+/** Whether all conditions hold for the record `current`, which is null if the key is absent. */
+function areConditionsMet(conditions: readonly Condition[], current: KvRecord | null): boolean {
+  return conditions.every((condition) => isConditionMet(condition, current));
+}
+
+/**
+ * Whether one condition is true. `revision` and `version` conditions are false for a missing key, even if they compare
+ * with 0.
+ */
+function isConditionMet(condition: Condition, current: KvRecord | null): boolean {
+  switch (condition.type) {
+    case 'absent':
+      return current === null;
+    case 'present':
+      return current !== null;
+    case 'revision':
+      return current?.modRevision === condition.modRevision;
+    case 'version':
+      return current?.version === condition.version;
+    default:
+      return unreachable(condition);
+  }
+}

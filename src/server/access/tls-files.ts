@@ -1,0 +1,119 @@
+/**
+ * Reads the node's certificate, its private key, the CA certificates and the list of revoked certificates. Refuses a
+ * node certificate that the other nodes would refuse.
+ */
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import path from 'node:path';
+import { type TlsKeys, nodeIdOfCertificate } from '../../transport/index.ts';
+import { TLS_FILES } from '../../wire/defaults.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { readProtectedFile } from './protected-file.ts';
+import { parseRevokedSerials } from './revoked-certificates.ts';
+import { buildChain, earliestExpiryOf, TrustStore } from './trust-store.ts';
+
+/** The text of the files in the TLS folder. */
+export interface TlsFileContents extends TlsKeys {
+  /** The list of revoked certificates; empty if its file does not exist. */
+  readonly revoked: string;
+  readonly isKeyWorldReadable: boolean;
+}
+
+export interface NodeKeys extends TlsFileContents {
+  readonly own: X509Certificate;
+  /** Checks the certificates of other nodes and of clients. */
+  readonly trust: TrustStore;
+  /** When the node's certificate or its CA expires, whichever is first, in milliseconds since 1970. */
+  readonly endsAt: number;
+}
+
+const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu;
+/**
+ * The hint in errors about TLS files. `quorate start` replaces it with the exact `quorate certs` command for its node
+ * (cli/start/recovery-hints.ts).
+ */
+export const CERTS_HINT = 'quorate certs makes all certificates of a cluster';
+
+/** Reads the files in the TLS folder. Rejects as `readProtectedFile` does. */
+export async function readTlsFiles(folder: string): Promise<TlsFileContents> {
+  const read = async (name: string): Promise<{ readonly text: string; readonly isWorldReadable: boolean }> =>
+    await readProtectedFile(path.join(folder, name), 'a file for TLS', CERTS_HINT);
+  // Read one file at a time. If the folder hangs, each read blocks one of the four threads that LevelDB also needs.
+  const cert = await read(TLS_FILES.cert);
+  const key = await read(TLS_FILES.key);
+  const ca = await read(TLS_FILES.ca);
+  const revoked = await readProtectedFile(path.join(folder, TLS_FILES.revoked), 'a file for TLS').catch(
+    emptyIfMissing,
+  );
+  return {
+    cert: cert.text,
+    key: key.text,
+    ca: ca.text,
+    revoked: revoked.text,
+    isKeyWorldReadable: key.isWorldReadable,
+  };
+}
+
+function emptyIfMissing(error: unknown): { readonly text: string } {
+  if (error instanceof Error && Object(error.cause).code === 'ENOENT') return { text: '' };
+  throw error;
+}
+
+/**
+ * Parses and validates the TLS files of node `id`. `now` is in milliseconds since 1970. Throws CONFIG_INVALID for the
+ * certificate of another node. Throws RESOURCE_UNAVAILABLE for faults that can pass by themselves: the files are being
+ * written or renewed, or the clock is not set yet.
+ */
+export function parseNodeKeys(texts: TlsFileContents, folder: string, id: string, now: number): NodeKeys {
+  const files = {
+    cert: path.join(folder, TLS_FILES.cert),
+    key: path.join(folder, TLS_FILES.key),
+    ca: path.join(folder, TLS_FILES.ca),
+    revoked: path.join(folder, TLS_FILES.revoked),
+  };
+  const [own, ...intermediates] = parseCertificates(texts.cert, files.cert);
+  const authorities = parseCertificates(texts.ca, files.ca);
+  if (own === undefined) throw unusableFileError(files.cert, 'has no certificate');
+  if (!matchesPrivateKey(own, texts.key, files.key))
+    throw unusableFileError(files.key, `is not the key of ${files.cert}`);
+  const named = nodeIdOfCertificate(own.toLegacyObject());
+  if (named !== id) {
+    const message = `${files.cert} is the certificate of ${named ?? 'no node'}, not of ${id}`;
+    throw new QuorateError('CONFIG_INVALID', message, { details: { hint: CERTS_HINT } });
+  }
+  const chain = buildChain(own, intermediates, authorities);
+  if (chain === null) throw unusableFileError(files.cert, `is not signed by the CA in ${files.ca}`);
+  const endsAt = earliestExpiryOf(chain);
+  if (endsAt <= now)
+    throw unusableFileError(files.cert, `or its CA has expired, at ${new Date(endsAt).toISOString()}`);
+  if (Date.parse(own.validFrom) > now)
+    throw unusableFileError(files.cert, `is not valid before ${own.validFrom}`);
+  const trust = new TrustStore(authorities, parseRevokedSerials(texts.revoked, files.revoked));
+  return { ...texts, own, trust, endsAt };
+}
+
+function parseCertificates(text: string, file: string): readonly X509Certificate[] {
+  const found = text.match(PEM) ?? [];
+  if (found.length === 0) throw unusableFileError(file, 'has no certificate in PEM');
+  if (text.split('-----BEGIN CERTIFICATE').length - 1 > found.length)
+    throw unusableFileError(file, 'has an incomplete certificate');
+  try {
+    return found.map((each) => new X509Certificate(each));
+  } catch (cause) {
+    throw unusableFileError(file, 'has a certificate that cannot be read', cause);
+  }
+}
+
+function matchesPrivateKey(certificate: X509Certificate, key: string, file: string): boolean {
+  try {
+    return certificate.checkPrivateKey(createPrivateKey(key));
+  } catch (cause) {
+    throw unusableFileError(file, 'has no PEM private key, or the key is password-protected', cause);
+  }
+}
+
+function unusableFileError(file: string, what: string, cause?: unknown): QuorateError {
+  return new QuorateError('RESOURCE_UNAVAILABLE', `${file} ${what}`, {
+    cause,
+    details: { hint: CERTS_HINT },
+  });
+}

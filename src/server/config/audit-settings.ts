@@ -1,0 +1,33 @@
+/** The settings of the audit trail. They are rows of the table in table.ts. */
+import { parseKeyRange } from './key-patterns.ts';
+import * as kinds from './setting-kinds.ts';
+import type { Setting } from './setting-types.ts';
+
+const keys: kinds.SettingKind<string> = {
+  metavar: 'KEYS',
+  parse: (raw) =>
+    typeof raw === 'string' && parseKeyRange(raw) !== null
+      ? { ok: true, value: raw }
+      : { ok: false, rule: 'a key such as config/db, or a prefix such as config/*' },
+  show: (value) => value,
+};
+
+export const AUDIT_FILE: Setting<string> = {
+  key: 'auditFile',
+  kind: kinds.file,
+  group: 'security',
+  about:
+    'File for the audit trail: administrative actions and refused requests, each with the client’s identity. ' +
+    'The node appends to the file, and creates a new one if the file is moved away.',
+  fallback: { type: 'derived', from: 'none: the audit trail is in the log, at level info' },
+};
+
+export const AUDIT_WRITES: Setting<readonly string[]> = {
+  key: 'auditWrites',
+  kind: kinds.listOf(keys, 'KEYS,…'),
+  group: 'security',
+  about:
+    'Also record writes to these keys in the audit trail. Give keys or prefixes, such as config/*. By default no ' +
+    'keys are listed, because every recorded write adds a line to the trail.',
+  fallback: { type: 'value', value: [] },
+};

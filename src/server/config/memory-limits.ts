@@ -1,0 +1,70 @@
+/**
+ * The default limits for memory. They follow from the memory of the machine or container:
+ *
+ *   with 1 GiB   with 4 GiB   limit for
+ *       64 MiB      1 GiB     values
+ *      204 MiB    768 MiB     clients: two thirds for unread responses and incomplete requests, one third for watches
+ */
+import { DEFAULT_LIMITS } from '../../wire/defaults.ts';
+import { divideMemory } from './memory-shares.ts';
+import * as kinds from './setting-kinds.ts';
+import type { Setting } from './setting-types.ts';
+import type { NodeLimits } from './settings.ts';
+
+const MIB = 1_024 * 1_024;
+const GIB = 1_024 * MIB;
+
+export const MEMORY_BUDGET_BYTES: Setting<number> = {
+  key: 'memoryBudgetBytes',
+  kind: kinds.integer('bytes', 0, 1_024 * GIB),
+  group: 'limits',
+  about:
+    'Memory limit for current and earlier values. Above the limit, the oldest values move to a scratch file in the ' +
+    '--data folder. Keys always stay in memory, about 250 bytes each. 0 keeps all values in memory.',
+  fallback: {
+    type: 'derived',
+    from: '64 MiB on a machine or container with 1 GiB of memory, 576 MiB with 2 GiB, 1 GiB with 3 GiB or more',
+  },
+};
+
+/**
+ * Returns the default memory budget for values:
+ *
+ *   memory of the machine or container   256 MiB   1 GiB    2 GiB     3 GiB or more
+ *   budget                               40 MiB    64 MiB   576 MiB   1 GiB
+ *
+ * The first 896 MiB are set aside for overhead. In a 1 GiB container, a node that was busy with large values used up to
+ * 900 MiB besides the values, mostly memory that V8 and LevelDB had not released yet (docs/limits.md). Values get half
+ * of the rest; the other half is for keys and the page cache.
+ */
+export function memoryBudgetFor(memoryBytes: number): number {
+  return Math.min(
+    GIB,
+    Math.max(divideMemory(memoryBytes).minValues, Math.floor((memoryBytes - 896 * MIB) / 2)),
+  );
+}
+
+export const CLIENT_MEMORY_BYTES: Setting<number> = {
+  key: 'clientMemoryBytes',
+  kind: kinds.integer('bytes', MIB, 1_024 * GIB),
+  group: 'limits',
+  about:
+    'Memory limit for watches, partly received requests, open etcd calls, and answers that clients have not read yet. ' +
+    'Above the limit, the clients that hold most are disconnected and new watches are refused.',
+  fallback: {
+    type: 'derived',
+    from: '204 MiB on a machine or container with 1 GiB of memory, 409 MiB with 2 GiB, 768 MiB with 4 GiB or more',
+  },
+};
+
+export function clientMemoryFor(memoryBytes: number): number {
+  return Math.min(DEFAULT_LIMITS.clientMemoryBytes, divideMemory(memoryBytes).clients);
+}
+
+export function maxUnsentBytes({ clientMemoryBytes }: Pick<NodeLimits, 'clientMemoryBytes'>): number {
+  return Math.floor((clientMemoryBytes * 2) / 3);
+}
+
+export function maxWatchBytes({ clientMemoryBytes }: Pick<NodeLimits, 'clientMemoryBytes'>): number {
+  return Math.floor(clientMemoryBytes / 3);
+}

@@ -1,0 +1,332 @@
+/**
+ * Every setting of a node: its type with range and unit, its default, and the reason for that. Flags, variables,
+ * configuration keys, help and `config print` are all generated from this table.
+ *
+ *   key            flag                variable                 configuration file
+ *   heartbeatMs    --heartbeat-ms 50   QUORATE_HEARTBEAT_MS=50  "heartbeatMs": 50
+ */
+import {
+  DEFAULT_CLIENT_PORT,
+  DEFAULT_HISTORY,
+  DEFAULT_LIMITS,
+  MAX_KEYS_IN_READ,
+  KEY_BYTES_HARD_LIMIT,
+} from '../../wire/defaults.ts';
+import type { PrincipalWeights } from '../../kv/contract/principal.ts';
+import { principalWeights } from './principal-weights.ts';
+import { AUDIT_FILE, AUDIT_WRITES } from './audit-settings.ts';
+import * as kinds from './setting-kinds.ts';
+import { toSettingRow } from './setting-types.ts';
+import type { Setting, SettingRow } from './setting-types.ts';
+import { CLIENT_MEMORY_BYTES, MEMORY_BUDGET_BYTES } from './memory-limits.ts';
+import { ACCESS_RULES, ACCESS_TOKENS, TLS } from './tls-settings.ts';
+import type { HostPort, LogLevel, PeerAddress } from './settings.ts';
+
+const MIB = 1_024 * 1_024;
+const GIB = 1_024 * MIB;
+const DAY_MS = 24 * 60 * 60 * 1_000;
+
+export const ID: Setting<string> = {
+  key: 'id',
+  kind: kinds.name,
+  group: 'node',
+  about:
+    'Name of this node in the cluster. Keep it when the node moves to another machine or has lost its data.',
+  fallback: { type: 'required' },
+};
+
+export const DATA: Setting<string> = {
+  key: 'data',
+  kind: kinds.folder,
+  group: 'node',
+  about: 'Folder for the data, created if it does not exist. Relative to the working directory.',
+  fallback: { type: 'required' },
+};
+
+export const CLUSTER: Setting<string> = {
+  key: 'cluster',
+  kind: kinds.name,
+  group: 'node',
+  about: 'Name of the cluster. Nodes with different cluster names refuse each other.',
+  fallback: { type: 'required' },
+};
+
+export const PEERS: Setting<readonly PeerAddress[]> = {
+  key: 'peers',
+  kind: kinds.peers,
+  group: 'node',
+  about:
+    'All members with their peer addresses, including this node. For a new cluster, start them all and run quorate init.',
+  fallback: { type: 'required' },
+};
+
+export const CLIENT: Setting<HostPort> = {
+  key: 'client',
+  kind: kinds.address,
+  group: 'listening',
+  about: 'Address to listen on for clients and HTTP. Without TLS it must be a loopback address.',
+  fallback: { type: 'value', value: { host: '127.0.0.1', port: DEFAULT_CLIENT_PORT } },
+};
+
+export const PEER: Setting<HostPort> = {
+  key: 'peer',
+  kind: kinds.address,
+  group: 'listening',
+  about:
+    'Address to listen on for other nodes. Needed if this machine cannot listen on the address that --peers gives ' +
+    'for this node, for example behind NAT.',
+  fallback: { type: 'derived', from: 'this node’s address in --peers' },
+};
+
+export const ADVERTISE: Setting<HostPort> = {
+  key: 'advertise',
+  kind: kinds.address,
+  group: 'listening',
+  about: 'Address that clients use to connect to this node.',
+  fallback: {
+    type: 'derived',
+    from: 'the --client address; a wildcard host such as 0.0.0.0 is replaced by this node’s host in --peers',
+  },
+};
+
+export const INSECURE: Setting<boolean> = {
+  key: 'insecure',
+  kind: kinds.toggle,
+  group: 'listening',
+  about:
+    'Allow non-loopback addresses without TLS. Nothing is encrypted or authenticated: ' +
+    'any program that reaches the ports can read and write everything.',
+  fallback: { type: 'value', value: false },
+};
+
+export const ALLOWED_ORIGINS: Setting<readonly string[]> = {
+  key: 'allowedOrigins',
+  kind: kinds.listOf(kinds.origin, 'ORIGIN,…'),
+  group: 'listening',
+  about:
+    'Origins of web pages that may connect. By default none, because every page in a browser can reach a loopback port.',
+  fallback: { type: 'value', value: [] },
+};
+
+export const ALLOWED_HOSTS: Setting<readonly string[]> = {
+  key: 'allowedHosts',
+  kind: kinds.listOf(kinds.hostName, 'HOST,…'),
+  group: 'listening',
+  about:
+    'Host names that requests may use for this node, besides IP addresses and localhost. Prevents DNS rebinding.',
+  fallback: { type: 'value', value: [] },
+};
+
+export const TRUSTED_PROXIES: Setting<readonly string[]> = {
+  key: 'trustedProxies',
+  kind: kinds.listOf(kinds.network, 'ADDRESS,…'),
+  group: 'listening',
+  about:
+    'Proxies in front of the client port, as addresses or networks (10.0.0.0/8). Limits then apply to ' +
+    'the client address in X-Forwarded-For instead of the proxy’s address.',
+  fallback: { type: 'value', value: [] },
+};
+
+export const HEARTBEAT_MS: Setting<number> = {
+  key: 'heartbeatMs',
+  kind: kinds.integer('ms', 10, 5_000),
+  group: 'timing',
+  about:
+    'Maximum interval between a leader’s messages to each follower. Set it well above the round-trip time.',
+  fallback: { type: 'value', value: 50 },
+};
+
+export const MIN_ELECTION_TIMEOUT_MS: Setting<number> = {
+  key: 'minElectionTimeoutMs',
+  kind: kinds.integer('ms', 50, 60_000),
+  group: 'timing',
+  about:
+    'Lower bound of the random election timeout. By default six heartbeats, so that one slow fsync causes no election.',
+  fallback: { type: 'value', value: 300 },
+};
+
+export const MAX_ELECTION_TIMEOUT_MS: Setting<number> = {
+  key: 'maxElectionTimeoutMs',
+  kind: kinds.integer('ms', 100, 120_000),
+  group: 'timing',
+  about:
+    'Upper bound of the random election timeout. By default twice the lower bound, so that two nodes rarely stand ' +
+    'for election at the same time. A follower that often misses heartbeats automatically waits up to three times ' +
+    'as long.',
+  fallback: { type: 'value', value: 600 },
+};
+
+export const MAX_KEY_BYTES = limitSetting(
+  'maxKeyBytes',
+  kinds.integer('bytes', 16, KEY_BYTES_HARD_LIMIT),
+  'Size limit for a key. All keys stay in memory.',
+);
+
+export const MAX_VALUE_BYTES = limitSetting(
+  'maxValueBytes',
+  kinds.integer('bytes', 1, 8 * MIB),
+  'Size limit for a value. A large value delays the writes of all clients.',
+);
+
+export const MAX_REQUEST_BYTES = limitSetting(
+  'maxRequestBytes',
+  kinds.integer('bytes', 1_024, 16 * MIB),
+  'Size limit for a request. It must have room for the largest key and value.',
+);
+
+export const MAX_PAGE_RECORDS = limitSetting(
+  'maxPageRecords',
+  kinds.integer('count', 1, MAX_KEYS_IN_READ),
+  'Maximum number of records in one page of a scan. While a page is read, other requests wait.',
+);
+
+export const MAX_PAGE_BYTES = limitSetting(
+  'maxPageBytes',
+  kinds.integer('bytes', 1_024, 16 * MIB),
+  'Size limit for one page of a scan. A page has at least one record.',
+);
+
+export const MAX_CONNECTIONS = limitSetting(
+  'maxConnections',
+  kinds.integer('count', 1, 100_000),
+  'Maximum number of client connections to this node. A low limit of open files lowers it.',
+);
+
+export const MAX_IN_FLIGHT_PER_CONNECTION = limitSetting(
+  'maxInFlightPerConnection',
+  kinds.integer('count', 1, 65_536),
+  'Maximum number of requests in progress on one connection, so that one client cannot use the whole node.',
+);
+
+export const MAX_WATCHES_PER_CONNECTION = limitSetting(
+  'maxWatchesPerConnection',
+  kinds.integer('count', 1, 65_536),
+  'Maximum number of watches on one connection. A program that needs more can watch wider ranges.',
+);
+
+export const PRINCIPAL_WEIGHTS: Setting<PrincipalWeights> = {
+  key: 'principalWeights',
+  kind: principalWeights,
+  group: 'limits',
+  about:
+    'Raise the quotas of a principal that many clients use. A principal is a client identity: cert:NAME, token:NAME or ' +
+    'address:IP. With token:fleet=10, the clients with the access token fleet may together use as much of the ' +
+    'node’s capacity as ten other principals. For the quotas of sessions, leases and fences, the leader’s setting ' +
+    'applies.',
+  fallback: { type: 'value', value: new Map() },
+};
+
+export const DISK_RESERVE_BYTES: Setting<number> = {
+  key: 'diskReserveBytes',
+  kind: kinds.integer('bytes', 0, 1_024 * GIB),
+  group: 'limits',
+  about:
+    'Disk space to keep free for deletes, leases and LevelDB. Unless a majority of the nodes has this much free, ' +
+    'writes that grow the store are refused. 0 disables the check.',
+  fallback: { type: 'value', value: 256 * MIB },
+};
+
+export const HISTORY_KEPT_MS: Setting<number> = {
+  key: 'historyKeptMs',
+  kind: kinds.integer('ms', 10_000, 30 * DAY_MS),
+  group: 'history',
+  about:
+    'How long earlier revisions remain readable, for example to examine an incident. Limited to 30 seconds while ' +
+    'disks are full. The leader’s setting applies.',
+  fallback: { type: 'value', value: DEFAULT_HISTORY.keptMs },
+};
+
+export const HISTORY_KEPT_REVISIONS: Setting<number> = {
+  key: 'historyKeptRevisions',
+  kind: kinds.integer('count', 1, 1_000_000_000),
+  group: 'history',
+  about:
+    'Maximum number of revisions that remain readable. Limits the space that old values take: beyond this number, ' +
+    'the oldest revisions are discarded even if --history-kept-ms has not passed. The leader’s setting applies.',
+  fallback: { type: 'value', value: DEFAULT_HISTORY.keptRevisions },
+};
+
+export const HISTORY_KEPT_BYTES: Setting<number> = {
+  key: 'historyKeptBytes',
+  kind: kinds.integer('bytes', MIB, 1_024 * 1_024 * MIB),
+  group: 'history',
+  about:
+    'Amount of writes after which a revision is discarded. Limits the space that old values take when large values ' +
+    'are rewritten often. At most an eighth of the free disk space above the reserve. The leader’s setting applies.',
+  fallback: { type: 'value', value: DEFAULT_HISTORY.keptBytes },
+};
+
+export const SNAPSHOT_LOG_BYTES: Setting<number> = {
+  key: 'snapshotLogBytes',
+  kind: kinds.integer('bytes', 64 * 1_024, 64 * 1_024 * MIB),
+  group: 'history',
+  about:
+    'Log growth after which a snapshot is taken (more if the last snapshot is large). Higher values slow restarts; ' +
+    'lower values write more to disk. The log since the second-newest snapshot is kept for lagging followers.',
+  fallback: { type: 'value', value: 64 * MIB },
+};
+
+export const LOG_LEVEL: Setting<LogLevel> = {
+  key: 'logLevel',
+  kind: kinds.choice<LogLevel>('LEVEL', 'silent', 'error', 'warn', 'info', 'debug', 'trace'),
+  group: 'node',
+  about:
+    'Log level: silent, error, warn, info, debug (reasons of decisions) or trace (every message). JSON lines on standard error.',
+  fallback: { type: 'value', value: 'info' },
+};
+
+export const DRILLS: Setting<boolean> = {
+  key: 'drills',
+  kind: kinds.toggle,
+  group: 'node',
+  about: 'Allow quorate drill to pause or isolate this node for some seconds while it leads.',
+  fallback: { type: 'value', value: false },
+};
+
+function limitSetting(
+  key: keyof typeof DEFAULT_LIMITS,
+  kind: kinds.SettingKind<number>,
+  about: string,
+): Setting<number> {
+  return { key, kind, group: 'limits', about, fallback: { type: 'value', value: DEFAULT_LIMITS[key] } };
+}
+
+export const SETTINGS: readonly SettingRow[] = [
+  toSettingRow(ID),
+  toSettingRow(DATA),
+  toSettingRow(CLUSTER),
+  toSettingRow(PEERS),
+  toSettingRow(LOG_LEVEL),
+  toSettingRow(DRILLS),
+  toSettingRow(CLIENT),
+  toSettingRow(PEER),
+  toSettingRow(ADVERTISE),
+  toSettingRow(INSECURE),
+  toSettingRow(ALLOWED_ORIGINS),
+  toSettingRow(ALLOWED_HOSTS),
+  toSettingRow(TRUSTED_PROXIES),
+  toSettingRow(TLS),
+  toSettingRow(ACCESS_TOKENS),
+  toSettingRow(ACCESS_RULES),
+  toSettingRow(AUDIT_FILE),
+  toSettingRow(AUDIT_WRITES),
+  toSettingRow(HEARTBEAT_MS),
+  toSettingRow(MIN_ELECTION_TIMEOUT_MS),
+  toSettingRow(MAX_ELECTION_TIMEOUT_MS),
+  toSettingRow(MAX_KEY_BYTES),
+  toSettingRow(MAX_VALUE_BYTES),
+  toSettingRow(MAX_REQUEST_BYTES),
+  toSettingRow(MAX_PAGE_RECORDS),
+  toSettingRow(MAX_PAGE_BYTES),
+  toSettingRow(MAX_CONNECTIONS),
+  toSettingRow(MAX_IN_FLIGHT_PER_CONNECTION),
+  toSettingRow(MAX_WATCHES_PER_CONNECTION),
+  toSettingRow(PRINCIPAL_WEIGHTS),
+  toSettingRow(DISK_RESERVE_BYTES),
+  toSettingRow(MEMORY_BUDGET_BYTES),
+  toSettingRow(CLIENT_MEMORY_BYTES),
+  toSettingRow(HISTORY_KEPT_MS),
+  toSettingRow(HISTORY_KEPT_REVISIONS),
+  toSettingRow(HISTORY_KEPT_BYTES),
+  toSettingRow(SNAPSHOT_LOG_BYTES),
+];

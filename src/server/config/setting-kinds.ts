@@ -1,0 +1,248 @@
+/**
+ * The types of settings. Each parses a value from a flag or variable (text) or from a configuration file (JSON), and
+ * returns the value or the rule that it violates.
+ */
+import { isIP } from 'node:net';
+import { formatEndpoint } from '../../wire/names/endpoints.ts';
+import type { HostPort, PeerAddress } from './settings.ts';
+
+export type ParsedSetting<T> =
+  | { readonly ok: true; readonly value: T }
+  | { readonly ok: false; readonly rule: string };
+
+export interface SettingKind<T> {
+  /** The placeholder in the help: `--data DIR`. */
+  readonly metavar: string;
+  parse(raw: unknown): ParsedSetting<T>;
+  /** Formats the value as on a command line. */
+  show(value: T): string;
+}
+
+const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;
+const NAME_RULE = 'letters, digits, dots, dashes and underscores, 63 at most, the first a letter or a digit';
+export const MAX_MEMBERS = 15;
+const MEMBERS_RULE = 'every member as ID=HOST:PORT, separated by commas';
+
+const UNITS: Readonly<Record<SettingUnit, Readonly<Record<string, number>>>> = {
+  ms: { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 },
+  bytes: { KiB: 1_024, MiB: 1_048_576, GiB: 1_073_741_824 },
+  count: {},
+};
+
+export type SettingUnit = 'ms' | 'bytes' | 'count';
+
+export function isName(raw: unknown): raw is string {
+  return typeof raw === 'string' && NAME.test(raw);
+}
+
+export const name: SettingKind<string> = {
+  metavar: 'NAME',
+  parse: (raw) => (isName(raw) ? accept(raw) : reject(NAME_RULE)),
+  show: (value) => value,
+};
+
+/** The path of a folder. Trailing slashes are removed, so that a suffix such as `.lost` can be appended to the path. */
+export const folder: SettingKind<string> = {
+  metavar: 'DIR',
+  parse: (raw) =>
+    typeof raw === 'string' && raw.length > 0 && !raw.includes('\0')
+      ? accept(raw.replace(/(?<=.)\/+$/u, ''))
+      : reject('the path of a folder'),
+  show: (value) => value,
+};
+
+export const file: SettingKind<string> = {
+  metavar: 'FILE',
+  parse: (raw) =>
+    typeof raw === 'string' && /^[^\0]*[^\0/]$/u.test(raw) ? accept(raw) : reject('the path of a file'),
+  show: (value) => value,
+};
+
+/** Whole numbers. Text may have a unit: `300ms`, `2s`, `1h`, `64KiB`, `1MiB`, `2GiB`. */
+export function integer(unit: SettingUnit, min: number, max: number): SettingKind<number> {
+  const named = unit === 'count' ? '' : ` ${unit}`;
+  const rule = `a whole number from ${min} to ${max}${named}`;
+  return {
+    metavar: unit === 'count' ? 'N' : unit.toUpperCase(),
+    parse: (raw) => {
+      const value = typeof raw === 'string' ? parseNumber(raw, unit) : raw;
+      return typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max
+        ? accept(value)
+        : reject(rule);
+    },
+    show: (value) => String(value),
+  };
+}
+
+function parseNumber(text: string, unit: SettingUnit): number {
+  const match = /^(\d+(?:\.\d+)?)\s*([A-Za-z]*)$/.exec(text.trim());
+  if (match === null) return Number.NaN;
+  const [, digits = '', suffix = ''] = match;
+  return Number(digits) * (suffix === '' ? 1 : (UNITS[unit][suffix] ?? Number.NaN));
+}
+
+const BOOLEAN_WORDS = new Map<unknown, boolean>([
+  ...[true, 'true', '1', 'yes', 'on'].map((word) => [word, true] as const),
+  ...[false, 'false', '0', 'no', 'off'].map((word) => [word, false] as const),
+]);
+
+export const toggle: SettingKind<boolean> = {
+  metavar: '',
+  parse: (raw) => {
+    const value = BOOLEAN_WORDS.get(raw);
+    return value === undefined ? reject('true or false') : accept(value);
+  },
+  show: (value) => String(value),
+};
+
+export function choice<T extends string>(metavar: string, ...words: readonly T[]): SettingKind<T> {
+  return {
+    metavar,
+    parse: (raw) => {
+      const found = words.find((word) => word === raw);
+      return found === undefined ? reject(`one of ${words.join(', ')}`) : accept(found);
+    },
+    show: (value) => value,
+  };
+}
+
+export const address: SettingKind<HostPort> = {
+  metavar: 'HOST:PORT',
+  parse: (raw) => {
+    const value = typeof raw === 'string' ? parseAddress(raw) : null;
+    return value === null
+      ? reject(
+          'HOST:PORT with a port from 1 to 65535, an IPv6 address in brackets: 127.0.0.1:7400, [::1]:7400',
+        )
+      : accept(value);
+  },
+  show: formatEndpoint,
+};
+
+function parseAddress(text: string): HostPort | null {
+  const match = /^(?:\[([0-9a-fA-F:.]+)\]|([A-Za-z0-9._-]+)):(\d{1,5})$/.exec(text);
+  const [, bracketed, plain, digits = ''] = match ?? [];
+  const host = bracketed ?? plain;
+  const port = Number(digits);
+  if (host === undefined || port < 1 || port > 65_535) return null;
+  if (bracketed !== undefined && isIP(bracketed) !== 6) return null;
+  // A host of only digits and dots must be a valid IPv4 address, so that 127.0.0.300 does not pass as a host name.
+  if (/^[\d.]+$/.test(host) && isIP(host) !== 4) return null;
+  return { host, port };
+}
+
+/** `n1=HOST:7401,n2=HOST:7401` as text, or `{ "n1": "HOST:7401" }` in a file. Sorted by id. */
+export const peers: SettingKind<readonly PeerAddress[]> = {
+  metavar: 'ID=HOST:PORT,…',
+  parse: (raw) => {
+    const pairs = withoutDuplicates(splitPairs(raw) ?? []);
+    if (pairs.length === 0) return reject(MEMBERS_RULE);
+    if (pairs.length > MAX_MEMBERS) return reject(`at most ${MAX_MEMBERS} members`);
+    const members: PeerAddress[] = [];
+    for (const [id, where] of pairs) {
+      const member = parseMember(id, where, members);
+      if (typeof member === 'string') return reject(`${MEMBERS_RULE}; ${member}`);
+      members.push(member);
+    }
+    return accept(members.toSorted((a, b) => (a.id < b.id ? -1 : 1)));
+  },
+  show: (value) => value.map(({ id, address: where }) => `${id}=${formatEndpoint(where)}`).join(','),
+};
+
+/**
+ * Removes duplicate pairs of id and address. Duplicates occur in Kubernetes, where each node appends itself to a shared
+ * list of peers that may already contain it.
+ */
+function withoutDuplicates<T>(pairs: readonly (readonly [string, T])[]): readonly (readonly [string, T])[] {
+  return pairs.filter(
+    ([id, where], at) => pairs.findIndex((pair) => pair[0] === id && pair[1] === where) === at,
+  );
+}
+
+function splitPairs(raw: unknown): readonly (readonly [string, unknown])[] | null {
+  if (typeof raw === 'object' && raw !== null && !Array.isArray(raw)) {
+    const entries = Object.entries(raw);
+    return entries.length === 0 ? null : entries;
+  }
+  if (typeof raw !== 'string' || raw.trim() === '') return null;
+  return raw.split(',').map((part) => {
+    const [id = '', ...rest] = part.trim().split('=');
+    return [id, rest.join('=')] as const;
+  });
+}
+
+/** Returns the member, or a sentence that says what is wrong with it. */
+function parseMember(id: string, where: unknown, others: readonly PeerAddress[]): PeerAddress | string {
+  if (where === '') return `"${id}" has no address`;
+  if (!NAME.test(id)) return `"${id}" is not a valid node id: ${NAME_RULE}`;
+  const parsed = address.parse(where);
+  if (!parsed.ok) return `the address of ${id} is ${JSON.stringify(where)}; an address is ${parsed.rule}`;
+  const same = others.find((other) => other.id === id);
+  if (same !== undefined) return `${id} is in the list twice`;
+  const shown = formatEndpoint(parsed.value);
+  const duplicate = others.find((other) => formatEndpoint(other.address) === shown);
+  if (duplicate !== undefined) return `${duplicate.id} and ${id} have the same address ${shown}`;
+  return { id, address: parsed.value };
+}
+
+/** Returns the type of a list setting: comma-separated text, or a JSON array in a configuration file. */
+export function listOf(item: SettingKind<string>, metavar: string): SettingKind<readonly string[]> {
+  return {
+    metavar,
+    parse: (raw) => {
+      const parts = typeof raw === 'string' ? raw.split(',').map((part) => part.trim()) : raw;
+      if (!Array.isArray(parts)) return reject('a list');
+      const values: string[] = [];
+      for (const part of parts.filter((each) => each !== '')) {
+        const parsed = item.parse(part);
+        if (!parsed.ok) return reject(`a list, each ${parsed.rule}`);
+        values.push(parsed.value);
+      }
+      return accept(values);
+    },
+    show: (value) => value.join(','),
+  };
+}
+
+export const origin: SettingKind<string> = {
+  metavar: 'ORIGIN',
+  parse: (raw) =>
+    typeof raw === 'string' && URL.canParse(raw) && new URL(raw).origin === raw
+      ? accept(raw)
+      : reject('an origin as browsers send it, like https://app.example.com'),
+  show: (value) => value,
+};
+
+export const hostName: SettingKind<string> = {
+  metavar: 'HOST',
+  parse: (raw) =>
+    typeof raw === 'string' && /^[A-Za-z0-9](?:[A-Za-z0-9.-]{0,252})$/.test(raw)
+      ? accept(raw.toLowerCase())
+      : reject('a host name without a port'),
+  show: (value) => value,
+};
+
+/** An address, or a network in the form `10.0.0.0/8`. */
+export const network: SettingKind<string> = {
+  metavar: 'ADDRESS',
+  parse: (raw) =>
+    typeof raw === 'string' && isIpOrCidr(raw)
+      ? accept(raw)
+      : reject('an address, or a network like 10.0.0.0/8 or fd00::/8'),
+  show: (value) => value,
+};
+
+function isIpOrCidr(text: string): boolean {
+  const [start = '', bits, ...rest] = text.split('/');
+  const maxBits = isIP(start) === 6 ? 128 : 32;
+  const isRange = bits === undefined || (/^\d{1,3}$/u.test(bits) && Number(bits) <= maxBits);
+  return isIP(start) !== 0 && isRange && rest.length === 0;
+}
+
+function accept<T>(value: T): ParsedSetting<T> {
+  return { ok: true, value };
+}
+
+function reject(rule: string): { readonly ok: false; readonly rule: string } {
+  return { ok: false, rule };
+}

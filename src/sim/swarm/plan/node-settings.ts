@@ -1,0 +1,50 @@
+/** Derives the settings of the simulated nodes, and the names of all hosts, from a run's configuration (`RunPlan`). */
+import type { NodeSettings } from '../../../server/config/settings.ts';
+import { DEFAULT_LIMITS } from '../../../wire/defaults.ts';
+import type { HostNames } from './link-faults.ts';
+import { DISK_RESERVE_BYTES } from './heavy-load.ts';
+import type { RunPlan } from './plan.ts';
+
+const CLIENT_PORT = 7400;
+const PEER_PORT = 7401;
+/** How long nodes keep old revisions. The revision limit is low, so that leaders compact several times in a run. */
+const HISTORY = { keptMs: 3_600_000, keptRevisions: 200, keptBytes: 64 * 1_024 };
+/** The memory that a node may use for values. It is tiny, so that most values spill to the node's scratch file. */
+const MEMORY_BUDGET_BYTES = 512;
+
+export function hostsOf({ size, spares, clients, watchers }: RunPlan): HostNames {
+  return {
+    nodes: Array.from({ length: size + spares }, (_, i) => `n${i + 1}`),
+    clients: Array.from({ length: clients }, (_, i) => `c${i + 1}`),
+    watchers: Array.from({ length: watchers }, (_, i) => `w${i + 1}`),
+  };
+}
+
+export function nodeSettingsOf(plan: RunPlan): readonly NodeSettings[] {
+  const { nodes } = hostsOf(plan);
+  const all = nodes.map((id) => ({ id, address: { host: id, port: PEER_PORT } }));
+  const founders = all.slice(0, plan.size);
+  return nodes.map((id, position) => ({
+    id,
+    dataDir: `/data/${id}`,
+    clusterName: 'simulated',
+    // A spare node, which joins later, lists all nodes as peers. It must reach the leader in order to join, and the
+    // leader may be another spare node.
+    peers: position < plan.size ? founders : all,
+    join: position >= plan.size,
+    clientListen: { host: id, port: CLIENT_PORT },
+    peerListen: { host: id, port: PEER_PORT },
+    clientAdvertise: { host: id, port: CLIENT_PORT },
+    insecure: true,
+    ...plan.timing,
+    limits: { ...DEFAULT_LIMITS, ...plan.pages },
+    diskReserveBytes: DISK_RESERVE_BYTES,
+    memoryBytes: Infinity,
+    memoryBudgetBytes: MEMORY_BUDGET_BYTES,
+    history: HISTORY,
+    snapshotLogBytes: plan.snapshotLogBytes,
+    allowedOrigins: [],
+    allowedHosts: [],
+    logLevel: 'info',
+  }));
+}

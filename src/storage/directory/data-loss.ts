@@ -1,0 +1,64 @@
+/**
+ * Replaces a data directory that can no longer be used. The node starts again as a new member, with the same name and a
+ * new random directory id. This is safe for Raft: the other nodes see the old member as a failed server, and the new
+ * member has not voted or acknowledged anything yet.
+ *
+ *   1  quarantine  move the identity file into `lost/`, then all other files
+ *   2  create      create an empty log, its watermark file, and last a new identity file that records the reason
+ *   3  clean up    once the node is a member of its cluster again, delete `lost/`
+ *
+ * A directory that has `lost/` but no identity is an unfinished replacement, and the next start continues it.
+ *
+ * `lost/` is kept until the node is a member again. Only then is it certain that a majority has everything that was
+ * ever acknowledged. Until then `lost/` may be the last copy.
+ */
+import { QuorateError } from '../../wire/errors.ts';
+import { memberId } from '../../wire/names/member-id.ts';
+import { LOST_FOLDER } from './folder-inspection.ts';
+import { decodeIdentity, IDENTITY_FILE, type IdentityRecord, type ReplacedDirectory } from './identity.ts';
+import type { DirectoryHandle } from '../contract/interfaces.ts';
+
+/**
+ * Whether the error means that data is permanently lost. Returns false for disk errors, lock conflicts and missing
+ * permissions, because the data may be intact. Also returns false for an unsupported format, because another version of
+ * Quorate can read the data.
+ */
+export function isDataLoss(error: unknown): error is QuorateError {
+  return QuorateError.is(error) && (error.code === 'RECOVERING' || error.code === 'CORRUPT');
+}
+
+/**
+ * Whether the cluster has other voters from which lost data could be fetched. If the directory does not say which
+ * cluster it belongs to, returns `hasPeers`, which comes from the node's configuration.
+ */
+export function hasOtherVoters(identity: IdentityRecord | null, hasPeers: boolean): boolean {
+  if (identity === null || identity.genesis === null) return hasPeers;
+  const founders = identity.genesis.voters.map(({ id, incarnation }) => memberId(id, incarnation));
+  // One voter other than this node is enough. This node may be a learner in a cluster with a single voter, and can then
+  // fetch the data from that voter.
+  const self = memberId(identity.nodeId, identity.incarnation);
+  return (identity.membership?.membership.voters ?? founders).some((id) => id !== self);
+}
+
+/** Describes the old directory that was moved to the subfolder `lost/`, for storing in the new identity file. */
+export async function readReplacedDirectory(
+  { files, path }: DirectoryHandle,
+  reason: string,
+): Promise<ReplacedDirectory> {
+  const record = await files.read(`${LOST_FOLDER}/${IDENTITY_FILE}`);
+  const former = record === null ? null : tryDecodeIdentity(record, path);
+  return {
+    reason,
+    incarnation: former?.incarnation ?? null,
+    clusterId: former?.genesis?.clusterId ?? null,
+    roster: former?.membership?.membership.roster ?? [],
+  };
+}
+
+function tryDecodeIdentity(record: Uint8Array, path: string): IdentityRecord | null {
+  try {
+    return decodeIdentity(record, path);
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,114 @@
+/**
+ * Examines a data directory without changing it. A folder that is neither empty nor a data directory is refused.
+ *
+ *   quorate.identity    the node's name and the directory's random id. Created last, before any vote or acknowledgement
+ *   quorate.watermark   how many writes to the log were durable; reveals writes that LevelDB has lost
+ *   quorate.remembered  how many durable writes each peer has reported; reveals a peer whose disk was rolled back
+ *   log/                the LevelDB database; its lock protects the whole directory
+ *   lost/               unusable old data, kept until the node has rejoined its cluster (data-loss.ts)
+ *   snapshots/          snapshots of the state machine; created with the first snapshot
+ *   quorate.scratch     values that exceed the memory budget; unlinked as soon as it is open (scratch-file.ts)
+ */
+import { QuorateError } from '../../wire/errors.ts';
+import { IDENTITY_FILE } from './identity.ts';
+import type { DirectoryHandle } from '../contract/interfaces.ts';
+import { corruptError, ioError, unusableDirectoryError } from '../contract/errors.ts';
+import { PEER_WRITE_COUNTS_FILE } from './peer-write-counts.ts';
+import { snapshotIdOfFile } from '../snapshots/manifest.ts';
+import { decodeWatermarkFile, WATERMARK_FILE } from '../log/watermark-slots.ts';
+
+export const LOG_FOLDER = 'log';
+export const LOST_FOLDER = 'lost';
+
+/** The files that may be left behind if a crash interrupts the creation of a data directory. */
+const PARTIAL_CREATION_FILES: ReadonlySet<string> = new Set([
+  LOG_FOLDER,
+  WATERMARK_FILE,
+  temporaryName(WATERMARK_FILE),
+  temporaryName(IDENTITY_FILE),
+]);
+
+export type FolderKind =
+  | 'absent'
+  /** The directory is empty or only partly created. The node has never voted or acknowledged anything with it. */
+  | 'fresh'
+  /** Unusable data was moved to the subfolder `lost/`, and the replacement directory is not complete yet. */
+  | 'unfinished renewal'
+  | 'ours';
+
+/**
+ * Classifies a folder by its file `names`, as `DirectoryHandle.list` returns them. Throws if the folder cannot be used.
+ */
+export function classifyDataFolder(folder: string, names: readonly string[] | null): FolderKind {
+  if (names === null) return 'absent';
+  if (names.includes(IDENTITY_FILE)) return 'ours';
+  if (names.includes(LOST_FOLDER)) return 'unfinished renewal';
+  if (hasSnapshots(names))
+    throw corruptError(`${folder} has snapshots but its file ${IDENTITY_FILE} is missing`);
+  if (names.includes(PEER_WRITE_COUNTS_FILE))
+    throw corruptError(`${folder} has lost its file ${IDENTITY_FILE}`);
+  const unknownFile = names.find((name) => !PARTIAL_CREATION_FILES.has(name));
+  if (unknownFile !== undefined) throw notDataDirectoryError(folder, unknownFile);
+  return 'fresh';
+}
+
+export function hasSnapshots(names: readonly string[] | null): boolean {
+  return names?.some((name) => snapshotIdOfFile(name) !== null) ?? false;
+}
+
+/**
+ * Checks that a directory without an identity file can safely be initialized. Throws if its log was ever written to,
+ * because the node may then have voted or acknowledged entries.
+ */
+export async function assertLogNeverWritten(directory: DirectoryHandle): Promise<void> {
+  const log = await directory.inspectLog();
+  if (log.kind === 'unknownFile') throw notDataDirectoryError(directory.path, `${LOG_FOLDER}/${log.name}`);
+  const slots = await directory.files.read(WATERMARK_FILE);
+  const started = slots !== null && decodeWatermarkFile(slots).newest?.writes !== 0;
+  if (started || log.kind === 'records') {
+    throw corruptError(`${directory.path} has a log but its file ${IDENTITY_FILE} is missing`);
+  }
+}
+
+/** Converts a failure to access `folder` into an error with a hint for the operator. */
+export function toUnusableFolderError(folder: string, error: unknown): Error {
+  const wrapped = wrapIfDiskFailure(folder, error);
+  if (QuorateError.is(wrapped)) return wrapped;
+  const code = errorCodeOf(error);
+  const hint = 'Name a directory that this user may create and write (--data).';
+  return unusableDirectoryError(
+    folder,
+    `cannot be used as a data directory (${code ?? String(error)})`,
+    hint,
+    error,
+  );
+}
+
+/** Wraps a disk error (ENOSPC, EDQUOT or EIO) as IO_FAILED that names `folder`. Returns other errors unchanged. */
+export function wrapIfDiskFailure(folder: string, error: unknown): unknown {
+  const code = errorCodeOf(error);
+  if (!(error instanceof Error) || (code !== 'ENOSPC' && code !== 'EDQUOT' && code !== 'EIO')) return error;
+  return ioError(`${folder} could not be read or written`, error);
+}
+
+/** Returns the operating system's name of an error, such as ENOENT. */
+export function errorCodeOf(error: unknown): string | undefined {
+  return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
+}
+
+function notDataDirectoryError(folder: string, name: string): QuorateError {
+  const hint = 'Name an empty directory, or one that Quorate made (--data).';
+  return unusableDirectoryError(
+    folder,
+    `is not empty and not a Quorate data directory (it holds ${name})`,
+    hint,
+  );
+}
+
+/**
+ * Returns the name of the temporary file that `FileEngine.replace` writes and then renames to `name`. A crash may leave
+ * the temporary file behind; it is never read.
+ */
+export function temporaryName(name: string): string {
+  return `${name}.new`;
+}

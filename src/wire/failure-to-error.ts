@@ -1,0 +1,111 @@
+/** Converts a node's `failed` messages and the state machine's failure responses into `QuorateError`s. */
+import type { Failure, QuotaFailure } from '../kv/contract/operation-and-query-types.ts';
+import { QuorateError } from './errors.ts';
+import type { ErrorCode, ErrorDetails, Outcome } from './errors.ts';
+
+/** Returns the error for a node's `failed` message. */
+export function errorFromFailedMessage(failed: {
+  readonly code: ErrorCode;
+  readonly message: string;
+  readonly outcome: Outcome;
+  readonly details: ErrorDetails;
+}): QuorateError {
+  const { code, message, outcome, details } = failed;
+  return new QuorateError(code, message, { outcome, details });
+}
+
+/** Returns the error for an operation or read that the state machine has refused. */
+export function errorFromFailure(failure: Failure): QuorateError {
+  switch (failure.code) {
+    case 'CONFLICT':
+      return conflictError(failure.current?.modRevision ?? 0);
+    case 'FENCED':
+      return fencedError(failure.current ?? 0);
+    case 'NOT_A_COUNTER':
+      return new QuorateError('NOT_A_COUNTER', 'the value is not a decimal 64-bit integer');
+    case 'COUNTER_OVERFLOW':
+      return new QuorateError('COUNTER_OVERFLOW', `${failure.value} plus the amount does not fit in 64 bits`);
+    case 'COMPACTED': {
+      const { compactRevision } = failure;
+      return new QuorateError('COMPACTED', `history begins at revision ${compactRevision}`, {
+        details: { compactRevision },
+      });
+    }
+    case 'DUPLICATE_KEY':
+      return new QuorateError('DUPLICATE_KEY', 'an earlier operation of the transaction writes the key');
+    case 'TXN_FAILED': {
+      const { code, message, details } = errorFromFailure(failure.cause);
+      return new QuorateError(code, `${failure.at}: ${message}`, { details: { ...details, at: failure.at } });
+    }
+    case 'RESULT_TOO_LARGE': {
+      const { limit } = failure;
+      return new QuorateError('RESULT_TOO_LARGE', `the result is larger than ${limit} bytes`, {
+        details: { limit, hint: 'read fewer keys at once, or use a scan' },
+      });
+    }
+    case 'LEASE_NOT_FOUND':
+      return new QuorateError(
+        'LEASE_NOT_FOUND',
+        `lease ${failure.lease} does not exist; it may have expired or been revoked`,
+      );
+    case 'LEASE_EXISTS':
+      return new QuorateError('LEASE_EXISTS', `lease ${failure.lease} already exists`);
+    case 'TOO_MANY_SESSIONS':
+    case 'TOO_MANY_LEASES':
+    case 'TOO_MANY_FENCES':
+      return quotaError(failure);
+    case 'SESSION_EXPIRED': {
+      const hint = 'read the key: the write may have been applied';
+      const message = 'the session has expired or was closed';
+      return new QuorateError('SESSION_EXPIRED', message, { details: { hint } });
+    }
+    case 'SESSION_NOT_OWNED': {
+      const hint = 'use the credentials that opened it';
+      const message = `the session belongs to ${failure.owner}`;
+      return new QuorateError('SESSION_NOT_OWNED', message, { details: { hint } });
+    }
+    case 'SEQUENCE_ACKNOWLEDGED': {
+      const message = `responses up to sequence ${failure.acknowledgedThrough} are acknowledged`;
+      return new QuorateError('SEQUENCE_ACKNOWLEDGED', message);
+    }
+    case 'RESOLVED_NEVER':
+      return new QuorateError('RESOLVED_NEVER', 'the write was cancelled');
+    case 'TOO_MANY_UNACKNOWLEDGED': {
+      const message = `too many responses after sequence ${failure.acknowledgedThrough} are not acknowledged`;
+      return new QuorateError('TOO_MANY_UNACKNOWLEDGED', message);
+    }
+    case 'FUTURE_REVISION': {
+      const { revision } = failure;
+      return new QuorateError('FUTURE_REVISION', `the newest revision is ${revision}`, {
+        details: { revision },
+      });
+    }
+  }
+}
+
+const TABLES = {
+  TOO_MANY_SESSIONS: { rows: 'sessions', list: 'quorate session list' },
+  TOO_MANY_LEASES: { rows: 'leases', list: 'quorate lease list' },
+  TOO_MANY_FENCES: { rows: 'fenced prefixes', list: 'quorate fence list' },
+} as const satisfies Record<QuotaFailure['code'], unknown>;
+
+function quotaError({ code, principal, own, free, limit }: QuotaFailure): QuorateError {
+  const { rows, list } = TABLES[code];
+  const message = `${principal} has ${own} ${rows}, and may not have more while ${free} of ${limit} are free`;
+  const hint = `end those that are not needed (${list}), or raise principalWeights`;
+  return new QuorateError(code, message, { details: { limit, actual: own, hint } });
+}
+
+function fencedError(current: number): QuorateError {
+  const holder = current === 0 ? 'no program holds the lock' : `the current token is ${current}`;
+  const hint = 'write with the token of the lock (quorate fence list)';
+  return new QuorateError('FENCED', `the fencing token of the write is missing or stale: ${holder}`, {
+    details: { current, hint },
+  });
+}
+
+function conflictError(currentRevision: number): QuorateError {
+  const found = currentRevision === 0 ? 'the key does not exist' : `the key has revision ${currentRevision}`;
+  const details = { currentRevision };
+  return new QuorateError('CONFLICT', `the condition does not hold: ${found}`, { details });
+}
