@@ -303,10 +303,9 @@ export class Watches {
       if (done === true) this.#notifyJob = null;
       else spentUs += value;
     }
-    const { notify, now } = this.#ports.scheduler;
-    notify.charge('node', spentUs);
+    this.#ports.scheduler.notify.charge('node', spentUs);
     if (this.#notifyJob !== null) return 'more';
-    this.#sendDueProgress(now);
+    this.#sendDueProgress(this.#ports.scheduler.now);
     return 'done';
   }
 
