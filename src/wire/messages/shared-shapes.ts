@@ -313,8 +313,7 @@ function buildResponseShapes(isWanted: (spec: object) => boolean): ResponseShape
       fields[field] = RESPONSE_FIELDS[fieldType];
     if (isWanted(spec)) cases[type] = { tag: spec.tag < TAG_FAILURE ? spec.tag : spec.tag + 1, fields };
   }
-  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the type `OperationResponse` is derived from the
-  // same fields
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- both are derived from the same fields
   return cases as ResponseShapesByOperation;
 }
 
