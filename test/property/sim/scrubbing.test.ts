@@ -60,7 +60,9 @@ describe.each([1, 2])('seed %i', (seed) => {
     },
   );
 
-  test('data that is truncated, compacted or written during the check is not reported as damaged', async () => {
+  test('data that is truncated, compacted or written during the check is not reported as damaged', {
+    tags: ['long'],
+  }, async () => {
     const cluster = new LinkedCluster(seed, 3, { scrubPace: SCRUB_PACE });
     for (let elections = 0; elections < 8; elections += 1) {
       await cluster.run(WORKING_MS / 4);

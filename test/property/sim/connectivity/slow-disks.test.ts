@@ -57,7 +57,7 @@ async function expectToStay(cluster: LinkedCluster, tell: (broken: string) => st
 }
 
 describe.each([3, 5])('%i nodes get a stable leader in 4 election timeouts', { timeout: 240_000 }, (size) => {
-  test('when each sync takes 250 to 450 ms', async () => {
+  test('when each sync takes 250 to 450 ms', { tags: ['long'] }, async () => {
     for (const seed of [1, 2]) await expectStableLeaders(seed, size, LOADED, () => LOADED);
   });
 

@@ -102,7 +102,9 @@ describe('a cluster has one stable leader and serves clients within four electio
     }
   });
 
-  test('in sampled graphs of five nodes in which one is connected with two others in both directions', async () => {
+  test('in sampled graphs of five nodes in which one is connected with two others in both directions', {
+    tags: ['long'],
+  }, async () => {
     const draws = new RandomSource(5).stream('graphs');
     for (let count = 0; count < 10; ) {
       const density = draws.between(30, 80);
