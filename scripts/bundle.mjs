@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 
 import { build } from 'esbuild';
 
+import { loadWithRequire } from './support/load-with-require.mjs';
 import { writeRequirable } from './support/requirable.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -31,31 +32,62 @@ const protobuf = await build({
   logLevel: 'warning',
 });
 
-const { metafile } = await build({
+/** @type {import('esbuild').BuildOptions & { metafile: true }} */
+const COMMAND_LINE = {
   absWorkingDir: root,
-  entryPoints: { quorate: 'dist/cli/main.js' },
   outdir: OUT,
   bundle: true,
-  // A command loads only the chunks that it needs.
-  splitting: true,
-  chunkNames: '[name]-[hash]',
-  format: 'esm',
   platform: 'node',
   target: 'node20',
-  // Dependencies stay separate packages, so that users receive their fixes. Development dependencies become part of the
-  // bundle, so that users install nothing for them. The simulator has its own output.
-  external: ['./dist/sim/index.js', ...Object.keys(dependencies)],
   sourcemap: true,
   sourcesContent: false,
   metafile: true,
   logLevel: 'warning',
+};
+
+// `start` and the other commands are ES modules in chunks, of which a command loads only those that it needs.
+const programs = await build({
+  ...COMMAND_LINE,
+  entryPoints: ['dist/cli/main-start.js', 'dist/cli/main-all.js'],
+  format: 'esm',
+  outExtension: { '.js': '.mjs' },
+  splitting: true,
+  chunkNames: '[name]-[hash]',
+  // Dependencies stay separate packages, so that users receive their fixes. Development dependencies become part of the
+  // bundle, so that users install nothing for them. The simulator has its own output.
+  external: ['./dist/sim/index.js', ...Object.keys(dependencies)],
+  plugins: [loadWithRequire(['commander', 'level', 'pino', 'ws'])],
+});
+
+// The entry and the commands that read and write data are one CommonJS file: the loader of ES modules would take a
+// third of their time. It contains msgpackr, whose CommonJS entry would load a native addon that the SDK does not use.
+const entry = await build({
+  ...COMMAND_LINE,
+  entryPoints: { quorate: 'dist/cli/main.js' },
+  format: 'cjs',
+  external: Object.keys(dependencies).filter((name) => name !== 'msgpackr'),
+  define: { 'import.meta.url': 'importMetaUrl' },
+  banner: { js: "'use strict';\nconst importMetaUrl = require('node:url').pathToFileURL(__filename).href;" },
+  plugins: [
+    {
+      name: 'other programs',
+      setup: (bundler) =>
+        bundler.onResolve({ filter: /\/main-(start|all)\.js$/ }, ({ path: file }) => ({
+          path: file.replace(/js$/u, 'mjs'),
+          external: true,
+        })),
+    },
+  ],
 });
 
 // Removes the chunks of earlier builds, whose names depend on their contents. They were kept until now for running
 // processes.
+const written = { ...programs.metafile.outputs, ...entry.metafile.outputs };
 for (const name of await readdir(path.join(root, OUT))) {
-  if (metafile.outputs[`${OUT}/${name}`] === undefined) await rm(path.join(root, OUT, name));
+  if (name !== 'package.json' && written[`${OUT}/${name}`] === undefined)
+    await rm(path.join(root, OUT, name));
 }
+await writeFile(path.join(root, OUT, 'package.json'), '{ "type": "commonjs" }\n');
 
 const PAGE = 'src/dashboard';
 const PAGE_OUT = 'dist/dashboard';
@@ -103,14 +135,14 @@ await build({
   target: 'es2022',
 });
 
-for (const entry of ['client', 'client/msgpack', 'server', 'sim'])
-  await writeRequirable(path.join(root, 'dist', entry));
+for (const folder of ['client', 'client/msgpack', 'server', 'sim'])
+  await writeRequirable(path.join(root, 'dist', folder));
 
 /**
  * Their licenses require that the text comes with the code. The name and version of each is a line of its own, by which
  * list-of-packages.mjs finds them.
  */
-const bundled = [metafile, page.metafile, protobuf.metafile]
+const bundled = [programs.metafile, entry.metafile, page.metafile, protobuf.metafile]
   .flatMap(({ inputs }) => Object.keys(inputs))
   .flatMap((name) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/u.exec(name) ?? []);
 const licenses = [...new Set(bundled)].toSorted().map(async (folder) => {

@@ -1,63 +1,13 @@
 #!/usr/bin/env node
-import { createHook } from 'node:async_hooks';
-import { guardAgainstClosedTerminal } from './terminal/closed-terminal.ts';
-import { EXIT } from './terminal/exit-codes.ts';
-import { formatError } from './terminal/format-error.ts';
-import { waitForFlush } from './terminal/io.ts';
-import { runCli } from './program.ts';
-import { stdoutClosed, markStdoutClosed } from './terminal/stop-signals.ts';
-import { QuorateError } from '../server/cli-exports.ts';
-
 /**
- * How long to wait at exit for standard output to be read, as in `quorate scan | less`. This is the longest delay that
- * a timer accepts, so in practice there is no limit.
+ * Loads the smallest of three programs that has the command. Loading code is most of the processor time of a short
+ * command. scripts/bundle.mjs says how each program is bundled.
  */
-const STDOUT_FLUSH_MS = 2 ** 31 - 1;
-/**
- * How long to wait at exit for standard error to be read. It is short, since a supervisor may be waiting for the exit.
- */
-const STDERR_FLUSH_MS = 5_000;
-/**
- * After the command has finished, the process is forced to exit within this time, even if a socket is still closing.
- */
-const LINGER_MS = 500;
+import { DATA_COMMAND_NAMES } from './data/names.ts';
 
-keepNextTickFast();
+const [, , command = ''] = process.argv;
 
-process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-  // The reader has closed the pipe (`quorate scan | head`) or the terminal. Stop printing, but do not treat it as an
-  // error.
-  if (error.code === 'EPIPE' || (error.code === 'EIO' && process.stdout.isTTY)) return markStdoutClosed();
-  const failure = new QuorateError('IO_FAILED', `standard output cannot be written: ${error.message}`, {
-    outcome: 'not-applied',
-    details: { hint: 'only the output is lost: a write may have taken effect' },
-  });
-  process.stderr.write(formatError(failure, false));
-  process.exit(EXIT.failed);
-});
-
-// Ignore failures to write standard error (closed pipe, full disk). The exit code still reports a failed command.
-process.stderr.on('error', () => {});
-
-guardAgainstClosedTerminal();
-const code = await runCli(process.argv.slice(2), process);
-// If the command was interrupted because the reader closed standard output (`quorate scan | head`), exit with 0.
-process.exitCode = code === EXIT.interrupted && stdoutClosed.aborted ? EXIT.ok : code;
-// The ready line of a node is no result: a node that has stopped must exit even if its output is not read.
-await waitForFlush(process.stdout, process.argv[2] === 'start' ? 0 : STDOUT_FLUSH_MS);
-await waitForFlush(process.stderr, STDERR_FLUSH_MS);
-setTimeout(() => process.exit(), LINGER_MS).unref();
-
-/**
- * Keeps `process.nextTick` fast by holding a permanent reference to one of the objects that it creates internally. If
- * no such object is alive, a full garbage collection frees their V8 hidden class. Each later `nextTick` call then takes
- * 500 ns instead of 100 ns, which costs a leader that serves etcd clients 4 % of its time. Call this function first at
- * startup, because even loading a command's code can trigger a full collection.
- */
-function keepNextTickFast(): void {
-  const kept: object[] = [];
-  const hook = createHook({ init: (_id, _type, _trigger, resource) => kept.push(resource) }).enable();
-  process.nextTick(() => {});
-  hook.disable();
-  process.once('exit', () => kept.pop());
-}
+// A program that cannot be loaded ends the process with an unhandled rejection.
+if (DATA_COMMAND_NAMES.includes(command)) void import('./main-data.ts');
+else if (command === 'start') void import('./main-start.ts');
+else void import('./main-all.ts');

@@ -1,69 +1,36 @@
-/** The whole command line: parsing, help and exit codes. The code of a command is loaded when it runs. */
-import { Command, CommanderError } from 'commander';
-import { QuorateError } from '../server/cli-exports.ts';
+/** The program with all commands. The code of a command's action is loaded when it runs. */
+import type { Command } from 'commander';
 import { addAccessCommands } from './access/command.ts';
 import { addAccessTokenCommand, addCertsCommand } from './certs/command.ts';
-import { addClientFlags, readClientFlags, withClient } from './command/client-flags.ts';
+import { addClientFlags, readClientFlags } from './command/client-flags.ts';
 import { addDemoCommand } from './demo/command.ts';
 import { addDoctorCommand } from './doctor/command.ts';
 import { addDrillCommands } from './drill/command.ts';
-import { EXIT, exitCodeOf } from './terminal/exit-codes.ts';
-import { formatError, hasColor, toQuorateError } from './terminal/format-error.ts';
 import { addLockAndElectCommands, addLockStatusCommand } from './lock/command.ts';
 import { addInitCommand } from './init/command.ts';
 import { addInspectCommands } from './inspect/command.ts';
-import type { Io } from './terminal/io.ts';
 import { addSimCommand } from './sim/command.ts';
 import { addSnapshotCommands } from './snapshot/command.ts';
 import { addConfigCommands, addStartCommand } from './start/command.ts';
 import { addStatusCommand } from './status/command.ts';
-import { stdoutClosed, StopSignals } from './terminal/stop-signals.ts';
 import { addTopCommand } from './top/command.ts';
 import { addMemberCommands } from './member/command.ts';
 import { addTransferCommand } from './transfer/command.ts';
-import { configureCommander, rewriteHelpCommand, toUsageError } from './command/commander-setup.ts';
-import { PACKAGE_VERSION } from '../server/host/package-files.ts';
-import type { RunWithClient } from './command/context.ts';
 import { addDataCommands } from './data/commands.ts';
+import type { Io } from './terminal/io.ts';
+import { createProgram, runInterruptible, runProgram } from './run-program.ts';
+import type { ProgramContext } from './run-program.ts';
 
 /** Runs one command line and returns the exit code. Never throws. */
 export async function runCli(argv: readonly string[], io: Io): Promise<number> {
-  let code: number = EXIT.ok;
-  const program = buildProgram(io, (ended) => {
-    code = ended;
-  });
-  try {
-    await program.parseAsync(rewriteHelpCommand(program, argv), { from: 'user' });
-    return code;
-  } catch (thrown) {
-    if (thrown instanceof CommanderError && thrown.exitCode === 0) return EXIT.ok;
-    const error =
-      thrown instanceof CommanderError
-        ? toUsageError(thrown, usageHint(program, argv))
-        : toQuorateError(thrown);
-    io.stderr.write(
-      formatError(error, wantsJson(argv, io), hasColor(io.stderr, io.env), findEndpointsFlag(argv)),
-    );
-    return exitCodeOf(error);
-  }
+  return await runProgram(addAllCommands, argv, io);
 }
 
 export function buildProgram(io: Io, setExitCode: (code: number) => void): Command {
-  const program = new Command('quorate')
-    .description(
-      'A replicated key-value store: three or five nodes, available while a majority is running.\n' +
-        'quorate demo starts a cluster on this machine to try it.',
-    )
-    .version(PACKAGE_VERSION, '-V, --version', 'print the version')
-    // Accept global options only before the command name. Otherwise `quorate put key -V` would print the version.
-    .enablePositionalOptions()
-    .helpCommand('help [COMMAND]', 'help for a command')
-    .addHelpText('after', PROGRAM_HELP);
-  // Configure parsing before adding the commands, because they inherit the configuration when they are created.
-  configureCommander(program, io);
-  const runWithSession: RunWithClient = async (command, use) => {
-    await runInterruptible((interrupt) => withClient(command, io, { interrupt, setExitCode }, use));
-  };
+  return createProgram(addAllCommands, io, setExitCode);
+}
+
+export function addAllCommands(program: Command, { io, setExitCode, runWithSession }: ProgramContext): void {
   program.commandsGroup('Run a cluster:');
   addDemoCommand(program, io, setExitCode);
   addStartCommand(program, io, setExitCode);
@@ -89,87 +56,4 @@ export function buildProgram(io: Io, setExitCode: (code: number) => void): Comma
   program.commandsGroup('Coordinate programs:');
   addLockAndElectCommands(program, io, setExitCode);
   addClientFlags(addLockStatusCommand(program, runWithSession));
-  return program;
 }
-
-/** Runs a task with a signal that aborts on SIGTERM, SIGINT or SIGHUP, or when its output is no longer read. */
-async function runInterruptible(task: (interrupt: AbortSignal) => Promise<void>): Promise<void> {
-  using stopping = new StopSignals();
-  const interrupt = new AbortController();
-  void stopping.received.then(() => interrupt.abort());
-  try {
-    await task(interrupt.signal);
-  } catch (error) {
-    // If standard output was closed by its reader, ignore the errors of calls that were aborted as a result.
-    if (stdoutClosed.aborted && isCancellation(error)) return;
-    if (stdoutClosed.aborted) throw error;
-    // An interrupted call can fail in many ways. The user only needs to know that it was interrupted.
-    if (interrupt.signal.aborted) throw toInterruptedError(error);
-    throw error;
-  }
-}
-
-/**
- * Returns an ABORTED error for an interrupted command. It copies the outcome and the operation id from `cause`, so that
- * the user can run `quorate resolve` to learn whether an interrupted write took effect.
- */
-function toInterruptedError(cause: unknown): QuorateError {
-  if (!QuorateError.is(cause))
-    return new QuorateError('ABORTED', 'interrupted', { outcome: 'unknown', cause });
-  const { outcome, details } = cause;
-  const { operation } = details;
-  const known = operation === undefined ? {} : { details: { operation } };
-  return new QuorateError('ABORTED', 'interrupted', { outcome, cause, ...known });
-}
-
-function isCancellation(error: unknown): boolean {
-  return !QuorateError.is(error) || error.code === 'ABORTED' || error.code === 'CLOSED';
-}
-
-/** Returns the hint for a usage error: which `--help` to read, or that options belong after the command. */
-function usageHint(program: Command, argv: readonly string[]): string {
-  const path = [program.name()];
-  let { commands } = program;
-  for (const word of argv[0] === 'help' ? argv.slice(1) : argv) {
-    const command = findCommand(commands, word);
-    if (command === undefined) break;
-    path.push(word);
-    ({ commands } = command);
-  }
-  // Detect options before the command, as in `quorate --endpoints … get k`. Users expect that order from other tools.
-  const late = path.length === 1 ? argv.find((word) => findCommand(commands, word) !== undefined) : undefined;
-  if (late !== undefined) return `options come after the command: quorate ${late} …`;
-  return `${path.join(' ')} --help lists the ${commands.length === 0 ? 'options' : 'commands'}`;
-}
-
-function findCommand(commands: readonly Command[], word: string): Command | undefined {
-  return commands.find((command) => command.name() === word);
-}
-
-/** Whether errors should be printed as JSON. It scans the raw arguments, because parsing them may be what failed. */
-function wantsJson(argv: readonly string[], io: Io): boolean {
-  const line = argumentsAsLines(argv);
-  // Find the last `-o` or `--output` flag. Match only format names, because in `snapshot restore` the value of
-  // `--output` is a folder.
-  const given = [...line.matchAll(/^(?:-o=?|--output=|-o\n|--output\n)(table|json|raw)$/gm)].at(-1)?.[1];
-  return (given ?? io.env['QUORATE_OUTPUT']) === 'json';
-}
-
-function findEndpointsFlag(argv: readonly string[]): string | undefined {
-  return [...argumentsAsLines(argv).matchAll(/^--endpoints[=\n](.+)$/gm)].at(-1)?.[1];
-}
-
-/** Returns the arguments before `--`, one on each line. */
-function argumentsAsLines(argv: readonly string[]): string {
-  return argv.slice(0, argv.includes('--') ? argv.indexOf('--') : argv.length).join('\n');
-}
-
-const PROGRAM_HELP = `
-Results go to standard output, everything else to standard error. Exit codes: 0 ok, 1 failed, 2 usage,
-3 not found, 4 conflict or fenced, 5 unavailable, 6 outcome unknown, 7 unhealthy, 8 lock lost, 130 interrupted.
-
-The first five minutes:
-  quorate demo                        a cluster of three nodes, and a shell
-  quorate put greeting hello          from another terminal
-  quorate get greeting
-  quorate status`;

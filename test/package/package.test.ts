@@ -13,8 +13,8 @@ import { readText, ROOT } from '../tidy/repository.ts';
 
 const SHIPPED = [
   /^(?:package\.json|README\.md|LICENSE|CHANGELOG\.md)$/u,
-  /^dist\/[\w./-]+\.(?:js|js\.map|d\.ts|cjs|d\.cts|html|css|svg)$/u,
-  /^dist\/licenses\.txt$/u,
+  /^dist\/[\w./-]+\.(?:m?js|m?js\.map|d\.ts|cjs|d\.cts|html|css|svg)$/u,
+  /^dist\/(?:licenses\.txt|bin\/package\.json)$/u,
   /^docs\/[\w./-]+\.(?:md|svg)$/u,
   /^cluster\/[\w./-]+$/u,
 ];
@@ -48,7 +48,7 @@ test('the package contains only files that are executed or read', () => {
 test('the package contains no tests, planted bugs or failpoints', async () => {
   const named = /(?:^|[/.-])(?:tests?|fixtures?|planted|failpoints?|mock)(?:[/.-]|$)/iu;
   expect(installed.files.filter((name) => named.test(name))).toEqual([]);
-  const run = installed.files.filter((name) => name.endsWith('.js') && !name.startsWith('dist/sim/'));
+  const run = installed.files.filter((name) => /\.m?js$/u.test(name) && !name.startsWith('dist/sim/'));
   expect(run.length).toBeGreaterThan(100);
   const telling = /failpoint|planted|QUORATE_TEST|crashAt|machine-faults|from 'vitest'|from '[^']*\/test\//iu;
   const folder = path.join(installed.folder, 'node_modules/quorate');

@@ -46,7 +46,7 @@ export async function runStart(
   } catch (error) {
     throw QuorateError.is(error) ? withRecoveryHint(error, settings, options.commandLine) : error;
   } finally {
-    // The error message must follow the lines of a log file. For other streams, main.ts waits.
+    // The error message must follow the lines of a log file. For other streams, run-process.ts waits.
     if (logStream !== io.stderr) await waitForFlush(logStream, LOG_FLUSH_MS);
   }
 }
@@ -164,7 +164,7 @@ function createSighupFilter(log: Logger): () => boolean {
 
 /**
  * Keeps the node running if standard output cannot be written, as with a closed pipe or a full disk. This replaces the
- * handler in main.ts, which would end the process.
+ * handler in run-process.ts, which would end the process.
  */
 function ignoreStdoutErrors({ stdout }: Io, log: Logger): void {
   stdout.removeAllListeners('error');

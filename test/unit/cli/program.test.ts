@@ -3,6 +3,8 @@ import { PassThrough } from 'node:stream';
 import { describe, expect, test, vi } from 'vitest';
 import { Command } from 'commander';
 import { applyEnvVariables, envFlag } from '../../../src/cli/command/flags.ts';
+import { addDataCommands } from '../../../src/cli/data/commands.ts';
+import { DATA_COMMAND_NAMES } from '../../../src/cli/data/names.ts';
 import { buildProgram, runCli } from '../../../src/cli/program.ts';
 import { found, record, ScriptedNode } from '../client/scripted-node.ts';
 import { StoreNode } from '../client/store-node.ts';
@@ -175,6 +177,12 @@ describe('settings of a node', () => {
       const { code, out } = await quorate(`${name} --help`);
       expect({ name, code, isUsage: out.startsWith('Usage: ') }).toEqual({ name, code: 0, isUsage: true });
     }
+  });
+
+  test('the entry knows the name of every command for data', () => {
+    const program = buildProgram(fakeIo(), () => {}).createCommand();
+    addDataCommands(program, async () => {});
+    expect(program.commands.map((each) => each.name())).toEqual(DATA_COMMAND_NAMES);
   });
 
   test('there is help for all levels of commands', async () => {

@@ -1,0 +1,5 @@
+/** The program for all other command lines, including help and unknown commands. */
+import { addAllCommands } from './program.ts';
+import { runProcess } from './run-process.ts';
+
+await runProcess(addAllCommands);
