@@ -58,7 +58,7 @@ export function chart(title, panels, highlighted) {
 
 /** @param {Panel} panel @param {number} x @param {number} y @param {string} highlighted */
 function panelAt({ title, unit, bars }, x, y, highlighted) {
-  const largest = Math.max(...bars.flatMap((bar) => bar.values));
+  const largest = Math.max(Number.MIN_VALUE, ...bars.flatMap((bar) => bar.values));
   const scale = (/** @type {number} */ value) => Math.round((BARS_WIDTH * value * 10) / largest) / 10;
   const head = `<text class="title" y="14">${escaped(title)}</text><text class="unit" y="31">${escaped(unit)}</text>`;
   const lines = bars.map((bar, index) => barAt(bar, HEAD_HEIGHT + index * BAR_HEIGHT, scale, highlighted));

@@ -30,6 +30,13 @@ export const FIGURES = {
   elections: 'elections meanwhile',
   recoveryMs: 'ms to the first acknowledged put afterwards',
   afterPercent: 'afterwards, % of peak',
+  idleCpuMs: 'all nodes, ms CPU each second',
+  rssMib: 'RSS of the largest node, MiB',
+  startCpuMs: 'all nodes, ms CPU until they were ready',
+  gibPerDay: 'GiB that each node writes in a day',
+  timesEmpty: 'CPU, as a multiple of an empty Node.js program’s',
+  commandCpuMs: 'the command, ms CPU',
+  emptyCpuMs: 'the empty program, ms CPU',
   failed: 'failed',
   leaderRssMib: 'leader, peak RSS MiB',
   followerRssMib: 'follower, peak RSS MiB',
@@ -45,7 +52,7 @@ function isFigureName(name) {
 }
 
 /** @type {ReadonlySet<FigureName>} */
-const LESS_IS_BETTER = new Set(['killMs', 'caughtUpMs']);
+const LESS_IS_BETTER = new Set(['killMs', 'caughtUpMs', 'idleCpuMs', 'rssMib', 'gibPerDay', 'timesEmpty']);
 
 /** @param {FigureName} name */
 export function lessIsBetter(name) {

@@ -39,6 +39,8 @@ export class Generator {
   /** The newest is last. Only filled if the order asks for acknowledgements. @type {Ack[]} */
   acks = [];
   #child;
+  #order;
+  #lines;
   #measured;
   #exited;
 
@@ -46,6 +48,10 @@ export class Generator {
   constructor([command = process.execPath, ...args], order, serverPids) {
     const child = spawn(command, [...args, JSON.stringify(order)], { stdio: ['pipe', 'pipe', 'inherit'] });
     this.#child = child;
+    this.#order = order;
+    this.#lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+    // A write fails if the process has ended, which `#read` reports.
+    child.stdin.on('error', () => {});
     this.#exited = once(child, 'exit');
     this.#measured = this.#read(serverPids);
     // `end` also waits for this promise. Until then, a rejection must not count as unhandled.
@@ -60,6 +66,15 @@ export class Generator {
   /** Resolves when the process has ended and written all its files. */
   get exited() {
     return this.#exited;
+  }
+
+  /**
+   * Sends another order to a generator whose first one had `awaitsMore`, and returns its result.
+   * @param {readonly string[]} targets @param {Partial<Order>} order @param {readonly number[]} serverPids
+   */
+  async again(targets, order, serverPids) {
+    this.#child.stdin.write(`${JSON.stringify({ ...this.#order, ...DEFAULTS, ...order, targets })}\n`);
+    return await this.#read(serverPids);
   }
 
   /** Ends the generator early. */
@@ -87,7 +102,9 @@ export class Generator {
     let before = null;
     /** @type {Measured['cpu']} */
     let cpu = null;
-    for await (const line of createInterface({ input: this.#child.stdout })) {
+    // Leaving a `for await` loop would close the lines, which the next order needs.
+    for (let next = await this.#lines.next(); next.done !== true; next = await this.#lines.next()) {
+      const line = next.value;
       if (line.startsWith('ack ')) this.acks.push(ackOf(line));
       else if (line === 'begin') before = readCpu(serverPids, client);
       else if (line === 'end' && before !== null) cpu = cpuBetween(before, readCpu(serverPids, client));
@@ -103,7 +120,55 @@ export class Generator {
  */
 export async function generate(contender, name, targets, order, serverPids = []) {
   const command = contender.generator === undefined ? [process.execPath, LOAD] : await contender.generator();
-  return new Generator(command, { ...DEFAULTS, ...order, contender: name, targets }, serverPids);
+  return new Generator(
+    command,
+    { ...DEFAULTS, ...order, contender: name, checkout: contender.checkout, targets },
+    serverPids,
+  );
+}
+
+/**
+ * Runs one load after another in the same Node.js process. Real clients run for a long time, and a new process would
+ * spend most of a short window on compiling the SDK. A generator in Go needs no such care, and is started each time.
+ */
+export class WarmGenerator {
+  #name;
+  /** @type {Generator | null} */
+  #generator = null;
+
+  /** @param {string} name of the contender */
+  constructor(name) {
+    this.#name = name;
+  }
+
+  /**
+   * @param {import('./contenders/list.mjs').Contender} contender @param {readonly string[]} targets
+   * @param {Partial<Order>} order @param {readonly number[]} [serverPids] @returns {Promise<Measured>}
+   */
+  async measure(contender, targets, order, serverPids = []) {
+    if (contender.generator !== undefined)
+      return await (await generate(contender, this.#name, targets, order, serverPids)).measured;
+    try {
+      if (this.#generator !== null) return await this.#generator.again(targets, order, serverPids);
+      this.#generator = await generate(
+        contender,
+        this.#name,
+        targets,
+        { ...order, awaitsMore: true },
+        serverPids,
+      );
+      return await this.#generator.measured;
+    } catch (error) {
+      // The process has ended. The next load gets a new one.
+      this.#generator = null;
+      throw error;
+    }
+  }
+
+  async close() {
+    await this.#generator?.end();
+    await this.#generator?.exited;
+  }
 }
 
 /** @param {string} line @returns {Ack} */

@@ -1,5 +1,5 @@
 /** Reads the processor time and memory of processes from /proc (Linux). */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import path from 'node:path';
 
@@ -56,6 +56,25 @@ function processMs(pid, file = 'stat') {
   const text = readFileSync(`/proc/${pid}/${file}`, 'utf8');
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   return (Number(fields[11]) + Number(fields[12])) * TICK_MS;
+}
+
+/**
+ * The processor time of the living threads of these processes. It is exact, where ticks are too coarse for an idle one.
+ * @param {readonly number[]} pids
+ */
+export function exactCpuMs(pids) {
+  const files = pids.flatMap((pid) =>
+    readdirSync(`/proc/${pid}/task`).map((thread) => `/proc/${pid}/task/${thread}/schedstat`),
+  );
+  return files.reduce((sum, file) => sum + Number(readFileSync(file, 'utf8').split(' ')[0]) / 1e6, 0);
+}
+
+/** The bytes that these processes have sent to the disk, in whole pages. @param {readonly number[]} pids */
+export function writtenBytes(pids) {
+  const each = pids.map((pid) =>
+    Number(/^write_bytes: (\d+)/mu.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1]),
+  );
+  return each.reduce((sum, bytes) => sum + bytes, 0);
 }
 
 /** The peak memory of each process. @param {readonly number[]} pids */

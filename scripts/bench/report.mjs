@@ -10,7 +10,7 @@ import { WORKLOADS } from './workloads.mjs';
  */
 
 /** Ratios are relative to this contender. */
-const BASELINE = 'etcd';
+const PEER = 'etcd';
 /** Above this share of the processors for other processes, figures are unreliable. */
 const MAX_OTHERS_PERCENT = 10;
 
@@ -32,31 +32,31 @@ export function measuredWorkloads(run) {
 
 /** In the order of the run. @param {Run} run */
 export function contendersOf(run) {
-  return [...new Set(run.samples.map((sample) => sample.contender))];
+  return Object.keys(run.contenders);
 }
 
 /**
- * One value for each repeat that has one. @param {Run} run @param {string} workload @param {string} contender @param
- * {FigureName} name
+ * One value for each repeat that has one.
+ * @param {Run} run @param {Workload} workload @param {string} contender @param {FigureName} name
  */
 export function valuesOf(run, workload, contender, name) {
   return samplesOf(run, workload, contender).flatMap(({ value }) => value[name] ?? []);
 }
 
 /**
- * Relative to the baseline's figure of the same repeat. @param {Run} run @param {Workload} workload @param {string}
- * contender
+ * Relative to the peer's figure of the same repeat. There is no ratio to a figure of zero.
+ * @param {Run} run @param {Workload} workload @param {string} contender @param {FigureName} name
  */
-export function ratiosOf(run, { name, main }, contender) {
-  const baseline = new Map(samplesOf(run, name, BASELINE).map(({ repeat, value }) => [repeat, value[main]]));
-  return samplesOf(run, name, contender).flatMap(({ repeat, value }) => {
-    const [own, other] = [value[main], baseline.get(repeat)];
-    return own === undefined || other === undefined ? [] : [own / other];
-  });
+function ratiosOf(run, workload, contender, name) {
+  const peer = new Map(samplesOf(run, workload, PEER).map(({ repeat, value }) => [repeat, value[name]]));
+  return samplesOf(run, workload, contender)
+    .map(({ repeat, value }) => (value[name] ?? Number.NaN) / (peer.get(repeat) ?? Number.NaN))
+    .filter((ratio) => Number.isFinite(ratio));
 }
 
-/** @param {Run} run @param {string} workload @param {string} contender */
-function samplesOf({ samples }, workload, contender) {
+/** @param {Run} run @param {Workload} workload @param {string} contender */
+function samplesOf({ samples }, { name, forEtcd = name }, contender) {
+  const workload = contender === PEER ? forEtcd : name;
   return samples.flatMap((sample) =>
     'figures' in sample && sample.workload === workload && sample.contender === contender
       ? [{ repeat: sample.repeat, value: sample.figures }]
@@ -70,9 +70,12 @@ function spread(values) {
 }
 
 /** @param {Run} run */
-function aboutRun({ date, machine, node, repeats, seconds, scale }) {
+function aboutRun({ date, machine, node, commit, contenders, repeats, seconds, warmUpSeconds, scale }) {
   const scaled = scale === 1 ? '' : ` Workloads that count keys ran at ${scale} of their size.`;
-  return `${date}: ${machine}, Node ${node}. ${repeats} repeats, windows of ${seconds} s; median [min..max].${scaled}`;
+  const names = Object.entries(contenders).map(([name, about]) => `* **${name}**: ${about}`);
+  return `${names.join('\n')}
+
+${date}, commit ${commit}: ${machine}, Node ${node}. ${repeats} alternating repeats. Each load was measured for ${seconds} s, after ${warmUpSeconds} s of the same load; median [min..max].${scaled}`;
 }
 
 /** @param {Run} run @returns {string[]} */
@@ -106,7 +109,7 @@ function warnings(run) {
   const busy = countBusy(others);
   const failures = run.samples.flatMap((sample) =>
     'error' in sample
-      ? [`${sample.contender} ${sample.workload}, repeat ${sample.repeat}: ${sample.error}`]
+      ? [`${sample.contender} ${sample.workload}, repeat ${sample.repeat}: ${sample.error.split('\n')[0]}`]
       : [],
   );
   return [
@@ -122,34 +125,36 @@ function warnings(run) {
 /** @param {Run} run */
 function overview(run) {
   const contenders = contendersOf(run);
-  const rows = measuredWorkloads(run).map((workload) => [
-    workload.name,
-    `${FIGURES[workload.main]}${lessIsBetter(workload.main) ? ' (less is better)' : ''}`,
-    ...contenders.map((contender) => cell(run, workload, contender)),
-  ]);
+  const rows = measuredWorkloads(run).flatMap((workload) =>
+    workload.compared.map((name) => [
+      `${workload.about} (${workload.name})`,
+      `${FIGURES[name]}${lessIsBetter(name) ? ' (less is better)' : ''}`,
+      ...contenders.map((contender) => cell(run, workload, contender, name)),
+    ]),
+  );
   return table([['', 'median, and ratio to etcd in the same repeat', ...contenders], ...rows]);
 }
 
-/** @param {Run} run @param {Workload} workload @param {string} contender */
-function cell(run, workload, contender) {
-  const values = valuesOf(run, workload.name, contender, workload.main);
+/** @param {Run} run @param {Workload} workload @param {string} contender @param {FigureName} name */
+function cell(run, workload, contender, name) {
+  const values = valuesOf(run, workload, contender, name);
   if (values.length === 0) return '-';
-  const ratios = ratiosOf(run, workload, contender);
-  const ratio = contender === BASELINE || ratios.length === 0 ? '' : ` (${figure(median(ratios))}x)`;
+  const ratios = ratiosOf(run, workload, contender, name);
+  const ratio = contender === PEER || ratios.length === 0 ? '' : ` (${figure(median(ratios))}x)`;
   return `${figure(median(values))}${ratio}`;
 }
 
 /** @param {Run} run @param {Workload} workload */
 function details(run, workload) {
   const names = FIGURE_NAMES.filter((name) =>
-    contendersOf(run).some((contender) => valuesOf(run, workload.name, contender, name).length > 0),
+    contendersOf(run).some((contender) => valuesOf(run, workload, contender, name).length > 0),
   );
   const rows = contendersOf(run)
-    .filter((contender) => samplesOf(run, workload.name, contender).length > 0)
+    .filter((contender) => samplesOf(run, workload, contender).length > 0)
     .map((contender) => [
       contender,
-      ...names.map((name) => spread(valuesOf(run, workload.name, contender, name))),
-      spread(ratiosOf(run, workload, contender)),
+      ...names.map((name) => spread(valuesOf(run, workload, contender, name))),
+      spread(ratiosOf(run, workload, contender, workload.compared[0])),
     ]);
   const head = ['', ...names.map((name) => FIGURES[name]), 'ratio to etcd'];
   return `### ${workload.name}: ${workload.about}\n\n${table([head, ...rows])}`;

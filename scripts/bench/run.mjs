@@ -1,47 +1,77 @@
 /** `npm run bench` measures several systems in one run; see README.md. */
+import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { cpus, release, totalmem } from 'node:os';
+import path from 'node:path';
 import { parseArgs } from 'node:util';
 
 import { howToInstall, provide } from '../engine/system-packages.mjs';
-import { CONTENDERS, contenderNamed } from './contenders/list.mjs';
-import { generate } from './generator.mjs';
-import { KEY_COUNT } from './keys.mjs';
-import { publish } from './publish.mjs';
+import { GO } from '../support/go-programs.mjs';
+import { describeEtcd, newestEtcd } from '../support/newest-etcd.mjs';
+import { commandLineOf, commitOf, THIS_CHECKOUT } from './checkout.mjs';
+import { etcdGenerator } from './contenders/etcd.mjs';
+import { CONTENDERS, contenderNamed, contendersOfEtcd, quorateIn } from './contenders/list.mjs';
+import { measure } from './measure.mjs';
+import { publish, RESULTS_FILE } from './publish.mjs';
 import { busyShare, report } from './report.mjs';
-import { WORKLOADS } from './workloads.mjs';
+import { DEFAULT_WORKLOADS, WORKLOADS } from './workloads.mjs';
 
 /**
  * @typedef {{ contender: string, workload: string, repeat: number, earlier?: string }} About `earlier`: of a run of that date
  * @typedef {About & ({ figures: import('./figure-names.mjs').Figures } | { error: string })} Sample
- * @typedef {{ date: string, machine: string, node: string, seconds: number, repeats: number, scale: number, samples: Sample[] }} Run
+ *
+ * @typedef {object} Run
+ * @property {string} date
+ * @property {string} machine
+ * @property {string} node its version
+ * @property {string} commit of this tree
+ * @property {Readonly<Record<string, string>>} contenders what each name stands for, with its version
+ * @property {number} seconds of each window
+ * @property {number} warmUpSeconds before each window
+ * @property {number} repeats that are complete
+ * @property {number} scale
+ * @property {Sample[]} samples
  */
 
 /** The largest share of busy windows. A single busy window does not change a median. */
 const MAX_BUSY_SHARE = 0.1;
-const WARM_UP_MS = 12_000;
+/**
+ * Variables that are not passed on, so that all contenders run with their defaults. NODE_EXTRA_CA_CERTS alone more than
+ * doubles the time of an empty Node.js program.
+ */
+const TUNING = /^(?:(?:NODE|UV|MALLOC|QUORATE|ETCD)_|GLIBC_TUNABLES$|GO(?:GC|MAXPROCS|MEMLIMIT)$)/u;
+const CONTENDER_NAMES = [...Object.keys(CONTENDERS), 'etcd', 'etcd3'];
 
 const HELP = `npm run bench -- [options]
 
-  --contenders LIST  of ${Object.keys(CONTENDERS).join(', ')}
-  --workloads LIST   of ${WORKLOADS.map((each) => each.name).join(', ')}
-  --repeats N        3
-  --seconds S        of each window: 4
-  --scale X          size of the workloads that count keys: 1
-  --json FILE        keeps the figures
-  --from FILE        takes kept figures instead of measuring
-  --rest FILE        takes kept figures for the workloads that are not measured
-  --publish          writes docs/benchmarks.md with charts, unless others used the machine
-  --even-busy        publishes even if others used the machine
+  --contenders LIST    quorate,etcd; or all, or some of ${CONTENDER_NAMES.join(', ')}
+  --baseline CHECKOUT  adds another built checkout of Quorate as a contender
+  --baseline-name TEXT what the report calls that checkout: its commit
+  --etcd PROGRAM       measures this etcd instead of the newest one of Debian
+  --workloads LIST     those with * below; or all
+  --repeats N          5
+  --seconds S          of each window: 1.5
+  --warm-up S          before each window: 1.5
+  --scale X            size of the workloads that count keys: 1
+  --json FILE          keeps the figures after each repeat; with --publish: docs/benchmarks/results.json
+  --from FILE          takes kept figures instead of measuring
+  --rest FILE          takes kept figures for the workloads that are not measured
+  --publish            writes docs/benchmarks.md with charts, unless others used the machine
+  --even-busy          publishes even if others used the machine
 
+${WORKLOADS.map((each) => `  ${DEFAULT_WORKLOADS.includes(each) ? '*' : ' '} ${each.name.padEnd(6)} ${each.about}`).join('\n')}
 `;
 
 const { values: flags } = parseArgs({
   options: {
-    contenders: { type: 'string', default: Object.keys(CONTENDERS).join(',') },
-    workloads: { type: 'string', default: WORKLOADS.map((each) => each.name).join(',') },
-    repeats: { type: 'string', default: '3' },
-    seconds: { type: 'string', default: '4' },
+    contenders: { type: 'string', default: 'quorate,etcd' },
+    baseline: { type: 'string' },
+    'baseline-name': { type: 'string' },
+    etcd: { type: 'string' },
+    workloads: { type: 'string', default: DEFAULT_WORKLOADS.map((each) => each.name).join(',') },
+    repeats: { type: 'string', default: '5' },
+    seconds: { type: 'string', default: '1.5' },
+    'warm-up': { type: 'string', default: '1.5' },
     scale: { type: 'string', default: '1' },
     json: { type: 'string' },
     from: { type: 'string' },
@@ -56,10 +86,13 @@ if (flags.help) {
   process.exit(0);
 }
 
+const jsonFile = flags.json ?? (flags.publish ? RESULTS_FILE : undefined);
+// Read first, because the run may overwrite this file.
+const kept = flags.rest === undefined ? undefined : await readRun(flags.rest);
 /** @type {Run} */
 const run = flags.from === undefined ? await measureAll() : await readRun(flags.from);
-if (flags.rest !== undefined) addRest(run, await readRun(flags.rest));
-if (flags.json !== undefined) await writeFile(flags.json, `${JSON.stringify(run, null, 1)}\n`);
+if (kept !== undefined) addRest(run, kept);
+await keep(run);
 process.stdout.write(`${report(run)}\n`);
 if (flags.publish && run.samples.every((sample) => 'error' in sample)) {
   process.stderr.write('not published: there are no figures\n');
@@ -68,8 +101,7 @@ if (flags.publish && run.samples.every((sample) => 'error' in sample)) {
 if (flags.publish) {
   const busy = busyShare(run);
   if (busy > MAX_BUSY_SHARE && !flags['even-busy']) {
-    const kept = flags.json ?? flags.from;
-    const advice = `Run it again when nothing else runs${kept === undefined ? '' : `, or publish ${kept} with --even-busy`}.`;
+    const advice = `Run it again when nothing else runs, or add --from ${jsonFile} --even-busy.`;
     process.stderr.write(
       `not published: others ran in ${Math.round(100 * busy)} % of the windows. ${advice}\n`,
     );
@@ -85,114 +117,97 @@ async function readRun(file) {
 
 /** All figures of a table must be of one machine, with the same settings. @param {Run} to @param {Run} rest */
 function addRest(to, rest) {
-  for (const key of /** @type {const} */ (['machine', 'node', 'seconds', 'repeats', 'scale'])) {
+  for (const key of /** @type {const} */ ([
+    'machine',
+    'node',
+    'seconds',
+    'warmUpSeconds',
+    'repeats',
+    'scale',
+  ])) {
     if (to[key] !== rest[key])
       throw new Error(`${flags.rest}: ${key} is ${rest[key]} there, ${to[key]} here`);
   }
+  to.contenders = { ...rest.contenders, ...to.contenders };
   const measured = new Set(to.samples.map(({ workload }) => workload));
   const others = rest.samples.filter(({ workload }) => !measured.has(workload));
   to.samples.push(...others.map((sample) => ({ earlier: rest.date, ...sample })));
 }
 
-/** Interleaves the repeats, so that changes of the machine's speed affect all contenders. */
+/** @param {Run} result */
+async function keep(result) {
+  if (jsonFile !== undefined) await writeFile(jsonFile, `${JSON.stringify(result, null, 1)}\n`);
+}
+
+/** Alternates the order of the contenders, so that changes of the machine's speed affect all of them. */
 async function measureAll() {
-  const chosen = flags.contenders.split(',').map((name) => ({ name, contender: contenderNamed(name) }));
-  const names = flags.workloads.split(',');
-  const unknown = names.find((name) => !WORKLOADS.some((each) => each.name === name));
-  if (unknown !== undefined) throw new Error(`no workload ${unknown}`);
-  const required = chosen.flatMap(({ contender }) => contender.requires);
+  for (const name of Object.keys(process.env)) if (TUNING.test(name)) delete process.env[name];
+  const workloads = chooseWorkloads();
+  const contenders = await chooseContenders();
+  const required = contenders.flatMap(({ contender }) => contender.requires);
   const missing = await provide(required, (line) => process.stderr.write(`${line}\n`));
   if (missing.length > 0) throw new Error(`${howToInstall(missing)} Or choose other --contenders.`);
-  const repeats = Number(flags.repeats);
-  /** @type {Sample[]} */
-  const samples = [];
-  for (let repeat = 1; repeat <= repeats; repeat += 1) {
-    for (const { name, contender } of repeat % 2 === 1 ? chosen : chosen.toReversed()) {
-      const mine = WORKLOADS.filter(
-        (each) =>
-          names.includes(each.name) &&
-          (contender.workloads === 'all' || contender.workloads.includes(each.name)),
-      );
-      await measure(name, contender, mine, repeat, samples);
-    }
-  }
-  return {
+  // Compiled now, so that no cluster waits for it.
+  if (contenders.some(({ contender }) => contender.requires === GO)) await etcdGenerator();
+  /** @type {Run} */
+  const result = {
     date: new Date().toISOString().slice(0, 10),
     machine: `${cpus().length} cores (${cpus()[0]?.model ?? 'unknown'}), ${Math.round(totalmem() / 2 ** 30)} GiB, Linux ${release()}`,
     node: process.version,
+    commit: await commitOf(THIS_CHECKOUT),
+    contenders: Object.fromEntries(contenders.map(({ name, contender }) => [name, contender.about])),
     seconds: Number(flags.seconds),
-    repeats,
+    warmUpSeconds: Number(flags['warm-up']),
+    repeats: 0,
     scale: Number(flags.scale),
-    samples,
+    samples: [],
   };
+  const settings = {
+    warmupMs: result.warmUpSeconds * 1_000,
+    measureMs: result.seconds * 1_000,
+    scale: result.scale,
+  };
+  const once = workloads.filter((each) => each.isRunOnce === true);
+  const repeated = workloads.filter((each) => each.isRunOnce !== true);
+  const together = await Promise.all(
+    contenders.map((each) => measure({ ...each, ...settings, repeat: 1 }, once)),
+  );
+  result.samples.push(...together.flat());
+  for (let repeat = 1; repeat <= Number(flags.repeats); repeat += 1) {
+    for (const each of repeat % 2 === 1 ? contenders : contenders.toReversed())
+      result.samples.push(...(await measure({ ...each, ...settings, repeat }, repeated)));
+    result.repeats = repeat;
+    await keep(result);
+  }
+  return result;
 }
 
-/**
- * Uses one fresh cluster of each size for the steady workloads, and one for each workload that disturbs the cluster.
- * @param {string} name @param {import('./contenders/list.mjs').Contender} contender
- * @param {readonly import('./workloads.mjs').Workload[]} workloads @param {number} repeat @param {Sample[]} samples
- */
-async function measure(name, contender, workloads, repeat, samples) {
-  const steady = workloads.filter((each) => !each.ownInstance);
-  const groups = [
-    ...[3, 5].map((nodes) => steady.filter((each) => each.nodes === nodes)),
-    ...workloads.filter((each) => each.ownInstance).map((each) => [each]),
-  ];
-  for (const group of groups) {
-    const [first] = group;
-    if (first === undefined) continue;
-    const ready = readyFor(name, contender, first);
-    for (const workload of group) {
-      process.stderr.write(`repeat ${repeat}: ${name} ${workload.name}\n`);
-      const common = { contender: name, workload: workload.name, repeat };
-      const settings = { measureMs: Number(flags.seconds) * 1_000, scale: Number(flags.scale) };
-      try {
-        const instance = await ready;
-        samples.push({ ...common, figures: await workload.run({ name, contender, instance, ...settings }) });
-      } catch (error) {
-        // One failed workload does not discard the other figures. The report names it.
-        process.stderr.write(`  failed: ${String(error)}\n`);
-        samples.push({ ...common, error: String(error) });
-      }
-    }
-    await ready.then(
-      (instance) => instance.stop(),
-      () => undefined,
+function chooseWorkloads() {
+  if (flags.workloads === 'all') return WORKLOADS;
+  const names = flags.workloads.split(',');
+  const unknown = names.find((name) => !WORKLOADS.some((each) => each.name === name));
+  if (unknown !== undefined) throw new Error(`no workload ${unknown}; --help lists them`);
+  const ofEtcd = WORKLOADS.flatMap(({ name, forEtcd }) => (names.includes(name) ? (forEtcd ?? []) : []));
+  return WORKLOADS.filter(({ name }) => names.includes(name) || ofEtcd.includes(name));
+}
+
+async function chooseContenders() {
+  const names = flags.contenders === 'all' ? CONTENDER_NAMES : flags.contenders.split(',');
+  const ofEtcd = names.some((name) => name.startsWith('etcd')) ? contendersOfEtcd(await chooseEtcd()) : {};
+  const chosen = names.map((name) => ({ name, contender: ofEtcd[name] ?? contenderNamed(name) }));
+  if (flags.baseline === undefined) return chosen;
+  const checkout = path.resolve(flags.baseline);
+  if (!existsSync(commandLineOf(checkout)))
+    throw new Error(`${checkout} is not built; run npm run build there`);
+  const about = `Quorate at ${flags['baseline-name'] ?? (await commitOf(checkout))}, with its SDK`;
+  return chosen.toSpliced(1, 0, { name: 'baseline', contender: quorateIn(checkout, about) });
+}
+
+async function chooseEtcd() {
+  const etcd = await (flags.etcd === undefined ? newestEtcd() : describeEtcd(path.resolve(flags.etcd)));
+  if (etcd.whyNotNewest !== undefined)
+    process.stderr.write(
+      `warning: only the installed etcd ${etcd.version} can be measured: ${etcd.whyNotNewest}\n`,
     );
-  }
-}
-
-/**
- * Starts a cluster for a workload and its group. If it rejects, it has cleaned up.
- * @param {string} name @param {import('./contenders/list.mjs').Contender} contender
- * @param {import('./workloads.mjs').Workload} first
- */
-async function readyFor(name, contender, first) {
-  const instance = await contender.start(first.nodes);
-  if (first.ownInstance || contender.isBaseline) return instance;
-  try {
-    await fill(name, contender, instance);
-    return instance;
-  } catch (error) {
-    await instance.stop();
-    throw error;
-  }
-}
-
-/**
- * Writes every key first, so that reads find a value and puts replace one. Then sends single and concurrent requests
- * until the JIT compilers are done: clusters run for months, so the first seconds are not representative.
- * @param {string} name @param {import('./contenders/list.mjs').Contender} contender
- * @param {import('./contenders/list.mjs').Instance} instance
- */
-async function fill(name, contender, instance) {
-  const targets = [instance.addressOf(await instance.leader())];
-  /** @type {readonly Partial<import('./load.mjs').Order>[]} */
-  const orders = [
-    { keys: 'sequential', count: KEY_COUNT },
-    { operation: 'put', outstanding: 1, measureMs: WARM_UP_MS / 2 },
-    { operation: 'get', outstanding: 1, measureMs: WARM_UP_MS / 4 },
-    { operation: 'put', outstanding: 64, measureMs: WARM_UP_MS },
-  ];
-  for (const order of orders) await (await generate(contender, name, targets, order)).measured;
+  return etcd;
 }

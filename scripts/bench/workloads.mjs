@@ -1,81 +1,188 @@
 /**
  * The measured workloads, with 100,000 keys of 16 bytes and by default values of 256 random bytes. `run` returns
- * figures by the names in figure-names.mjs. `main` is the figure for comparisons.
+ * figures by the names in figure-names.mjs.
  * @typedef {object} Trial
  * @property {string} name of the contender
  * @property {import('./contenders/list.mjs').Contender} contender
  * @property {import('./contenders/list.mjs').Instance} instance
+ * @property {import('./generator.mjs').WarmGenerator} generator shared by the workloads of this cluster
+ * @property {number} warmupMs
  * @property {number} measureMs
  * @property {number} scale of the workloads that count keys: 1, or less for a short look
  *
  * @typedef {import('./figure-names.mjs').Figures} Figures
+ * @typedef {import('./figure-names.mjs').FigureName} FigureName
  *
  * @typedef {object} Workload
- * @property {string} name
- * @property {string} about
- * @property {import('./figure-names.mjs').FigureName} main
- * @property {boolean} ownInstance it breaks or fills the cluster, so no other workload uses the same one
- * @property {number} nodes of the cluster
+ * @property {string} name for `--workloads`
+ * @property {string} about its name in the report
+ * @property {readonly [FigureName, ...FigureName[]]} compared the figures for the overview
+ * @property {string} cluster workloads with the same word here share one cluster
+ * @property {(typeof PHASES)[number]} phase
  * @property {(trial: Trial) => Promise<Figures>} run
+ * @property {number} [nodes] of the cluster, if not three
  * @property {Partial<import('./load.mjs').Order>} [order] of a steady one
+ * @property {true} [onlyQuorate]
+ * @property {string} [forEtcd] the workload that measures the same for etcd, and is not run a second time
+ * @property {true} [isRunOnce] its figure does not depend on speed, so all contenders run it together, and only once
  */
+import { etcdGenerator } from './contenders/etcd.mjs';
 import { catchUp } from './scenarios/catch-up.mjs';
+import { commandLine } from './scenarios/command-line.mjs';
 import { failover } from './scenarios/failover.mjs';
 import { growth } from './scenarios/growth.mjs';
+import { idle, idleAfterStart, idleWithLease } from './scenarios/idle.mjs';
 import { overload } from './scenarios/overload.mjs';
 import { requests } from './scenarios/requests.mjs';
 
 /**
- * Workloads that are measured on the leader of three nodes, and also in other configurations. @type {readonly
- * Parameters<typeof steady>[]}
+ * The order in which the workloads of one cluster run. The keys are written before `puts`. Single requests follow the
+ * concurrent ones, which get the code compiled sooner. Idle time is measured after the gets, when the background work of
+ * the puts is over. Large values come last, because they stay in memory.
  */
-const ALSO_ELSEWHERE = [
-  ['W1', 'put, 1 outstanding', { outstanding: 1 }],
-  ['W2', 'put, 64 outstanding', { outstanding: 64 }],
-  ['W3', 'put, 1,000 outstanding', { outstanding: 1_000 }],
-  ['R1', 'linearizable get, 1 outstanding', { operation: 'get', outstanding: 1 }],
-  ['R2', 'linearizable get, 256 outstanding', { operation: 'get', outstanding: 256 }],
+export const PHASES = /** @type {const} */ ([
+  'new',
+  'first load',
+  'puts',
+  'single puts',
+  'gets',
+  'single gets',
+  'idle',
+  'large values',
+]);
+
+/** The two workloads of the phase `first load` take five seconds together. */
+const FIRST_LOAD = { warmupMs: 0, measureMs: 2_500 };
+
+const W1 = steady('W1', 'one put at a time', { outstanding: 1 });
+const W2 = steady('W2', '64 puts in flight', { outstanding: 64 });
+const W3 = steady('W3', '1,000 puts in flight', { outstanding: 1_000 });
+const R1 = steady('R1', 'one get at a time', { operation: 'get', outstanding: 1 });
+const R2 = steady('R2', '256 gets in flight', { operation: 'get', outstanding: 256 });
+
+/** What `npm run bench` measures by default, in the order of the report. @type {readonly Workload[]} */
+export const DEFAULT_WORKLOADS = [
+  W1,
+  onNewCluster(W1),
+  R1,
+  steady('W2c', '64 clients with one put each', { outstanding: 64, clients: 64 }),
+  steady('R2c', '64 clients with one get each', { operation: 'get', outstanding: 64, clients: 64 }),
+  W2,
+  onNewCluster(W2),
+  R2,
+  {
+    ...steady('V1', '64 puts of 16 KiB in flight', { outstanding: 64, valueBytes: 16_384 }),
+    phase: 'large values',
+  },
+  ...[W1, W2, R2].map(withGoClient),
+  {
+    name: 'I1',
+    about: 'idle after the load, with 100,000 keys',
+    compared: ['idleCpuMs', 'rssMib'],
+    cluster: 'shared',
+    phase: 'idle',
+    run: idle,
+  },
+  {
+    name: 'I1new',
+    about: 'idle and empty, in the first three seconds',
+    compared: ['idleCpuMs', 'rssMib'],
+    cluster: 'shared',
+    phase: 'new',
+    run: idleAfterStart,
+  },
+  {
+    ...onEmptyCluster('L1', 'only one lease of 20 s is kept alive', 'gibPerDay', idleWithLease),
+    isRunOnce: true,
+  },
+  onEmptyCluster('S1', 'a follower catches up with 100,000 puts', 'caughtUpMs', catchUp),
+  {
+    ...onEmptyCluster('F1', 'the leader is killed, and the next one stopped', 'killMs', failover),
+    cluster: 'S1',
+  },
+  {
+    name: 'C1',
+    about: 'the command quorate get',
+    compared: ['timesEmpty'],
+    cluster: 'shared',
+    phase: 'single gets',
+    run: commandLine,
+    onlyQuorate: true,
+  },
 ];
 
 /** @type {readonly Workload[]} */
 export const WORKLOADS = [
-  ...ALSO_ELSEWHERE.map((row) => steady(...row)),
-  steady('W2c', '64 clients, each with 1 put outstanding', { outstanding: 64, clients: 64 }),
-  steady('R3', 'local get from any node, 256 outstanding', { operation: 'localGet', outstanding: 256 }),
-  steady('M1', '95 % gets, 5 % puts, Zipf keys, 256 outstanding', {
-    operation: 'get',
-    putShare: 0.05,
-    keys: 'zipf',
-    outstanding: 256,
-  }),
-  steady('V1', 'put of 16 KiB, 64 outstanding', { outstanding: 64, valueBytes: 16_384 }),
+  ...DEFAULT_WORKLOADS,
+  W3,
+  steady('R3', '256 local gets in flight, from any node', { operation: 'localGet', outstanding: 256 }),
   {
-    ...steady('X1', 'put, 1 outstanding, and 100 watchers', { outstanding: 1, watchers: 100 }),
-    main: 'eventsPerSecond',
+    ...steady('M1', '256 in flight, 95 % gets and 5 % puts, Zipf keys', {
+      operation: 'get',
+      putShare: 0.05,
+      keys: 'zipf',
+      outstanding: 256,
+    }),
+    phase: 'puts',
   },
   {
-    ...steady('X1b', 'put, 16 outstanding, and 100 watchers', { outstanding: 16, watchers: 100 }),
-    main: 'eventsPerSecond',
+    ...steady('X1', 'one put at a time, and 100 watchers', { outstanding: 1, watchers: 100 }),
+    compared: ['eventsPerSecond'],
   },
-  ...ALSO_ELSEWHERE.map(([name, about, order]) =>
+  {
+    ...steady('X1b', '16 puts in flight, and 100 watchers', { outstanding: 16, watchers: 100 }),
+    compared: ['eventsPerSecond'],
+  },
+  withGoClient(R1),
+  ...[W1, W2, W3, R1, R2].map(({ name, about, order }) =>
     steady(`${name}f`, `${about}, clients on the followers`, { ...order, through: 'followers' }),
   ),
-  ...ALSO_ELSEWHERE.map(([name, about, order]) => ({
-    ...steady(`${name}x5`, `${about}, five nodes`, order),
-    nodes: 5,
-  })),
-  alone('F1', 'leader killed (kill -9), then stopped (SIGTERM)', 'killMs', failover),
-  alone('S1', 'a follower comes back 100,000 puts behind', 'caughtUpMs', catchUp),
-  alone('B1', 'growth to a million keys, 256 outstanding', 'lastPerSecond', growth),
-  alone('O1', 'five times its capacity, with a timeout of one second', 'goodputPercent', overload),
+  ...[W1, W2, W3, R1, R2].map(onFiveNodes),
+  onEmptyCluster('B1', 'growth to a million keys, 256 puts in flight', 'lastPerSecond', growth),
+  onEmptyCluster('O1', 'five times its capacity, with a timeout of one second', 'goodputPercent', overload),
 ];
 
 /** @param {string} name @param {string} about @param {Parameters<typeof requests>[0]} order @returns {Workload} */
 function steady(name, about, order) {
-  return { name, about, main: 'opsPerSecond', ownInstance: false, nodes: 3, run: requests(order), order };
+  const kind = order.operation === undefined ? 'puts' : 'gets';
+  const phase = order.outstanding === 1 ? /** @type {const} */ (`single ${kind}`) : kind;
+  return { name, about, compared: ['opsPerSecond'], cluster: 'shared', phase, run: requests(order), order };
 }
 
-/** @param {string} name @param {string} about @param {Workload['main']} main @param {Workload['run']} run @returns {Workload} */
-function alone(name, about, main, run) {
-  return { name, about, main, ownInstance: true, nodes: 3, run };
+/** @param {Workload} workload @returns {Workload} */
+function onNewCluster({ name, about, order }) {
+  return {
+    ...steady(`${name}new`, `${about}, in the first five seconds of load`, { ...order, ...FIRST_LOAD }),
+    phase: 'first load',
+  };
+}
+
+/** @param {Workload} workload @returns {Workload} */
+function onFiveNodes(workload) {
+  return {
+    ...workload,
+    name: `${workload.name}x5`,
+    about: `${workload.about}, five nodes`,
+    cluster: 'five',
+    nodes: 5,
+  };
+}
+
+/** @param {Workload} workload @returns {Workload} */
+function withGoClient({ name, about, compared, cluster, phase, run }) {
+  return {
+    name: `${name}go`,
+    about: `${about}, from etcd’s Go client`,
+    compared,
+    cluster,
+    phase,
+    run: (trial) => run({ ...trial, contender: { ...trial.contender, generator: etcdGenerator } }),
+    onlyQuorate: true,
+    forEtcd: name,
+  };
+}
+
+/** @param {string} name @param {string} about @param {FigureName} figure @param {Workload['run']} run @returns {Workload} */
+function onEmptyCluster(name, about, figure, run) {
+  return { name, about, compared: [figure], cluster: name, phase: 'new', run };
 }

@@ -1,4 +1,4 @@
-/** etcd from Debian's package, with its default settings. A Go program with etcd's own client generates the load. */
+/** etcd with its default settings. A Go program with etcd's own client generates the load. */
 import { fileURLToPath } from 'node:url';
 
 import { buildGoProgram } from '../../support/go-programs.mjs';
@@ -18,8 +18,8 @@ export async function etcdGenerator() {
   return [built];
 }
 
-/** @param {number} nodes @returns {Promise<import('./list.mjs').Instance>} */
-export async function startEtcd(nodes) {
+/** @param {string} program @param {number} nodes @returns {Promise<import('./list.mjs').Instance>} */
+export async function startEtcd(program, nodes) {
   const cluster = await launchServers({ servers: nodes, portsEach: 2 }, ({ id, dataDir, ports }, all) => {
     const [client, peer] = ports.map((port) => `http://127.0.0.1:${port}`);
     const flags = {
@@ -32,7 +32,7 @@ export async function startEtcd(nodes) {
       'initial-cluster': all.map((each) => `${each.id}=http://127.0.0.1:${each.ports[1]}`).join(','),
       'log-level': 'error',
     };
-    return { program: 'etcd', args: Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`) };
+    return { program, args: Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`) };
   });
   await cluster.whenReady(() => leaderOf(cluster));
   return {
@@ -47,6 +47,21 @@ export async function startEtcd(nodes) {
     async term() {
       const leader = await leaderOf(cluster);
       return Number((await ask(leader.ports[0], 'maintenance/status', {}))['raftTerm']);
+    },
+    async keepLease(ttlMs) {
+      const [port] = (await leaderOf(cluster)).ports;
+      const { ID } = await ask(port, 'lease/grant', { TTL: ttlMs / 1_000 });
+      const key = Buffer.from('leased').toString('base64');
+      await ask(port, 'kv/put', { key, lease: ID });
+      // etcd's own client also renews three times in a lease's time. A failed renewal shows at the end.
+      const renewing = setInterval(
+        () => void ask(port, 'lease/keepalive', { ID }).catch(() => {}),
+        ttlMs / 3,
+      );
+      return async () => {
+        clearInterval(renewing);
+        return Array.isArray((await ask(port, 'kv/range', { key }))['kvs']);
+      };
     },
     stop: () => cluster.dispose(),
   };

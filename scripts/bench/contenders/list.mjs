@@ -12,8 +12,9 @@
  * @property {readonly Server[]} servers
  * @property {() => Promise<Server>} leader waits for one
  * @property {(server: Server) => string} addressOf for clients
- * @property {(server: Server, key: string) => Promise<boolean>} holds asks that one server alone; rejects while it does not answer
+ * @property {(server: Server, key: string) => Promise<boolean>} holds asks that one server alone; may reject while it does not answer
  * @property {() => Promise<number>} [term] grows with every election
+ * @property {(ttlMs: number) => Promise<() => Promise<boolean>>} [keepLease] renews one lease until the returned function is called, which tells whether the lease is still alive
  * @property {() => Promise<void>} stop
  *
  * @typedef {object} Contender
@@ -21,13 +22,15 @@
  * @property {readonly Requirement[]} requires
  * @property {readonly string[] | 'all'} workloads that make sense for it
  * @property {(nodes: number) => Promise<Instance>} start so many nodes; a contender with a list of workloads always has its usual number
- * @property {true} [isBaseline] no store to choose, but a bound on what any could do; measured empty
+ * @property {string} [checkout] of Quorate, whose SDK and command line are used
+ * @property {true} [isBound] no store to choose, but a bound on what any could do; measured empty
  * @property {() => Promise<readonly string[]>} [generator] the command of a load generator of its own, instead of load.mjs
  *
  * @typedef {import('../../engine/system-packages.mjs').Requirement} Requirement
  */
 import path from 'node:path';
 import { GO } from '../../support/go-programs.mjs';
+import { THIS_CHECKOUT } from '../checkout.mjs';
 import { etcdGenerator, startEtcd } from './etcd.mjs';
 import { startCopies, startEcho, startLevel } from './baselines.mjs';
 import { startNats } from './nats.mjs';
@@ -37,39 +40,14 @@ import { startZookeeper } from './zookeeper.mjs';
 
 const RULES = path.join(import.meta.dirname, 'access-rules');
 
-/** @type {Readonly<Record<string, Contender>>} */
+/** The contenders that depend on no option. @type {Readonly<Record<string, Contender>>} */
 export const CONTENDERS = {
-  quorate: {
-    about: 'this tree, three nodes',
-    requires: [],
-    workloads: 'all',
-    start: (nodes) => startQuorate({ nodes }),
-  },
+  quorate: quorateIn(THIS_CHECKOUT, 'this tree, with its SDK'),
   rules: {
     about: 'the same with access rules',
     requires: [],
     workloads: ['W3', 'R2'],
     start: () => startQuorate({ accessRules: RULES }),
-  },
-  quorateEtcd: {
-    about: "this tree, asked by etcd's native Go client",
-    requires: GO,
-    workloads: ['W1', 'W2', 'R1', 'R2'],
-    start: () => startQuorate(),
-    generator: etcdGenerator,
-  },
-  etcd: {
-    about: 'three nodes, native Go client',
-    requires: [{ program: '/usr/bin/etcd', packages: ['etcd-server'] }, ...GO],
-    workloads: 'all',
-    start: startEtcd,
-    generator: etcdGenerator,
-  },
-  etcd3: {
-    about: 'the same with the npm client `etcd3`: the watches of a JavaScript program',
-    requires: [{ program: '/usr/bin/etcd', packages: ['etcd-server'] }],
-    workloads: ['X1', 'X1b'],
-    start: startEtcd,
   },
   zookeeper: {
     about: 'three nodes, linearizable gets as `sync` and `getData`',
@@ -99,23 +77,56 @@ export const CONTENDERS = {
     requires: [],
     workloads: ['W1', 'W2', 'R1'],
     start: startEcho,
-    isBaseline: true,
+    isBound: true,
   },
   copies: {
     about: 'three nodes that only copy: a frame each way, a synced LevelDB put on each, for comparison',
     requires: [],
     workloads: ['W1'],
     start: startCopies,
-    isBaseline: true,
+    isBound: true,
   },
   level: {
     about: 'bare LevelDB, synced, without a server, for comparison',
     requires: [],
     workloads: ['W1'],
     start: startLevel,
-    isBaseline: true,
+    isBound: true,
   },
 };
+
+/** @param {string} checkout @param {string} about @returns {Contender} */
+export function quorateIn(checkout, about) {
+  return {
+    about,
+    requires: GO,
+    workloads: 'all',
+    checkout,
+    start: (nodes) => startQuorate({ nodes, checkout }),
+  };
+}
+
+/** @param {import('../../support/newest-etcd.mjs').Etcd} etcd @returns {Readonly<Record<string, Contender>>} */
+export function contendersOfEtcd({ program, version, whyNotNewest }) {
+  const caveat =
+    whyNotNewest === undefined ? '' : '. **This is the installed version: a newer one could not be fetched**';
+  const start = (/** @type {number} */ nodes) => startEtcd(program, nodes);
+  return {
+    etcd: {
+      about: `etcd ${version}, with its Go client${caveat}`,
+      requires: GO,
+      workloads: 'all',
+      start,
+      generator: etcdGenerator,
+    },
+    etcd3: {
+      about: `etcd ${version}, with the npm client \`etcd3\`: the watches of a JavaScript program`,
+      requires: [],
+      workloads: ['X1', 'X1b'],
+      start,
+    },
+  };
+}
 
 /** @param {string} name */
 export function contenderNamed(name) {

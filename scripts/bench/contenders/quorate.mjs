@@ -1,4 +1,11 @@
-import { Cluster } from '../../harness/cluster.mjs';
+/**
+ * Quorate with the defaults of `quorate start` and of Node.js. It is asked only through HTTP routes that older commits
+ * have too, so that one of those can be the baseline.
+ */
+import { initWhile, readStatus } from '../../harness/status.mjs';
+import { waitFor } from '../../support/wait-for.mjs';
+import { commandLineOf, sdkOf, THIS_CHECKOUT } from '../checkout.mjs';
+import { launchServers } from './servers.mjs';
 
 /**
  * @typedef {import('./list.mjs').Instance & {
@@ -6,59 +13,93 @@ import { Cluster } from '../../harness/cluster.mjs';
  *   inspectorOf: (server: { id: string }) => string,
  *   warnings: () => readonly string[],
  * }} QuorateInstance
+ *
+ * @typedef {object} Options
+ * @property {number} [nodes]
+ * @property {string} [checkout] a built one; this tree by default
+ * @property {string} [main] another program than the command line of the checkout
+ * @property {Readonly<Record<string, string>>} [env] more variables
+ * @property {string} [accessRules] the path of a file
  */
 
-const MALLOC = [
-  'glibc.malloc.hugetlb=1',
-  'glibc.malloc.trim_threshold=268435456',
-  'glibc.malloc.mmap_threshold=33554432',
-].join(':');
+const ANSWER_TIMEOUT_MS = 1_000;
 
-/**
- * Uses the default settings of `quorate start`. README.md lists the options of the process.
- * @param {Pick<import('../../harness/processes.mjs').ProcessOptions, 'nodes' | 'env' | 'main'> & { accessRules?: string }} [options]
- */
-export async function startQuorate({ nodes = 3, env = {}, main, accessRules } = {}) {
-  const cluster = await Cluster.start({
-    name: 'bench',
-    nodes,
-    args: ['--log-level', 'warn'],
-    env: { GLIBC_TUNABLES: MALLOC, ...env },
-    main,
+/** @param {Options} [options] @returns {Promise<QuorateInstance>} */
+export async function startQuorate({
+  nodes = 3,
+  checkout = THIS_CHECKOUT,
+  main = commandLineOf(checkout),
+  env,
+  accessRules,
+} = {}) {
+  const cluster = await launchServers({ servers: nodes, portsEach: 2 }, ({ id, dataDir, ports }, all) => {
+    const flags = {
+      id,
+      data: dataDir,
+      cluster: 'bench',
+      peers: all.map((each) => `${each.id}=127.0.0.1:${each.ports[1]}`).join(','),
+      client: `127.0.0.1:${ports[0]}`,
+      'log-level': 'warn',
+    };
+    const args = Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, value]);
+    return { program: process.execPath, args: [main, 'start', ...args], env };
   });
-  try {
+  const { servers } = cluster;
+  const addressOf = (/** @type {{ id: string }} */ server) => `127.0.0.1:${cluster.server(server).ports[0]}`;
+  const ready = () =>
+    Promise.all(servers.map((server) => server.untilReady(() => isOk(addressOf(server), '/readyz'))));
+  const leader = () =>
+    waitFor('a leader', async () => {
+      const leads = await Promise.all(servers.map((server) => isOk(addressOf(server), '/leader')));
+      return servers[leads.indexOf(true)];
+    });
+  await cluster.whenReady(async () => {
+    await initWhile({ client: addressOf({ id: 'n1' }) }, ready());
     if (accessRules !== undefined) {
       // The rules do not give the right to found a cluster, so the nodes get them afterwards.
-      await Promise.all(cluster.nodes.map((node) => node.stop()));
-      await Promise.all(cluster.nodes.map((node) => node.startWith(['--access-rules', accessRules])));
+      await Promise.all(servers.map((server) => server.stop()));
+      for (const server of servers) server.launch('--access-rules', accessRules);
+      await ready();
     }
-    await cluster.leader();
-  } catch (error) {
-    await cluster.dispose();
-    throw error;
-  }
-  /** @type {QuorateInstance} */
-  const instance = {
-    servers: cluster.nodes,
-    leader: () => cluster.leader(),
-    addressOf: ({ id }) => cluster.node(id).client,
-    async holds({ id }, key) {
-      const path = `/v1/kv/${encodeURIComponent(key)}?level=local`;
-      const response = await fetch(`http://${cluster.node(id).client}${path}`, {
-        signal: AbortSignal.timeout(1_000),
-      });
-      await response.arrayBuffer();
-      return response.ok;
+    await leader();
+  });
+  return {
+    servers,
+    leader,
+    addressOf,
+    holds: (server, key) => isOk(addressOf(server), `/v1/kv/${encodeURIComponent(key)}?level=local`),
+    term: async () => (await readStatus({ client: addressOf(await leader()) }, 10 * ANSWER_TIMEOUT_MS)).term,
+    async keepLease(ttlMs) {
+      const { connect } = await sdkOf(checkout);
+      const db = await connect(`quorate://${servers.map(addressOf).join(',')}`);
+      const lease = await db.lease({ ttlMs });
+      await db.put('leased', '', { lease });
+      return async () => {
+        const isAlive = (await db.get('leased')) !== undefined;
+        await db.close();
+        return isAlive;
+      };
     },
-    term: async () => (await (await cluster.leader()).status()).term,
     stop: () => cluster.dispose(),
     /** Warnings in the nodes' logs. */
-    warnings: () => cluster.nodes.flatMap(({ log }) => log.filter((line) => line.startsWith('{"level":'))),
+    warnings: () => servers.flatMap(({ log }) => log.filter((line) => line.startsWith('{"level":'))),
     /** The address of the inspector of a node that was started with `--inspect`. */
-    inspectorOf({ id }) {
-      const line = cluster.node(id).log.find((each) => each.startsWith('Debugger listening on '));
+    inspectorOf(server) {
+      const line = cluster.server(server).log.find((each) => each.startsWith('Debugger listening on '));
       return line?.replace('Debugger listening on ', '') ?? '';
     },
   };
-  return instance;
+}
+
+/** Returns false also if the node does not answer. @param {string} address @param {string} route */
+async function isOk(address, route) {
+  try {
+    const response = await fetch(`http://${address}${route}`, {
+      signal: AbortSignal.timeout(ANSWER_TIMEOUT_MS),
+    });
+    await response.arrayBuffer();
+    return response.ok;
+  } catch {
+    return false;
+  }
 }

@@ -1,4 +1,4 @@
-/** Runs the servers of another system as processes of the harness. */
+/** Runs the servers of a contender as processes of the harness. */
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 
@@ -34,7 +34,9 @@ export async function launchServers({ servers: count, portsEach }, commandOf) {
       await mkdir(place.dataDir);
       const command = { ...(await commandOf(place, places)), cwd: group.folder };
       const server = new SupervisedProcess(place.id, group);
-      return Object.assign(server, place, { launch: () => server.spawn(command) });
+      const launch = (/** @type {readonly string[]} */ ...moreArgs) =>
+        server.spawn({ ...command, args: [...command.args, ...moreArgs] });
+      return Object.assign(server, place, { launch });
     }),
   );
   for (const server of servers) server.launch();

@@ -1,7 +1,8 @@
-import { connect } from 'quorate';
+import { sdkOf, THIS_CHECKOUT } from '../checkout.mjs';
 
 /** Uses the public SDK, like any other program. @type {import('../load.mjs').OpenDriver} */
-export async function open(targets) {
+export async function open(targets, checkout = THIS_CHECKOUT) {
+  const { connect } = await sdkOf(checkout);
   const db = await connect(`quorate://${targets.join(',')}`);
   /** @type {Promise<void>[]} */
   const watching = [];

@@ -5,7 +5,7 @@ import { keyOf } from '../keys.mjs';
 import { diskMib, peakRssMib } from '../processes.mjs';
 
 const MISSED = 100_000;
-const PATIENCE_MS = 120_000;
+const PATIENCE_MS = 60_000;
 
 /** @type {import('../workloads.mjs').Workload['run']} */
 export async function catchUp({ contender, name, instance, scale }) {

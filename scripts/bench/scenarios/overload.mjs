@@ -1,20 +1,20 @@
 /** Offers five times the load that the cluster can handle, from clients with a timeout of one second. */
 import { generate } from '../generator.mjs';
 import { peakRssMib } from '../processes.mjs';
-import { WARM_UP_MS } from './requests.mjs';
 
+const WARM_UP_MS = 4_000;
 const TIMES = 5;
 const TIMEOUT_MS = 1_000;
 /** The throughput of a new cluster is below its peak, and the comparison would be with a value that is too low. */
 const FIRST_LOAD_MS = 10_000;
-/** The duration in windows: a minute for windows of three seconds, so that growing queues become visible. */
-const OVERLOAD_WINDOWS = 20;
+/** Long enough for growing queues to become visible. */
+const OVERLOAD_MS = 60_000;
 const PATIENCE_MS = 60_000;
 /** A second client with a low rate. Its puts show when the cluster has recovered. */
 const STEADY_PER_SECOND = 50;
 
 /** @type {import('../workloads.mjs').Workload['run']} */
-export async function overload({ contender, name, instance, measureMs }) {
+export async function overload({ contender, name, instance, measureMs, scale }) {
   const leader = await instance.leader();
   const targets = [instance.addressOf(leader)];
   const pids = instance.servers.map((server) => server.pid);
@@ -42,7 +42,7 @@ export async function overload({ contender, name, instance, measureMs }) {
   const much = await load({
     perSecond: TIMES * peak,
     timeoutMs: TIMEOUT_MS,
-    measureMs: OVERLOAD_WINDOWS * measureMs,
+    measureMs: OVERLOAD_MS * scale,
   });
   const endedAt = performance.timeOrigin + performance.now();
   const ack = await steady.firstAck(endedAt, PATIENCE_MS);

@@ -2,32 +2,26 @@
  * A closed loop against the leader, or against all nodes for local reads: the best case for each contender. Some
  * workloads use the followers instead.
  */
-import { generate } from '../generator.mjs';
 import { forgetPeakRss, peakRssMib } from '../processes.mjs';
-
-/** Time for the JIT compiler, because real clients run for a long time. */
-export const WARM_UP_MS = 4_000;
 
 /**
  * @param {Partial<import('../load.mjs').Order> & { through?: 'followers' }} options
  * @returns {import('../workloads.mjs').Workload['run']}
  */
 export function requests({ through, ...order }) {
-  return async ({ name, contender, instance, measureMs }) => {
+  return async ({ contender, generator, instance, warmupMs, measureMs }) => {
     const leader = await instance.leader();
     const followers = instance.servers.filter((server) => server.id !== leader.id);
     const best = order.operation === 'localGet' ? [leader, ...followers] : [leader];
     const targets = through === 'followers' ? followers : best;
     const pids = instance.servers.map((server) => server.pid);
     forgetPeakRss(pids);
-    const generator = await generate(
+    const { result, cpu } = await generator.measure(
       contender,
-      name,
       targets.map((server) => instance.addressOf(server)),
-      { ...order, warmupMs: WARM_UP_MS, measureMs },
+      { warmupMs, measureMs, ...order },
       pids,
     );
-    const { result, cpu } = await generator.measured;
     if (result.done === 0 || cpu === null) throw new Error(`nothing was answered, ${result.failed} failed`);
     return {
       opsPerSecond: result.done / result.seconds,

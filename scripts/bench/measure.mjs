@@ -1,0 +1,76 @@
+/** Runs workloads on fresh clusters of one contender. */
+import { WarmGenerator } from './generator.mjs';
+import { KEY_COUNT } from './keys.mjs';
+import { PHASES } from './workloads.mjs';
+
+/**
+ * @typedef {import('./workloads.mjs').Workload} Workload
+ * @typedef {import('./workloads.mjs').Trial} Trial
+ * @typedef {Omit<Trial, 'instance' | 'generator'> & { repeat: number }} Turn one contender in one repeat
+ * @typedef {import('./run.mjs').Sample} Sample
+ */
+
+/**
+ * Returns one sample for each of the workloads that the contender supports. A failure becomes a sample too, so it does not
+ * discard the other figures.
+ * @param {Turn} turn @param {readonly Workload[]} workloads
+ */
+export async function measure(turn, workloads) {
+  const { workloads: supported, checkout } = turn.contender;
+  const chosen = workloads
+    .filter(({ name }) => supported === 'all' || supported.includes(name))
+    .filter(({ onlyQuorate }) => onlyQuorate !== true || checkout !== undefined)
+    .toSorted((a, b) => PHASES.indexOf(a.phase) - PHASES.indexOf(b.phase));
+  /** @type {Sample[]} */
+  const samples = [];
+  for (const cluster of new Set(chosen.map((each) => each.cluster))) {
+    samples.push(
+      ...(await measureOnOneCluster(
+        turn,
+        chosen.filter((each) => each.cluster === cluster),
+      )),
+    );
+  }
+  return samples;
+}
+
+/** @param {Turn} turn @param {readonly Workload[]} workloads */
+async function measureOnOneCluster({ repeat, ...settings }, workloads) {
+  const started = settings.contender.start(workloads[0]?.nodes ?? 3);
+  const generator = new WarmGenerator(settings.name);
+  /** @type {Promise<void> | undefined} */
+  let filled;
+  /** @type {Sample[]} */
+  const samples = [];
+  for (const { name, phase, run } of workloads) {
+    const about = { contender: settings.name, workload: name, repeat };
+    process.stderr.write(`${Math.round(process.uptime())} s, repeat ${repeat}: ${settings.name} ${name}\n`);
+    try {
+      const trial = { ...settings, generator, instance: await started };
+      if (PHASES.indexOf(phase) >= PHASES.indexOf('puts') && settings.contender.isBound !== true)
+        await (filled ??= fill(trial));
+      samples.push({ ...about, figures: await run(trial) });
+    } catch (error) {
+      process.stderr.write(`  failed: ${String(error)}\n`);
+      samples.push({ ...about, error: String(error) });
+    }
+  }
+  await generator.close();
+  // A cluster that could not be started has cleaned up.
+  await started.then(
+    (instance) => instance.stop(),
+    () => undefined,
+  );
+  return samples;
+}
+
+/** Writes every key, so that gets find a value and puts replace one. @param {Trial} trial */
+async function fill({ contender, generator, instance, scale }) {
+  const targets = [instance.addressOf(await instance.leader())];
+  const order = /** @type {const} */ ({
+    keys: 'sequential',
+    count: Math.ceil(KEY_COUNT * scale),
+    outstanding: 1_000,
+  });
+  await generator.measure(contender, targets, order);
+}

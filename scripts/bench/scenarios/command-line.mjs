@@ -1,0 +1,31 @@
+/** Compares the processor time of `quorate get` with that of an empty Node.js program. */
+import { run } from '../../engine/command.mjs';
+import { median } from '../../support/figures.mjs';
+import { commandLineOf } from '../checkout.mjs';
+import { keyOf } from '../keys.mjs';
+
+const RUNS = 3;
+/** Prints the user and system time of a command in seconds. Node.js cannot read these for a child. */
+const TIMED = 'TIMEFORMAT="%3U %3S"; { time "$@" >/dev/null; } 2>&1';
+
+/** @type {import('../workloads.mjs').Workload['run']} */
+export async function commandLine({ contender: { checkout }, instance }) {
+  if (checkout === undefined) throw new Error('this contender is not Quorate');
+  const endpoints = instance.servers.map((server) => instance.addressOf(server)).join(',');
+  const empty = [];
+  const get = [];
+  for (let turn = 0; turn < RUNS; turn += 1) {
+    empty.push(await cpuMsOf(['/dev/null']));
+    get.push(await cpuMsOf([commandLineOf(checkout), 'get', keyOf(0), '--endpoints', endpoints]));
+  }
+  return { timesEmpty: median(get) / median(empty), commandCpuMs: median(get), emptyCpuMs: median(empty) };
+}
+
+/** @param {readonly string[]} args of Node.js */
+async function cpuMsOf(args) {
+  const printed = await run('bash', ['-c', TIMED, 'bash', process.execPath, ...args], {
+    env: { LC_ALL: 'C' },
+  });
+  const [user, system] = printed.trim().split(/\s/u).slice(-2);
+  return 1_000 * (Number(user) + Number(system));
+}

@@ -1,0 +1,83 @@
+/**
+ * Provides the newest etcd that Debian has. The package of Debian's unstable release is unpacked into a cache folder, and
+ * nothing is installed. Delete that folder to look for a newer version.
+ */
+import { existsSync } from 'node:fs';
+import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import path from 'node:path';
+
+import { linesOf, run } from '../engine/command.mjs';
+import { findProgram } from '../engine/system-packages.mjs';
+
+/**
+ * @typedef {object} Etcd
+ * @property {string} program its path
+ * @property {string} version such as `3.5.30`
+ * @property {string} [whyNotNewest] set if only the installed etcd could be had
+ */
+
+const CACHE = path.join(process.env['XDG_CACHE_HOME'] ?? path.join(homedir(), '.cache'), 'quorate');
+const UNPACKED = path.join(CACHE, 'etcd');
+const KEYRING = '/usr/share/keyrings/debian-archive-keyring.gpg';
+const APT_TIMEOUT_MS = 120_000;
+
+/** Falls back to the installed etcd, and rejects if there is none. @returns {Promise<Etcd>} */
+export async function newestEtcd() {
+  try {
+    if (!existsSync(UNPACKED)) await download();
+    return await describeEtcd(path.join(UNPACKED, 'usr/bin/etcd'));
+  } catch (cause) {
+    const whyNotNewest = linesOf(String(cause)).at(-1) ?? '';
+    const installed = findProgram('etcd');
+    if (installed === null)
+      throw new Error(`etcd is not installed, and the download failed: ${whyNotNewest}`, { cause });
+    return { ...(await describeEtcd(installed)), whyNotNewest };
+  }
+}
+
+/** @param {string} program @returns {Promise<Etcd>} */
+export async function describeEtcd(program) {
+  const [, version] = /^etcd Version: (\S+)/u.exec(await run(program, ['--version'])) ?? [];
+  if (version === undefined) throw new Error(`${program} --version does not print a version of etcd`);
+  return { program, version };
+}
+
+/** apt gets a list of sources and package lists of its own, so those of the machine stay as they are. */
+async function download() {
+  await mkdir(CACHE, { recursive: true });
+  const folder = await mkdtemp(path.join(CACHE, 'download-'));
+  try {
+    await mkdir(path.join(folder, 'lists/partial'), { recursive: true });
+    await writeFile(
+      path.join(folder, 'sid.list'),
+      `deb [signed-by=${KEYRING}] ${await debianMirror()} sid main\n`,
+    );
+    const settings = [
+      `Dir::Etc::SourceList=${folder}/sid.list`,
+      'Dir::Etc::SourceParts=-',
+      `Dir::State::Lists=${folder}/lists`,
+      `Dir::Cache=${folder}`,
+      'Acquire::Languages=none',
+    ].flatMap((setting) => ['-o', setting]);
+    const options = { cwd: folder, timeoutMs: APT_TIMEOUT_MS };
+    await run('apt-get', ['update', '-qq', ...settings], options);
+    await run('apt-get', ['download', 'etcd-server/sid', '-qq', ...settings], options);
+    const [archive = ''] = (await readdir(folder)).filter((name) => name.endsWith('.deb'));
+    await run('dpkg-deb', ['-x', archive, 'unpacked'], options);
+    await rename(path.join(folder, 'unpacked'), UNPACKED).catch((/** @type {unknown} */ error) => {
+      // Another process may have downloaded it meanwhile.
+      if (!existsSync(UNPACKED)) throw error;
+    });
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+async function debianMirror() {
+  const [mirror] = linesOf(
+    await run('apt-get', ['indextargets', '--format', '$(REPO_URI)', 'Label: Debian']),
+  );
+  if (mirror === undefined) throw new Error('apt knows no mirror of Debian; run apt-get update');
+  return mirror;
+}
