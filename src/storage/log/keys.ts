@@ -19,10 +19,7 @@ export const FIRST_KEY: Uint8Array = blockKey(0);
 export const LAST_KEY: Uint8Array = blockKey(MAX_INDEX);
 
 export function blockKey(first: LogIndex): Uint8Array {
-  const key = new Uint8Array(BLOCK_KEY_BYTES);
-  key[0] = BLOCK_TAG;
-  setUint53(new DataView(key.buffer), 1, first);
-  return key;
+  return allocateKey(first, BLOCK_KEY_BYTES);
 }
 
 /**
@@ -30,9 +27,16 @@ export function blockKey(first: LogIndex): Uint8Array {
  * after the keys of all entries up to `end`.
  */
 export function stateKey(end: LogIndex): Uint8Array {
-  const key = new Uint8Array(BLOCK_KEY_BYTES + 1);
-  key.set(blockKey(end));
+  const key = allocateKey(end, BLOCK_KEY_BYTES + 1);
   key[BLOCK_KEY_BYTES] = STATE_TAG;
+  return key;
+}
+
+/** Returns a key of `length` bytes that begins with the tag and the index. The caller must write the other bytes. */
+function allocateKey(index: LogIndex, length: number): Uint8Array {
+  const key = Buffer.allocUnsafe(length);
+  key[0] = BLOCK_TAG;
+  setUint53(new DataView(key.buffer, key.byteOffset, length), 1, index);
   return key;
 }
 

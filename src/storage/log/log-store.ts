@@ -255,7 +255,7 @@ export class DurableLog implements LogStore {
     const compacted = this.#compaction.takeStep();
     const blocks = packBlocks(start, write.append, this.#maxBlockBytes);
     const state: StateRecord = {
-      ...this.#state,
+      origin: this.#state.origin,
       writes: this.#state.writes + 1,
       hardState: write.hardState ?? this.#state.hardState,
       commitHint: write.commitHint,

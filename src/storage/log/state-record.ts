@@ -65,8 +65,8 @@ export type DecodedState =
   | { readonly kind: 'unsupported'; readonly version: number };
 
 export function encodeState(state: StateRecord): Uint8Array {
-  const vote = Buffer.from(state.hardState.votedFor ?? '', 'utf8');
-  const record = Buffer.allocUnsafe(VOTE_AT + vote.length);
+  const vote = state.hardState.votedFor ?? '';
+  const record = Buffer.allocUnsafe(VOTE_AT + Buffer.byteLength(vote));
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength);
   setUint53(view, CHECKSUM_HEADER_BYTES, state.writes);
   setUint53(view, CHECKSUM_HEADER_BYTES + 8, state.hardState.term);
@@ -74,7 +74,7 @@ export function encodeState(state: StateRecord): Uint8Array {
   writeChainPoint(record, BASE_AT, state.base);
   writeChainPoint(record, END_AT, state.end);
   record.set(state.origin, ORIGIN_AT);
-  record.set(vote, VOTE_AT);
+  record.write(vote, VOTE_AT);
   writeChecksumHeader(record, STATE_VERSION);
   return record;
 }

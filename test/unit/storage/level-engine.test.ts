@@ -47,3 +47,12 @@ describe('a read from LevelDB', () => {
     await engine.close();
   });
 });
+
+it('a write to a closed LevelDB database fails, and does not crash the process', async () => {
+  const engine = await openLevelEngine(await temporaryFolder(), { createIfMissing: true });
+  await engine.close();
+  const error = await new Promise((resolve) => {
+    engine.write({ deletes: [], puts: [{ key: bytes('k'), value: bytes('v') }] }, resolve);
+  });
+  expect(error).toMatchObject({ message: 'the database is not open' });
+});
