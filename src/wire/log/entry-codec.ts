@@ -14,6 +14,7 @@
  */
 import type { Entry } from '../../raft/contract/entry.ts';
 import { decodeMembership, encodeMembership } from './membership-codec.ts';
+import { allocate } from '../bytes/allocate.ts';
 import { getUint53, setUint53 } from '../bytes/uint53.ts';
 
 export const ENTRY_HEADER_BYTES = 21;
@@ -32,7 +33,7 @@ export function encodedEntriesBytes(entries: readonly Entry[]): number {
 }
 
 export function encodeEntries(entries: readonly Entry[]): Uint8Array {
-  const target = new Uint8Array(encodedEntriesBytes(entries));
+  const target = allocate(encodedEntriesBytes(entries));
   encodeEntriesInto(target, 0, entries);
   return target;
 }

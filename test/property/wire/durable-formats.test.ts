@@ -58,7 +58,7 @@ describe('entries', () => {
       fc.property(entries, damages, (list, fault) => {
         const bytes = damaged(encodeEntries(list), fault);
         const decoded = decodeEntries(bytes);
-        if (decoded !== null) expect(encodeEntries(decoded)).toEqual(bytes);
+        if (decoded !== null) expect(Buffer.compare(encodeEntries(decoded), bytes)).toBe(0);
       }),
       { numRuns: runs(3_000) },
     );

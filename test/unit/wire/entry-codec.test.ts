@@ -71,7 +71,7 @@ describe('entry codec', () => {
       const flipped = Uint8Array.from(bytes);
       flipped[bit >> 3] = (flipped[bit >> 3] ?? 0) ^ (1 << (bit & 7));
       const decoded = decodeEntries(flipped);
-      if (decoded !== null) expect(encodeEntries(decoded)).toEqual(flipped);
+      if (decoded !== null) expect(Buffer.compare(encodeEntries(decoded), flipped)).toBe(0);
     }
   });
 
