@@ -165,6 +165,8 @@ function becomeFollowerInNewTerm(
     { about: 'election', term, peer },
     `term ${core.term} is over${core.role.kind === 'leader' ? ', and this node no longer leads' : ''}: the peer is in term ${term} (${type})`,
   );
+  // A refused pre-vote tells of an old election, not of a split vote. It is no reason to yield once more (election.ts).
+  if (type === 'preVoteResponse' && core.yieldedInTerm === core.term) core.yieldedInTerm = term;
   becomeFollower(core, term, leader, now);
 }
 

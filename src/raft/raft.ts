@@ -5,17 +5,16 @@ import { startElectionTimer } from './elections/campaign-timer.ts';
 import type { RaftState } from './state/raft-state.ts';
 import { dispatchMessage } from './dispatch.ts';
 import { onElectionTimer, onVoteDurable, sendElectionMessages } from './elections/election.ts';
-import type { Entry } from './contract/entry.ts';
 import { fingerprintOf } from './state/fingerprint.ts';
 import { acknowledgeAppends, takeSnapshotOffer } from './replication/follower.ts';
-import type {
-  DurableState,
-  LogFetch,
-  RaftInput,
-  LeadershipStatus,
-  RaftOutput,
-  RaftOptions,
-  LogWrite,
+import {
+  type DurableState,
+  type RaftInput,
+  type LeadershipStatus,
+  type RaftOutput,
+  type RaftOptions,
+  type LogWrite,
+  NONE,
 } from './contract/io.ts';
 import {
   advanceCommit,
@@ -29,16 +28,15 @@ import { RaftLog } from './log/log.ts';
 import { onProcessPaused } from './elections/process-pause.ts';
 import { DiskLatencyEstimator } from './state/disk-latency.ts';
 import { reconfigure, takeMembershipChange } from './members/reconfigure.ts';
-import { onEntriesFetchedForPeer, Replication, cancelCompactedFetches } from './replication/replication.ts';
+import { onEntriesFetchedForPeer, replicate, cancelCompactedFetches } from './replication/replication.ts';
 import { sendFetchedPullEntries, requestStorageReadForPull } from './elections/serve-pull.ts';
 import { knownClusterTimeMs, recordClusterTime } from './state/cluster-time.ts';
 import { HeartbeatGaps } from './state/heartbeat-gaps.ts';
 import { type RaftStatus, raftStatusOf, uncommittedBytes } from './status.ts';
 import { nextWakeAt } from './elections/wake-deadlines.ts';
 import {
-  stepDownIfStalled,
   sendTimeoutNow,
-  stepDownIfRemoved,
+  stepDownIfRemovedOrStalled,
   transferLeadership,
   endTransferIfDecided,
 } from './elections/leadership-transfer.ts';
@@ -89,9 +87,12 @@ export class Raft {
   step(input: RaftInput, now: Millis): void {
     const core = this.#core;
     this.#checker?.beforeStep();
-    if (input.type === 'applied') onApplied(core, input.through);
-    else stepWithTimers(core, input, now);
-    this.#needsDrain ||= input.type !== 'applied' || hasEntriesToApply(core);
+    if (input.type === 'paused') onProcessPaused(core, input.forMs, now);
+    // Deadlines come before the input, so that a leader whose process was paused steps down before it confirms a read.
+    const isDue = now >= core.wakeAt;
+    if (isDue) checkDeadlines(core, now);
+    handleInput(core, input, now);
+    this.#needsDrain ||= isDue || input.type !== 'applied' || hasEntriesToApply(core);
     this.#checker?.afterStep();
   }
 
@@ -103,32 +104,31 @@ export class Raft {
   /** Returns everything that is safe to send, persist or apply now. Later calls do not return the same items again. */
   drain(now: Millis): RaftOutput {
     const core = this.#core;
-    const fetches: LogFetch[] = [];
+    const { role } = core;
     const persist = takePendingLogWrite(core, now);
-    sendElectionMessages(core);
-    acknowledgeAppends(core, now);
-    if (core.role.kind === 'leader') new Replication(core, core.role, now, fetches).broadcast();
-    sendTimeoutNow(core, now);
-    requestStorageReadForPull(core, fetches);
-    const apply: readonly Entry[] = takeEntriesToApply(core, fetches);
-    evictAppliedEntries(core);
-    const { outbox: messages, results, regressedPeers } = core;
-    const wakeAt = nextWakeAt(core, now);
-    core.outbox = [];
-    core.results = [];
-    core.regressedPeers = [];
+    if (role.kind === 'leader') {
+      replicate(core, role, now);
+      sendTimeoutNow(core, role, now);
+    } else {
+      sendElectionMessages(core);
+      acknowledgeAppends(core, now);
+    }
+    requestStorageReadForPull(core);
+    const apply = takeEntriesToApply(core);
+    if (persist !== null) evictAppliedEntries(core);
+    core.wakeAt = nextWakeAt(core, now);
     this.#needsDrain = false;
     return {
       persist,
-      messages,
+      messages: takeAll(core.outbox),
       apply,
-      fetches,
-      results,
-      regressedPeers,
+      fetches: takeAll(core.fetches.requests),
+      results: takeAll(core.results),
+      regressedPeers: takeAll(core.regressedPeers),
       snapshotFrom: takeSnapshotOffer(core),
       members: takeMembershipChange(core),
       leadership: takeLeadershipChange(core),
-      wakeAt,
+      wakeAt: core.wakeAt,
     };
   }
 
@@ -222,34 +222,32 @@ export class Raft {
   }
 }
 
-type InputExceptApplied = Exclude<RaftInput, { type: 'applied' }>;
-
-function stepWithTimers(core: RaftState, input: InputExceptApplied, now: Millis): void {
-  if (input.type === 'paused') onProcessPaused(core, input.forMs, now);
+/** Ends a leadership transfer that has taken too long, and makes a leader step down that must no longer lead. */
+function checkDeadlines(core: RaftState, now: Millis): void {
   endTransferIfDecided(core, now);
   if (core.role.kind === 'leader') checkQuorum(core, core.role, now);
-  if (core.role.kind === 'leader') stepDownIfStalled(core, core.role, now);
-  handleInput(core, input, now);
-  endTransferIfDecided(core, now);
-  stepDownIfRemoved(core, now);
+  if (core.role.kind === 'leader') stepDownIfRemovedOrStalled(core, core.role, now);
 }
 
-function handleInput(core: RaftState, input: InputExceptApplied, now: Millis): void {
+function handleInput(core: RaftState, input: RaftInput, now: Millis): void {
   switch (input.type) {
     case 'wake':
       return core.role.kind === 'leader' ? undefined : onElectionTimer(core, now);
     case 'paused':
       return; // `step` has handled it before it checked the leader's timeouts.
     case 'message':
-      return dispatchMessage(core, input.message, now);
+      dispatchMessage(core, input.message, now);
+      return endTransferIfDecided(core, now);
     case 'persisted':
       return onPersisted(core, input.through, now);
+    case 'applied':
+      return onApplied(core, input.through);
     case 'compacted':
       return onCompacted(core, input.base);
     case 'propose':
       return propose(core, input, now);
     case 'read':
-      return startReadIndex(core, input.ref);
+      return startReadIndex(core, input, now);
     case 'transfer':
       return transferLeadership(core, input.ref, input.to, now);
     case 'reconfigure':
@@ -292,6 +290,10 @@ function onCompacted(core: RaftState, base: LogIndex): void {
   if (base <= core.log.baseIndex) return;
   core.log.compact(base);
   cancelCompactedFetches(core);
+}
+
+function takeAll<T>(queue: T[]): readonly T[] {
+  return queue.length === 0 ? NONE : queue.splice(0);
 }
 
 /**
@@ -364,11 +366,12 @@ export function createRaftState(
     linksDown: new Set(),
     transfer: null,
     transferTerm: null,
-    fetches: { lastId: 0, applyFetch: null, applyEntries: [] },
+    fetches: { lastId: 0, requests: [], applyFetch: null, applyEntries: NONE },
     pendingPull: null,
     outbox: [],
     results: [],
     regressedPeers: [],
+    wakeAt: now,
     announced: { term: hardState.term, leader: null, role: 'follower', isTransfer: false },
     announcedMembers: null,
     malformed: 0,

@@ -21,7 +21,7 @@ export const NO_CHECK_QUORUM = {
   also: [
     {
       file: 'src/raft/raft.ts',
-      find: "if (core.role.kind === 'leader') stepDownIfStalled(core, core.role, now);",
+      find: "if (core.role.kind === 'leader') stepDownIfRemovedOrStalled(core, core.role, now);",
       replace: '',
     },
   ],

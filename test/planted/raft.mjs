@@ -265,6 +265,13 @@ export const RAFT = [
     file: 'src/raft/members/quorum.ts',
     find: 'return Math.min( highestValueReachedByMajority(membership.voters, valueOf), highestValueReachedByMajority(membership.outgoing, valueOf), );',
     replace: 'return highestValueReachedByMajority(membership.voters, valueOf);',
+    also: [
+      {
+        file: 'src/raft/members/quorum.ts',
+        find: 'return isMajority(membership.voters, holds) && isMajority(membership.outgoing, holds);',
+        replace: 'return isMajority(membership.voters, holds);',
+      },
+    ],
     finder: { test: 'test/unit/raft/membership.test.ts' },
   },
   {

@@ -29,8 +29,8 @@ import type {
  * 5. Once the `wakeAt` of the last drain has come, pass a `wake` input before the next drain. Everything that depends
  *    on time is covered by `wakeAt`, so an earlier `wake` is harmless but never needed. If the process was paused, pass
  *    a `paused` input before any other.
- * 6. Drain again while `raft.needsDrain` is true. Every input sets it, except an `applied` input after which no entry
- *    waits to be applied.
+ * 6. Drain again while `raft.needsDrain` is true. Every input sets it, except an `applied` input before `wakeAt` after
+ *    which no entry waits to be applied.
  *
  * Log indexes are ordered: base (the last compacted index) ≤ applied ≤ committed ≤ last, and durable ≤ last.
  */
@@ -60,7 +60,12 @@ export type RaftInput =
    * Asks for the index at which a linearizable read can be answered (ReadIndex, thesis §6.4). One request may serve any
    * number of client reads, provided that they all began before this input.
    */
-  | { readonly type: 'read'; readonly ref: RequestRef }
+  | {
+      readonly type: 'read';
+      readonly ref: RequestRef;
+      /** The peer whose clients wait for this read. The leader tells that peer the commit index without delay. */
+      readonly awaitedBy?: MemberId | null;
+    }
   /**
    * Asks the leader to transfer leadership to `to`. If `to` is null, the leader chooses the reachable voter with the
    * most up-to-date log. The transfer fails if this node is not the leader.
@@ -88,6 +93,9 @@ export type RaftInput =
    * this input.
    */
   | { readonly type: 'arriving'; readonly peer: MemberId };
+
+/** The value of every empty list in outputs and messages, so that an empty list needs no allocation. */
+export const NONE: readonly never[] = [];
 
 export interface RaftOutput {
   /** The next write to disk; null if there is none. The caller must execute writes in the order it receives them. */
@@ -241,7 +249,7 @@ export interface RaftOptions {
    */
   readonly maxWritesInFlight: number;
   /**
-   * How long the leader may wait before it tells a peer about a new commit index, in milliseconds. Waiting lets the
+   * How long after a commit the leader may wait before it tells a peer about it, in milliseconds. Waiting lets the
    * next regular append carry the index. After this time the leader sends an append without entries.
    * @default 0
    */

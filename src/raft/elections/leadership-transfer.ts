@@ -1,7 +1,7 @@
 import { deferCampaignToOtherNode } from './campaign-timer.ts';
 import type { RaftState, Leader } from '../state/raft-state.ts';
 import { isRemovalCommitted } from '../members/reconfigure.ts';
-import { leaderStallDeadline } from './wake-deadlines.ts';
+import { leaderStallDeadline, timeoutNowDueAt } from './wake-deadlines.ts';
 import { becomeFollower } from './role-transitions.ts';
 import type { MemberId, Millis, RequestRef } from '../contract/types.ts';
 
@@ -62,11 +62,9 @@ function bestSuccessor(core: RaftState, leader: Leader, now: Millis): MemberId |
  * Sends `timeoutNow` to the target of a leadership transfer once the target has the whole log. Repeats the message
  * every heartbeat interval, because it may get lost.
  */
-export function sendTimeoutNow(core: RaftState, now: Millis): void {
-  const { role, transfer } = core;
-  if (role.kind !== 'leader' || transfer === null) return;
-  if (role.peers.get(transfer.to)?.match !== core.log.lastIndex) return;
-  if (now - transfer.timeoutNowSentAt < core.options.heartbeatMs) return;
+export function sendTimeoutNow(core: RaftState, leader: Leader, now: Millis): void {
+  const { transfer } = core;
+  if (transfer === null || now < timeoutNowDueAt(core, leader, transfer)) return;
   transfer.timeoutNowSentAt = now;
   core.outbox.push({
     type: 'timeoutNow',
@@ -78,8 +76,8 @@ export function sendTimeoutNow(core: RaftState, now: Millis): void {
 }
 
 /**
- * Ends a leadership transfer when a new leader is known or the deadline has passed. Called before and after each step.
- * The transfer has succeeded only if the new leader is the target.
+ * Ends a leadership transfer when a new leader is known or the deadline has passed. The transfer has succeeded only if
+ * the new leader is the target.
  */
 export function endTransferIfDecided(core: RaftState, now: Millis): void {
   const { transfer } = core;
@@ -103,25 +101,15 @@ function reportTransferResult(core: RaftState, refs: readonly RequestRef[], ok: 
 }
 
 /**
- * Gives up leadership if this leader is stuck: it still sends heartbeats, but a disk write does not finish or its
- * oldest entry does not commit. The leader first tries a leadership transfer. If the transfer fails, it steps down and
- * delays its own next election by one election timeout.
+ * Gives up leadership if this leader's removal from the voters is committed, or if it is stuck: it still sends
+ * heartbeats, but a disk write does not finish or its oldest entry does not commit. The leader first tries a leadership
+ * transfer. If the transfer fails, it steps down and delays its own next election by one election timeout.
  */
-export function stepDownIfStalled(core: RaftState, leader: Leader, now: Millis): void {
-  if (now < leaderStallDeadline(core, leader)) {
-    leader.isSteppingDown = false;
-    return;
-  }
-  transferOrStepDown(core, leader, now, 'its disk or its oldest uncommitted entry has made no progress');
-}
-
-/**
- * Gives up leadership once this leader's removal from the voters is committed. The leader tries a leadership transfer
- * first, and steps down if that fails. Called after each step.
- */
-export function stepDownIfRemoved(core: RaftState, now: Millis): void {
-  if (core.role.kind === 'leader' && isRemovalCommitted(core))
-    transferOrStepDown(core, core.role, now, 'it is no longer a member');
+export function stepDownIfRemovedOrStalled(core: RaftState, leader: Leader, now: Millis): void {
+  if (isRemovalCommitted(core)) transferOrStepDown(core, leader, now, 'it is no longer a member');
+  else if (now >= leaderStallDeadline(core, leader))
+    transferOrStepDown(core, leader, now, 'its disk or its oldest uncommitted entry has made no progress');
+  else leader.isSteppingDown = false;
 }
 
 function transferOrStepDown(core: RaftState, leader: Leader, now: Millis, reason: string): void {

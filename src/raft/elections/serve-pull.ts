@@ -1,7 +1,7 @@
 import type { RaftState, PendingPull } from '../state/raft-state.ts';
 import { reasonToKeepLeader } from './election.ts';
 import type { Entry } from '../contract/entry.ts';
-import type { LogFetch } from '../contract/io.ts';
+import { requestFetch } from '../state/fetches.ts';
 import type { PullRequest } from '../contract/message.ts';
 import type { MemberId, Millis, LogPosition } from '../contract/types.ts';
 
@@ -28,7 +28,7 @@ export function onPullRequest(core: RaftState, message: PullRequest, now: Millis
  * Requests a storage read if a pre-candidate has asked for entries that are no longer in memory. At most one read is
  * requested for each pull request.
  */
-export function requestStorageReadForPull(core: RaftState, fetches: LogFetch[]): void {
+export function requestStorageReadForPull(core: RaftState): void {
   const { pendingPull } = core;
   if (pendingPull === null || pendingPull.fetch !== null) return;
   const from = pendingPull.prev.index + 1;
@@ -37,10 +37,8 @@ export function requestStorageReadForPull(core: RaftState, fetches: LogFetch[]):
     core.pendingPull = null; // The range was truncated or compacted after the pull arrived.
     return;
   }
-  core.fetches.lastId += 1;
-  pendingPull.fetch = core.fetches.lastId;
   const { maxAppendBytes: maxBytes } = core.options;
-  fetches.push({ fetch: pendingPull.fetch, purpose: 'election', from, to, maxBytes });
+  pendingPull.fetch = requestFetch(core, { purpose: 'election', from, to, maxBytes });
 }
 
 /**

@@ -1,4 +1,4 @@
-import type { RaftState, Leader } from '../state/raft-state.ts';
+import type { RaftState, Leader, LeadershipTransfer } from '../state/raft-state.ts';
 import type { Progress } from '../state/progress.ts';
 import type { Millis } from '../contract/types.ts';
 
@@ -11,7 +11,8 @@ export const STALL_ELECTION_TIMEOUTS = 3;
 
 /**
  * Returns when the next timer expires, so that the caller can pass a `wake` input then. The result is at most one
- * election timeout from now, so the caller never has to handle "no timer".
+ * election timeout from now. So the caller never has to handle "no timer", and `step` need not check any deadline
+ * before that time: a deadline for a quorum, a stall or a transfer that is set later lies at least as far ahead.
  */
 export function nextWakeAt(core: RaftState, now: Millis): Millis {
   const { maxElectionTimeoutMs, heartbeatMs } = core.options;
@@ -19,22 +20,30 @@ export function nextWakeAt(core: RaftState, now: Millis): Millis {
   const { role } = core;
   if (role.kind !== 'leader') return Math.min(at, core.campaign.at);
   for (const peer of role.peers.values()) {
-    at = Math.min(at, peer.sentAt + heartbeatMs, commitNotificationDueAt(core, peer));
+    at = Math.min(at, peer.sentAt + heartbeatMs);
+    if (peer.commitNotificationDueAt < at && canAnnounceCommit(core, peer)) at = peer.commitNotificationDueAt;
     if (peer.readSeqSent < role.reads.latest) at = Math.min(at, askAllPeersForReadAt(core, role, now));
   }
-  if (role.peers.size > 0) at = Math.min(at, Math.max(role.quorumDeadline, core.graceUntil));
-  return core.transfer === null ? Math.min(at, leaderStallDeadline(core, role)) : at;
+  at = Math.min(at, Math.max(role.quorumDeadline, core.graceUntil));
+  return Math.min(
+    at,
+    core.transfer === null ? leaderStallDeadline(core, role) : timeoutNowDueAt(core, role, core.transfer),
+  );
 }
 
-/**
- * Returns when the leader must send an empty append to tell the peer the new commit index; Infinity if the peer needs
- * no update. The delay gives the next regular append a chance to carry the index. When a client writes one value after
- * another, this saves one message per write and follower.
- */
-export function commitNotificationDueAt({ committed, log, options }: RaftState, peer: Progress): Millis {
-  if (peer.state !== 'replicate' || committed <= peer.commitSent || log.isCompacted(peer.next))
-    return Infinity;
-  return peer.awaitedIndex > peer.commitSent ? peer.sentAt : peer.sentAt + (options.commitDelayMs ?? 0);
+/** Whether the leader may send the peer an empty append only to tell it the commit index. */
+function canAnnounceCommit({ log }: RaftState, peer: Progress): boolean {
+  return peer.state === 'replicate' && !log.isCompacted(peer.next);
+}
+
+/** Returns when the leader next sends `timeoutNow`; Infinity while the target of the transfer lacks entries. */
+export function timeoutNowDueAt(
+  { log, options }: RaftState,
+  leader: Leader,
+  transfer: LeadershipTransfer,
+): Millis {
+  const hasWholeLog = leader.peers.get(transfer.to)?.match === log.lastIndex;
+  return hasWholeLog ? transfer.timeoutNowSentAt + options.heartbeatMs : Infinity;
 }
 
 /** Returns when the leader asks all remaining peers to confirm a read, if the peers asked first have not answered. */

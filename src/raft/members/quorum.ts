@@ -25,7 +25,7 @@ export function highestValueReachedByQuorum(
 
 /** Whether the members for which `holds` is true form a quorum. */
 export function isQuorum(membership: Membership, holds: (id: MemberId) => boolean): boolean {
-  return highestValueReachedByQuorum(membership, (id) => Number(holds(id))) === 1;
+  return isMajority(membership.voters, holds) && isMajority(membership.outgoing, holds);
 }
 
 export type VoteResult = 'won' | 'lost' | 'pending';
@@ -59,6 +59,12 @@ function union(left: readonly MemberId[], right: readonly MemberId[]): readonly 
 
 function majoritySize(size: number): number {
   return Math.floor(size / 2) + 1;
+}
+
+function isMajority(ids: readonly MemberId[], holds: (id: MemberId) => boolean): boolean {
+  let count = 0;
+  for (const id of ids) if (holds(id)) count += 1;
+  return ids.length === 0 || count >= majoritySize(ids.length);
 }
 
 function highestValueReachedByMajority(ids: readonly MemberId[], valueOf: (id: MemberId) => number): number {

@@ -1,7 +1,8 @@
 import { invariant } from '../contract/assert.ts';
 import type { RaftState } from '../state/raft-state.ts';
 import type { Entry } from '../contract/entry.ts';
-import type { LogFetch } from '../contract/io.ts';
+import { NONE } from '../contract/io.ts';
+import { requestFetch } from '../state/fetches.ts';
 
 /**
  * Size of one storage read of entries to apply, as a multiple of `maxAppendBytes`. With smaller reads, a restart with a
@@ -13,9 +14,10 @@ const APPLY_FETCH_SIZE_FACTOR = 8;
  * Returns the next committed entries for the state machine, in order and each only once. An entry is returned only
  * after it is durable on this node, so that a restart never finds an applied entry missing from the log.
  */
-export function takeEntriesToApply(core: RaftState, fetches: LogFetch[]): readonly Entry[] {
+export function takeEntriesToApply(core: RaftState): readonly Entry[] {
+  if (!hasEntriesToApply(core)) return NONE;
   const ready = takeAvailableEntries(core);
-  if (hasEntriesToApply(core)) fetchEntriesToApply(core, fetches);
+  if (hasEntriesToApply(core)) fetchEntriesToApply(core);
   return ready;
 }
 
@@ -31,7 +33,7 @@ function lastApplicableIndex(core: RaftState): number {
 /** Returns the next entries to apply: first those that were read from storage, then those that follow in memory. */
 function takeAvailableEntries(core: RaftState): readonly Entry[] {
   const fetched = core.fetches.applyEntries;
-  core.fetches.applyEntries = [];
+  core.fetches.applyEntries = NONE;
   core.applying += fetched.length;
   const from = core.applying + 1;
   const through = lastApplicableIndex(core);
@@ -45,13 +47,10 @@ function takeAvailableEntries(core: RaftState): readonly Entry[] {
  * Requests the next range of entries to apply from storage, but only after the previous range is applied. So replaying
  * a long log needs little memory.
  */
-function fetchEntriesToApply(core: RaftState, fetches: LogFetch[]): void {
+function fetchEntriesToApply(core: RaftState): void {
   const from = core.applying + 1;
   if (from >= core.log.tailFirst || core.fetches.applyFetch !== null || core.applied < core.applying) return;
-  core.fetches.lastId += 1;
-  core.fetches.applyFetch = core.fetches.lastId;
-  fetches.push({
-    fetch: core.fetches.lastId,
+  core.fetches.applyFetch = requestFetch(core, {
     purpose: 'apply',
     from,
     to: Math.min(lastApplicableIndex(core), core.log.tailFirst - 1),

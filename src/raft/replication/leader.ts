@@ -7,20 +7,22 @@ import type { Progress } from '../state/progress.ts';
 import { highestValueReachedByQuorum } from '../members/quorum.ts';
 import { advanceMembershipChange } from '../members/reconfigure.ts';
 import { becomeFollower } from '../elections/role-transitions.ts';
-import type { MemberId, Millis, RequestRef } from '../contract/types.ts';
+import { stepDownIfRemovedOrStalled } from '../elections/leadership-transfer.ts';
+import type { LogIndex, MemberId, Millis, RequestRef } from '../contract/types.ts';
 
 type ProposeInput = Extract<RaftInput, { type: 'propose' }>;
+type ReadInput = Extract<RaftInput, { type: 'read' }>;
 
 /**
  * Steps down if the leader has not heard from a quorum for an election timeout (CheckQuorum, thesis §6.2). The timeout
- * is up to three times as long if responses were often delayed recently (heartbeat-gaps.ts). Runs before each step, so
- * that a leader whose process was paused steps down before it sends anything.
+ * is up to three times as long if responses were often delayed recently (heartbeat-gaps.ts). The deadline is renewed
+ * along with the last heartbeat before it, so that a healthy leader needs no wake-up for it.
  */
 export function checkQuorum(core: RaftState, leader: Leader, now: Millis): void {
-  if (now < Math.max(leader.quorumDeadline, core.graceUntil)) return;
-  leader.quorumDeadline =
-    lastQuorumContactAt(core, leader, now) +
-    core.options.maxElectionTimeoutMs * core.heartbeatGaps.timeoutMultiplier(now);
+  const { heartbeatMs, maxElectionTimeoutMs } = core.options;
+  if (now < Math.max(leader.quorumDeadline - heartbeatMs, core.graceUntil)) return;
+  const timeoutMs = maxElectionTimeoutMs * core.heartbeatGaps.timeoutMultiplier(now);
+  leader.quorumDeadline = Math.max(leader.quorumDeadline, lastQuorumContactAt(core, leader, now) + timeoutMs);
   if (now < leader.quorumDeadline) return;
   core.options.explain?.(
     { about: 'election', term: core.term },
@@ -67,7 +69,7 @@ export function onAppendResponse(core: RaftState, message: AppendResponse, now: 
     // If the peer acknowledges new entries while more are in flight, record it as alive now. Normally the time of
     // contact is derived from the append's send time, but that time is too old when appends queue up on a slow link.
     if (hasMore && peer.inFlight > 0 && now >= core.graceUntil) peer.contactAt = now;
-    advanceCommit(core, role, now);
+    if (peer.match > role.quorumMatch) advanceCommit(core, role, now);
   } else {
     onAppendRejected(core, peer, result);
   }
@@ -126,10 +128,32 @@ export function advanceCommit(core: RaftState, leader: Leader, now: Millis): voi
     leader.progressAt = now;
   }
   if (index <= core.committed || index < leader.noopIndex) return;
+  const previous = core.committed;
   commitThrough(core, index);
   leader.uncommitted.commit(index);
+  scheduleCommitNotices(core, leader, previous, now);
   releaseConfirmedReads(core, leader);
+  // Only the first commit of the term, or that of a membership entry, can continue a membership change.
+  if (previous >= Math.max(leader.noopIndex, core.log.membershipIndex)) return;
   advanceMembershipChange(core, leader, now);
+  stepDownIfRemovedOrStalled(core, leader, now);
+}
+
+/**
+ * Sets when each peer must be told that the commit index has risen above `previous`. The delay gives the next regular
+ * append a chance to carry the index. When a client writes one value after another, this saves one message per write
+ * and follower.
+ */
+function scheduleCommitNotices(
+  { options }: RaftState,
+  leader: Leader,
+  previous: LogIndex,
+  now: Millis,
+): void {
+  for (const peer of leader.peers.values()) {
+    const delayMs = peer.awaitedIndex > previous ? 0 : (options.commitDelayMs ?? 0);
+    peer.commitNotificationDueAt = Math.min(peer.commitNotificationDueAt, now + delayMs);
+  }
 }
 
 export function propose(core: RaftState, { ref, payloads, awaitedBy = [] }: ProposeInput, now: Millis): void {
@@ -167,13 +191,15 @@ function rejectProposal(
  * Starts a linearizable read (ReadIndex, thesis §6.4). The read index is at least the index of this term's no-op,
  * because a new leader does not know the true commit index until its no-op is committed.
  */
-export function startReadIndex(core: RaftState, ref: RequestRef): void {
+export function startReadIndex(core: RaftState, { ref, awaitedBy = null }: ReadInput, now: Millis): void {
   const { role } = core;
   if (role.kind !== 'leader') {
     core.results.push({ type: 'unreadable', ref, leader: core.leader });
     return;
   }
   role.reads.add(ref, Math.max(core.committed, role.noopIndex));
+  const peer = awaitedBy === null ? undefined : role.peers.get(awaitedBy);
+  if (peer !== undefined && peer.commitNotificationDueAt !== Infinity) peer.commitNotificationDueAt = now;
   releaseConfirmedReads(core, role);
 }
 

@@ -1,156 +1,147 @@
-import { knownClusterTimeMs } from '../state/cluster-time.ts';
 import type { Entry } from '../contract/entry.ts';
-import type { LogFetch } from '../contract/io.ts';
+import { NONE } from '../contract/io.ts';
 import type { LogIndex, MemberId, Millis } from '../contract/types.ts';
-import { commitNotificationDueAt, askAllPeersForReadAt } from '../elections/wake-deadlines.ts';
+import { askAllPeersForReadAt } from '../elections/wake-deadlines.ts';
 import { entryBytes } from '../log/entry-tail.ts';
 import { isQuorum, isVoter } from '../members/quorum.ts';
+import { knownClusterTimeMs } from '../state/cluster-time.ts';
+import { requestFetch } from '../state/fetches.ts';
 import type { Progress } from '../state/progress.ts';
 import type { Leader, RaftState } from '../state/raft-state.ts';
 
-/** The entries of one append. Peers with the same next index share one slice, so that it is encoded only once. */
+/** The entries of one append. */
 interface EntryBatch {
   readonly entries: readonly Entry[];
   readonly bytes: number;
 }
 
+const EMPTY_BATCH: EntryBatch = { entries: NONE, bytes: 0 };
+
+/** The batches of one drain by their first index. Peers share a batch, so that its entries are encoded only once. */
+type SharedBatches = Map<LogIndex, EntryBatch>;
+
 /**
  * Sends each peer the entries that it lacks, once per drain. So all proposals since the last drain share an append, and
- * appends get larger as the load grows.
+ * appends get larger as the load grows. A peer that gets no entries may get an empty append, which serves as a
+ * heartbeat, requests a ReadIndex confirmation, announces a new commit index, or probes where the logs match.
  */
-export class Replication {
-  readonly #core: RaftState;
-  readonly #leader: Leader;
-  readonly #now: Millis;
-  readonly #fetches: LogFetch[];
-  /** The entries already selected for appends during this `drain` call, keyed by their first index, for reuse. */
-  readonly #batches = new Map<LogIndex, EntryBatch>();
-  /**
-   * Returns true if the leader should ask this peer now to confirm its leadership for pending reads (ReadIndex, thesis
-   * §6.4). It first asks only enough peers for a quorum, and the others if those are slow to answer.
-   */
-  readonly #shouldConfirmRead: (peer: Progress) => boolean;
-
-  constructor(core: RaftState, leader: Leader, now: Millis, fetches: LogFetch[]) {
-    this.#core = core;
-    this.#leader = leader;
-    this.#now = now;
-    this.#fetches = fetches;
-    this.#shouldConfirmRead = selectReadQuorum(core, leader, now);
-  }
-
-  broadcast(): void {
-    for (const peer of this.#leader.peers.values()) {
-      if (this.#core.log.isCompacted(peer.next)) this.#offerSnapshot(peer);
-      else if (!this.#sendEntries(peer) && this.#needsEmptyAppend(peer)) this.#sendAppend(peer, [], 0);
+export function replicate(core: RaftState, leader: Leader, now: Millis): void {
+  const { log } = core;
+  const maxSilentMs = heartbeatThresholdMs(core, leader, now);
+  let batches: SharedBatches | undefined;
+  for (const peer of leader.peers.values()) {
+    const isCompacted = log.isCompacted(peer.next);
+    if (!isCompacted && peer.next <= log.lastIndex) {
+      batches ??= new Map();
+      if (sendEntries(core, leader, peer, batches, now)) continue;
     }
-    this.#leader.reads.markSent(this.#now);
-  }
-
-  #sendEntries(peer: Progress): boolean {
-    let sent = false;
-    while (peer.canSendEntries && peer.next <= this.#core.log.lastIndex) {
-      const slice = this.#nextBatch(peer);
-      if (slice === null) break;
-      this.#sendAppend(peer, slice.entries, slice.bytes);
-      sent = true;
+    const needsHeartbeat =
+      now - peer.sentAt >= maxSilentMs ||
+      (peer.readSeqSent < leader.reads.latest && shouldConfirmRead(core, leader, peer, now));
+    if (isCompacted) {
+      if (needsHeartbeat) offerSnapshot(core, leader, peer, now);
+    } else if (
+      needsHeartbeat ||
+      (peer.state === 'probe' ? peer.canSendEntries : now >= peer.commitNotificationDueAt)
+    ) {
+      sendAppend(core, leader, peer, EMPTY_BATCH, now);
     }
-    return sent;
   }
+  leader.reads.markSent(now);
+}
 
-  /**
-   * Whether to send the peer an append without entries. An empty append serves as a heartbeat, announces a new commit
-   * index, requests a ReadIndex confirmation, or probes where the logs match.
-   */
-  #needsEmptyAppend(peer: Progress): boolean {
-    if (this.#isHeartbeatDue(peer)) return true;
-    return peer.state === 'replicate'
-      ? this.#now >= commitNotificationDueAt(this.#core, peer)
-      : peer.canSendEntries;
-  }
+/**
+ * Returns for how long the leader must have sent a peer nothing, for that peer to get a heartbeat now. While one peer
+ * is due, the others get their heartbeats up to half an interval early. So an idle leader wakes once for all peers.
+ */
+function heartbeatThresholdMs({ options: { heartbeatMs } }: RaftState, leader: Leader, now: Millis): Millis {
+  for (const peer of leader.peers.values()) if (now - peer.sentAt >= heartbeatMs) return heartbeatMs / 2;
+  return heartbeatMs;
+}
 
-  #isHeartbeatDue(peer: Progress): boolean {
-    if (this.#now - peer.sentAt >= this.#core.options.heartbeatMs) return true;
-    return this.#leader.reads.latest > peer.readSeqSent && this.#shouldConfirmRead(peer);
+/** Sends the peer as many of the entries that it lacks as its window admits. Returns whether it has sent any. */
+function sendEntries(
+  core: RaftState,
+  leader: Leader,
+  peer: Progress,
+  batches: SharedBatches,
+  now: Millis,
+): boolean {
+  let hasSent = false;
+  while (peer.next <= core.log.lastIndex && peer.canSendEntries) {
+    const batch = nextBatch(core, peer, batches);
+    if (batch === null) break;
+    sendAppend(core, leader, peer, batch, now);
+    hasSent = true;
   }
+  return hasSent;
+}
 
-  /**
-   * Tells a peer that it needs a snapshot, because the entries that it lacks are compacted. Like an append, this
-   * message serves as a heartbeat and requests ReadIndex confirmations.
-   */
-  #offerSnapshot(peer: Progress): void {
-    if (!this.#isHeartbeatDue(peer)) return;
-    const { log, id, term } = this.#core;
-    const readSeq = this.#leader.reads.latest;
-    this.#core.outbox.push({
-      type: 'installSnapshot',
-      from: id,
-      to: peer.id,
-      term,
-      base: log.base,
-      readSeq,
-      sentAt: this.#now,
-    });
-    peer.sentAt = this.#now;
-    peer.readSeqSent = readSeq;
-  }
+function sendAppend(
+  core: RaftState,
+  leader: Leader,
+  peer: Progress,
+  { entries, bytes }: EntryBatch,
+  now: Millis,
+): void {
+  const prev = core.log.positionAt(peer.next - 1);
+  core.outbox.push({
+    type: 'append',
+    from: core.id,
+    to: peer.id,
+    term: core.term,
+    prev,
+    entries,
+    commit: core.committed,
+    readSeq: leader.reads.latest,
+    sentAt: now,
+    clusterTimeMs: knownClusterTimeMs(core),
+  });
+  if (peer.inFlight === 0) peer.busySince = now;
+  peer.recordSent(prev.index + entries.length, bytes);
+  peer.sentAt = now;
+  peer.readSeqSent = leader.reads.latest;
+  peer.commitNotificationDueAt = Infinity;
+}
 
-  #sendAppend(peer: Progress, entries: readonly Entry[], bytes: number): void {
-    const { log, committed, id, term } = this.#core;
-    const prev = log.positionAt(peer.next - 1);
-    this.#core.outbox.push({
-      type: 'append',
-      from: id,
-      to: peer.id,
-      term,
-      prev,
-      entries,
-      commit: committed,
-      readSeq: this.#leader.reads.latest,
-      sentAt: this.#now,
-      clusterTimeMs: knownClusterTimeMs(this.#core),
-    });
-    if (peer.inFlight === 0) peer.busySince = this.#now;
-    peer.recordSent(prev.index + entries.length, bytes);
-    peer.sentAt = this.#now;
-    peer.readSeqSent = this.#leader.reads.latest;
-    peer.commitSent = committed;
-  }
+/**
+ * Tells a peer that it needs a snapshot, because the entries that it lacks are compacted. Like an append, this message
+ * serves as a heartbeat and requests ReadIndex confirmations.
+ */
+function offerSnapshot(core: RaftState, leader: Leader, peer: Progress, now: Millis): void {
+  core.outbox.push({
+    type: 'installSnapshot',
+    from: core.id,
+    to: peer.id,
+    term: core.term,
+    base: core.log.base,
+    readSeq: leader.reads.latest,
+    sentAt: now,
+  });
+  peer.sentAt = now;
+  peer.readSeqSent = leader.reads.latest;
+}
 
-  /**
-   * Returns the next entries for a peer, from memory or from an earlier storage read. Returns null if the entries are
-   * only on disk. In that case it requests a storage read, unless the leader is still probing where the logs match.
-   */
-  #nextBatch(peer: Progress): EntryBatch | null {
-    const { log, options } = this.#core;
-    const { next, fetched } = peer;
-    peer.fetched = null;
-    if (fetched?.[0]?.index === next) return toEntryBatch(fetched);
-    if (next < log.tailFirst) {
-      // Read from disk only once the logs are known to match. In the probe state the peer will probably reject the
-      // append, so the leader sends it without entries.
-      if (peer.state === 'replicate' && peer.fetch === null) this.#fetchEntries(peer);
-      return null;
-    }
-    const known = this.#batches.get(next);
-    if (known !== undefined) return known;
-    const slice = toEntryBatch(log.slice(next, log.lastIndex, options.maxAppendBytes));
-    this.#batches.set(next, slice);
-    return slice;
+/**
+ * Returns the next entries for a peer, from memory or from an earlier storage read. Returns null if the entries are
+ * only on disk. In that case it requests a storage read, unless the leader is still probing where the logs match.
+ */
+function nextBatch(core: RaftState, peer: Progress, batches: SharedBatches): EntryBatch | null {
+  const { log } = core;
+  const { maxAppendBytes: maxBytes } = core.options;
+  const { next, fetched } = peer;
+  peer.fetched = null;
+  if (fetched?.[0]?.index === next) return toEntryBatch(fetched);
+  if (next < log.tailFirst) {
+    // Read from disk only once the logs are known to match. In the probe state the peer will probably reject the
+    // append, so the leader sends it without entries.
+    if (peer.state === 'replicate')
+      peer.fetch ??= requestFetch(core, { purpose: 'peer', from: next, to: log.tailFirst - 1, maxBytes });
+    return null;
   }
-
-  #fetchEntries(peer: Progress): void {
-    const { fetches, log, options } = this.#core;
-    fetches.lastId += 1;
-    peer.fetch = fetches.lastId;
-    this.#fetches.push({
-      fetch: fetches.lastId,
-      purpose: 'peer',
-      from: peer.next,
-      to: log.tailFirst - 1,
-      maxBytes: options.maxAppendBytes,
-    });
-  }
+  const batch = batches.get(next) ?? toEntryBatch(log.slice(next, log.lastIndex, maxBytes));
+  batches.set(next, batch);
+  return batch;
 }
 
 function toEntryBatch(entries: readonly Entry[]): EntryBatch {
@@ -182,37 +173,35 @@ export function cancelCompactedFetches(core: RaftState): void {
 }
 
 /**
- * Returns a predicate that selects the peers to ask now for a ReadIndex confirmation of leadership (thesis §6.4). At
- * first the leader asks only enough peers for a quorum, and prefers those that answered most recently. In a cluster of
- * three nodes this halves the work of a read. If the read is still unconfirmed after `readHedgeMs`, the leader asks the
- * other peers too (hedged requests: Dean and Barroso, "The Tail at Scale", 2013).
+ * Whether the leader should ask this peer now for a ReadIndex confirmation of leadership (thesis §6.4). At first the
+ * leader asks only enough peers for a quorum, and prefers those that answered most recently. In a cluster of three
+ * nodes this halves the work of a read. If the read is still unconfirmed after `readHedgeMs`, the leader asks the other
+ * peers too (hedged requests: Dean and Barroso, "The Tail at Scale", 2013).
  *
  *   5 nodes, A leads     B and C answered last: asked at once        D and E: asked after `readHedgeMs`
  */
-function selectReadQuorum(core: RaftState, leader: Leader, now: Millis): (peer: Progress) => boolean {
-  if (now >= askAllPeersForReadAt(core, leader, now)) return () => true;
-  if (!leader.reads.hasUnsent) return () => false;
-  const first = mostResponsiveQuorum(core, leader);
-  return (peer) => first.has(peer.id);
+function shouldConfirmRead(core: RaftState, leader: Leader, peer: Progress, now: Millis): boolean {
+  if (now >= askAllPeersForReadAt(core, leader, now)) return true;
+  return leader.reads.hasUnsent && isInMostResponsiveQuorum(core, leader, peer);
 }
 
-function mostResponsiveQuorum(core: RaftState, leader: Leader): ReadonlySet<MemberId> {
+/** Whether the peer is a voter without which this leader and the more responsive peers are not a quorum. */
+function isInMostResponsiveQuorum(core: RaftState, leader: Leader, peer: Progress): boolean {
   const { membership } = core.log;
-  const chosen = new Set([core.id]);
-  for (const { id } of peersByLatestResponse(core, leader)) {
-    if (isQuorum(membership, (each) => chosen.has(each))) break;
-    if (isVoter(membership, id)) chosen.add(id);
-  }
-  return chosen;
+  const isPreferred = (id: MemberId): boolean => {
+    const other = leader.peers.get(id);
+    return other === undefined ? id === core.id : isMoreResponsive(core, other, peer);
+  };
+  return isVoter(membership, peer.id) && !isQuorum(membership, isPreferred);
 }
 
 /**
- * Returns the peers ordered by their latest answer, most recent first. In a tie, the peer that confirmed the newer
- * ReadIndex round comes first. Disconnected peers come last.
+ * Orders peers by their latest answer, and disconnected peers last. In a tie, the peer that confirmed the newer
+ * ReadIndex round comes first, and then the one with the lower id.
  */
-function peersByLatestResponse({ linksDown }: RaftState, leader: Leader): readonly Progress[] {
-  const answeredAt = ({ id, ackedSentAt: at }: Progress): Millis => (linksDown.has(id) ? -Infinity : at);
-  return [...leader.peers.values()].toSorted(
-    (one, other) => answeredAt(other) - answeredAt(one) || other.readSeq - one.readSeq,
-  );
+function isMoreResponsive({ linksDown }: RaftState, one: Progress, other: Progress): boolean {
+  const oneAt = linksDown.has(one.id) ? -Infinity : one.ackedSentAt;
+  const otherAt = linksDown.has(other.id) ? -Infinity : other.ackedSentAt;
+  if (oneAt !== otherAt) return oneAt > otherAt;
+  return one.readSeq === other.readSeq ? one.id < other.id : one.readSeq > other.readSeq;
 }

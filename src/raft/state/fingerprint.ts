@@ -95,6 +95,8 @@ function leaderFingerprint(role: Leader, age: CappedAgeOfTimestamp): unknown {
     age(peer.ackedSentAt),
     peer.roundTripMs,
     age(peer.sentAt),
+    // A notice that is overdue is sent as soon as possible, however long it has waited.
+    Math.min(age(peer.commitNotificationDueAt), 0),
   ]);
   const backlog = [role.uncommitted.bytes, age(role.uncommitted.oldestSince ?? Infinity)];
   const reads = [role.reads.latest, role.reads.pending];

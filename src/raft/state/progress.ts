@@ -56,8 +56,8 @@ export class Progress {
   /** The newest ReadIndex round that the peer has confirmed. `readSeqSent` is the newest round sent to the peer. */
   readSeq: ReadSeq = 0;
   readSeqSent: ReadSeq = 0;
-  /** The newest commit index that was sent to the peer; 0 if that message may have been lost. */
-  commitSent: LogIndex = 0;
+  /** When the leader must tell the peer the commit index; Infinity if the last append has carried it. */
+  commitNotificationDueAt: Millis = Infinity;
   /**
    * Clients of this peer wait for the entries up to this index, so the leader notifies the peer as soon as those
    * entries commit.
@@ -120,7 +120,7 @@ export class Progress {
 
   /** Returns this peer's state without times and pending reads, so that the simulator can compare states. */
   fingerprint(): unknown {
-    const { id, match, next, state, readSeq, readSeqSent, commitSent, awaitedIndex } = this;
+    const { id, match, next, state, readSeq, readSeqSent, awaitedIndex } = this;
     const becomeProbe = [this.#probed, this.#probedThrough, this.#hasLogRegressed];
     return [
       id,
@@ -129,7 +129,6 @@ export class Progress {
       state,
       readSeq,
       readSeqSent,
-      commitSent,
       awaitedIndex,
       becomeProbe,
       this.#window.fingerprint(),
@@ -196,7 +195,7 @@ export class Progress {
     this.#window = new InflightWindow(this.#limits.windowMessages, this.#limits.windowBytes);
     this.#probed = false;
     this.#probedThrough = 0;
-    this.commitSent = 0;
+    this.commitNotificationDueAt = -Infinity; // The append that carried the commit index may have been lost.
     this.fetch = null;
     this.fetched = null;
   }

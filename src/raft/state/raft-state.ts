@@ -1,6 +1,12 @@
 import type { UncommittedEntries } from './uncommitted-entries.ts';
 import type { Entry } from '../contract/entry.ts';
-import type { LeadershipStatus, EffectiveMembership, RaftOptions, RaftResult } from '../contract/io.ts';
+import type {
+  LeadershipStatus,
+  EffectiveMembership,
+  LogFetch,
+  RaftOptions,
+  RaftResult,
+} from '../contract/io.ts';
 import type { RaftLog } from '../log/log.ts';
 import type { Message } from '../contract/message.ts';
 import type { DiskLatencyEstimator } from './disk-latency.ts';
@@ -68,10 +74,12 @@ export interface RaftState {
   /** A pre-candidate's request for missing entries that is waiting for a storage read; null if there is none. */
   pendingPull: PendingPull | null;
   /** Messages to send at the next drain. Votes and acknowledgements are added only once they are durable. */
-  outbox: Message[];
-  results: RaftResult[];
+  readonly outbox: Message[];
+  readonly results: RaftResult[];
   /** Peers that have lost entries which they had acknowledged; reported at the next drain. */
-  regressedPeers: MemberId[];
+  readonly regressedPeers: MemberId[];
+  /** The `wakeAt` of the last drain. No deadline expires earlier, not even one that was set since (wake-deadlines.ts). */
+  wakeAt: Millis;
   /** The term, leader and role that `drain` last reported to the caller. */
   announced: LeadershipStatus;
   announcedMembers: EffectiveMembership | null;
@@ -221,6 +229,8 @@ export interface LeadershipTransfer {
 
 export interface FetchState {
   lastId: number;
+  /** Storage reads that the next drain hands to the caller. */
+  readonly requests: LogFetch[];
   /** The id of the pending storage read of entries to apply; null if there is none. */
   applyFetch: number | null;
   /** Entries that storage has read for applying. The next drain returns them. */

@@ -164,7 +164,8 @@ export class ReadPath {
     const ref = this.#nextRef++;
     this.#requesters.set(ref, requester);
     this.#bounded.onReadIndexRequested(now);
-    this.#raft.step({ type: 'read', ref }, now);
+    const awaitedBy = requester.type === 'peer' ? requester.peer : null;
+    this.#raft.step({ type: 'read', ref, awaitedBy }, now);
   }
 
   /** Handles the Raft core's response to a request for a read index. */

@@ -78,12 +78,12 @@ export class Invariants {
 
   /**
    * A follower that needs trimmed entries is offered a snapshot with each heartbeat and read barrier, but not
-   * continuously.
+   * continuously. A heartbeat may come half an interval early, together with that of another peer.
    */
   #offersSnapshot(message: InstallSnapshot): void {
     const { from, to, term, readSeq, sentAt } = message;
     const last = this.#offers.get(`${from}>${to}`);
-    const isDue = last?.term !== term || readSeq > last.readSeq || sentAt >= last.sentAt + HEARTBEAT_MS;
+    const isDue = last?.term !== term || readSeq > last.readSeq || sentAt >= last.sentAt + HEARTBEAT_MS / 2;
     check(isDue, `${from} tells ${to} again that it needs a snapshot, although nothing is due`);
     this.#offers.set(`${from}>${to}`, message);
   }

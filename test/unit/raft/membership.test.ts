@@ -223,6 +223,14 @@ test('a leader that removes itself transfers leadership once the change is commi
   expect(cluster.told(/^ *\d+ A starts a pre-vote/u)).toBe('');
 });
 
+test('a removed leader whose transfer fails steps down, although its successor still answers', () => {
+  const cluster = led();
+  cluster.hold(({ type }) => type === 'timeoutNow');
+  cluster.input('A', { type: 'reconfigure', membership: members('BC') });
+  cluster.run(600);
+  expect(cluster.status('A').role).toBe('follower');
+});
+
 test('replacing a voter by a new node of the same name enters joint consensus with both as distinct members', () => {
   const [a, b, lost, next] = ['A', 'B', 'C#1', 'C#2'].map(nodeId);
   if (a === undefined || b === undefined || lost === undefined || next === undefined) expect.unreachable();

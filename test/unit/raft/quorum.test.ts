@@ -1,5 +1,9 @@
 import { expect, test } from 'vitest';
-import { highestValueReachedByQuorum, tallyVotes } from '../../../src/raft/members/quorum.ts';
+import {
+  isQuorum as isQuorumInCore,
+  highestValueReachedByQuorum,
+  tallyVotes,
+} from '../../../src/raft/members/quorum.ts';
 import type { MemberId, Membership } from '../../../src/raft/index.ts';
 import { nodeId } from '../../property/raft/ids.ts';
 
@@ -58,6 +62,8 @@ test('an election is won when a quorum has granted its votes, and lost when that
           .map(([id, response]) => [id, response === yes]),
       );
       const won = isQuorum(membership, (id) => votes.get(id) === true);
+      const counted = isQuorumInCore(membership, (id) => votes.get(id) === true);
+      if (counted !== won) expect({ membership, votes, won: counted }).toEqual({ membership, votes, won });
       const possible = isQuorum(membership, (id) => votes.get(id) !== false);
       const naive = won ? 'won' : possible ? 'pending' : 'lost';
       const actual = tallyVotes(membership, votes);

@@ -53,38 +53,43 @@ test('a candidate requests votes only when its own vote is durable, so it never 
       350 A → D term 1: append after 1@1: no entries, commit 1 (lost)
       350 A → E term 1: append after 1@1: no entries, commit 1 (lost)
       350 B → A term 1: log matches up to 1 (lost)
-      400 A → B term 1: timeout now (leadership transfer), log ends at 1@1
-      400 B is a candidate in term 2
-      400 B has on disk write #1: term 2, vote for B
-      400 B → A term 2: vote request (leadership transfer), log ends at 1@1 (lost)
-      400 B → C term 2: vote request (leadership transfer), log ends at 1@1 (lost)
-      400 B → D term 2: vote request (leadership transfer), log ends at 1@1
-      400 D follows no leader in term 2
-      400 B → E term 2: vote request (leadership transfer), log ends at 1@1
-      400 E follows no leader in term 2
-      400 D has on disk write #3: term 2, vote for B
-      400 E has on disk write #3: term 2, vote for B
-      400 D → B term 2: vote granted
-      400 E → B term 2: vote granted
-      400 B leads term 2
-      400 B has on disk write #2: append 2@2 noop
-      400 B → A term 2: append after 1@1: 2@2 noop, commit 1 (lost)
-      400 B → C term 2: append after 1@1: 2@2 noop, commit 1 (lost)
-      400 B → D term 2: append after 1@1: 2@2 noop, commit 1
-      400 D follows B in term 2
-      400 B → E term 2: append after 1@1: 2@2 noop, commit 1
-      400 E follows B in term 2
-      400 D has on disk write #4: append 2@2 noop
-      400 E has on disk write #4: append 2@2 noop
-      400 D → B term 2: log matches up to 1
-      400 E → B term 2: log matches up to 1
-      400 D → B term 2: log matches up to 2
-      400 E → B term 2: log matches up to 2
-      400 B applies 2@2 noop
-      400 B → D term 2: append after 2@2: no entries, commit 2
-      400 D applies 2@2 noop
-      400 B → E term 2: append after 2@2: no entries, commit 2
-      400 E applies 2@2 noop
+      360 A → B term 1: timeout now (leadership transfer), log ends at 1@1
+      360 B is a candidate in term 2
+      360 B has on disk write #1: term 2, vote for B
+      360 B → A term 2: vote request (leadership transfer), log ends at 1@1 (lost)
+      360 B → C term 2: vote request (leadership transfer), log ends at 1@1 (lost)
+      360 B → D term 2: vote request (leadership transfer), log ends at 1@1
+      360 D follows no leader in term 2
+      360 B → E term 2: vote request (leadership transfer), log ends at 1@1
+      360 E follows no leader in term 2
+      360 D has on disk write #3: term 2, vote for B
+      360 E has on disk write #3: term 2, vote for B
+      360 D → B term 2: vote granted
+      360 E → B term 2: vote granted
+      360 B leads term 2
+      360 B has on disk write #2: append 2@2 noop
+      360 B → A term 2: append after 1@1: 2@2 noop, commit 1 (lost)
+      360 B → C term 2: append after 1@1: 2@2 noop, commit 1 (lost)
+      360 B → D term 2: append after 1@1: 2@2 noop, commit 1
+      360 D follows B in term 2
+      360 B → E term 2: append after 1@1: 2@2 noop, commit 1
+      360 E follows B in term 2
+      360 D has on disk write #4: append 2@2 noop
+      360 E has on disk write #4: append 2@2 noop
+      360 D → B term 2: log matches up to 1
+      360 E → B term 2: log matches up to 1
+      360 D → B term 2: log matches up to 2
+      360 E → B term 2: log matches up to 2
+      360 B applies 2@2 noop
+      360 B → D term 2: append after 2@2: no entries, commit 2
+      360 D applies 2@2 noop
+      360 B → E term 2: append after 2@2: no entries, commit 2
+      360 E applies 2@2 noop
+      400 A → B term 1: append after 1@1: no entries, commit 1
+      400 B → A term 2: log does not match at 0, try 0@0 (lost)
+      410 A → B term 1: timeout now (leadership transfer), log ends at 1@1
+      410 B → A term 2: append after 1@1: no entries, commit 2 (lost)
+      410 B → C term 2: append after 1@1: no entries, commit 2 (lost)
       410 B proposal 410 appended at 3@2
       410 B has on disk write #3: append 3@2 command
       410 B → D term 2: append after 2@2: 3@2 command, commit 2
@@ -103,35 +108,34 @@ test('a candidate requests votes only when its own vote is durable, so it never 
       450 A → C term 1: append after 1@1: no entries, commit 1
       450 A → D term 1: append after 1@1: no entries, commit 1
       450 A → E term 1: append after 1@1: no entries, commit 1
-      450 A → B term 1: timeout now (leadership transfer), log ends at 1@1
       450 B → A term 2: log does not match at 0, try 0@0
       450 A follows no leader in term 2
-      450 B → A term 2: append after 1@1: no entries, commit 3
-      450 A follows B in term 2
-      450 A transfer 1 succeeded
-      450 B → C term 2: append after 1@1: no entries, commit 3
-      450 C follows B in term 2
       450 D → A term 2: log does not match at 0, try 0@0
       450 E → A term 2: log does not match at 0, try 0@0
       450 A has on disk write #3: term 2, no vote
-      450 C has on disk write #3: term 2, no vote
-      450 A → B term 2: log matches up to 1
-      450 C → B term 2: log matches up to 1
-      450 B → A term 2: append after 2@2: 3@2 command, commit 3
-      450 B → C term 2: append after 2@2: 3@2 command, commit 3
-      450 A → B term 2: log does not match at 2, try 1@1
-      450 C → B term 2: log does not match at 2, try 1@1
-      450 B → A term 2: append after 1@1: 2@2 noop … 3@2 command, commit 3
-      450 B → C term 2: append after 1@1: 2@2 noop … 3@2 command, commit 3
-      450 A has on disk write #4: append 2@2 noop … 3@2 command
-      450 A applies 2@2 noop
-      450 A applies 3@2 y
-      450 C has on disk write #4: append 2@2 noop … 3@2 command
-      450 C applies 2@2 noop
-      450 C applies 3@2 y
-      450 A → B term 2: log matches up to 3
-      450 C → B term 2: log matches up to 3
-      500 B → A term 2: append after 3@2: no entries, commit 3
-      500 B → C term 2: append after 3@2: no entries, commit 3"
+      460 B → A term 2: append after 1@1: no entries, commit 3
+      460 A follows B in term 2
+      460 A transfer 1 succeeded
+      460 B → C term 2: append after 1@1: no entries, commit 3
+      460 C follows B in term 2
+      460 C has on disk write #3: term 2, no vote
+      460 A → B term 2: log matches up to 1
+      460 C → B term 2: log matches up to 1
+      460 B → A term 2: append after 2@2: 3@2 command, commit 3
+      460 B → C term 2: append after 2@2: 3@2 command, commit 3
+      460 A → B term 2: log does not match at 2, try 1@1
+      460 C → B term 2: log does not match at 2, try 1@1
+      460 B → A term 2: append after 1@1: 2@2 noop … 3@2 command, commit 3
+      460 B → C term 2: append after 1@1: 2@2 noop … 3@2 command, commit 3
+      460 A has on disk write #4: append 2@2 noop … 3@2 command
+      460 A applies 2@2 noop
+      460 A applies 3@2 y
+      460 C has on disk write #4: append 2@2 noop … 3@2 command
+      460 C applies 2@2 noop
+      460 C applies 3@2 y
+      460 A → B term 2: log matches up to 3
+      460 C → B term 2: log matches up to 3
+      510 B → A term 2: append after 3@2: no entries, commit 3
+      510 B → C term 2: append after 3@2: no entries, commit 3"
   `);
 });
