@@ -30,6 +30,8 @@ import { SeedProcess, seedRange } from './run-seeds.mjs';
  * a miss uses the whole budget.
  */
 const MAX_SIMULATOR_SEEDS = 200;
+/** An edit is not type-checked. After a rename it may crash, which must not count as finding the bug. */
+const MISSING_NAME = /\bis not (?:a function|defined)\b/u;
 /**
  * The most runs of a file of property tests, each with another seed for its hundreds of cases. If a run finds the bug
  * with the chance 0.5, all of them miss it with 1e-6. Unit tests are deterministic and run once.
@@ -88,6 +90,7 @@ export class Hunter {
       if (outcome.type === 'held') continue;
       if (outcome.type === 'stuck')
         return { type: 'missed', why: `seed ${job.seed} did not end: ${outcome.why}` };
+      if (MISSING_NAME.test(outcome.message)) return staleEdit(outcome.message);
       const key = JSON.stringify(job);
       if (!this.#controls.has(key)) this.#controls.set(key, this.#passWithoutBug(job));
       await this.#controls.get(key);
@@ -111,6 +114,11 @@ export class Hunter {
   }
 }
 
+/** @param {string} message @returns {Result} */
+function staleEdit(message) {
+  return { type: 'missed', why: `its edit uses a name that no longer exists: ${message.split('\n')[0]}` };
+}
+
 /**
  * The file's own tier runs the first seed without the bug. A later seed is run without it here.
  * @param {Bug} bug @param {string} file @param {readonly number[]} seeds @returns {Promise<Result>}
@@ -132,6 +140,8 @@ async function runTests(bug, file, seeds) {
     ) {
       return { type: 'missed', why: `"${failed.fullName}" timed out, which a slow machine can also cause` };
     }
+    const crash = failed.failureMessages?.find((message) => MISSING_NAME.test(message));
+    if (crash !== undefined) return staleEdit(crash);
     if (index > 0 && !(await reportOf(null, file, seed)).success)
       throw new Error(`${file} also fails without ${bug.name}, with QUORATE_SEED=${seed}`);
     return { type: 'found', by: file, what: failed.fullName, seed, tries: index + 1 };
