@@ -37,7 +37,7 @@ testOverTrials(
 
 testOverTrials(
   'transfer prints the reason if it cannot move the leadership, and changes nothing',
-  {},
+  { tags: ['long'] },
   async (bound) => {
     await using cluster = await startCluster();
     const leader = await cluster.leader();

@@ -10,7 +10,7 @@ import { startInContainers } from './support/cluster.ts';
  */
 const SAMPLE = new Set([6, 10, 13, 16, 18, 22, 29, 35]);
 /** The rows of `npm test`. */
-const SHORT = new Set([13, 35]);
+const SHORT = new Set([35]);
 
 const scenarios = ROWS.flatMap((row) =>
   row.type === 'scenario' && row.only?.on !== 'processes' ? [row.scenario] : [],

@@ -6,7 +6,7 @@ import { FAILOVERS_PREFIX } from '../../src/wire/keys/system-key-prefixes.ts';
 import { startCluster } from '../support/cluster.ts';
 import { EtcdClient } from './support/client.ts';
 
-test('etcd3 gets every change once while leaders are killed', async () => {
+test('etcd3 gets every change once while leaders are killed', { tags: ['long'] }, async () => {
   await using cluster = await startCluster();
   using client = new EtcdClient(cluster.nodes);
   const watcher = await client.watch().prefix('count/').create();

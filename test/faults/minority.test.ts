@@ -26,18 +26,22 @@ testOverTrials(
   },
 );
 
-testOverTrials('a leader with only one follower of four stops committing', {}, async (bound) => {
-  await using cluster = await startCluster({ nodes: 5 });
-  const db = await cluster.connect();
-  await db.put('before', 'one');
-  await caughtUp(cluster);
-  const leader = await cluster.leader();
-  const [last, ...rest] = await cluster.followers();
-  if (last === undefined) throw new Error('five nodes have four followers');
-  await killAll(rest);
-  await expectNoDecision(bound, cluster, [leader, last]);
-  await expectRecovery(cluster, db);
-});
+testOverTrials(
+  'a leader with only one follower of four stops committing',
+  { tags: ['long'] },
+  async (bound) => {
+    await using cluster = await startCluster({ nodes: 5 });
+    const db = await cluster.connect();
+    await db.put('before', 'one');
+    await caughtUp(cluster);
+    const leader = await cluster.leader();
+    const [last, ...rest] = await cluster.followers();
+    if (last === undefined) throw new Error('five nodes have four followers');
+    await killAll(rest);
+    await expectNoDecision(bound, cluster, [leader, last]);
+    await expectRecovery(cluster, db);
+  },
+);
 
 async function killAll(nodes: readonly LocalNode[]): Promise<void> {
   expect(nodes).toHaveLength(3);

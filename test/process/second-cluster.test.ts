@@ -114,7 +114,9 @@ async function staysDown(cluster: Cluster, founders: readonly string[]): Promise
   return grown;
 }
 
-test('the only founder of two nodes loses its data: it serves nothing, and refuses init', async () => {
+test('the only founder of two nodes loses its data: it serves nothing, and refuses init', {
+  tags: ['long'],
+}, async () => {
   await using cluster = await planCluster({ nodes: 2 });
   await staysDown(cluster, ['n2']);
 });

@@ -36,7 +36,9 @@ test('a node that was down while the others compacted their logs gets a snapshot
   expect(await differences(own, load)).toEqual([]);
 });
 
-test('after all nodes are killed at once, they start from their snapshots with every acknowledged record', async () => {
+test('after all nodes are killed at once, they start from their snapshots with every acknowledged record', {
+  tags: ['long'],
+}, async () => {
   await using cluster = await startCluster({ args: OFTEN });
   const db = await cluster.connect();
   const load = await loadRecords(db, MIME_RECORDS, LOAD);

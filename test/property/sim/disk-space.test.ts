@@ -4,6 +4,7 @@ import { mayGrowStore } from '../../../src/server/space/shortage-tracker.ts';
 import type { ClientOperation } from '../../../src/sim/linearizability/index.ts';
 import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
 import { DISK_RESERVE_BYTES } from '../../../src/sim/swarm/plan/heavy-load.ts';
+import { runs } from '../../support/runs.ts';
 import { LinkedCluster } from './connectivity/linked-cluster.ts';
 
 const AMPLE = 2 * DISK_RESERVE_BYTES;
@@ -34,7 +35,7 @@ function fill(nodes: readonly SimulatedNode[], freeBytes: number): void {
   for (const node of nodes) node.freeBytes = freeBytes;
 }
 
-describe.each([1, 2, 3])('seed %i', (seed) => {
+describe.each([1, 2, 3].slice(0, runs(3)))('seed %i', (seed) => {
   test('when two of three disks are nearly full, only writes that need space are refused, until space is freed', async () => {
     const cluster = await workingCluster(seed);
     fill(cluster.nodes.slice(0, 2), SHORT);

@@ -5,6 +5,7 @@
 import { describe, expect, test } from 'vitest';
 import type { CommittedRequest } from '../../../src/kv/index.ts';
 import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
+import { runs } from '../../support/runs.ts';
 import { LinkedCluster } from './connectivity/linked-cluster.ts';
 
 const WORKING_MS = 3_000;
@@ -78,7 +79,7 @@ function saysSo({ running }: SimulatedNode): boolean {
   return /have different states at index \d+/.test(running?.status().integrity.undecided ?? '');
 }
 
-describe.each([1, 2])('seed %i', (seed) => {
+describe.each([1, 2].slice(0, runs(2)))('seed %i', (seed) => {
   test.each(['follower', 'leader'])(
     'a %s with a corrupted state stops serving, gets a new state, and works normally again',
     async (who) => {
