@@ -91,7 +91,7 @@ export class AutoCompactor {
   }
 
   /** Called when requests have arrived, because reads can fragment the storage of values. */
-  onRequests(): void {
+  scheduleCleanUpIfFragmented(): void {
     if (this.#parts.machine.isFragmented) this.#cleanUpTimer.runBy(AT_ONCE);
   }
 

@@ -8,8 +8,9 @@
  * batched. The loop uses no promise, timer, clock or socket. It requests slow work, such as a disk write, through
  * `LoopPorts`, and the result arrives as an event.
  *
- * A turn asks no component whether it has work. A component is told of the events that concern it, and sets a timer
- * (scheduling/timer-queue.ts) or queues a task (scheduling/scheduler.ts) for what it must do later.
+ * Every turn advances cluster time and passes waiting writes and reads to the Raft core. All other components run only
+ * for the events that concern them. They set a timer (scheduling/timer-queue.ts) or queue a task
+ * (scheduling/scheduler.ts) for what they must do later.
  */
 import type { Entry } from '../../raft/contract/entry.ts';
 import type {
@@ -249,7 +250,7 @@ export class NodeLoop {
       case 'clientOpened':
         return this.#clients.onOpened(event, now);
       case 'clientMessages':
-        this.#compactor.onRequests();
+        this.#compactor.scheduleCleanUpIfFragmented();
         return this.#clients.receive(event.connection, event.messages, this.#leaderless.rejection(now), now);
       case 'clientClosed':
         return this.#clients.onClosed(event.connection);
@@ -319,12 +320,13 @@ export class NodeLoop {
     if (this.#view.isLeader) this.#raft.advanceClusterTime(this.#clock.stamp(now));
     this.#clients.beginTurn(now);
     scheduler.beginTurn(now);
-    if (this.#applier.isBehind) this.#apply([], now, () => this.#serveReadsAndWatches(now, 'changed'));
+    if (this.#applier.isBehind)
+      this.#apply([], now, () => this.#serveReadsAndWatches(now, { hasApplied: true }));
     this.timers.runDue(now, pausedMs);
     this.#drainRaft(now);
     const hasTasks = scheduler.hasWork || longReads.blocksApply;
     if ((this.#hasApplied || hasTasks) && !this.#machine.isUnfinished) {
-      this.#serveReadsAndWatches(now, this.#hasApplied ? 'changed' : 'unchanged');
+      this.#serveReadsAndWatches(now, { hasApplied: this.#hasApplied });
       this.#hasApplied = false;
       longReads.runWithinBudget(now, this.#applier);
     }
@@ -415,11 +417,11 @@ export class NodeLoop {
    * Does the work that needs a whole state: serves watches and waiting reads, and frees compacted history. With a
    * backlog of transactions every turn ends in the middle of an entry, so it also runs between two entries.
    */
-  #serveReadsAndWatches(now: Millis, state: 'changed' | 'unchanged'): void {
+  #serveReadsAndWatches(now: Millis, { hasApplied }: { readonly hasApplied: boolean }): void {
     const { watches } = this.#clients;
-    if (state === 'changed') watches.onApplied();
+    if (hasApplied) watches.onApplied();
     if (this.#ports.scheduler.runStateTasks()) watches.resetSendBudget();
-    if (state === 'changed') this.#compactor.onApplied(now, this.#applier.bytes);
+    if (hasApplied) this.#compactor.onApplied(now, this.#applier.bytes);
   }
 
   #apply(entries: readonly Entry[], now: Millis, resumed?: () => void): void {
