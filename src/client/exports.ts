@@ -44,7 +44,7 @@ export type {
   IncrementResult,
   PutResult,
   ReadMetadata,
-  ReadResult,
+  EntryWithMetadata,
 } from './requests/responses.ts';
 export type { ResolvedWrite } from './requests/resolve-write.ts';
 export type { Sessions, SessionState } from './leases/sessions.ts';

@@ -2,7 +2,7 @@
 import { parseEndpoint, formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { ClientLimits, Topology, TopologyMember } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { Endpoint } from './state/endpoint.ts';
+import type { EndpointState } from './state/endpoint.ts';
 import type { NodeConnection } from './state/node-connection.ts';
 
 /** Wildcard addresses: a node binds them to listen on all interfaces, but a client cannot connect to them. */
@@ -97,7 +97,7 @@ function listsAsMember({ view }: NodeConnection, other: NodeConnection): boolean
  */
 export function memberIdsByAddress(
   { members }: Topology,
-  endpoints: Iterable<Endpoint>,
+  endpoints: Iterable<EndpointState>,
 ): ReadonlyMap<string, string> {
   const known = [...endpoints];
   const named = new Map<string, string>();

@@ -12,7 +12,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
 import { CLIENT_PROTOCOL } from '../../wire/versions.ts';
 import { ClusterView, hasTwoLeaders, reportedLeader, memberIdsByAddress } from './cluster-view.ts';
-import { Endpoint, isPermanentRejection } from './state/endpoint.ts';
+import { EndpointState, isPermanentRejection } from './state/endpoint.ts';
 import {
   protocolViolation,
   twoClustersError,
@@ -69,8 +69,8 @@ export class ConnectionPool {
   readonly #random: RandomFunction;
   readonly #outbox: FrameBatcher;
   readonly #events: ConnectionEvents;
-  readonly #endpoints = new Map<string, Endpoint>();
-  readonly #byConnection = new Map<ConnectionId, Endpoint>();
+  readonly #endpoints = new Map<string, EndpointState>();
+  readonly #byConnection = new Map<ConnectionId, EndpointState>();
   /** Maps each member's address to its id, according to the latest membership report. */
   #memberIds: ReadonlyMap<string, string> = new Map();
   /** The established connections, in the order of their endpoints. */
@@ -92,7 +92,7 @@ export class ConnectionPool {
     this.#events = events;
     this.#settlesAt = options.clusterId === null ? Infinity : null;
     this.view = new ClusterView(options.clusterId);
-    for (const address of options.seeds) this.#endpoints.set(address, new Endpoint(address, true, null));
+    for (const address of options.seeds) this.#endpoints.set(address, new EndpointState(address, true, null));
   }
 
   /** Whether the client has stopped waiting for the addresses of its URL to name their cluster. */
@@ -118,7 +118,7 @@ export class ConnectionPool {
     return false;
   }
 
-  get endpoints(): Iterable<Endpoint> {
+  get endpoints(): Iterable<EndpointState> {
     return this.#endpoints.values();
   }
 
@@ -165,14 +165,14 @@ export class ConnectionPool {
     this.#onClosed(endpoint, failure, now);
   }
 
-  #unregister(connection: ConnectionId): Endpoint | undefined {
+  #unregister(connection: ConnectionId): EndpointState | undefined {
     const endpoint = this.#byConnection.get(connection);
     this.#byConnection.delete(connection);
     this.#outbox.forget(connection);
     return endpoint;
   }
 
-  #onClosed(endpoint: Endpoint, failure: QuorateError, now: Millis): void {
+  #onClosed(endpoint: EndpointState, failure: QuorateError, now: Millis): void {
     const { phase } = endpoint;
     if (phase.kind === 'open' && phase.link.leaving && phase.link.inFlight === 0) endpoint.onClosed(now);
     else endpoint.failed(failure, now, this.#random);
@@ -207,7 +207,7 @@ export class ConnectionPool {
   }
 
   /** Closes a duplicate connection: its node is already connected under another address. */
-  #dropDuplicate(endpoint: Endpoint, connection: ConnectionId, nodeId: string, now: Millis): void {
+  #dropDuplicate(endpoint: EndpointState, connection: ConnectionId, nodeId: string, now: Millis): void {
     this.#unregister(connection);
     this.#closes.push(connection);
     endpoint.nodeId = nodeId;
@@ -237,7 +237,7 @@ export class ConnectionPool {
       const known = this.#endpoints.get(address);
       if (known !== undefined) known.expectNode(nodeId);
       else if (this.#endpoints.size < MAX_ENDPOINTS) {
-        const endpoint = new Endpoint(address, false, nodeId);
+        const endpoint = new EndpointState(address, false, nodeId);
         endpoint.phase = { kind: 'idle', dialAt: now + DISCOVERY_DELAY_MS };
         this.#endpoints.set(address, endpoint);
       }
@@ -245,12 +245,12 @@ export class ConnectionPool {
     this.#memberIds = named;
   }
 
-  #isSeedOrMember(endpoint: Endpoint): boolean {
+  #isSeedOrMember(endpoint: EndpointState): boolean {
     return endpoint.seed || this.#memberIds.has(endpoint.address);
   }
 
   /** Removes an address that no longer belongs to a member. Requests in flight on its connection may still finish. */
-  #removeEndpoint(endpoint: Endpoint, now: Millis): void {
+  #removeEndpoint(endpoint: EndpointState, now: Millis): void {
     const { phase } = endpoint;
     switch (phase.kind) {
       case 'idle':
@@ -316,7 +316,7 @@ export class ConnectionPool {
     }
   }
 
-  #dial(endpoint: Endpoint, now: Millis): void {
+  #dial(endpoint: EndpointState, now: Millis): void {
     const connection = this.#nextConnection++;
     endpoint.phase = { kind: 'dialing', connection, deadline: now + DIAL_TIMEOUT_MS };
     this.#byConnection.set(connection, endpoint);
@@ -324,7 +324,7 @@ export class ConnectionPool {
   }
 
   /** Whether to connect to this endpoint: false if its node is already connected under another address. */
-  #shouldDial(endpoint: Endpoint): boolean {
+  #shouldDial(endpoint: EndpointState): boolean {
     return endpoint.nodeId === null || !this.#isConnectedTo(endpoint.nodeId);
   }
 

@@ -18,7 +18,7 @@ import type { ResultReceiver, PendingRequest, RequestResult } from './state/requ
 import { RequestTracker, type RequestTrackerOptions } from './request-tracker.ts';
 import type { RandomFunction } from './rules/retry-policy.ts';
 import { computeRoutes } from './state/routing.ts';
-import { RollbackDetector } from './state/rollback-detector.ts';
+import { RevisionRollbackDetector } from './state/rollback-detector.ts';
 import type { SessionStatus } from './sessions/session-manager.ts';
 import { needsSequenceNumber } from './sessions/session-writes.ts';
 import { LATE_TIMER_GRACE_MS, type Millis, PROCESS_PAUSE_MS } from './rules/timeouts-and-limits.ts';
@@ -69,7 +69,7 @@ export class Engine {
   #phase: 'lazy' | 'running' | 'closed' = 'lazy';
   /** Why the client has closed itself; null if it has not. All its calls fail with this error. */
   failure: QuorateError | null = null;
-  readonly #history = new RollbackDetector();
+  readonly #history = new RevisionRollbackDetector();
   #hasWarned = false;
   #leader: string | null = null;
   #wakeAt: Millis = Infinity;

@@ -23,7 +23,7 @@ import {
 } from './state/request.ts';
 import { type RandomFunction, RetryBudget, retryDelayMs } from './rules/retry-policy.ts';
 import { mayResendElsewhere, chooseConnection, type UsableConnections } from './state/routing.ts';
-import { REVISION_READ, type RollbackDetector } from './state/rollback-detector.ts';
+import { REVISION_READ, type RevisionRollbackDetector } from './state/rollback-detector.ts';
 import { SessionManager, type SessionOptions } from './sessions/session-manager.ts';
 import {
   hasFreeSequence,
@@ -56,7 +56,7 @@ export class RequestTracker {
   readonly #outbox: FrameBatcher;
   readonly #random: RandomFunction;
   readonly #retry: boolean;
-  readonly #history: RollbackDetector;
+  readonly #history: RevisionRollbackDetector;
   readonly #ids = new RequestIdAllocator(ID_RANGES.requests);
   readonly #open = new PendingRequests();
   readonly #budget = new RetryBudget();
@@ -70,7 +70,7 @@ export class RequestTracker {
   constructor(
     outbox: FrameBatcher,
     random: RandomFunction,
-    seen: RollbackDetector,
+    seen: RevisionRollbackDetector,
     options: RequestTrackerOptions,
   ) {
     this.#history = seen;

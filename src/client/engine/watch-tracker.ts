@@ -17,7 +17,7 @@ import type { FrameBatcher } from './state/frame-batcher.ts';
 import { ID_RANGES, RequestIdAllocator } from './rules/request-ids.ts';
 import { type RandomFunction, retryDelayMs } from './rules/retry-policy.ts';
 import { hasOtherUsableConnection, type UsableConnections, chooseWatchConnection } from './state/routing.ts';
-import type { RollbackDetector } from './state/rollback-detector.ts';
+import type { RevisionRollbackDetector } from './state/rollback-detector.ts';
 import { type Millis, STABLE_CONNECTION_MS } from './rules/timeouts-and-limits.ts';
 
 type WatchMessage = Extract<ServerMessage, { type: 'progress' | 'events' }>;
@@ -36,7 +36,7 @@ export class WatchTracker {
   readonly #outbox: FrameBatcher;
   readonly #random: RandomFunction;
   readonly #retry: boolean;
-  readonly #history: RollbackDetector;
+  readonly #history: RevisionRollbackDetector;
   readonly #requestIds = new RequestIdAllocator(ID_RANGES.watches);
   readonly #open = new Map<WatchId, OpenWatch>();
   /** Watches that are waiting to be attached to a node. */
@@ -51,7 +51,7 @@ export class WatchTracker {
   constructor(
     outbox: FrameBatcher,
     random: RandomFunction,
-    seen: RollbackDetector,
+    seen: RevisionRollbackDetector,
     { retry }: { readonly retry: boolean },
   ) {
     this.#history = seen;

@@ -44,7 +44,7 @@ import {
   toPutResult,
   type PutResult,
   asReadResponse,
-  type ReadResult,
+  type EntryWithMetadata,
   writeResponseOf,
 } from '../requests/responses.ts';
 import { countKeysInRange, iterateScanEntries, type ScanPlan } from '../requests/scan.ts';
@@ -118,7 +118,7 @@ export class Keyspace<In, Out> {
   }
 
   /** Like `get`, but also returns the revision, term, consistency level and age of the state that was read. */
-  async read(key: Key, options: ReadOptions = NO_OPTIONS): Promise<ReadResult<Out>> {
+  async read(key: Key, options: ReadOptions = NO_OPTIONS): Promise<EntryWithMetadata<Out>> {
     const response = asReadResponse(await this.#get(() => [this.#view.key(key)], options));
     const facts = toReadMetadata(response);
     return { entry: this.#firstEntry(response), ...facts, revision: options.atRevision ?? facts.revision };

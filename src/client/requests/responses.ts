@@ -48,7 +48,7 @@ export interface ReadMetadata {
   readonly ageMs: number | undefined;
 }
 
-export interface ReadResult<Out = Uint8Array> extends ReadMetadata {
+export interface EntryWithMetadata<Out = Uint8Array> extends ReadMetadata {
   readonly entry: Entry<Out> | undefined;
 }
 

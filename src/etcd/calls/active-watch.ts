@@ -23,7 +23,7 @@ const PROGRESS_MS = 600_000;
 export const NO_WATCH = -1n;
 
 /** The interface through which a watch uses its gRPC stream, which it may share with other watches. */
-export interface WatchStream {
+export interface WatchResponseStream {
   readonly call: CallContext;
   /** Sends a response with `revision` in its header. Resolves when it has been written to the client. Never rejects. */
   send(revision: number, response: PartialMessage<WatchResponse>): Promise<void>;
@@ -40,7 +40,7 @@ export interface WatchStream {
 export class ActiveWatch {
   readonly id: bigint;
   readonly #request: WatchCreateRequest;
-  readonly #stream: WatchStream;
+  readonly #stream: WatchResponseStream;
   /** The id of this watch on the connection to the node. It is separate from `id`, which the etcd client sees. */
   #nodeWatchId = 0;
   #onCreated: (() => void) | null = null;
@@ -61,7 +61,7 @@ export class ActiveWatch {
   #bufferedEvents: PartialMessage<MessageOf<typeof Event>>[] = [];
   #release: (() => void)[] = [];
 
-  constructor(id: bigint, request: WatchCreateRequest, stream: WatchStream) {
+  constructor(id: bigint, request: WatchCreateRequest, stream: WatchResponseStream) {
     this.id = id;
     this.#request = request;
     this.#stream = stream;

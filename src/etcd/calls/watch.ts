@@ -9,7 +9,7 @@ import { isReversedRange, toKeyRangeOrEmpty } from './kv/key-ranges.ts';
 import { PENDING_BYTES } from '../link/node-link.ts';
 import { currentRevision, localRevision } from './revision.ts';
 import { StreamFailure } from './stream-failure.ts';
-import { NO_WATCH, ActiveWatch, watchRejection, type WatchStream } from './active-watch.ts';
+import { NO_WATCH, ActiveWatch, watchRejection, type WatchResponseStream } from './active-watch.ts';
 
 type SendResponse = (response: PartialMessage<WatchResponse>) => Promise<void>;
 
@@ -61,7 +61,7 @@ function keyBytesOf({ create_request: create }: WatchRequest): number {
 }
 
 /** The watches of one stream. */
-class WatchMultiplexer implements WatchStream {
+class WatchMultiplexer implements WatchResponseStream {
   readonly call: CallContext;
   readonly #send: SendResponse;
   /** The watches by `watchMapKey` their id. */

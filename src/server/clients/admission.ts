@@ -16,7 +16,7 @@ import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { isSheddable, isRenewal, isRenewalOrSessionOpen } from '../../wire/operations/write-priority.ts';
 import type { CoreTuning } from '../config/core-tuning.ts';
 import type { ConnectionId } from '../loop/loop-types.ts';
-import type { ClientRequest, RequestTable, RequestSender } from '../requests/request-table.ts';
+import type { ClientRequest, RequestTable, RequestOrigin } from '../requests/request-table.ts';
 
 /**
  * The maximum size of a small request. Small requests may exceed the memory limit for requests (`maxOpenRequestBytes`)
@@ -91,7 +91,7 @@ export class AdmissionControl {
   }
 
   /** Returns why a write is refused, or null if it is accepted. */
-  checkWrite(sender: RequestSender, operation: Bytes): string | null {
+  checkWrite(sender: RequestOrigin, operation: Bytes): string | null {
     return (
       this.#checkCapacity(sender, operation.length, isRenewalOrSessionOpen(operation)) ??
       (isRenewal(operation) ? this.#checkRenewalBytes(sender.connection, operation) : null) ??
@@ -99,12 +99,12 @@ export class AdmissionControl {
     );
   }
 
-  checkRead(sender: RequestSender, bytes: number): string | null {
+  checkRead(sender: RequestOrigin, bytes: number): string | null {
     return this.#checkCapacity(sender, bytes) ?? this.#checkOverload('read', sender);
   }
 
   #checkCapacity(
-    { connection, principal }: RequestSender,
+    { connection, principal }: RequestOrigin,
     bytes: number,
     forKeepAlive = false,
   ): string | null {
@@ -129,7 +129,7 @@ export class AdmissionControl {
       : null;
   }
 
-  #checkOverload(kind: ClientRequest['kind'], sender: RequestSender): string | null {
+  #checkOverload(kind: ClientRequest['kind'], sender: RequestOrigin): string | null {
     const limit = this.#limits[kind];
     const open = this.#requests.countOf(kind);
     if (open < limit.max || (open < this.#hardLimit && this.#isWithinFairShare(sender, limit.max)))
@@ -138,7 +138,7 @@ export class AdmissionControl {
     return `the node has more open ${kind}s than it can answer in time`;
   }
 
-  #isWithinFairShare(sender: RequestSender, max: number): boolean {
+  #isWithinFairShare(sender: RequestOrigin, max: number): boolean {
     return this.#requests.inFlight(sender.connection) + 1 <= this.#requests.fairShare(sender, max);
   }
 

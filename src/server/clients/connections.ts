@@ -45,7 +45,7 @@ import type {
   ClientRequest,
   ReadMessage,
   ReadRequest,
-  RequestSender,
+  RequestOrigin,
   WriteMessage,
   WriteRequest,
 } from '../requests/request-table.ts';
@@ -78,7 +78,7 @@ const AUDIT_BACKLOG_MESSAGE =
 
 const NO_LEASE: AnyQueryResult = { type: 'leaseInspect', lease: null, keys: [] };
 
-interface ConnectedClient extends RequestSender {
+interface ConnectedClient extends RequestOrigin {
   lastReceivedAt: Millis;
   isHandshakeDone: boolean;
   readonly address: string | undefined;

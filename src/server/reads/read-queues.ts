@@ -1,6 +1,6 @@
 /** Queues waiting reads. The queue of each connection is one task in a lane of the scheduler. */
 import type { ConnectionId } from '../loop/loop-types.ts';
-import type { ReadRequest, RequestSender } from '../requests/request-table.ts';
+import type { ReadRequest, RequestOrigin } from '../requests/request-table.ts';
 import { RequestQueue } from '../requests/request-queue.ts';
 import type { Lane, LaneTask } from '../scheduling/lane.ts';
 
@@ -32,7 +32,7 @@ export class ReadQueues {
   }
 
   /** Keeps the reads of a connection waiting until `resume` is called. */
-  pause(sender: RequestSender): void {
+  pause(sender: RequestOrigin): void {
     const queue = this.#queueOf(sender);
     queue.isPaused = true;
     this.#lane.delete(queue);
@@ -52,7 +52,7 @@ export class ReadQueues {
     this.#queues.delete(connection);
   }
 
-  #queueOf({ connection, principal }: RequestSender): ConnectionReads {
+  #queueOf({ connection, principal }: RequestOrigin): ConnectionReads {
     const existing = this.#queues.get(connection);
     if (existing !== undefined) return existing;
     const requests = new RequestQueue<ReadRequest>();

@@ -13,7 +13,7 @@
  */
 import type { Principal } from '../../kv/contract/principal.ts';
 import type { ResponseMemory } from '../loop/loop-types.ts';
-import type { ReadRequest, RequestSender } from '../requests/request-table.ts';
+import type { ReadRequest, RequestOrigin } from '../requests/request-table.ts';
 import type { Lane, Micros } from '../scheduling/lane.ts';
 import { RESPONSE_BYTES_PER_US } from '../scheduling/scheduler.ts';
 import { ReadQueues } from './read-queues.ts';
@@ -38,7 +38,7 @@ export class ResponseThrottle {
     this.#waiting = new ReadQueues(lane, respond);
   }
 
-  mayRespond({ connection, principal }: RequestSender): boolean {
+  mayRespond({ connection, principal }: RequestOrigin): boolean {
     return !this.#waiting.isPaused(connection) && this.#lane.mayRun(principal);
   }
 
@@ -59,16 +59,16 @@ export class ResponseThrottle {
    * Whether this client's reads must wait: its connection has backpressure, or unread responses to the same principal
    * use too much memory.
    */
-  isBlocked({ connection, principal }: RequestSender): boolean {
+  isBlocked({ connection, principal }: RequestOrigin): boolean {
     return this.#waiting.isPaused(connection) || !this.#memory.hasBudgetFor(principal);
   }
 
-  setSlow(client: RequestSender, isSlow: boolean): void {
+  setSlow(client: RequestOrigin, isSlow: boolean): void {
     if (isSlow) this.#waiting.pause(client);
     else this.#waiting.resume(client.connection);
   }
 
-  removeConnection({ connection }: RequestSender): void {
+  removeConnection({ connection }: RequestOrigin): void {
     this.#waiting.removeConnection(connection);
   }
 }

@@ -21,12 +21,12 @@ import type { ConnectionId } from '../loop/loop-types.ts';
 import { isLeaseQuery } from '../../kv/contract/query-kinds.ts';
 
 /** The principal of a request, and the connection on which it is answered. */
-export interface RequestSender {
+export interface RequestOrigin {
   readonly connection: ConnectionId;
   readonly principal: Principal;
 }
 
-interface ClientRequestBase extends RequestSender {
+interface ClientRequestBase extends RequestOrigin {
   readonly id: RequestId;
   readonly receivedAt: Millis;
   readonly deadline: Millis;
@@ -64,7 +64,7 @@ export type WriteMessage = Extract<ClientMessage, { type: 'write' }>;
 const MAX_TIMEOUT_MS = 60_000;
 
 export function toWriteRequest(
-  { connection, principal, isConfined }: RequestSender & Pick<WriteRequest, 'isConfined'>,
+  { connection, principal, isConfined }: RequestOrigin & Pick<WriteRequest, 'isConfined'>,
   message: WriteMessage,
   now: Millis,
 ): WriteRequest {
@@ -85,7 +85,7 @@ export function toWriteRequest(
 }
 
 export function toReadRequest(
-  { connection, principal }: RequestSender,
+  { connection, principal }: RequestOrigin,
   message: ReadMessage,
   now: Millis,
 ): ReadRequest {
@@ -175,7 +175,7 @@ export class RequestTable {
    * The limit is divided among the active principals by weight. Each principal's part is then divided equally among
    * that principal's active connections.
    */
-  fairShare({ connection, principal }: RequestSender, of: number): number {
+  fairShare({ connection, principal }: RequestOrigin, of: number): number {
     const busy = this.memory.accountOf(principal)?.holders ?? 0;
     const weight = quotaWeightOf(this.#weights, principal);
     const all = this.memory.openWeight + (busy === 0 ? weight : 0);

@@ -4,7 +4,7 @@
  */
 import type { KeyRange } from '../../kv/contract/operation-and-query-types.ts';
 import type { ConnectionId } from '../loop/loop-types.ts';
-import type { RequestSender } from '../requests/request-table.ts';
+import type { RequestOrigin } from '../requests/request-table.ts';
 import { maxWatchBytes } from '../config/memory-limits.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { RequestRejection } from '../authorization/request-checks.ts';
@@ -42,7 +42,7 @@ export class WatchMemory {
   }
 
   /** Returns the error if another watch on `range` would exceed a memory limit, or null if it fits. */
-  rejectionOf({ connection, principal }: RequestSender, range: KeyRange): RequestRejection | null {
+  rejectionOf({ connection, principal }: RequestOrigin, range: KeyRange): RequestRejection | null {
     const rangeBytes = rangeBytesOf(range);
     const maxOwn = this.#limits.maxWatchesPerConnection * RANGE_BYTES_ON_AVERAGE;
     if ((this.#connections.get(connection)?.rangeBytes ?? 0) + rangeBytes > maxOwn) {
@@ -62,7 +62,7 @@ export class WatchMemory {
     );
   }
 
-  add({ connection, principal }: RequestSender, range: KeyRange): void {
+  add({ connection, principal }: RequestOrigin, range: KeyRange): void {
     const own = this.#connections.get(connection) ?? {
       account: this.#budget.open(principal),
       rangeBytes: 0,

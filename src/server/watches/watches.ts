@@ -18,7 +18,7 @@ import type { ErrorCode } from '../../wire/errors.ts';
 import { toFailedMessage } from '../requests/client-failure.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
 import type { ConnectionId, LoopPorts } from '../loop/loop-types.ts';
-import type { RequestSender } from '../requests/request-table.ts';
+import type { RequestOrigin } from '../requests/request-table.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { RequestRejection } from '../authorization/request-checks.ts';
 import type { Micros, LaneTask } from '../scheduling/lane.ts';
@@ -112,7 +112,7 @@ export class Watches {
    * no leader. Called between event-loop turns.
    */
   open(
-    sender: RequestSender & { readonly isLocal?: boolean },
+    sender: RequestOrigin & { readonly isLocal?: boolean },
     message: WatchMessage,
     leaderless: string | null,
     now: Millis,

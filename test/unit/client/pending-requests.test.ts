@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { mergeByArrival, RequestQueue } from '../../../src/client/engine/queues/request-queue.ts';
+import { mergeByArrival, PendingRequestQueue } from '../../../src/client/engine/queues/request-queue.ts';
 import { PendingRequests } from '../../../src/client/engine/state/pending-requests.ts';
 import { newRequest, type PendingRequest } from '../../../src/client/engine/state/request.ts';
 import { ID_RANGES, RequestIdAllocator } from '../../../src/client/engine/rules/request-ids.ts';
@@ -71,7 +71,7 @@ test('a timetable returns the earliest time and all due entries, after any chang
 });
 
 test('a request that is removed from a queue keeps no reference to the others, which stay in order', () => {
-  const lane = new RequestQueue();
+  const lane = new PendingRequestQueue();
   const [first, second, third] = [request(1), request(2), request(3)];
   for (const each of [first, second, third]) lane.push(each);
   lane.remove(second);
@@ -83,7 +83,7 @@ test('a request that is removed from a queue keeps no reference to the others, w
 });
 
 test('the read and write queues are served in order of arrival, and a blocked write queue is checked only once', () => {
-  const [reads, writes] = [new RequestQueue(), new RequestQueue()];
+  const [reads, writes] = [new PendingRequestQueue(), new PendingRequestQueue()];
   for (const [at, lane] of [writes, reads, writes, writes, reads, writes].entries()) {
     lane.push({ ...request(at), arrival: at });
   }

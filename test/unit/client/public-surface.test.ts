@@ -2,7 +2,14 @@ import { expect, expectTypeOf, test } from 'vitest';
 
 import * as sdk from '../../../src/client/index.ts';
 import * as browserSdk from '../../../src/client/index.browser.ts';
-import type { ConnectOptions, Db, Entry, PutResult, ReadResult, TxnStep } from '../../../src/client/index.ts';
+import type {
+  ConnectOptions,
+  Db,
+  Entry,
+  PutResult,
+  EntryWithMetadata,
+  TxnStep,
+} from '../../../src/client/index.ts';
 
 /** Checks at compile time which arguments a call accepts. */
 type Takes<Call extends keyof Db> = Db[Call] extends (...args: infer Arguments) => unknown
@@ -74,7 +81,7 @@ test('missing values are undefined, never null', () => {
   expectTypeOf<Awaited<ReturnType<Db['get']>>>().toEqualTypeOf<Entry | undefined>();
   expectTypeOf<Awaited<ReturnType<Db['getMany']>>>().toEqualTypeOf<readonly (Entry | undefined)[]>();
   expectTypeOf<PutResult['previous']>().toEqualTypeOf<Entry | undefined>();
-  expectTypeOf<ReadResult['ageMs']>().toEqualTypeOf<number | undefined>();
+  expectTypeOf<EntryWithMetadata['ageMs']>().toEqualTypeOf<number | undefined>();
 });
 
 test('the properties of an entry are read-only', () => {

@@ -1,6 +1,6 @@
-import type { RequestSender } from '../../../src/server/requests/request-table.ts';
+import type { RequestOrigin } from '../../../src/server/requests/request-table.ts';
 
 /** Each connection has a different principal. */
-export function from(connection: number): RequestSender {
+export function from(connection: number): RequestOrigin {
   return { connection, principal: `token:${connection}` };
 }

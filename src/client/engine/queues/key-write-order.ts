@@ -6,8 +6,8 @@
  * waits for a retry, or is in flight on another connection (such as the one to the previous leader). Such a write is
  * called a *blocker*. Later writes to its key wait until it has completed or was resent on the current connection.
  */
-import { RequestQueue } from './request-queue.ts';
-import type { LeaderView } from '../state/node-connection.ts';
+import { PendingRequestQueue } from './request-queue.ts';
+import type { LeaderReport } from '../state/node-connection.ts';
 import type { PendingRequests } from '../state/pending-requests.ts';
 import { writtenKeyOf, type PendingRequest } from '../state/request.ts';
 import type { UsableConnections } from '../state/routing.ts';
@@ -20,7 +20,7 @@ import type { Millis } from '../rules/timeouts-and-limits.ts';
 interface BlockedKeyState {
   readonly blockers: Set<PendingRequest>;
   /** Newer writes to the same key, not sent yet. They wait here until `blockers` is empty. */
-  readonly waiting: RequestQueue;
+  readonly waiting: PendingRequestQueue;
   /** The time of the latest retry that was scheduled for the writes in `blockers`. */
   retryAt: Millis;
 }
@@ -31,7 +31,7 @@ export class KeyWriteOrder {
    * this object is replaced, new writes may take another path to the leader than those in flight. Reports are compared
    * by object identity, so every new report counts as such a change.
    */
-  #writeRoute: LeaderView | null = null;
+  #writeRoute: LeaderReport | null = null;
   /** The keys for which new writes must wait until earlier writes have completed or were resent. */
   readonly #keys = new Map<string, BlockedKeyState>();
   /**
@@ -73,7 +73,7 @@ export class KeyWriteOrder {
     if (key === null) return;
     const state = this.#keys.get(key);
     if (state === undefined)
-      this.#keys.set(key, { blockers: new Set([request]), waiting: new RequestQueue(), retryAt: 0 });
+      this.#keys.set(key, { blockers: new Set([request]), waiting: new PendingRequestQueue(), retryAt: 0 });
     else state.blockers.add(request);
   }
 
@@ -113,7 +113,7 @@ export class KeyWriteOrder {
   }
 
   /** Moves the writes that no longer wait for earlier writes into the queue `lane`. Returns false if there are none. */
-  releaseUnblocked(lane: RequestQueue): boolean {
+  releaseUnblocked(lane: PendingRequestQueue): boolean {
     let hasReleased = false;
     for (const key of this.#free.splice(0)) {
       const state = this.#keys.get(key);

@@ -5,7 +5,7 @@
  */
 import type { PendingRequest } from '../state/request.ts';
 
-export class RequestQueue {
+export class PendingRequestQueue {
   #first: PendingRequest | null = null;
   #last: PendingRequest | null = null;
   #size = 0;
@@ -32,7 +32,7 @@ export class RequestQueue {
   }
 
   /** Moves all requests from `other` into this queue, merging the two by arrival order. */
-  merge(other: RequestQueue): void {
+  merge(other: PendingRequestQueue): void {
     let behind = this.#first;
     for (const request of other) {
       other.remove(request);
@@ -70,8 +70,8 @@ export class RequestQueue {
  * each request from `other`. Once it returns false, the rest of `other` is skipped.
  */
 export function* mergeByArrival(
-  one: RequestQueue,
-  other: RequestQueue,
+  one: PendingRequestQueue,
+  other: PendingRequestQueue,
   mayContinue: () => boolean,
 ): Generator<PendingRequest> {
   let [first, second] = [one.first, other.first];

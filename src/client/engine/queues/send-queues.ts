@@ -4,7 +4,7 @@
  * cluster handles them gets OVERLOADED.
  */
 import { KeyWriteOrder } from './key-write-order.ts';
-import { mergeByArrival, RequestQueue } from './request-queue.ts';
+import { mergeByArrival, PendingRequestQueue } from './request-queue.ts';
 import { DELAYED, QUEUED } from '../state/node-connection.ts';
 import type { PendingRequests } from '../state/pending-requests.ts';
 import { QueueWaitEstimator } from './queue-wait-estimator.ts';
@@ -16,17 +16,17 @@ import { isKeepAliveRequest, needsLeader, type RequestPayload } from '../rules/r
 import { REVISION_READ } from '../state/rollback-detector.ts';
 
 export class SendQueues {
-  readonly #urgentLane = new RequestQueue();
-  readonly #leaderLane = new RequestQueue();
+  readonly #urgentLane = new PendingRequestQueue();
+  readonly #leaderLane = new PendingRequestQueue();
   /**
    * The queue of writes that still need a sequence number from the client's session. Under overload it can hold
    * thousands of writes. Keeping them separate lets the engine skip them all at once while no sequence number is free.
    */
-  readonly #unnumberedLane = new RequestQueue();
-  readonly #anyLane = new RequestQueue();
-  readonly #delayed = new RequestQueue();
+  readonly #unnumberedLane = new PendingRequestQueue();
+  readonly #anyLane = new PendingRequestQueue();
+  readonly #delayed = new PendingRequestQueue();
   /** Requests whose retry is postponed until the retry budget (a token bucket) has a token for them. */
-  readonly #awaitingToken = new RequestQueue();
+  readonly #awaitingToken = new PendingRequestQueue();
   readonly #open: PendingRequests;
   #bytes = 0;
   #arrivals = 0;
@@ -143,7 +143,7 @@ export class SendQueues {
     this.#enqueueDelayed(request, request.deadline, this.#awaitingToken);
   }
 
-  #enqueueDelayed(request: PendingRequest, until: Millis, lane: RequestQueue): void {
+  #enqueueDelayed(request: PendingRequest, until: Millis, lane: PendingRequestQueue): void {
     this.#open.setTimer(request, until);
     request.phase = DELAYED;
     lane.push(request);
@@ -192,7 +192,7 @@ export class SendQueues {
     this.enqueue(request);
   }
 
-  #queueFor(request: PendingRequest): RequestQueue {
+  #queueFor(request: PendingRequest): PendingRequestQueue {
     if (isKeepAliveRequest(request.payload)) return this.#urgentLane;
     if (needsSequenceNumber(request)) return this.#unnumberedLane;
     // Writes wait for this read, so it must not queue behind them.

@@ -51,11 +51,11 @@ type SessionPhase =
   | { readonly kind: 'none' }
   /**
    * The client has asked for a session and awaits the response. Normally writes wait for it. If the cluster refused the
-   * previous request for a session, `rejection` holds that error, and writes are sent without a session meanwhile.
+   * previous request for a session, `sessionOpenError` holds that error, and writes are sent without a session meanwhile.
    */
-  | { readonly kind: 'opening'; readonly request: number; readonly rejection: QuorateError | null }
+  | { readonly kind: 'opening'; readonly request: number; readonly sessionOpenError: QuorateError | null }
   | { readonly kind: 'open'; readonly sequences: SequenceWindow }
-  | { readonly kind: 'rejected'; readonly rejection: QuorateError; readonly retryAt: Millis };
+  | { readonly kind: 'rejected'; readonly sessionOpenError: QuorateError; readonly retryAt: Millis };
 
 /** The state of the client's session, as reported by `db.status()`. */
 export interface SessionStatus {
@@ -113,13 +113,13 @@ export class SessionManager {
    * The error with which the cluster refused to open a session. While it is set, writes are sent without a session.
    * Null at all other times.
    */
-  get rejection(): QuorateError | null {
-    return 'rejection' in this.#state ? this.#state.rejection : null;
+  get sessionOpenError(): QuorateError | null {
+    return 'sessionOpenError' in this.#state ? this.#state.sessionOpenError : null;
   }
 
   get status(): SessionStatus {
-    const { rejection } = this;
-    return { state: rejection === null ? this.#state.kind : 'rejected', failure: rejection };
+    const { sessionOpenError } = this;
+    return { state: sessionOpenError === null ? this.#state.kind : 'rejected', failure: sessionOpenError };
   }
 
   /** Returns the session for new writes; null if there is none. */
@@ -173,7 +173,7 @@ export class SessionManager {
   }
 
   #open(now: Millis): void {
-    const { rejection } = this;
+    const { sessionOpenError } = this;
     const operation = encodeOperation({
       type: 'sessionOpen',
       ttlMs: this.#ttlMs,
@@ -191,7 +191,7 @@ export class SessionManager {
           this.#state = { kind: 'open', sequences: new SequenceWindow(response.session) };
           this.#renewAt = now + this.#renewalIntervalMs;
         } else if (rejected !== null) {
-          this.#state = { kind: 'rejected', rejection: rejected, retryAt: now + SESSION_RETRY_MS };
+          this.#state = { kind: 'rejected', sessionOpenError: rejected, retryAt: now + SESSION_RETRY_MS };
         } else if (settlement.ok) {
           this.#requests.rejected(new QuorateError('FRAME_INVALID', 'unexpected response to sessionOpen'));
         } else if (!this.#retry || !settlement.error.retryable) {
@@ -199,7 +199,7 @@ export class SessionManager {
         }
       },
     );
-    this.#state = { kind: 'opening', request, rejection };
+    this.#state = { kind: 'opening', request, sessionOpenError };
   }
 }
 

@@ -15,7 +15,7 @@ export function needsSequenceNumber({ payload, slot, phase }: PendingRequest): b
 
 /** Whether a new write can be sent now: the session has a free sequence number, or writes go without a session. */
 export function hasFreeSequence(manager: SessionManager | null): boolean {
-  return manager === null || (manager.current?.hasFree ?? manager.rejection !== null);
+  return manager === null || (manager.current?.hasFree ?? manager.sessionOpenError !== null);
 }
 
 /** Assigns a sequence number to a write that has none, if a session is open. */
@@ -77,7 +77,7 @@ export function settleSequenceAndTagError(
   const { slot } = request;
   if (slot === null) {
     const rejection =
-      request.payload.kind === 'write' && error?.outcome === 'unknown' ? manager?.rejection : null;
+      request.payload.kind === 'write' && error?.outcome === 'unknown' ? manager?.sessionOpenError : null;
     return error === null || !rejection ? error : withSessionRejection(error, rejection);
   }
   if (error?.outcome !== 'unknown') {

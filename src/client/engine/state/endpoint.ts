@@ -28,7 +28,7 @@ export type EndpointPhase =
   | { readonly kind: 'dialing'; readonly connection: ConnectionId; readonly deadline: Millis }
   | { readonly kind: 'open'; readonly link: NodeConnection };
 
-export class Endpoint {
+export class EndpointState {
   /** `host:port`. */
   readonly address: string;
   /** True if the address comes from the connection URL. Unlike a discovered address, it is never removed. */
@@ -112,7 +112,7 @@ export interface EndpointStatus {
   readonly failure: QuorateError | null;
 }
 
-export function toEndpointStatus({ address, nodeId, phase, failure }: Endpoint): EndpointStatus {
+export function toEndpointStatus({ address, nodeId, phase, failure }: EndpointState): EndpointStatus {
   return { address, node: nodeId, state: stateOf(phase), failure };
 }
 

@@ -22,7 +22,7 @@ import { isKeepAliveRequest, isWrite, type RequestPayload } from '../rules/reque
 export type ConnectionId = number;
 
 /** What a node reports about the leader. */
-export interface LeaderView {
+export interface LeaderReport {
   readonly term: number;
   readonly leader: string | null;
 }
@@ -70,7 +70,7 @@ export class NodeConnection {
   isArriving = false;
   #bytes = 0;
   /** The node's report of term and leader (`view`) that was current when it last answered a write; null before that. */
-  #viewAtLastWrite: LeaderView | null = null;
+  #viewAtLastWrite: LeaderReport | null = null;
   /** Upload speed in bytes per millisecond, measured on the last large upload; null before the first measurement. */
   #measuredBytesPerMs: number | null = null;
   #lastReceivedAt: Millis;

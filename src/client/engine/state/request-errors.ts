@@ -1,6 +1,6 @@
 /** Creates the engine's errors, and chooses which error the caller gets if a request has failed several times. */
 import { type ErrorCode, type Outcome, QuorateError, withoutStackTrace } from '../../../wire/errors.ts';
-import { type Endpoint, isPermanentRejection } from './endpoint.ts';
+import { type EndpointState, isPermanentRejection } from './endpoint.ts';
 import type { NodeConnection } from './node-connection.ts';
 import type { PendingRequest } from './request.ts';
 import { type Millis, OVERLOADED_RETRY_MS } from '../rules/timeouts-and-limits.ts';
@@ -219,7 +219,10 @@ export function noNodeReachableError(tried: readonly FailedEndpoint[]): QuorateE
 }
 
 /** Returns the error for a client whose addresses lead to its own cluster and to another one. */
-export function twoClustersError(endpoints: readonly Endpoint[], clusterId: string | null): QuorateError {
+export function twoClustersError(
+  endpoints: readonly EndpointState[],
+  clusterId: string | null,
+): QuorateError {
   const met = endpoints.map(({ address, phase, failure }) => {
     return `${address}: ${phase.kind === 'open' ? `cluster ${clusterId}` : (failure?.message ?? 'no response yet')}`;
   });

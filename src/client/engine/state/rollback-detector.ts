@@ -23,7 +23,7 @@ export const REVISION_READ: RequestPayload = {
   query: { type: 'get', keys: [] },
 };
 
-export class RollbackDetector {
+export class RevisionRollbackDetector {
   /** The highest revision that a node has reported in a response or on a watch. */
   revision: Revision = 0;
   state: 'trusted' | 'unverified' | 'verifying' = 'trusted';
