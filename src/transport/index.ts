@@ -13,7 +13,7 @@ export type {
 } from './peers/handshake.ts';
 export type { LinkCounters, LinkCloseReason } from './peers/link-owner.ts';
 export { certificateOf, nodeIdOfCertificate, createPeerTlsContext } from './sockets/tls-keys.ts';
-export type { TlsKeys, PresentedCertificate } from './sockets/tls-keys.ts';
+export type { TlsKeys, CertificateCheckResult } from './sockets/tls-keys.ts';
 export { listen } from './listener/listener.ts';
 export type { Listener } from './listener/listener.ts';
 export { LISTENER_LIMITS } from './listener/listener-options.ts';

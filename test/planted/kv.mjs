@@ -188,7 +188,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
       {
         file: 'src/kv/fences/fence-operations.ts',
         find: 'const token = records.createRevision(records.rowOf(first));',
-        replace: "const token = records.read(records.rowOf(first), textBytes(first)).modRevision;",
+        replace: 'const token = records.read(records.rowOf(first), textBytes(first)).modRevision;',
       },
     ],
     finder: { simulator: { minutes: 0.1, extras: 'never' } },
@@ -208,8 +208,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
       'A restored cluster has the records of the old one, but not its fenced prefixes. Clients can write there without the lock.',
     file: 'src/kv/state/new-cluster.ts',
     find: "import type { KvState } from './state.ts';",
-    replace:
-      "import { keyText } from '../tables/key-text.ts'; import type { KvState } from './state.ts';",
+    replace: "import { keyText } from '../tables/key-text.ts'; import type { KvState } from './state.ts';",
     also: [
       {
         file: 'src/kv/state/new-cluster.ts',
@@ -219,8 +218,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
       {
         file: 'src/kv/state/new-cluster.ts',
         find: 'state.restore({',
-        replace:
-          "for (const { prefix } of fences.list()) fences.remove(keyText(prefix)); state.restore({",
+        replace: 'for (const { prefix } of fences.list()) fences.remove(keyText(prefix)); state.restore({',
       },
     ],
     finder: { test: 'test/unit/kv/new-cluster.test.ts' },

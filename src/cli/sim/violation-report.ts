@@ -73,7 +73,7 @@ export async function minimizeFailure(
     faultIndexes: kept,
     runs: minimal.runs,
     replay: replayCommand(seed, kept, flags),
-    trace: search.isStopped() ? [] : await collectTraceTail(withFaults(whole, kept)),
+    trace: search.isStopped() ? [] : await rerunForTraceTail(withFaults(whole, kept)),
   };
 }
 
@@ -106,7 +106,7 @@ export function replayCommand(seed: number, faultIndexes: readonly number[] | nu
   ].join(' ');
 }
 
-async function collectTraceTail(plan: RunPlan): Promise<readonly string[]> {
+async function rerunForTraceTail(plan: RunPlan): Promise<readonly string[]> {
   let lines: string[] = [];
   const note = (line: string): void => {
     lines.push(line);

@@ -19,7 +19,7 @@ import type {
   DialPeer,
   HttpRejection,
   TlsKeys,
-  PresentedCertificate,
+  CertificateCheckResult,
 } from '../../transport/index.ts';
 import { addressPrincipal, certOrTokenPrincipal } from '../../wire/names/principals.ts';
 import { TLS_FILES } from '../../wire/defaults.ts';
@@ -216,7 +216,7 @@ export class Authenticator {
     );
   }
 
-  #certificateOf(request: Pick<IncomingMessage, 'socket'>): PresentedCertificate {
+  #certificateOf(request: Pick<IncomingMessage, 'socket'>): CertificateCheckResult {
     return this.#keys.trust.certificateOf(request);
   }
 
@@ -224,7 +224,7 @@ export class Authenticator {
    * Returns the sender's certificate. Refuses a client certificate that has expired since the connection was opened. An
    * expired node certificate stays accepted until its connection closes, so that the cluster keeps working.
    */
-  #clientCertificateOf(request: Pick<IncomingMessage, 'socket'>): PresentedCertificate {
+  #clientCertificateOf(request: Pick<IncomingMessage, 'socket'>): CertificateCheckResult {
     const certificate = this.#certificateOf(request);
     const hasExpired =
       certificate.kind === 'valid' && certificate.node === null && certificate.endsAt <= Date.now();
@@ -301,7 +301,7 @@ export class Authenticator {
 }
 
 function describeCertificateProblem(
-  certificate: Exclude<PresentedCertificate, { readonly kind: 'valid' }>,
+  certificate: Exclude<CertificateCheckResult, { readonly kind: 'valid' }>,
 ): string {
   if (certificate.kind === 'none') return 'no certificate was sent';
   return `the certificate ${describeCertificateError(certificate.fault) ?? 'is not accepted'}`;

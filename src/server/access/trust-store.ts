@@ -7,7 +7,7 @@ import { X509Certificate } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import { certificateOf } from '../../transport/index.ts';
-import type { PresentedCertificate } from '../../transport/index.ts';
+import type { CertificateCheckResult } from '../../transport/index.ts';
 
 /** The maximum number of certificates that are read from a peer's chain. Real chains are much shorter. */
 const MAX_CHAIN_LENGTH = 10;
@@ -16,7 +16,7 @@ export class TrustStore {
   readonly #authorities: readonly X509Certificate[];
   readonly #revoked: ReadonlySet<string>;
   /** Caches the result of the check for each connection, because all its requests have the same certificate. */
-  readonly #checked = new WeakMap<TLSSocket, PresentedCertificate>();
+  readonly #checked = new WeakMap<TLSSocket, CertificateCheckResult>();
 
   /** `revoked` has the serial numbers of revoked certificates in upper-case hex, as Node.js reports them. */
   constructor(authorities: readonly X509Certificate[], revoked: ReadonlySet<string>) {
@@ -25,14 +25,14 @@ export class TrustStore {
   }
 
   /** Returns the sender's certificate and whether it is accepted now. */
-  certificateOf(request: Pick<IncomingMessage, 'socket'>): PresentedCertificate {
+  certificateOf(request: Pick<IncomingMessage, 'socket'>): CertificateCheckResult {
     const { socket } = request;
     if (!(socket instanceof TLSSocket)) return { kind: 'none' };
     const known = this.#checked.get(socket);
     if (known !== undefined) return known;
     const presented = certificateOf(request);
     const fault = presented.kind === 'valid' ? this.verifyChain(peerChainOf(socket)) : null;
-    const checked: PresentedCertificate = fault === null ? presented : { kind: 'rejected', fault };
+    const checked: CertificateCheckResult = fault === null ? presented : { kind: 'rejected', fault };
     this.#checked.set(socket, checked);
     return checked;
   }

@@ -56,7 +56,7 @@ const MIN_FENCED_BYTES = 2;
  * `rights` are the principal's rights; null if the principal may do everything or another node has already checked
  * them. `level` is the feature level of the cluster.
  */
-export function checkRequest(
+export function checkWriteRequest(
   request: UncheckedWrite,
   limits: NodeLimits,
   level: number,

@@ -38,7 +38,7 @@ import type {
 } from '../loop/loop-types.ts';
 import { countResultRecords, messageBytes } from './message-bytes.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
-import { checkQuery, checkRequest, type RequestRejection } from '../authorization/request-checks.ts';
+import { checkQuery, checkWriteRequest, type RequestRejection } from '../authorization/request-checks.ts';
 import type { ReadPath } from '../reads/read-path.ts';
 import { toReadRequest, RequestTable, toWriteRequest } from '../requests/request-table.ts';
 import type {
@@ -305,7 +305,7 @@ export class ClientConnections {
     if (full !== null) return this.#sendFailure(connection, message.id, 'OVERLOADED', full, 'not-applied');
     const rights = this.#rightsOf(sender.principal);
     const rejection = this.#runCheckCatchingBugs(() =>
-      checkRequest(message, this.#limits, this.#ports.featureLevel(), rights),
+      checkWriteRequest(message, this.#limits, this.#ports.featureLevel(), rights),
     );
     if (rejection !== null)
       return this.#reject(sender, message.id, nameOfOperation(message.operation), rejection);

@@ -199,7 +199,9 @@ export class RunningNode {
     });
     this.#watchDescriptors(this.#listeners.client);
     try {
-      const hasSpace = await this.#disk.begin(() => void this.#start().catch((error) => this.#fail(error)));
+      const hasSpace = await this.#disk.checkSpaceToStart(
+        () => void this.#start().catch((error) => this.#fail(error)),
+      );
       if (hasSpace) await this.#start();
       this.#heap?.start();
       this.#watchAccessRules();

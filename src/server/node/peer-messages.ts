@@ -3,7 +3,7 @@ import type { MemberId, Millis } from '../../raft/contract/types.ts';
 import type { EncodedRequest } from '../../wire/log/envelope.ts';
 import type { ForwardResult, PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import type { LoopPorts } from '../loop/loop-types.ts';
-import { checkRequest } from '../authorization/request-checks.ts';
+import { checkWriteRequest } from '../authorization/request-checks.ts';
 import type { ReadPath } from '../reads/read-path.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { ShortageTracker } from '../space/shortage-tracker.ts';
@@ -107,7 +107,7 @@ function checkForwardedWrites(
   level: number,
 ): (EncodedRequest | ForwardResult)[] {
   return requests.map((request) => {
-    const rejection = checkRequest(request, limits, level);
+    const rejection = checkWriteRequest(request, limits, level);
     if (rejection === null) return request;
     return { accepted: false, code: rejection.code, message: rejection.message, outcome: 'not-applied' };
   });

@@ -84,7 +84,7 @@ export class DiskMonitor {
    * Makes the first check. Returns false if there is too little space to start; `onEnoughSpace` is called when there is
    * enough.
    */
-  async begin(onEnoughSpace: () => void): Promise<boolean> {
+  async checkSpaceToStart(onEnoughSpace: () => void): Promise<boolean> {
     const { diskReserveBytes } = this.#settings;
     if (diskReserveBytes === 0) return true;
     const freeBytes = await new Promise<number | null>((resolve) => {

@@ -4,14 +4,14 @@ import type { ClientMessage } from '../../wire/messages/client-protocol.ts';
 import { checkRange, type RequestRejection } from '../authorization/request-checks.ts';
 import type { NodeLimits } from '../config/settings.ts';
 
-export type WatchMessage = Extract<ClientMessage, { type: 'watch' }>;
+export type OpenWatchRequest = Extract<ClientMessage, { type: 'watch' }>;
 
 /**
  * Returns why a new watch is refused, or null. `others` is the number of watches that the connection already has.
  * `leaderless` is the error message if the cluster is known to have no leader.
  */
 export function checkNewWatch(
-  { range, from }: WatchMessage,
+  { range, from }: OpenWatchRequest,
   others: number,
   leaderless: string | null,
   changes: ChangeLog,

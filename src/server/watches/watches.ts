@@ -26,7 +26,7 @@ import { RESPONSE_BYTES_PER_US } from '../scheduling/scheduler.ts';
 import { type EventBatch, type RevisionChanges, toWatchMessage, EventBatchCache } from './event-batches.ts';
 import * as costs from './costs.ts';
 import { isSingleKey } from './range-index.ts';
-import { compactedRejection, checkNewWatch, type WatchMessage } from './rejections.ts';
+import { compactedRejection, checkNewWatch, type OpenWatchRequest } from './rejections.ts';
 import { canShareRecipients, readHistoryChunk, type WatchRecipients, WatchGroups } from './watch-groups.ts';
 import { ProgressTimers } from './progress-timers.ts';
 import { UnsentChanges } from './unsent-changes.ts';
@@ -113,7 +113,7 @@ export class Watches {
    */
   open(
     sender: RequestOrigin & { readonly isLocal?: boolean },
-    message: WatchMessage,
+    message: OpenWatchRequest,
     leaderless: string | null,
     now: Millis,
   ): void {

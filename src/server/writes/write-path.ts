@@ -242,11 +242,11 @@ export class WritePath {
 
   #onAppended({ origin }: Proposal, term: Term, index: LogIndex, ordinal: number): void {
     if (origin.type === 'own') origin.onAppended(index);
-    else if (origin.type === 'client') this.#awaitApply(origin.request, term, index, ordinal, null);
+    else if (origin.type === 'client') this.#trackAppendedWrite(origin.request, term, index, ordinal, null);
     else this.#recordForwardResult(origin.batch, origin.slot, { accepted: true, term, index, ordinal });
   }
 
-  #awaitApply(
+  #trackAppendedWrite(
     request: WriteRequest,
     term: Term,
     index: LogIndex,
@@ -277,7 +277,8 @@ export class WritePath {
       const result = results[slot];
       if (result === undefined)
         return this.#failWithUnknownOutcome(request, 'INTERNAL', 'the response of the leader lacks a write');
-      if (result.accepted) return this.#awaitApply(request, result.term, result.index, result.ordinal, peer);
+      if (result.accepted)
+        return this.#trackAppendedWrite(request, result.term, result.index, result.ordinal, peer);
       request.mayApply = result.outcome === 'unknown';
       if (result.code === 'NO_QUORUM' && !request.mayApply) this.#retryLater(request, now, result.message);
       else this.#responses.failed(request, result.code, result.message, result.outcome);

@@ -42,7 +42,7 @@ export function nodeIdOfCertificate({ subject, ext_key_usage: uses }: Certificat
   return typeof name === 'string' && (uses === undefined || uses.includes(SERVER_AUTH)) ? name : null;
 }
 
-export type PresentedCertificate =
+export type CertificateCheckResult =
   | { readonly kind: 'none' }
   /** The certificate failed verification. `fault` is OpenSSL's error code. */
   | { readonly kind: 'rejected'; readonly fault: string }
@@ -59,7 +59,7 @@ export type PresentedCertificate =
     };
 
 /** Returns the certificate of the request's sender. */
-export function certificateOf({ socket }: Pick<IncomingMessage, 'socket'>): PresentedCertificate {
+export function certificateOf({ socket }: Pick<IncomingMessage, 'socket'>): CertificateCheckResult {
   // Check `destroyed` first: on a closed socket `getPeerCertificate` returns null, although its type says otherwise.
   if (!(socket instanceof TLSSocket) || socket.destroyed) return { kind: 'none' };
   const certificate = socket.getPeerCertificate();

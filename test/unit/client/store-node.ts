@@ -2,7 +2,7 @@ import { createStateMachine } from '../../../src/kv/index.ts';
 import type { AnyQuery, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { LeaderView } from '../../../src/server/loop/leader-view.ts';
-import { checkQuery, checkRequest } from '../../../src/server/authorization/request-checks.ts';
+import { checkQuery, checkWriteRequest } from '../../../src/server/authorization/request-checks.ts';
 import { Watches } from '../../../src/server/watches/watches.ts';
 import { toInternalRequest } from '../../../src/server/writes/write-batches.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
@@ -69,7 +69,7 @@ export class StoreNode implements AsyncDisposable {
       write: ({ id, session, sequence, operation }, to) => {
         const decoded = decodeOperationWithAck(operation, DEFAULT_LIMITS);
         if (!decoded.ok) throw new Error(decoded.message);
-        const rejection = checkRequest(
+        const rejection = checkWriteRequest(
           { session, sequence, operation },
           DEFAULT_LIMITS,
           INITIAL_FEATURE_LEVEL,

@@ -7,7 +7,7 @@ import type {
   ReadStep,
   ReadTxn,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
-import { checkQuery, checkRequest } from '../../../src/server/authorization/request-checks.ts';
+import { checkQuery, checkWriteRequest } from '../../../src/server/authorization/request-checks.ts';
 import { prependSessionAck } from '../../../src/wire/operations/acknowledged-operation.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
@@ -16,7 +16,7 @@ import { INITIAL_FEATURE_LEVEL } from '../../../src/wire/versions.ts';
 const INCREMENT = encodeOperation({ type: 'increment', key: Uint8Array.of(1), by: 1n });
 
 function check(operation: Uint8Array, session = 0n, sequence = 0) {
-  return checkRequest({ session, sequence, operation }, DEFAULT_LIMITS, INITIAL_FEATURE_LEVEL);
+  return checkWriteRequest({ session, sequence, operation }, DEFAULT_LIMITS, INITIAL_FEATURE_LEVEL);
 }
 
 test('clients may grant and end leases and sessions, but only the leader may expire them', () => {

@@ -42,7 +42,7 @@ class Watched {
   }
 
   async begin(): Promise<boolean> {
-    return await this.watch.begin(() => {
+    return await this.watch.checkSpaceToStart(() => {
       this.started += 1;
     });
   }
