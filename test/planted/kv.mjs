@@ -183,12 +183,12 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
       'The token is the revision of the last put of a sequential key instead of the first. A client that writes to its key loses its lock.',
     file: 'src/kv/fences/fence-operations.ts',
     find: "import { keyToLatin1, toLatin1Range } from '../tables/key-text.ts';",
-    replace: "import { keyToLatin1, textBytes, toLatin1Range } from '../tables/key-text.ts';",
+    replace: "import { keyToLatin1, latin1ToBytes, toLatin1Range } from '../tables/key-text.ts';",
     also: [
       {
         file: 'src/kv/fences/fence-operations.ts',
         find: 'const token = records.createRevision(records.rowOf(first));',
-        replace: 'const token = records.read(records.rowOf(first), textBytes(first)).modRevision;',
+        replace: 'const token = records.read(records.rowOf(first), latin1ToBytes(first)).modRevision;',
       },
     ],
     finder: { simulator: { minutes: 0.1, extras: 'never' } },
@@ -208,7 +208,8 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
       'A restored cluster has the records of the old one, but not its fenced prefixes. Clients can write there without the lock.',
     file: 'src/kv/state/new-cluster.ts',
     find: "import type { KvState } from './state.ts';",
-    replace: "import { keyText } from '../tables/key-text.ts'; import type { KvState } from './state.ts';",
+    replace:
+      "import { keyToLatin1 } from '../tables/key-text.ts'; import type { KvState } from './state.ts';",
     also: [
       {
         file: 'src/kv/state/new-cluster.ts',
@@ -218,7 +219,8 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
       {
         file: 'src/kv/state/new-cluster.ts',
         find: 'state.restore({',
-        replace: 'for (const { prefix } of fences.list()) fences.remove(keyText(prefix)); state.restore({',
+        replace:
+          'for (const { prefix } of fences.list()) fences.remove(keyToLatin1(prefix)); state.restore({',
       },
     ],
     finder: { test: 'test/unit/kv/new-cluster.test.ts' },

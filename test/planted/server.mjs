@@ -218,7 +218,7 @@ export const SERVER = [
     find: 'if (leader === null || this.#pending !== null) return;',
     replace: `if (leader === null) return;
     if (this.#pending !== null) {
-      this.#pending = { ...this.#pending, requests: [...this.#pending.requests, ...this.#takeUnconfirmed()] };
+      this.#pending = { ...this.#pending, requests: [...this.#pending.requests, ...this.#unconfirmed.takeAll()] };
       return;
     }`,
     finder: { test: 'test/unit/server/node-loop.test.ts' },
