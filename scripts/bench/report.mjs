@@ -127,7 +127,7 @@ function overview(run) {
   const contenders = contendersOf(run);
   const rows = measuredWorkloads(run).flatMap((workload) =>
     workload.compared.map((name) => [
-      `${workload.about} (${workload.name})`,
+      workload.about,
       `${FIGURES[name]}${lessIsBetter(name) ? ' (less is better)' : ''}`,
       ...contenders.map((contender) => cell(run, workload, contender, name)),
     ]),
