@@ -73,6 +73,15 @@ export const RAFT = [
     finder: { test: 'test/property/sim/quiet-leases.test.ts' },
   },
   {
+    name: 'raft-cluster-time-across-writes',
+    effect:
+      'A new leader continues from a clock that never saw the writes of a later term. Leases of that term end early.',
+    file: 'src/raft/state/cluster-time.ts',
+    find: 'previousTerm === null || previousTerm === entryTerm',
+    replace: 'previousTerm === null',
+    finder: { test: 'test/unit/raft/cluster-time.test.ts' },
+  },
+  {
     name: 'raft-commit-from-unmatched-heartbeat',
     effect:
       'A follower commits its whole log instead of the part that this leader has matched. It applies entries that were never committed.',

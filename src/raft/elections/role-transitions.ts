@@ -122,7 +122,7 @@ export function becomeLeader(core: RaftState, now: Millis): Leader {
   const noopIndex = core.log.lastIndex + 1;
   const inheritedMs = knownClusterTimeMs(core);
   core.log.append({ kind: 'noop', index: noopIndex, term: core.term, termId: core.options.termId ?? 0 });
-  // The no-op makes readings of earlier terms unusable, so the append that carries it must have one of this term.
+  // The entries after the no-op make readings of earlier terms unusable, so this term needs one of its own.
   recordClusterTime(core, core.term, inheritedMs);
   const role: Leader = {
     kind: 'leader',

@@ -7,10 +7,10 @@
  *
  *   clock − timestamp of the entry  ≤  real time since the entry got its timestamp
  *
- * A new leader therefore uses a reading only if it is from the term of its own last entry. Its log is then a prefix of
- * the log of that term's leader (Log Matching, Raft §5.3). Entries from before the reading keep the bound by induction,
- * and entries from after it have a timestamp that is at least the reading. A reading of any other term may come from a
- * clock that never saw the newest entries:
+ * A new leader therefore uses a reading only if its log has an entry of the reading's term, and only no-ops of later
+ * terms, which have no timestamp. All its entries with a timestamp are then in the log of that term's leader (Log
+ * Matching, Raft §5.3). Entries from before the reading keep the bound by induction, and entries from after it have a
+ * timestamp that is at least the reading. Any other reading may come from a clock that never saw the newest entries:
  *
  *   real time   term 1, cut off   term 2
  *   0           5,000
@@ -18,16 +18,36 @@
  *   600         5,600             fails at 5,200. Continuing from 5,600 would end the lease 400 ms early
  */
 import type { Millis, Term } from '../contract/types.ts';
+import type { RaftLog } from '../log/log.ts';
 import type { RaftState } from './raft-state.ts';
 
-/** Returns the highest known reading from the term of the last entry; 0, where cluster time begins, if there is none. */
-export function knownClusterTimeMs({ clusterTime, log }: RaftState): Millis {
-  return clusterTime?.term === log.lastTerm ? clusterTime.ms : 0;
+type ClusterTimeState = Pick<RaftState, 'clusterTime' | 'log'>;
+
+/** Returns the known reading if this node could continue from it; otherwise 0, where cluster time begins. */
+export function knownClusterTimeMs({ clusterTime, log }: ClusterTimeState): Millis {
+  return clusterTime !== null && canContinueFrom(log, clusterTime.term) ? clusterTime.ms : 0;
 }
 
-/** Keeps a reading of the leader of `term`, if this node could continue from it and knows no higher one. */
-export function recordClusterTime(core: RaftState, term: Term, ms: Millis): void {
-  const known = core.clusterTime;
-  if (ms > (known?.term === term ? known.ms : 0) && term === core.log.lastTerm)
+/**
+ * Keeps a reading of the leader of `term`, if this node could continue from it and knows no higher one. Of two equal
+ * readings it keeps that of the later term, which stays usable when that term's leader writes.
+ */
+export function recordClusterTime(core: ClusterTimeState, term: Term, ms: Millis): void {
+  if (ms === 0 || !canContinueFrom(core.log, term)) return;
+  const knownMs = knownClusterTimeMs(core);
+  if (ms > knownMs || (ms === knownMs && term > (core.clusterTime?.term ?? 0)))
     core.clusterTime = { term, ms };
+}
+
+/** Whether the log has an entry of `term`, and of each later term at most the first entry, which is its no-op. */
+function canContinueFrom(log: RaftLog, term: Term): boolean {
+  let index = log.lastIndex;
+  let entryTerm = log.lastTerm;
+  while (entryTerm > term) {
+    index -= 1;
+    const previousTerm = log.termAt(index);
+    if (previousTerm === null || previousTerm === entryTerm) return false;
+    entryTerm = previousTerm;
+  }
+  return entryTerm === term;
 }

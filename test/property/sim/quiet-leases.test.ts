@@ -166,3 +166,26 @@ test('a restart of all nodes adds at most ten seconds to a lease', async () => {
   const downMs = cluster.nowMs - sinceMs;
   expect((await cluster.lateMs(lease)) - downMs).toBeLessThan(TIME_CHECKPOINT_INTERVAL_MS);
 });
+
+test.each([1, 2, 3])(
+  'a lease ends on time if a new leader restarts before its no-op has reached a follower (seed %i)',
+  async (seed) => {
+    const cluster = new QuietCluster(seed, 3);
+    const first = await cluster.elected();
+    const lease = await cluster.grant(first, LONG_TTL_MS);
+    // With this round trip, the no-op is still on its way when the test sees the new leader.
+    cluster.separate(8 * STEP_MS);
+    await cluster.run(TIME_CHECKPOINT_INTERVAL_MS - 1_000);
+    const [sinceMs, { term }] = [cluster.nowMs - TIMING.heartbeatMs, first];
+    first.crash('kill');
+    const second = await cluster.elected(term);
+    const secondTerm = second.term;
+    await cluster.leaveBehind([second.id], 50);
+    second.crash('power cut');
+    second.start();
+    cluster.connectAll();
+    expect(await cluster.elected(secondTerm), 'only this node has the no-op').toBe(second);
+    const failoversMs = cluster.nowMs - sinceMs;
+    expect((await cluster.lateMs(lease)) - failoversMs).toBeLessThan(MAX_LATE_MS);
+  },
+);
