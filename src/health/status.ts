@@ -14,6 +14,7 @@ export const memberSchema = v.looseObject({
   client: v.string(),
   peer: v.optional(v.string(), ''),
   role: v.optional(v.string(), 'voter'),
+  zone: v.nullish(v.string(), null),
   linked: v.optional(v.boolean(), true),
   isStalled: v.optional(v.boolean()),
 });
@@ -26,8 +27,15 @@ const tableSchema = v.looseObject({
   largest: v.nullable(v.looseObject({ principal: v.string(), count: v.number() })),
 });
 
+export const placementSchema = v.looseObject({
+  voters: v.array(v.looseObject({ zone: v.string(), count: v.number() })),
+  leaderZones: v.array(v.string()),
+  replaceAfterMs: v.number(),
+});
+
 const statusSchema = v.looseObject({
   id: v.string(),
+  zone: v.nullish(v.string(), null),
   version: v.optional(v.string()),
   nodejs: v.nullish(v.string(), null),
   phase: v.string(),
@@ -40,6 +48,7 @@ const statusSchema = v.looseObject({
   term: v.number(),
   leader: v.nullable(v.string()),
   ledForMs: v.optional(v.number(), -1),
+  stateAgeMs: numberOrNull,
   commitIndex: v.number(),
   appliedIndex: v.number(),
   isBehind: flag,
@@ -71,6 +80,7 @@ const statusSchema = v.looseObject({
     null,
   ),
   members: v.array(memberSchema),
+  placement: v.nullish(placementSchema, null),
   membersIndex: v.optional(v.number(), 0),
   recent: v.nullish(v.looseObject({ syncs: timesSchema, timerDelays: timesSchema }), null),
   leaderChanges: v.optional(

@@ -15,5 +15,12 @@ export {
   MAX_NODE_RECORDS,
 } from '../wire/keys/system-key-prefixes.ts';
 export { nodeNameOf } from '../wire/names/member-id.ts';
+export {
+  DEFAULT_REPLACE_AFTER_MS,
+  formatZoneCounts,
+  ZONE_LOSS_TEXTS,
+  zoneLosses,
+} from '../wire/names/zones.ts';
+export type { Placement, VoterShare, ZoneCount, ZoneLoss } from '../wire/names/zones.ts';
 export { errorFromTlsFailure } from '../wire/tls-failures.ts';
 export { ADMIN_REQUEST_HEADER } from '../wire/versions.ts';

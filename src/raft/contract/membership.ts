@@ -1,4 +1,4 @@
-import type { LogIndex, MemberId } from './types.ts';
+import type { LogIndex, MemberId, Millis } from './types.ts';
 
 /**
  * The members of the cluster. During joint consensus (Raft §6), `outgoing` has the old voters, and a decision needs a
@@ -21,12 +21,31 @@ export interface Membership {
    * `roster` is set. Raft does not use this field.
    */
   readonly level?: number;
+  /** Absent if every member votes. It is only set if `roster` is set. Raft does not use this field. */
+  readonly placement?: Placement;
+}
+
+/** How many voters each zone has, and where the leader should be. All other members are replicas: lasting learners. */
+export interface Placement {
+  /** The zones that have voters, sorted by zone. Never empty. */
+  readonly voters: readonly ZoneCount[];
+  /** The zones in which the leader should be, the most preferred first. All other zones come after them. */
+  readonly leaderZones: readonly string[];
+  /** A replica takes the vote of a voter in its zone that has been silent for this long. */
+  readonly replaceAfterMs: Millis;
+}
+
+export interface ZoneCount {
+  readonly zone: string;
+  readonly count: number;
 }
 
 export interface MemberRecord {
   readonly id: MemberId;
   /** Address of the member's peer port, as `host:port`. */
   readonly address: string;
+  /** The member's setting `zone`; absent if it has none. */
+  readonly zone?: string;
 }
 
 /**

@@ -9,7 +9,7 @@
  *   was replaced while it was away    `reject` with EPOCH_FENCED, based only on a committed membership
  */
 import type { DecisionLogger, EffectiveMembership } from '../../raft/contract/io.ts';
-import type { MemberRecord, Membership, MembershipAt } from '../../raft/contract/membership.ts';
+import type { MemberRecord, Membership, MembershipAt, Placement } from '../../raft/contract/membership.ts';
 import { membersOf, votersOf } from '../../raft/members/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { MemberId, Millis } from '../../raft/contract/types.ts';
@@ -17,6 +17,7 @@ import { assertFeatureLevel } from '../../storage/index.ts';
 import type { KnownMembers, PeerEndpoint, PeerLinks } from '../../transport/index.ts';
 import { formatEndpoint, parseEndpoint } from '../../wire/names/endpoints.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
+import { memberRecord } from '../../wire/log/membership-codec.ts';
 import { incarnationOf, memberId, nodeNameOf } from '../../wire/names/member-id.ts';
 import type { Genesis, PeerMessage, JoinRequest } from '../../wire/messages/peer-protocol.ts';
 import {
@@ -39,6 +40,7 @@ import {
   notAMemberMessage,
   planLevelUpgrade,
   planAddressChange,
+  planZoneUpdate,
   type MembershipContext,
 } from './membership-plans.ts';
 import type { SupportedLevels } from './supported-levels.ts';
@@ -53,13 +55,15 @@ export interface MemberInfo {
   /** The member id: the node's name and the random id of its data directory. null before the cluster is founded. */
   readonly member: MemberId | null;
   readonly peer: string;
-  readonly role: 'voter' | 'learner' | 'leaving';
+  readonly zone: string | null;
+  readonly role: 'voter' | 'replica' | 'learner' | 'leaving';
 }
 
 export interface MemberList {
   readonly members: readonly MemberInfo[];
   /** The names that may join and have not joined yet. */
   readonly invited: readonly string[];
+  readonly placement: Placement | null;
 }
 
 export interface MembershipCore extends Pick<RunningCore, 'post'> {
@@ -98,6 +102,8 @@ export class ClusterMembers {
   readonly #moved = new MovedMembers();
   /** The addresses of the members that have greeted this node while it was empty, by name. */
   readonly #greeters = new Map<string, string>();
+  /** The zone that each connected node has reported in its hello. */
+  readonly #reportedZones = new Map<MemberId, string | null>();
 
   constructor(settings: NodeSettings, directory: MembershipStore, effects: MembersEffects) {
     this.#settings = settings;
@@ -161,6 +167,14 @@ export class ClusterMembers {
     if (this.#uncommitted !== null && this.#uncommitted.index <= latest.index) this.#uncommitted = null;
     this.#updateLinks(links);
     await this.#directory.saveMembership(latest);
+  }
+
+  onLinkUp(peer: MemberId, zone: string | null): void {
+    this.#reportedZones.set(peer, isName(zone) ? zone : null);
+  }
+
+  onLinkDown(peer: MemberId): void {
+    this.#reportedZones.delete(peer);
   }
 
   #updateLinks(links: MemberLinks): void {
@@ -231,11 +245,13 @@ export class ClusterMembers {
   }
 
   /**
-   * Raises the feature level (format and protocol version) of the cluster if this node leads and all members support a
-   * higher one.
+   * If this node leads: raises the feature level (format and protocol version) of the cluster if all members support a
+   * higher one, and writes the zones that the members report to the log.
    */
-  raiseLevel(core: MembershipCore | null, supported: SupportedLevels): void {
-    if (isLeading(core)) proposeMembership(core, planLevelUpgrade(this.#membershipContext(core), supported));
+  updateLevelAndZones(core: MembershipCore | null, supported: SupportedLevels): void {
+    if (!isLeading(core)) return;
+    const context = this.#membershipContext(core);
+    proposeMembership(core, planLevelUpgrade(context, supported) ?? planZoneUpdate(context));
   }
 
   #membershipContext(core: MembershipCore): MembershipContext {
@@ -243,7 +259,7 @@ export class ClusterMembers {
     const members = membersOf(status.membership);
     return {
       status,
-      roster: members.map((id) => ({ id, address: this.#addressOf(id) })),
+      roster: members.map((id) => memberRecord(id, this.#addressOf(id), this.#zoneOf(id))),
       isUp: (id) => id === status.id || core.loop.view.linkIdOf(id) !== null,
       disconnectedMs: (id) => this.#effects.disconnectedMs(id),
     };
@@ -266,12 +282,13 @@ export class ClusterMembers {
         id: nodeNameOf(id),
         member: id,
         peer: this.#addressOf(id),
+        zone: this.#zoneOf(id),
         role: roleOf(id, membership),
       };
       found.set(facts.id, facts);
     }
     const members = [...found.values()].toSorted((one, other) => (one.id < other.id ? -1 : 1));
-    return { members, invited: membership.invited ?? [] };
+    return { members, invited: membership.invited ?? [], placement: membership.placement ?? null };
   }
 
   /**
@@ -313,7 +330,7 @@ export class ClusterMembers {
   }
 
   #decideJoin(request: JoinRequest, core: MembershipCore | null): PeerMessage {
-    const { clusterName, clusterId, nodeId: name, incarnation, address, memberSince } = request;
+    const { clusterName, clusterId, nodeId: name, incarnation, address, zone, memberSince } = request;
     const { clusterName: own, id: self } = this.#settings;
     if (clusterName !== own)
       return reject('WRONG_CLUSTER', `${self} belongs to cluster "${own}"; use that name`);
@@ -325,8 +342,8 @@ export class ClusterMembers {
       );
     if (clusterId !== null && clusterId !== genesis.clusterId)
       return reject('WRONG_CLUSTER', `${self} belongs to another cluster with the name "${own}"`);
-    if (!isName(name) || !isAddress(address))
-      return reject('INVALID_ARGUMENT', 'the name or the address of the new member is not valid');
+    if (!isName(name) || !isAddress(address) || (zone !== null && !isName(zone)))
+      return reject('INVALID_ARGUMENT', 'the name, the address or the zone of the new member is not valid');
     const needed = describeRequiredRelease(this.level, { min: request.minLevel, max: request.maxLevel });
     if (needed !== null)
       return reject(
@@ -349,7 +366,7 @@ export class ClusterMembers {
     if (!isLeading(core))
       return isKnown ? this.#referToLeader(core) : reject('WRONG_NODE', notAMemberMessage(name));
     const replaces = request.replaces === null ? null : memberId(name, request.replaces);
-    const next = planJoin({ id, address, replaces }, this.#membershipContext(core));
+    const next = planJoin({ ...memberRecord(id, address, zone), replaces }, this.#membershipContext(core));
     if (typeof next === 'string') return reject('WRONG_NODE', next);
     proposeMembership(core, next);
     return reject('WRONG_NODE', `${name} is being added`);
@@ -399,6 +416,15 @@ export class ClusterMembers {
     return [...this.#memberships.flatMap(({ roster }) => roster ?? []), ...(replaces?.roster ?? [])];
   }
 
+  /** Returns the zone with which a member runs, or else its zone in the roster; null if it has none. */
+  #zoneOf(id: MemberId): string | null {
+    if (id === memberId(this.#settings.id, this.#directory.identity.incarnation))
+      return this.#settings.zone ?? null;
+    const reported = this.#reportedZones.get(id);
+    if (reported !== undefined) return reported;
+    return this.#memberRecords.find((each) => each.id === id)?.zone ?? null;
+  }
+
   /** Returns a member's peer address from the roster, or else from the settings; '' if the address is unknown. */
   #addressOf(id: MemberId): string {
     const record = this.#memberRecords.find((each) => each.id === id);
@@ -426,17 +452,24 @@ function isAddress(text: string): boolean {
 }
 
 /** Returns the member list that is shown before the cluster is founded: the peers in the settings. */
-export function configuredMembers({ peers }: NodeSettings): MemberList {
+export function configuredMembers({ id: self, peers, zone = null }: NodeSettings): MemberList {
   const members = peers.map(
-    ({ id, address }): MemberInfo => ({ id, member: null, peer: formatEndpoint(address), role: 'voter' }),
+    ({ id, address }): MemberInfo => ({
+      id,
+      member: null,
+      peer: formatEndpoint(address),
+      zone: id === self ? zone : null,
+      role: 'voter',
+    }),
   );
-  return { members, invited: [] };
+  return { members, invited: [], placement: null };
 }
 
-/** A joint membership is half of a change: the new voters still count as learners, and the former ones as voters. */
-function roleOf(id: MemberId, { voters, outgoing }: Membership): MemberInfo['role'] {
-  if (!(outgoing.length === 0 ? voters : outgoing).includes(id)) return 'learner';
-  return voters.some((voter) => nodeNameOf(voter) === nodeNameOf(id)) ? 'voter' : 'leaving';
+/** A joint membership is half of a change: the new voters do not count as voters yet, and the former ones still do. */
+function roleOf(id: MemberId, { voters, outgoing, learners, placement }: Membership): MemberInfo['role'] {
+  if (!(outgoing.length === 0 ? voters : outgoing).includes(id))
+    return placement === undefined ? 'learner' : 'replica';
+  return [...voters, ...learners].some((each) => nodeNameOf(each) === nodeNameOf(id)) ? 'voter' : 'leaving';
 }
 
 function reject(code: ErrorCode, message: string): PeerMessage {

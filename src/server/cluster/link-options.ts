@@ -44,6 +44,7 @@ function selfIdentity(
     incarnation,
     voters: settings.peers.map(({ id }) => id).toSorted(),
     client: formatEndpoint(settings.clientAdvertise),
+    zone: settings.zone ?? null,
     settings: sharedSettings(settings),
   };
 }

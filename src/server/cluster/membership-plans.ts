@@ -7,6 +7,8 @@ import { membersOf } from '../../raft/members/quorum.ts';
 import type { RaftStatus } from '../../raft/status.ts';
 import type { MemberId, Millis } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { memberRecord } from '../../wire/log/membership-codec.ts';
+import { zoneOf } from '../../wire/names/zones.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../wire/versions.ts';
 import { MAX_MEMBERS, name as nameKind } from '../config/setting-kinds.ts';
@@ -26,7 +28,7 @@ export interface JoiningNode extends MemberRecord {
 
 export interface MembershipContext {
   readonly status: Pick<RaftStatus, 'id' | 'membership' | 'leader' | 'role' | 'mayReconfigure'>;
-  /** The id and peer address of each current member. */
+  /** The id, peer address and zone of each current member. */
   readonly roster: readonly MemberRecord[];
   readonly isUp: (id: MemberId) => boolean;
   /** How long the member has not been connected to this node. */
@@ -118,7 +120,7 @@ export function planJoin(joiner: JoiningNode, context: MembershipContext): Membe
   if (present.some(isUp)) return `${name} is already running with another data directory`;
   if (present.some((id) => id !== joiner.replaces && disconnectedMs(id) < REPLACE_AFTER_MS))
     return `the former ${name} may come back with its data; it is replaced after ${REPLACE_AFTER_MS / 1_000} s`;
-  const { id, address } = joiner;
+  const { id, address, zone = null } = joiner;
   if (!isReachable(address, addressesExcept(name, roster)))
     return `${name} reports the address ${address}, which other machines cannot reach; set its address in --peers`;
   if (!status.mayReconfigure) return 'another change of members is in progress';
@@ -126,7 +128,9 @@ export function planJoin(joiner: JoiningNode, context: MembershipContext): Membe
   return {
     ...membership,
     learners: [...others, id].toSorted(),
-    roster: [...roster, { id, address }].toSorted((one, other) => (one.id < other.id ? -1 : 1)),
+    roster: [...roster, memberRecord(id, address, zone)].toSorted((one, other) =>
+      one.id < other.id ? -1 : 1,
+    ),
     ...withoutInvitation(membership, name),
   };
 }
@@ -147,7 +151,17 @@ export function planAddressChange(
   const known = roster.find((each) => each.id === id);
   if (known === undefined || known.address === address || !status.mayReconfigure) return null;
   if (!isReachable(address, addressesExcept(nodeNameOf(id), roster))) return null;
-  return { ...status.membership, roster: roster.map((each) => (each === known ? { id, address } : each)) };
+  return {
+    ...status.membership,
+    roster: roster.map((each) => (each === known ? { ...known, address } : each)),
+  };
+}
+
+/** Returns a membership with the zones that the members report. Returns null if it has them, or cannot change now. */
+export function planZoneUpdate({ status, roster }: MembershipContext): Membership | null {
+  const { membership, mayReconfigure } = status;
+  const isCurrent = roster.every(({ id, zone = null }) => zone === zoneOf(membership, id));
+  return isCurrent || !mayReconfigure ? null : { ...membership, roster };
 }
 
 /**

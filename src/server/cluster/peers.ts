@@ -146,7 +146,7 @@ export class Peers {
           this.#forwardAddressChanges();
           this.forks.poll();
           this.#links.flush();
-          this.members.raiseLevel(this.#effects.core(), this.#supportedLevels);
+          this.members.updateLevelAndZones(this.#effects.core(), this.#supportedLevels);
         },
       },
       {
@@ -241,6 +241,7 @@ export class Peers {
     this.#connected.set(name, { peer, client: hello.client });
     this.#setLinkFailure(name, null);
     this.linked.set(peer, hello.client);
+    this.members.onLinkUp(peer, hello.zone);
     this.#supportedLevels.linkUp(peer, hello.maxLevel);
     this.#recentEvents.linkUp(name, hello.client);
     this.forks.linkUp(peer);
@@ -253,6 +254,7 @@ export class Peers {
     this.#connected.delete(name);
     const wasLinked = this.linked.delete(peer);
     this.forks.linkDown(peer);
+    this.members.onLinkDown(peer);
     this.#supportedLevels.linkDown(peer);
     this.#disconnectedAt.set(peer, this.#clock.now());
     this.#recentEvents.log.info({ event: 'link-down', peer: name, reason }, 'link down');
@@ -348,7 +350,7 @@ export class Peers {
 }
 
 function buildJoinRequest(
-  { clusterName, id, peers, peerListen }: NodeSettings,
+  { clusterName, id, peers, peerListen, zone = null }: NodeSettings,
   { incarnation, genesis, memberSince, replaces }: IdentityRecord,
   { min: minLevel, max: maxLevel }: VersionRange,
   outline: LogOutline | null,
@@ -360,6 +362,7 @@ function buildJoinRequest(
     nodeId: id,
     incarnation,
     address: formatEndpoint(peers.find((each) => each.id === id)?.address ?? peerListen),
+    zone,
     memberSince: genesis === null ? null : memberSince,
     replaces: replaces?.incarnation ?? null,
     outline,

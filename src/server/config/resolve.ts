@@ -39,6 +39,7 @@ export function resolveSettings(input: SettingsInput): ResolvedSettings {
     dataDir,
     clusterName,
     peers,
+    zone: given.get(table.ZONE) ?? null,
     clientListen,
     peerListen: given.get(table.PEER) ?? own,
     clientAdvertise: given.get(table.ADVERTISE) ?? advertisedAddress(clientListen, own),

@@ -60,6 +60,15 @@ export const PEERS: Setting<readonly PeerAddress[]> = {
   fallback: { type: 'required' },
 };
 
+export const ZONE: Setting<string> = {
+  key: 'zone',
+  kind: kinds.name,
+  group: 'node',
+  about:
+    'Name of the site, data centre or rack of this node. quorate placement says how many voters each zone has.',
+  fallback: { type: 'derived', from: 'none' },
+};
+
 export const CLIENT: Setting<HostPort> = {
   key: 'client',
   kind: kinds.address,
@@ -296,6 +305,7 @@ export const SETTINGS: readonly SettingRow[] = [
   toSettingRow(DATA),
   toSettingRow(CLUSTER),
   toSettingRow(PEERS),
+  toSettingRow(ZONE),
   toSettingRow(LOG_LEVEL),
   toSettingRow(DRILLS),
   toSettingRow(CLIENT),

@@ -8,6 +8,11 @@ export interface NodeSettings {
   readonly clusterName: string;
   /** All voters of the cluster, including this node; sorted by id. */
   readonly peers: readonly PeerAddress[];
+  /**
+   * The name of this node's site, data centre or rack.
+   * @default null: none
+   */
+  readonly zone?: string | null;
   readonly clientListen: HostPort;
   readonly peerListen: HostPort;
   /** The address that clients are told to connect to. The default is `clientListen`. */

@@ -71,9 +71,11 @@ export function describeNode(sources: StatusSources): NodeStatus {
   const { syncs, wakes } = core?.meters ?? EMPTY_METERS;
   const now = started.machine.clock.now();
   const wall = wallClock(started, now);
-  const { members, invited } = sources.peers?.members.list(core?.raft ?? null) ?? configuredMembers(settings);
+  const { members, invited, placement } =
+    sources.peers?.members.list(core?.raft ?? null) ?? configuredMembers(settings);
   return {
     id: settings.id,
+    zone: settings.zone ?? null,
     version: PACKAGE_VERSION,
     nodejs: started.machine.nodejs ?? null,
     level: featureLevelOf(sources),
@@ -100,6 +102,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
     connections: sources.connections,
     members: members.map((member) => memberStatus(member, sources, now)),
     invited,
+    placement,
     recent: { syncs: syncs.status(now), timerDelays: wakes.status(now) },
     leaderChanges: sources.recentEvents.leaders.changes(now),
     settings: sharedSettings(settings),
@@ -158,6 +161,7 @@ type ConsensusStatus = Pick<
   | 'leader'
   | 'ledForMs'
   | 'leaderContactMsAgo'
+  | 'stateAgeMs'
   | 'timeoutMultiplier'
   | 'logBaseIndex'
   | 'lastIndex'
@@ -183,6 +187,7 @@ function consensusStatus(core: NodeCore | null, now: Millis): ConsensusStatus {
     term: raft?.term ?? 0,
     ledForMs: core?.loop.view.ledForMs(now) ?? -1,
     leaderContactMsAgo: raft === undefined || raft.leader === null ? -1 : msSinceLeaderContact(raft, now),
+    stateAgeMs: core?.loop.stateAgeMs(now) ?? null,
     timeoutMultiplier: core?.raft.timeoutMultiplier(now) ?? 1,
     logBaseIndex: raft?.base.index ?? 0,
     lastIndex: raft?.last.index ?? 0,
@@ -220,7 +225,7 @@ function msSinceLeaderContact(raft: RaftStatus, now: Millis): Millis {
 }
 
 function memberStatus(
-  { id, member, peer, role }: MemberInfo,
+  { id, member, peer, zone, role }: MemberInfo,
   { settings, peers, lifecycle }: StatusSources,
   now: Millis,
 ): MemberStatus {
@@ -230,6 +235,7 @@ function memberStatus(
   return {
     id,
     role,
+    zone,
     peer,
     client: self ? formatEndpoint(settings.clientAdvertise) : (client ?? ''),
     linked: self || (member === null ? client !== null : peers?.linked.has(member) === true),

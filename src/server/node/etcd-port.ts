@@ -151,7 +151,7 @@ export class EtcdPort implements EtcdNode {
         name: id,
         peerUrl: urlOf(peer),
         clientUrl: urlOf(client),
-        isLearner: role === 'learner',
+        isLearner: role === 'learner' || role === 'replica',
       })),
       invited: status.invited,
     };

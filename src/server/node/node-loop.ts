@@ -228,6 +228,11 @@ export class NodeLoop {
     return this.#applier.replayMs;
   }
 
+  /** Returns an upper bound for the age of the state; null without a placement, or if the age is not known yet. */
+  stateAgeMs(now: Millis): Millis | null {
+    return this.#reads.bounded.measuredAgeMs(now);
+  }
+
   get openRequests(): number {
     return this.#clients.openRequests;
   }
@@ -374,6 +379,7 @@ export class NodeLoop {
     this.#ports.explain?.({ about: 'members' }, describeMembers(members));
     this.#ports.membersChanged(members);
     this.#promoter.onMembersChanged(now);
+    this.#reads.bounded.measureAge({ isOn: members.membership.placement !== undefined });
     if (this.#clients.members.applyMembership(members)) this.#clients.publishTopology();
   }
 

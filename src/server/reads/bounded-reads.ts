@@ -10,10 +10,14 @@
  *
  * Every linearizable read on this node also provides a proof. The node asks for an extra proof only if a bounded read
  * arrives and the last request is older than half of that read's maximum age, or if a waiting read needs a newer proof.
+ * In a cluster with a placement it also asks regularly, so that it always knows the age of its state.
  */
 import type { LogIndex, Millis } from '../../raft/contract/types.ts';
 import type { ReadRequest } from '../requests/request-table.ts';
 import { AT_ONCE, NEVER, type Timer, type TimerQueue } from '../scheduling/timer-queue.ts';
+
+/** How often a node that measures the age of its state asks for a proof. */
+const MEASURE_EVERY_MS: Millis = 250;
 
 export interface BoundedReadPorts {
   respond(request: ReadRequest, ageMs: Millis): void;
@@ -40,6 +44,9 @@ interface WaitingRead {
 export class BoundedReads {
   readonly #ports: BoundedReadPorts;
   readonly #timer: Timer;
+  /** Set while the node measures the age of its state. */
+  readonly #measureTimer: Timer;
+  #isMeasuring = false;
   #provenAt: Millis | null = null;
   /** Read indexes from the leader that are not applied yet. At most two are kept: the oldest and the newest. */
   #unappliedProofs: readonly FreshnessProof[] = [];
@@ -55,7 +62,22 @@ export class BoundedReads {
 
   constructor(ports: BoundedReadPorts, timers: TimerQueue) {
     this.#timer = timers.add((now, pausedMs) => this.#rejectOverdueReads(now, pausedMs));
+    this.#measureTimer = timers.add((now) => {
+      this.#needsReadIndex = true;
+      this.#measureTimer.at = now + MEASURE_EVERY_MS;
+    });
     this.#ports = ports;
+  }
+
+  /** Begins or ends the regular requests for proofs. */
+  measureAge({ isOn }: { readonly isOn: boolean }): void {
+    if (isOn !== this.#isMeasuring) this.#measureTimer.at = isOn ? AT_ONCE : NEVER;
+    this.#isMeasuring = isOn;
+  }
+
+  /** Returns an upper bound for the age of the state; null if the age is not measured, or not known yet. */
+  measuredAgeMs(now: Millis): Millis | null {
+    return this.#isMeasuring ? this.#stalenessMs(now) : null;
   }
 
   /** Whether bounded reads need a new read index from the leader to prove that the state is recent. */
@@ -100,7 +122,7 @@ export class BoundedReads {
   /** Records that a read index request was refused or lost. If reads are waiting, a new request is then due. */
   onReadIndexFailed(): void {
     this.#requestedAt = Number.NEGATIVE_INFINITY;
-    this.#needsReadIndex = this.#waiting.length > 0;
+    this.#needsReadIndex = this.#isMeasuring || this.#waiting.length > 0;
   }
 
   applied(applied: LogIndex, now: Millis): void {

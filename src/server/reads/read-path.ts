@@ -56,13 +56,13 @@ interface ReadPathParts {
 export class ReadPath {
   readonly throttle: ResponseThrottle;
   readonly long: LongReads;
+  readonly bounded: BoundedReads;
   readonly #raft: Raft;
   readonly #view: LeaderView;
   readonly #ports: LoopPorts;
   readonly #machine: ReadMachine;
   readonly #state: StateReads;
   readonly #heartbeatMs: Millis;
-  readonly #bounded: BoundedReads;
 
   /** Linearizable reads for which no read index has been requested yet. */
   readonly #unconfirmed = new RequestQueue<ReadRequest>();
@@ -96,7 +96,7 @@ export class ReadPath {
     this.throttle = this.#state.throttle;
     this.long = this.#state.long;
     this.#heartbeatMs = options.heartbeatMs;
-    this.#bounded = new BoundedReads(
+    this.bounded = new BoundedReads(
       {
         respond: (request, ageMs) => this.#respond(request, ageMs),
         rejectTooStale: (request, ageMs) => responses.rejectTooStale(request, ageMs),
@@ -117,7 +117,7 @@ export class ReadPath {
    */
   admit(request: ReadRequest, now: Millis): void {
     const { level } = request;
-    if (typeof level !== 'string') return this.#bounded.admit(request, level.maxStalenessMs, now);
+    if (typeof level !== 'string') return this.bounded.admit(request, level.maxStalenessMs, now);
     if (level === 'local') return this.#respond(request, UNKNOWN_AGE);
     this.#unconfirmed.push(request);
   }
@@ -142,7 +142,7 @@ export class ReadPath {
 
   /** Requests one read index for all reads that have arrived since the last request. */
   flush(now: Millis): void {
-    const isWanted = this.#bounded.needsReadIndex;
+    const isWanted = this.bounded.needsReadIndex;
     if ((!isWanted && this.#unconfirmed.length === 0) || this.#backoffTimer.at !== NEVER) return;
     if (this.#view.isLeader) {
       const requests = this.#unconfirmed.takeAll();
@@ -156,14 +156,14 @@ export class ReadPath {
     if (requests.length === 0 && !isWanted) return;
     const batch = this.#nextBatch++;
     this.#pending = { peer: leader, batch, requestedAt: now, requests };
-    this.#bounded.onReadIndexRequested(now);
+    this.bounded.onReadIndexRequested(now);
     this.#ports.sendToPeer(leader, { type: 'readIndex', batch });
   }
 
   #requestReadIndex(requester: ReadIndexRequester, now: Millis): void {
     const ref = this.#nextRef++;
     this.#requesters.set(ref, requester);
-    this.#bounded.onReadIndexRequested(now);
+    this.bounded.onReadIndexRequested(now);
     const awaitedBy = requester.type === 'peer' ? requester.peer : null;
     this.#raft.step({ type: 'read', ref, awaitedBy }, now);
   }
@@ -194,8 +194,8 @@ export class ReadPath {
   }
 
   #updateBoundedReads(requestedAt: Millis, index: LogIndex | null, now: Millis): void {
-    if (index === null) this.#bounded.onReadIndexFailed();
-    else this.#bounded.onReadIndexReceived(requestedAt, index, this.#machine.appliedIndex, now);
+    if (index === null) this.bounded.onReadIndexFailed();
+    else this.bounded.onReadIndexReceived(requestedAt, index, this.#machine.appliedIndex, now);
   }
 
   #respondOrRequeue(requests: readonly ReadRequest[], index: LogIndex | null, now: Millis): void {
@@ -235,21 +235,21 @@ export class ReadPath {
     if (this.#pending !== null) {
       for (const request of this.#pending.requests) this.#unconfirmed.push(request);
       this.#pending = null;
-      this.#bounded.onReadIndexFailed();
+      this.bounded.onReadIndexFailed();
     }
     this.#backoffTimer.at = NEVER;
-    this.#bounded.onLeaderChanged();
+    this.bounded.onLeaderChanged();
   }
 
   peerDown(peer: MemberId): void {
     if (this.#pending?.peer === peer) this.requeuePendingReads();
-    else this.#bounded.onLeaderChanged();
+    else this.bounded.onLeaderChanged();
   }
 
   /** Answers the reads that were waiting for the entries that have just been applied. */
   applied(now: Millis): void {
     const { appliedIndex: applied } = this.#machine;
-    this.#bounded.applied(applied, now);
+    this.bounded.applied(applied, now);
     if (this.#confirmed.length > 0) {
       const due = this.#confirmed.filter((waiting) => waiting.index <= applied);
       this.#confirmed = this.#confirmed.filter((waiting) => waiting.index > applied);

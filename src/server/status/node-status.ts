@@ -1,6 +1,7 @@
 import type { TableOccupancy } from '../../kv/tables/principal-quotas.ts';
 import type { ValueStorageStats } from '../../kv/rows/value-blocks.ts';
 import type { Role } from '../../raft/contract/io.ts';
+import type { Placement } from '../../raft/contract/membership.ts';
 import type { RejectedPeer } from '../../transport/index.ts';
 import { type ScrubStatus } from '../integrity/scrubber.ts';
 import type { ComparisonStatus } from '../integrity/state-guard.ts';
@@ -15,6 +16,8 @@ export type NodeCondition = Pick<NodeStatus, 'phase' | 'waitingFor'>;
 /** The status of a node at `/v1/status`. The names do not change, because scripts and dashboards read them. */
 export interface NodeStatus {
   readonly id: string;
+  /** The setting `zone`; null if the node has none. */
+  readonly zone: string | null;
   readonly version: string;
   /** The version of Node.js, such as `24.11.0`; null on a simulated machine. */
   readonly nodejs: string | null;
@@ -44,6 +47,11 @@ export interface NodeStatus {
   readonly ledForMs: number;
   /** The time since this node last heard from the leader; 0 on the leader, -1 if there is no leader. */
   readonly leaderContactMsAgo: number;
+  /**
+   * This node has every write that was acknowledged at least this long ago. The age keeps growing while the node is cut
+   * off. It is null in a cluster without a placement, and until the node has first caught up with a leader.
+   */
+  readonly stateAgeMs: number | null;
   /**
    * The factor, from 1 to 3, by which election timeouts are extended because of packet loss or busy machines
    * (src/raft/state/heartbeat-gaps.ts).
@@ -104,6 +112,8 @@ export interface NodeStatus {
   readonly membersIndex: number;
   /** The names that `member add` has allowed to join, and that have not joined yet. */
   readonly invited: readonly string[];
+  /** The placement of the newest committed membership; null if every member votes. */
+  readonly placement: Placement | null;
   /** Statistics of recent timings, each over the last 32 samples that are at most a minute old. */
   readonly recent: {
     /** The duration of log writes, from passing a batch to the log store until it is durable. */
@@ -175,9 +185,12 @@ export interface MemberStatus {
   readonly id: string;
   /**
    * The member's role. A `learner` receives the log, and the final membership with its vote is not committed yet. A
-   * `leaving` member is being removed, and the final membership without it is not committed yet.
+   * `leaving` member is being removed, and the final membership without it is not committed yet. In a cluster with
+   * a placement, a member without a vote is a `replica` instead of a `learner`.
    */
   readonly role: MemberInfo['role'];
+  /** The zone with which the member runs, or ran when it was last connected to the leader; null if it has none. */
+  readonly zone: string | null;
   readonly peer: string;
   readonly client: string;
   readonly linked: boolean;

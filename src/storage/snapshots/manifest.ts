@@ -109,7 +109,20 @@ function isTermRun(value: unknown): boolean {
 }
 
 function isMemberRecord(value: unknown): boolean {
-  return isObject(value) && [value['id'], value['address']].every(isName);
+  return (
+    isObject(value) &&
+    [value['id'], value['address']].every(isName) &&
+    (value['zone'] === undefined || isName(value['zone']))
+  );
+}
+
+function isPlacement(value: unknown): boolean {
+  if (!isObject(value)) return false;
+  const { voters, leaderZones, replaceAfterMs } = value;
+  const isZoneCount = (each: unknown): boolean =>
+    isObject(each) && isName(each['zone']) && isCount(each['count']);
+  const hasVoters = Array.isArray(voters) && voters.length > 0 && voters.every(isZoneCount);
+  return hasVoters && Array.isArray(leaderZones) && leaderZones.every(isName) && isCount(replaceAfterMs);
 }
 
 export function isRoster(value: unknown): value is readonly MemberRecord[] {
@@ -122,7 +135,8 @@ function isName(value: unknown): value is string {
 
 export function isMembership(value: unknown): value is Membership {
   if (!isObject(value)) return false;
-  const { roster = [], invited = [], level = 0 } = value;
+  const { roster = [], invited = [], level = 0, placement } = value;
+  if (placement !== undefined && !isPlacement(placement)) return false;
   if (!isRoster(roster) || !Array.isArray(invited) || !invited.every(isName) || !isCount(level)) return false;
   return [value['voters'], value['outgoing'], value['learners']].every(
     (ids) => Array.isArray(ids) && ids.every(isName),

@@ -145,6 +145,8 @@ export interface JoinRequest {
   readonly incarnation: string;
   /** The address of the node's peer port, as `host:port`. */
   readonly address: string;
+  /** The node's setting `zone`; null if it has none. */
+  readonly zone: string | null;
   /** A log index at which the node was known to be a member; null if it has never been a member. */
   readonly memberSince: LogIndex | null;
   /**
@@ -175,6 +177,8 @@ export interface PeerHello {
   readonly expects: string;
   /** The address at which the sender accepts clients, as `host:port`. */
   readonly client: string;
+  /** The sender's setting `zone`; null if it has none. */
+  readonly zone: string | null;
   /** The settings that should be equal on all nodes, with the sender's value for each as text. */
   readonly settings: Readonly<Record<string, string>>;
 }

@@ -28,21 +28,39 @@ function byCodeUnits(a: string, b: string): number {
 
 /** The member list of a cluster whose members have changed. */
 const roster = nodeIds(0).chain((ids) =>
-  fc.tuple(...ids.map((id) => fc.record({ id: fc.constant(id), address: nodeId }))),
+  fc.tuple(
+    ...ids.map((id) =>
+      fc.record({ id: fc.constant(id), address: nodeId, zone: nodeId }, { requiredKeys: ['id', 'address'] }),
+    ),
+  ),
 );
+
+const placement = fc.record({
+  voters: nodeIds(1).chain((zones) =>
+    fc.tuple(
+      ...zones.map((zone) => fc.record({ zone: fc.constant(zone), count: fc.integer({ min: 1, max: 15 }) })),
+    ),
+  ),
+  leaderZones: fc.array(nodeId, { maxLength: 2 }),
+  replaceAfterMs: fc.nat(2 ** 32 - 1),
+});
 
 const membership: Arbitrary<Membership> = fc
   .record({
     voters: nodeIds(1),
     outgoing: nodeIds(0),
     learners: nodeIds(0),
-    roster: fc.option(fc.record({ roster, level: fc.option(fc.nat(2 ** 16 - 1), { nil: undefined }) })),
+    roster: fc.option(
+      fc.record(
+        { roster, level: fc.integer({ min: 1, max: 2 ** 16 - 1 }), placement },
+        { requiredKeys: ['roster'] },
+      ),
+    ),
   })
   .map(({ roster: known, ...lists }) => ({
     ...lists,
     learners: lists.learners.filter((id) => !lists.voters.includes(id)),
-    ...(known === null ? {} : { roster: known.roster }),
-    ...(known?.level === undefined ? {} : { level: known.level }),
+    ...known,
   }));
 
 type Content =
@@ -148,6 +166,7 @@ export const peerMessage: Arbitrary<PeerMessage> = fc.oneof(
     voters: fc.array(name, { maxLength: 3 }),
     expects: name,
     client: name,
+    zone: orNull(nodeId),
     settings: fc.dictionary(fc.oneof(fc.constant('heartbeatMs'), name), name, { noNullPrototype: true }),
   }),
   fc.record({ type: fc.constant('reject' as const), code: errorCode, message: name }),

@@ -39,6 +39,7 @@ function membersFor(self: string): ParsedStatus['members'] {
     id,
     client: id === self ? `at-${id}:1` : '',
     peer: '',
+    zone: null,
     role: 'voter',
     linked: true,
   }));
@@ -136,10 +137,11 @@ describe('the status of a cluster', () => {
       client: `at-${id}:1`,
       peer: '',
       role: id === 'n4' ? 'learner' : 'voter',
+      zone: null,
       linked: true,
     }));
     // n2 does not know yet that n5 was removed.
-    const left = { id: 'n5', client: '', peer: '', role: 'voter', linked: false };
+    const left = { id: 'n5', client: '', peer: '', role: 'voter', zone: null, linked: false };
     const { nodes } = report({ members }, { members: [...members, left] }, { members });
     const silent = { client: 'at-n4:1', status: null, error: 'ECONNREFUSED' };
     const joining = buildReport([...nodes, silent], new Map());

@@ -13,7 +13,7 @@ export type Change = Readonly<Record<string, unknown>>;
 
 function memberOf(id: string): ParsedStatus['members'][number] {
   const host = `10.0.0.${id.slice(1)}`;
-  return { id, peer: `${host}:7401`, client: `${host}:7400`, linked: true, role: 'voter' };
+  return { id, peer: `${host}:7401`, client: `${host}:7400`, linked: true, role: 'voter', zone: null };
 }
 
 /** What a healthy node of these tests reports beyond `knownStatus`. */

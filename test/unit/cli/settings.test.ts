@@ -38,6 +38,7 @@ test('a node with only the required settings has the documented defaults', () =>
   expect(settings).toEqual({
     id: 'n1',
     dataDir: './n1',
+    zone: null,
     clusterName: 'test',
     peers: [
       { id: 'n1', address: { host: '127.0.0.1', port: 7401 } },

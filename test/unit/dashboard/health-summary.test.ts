@@ -158,6 +158,7 @@ function membersWith(parts: Readonly<Record<string, string>>): StatusMember[] {
     role,
     peer: `${id}.example:7401`,
     client: `${id}.example:7400`,
+    zone: null,
     linked: role === 'voter',
   }));
 }

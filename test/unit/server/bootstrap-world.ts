@@ -153,6 +153,7 @@ export class World {
 
   #self({ id, disk }: Place): PeerIdentity {
     return {
+      zone: null,
       minLevel: 2,
       maxLevel: 2,
       clusterName: 'same',

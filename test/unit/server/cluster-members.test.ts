@@ -186,6 +186,7 @@ const QUESTION: JoinRequest = {
   memberSince: 0,
   replaces: null,
   outline: null,
+  zone: null,
   minLevel: 2,
   maxLevel: 2,
 };

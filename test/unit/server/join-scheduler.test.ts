@@ -16,10 +16,12 @@ const QUESTION: JoinRequest = {
   memberSince: null,
   replaces: null,
   outline: null,
+  zone: null,
   minLevel: 2,
   maxLevel: 2,
 };
 const SELF = {
+  zone: null,
   minLevel: 2,
   maxLevel: 2,
   clusterName: 'test',

@@ -31,6 +31,7 @@ export function identity(nodeId: string, change: Partial<PeerIdentity> = {}): Pe
     incarnation: incarnationOf(nodeId),
     voters: VOTERS,
     client: `127.0.0.1:74${nodeId.replace(/\D/gu, '').padStart(2, '0')}`,
+    zone: null,
     settings: { heartbeatMs: '50', maxRequestBytes: '1572864', maxKeyBytes: '4096' },
     ...change,
   };
@@ -48,6 +49,7 @@ export function joinRequest(nodeId: string): JoinRequest {
     type: 'joinRequest',
     clusterName: 'test',
     clusterId: null,
+    zone: null,
     memberSince: null,
     replaces: null,
     outline: null,

@@ -1,0 +1,56 @@
+/** Zones, and what follows from the number of voters in each. Pure functions for nodes, commands and the dashboard. */
+import type { Membership, Placement, ZoneCount } from '../../raft/contract/membership.ts';
+import type { MemberId } from '../../raft/contract/types.ts';
+
+export type { Placement, ZoneCount };
+
+/** The time after which a replica takes the vote of a silent voter, unless the placement says otherwise. */
+export const DEFAULT_REPLACE_AFTER_MS = 30_000;
+
+/**
+ * The share of the voters that one zone has. Every acknowledged write is on a majority of the voters, so:
+ *
+ *   share      an acknowledged write is     if the zone is lost
+ *   minority   always outside of it, too    the cluster continues
+ *   half       always outside of it, too    the cluster stops; a recovery loses nothing
+ *   majority   perhaps only in it           the cluster stops; a recovery may lose writes
+ */
+export type VoterShare = 'minority' | 'half' | 'majority';
+
+export interface ZoneLoss extends ZoneCount {
+  readonly share: VoterShare;
+}
+
+/** What the loss of a zone means, as a clause for tables and messages. */
+export const ZONE_LOSS_TEXTS: Readonly<Record<VoterShare, string>> = {
+  minority: 'the cluster continues, and no write is lost',
+  half: 'the cluster stops; quorate recover loses no write',
+  majority: 'the cluster stops; quorate recover may lose the newest writes',
+};
+
+export function voterShare(count: number, total: number): VoterShare {
+  if (2 * count === total) return 'half';
+  return 2 * count < total ? 'minority' : 'majority';
+}
+
+/** Returns the number of voters and the share of each zone that has a member, sorted by zone. */
+export function zoneLosses(
+  members: readonly { readonly zone: string | null; readonly isVoter: boolean }[],
+): readonly ZoneLoss[] {
+  const voters = members.filter(({ isVoter }) => isVoter);
+  const zones = new Set(members.flatMap(({ zone }) => zone ?? []));
+  return [...zones].toSorted().map((zone) => {
+    const count = voters.filter((voter) => voter.zone === zone).length;
+    return { zone, count, share: voterShare(count, voters.length) };
+  });
+}
+
+/** Formats the numbers of voters as `--voters` takes them: `a=2,b=2,c=1`. */
+export function formatZoneCounts(counts: readonly ZoneCount[]): string {
+  return counts.map(({ zone, count }) => `${zone}=${count}`).join();
+}
+
+/** Returns the zone that the roster has for a member; null if it has none. */
+export function zoneOf({ roster }: Pick<Membership, 'roster'>, id: MemberId): string | null {
+  return roster?.find((record) => record.id === id)?.zone ?? null;
+}
