@@ -13,6 +13,7 @@ import { toLeaderPeriods } from './data/leader-periods.ts';
 import { eventsView, leadersView, minutesShown, timelineOf } from './views/timeline-view.ts';
 import { summarizeHealth, type HealthSummary } from './data/health-summary.ts';
 import { findingsView, summaryView } from './views/summary-view.ts';
+import { zonesView } from './views/zones-view.ts';
 
 const POLL_INTERVAL_MS = 1_000;
 const EVENTS_SHOWN = 40;
@@ -86,6 +87,8 @@ function render(): void {
   identity.hidden = !cluster.needsToken;
   patchChildren(elementById('summary'), summaryView(summary, members, since, now));
   patchChildren(elementById('findings'), findingsView(summary.findings));
+  typedElementById('zones-section', HTMLElement).hidden = summary.zones.length === 0;
+  patchChildren(elementById('zones'), zonesView(summary.zones));
   patchChildren(elementById('nodes'), nodesView(members, leader, now));
   patchChildren(elementById('links'), connectionMatrixView(members));
   const minutes = minutesShown(eventHistory.knownSince, now);

@@ -2,22 +2,29 @@
 import { type ClusterReport, currentMembers, type NodeReport, statusesOf, currentVoters } from './report.ts';
 import { isLinked, type ParsedStatus, type StatusMember } from './status.ts';
 
-/** A voter that answered the status request. */
-export interface RespondingVoter extends NodeReport {
+/** A voter or replica that answered the status request. */
+export interface RespondingNode extends NodeReport {
   readonly status: ParsedStatus;
 }
 
-/** A voter that did not answer the status request. */
-export interface UnreachableVoter extends NodeReport {
-  /** The answering voters that are connected to this one. */
+/** A voter or replica that did not answer the status request. */
+export interface UnreachableNode extends NodeReport {
+  /** The answering nodes that are connected to this one. */
   readonly linkedBy: readonly string[];
 }
 
-/** The input of the checks. `present`, `absent` and `size` include only voters. */
+/** The input of the checks. Members that are joining or leaving are only in `report`. */
 export interface ClusterFacts {
   readonly report: ClusterReport;
-  readonly present: readonly RespondingVoter[];
-  readonly absent: readonly UnreachableVoter[];
+  readonly responding: readonly RespondingNode[];
+  readonly unreachable: readonly UnreachableNode[];
+  /** The ids of the replicas. */
+  readonly replicas: readonly string[];
+  /** The voters among `responding`. */
+  readonly present: readonly RespondingNode[];
+  /** The voters among `unreachable`. */
+  readonly absent: readonly UnreachableNode[];
+  /** The number of voters. */
   readonly size: number;
   /** The number of voters that are a majority. */
   readonly needed: number;
@@ -29,8 +36,10 @@ export interface ClusterFacts {
 
 export function toClusterFacts(report: ClusterReport): ClusterFacts {
   const voters = currentVoters(report);
-  const present = voters.filter((node): node is RespondingVoter => node.status !== null);
-  const absent = voters.flatMap((node) => {
+  const replicas = currentMembers(report).flatMap(({ id, role }) => (role === 'replica' ? id : []));
+  const nodes = report.nodes.filter((node) => voters.includes(node) || replicas.includes(node.id));
+  const responding = nodes.filter((node): node is RespondingNode => node.status !== null);
+  const unreachable = nodes.flatMap((node) => {
     if (node.status !== null) return [];
     // A learner's links count too: it may be the only node that answers.
     const linkedBy = statusesOf(report.nodes).flatMap((status) =>
@@ -38,6 +47,7 @@ export function toClusterFacts(report: ClusterReport): ClusterFacts {
     );
     return [{ ...node, linkedBy }];
   });
+  const absent = unreachable.filter(({ id }) => !replicas.includes(id));
   // A follower still names its leader for a moment after it has lost the connection to it.
   const outOfReach = absent.filter(({ linkedBy }) => linkedBy.length > 0);
   const followed = statusesOf(report.nodes).find(
@@ -45,7 +55,10 @@ export function toClusterFacts(report: ClusterReport): ClusterFacts {
   );
   return {
     report,
-    present,
+    responding,
+    unreachable,
+    replicas,
+    present: responding.filter(({ id }) => !replicas.includes(id)),
     absent,
     size: voters.length,
     needed: Math.floor(voters.length / 2) + 1,

@@ -1,13 +1,13 @@
-/** Finds problems in how the cluster is operated: versions, settings, placement, certificates, access and backups. */
+/** Finds problems in how the cluster is operated: versions, settings, machines, certificates, access and backups. */
 import { isLoopback } from '../wire/names/networks.ts';
 import type { Finding } from './finding-causes.ts';
 import { DEMO_CLUSTER_NAME, withMachineComment, renewCertificatesCommand } from './suggested-commands.ts';
 import { formatDuration } from './format.ts';
-import type { ClusterFacts, RespondingVoter } from './cluster-facts.ts';
+import type { ClusterFacts, RespondingNode } from './cluster-facts.ts';
 import { threshold } from './thresholds.ts';
 
-export function checkVersions({ present }: ClusterFacts): readonly Finding[] {
-  const by = groupNodesBy(present, ({ status }) => status.version);
+export function checkVersions({ responding }: ClusterFacts): readonly Finding[] {
+  const by = groupNodesBy(responding, ({ status }) => status.version);
   if (by.size < 2) return [];
   const [oldest] = [...by.keys()].toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }));
   const nodes = by.get(oldest ?? '') ?? [];
@@ -15,11 +15,11 @@ export function checkVersions({ present }: ClusterFacts): readonly Finding[] {
   return [{ cause: 'versions-differ', nodes, what: `versions differ: ${formatGroups(by)}`, command }];
 }
 
-export function checkSettingsMatch({ present, absent }: ClusterFacts): readonly Finding[] {
-  const names = new Set(present.flatMap(({ status }) => Object.keys(status.settings)));
+export function checkSettingsMatch({ responding, unreachable }: ClusterFacts): readonly Finding[] {
+  const names = new Set(responding.flatMap(({ status }) => Object.keys(status.settings)));
   const compared = [...names].toSorted().flatMap((name): readonly Finding[] => {
     // Group the nodes by their value of this setting. Nodes whose version does not have the setting are left out.
-    const by = groupNodesBy(present, ({ status }) => status.settings[name]);
+    const by = groupNodesBy(responding, ({ status }) => status.settings[name]);
     if (by.size < 2) return [];
     const [fewest = []] = [...by.values()].toSorted((a, b) => a.length - b.length);
     const command = withMachineComment(fewest.join(', '), 'quorate config print');
@@ -27,17 +27,17 @@ export function checkSettingsMatch({ present, absent }: ClusterFacts): readonly 
       { cause: 'settings-differ', nodes: fewest, what: `${name} differs: ${formatGroups(by)}`, command },
     ];
   });
-  if (compared.length > 0 || absent.length === 0) return compared;
+  if (compared.length > 0 || unreachable.length === 0) return compared;
   // The nodes also compare their settings in the handshake, which covers a node that the observer cannot reach.
-  const [what] = present.flatMap(({ status }) => status.settingMismatches);
+  const [what] = responding.flatMap(({ status }) => status.settingMismatches);
   if (what === undefined) return [];
   return [
     { cause: 'settings-differ', nodes: [], what, command: 'quorate config print   # on both machines' },
   ];
 }
 
-export function checkAccessRules({ present }: ClusterFacts): readonly Finding[] {
-  const rejected = present.flatMap(({ id, status }): readonly Finding[] => {
+export function checkAccessRules({ responding }: ClusterFacts): readonly Finding[] {
+  const rejected = responding.flatMap(({ id, status }): readonly Finding[] => {
     const fault = status.accessRules?.fault ?? null;
     if (fault === null) return [];
     const what = `${id} keeps its last valid access rules: ${fault}`;
@@ -51,7 +51,7 @@ export function checkAccessRules({ present }: ClusterFacts): readonly Finding[] 
     ];
   });
   // Leave out nodes with an invalid rules file: they are already reported as `rules-invalid`.
-  const sound = present.filter(({ status }) => (status.accessRules?.fault ?? null) === null);
+  const sound = responding.filter(({ status }) => (status.accessRules?.fault ?? null) === null);
   const by = groupNodesBy(sound, ({ status }) => status.accessRules?.digest ?? 'none');
   if (by.size < 2) return rejected;
   const [fewest = []] = [...by.values()].toSorted((a, b) => a.length - b.length);
@@ -64,7 +64,7 @@ export function checkAccessRules({ present }: ClusterFacts): readonly Finding[] 
  * Reports a host that runs so many voters that its failure would cost the cluster its quorum. Hosts are identified by
  * their peer address, so a machine with two addresses counts as two hosts.
  */
-export function checkPlacement({ present, size }: ClusterFacts): readonly Finding[] {
+export function checkSharedMachines({ present, size }: ClusterFacts): readonly Finding[] {
   const members = present[0]?.status.members.filter(({ role }) => role === 'voter') ?? [];
   const by = new Map<string, string[]>();
   for (const { id, peer } of members) by.set(hostOf(peer), [...(by.get(hostOf(peer)) ?? []), id]);
@@ -83,8 +83,8 @@ export function checkPlacement({ present, size }: ClusterFacts): readonly Findin
   return [{ cause: 'one-machine', nodes, what, command }];
 }
 
-export function checkInsecureAccess({ present }: ClusterFacts): readonly Finding[] {
-  const open = present.filter(({ client, status }) => status.insecure && !isLoopback(hostOf(client)));
+export function checkInsecureAccess({ responding }: ClusterFacts): readonly Finding[] {
+  const open = responding.filter(({ client, status }) => status.insecure && !isLoopback(hostOf(client)));
   if (open.length === 0) return [];
   const addresses = open.map(({ client }) => client).join(', ');
   const what = `any program that reaches ${addresses} can read and write everything: use TLS, or let only trusted machines connect`;
@@ -94,10 +94,10 @@ export function checkInsecureAccess({ present }: ClusterFacts): readonly Finding
 /**
  * Reports an overdue backup. If a node has recorded no backup, its uptime is used as the time since the last backup.
  */
-export function checkBackups({ present, absent }: ClusterFacts): readonly Finding[] {
-  const ages = present.map(({ status }) => status.backupMsAgo ?? status.uptimeMs);
+export function checkBackups({ responding, unreachable }: ClusterFacts): readonly Finding[] {
+  const ages = responding.map(({ status }) => status.backupMsAgo ?? status.uptimeMs);
   const ageMs = Math.min(...ages);
-  if (absent.length > 0 || ageMs < threshold('backupMs')) return [];
+  if (unreachable.length > 0 || ageMs < threshold('backupMs')) return [];
   const what = `no snapshot was saved for ${formatDuration(ageMs)}`;
   return [
     { cause: 'backup-overdue', nodes: [], what, command: 'quorate snapshot save "$(date +%F).snapshot"' },
@@ -119,9 +119,9 @@ const END_OF_LIFE: Readonly<Record<string, string>> = {
  * Finds nodes on a Node.js that gets no more security fixes, each by its own time of day. A version that is not in the
  * table is newer, and counts as supported.
  */
-export function checkNodejsVersion({ present }: ClusterFacts): readonly Finding[] {
+export function checkNodejsVersion({ responding }: ClusterFacts): readonly Finding[] {
   return Object.entries(END_OF_LIFE).flatMap(([major, end]): readonly Finding[] => {
-    const nodes = present
+    const nodes = responding
       .filter(({ status }) => status.nodejs?.startsWith(`${major}.`) === true)
       .filter(({ status }) => (status.wallClock?.nowMs ?? 0) > Date.parse(`${end}T23:59:59Z`))
       .map(({ id }) => id);
@@ -134,7 +134,7 @@ export function checkNodejsVersion({ present }: ClusterFacts): readonly Finding[
 
 /** Finds certificates that have expired or soon will. Without a valid certificate, a node cannot serve or start. */
 export function checkCertificates(facts: ClusterFacts): readonly Finding[] {
-  const dated = facts.present.flatMap((node) => {
+  const dated = facts.responding.flatMap((node) => {
     const { certificateValidMs: validMs } = node.status;
     return validMs === null ? [] : [{ ...node, validMs }];
   });
@@ -150,7 +150,7 @@ export function checkCertificates(facts: ClusterFacts): readonly Finding[] {
 
 function certificateFinding(
   cause: Finding['cause'],
-  found: readonly RespondingVoter[],
+  found: readonly RespondingNode[],
   how: string,
   command: string,
 ): readonly Finding[] {
@@ -160,8 +160,8 @@ function certificateFinding(
 }
 
 function groupNodesBy(
-  nodes: readonly RespondingVoter[],
-  valueOf: (node: RespondingVoter) => string | undefined,
+  nodes: readonly RespondingNode[],
+  valueOf: (node: RespondingNode) => string | undefined,
 ): ReadonlyMap<string, readonly string[]> {
   const by = new Map<string, readonly string[]>();
   for (const node of nodes) {

@@ -9,7 +9,7 @@ import {
   checkBackups,
   checkCertificates,
   checkInsecureAccess,
-  checkPlacement,
+  checkSharedMachines,
   checkNodejsVersion,
   checkSettingsMatch,
   checkVersions,
@@ -19,13 +19,14 @@ import { checkClockSkew, checkMemory, checkDiskSpace, checkLatencies } from './r
 import {
   checkMembershipChanges,
   checkForkedHistories,
-  checkUnreachableVoters,
+  checkUnreachableNodes,
   checkQuorum,
-  checkRespondingVoters,
+  checkRespondingNodes,
   checkStateIntegrity,
 } from './members.ts';
 import { type ClusterReport, statusesOf } from './report.ts';
 import { checkTableQuotas, checkFencedWrites } from './table-quotas.ts';
+import { checkZones, describeZones, withoutEffectsOfCutZones, type ZoneHealth } from './zones.ts';
 
 export interface ClusterHealth extends Pick<ClusterFacts, 'leader' | 'size' | 'needed'> {
   /** All findings, the worst first. */
@@ -36,16 +37,19 @@ export interface ClusterHealth extends Pick<ClusterFacts, 'leader' | 'size' | 'n
   readonly available: number;
   /** How many more voters may fail; null without a leader or a majority. */
   readonly spare: number | null;
+  /** Empty if no member has a zone, or if the nodes are not exactly one cluster. */
+  readonly zones: readonly ZoneHealth[];
 }
 
 const CHECKS: readonly ((facts: ClusterFacts) => readonly Finding[])[] = [
   checkForkedHistories,
   checkQuorum,
-  checkUnreachableVoters,
-  checkRespondingVoters,
+  checkUnreachableNodes,
+  checkRespondingNodes,
   checkStateIntegrity,
   checkMembershipChanges,
   checkLinks,
+  checkZones,
   checkLatencies,
   checkDiskSpace,
   checkMemory,
@@ -57,10 +61,12 @@ const CHECKS: readonly ((facts: ClusterFacts) => readonly Finding[])[] = [
   checkSettingsMatch,
   checkVersions,
   checkNodejsVersion,
-  checkPlacement,
+  checkSharedMachines,
   checkInsecureAccess,
   checkBackups,
 ];
+
+const NOT_ONE_CLUSTER: ReadonlySet<FindingCause> = new Set(['two-clusters', 'peers-differ', 'not-founded']);
 
 export function diagnose(report: ClusterReport): ClusterHealth {
   const facts = toClusterFacts(report);
@@ -70,7 +76,8 @@ export function diagnose(report: ClusterReport): ClusterHealth {
   const available = availableVoters(facts).length;
   const spare =
     leader === null || available < needed ? null : Math.max(0, replicatingVoters(facts).length - needed);
-  return { findings, failedChecks, leader, size, needed, available, spare };
+  const zones = findings.some(({ cause }) => NOT_ONE_CLUSTER.has(cause)) ? [] : describeZones(facts);
+  return { findings, failedChecks, leader, size, needed, available, spare, zones };
 }
 
 /** The checks assume one cluster. With several or none, they would blame the network for the missing connections. */
@@ -84,7 +91,7 @@ function runChecks(facts: ClusterFacts): readonly Finding[] {
   const waiting = checkInitialized(report);
   return waiting.length > 0
     ? [...waiting, ...checkCertificates(facts)]
-    : CHECKS.flatMap((check) => check(facts));
+    : withoutEffectsOfCutZones(CHECKS.flatMap((check) => check(facts)));
 }
 
 function failsStatusCheck({ cause, nodes }: Finding, report: ClusterReport): boolean {

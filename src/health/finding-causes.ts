@@ -73,6 +73,12 @@ const TABLE = {
     level: 'warning',
     meaning: 'A cluster of two nodes needs both: if one loses its disk, there is no majority.',
   },
+  'zone-down': { level: 'warning', check: 'fails', meaning: 'No node of a zone can be reached.' },
+  'zone-cut-off': {
+    level: 'warning',
+    check: 'fails',
+    meaning: 'The nodes of a zone run, but are connected to no node of another zone.',
+  },
   'node-gone': {
     level: 'warning',
     check: 'fails',
@@ -110,6 +116,12 @@ const TABLE = {
     level: 'warning',
     meaning: 'A node is many entries behind the others, or has stored none for seconds.',
   },
+  'replica-behind': {
+    level: 'warning',
+    meaning:
+      'The state of a replica is old: its local reads are stale, and a recovery from it would lose writes.',
+  },
+  'placement-pending': { level: 'warning', meaning: 'The voters are not those that the placement asks for.' },
   'disk-short': { level: 'warning', check: 'fails', meaning: 'A disk has less free space than its reserve.' },
   'memory-short': {
     level: 'warning',
@@ -159,6 +171,11 @@ const TABLE = {
     meaning: 'A member is being removed.',
   },
   'node-not-serving': { level: 'note', check: 'fails', meaning: 'A node is starting or stopping.' },
+  'leader-elsewhere': { level: 'note', meaning: 'The leader is not in the zone that the placement prefers.' },
+  'capacity-low': {
+    level: 'note',
+    meaning: 'If a zone is lost, the other nodes may not carry the present load.',
+  },
   'versions-differ': { level: 'note', meaning: 'An upgrade is not finished.' },
   'node-out-of-reach': {
     level: 'note',

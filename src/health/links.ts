@@ -1,11 +1,11 @@
 /** Finds pairs of nodes that are not connected, from what both of them report. */
 import type { Finding } from './finding-causes.ts';
 import { probePeerCommand } from './suggested-commands.ts';
-import type { ClusterFacts, RespondingVoter } from './cluster-facts.ts';
+import type { ClusterFacts, RespondingNode } from './cluster-facts.ts';
 
 export function checkLinks(facts: ClusterFacts): readonly Finding[] {
   // Skip nodes that are still starting, because they have not connected to their peers yet.
-  const nodes = facts.present.filter(
+  const nodes = facts.responding.filter(
     ({ status }) => status.phase !== 'starting' && status.forks.length === 0,
   );
   return nodes.flatMap((one, index) =>
@@ -15,8 +15,8 @@ export function checkLinks(facts: ClusterFacts): readonly Finding[] {
 
 function checkLinkBetween(
   facts: ClusterFacts,
-  one: RespondingVoter,
-  other: RespondingVoter,
+  one: RespondingNode,
+  other: RespondingNode,
 ): readonly Finding[] {
   const there = isLinkedOrUnlisted(one, other.id);
   const back = isLinkedOrUnlisted(other, one.id);
@@ -34,6 +34,6 @@ function checkLinkBetween(
 }
 
 /** A node that does not list `to` as a member yet is not expected to be connected to it. */
-function isLinkedOrUnlisted({ status }: RespondingVoter, to: string): boolean {
+function isLinkedOrUnlisted({ status }: RespondingNode, to: string): boolean {
   return status.members.find(({ id }) => id === to)?.linked !== false;
 }

@@ -1,6 +1,6 @@
 /** Finds members that are missing or not working, and reports what that means for the quorum. */
 import type { Finding } from './finding-causes.ts';
-import type { UnreachableVoter, ClusterFacts, RespondingVoter } from './cluster-facts.ts';
+import type { UnreachableNode, ClusterFacts, RespondingNode } from './cluster-facts.ts';
 import { availableVoters, isRejoining, replicatingVoters } from './cluster-facts.ts';
 import { STOP_OTHER_CLUSTER } from './cluster-identity.ts';
 import {
@@ -11,7 +11,8 @@ import {
   startNodeCommand,
 } from './suggested-commands.ts';
 import { formatDuration } from './format.ts';
-import { currentMembers, NO_RESPONSE, type NodeReport, statusesOf } from './report.ts';
+import { currentMembers, isLastingRole, NO_RESPONSE, type NodeReport, statusesOf } from './report.ts';
+import type { ParsedStatus } from './status.ts';
 import { threshold } from './thresholds.ts';
 
 export function checkQuorum(facts: ClusterFacts): readonly Finding[] {
@@ -56,19 +57,19 @@ function missingVotersAndCommand(
   const nodes = [...facts.present, ...facts.absent].flatMap((node) =>
     counted.includes(node) ? [] : node.id,
   );
-  const own = [...checkUnreachableVoters(facts), ...checkRespondingVoters(facts)].find(
+  const own = [...checkUnreachableNodes(facts), ...checkRespondingNodes(facts)].find(
     (finding) => finding.nodes[0] === nodes[0],
   );
   return { nodes, command: own?.command ?? 'quorate status' };
 }
 
-export function checkUnreachableVoters(facts: ClusterFacts): readonly Finding[] {
+export function checkUnreachableNodes(facts: ClusterFacts): readonly Finding[] {
   // The first response of a node may still be on its way, which is no finding if the node is known to run.
-  const failed = facts.absent.filter(({ error, linkedBy }) => error !== null || linkedBy.length === 0);
+  const failed = facts.unreachable.filter(({ error, linkedBy }) => error !== null || linkedBy.length === 0);
   return failed.map((node) => absentMemberFinding(facts, node));
 }
 
-function absentMemberFinding(facts: ClusterFacts, node: UnreachableVoter): Finding {
+function absentMemberFinding(facts: ClusterFacts, node: UnreachableNode): Finding {
   const { id, client, error, linkedBy } = node;
   const nodes = [id];
   const at = client === '' ? '' : ` at ${client}`;
@@ -82,12 +83,12 @@ function absentMemberFinding(facts: ClusterFacts, node: UnreachableVoter): Findi
   }
   if (linkedBy.length > 0) {
     const what = `${id} is not reachable from here${at} (${error}), but it runs: it is connected to ${linkedBy.join(', ')}`;
-    const hasTls = facts.present.some(({ status }) => status.certificateValidMs !== null);
+    const hasTls = facts.responding.some(({ status }) => status.certificateValidMs !== null);
     const command = client === '' ? 'quorate status' : `curl -v http${hasTls ? 's' : ''}://${client}/livez`;
     return { cause: 'node-out-of-reach', nodes, what, command };
   }
   // Only connected nodes know a member's client address, so the observer may be unable to ask a node that runs.
-  const rejection = facts.present
+  const rejection = facts.responding
     .flatMap(({ status }) => status.rejectedPeers)
     .find(({ peer }) => peer === id);
   if (rejection?.code === 'WRONG_CLUSTER') {
@@ -104,7 +105,7 @@ function absentMemberFinding(facts: ClusterFacts, node: UnreachableVoter): Findi
       cause: 'node-cut-off',
       nodes,
       what,
-      command: probePeerCommand(facts, facts.present[0]?.id ?? id, id),
+      command: probePeerCommand(facts, facts.responding[0]?.id ?? id, id),
     };
   }
   if (error === NO_RESPONSE) {
@@ -130,13 +131,13 @@ function absentMemberFinding(facts: ClusterFacts, node: UnreachableVoter): Findi
 }
 
 /**
- * Reports each member without a vote, to show an operator why `quorate member add` or `remove` has not finished yet.
+ * Reports each member that joins or leaves, to show an operator why `quorate member add` or `remove` has not finished yet.
  */
 export function checkMembershipChanges({ report }: ClusterFacts): readonly Finding[] {
   const members = currentMembers(report);
   return report.nodes.flatMap(({ id, error }): readonly Finding[] => {
     const role = members.find((member) => member.id === id)?.role;
-    if (role === undefined || role === 'voter') return [];
+    if (role === undefined || isLastingRole(role)) return [];
     if (role !== 'learner') {
       const what = `${id} is being removed from the cluster`;
       return [{ cause: 'node-leaving', nodes: [id], what, command: 'quorate member list' }];
@@ -150,15 +151,19 @@ export function checkMembershipChanges({ report }: ClusterFacts): readonly Findi
   });
 }
 
-export function checkRespondingVoters(facts: ClusterFacts): readonly Finding[] {
-  return facts.present.flatMap((node) => [
+export function checkRespondingNodes(facts: ClusterFacts): readonly Finding[] {
+  return facts.responding.flatMap((node) => [
     ...checkNodeLifecyclePhase(facts, node),
     ...checkFollowsLeader(facts, node),
-    ...checkReplicationLag(facts, node),
+    ...(facts.replicas.includes(node.id) ? checkStateAge(facts, node) : checkReplicationLag(facts, node)),
   ]);
 }
 
-function checkNodeLifecyclePhase(facts: ClusterFacts, { id, status }: RespondingVoter): readonly Finding[] {
+function isRejoiningVoter({ replicas }: ClusterFacts, id: string, status: ParsedStatus): boolean {
+  return !replicas.includes(id) && isRejoining(status);
+}
+
+function checkNodeLifecyclePhase(facts: ClusterFacts, { id, status }: RespondingNode): readonly Finding[] {
   const { phase, waitingFor, uptimeMs } = status;
   const state = `${id} is ${phase}${waitingFor === '' ? '' : `: ${waitingFor}`}`;
   if (phase === 'stalled') {
@@ -172,7 +177,7 @@ function checkNodeLifecyclePhase(facts: ClusterFacts, { id, status }: Responding
       },
     ];
   }
-  if (phase === 'recovering' || isRejoining(status)) {
+  if (phase === 'recovering' || isRejoiningVoter(facts, id, status)) {
     const what =
       phase === 'recovering'
         ? state
@@ -192,21 +197,26 @@ function checkNodeLifecyclePhase(facts: ClusterFacts, { id, status }: Responding
   return [{ cause: 'node-starting', nodes: [id], what, command }];
 }
 
-function checkFollowsLeader(facts: ClusterFacts, { id, status }: RespondingVoter): readonly Finding[] {
+function checkFollowsLeader(facts: ClusterFacts, { id, status }: RespondingNode): readonly Finding[] {
   const { leader, seenByLeader } = facts;
-  if (leader === null || status.phase !== 'serving' || isRejoining(status) || status.forks.length > 0)
+  if (
+    leader === null ||
+    status.phase !== 'serving' ||
+    isRejoiningVoter(facts, id, status) ||
+    status.forks.length > 0
+  )
     return [];
   // A node that has lost its data rejoins under its name, while the membership still has its old identity as a voter.
   const isUnlinked = seenByLeader.some((member) => member.id === id && !member.linked);
   if (status.leader === leader && !isUnlinked) return [];
   const view = status.leader === null ? 'has no leader' : `follows ${status.leader}`;
-  const what = `${leader} leads, but ${id} ${status.leader === leader ? 'is not connected to it as a voter' : view}`;
+  const what = `${leader} leads, but ${id} ${status.leader === leader ? `is not connected to it${facts.replicas.includes(id) ? '' : ' as a voter'}` : view}`;
   return [{ cause: 'node-cut-off', nodes: [id], what, command: probePeerCommand(facts, id, leader) }];
 }
 
 function checkReplicationLag(
   { present, seenByLeader }: ClusterFacts,
-  { id, status }: RespondingVoter,
+  { id, status }: RespondingNode,
 ): readonly Finding[] {
   if (status.phase !== 'serving') return [];
   const committed = Math.max(...present.map((each) => each.status.commitIndex));
@@ -226,6 +236,18 @@ function checkReplicationLag(
   ];
 }
 
+/** Reports a replica whose state is old, which is what a recovery from it would lose. Without a leader, all are old. */
+function checkStateAge({ leader }: ClusterFacts, { id, status }: RespondingNode): readonly Finding[] {
+  const { phase, isBehind, stateAgeMs: ageMs } = status;
+  if (phase !== 'serving' || leader === null) return [];
+  if (ageMs === null ? !isBehind : ageMs <= threshold('stateAgeMs')) return [];
+  const what =
+    ageMs === null
+      ? `the replica ${id} is still fetching the data`
+      : `the replica ${id} may lack the writes of the last ${formatDuration(ageMs)}`;
+  return [{ cause: 'replica-behind', nodes: [id], what, command: 'quorate top' }];
+}
+
 /** Reports each node that has stopped because of a fork. If none has yet, reports any one fork. */
 export function checkForkedHistories({ report }: ClusterFacts): readonly Finding[] {
   const all = statusesOf(report.nodes).flatMap(({ forks }) => forks);
@@ -241,22 +263,24 @@ export function checkForkedHistories({ report }: ClusterFacts): readonly Finding
   }));
 }
 
-export function checkStateIntegrity({ present }: ClusterFacts): readonly Finding[] {
-  const undecided = present.flatMap(({ status: { integrity } }): readonly Finding[] => {
+export function checkStateIntegrity({ responding }: ClusterFacts): readonly Finding[] {
+  const undecided = responding.flatMap(({ status: { integrity } }): readonly Finding[] => {
     if (integrity.undecided === null) return [];
     // The nodes' states differ, and it is unknown which is correct. A running node refuses to back up a state that may
     // be wrong, so the recommended command reads the data directory of a stopped node.
     const command = `quorate snapshot save NODE.snapshot --data ${DATA_DIR_PLACEHOLDER}   # for each node, after stopping it; then decide which to restore`;
     return [{ cause: 'state-undecided', nodes: [], what: integrity.undecided, command }];
   });
-  const duplicates = [...new Set(present.flatMap(({ status }) => status.duplicateIds))].map((id): Finding => {
-    const what = `two processes run as ${id}, one of them with a copy of its data: stop one of them`;
-    return {
-      cause: 'node-duplicate',
-      nodes: [id],
-      what,
-      command: `pgrep -af -- '--id ${id} '   # on each machine that may run it`,
-    };
-  });
+  const duplicates = [...new Set(responding.flatMap(({ status }) => status.duplicateIds))].map(
+    (id): Finding => {
+      const what = `two processes run as ${id}, one of them with a copy of its data: stop one of them`;
+      return {
+        cause: 'node-duplicate',
+        nodes: [id],
+        what,
+        command: `pgrep -af -- '--id ${id} '   # on each machine that may run it`,
+      };
+    },
+  );
   return [...undecided.slice(0, 1), ...duplicates];
 }

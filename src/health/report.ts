@@ -43,16 +43,25 @@ export function statusesOf(nodes: readonly NodeReport[]): readonly ParsedStatus[
 }
 
 /**
- * Returns the leader's list of members. If there is no leader, returns the list of the node with the highest applied
- * index, because a node that is behind may still list a removed member.
+ * Returns the leader's status. If there is no leader, returns that of the node with the highest applied index, because
+ * a node that is behind may still list a removed member.
  */
-export function currentMembers({ nodes, leader }: ClusterReport): readonly StatusMember[] {
+function newestStatus({ nodes, leader }: ClusterReport): ParsedStatus | undefined {
   const up = statusesOf(nodes);
   const [furthest] = up.toSorted((one, other) => other.appliedIndex - one.appliedIndex);
-  return (up.find(({ id }) => id === leader) ?? furthest)?.members ?? [];
+  return up.find(({ id }) => id === leader) ?? furthest;
 }
 
-/** Returns the voters. A learner, or a member that is being removed, does not count for a majority. */
+export function currentMembers(report: ClusterReport): readonly StatusMember[] {
+  return newestStatus(report)?.members ?? [];
+}
+
+/** Returns null if every member votes. */
+export function currentPlacement(report: ClusterReport): ParsedStatus['placement'] {
+  return newestStatus(report)?.placement ?? null;
+}
+
+/** Returns the voters. A learner, a replica, or a member that is being removed, does not count for a majority. */
 export function currentVoters(report: ClusterReport): readonly NodeReport[] {
   const members = currentMembers(report);
   // No node has reported a membership, so treat every node as a voter.
@@ -63,14 +72,20 @@ export function currentVoters(report: ClusterReport): readonly NodeReport[] {
 
 /**
  * Returns a node's state for display:
- * - `learner` or `leaving` for a non-voting member
- * - `down` for a voter that did not answer
- * - the Raft role for a voter that is serving clients
- * - the phase, such as `starting`, for any other voter
+ * - `learner` or `leaving` for a member that joins or is being removed
+ * - `down` for a voter or replica that did not answer
+ * - the Raft role for a voter that is serving clients, and `replica` for such a replica
+ * - the phase, such as `starting`, for any other node
  */
 export function displayStateOf(report: ClusterReport, { id, status }: NodeReport): string {
   const part = currentMembers(report).find((member) => member.id === id)?.role ?? 'voter';
-  if (part !== 'voter' && status?.role !== 'leader') return part;
+  if (!isLastingRole(part) && status?.role !== 'leader') return part;
   if (status === null) return 'down';
-  return status.phase === 'serving' ? status.role : status.phase;
+  if (status.phase !== 'serving') return status.phase;
+  return part === 'replica' && status.role !== 'leader' ? part : status.role;
+}
+
+/** Whether a member with this role is neither joining nor leaving. */
+export function isLastingRole(role: string): boolean {
+  return role === 'voter' || role === 'replica';
 }

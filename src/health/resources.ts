@@ -2,17 +2,17 @@
 import type { Finding } from './finding-causes.ts';
 import { COMPACT_COMMAND, DATA_DIR_PLACEHOLDER, withMachineComment } from './suggested-commands.ts';
 import { formatDuration, formatFreeSpace, formatSize } from './format.ts';
-import type { ClusterFacts, RespondingVoter } from './cluster-facts.ts';
+import type { ClusterFacts, RespondingNode } from './cluster-facts.ts';
 import { isLowOnDisk, type ParsedStatus } from './status.ts';
 import { threshold } from './thresholds.ts';
 
-export function checkLatencies({ present }: ClusterFacts): readonly Finding[] {
-  const times = present.map((node) => medianDiskSyncMs(node)).toSorted((a, b) => a - b);
+export function checkLatencies({ responding }: ClusterFacts): readonly Finding[] {
+  const times = responding.map((node) => medianDiskSyncMs(node)).toSorted((a, b) => a - b);
   const middleMs = times[Math.floor((times.length - 1) / 2)] ?? 0;
-  return present.flatMap((node) => [...checkDiskLatency(node, middleMs), ...checkEventLoopDelay(node)]);
+  return responding.flatMap((node) => [...checkDiskLatency(node, middleMs), ...checkEventLoopDelay(node)]);
 }
 
-function checkDiskLatency(node: RespondingVoter, middleMs: number): readonly Finding[] {
+function checkDiskLatency(node: RespondingNode, middleMs: number): readonly Finding[] {
   const ms = medianDiskSyncMs(node);
   const isSlower = ms >= threshold('slowSyncMs') && ms >= threshold('slowerThanOthers') * middleMs;
   if (!isSlower && ms < threshold('verySlowSyncMs')) return [];
@@ -22,7 +22,7 @@ function checkDiskLatency(node: RespondingVoter, middleMs: number): readonly Fin
   return [{ cause: 'disk-slow', nodes: [id], what, command: withMachineComment(id, 'iostat -x 1 5') }];
 }
 
-function checkEventLoopDelay(node: RespondingVoter): readonly Finding[] {
+function checkEventLoopDelay(node: RespondingNode): readonly Finding[] {
   const { id } = node;
   const lateMs = eventLoopDelayMsOf(node);
   if (lateMs < threshold('lateWakeMs')) return [];
@@ -39,21 +39,21 @@ function checkEventLoopDelay(node: RespondingVoter): readonly Finding[] {
 const SCHEDULING_DELAYS_PER_SYNC = 3;
 
 /** Returns a node's median sync time in milliseconds, minus scheduling delays; 0 if there are too few samples. */
-function medianDiskSyncMs(node: RespondingVoter): number {
+function medianDiskSyncMs(node: RespondingNode): number {
   const syncs = node.status.recent?.syncs;
   if (syncs === undefined || syncs.count < threshold('minSamples')) return 0;
   return Math.max(0, syncs.medianMs - SCHEDULING_DELAYS_PER_SYNC * eventLoopDelayMsOf(node));
 }
 
-function eventLoopDelayMsOf({ status: { recent } }: RespondingVoter): number {
+function eventLoopDelayMsOf({ status: { recent } }: RespondingNode): number {
   return recent === null || recent.timerDelays.count < threshold('minSamples')
     ? 0
     : recent.timerDelays.medianMs;
 }
 
 export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
-  const { present } = facts;
-  const short = present.filter(({ status }) => isLowOnDisk(status));
+  const { responding } = facts;
+  const short = responding.filter(({ status }) => isLowOnDisk(status));
   const nodes = votersBlockingGrowth(facts, 'shortOfSpace');
   if (nodes.length > 0) {
     const listed = formatNodesWithDetail(facts, nodes, (status) => `${formatFreeSpace(status)} left`);
@@ -71,7 +71,7 @@ export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
   });
   return [
     ...shortage,
-    ...checkDiskFilling(present.filter((node) => !short.includes(node))),
+    ...checkDiskFilling(responding.filter((node) => !short.includes(node))),
     ...checkDamagedFiles(facts),
   ];
 }
@@ -89,12 +89,12 @@ function votersBlockingGrowth(
 }
 
 function formatNodesWithDetail(
-  { present }: ClusterFacts,
+  { responding }: ClusterFacts,
   ids: readonly string[],
   figure: (status: ParsedStatus) => string,
 ): string {
   const named = ids.map((id) => {
-    const status = present.find((node) => node.id === id)?.status;
+    const status = responding.find((node) => node.id === id)?.status;
     return status === undefined ? id : `${id} (${figure(status)})`;
   });
   return named.join(', ');
@@ -102,7 +102,7 @@ function formatNodesWithDetail(
 
 /** Finds nodes that are short of memory for keys. Keys are always kept in memory, so free disk space does not help. */
 export function checkMemory(facts: ClusterFacts): readonly Finding[] {
-  const short = facts.present.filter(({ id, status }) => status.shortOfMemory.includes(id));
+  const short = facts.responding.filter(({ id, status }) => status.shortOfMemory.includes(id));
   const nodes = votersBlockingGrowth(facts, 'shortOfMemory');
   if (nodes.length > 0) {
     const listed = formatNodesWithDetail(facts, nodes, formatHeapUsage);
@@ -121,7 +121,7 @@ function formatHeapUsage({ heap }: ParsedStatus): string {
     : `${formatSize(heap.liveBytes)} of a heap of ${formatSize(heap.limitBytes)} in use`;
 }
 
-function checkDiskFilling(nodes: readonly RespondingVoter[]): readonly Finding[] {
+function checkDiskFilling(nodes: readonly RespondingNode[]): readonly Finding[] {
   return nodes.flatMap(({ id, status }): readonly Finding[] => {
     const { freeBytes, reserveBytes } = status;
     if (freeBytes === null || freeBytes >= threshold('fillingReserves') * reserveBytes) return [];
@@ -137,8 +137,8 @@ function checkDiskFilling(nodes: readonly RespondingVoter[]): readonly Finding[]
   });
 }
 
-function checkDamagedFiles({ present }: ClusterFacts): readonly Finding[] {
-  return present.flatMap(({ id, status: { integrity } }): readonly Finding[] => {
+function checkDamagedFiles({ responding }: ClusterFacts): readonly Finding[] {
+  return responding.flatMap(({ id, status: { integrity } }): readonly Finding[] => {
     if (integrity.damaged.length === 0) return [];
     const what = `${id} is replacing damaged data: ${integrity.damaged.join(', ')}. Check whether the disk is failing:`;
     return [
@@ -156,8 +156,8 @@ function checkDamagedFiles({ present }: ClusterFacts): readonly Finding[] {
  * Finds nodes whose wall clock differs from the median of all nodes. The local clock is not used as the reference,
  * because it may be wrong too.
  */
-export function checkClockSkew({ present }: ClusterFacts): readonly Finding[] {
-  const offsets = present.flatMap(({ id, status, requestTime }) => {
+export function checkClockSkew({ responding }: ClusterFacts): readonly Finding[] {
+  const offsets = responding.flatMap(({ id, status, requestTime }) => {
     if (status.wallClock === null || requestTime === undefined) return [];
     // How far the node's clock is ahead of the observer's, and the error margin of that estimate.
     const withinMs = (requestTime.untilMs - requestTime.fromMs) / 2;

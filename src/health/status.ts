@@ -83,6 +83,7 @@ const statusSchema = v.looseObject({
   placement: v.nullish(placementSchema, null),
   membersIndex: v.optional(v.number(), 0),
   recent: v.nullish(v.looseObject({ syncs: timesSchema, timerDelays: timesSchema }), null),
+  busyShare: numberOrNull,
   leaderChanges: v.optional(
     v.array(
       v.looseObject({ leader: v.string(), term: v.number(), msAgo: v.number(), leaderlessMs: v.number() }),

@@ -8,17 +8,19 @@ export const DATA_DIR_PLACEHOLDER = 'DIR';
 export const DEMO_CLUSTER_NAME = 'demo';
 
 /** Returns the command that starts node `id` with the same flags as the other nodes. */
-export function startNodeCommand({ present, absent }: ClusterFacts, id: string): string {
-  const [first] = present;
+export function startNodeCommand({ responding, unreachable }: ClusterFacts, id: string): string {
+  const [first] = responding;
   if (first === undefined) return `quorate start --id ${id} --data ${DATA_DIR_PLACEHOLDER}`;
   const { cluster, members, insecure } = first.status;
   if (cluster === DEMO_CLUSTER_NAME)
     return `restart ${id}   # in the shell of quorate demo, if it was started there`;
   const peers = members.map((member) => `${member.id}=${member.peer}`).join(',');
-  const client = absent.find((node) => node.id === id)?.client ?? '';
+  const client = unreachable.find((node) => node.id === id)?.client ?? '';
+  const zone = members.find((member) => member.id === id)?.zone ?? null;
   const words = [
     `quorate start --id ${id} --data ${DATA_DIR_PLACEHOLDER} --cluster ${cluster} --peers ${peers}`,
     ...(client === '' ? [] : [`--client ${client}`]),
+    ...(zone === null ? [] : [`--zone ${zone}`]),
     ...(insecure ? ['--insecure'] : []),
   ];
   return withMachineComment(id, words.join(' '));
@@ -32,16 +34,16 @@ export function withMachineComment(id: string, command: string): string {
 export const COMPACT_COMMAND = 'quorate compact';
 
 /** Returns a command that tests whether node `from` can reach the peer port of node `to`. */
-export function probePeerCommand({ present }: ClusterFacts, from: string, to: string): string {
-  const member = present.flatMap(({ status }) => status.members).find(({ id }) => id === to);
+export function probePeerCommand({ responding }: ClusterFacts, from: string, to: string): string {
+  const member = responding.flatMap(({ status }) => status.members).find(({ id }) => id === to);
   const { host = to, port = '7401' } =
     /^\[?(?<host>.*?)\]?:(?<port>\d+)$/u.exec(member?.peer ?? '')?.groups ?? {};
   return withMachineComment(from, `nc -vz ${host} ${port}`);
 }
 
 /** Returns the command that renews all certificates. Nodes load the new certificates without a restart. */
-export function renewCertificatesCommand({ present }: ClusterFacts): string {
-  const members = present[0]?.status.members ?? [];
+export function renewCertificatesCommand({ responding }: ClusterFacts): string {
+  const members = responding[0]?.status.members ?? [];
   const peers = members.map(({ id, peer }) => `${id}=${peer}`).join(',');
   return `quorate certs --output ${DATA_DIR_PLACEHOLDER} --peers ${peers}   # in the folder with ca.key; then copy ${DATA_DIR_PLACEHOLDER}/ID/* to each node`;
 }

@@ -32,6 +32,18 @@ const THRESHOLDS = {
     unit: 'entries',
     why: 'Under full load a follower is a few dozen entries behind, and the nodes do not answer at the same moment.',
   },
+  stateAgeMs: {
+    what: 'a replica is behind',
+    value: 1_000,
+    unit: 'ms',
+    why: 'A replica checks its state four times a second, and a round trip to another continent takes as long again.',
+  },
+  busyShare: {
+    what: 'the nodes that a lost zone leaves are too busy',
+    value: 0.8,
+    unit: 'of their time',
+    why: 'Beyond this, requests wait longer than they run.',
+  },
   slowSyncMs: {
     what: 'a disk is slow if others are three times as fast',
     value: 75,

@@ -1,9 +1,10 @@
-/** Prints the nodes of a cluster as a table, then the reason for each node that is not serving, then the findings. */
-import type { Finding } from '../../health/finding-causes.ts';
-import { formatFreeSpace, formatSize } from '../../health/format.ts';
-import { type ClusterReport, type NodeReport, displayStateOf } from '../../health/report.ts';
+/** Prints the nodes of a cluster as a table, then why nodes do not serve, then the zones and the findings. */
+import type { ClusterHealth } from '../../health/diagnose.ts';
+import { formatDuration, formatFreeSpace, formatSize } from '../../health/format.ts';
+import { type ClusterReport, type NodeReport, currentMembers, displayStateOf } from '../../health/report.ts';
 import { isLowOnDisk, type ParsedStatus } from '../../health/status.ts';
 import { formatFindings } from './format-findings.ts';
+import { formatZones } from './format-zones.ts';
 import { type Column, selectFittingColumns } from '../terminal/columns.ts';
 import { colorize } from '../terminal/format-error.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
@@ -17,7 +18,9 @@ function formatValueSizes({ values: { memoryBytes, coldBytes } }: ParsedStatus):
 
 const COLUMNS: readonly Column[] = [
   { name: 'NODE' },
+  { name: 'ZONE' },
   { name: 'STATE' },
+  { name: 'LAG' },
   { name: 'TERM', rank: 1 },
   { name: 'COMMIT', rank: 6 },
   { name: 'APPLIED', rank: 4 },
@@ -31,10 +34,10 @@ const COLUMNS: readonly Column[] = [
 export async function printStatus(
   out: Output,
   report: ClusterReport,
-  findings: readonly Finding[],
+  { findings, zones }: Pick<ClusterHealth, 'findings' | 'zones'>,
 ): Promise<void> {
   const { nodes } = report;
-  const rows = nodes.map((node) => toNodeRow(node, displayStateOf(report, node), out.color));
+  const rows = nodes.map((node) => toNodeRow(report, node, out.color));
   const indexes = selectFittingColumns(
     COLUMNS,
     rows.map(({ cells }) => cells),
@@ -52,6 +55,7 @@ export async function printStatus(
     const reason = notServingReason(node);
     if (reason !== null) await out.write(`${node.id}: ${reason}\n`);
   }
+  if (zones.length > 0) await out.write(`\n${formatZones(zones, out).join('\n')}\n`);
   if (findings.length > 0) await out.write(`\n${formatFindings(findings, out.color).join('\n')}\n`);
 }
 
@@ -61,15 +65,18 @@ function notServingReason({ status, error }: NodeReport): string | null {
   return status.phase === 'serving' || status.waitingFor === '' ? null : status.waitingFor;
 }
 
-function toNodeRow({ id, client, status, error }: NodeReport, state: string, color: boolean): OutputRow {
-  const painted = colorState(state, color);
+function toNodeRow(report: ClusterReport, node: NodeReport, color: boolean): OutputRow {
+  const { id, client, status, error } = node;
+  const state = displayStateOf(report, node);
+  const zone = currentMembers(report).find((member) => member.id === id)?.zone ?? '';
+  const ageMs = state === 'replica' ? (status?.stateAgeMs ?? null) : null;
+  const head = [id, zone, colorState(state, color), ageMs === null ? '' : formatDuration(ageMs)];
   // A forked node keeps its data, but has not loaded it. Its zeros would make it look empty.
   const cells =
     status === null || status.phase === 'forked'
-      ? [id, painted, '-', '-', '-', '-', '-', '-', '-', client === '' ? '-' : client]
+      ? [...head, '-', '-', '-', '-', '-', '-', '-', client === '' ? '-' : client]
       : [
-          id,
-          painted,
+          ...head,
           ...[status.term, status.commitIndex, status.appliedIndex, status.revision, status.keyCount].map(
             String,
           ),
@@ -87,8 +94,8 @@ function toNodeRow({ id, client, status, error }: NodeReport, state: string, col
   };
 }
 
-/** Colors a node's state: the leader green, a node that is down red, a follower plain, and all others yellow. */
+/** Colors a node's state: the leader green, a node that is down red, a follower or replica plain, and all others yellow. */
 export function colorState(state: string, color: boolean): string {
-  if (state === 'follower') return state;
+  if (state === 'follower' || state === 'replica') return state;
   return colorize(color, state === 'leader' ? 'green' : state === 'down' ? 'red' : 'yellow', state);
 }

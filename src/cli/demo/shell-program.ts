@@ -95,7 +95,7 @@ function addStatusCommand(program: Command, context: ShellContext): void {
     .summary('show the leader and the progress of all nodes')
     .action(async (_flags: object, command: Command) => {
       const report = await context.cluster.fetchReport();
-      await printStatus(createCommandOutput(command, context), report, diagnose(report).findings);
+      await printStatus(createCommandOutput(command, context), report, diagnose(report));
     });
 }
 

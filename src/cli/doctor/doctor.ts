@@ -2,13 +2,14 @@
 import { CAUSES, type Finding, needsAction } from '../../health/finding-causes.ts';
 import { describeTwoClusters } from '../../health/cluster-identity.ts';
 import { diagnose, type ClusterHealth } from '../../health/diagnose.ts';
-import { type ClusterReport, statusesOf, currentVoters } from '../../health/report.ts';
+import { type ClusterReport, statusesOf, currentPlacement, currentVoters } from '../../health/report.ts';
 import { threshold } from '../../health/thresholds.ts';
 import { INIT_MIN_UPTIME_MS } from '../../server/cli-exports.ts';
 import { formatFindings } from '../cluster/format-findings.ts';
+import { formatZones } from '../cluster/format-zones.ts';
 import type { Output } from '../terminal/output.ts';
 
-export interface Diagnosis extends Pick<ClusterHealth, 'findings' | 'leader'> {
+export interface Diagnosis extends Pick<ClusterHealth, 'findings' | 'leader' | 'zones'> {
   readonly report: ClusterReport;
 }
 
@@ -30,12 +31,12 @@ export async function pollUntilFindingsRepeat(
   let before: ReadonlySet<string> = new Set();
   for (let polls = 1; ; polls += 1) {
     const report = await poll();
-    const { findings, leader } = diagnose(report);
+    const { findings, leader, zones } = diagnose(report);
     const lasting = findings.filter((finding) => !needsAction(finding) || before.has(findingKey(finding)));
-    if (describeTwoClusters(report.nodes) !== null) return { report, leader, findings };
+    if (describeTwoClusters(report.nodes) !== null) return { report, leader, zones, findings };
     const isSure = lasting.length === findings.length && areVotersPastStartup(report);
     if (isSure || !findings.some(needsAction) || polls === MAX_POLLS)
-      return { report, leader, findings: lasting };
+      return { report, leader, zones, findings: lasting };
     before = new Set(findings.map(findingKey));
     await pause(threshold('recheckMs'));
   }
@@ -53,7 +54,7 @@ function findingKey({ cause, nodes }: Finding): string {
 }
 
 export async function printDiagnosis(out: Output, diagnosis: Diagnosis): Promise<void> {
-  const { findings } = diagnosis;
+  const { findings, zones } = diagnosis;
   if (out.format !== 'table') {
     const forms = findings.map((finding) => {
       const { cause, nodes, what, command } = finding;
@@ -65,6 +66,7 @@ export async function printDiagnosis(out: Output, diagnosis: Diagnosis): Promise
     return;
   }
   const lines = [formatSummary(diagnosis), ...formatFindings(findings, out.color)];
+  if (zones.length > 0) lines.push('', ...formatZones(zones, out));
   await out.write(lines.map((line) => `${line}\n`).join(''));
 }
 
@@ -75,5 +77,6 @@ function formatSummary({ report, leader, findings }: Diagnosis): string {
   const alarms = findings.filter(needsAction).length;
   const verdict = alarms === 0 ? 'no problems' : `${alarms} ${alarms === 1 ? 'problem' : 'problems'}`;
   const leads = leader === null ? 'there is no leader' : `${leader} leads`;
-  return `${answered} of ${nodes.length} nodes answer, ${leads}: ${verdict}.`;
+  const noun = currentPlacement(report) === null ? 'nodes' : 'voters';
+  return `${answered} of ${nodes.length} ${noun} answer, ${leads}: ${verdict}.`;
 }

@@ -19,7 +19,7 @@ export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: Ex
     .addOption(
       envFlag(
         '--check',
-        'exit code 7 unless all members are running, vote, have disk space and agree on a leader',
+        'exit code 7 unless all members are running, vote (unless they are replicas), have disk space and agree on a leader',
       ),
     )
     .addHelpText(
@@ -40,8 +40,9 @@ export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: Ex
         import('../../health/cluster-identity.ts'),
       ]);
       const report = await fetchReportOfAllNodes(connection, Math.min(timeoutMs, NODE_TIMEOUT_MS));
-      const { findings, failedChecks } = diagnose(report);
-      await printStatus(out, report, findings);
+      const health = diagnose(report);
+      await printStatus(out, report, health);
+      const { failedChecks } = health;
       if (failedChecks.length === 0) return;
       // A table is followed by the findings, so their names are enough here.
       const causes = [...new Set(failedChecks.map(({ cause }) => cause))];

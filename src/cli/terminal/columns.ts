@@ -7,14 +7,16 @@ export interface Column {
   readonly rank?: number;
 }
 
-/** Returns the indexes of the columns that fit. `rows` has the cells of all columns. */
+/** Returns the indexes of the columns that fit, without those that are empty in every row. `rows` has the cells of all columns. */
 export function selectFittingColumns(
   columns: readonly Column[],
   rows: readonly (readonly string[])[],
   width: number,
 ): readonly number[] {
   const rankOf = (index: number): number => columns[index]?.rank ?? -1;
-  let indexes: readonly number[] = [...columns.keys()];
+  let indexes: readonly number[] = [...columns.keys()].filter(
+    (index) => rows.length === 0 || rows.some((cells) => cells[index] !== ''),
+  );
   const lines = [columns.map(({ name }) => name), ...rows];
   while (tableWidth(lines.map((cells) => indexes.map((index) => cells[index] ?? ''))) > width) {
     const highest = Math.max(...indexes.map(rankOf));

@@ -18,8 +18,9 @@ const ERRORS: Readonly<Record<PollFailure, string>> = {
 
 export interface MemberView {
   readonly id: string;
-  /** `voter`, `learner` (no vote yet) or `leaving` (its removal is in progress). */
+  /** `voter`, `replica`, `learner` (no vote yet) or `leaving` (its removal is in progress). */
   readonly role: string;
+  readonly zone: string | null;
   /** The member's client address as HOST:PORT; empty while it is unknown. */
   readonly address: string;
   /** The latest status from this member, however old; null if it has never answered. */
@@ -146,9 +147,9 @@ export class ClusterTracker {
   /** The current members, sorted by id. */
   get members(): readonly MemberView[] {
     return this.#currentMembers
-      .flatMap(({ id, role }) => {
+      .flatMap(({ id, role, zone }) => {
         const contact = this.#polls.get(id);
-        return contact === undefined ? [] : [this.#buildMemberView(id, role, contact)];
+        return contact === undefined ? [] : [this.#buildMemberView({ id, role, zone }, contact)];
       })
       .toSorted((a, b) => a.id.localeCompare(b.id, 'en', { numeric: true }));
   }
@@ -202,8 +203,7 @@ export class ClusterTracker {
   }
 
   #buildMemberView(
-    id: string,
-    role: string,
+    { id, role, zone }: Pick<MemberView, 'id' | 'role' | 'zone'>,
     { address, report, failure, misses, since, behind, otherClusterId }: PollState,
   ): MemberView {
     const others = [...this.#polls].flatMap(([other, contact]) =>
@@ -211,7 +211,7 @@ export class ClusterTracker {
     );
     const isConnected = others.some((status) => isLinked(status, id));
     const isRejected = others.some(({ rejectedPeers }) => rejectedPeers.some(({ peer }) => peer === id));
-    return { id, role, address, report, since, behind, condition: conditionOf() };
+    return { id, role, zone, address, report, since, behind, condition: conditionOf() };
 
     function conditionOf(): MemberView['condition'] {
       // After a single failed poll, treat the node as busy rather than down if other nodes are still connected to it.

@@ -5,7 +5,7 @@ import type { ClusterTracker, PollFailure } from './cluster-tracker.ts';
 
 export type StatusTone = 'good' | 'warn' | 'bad';
 
-export interface HealthSummary extends Pick<ClusterHealth, 'findings' | 'leader' | 'spare'> {
+export interface HealthSummary extends Pick<ClusterHealth, 'findings' | 'leader' | 'spare' | 'zones'> {
   readonly tone: StatusTone;
   readonly headline: string;
   readonly term: number;
@@ -29,14 +29,14 @@ export function summarizeHealth({
   const hasNoStatus = nodes.every(({ status }) => status === null);
   // Nodes that reject the page may be healthy, so their missing statuses are no findings.
   if (hasNoStatus && (nodes.length === 0 || nodes.some(({ isRunning }) => isRunning === true))) {
-    const nothing = { findings: [], leader: null, spare: null, term };
+    const nothing = { findings: [], zones: [], leader: null, spare: null, term };
     if (failure === null) return { ...nothing, tone: 'warn', headline: 'Asking the nodes …' };
     return { ...nothing, tone: 'bad', headline: WITHOUT_STATUS[failure] };
   }
   const health = diagnose(report);
-  const { findings, leader, spare } = health;
+  const { findings, zones, leader, spare } = health;
   const headline = hasNoStatus ? 'No node answers this page' : headlineOf(health);
-  return { findings, leader, spare, term, tone: toneOf(health), headline };
+  return { findings, zones, leader, spare, term, tone: toneOf(health), headline };
 }
 
 /** Returns the tone of the worst finding. A cluster that lacks a voter or tolerates no failure is never `good`. */

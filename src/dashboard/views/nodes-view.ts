@@ -1,3 +1,4 @@
+import { isLastingRole } from '../../health/report.ts';
 import { isLinked, type ParsedStatus } from '../../health/status.ts';
 import type { MemberView } from '../data/cluster-tracker.ts';
 import { el, type VirtualNode, type VirtualElement } from './virtual-dom.ts';
@@ -28,35 +29,44 @@ export function nodesView(
 }
 
 function nodeRow(member: MemberView, leader: string | null, now: number): VirtualElement {
-  const { id, report, address, condition, behind } = member;
+  const { id, report, address, condition } = member;
   // A forked node keeps its data, but has not loaded it. Its zeros would make it look empty.
   const current = condition === 'responding' && report?.phase !== 'forked' ? report : null;
   const cells = [
     current === null ? '–' : formatCount(current.term),
     current === null ? '–' : formatCount(current.commitIndex),
     current === null ? '–' : formatCount(current.appliedIndex),
-    current === null ? '–' : formatCount(behind),
+    current === null ? '–' : lagText(member, current),
     current === null ? '–' : formatCount(current.keyCount),
     current === null || current.freeBytes === null ? '–' : formatBytes(current.freeBytes),
   ];
   const state = stateBadgeOf(member, leader);
   return el(
     'tr',
-    { role: 'row', class: member.role === 'voter' ? condition : member.role },
-    el('th', { scope: 'row', role: 'rowheader' }, id),
+    { role: 'row', class: isLastingRole(member.role) ? condition : member.role },
+    el('th', { scope: 'row', role: 'rowheader' }, id, ...zoneLabel(member)),
     cell('State', el('span', { class: `state ${state.kind}` }, state.name), ` ${uptimeText(member, now)}`),
     ...cells.map((text, index) => cell(COLUMNS[index + 2] ?? '', text)),
     cell('Clients at', address === '' ? '–' : el('a', { href: `//${address}/` }, address)),
   );
 }
 
+function zoneLabel({ zone }: MemberView): readonly VirtualNode[] {
+  return zone === null ? [] : [' ', el('small', {}, `in ${zone}`)];
+}
+
 function cell(label: string, ...children: readonly VirtualNode[]): VirtualElement {
   return el('td', { role: 'cell', 'data-label': label }, ...children);
 }
 
-/** Returns the text for a node's uptime, or for a failed voter's downtime. Returns an empty string in other cases. */
+/** Returns the age of a replica's state, and for other members the number of entries that they lack. */
+function lagText({ role, behind }: MemberView, { stateAgeMs }: ParsedStatus): string {
+  return role === 'replica' && stateAgeMs !== null ? formatDuration(stateAgeMs) : formatCount(behind);
+}
+
+/** Returns the text for a node's uptime, or for a failed node's downtime. Returns an empty string in other cases. */
 function uptimeText({ role, condition, since, report }: MemberView, now: number): string {
-  if (condition === 'down') return role === 'voter' ? `for ${formatDuration(now - since)}` : '';
+  if (condition === 'down') return isLastingRole(role) ? `for ${formatDuration(now - since)}` : '';
   return condition === 'responding' && report !== null ? `up ${formatDuration(report.uptimeMs)}` : '';
 }
 
@@ -64,14 +74,15 @@ function stateBadgeOf(
   { id, role, condition, report }: MemberView,
   leader: string | null,
 ): { readonly kind: string; readonly name: string } {
-  if (role !== 'voter' && id !== leader) return { kind: 'plain', name: capitalised(role) };
+  if (!isLastingRole(role) && id !== leader) return { kind: 'plain', name: capitalised(role) };
   if (condition === 'down') return { kind: 'bad', name: 'Down' };
   if (condition === 'responding' && report?.phase === 'forked') return { kind: 'bad', name: 'Forked' };
   if (id === leader) return { kind: 'leader', name: 'Leader' };
   if (condition === 'hidden') return { kind: 'plain', name: 'Running' };
   if (condition === 'unknown' || report === null) return { kind: 'plain', name: 'Asking' };
   const name = stateLabelOf(report);
-  return { kind: name === 'Follower' ? 'plain' : 'warn', name };
+  if (name !== 'Follower') return { kind: 'warn', name };
+  return { kind: 'plain', name: role === 'replica' ? 'Replica' : name };
 }
 
 function stateLabelOf({ phase, isBehind, leader }: ParsedStatus): string {

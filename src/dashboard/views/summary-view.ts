@@ -43,7 +43,7 @@ function nodeBadge({ id, role, condition }: MemberView, { leader, findings }: He
   const isTroubled = findings.some((finding) => finding.nodes.includes(id) && needsAction(finding));
   const isWorse = condition === 'responding' && isTroubled;
   // Draw non-voting members in a pale colour, by reusing the CSS class `unknown`.
-  const state = role === 'voter' ? condition : 'unknown';
+  const state = role === 'voter' || (role === 'replica' && condition === 'down') ? condition : 'unknown';
   return el('li', { class: id === leader ? 'leader' : isWorse ? 'troubled' : state }, id);
 }
 

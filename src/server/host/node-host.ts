@@ -27,6 +27,8 @@ export interface NodeHost {
    * Returns the time of day in milliseconds since 1970. It is used only for display and records, never for timeouts.
    */
   readonly wallNow?: () => Millis;
+  /** Returns how long the event loop has been busy since the process started. If missing, the load is unknown. */
+  readonly busyMs?: () => Millis;
   /** The version of Node.js that runs the node. */
   readonly nodejs?: string;
   /** Returns random bytes. On a real machine they are cryptographically secure. */

@@ -104,6 +104,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
     invited,
     placement,
     recent: { syncs: syncs.status(now), timerDelays: wakes.status(now) },
+    busyShare: core?.load.busyShare(now) ?? null,
     leaderChanges: sources.recentEvents.leaders.changes(now),
     settings: sharedSettings(settings),
     settingMismatches: sources.peers?.settingMismatches ?? [],

@@ -52,6 +52,7 @@ export const machineHost: NodeHost = {
   preciseNow: () => performance.now(),
   wallNow: () => Date.now(),
   nodejs: process.versions.node,
+  busyMs: () => performance.eventLoopUtilization().active,
   requests: channel('quorate.node.request'),
   randomBytes: createRandomBytePool(),
   openDirectory: (settings) =>

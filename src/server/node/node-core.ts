@@ -25,6 +25,7 @@ import { createDecisionLogger, type Logger } from '../host/logger.ts';
 import type { LoopEvent, LoopPorts } from '../loop/loop-types.ts';
 import { SCRUB_SCHEDULE, Scrubber } from '../integrity/scrubber.ts';
 import { NodeMetrics } from '../metrics/node-metrics.ts';
+import { RecentLoad } from '../metrics/recent-load.ts';
 import type { AppliedLogState } from '../snapshots/maker.ts';
 import type { PinnedSnapshot } from '../snapshots/on-demand.ts';
 import { Snapshots } from '../snapshots/snapshots.ts';
@@ -53,6 +54,7 @@ export class NodeCore implements RunningCore {
   readonly machine: StateMachine;
   readonly loop: NodeLoop;
   readonly meters: NodeMetrics;
+  readonly load: RecentLoad;
   readonly #driver: EventDriver;
   readonly #clock: HostClock;
   readonly #log: LogStore;
@@ -82,6 +84,7 @@ export class NodeCore implements RunningCore {
     this.#log = log;
     this.#stallMs = stallTimeoutMs(settings);
     this.#commitHint = log.recovered.commitHint;
+    this.load = new RecentLoad(host.busyMs);
     this.#clock = host.clock;
     this.#snapshotStore = stores.snapshots;
     this.#effects = effects;
@@ -134,7 +137,10 @@ export class NodeCore implements RunningCore {
     });
     this.#driver = new EventDriver(this.loop, host.clock, {
       stages: this.meters.stages,
-      timerFired: (...late) => this.meters.wakes.observe(...late),
+      timerFired: (lateMs, at) => {
+        this.meters.wakes.observe(lateMs, at);
+        this.load.sample(at);
+      },
       flush: () => {
         this.#flush();
         this.#checkWriteStall();

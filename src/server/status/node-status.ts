@@ -121,6 +121,8 @@ export interface NodeStatus {
     /** How late the event loop ran its timers. */
     readonly timerDelays: DurationSummary;
   };
+  /** The share of the last five to ten seconds in which the event loop was busy, from 0 to 1; null if unknown. */
+  readonly busyShare: number | null;
   /** The last five changes of leader, newest first. */
   readonly leaderChanges: readonly LeaderChange[];
   /** The settings that should be the same on all nodes, by name. */

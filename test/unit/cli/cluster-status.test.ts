@@ -29,7 +29,10 @@ function report(...states: readonly Partial<ParsedStatus>[]): ClusterReport {
 /** Returns the table as it is shown on a terminal. */
 async function table(columns: number, of: ClusterReport): Promise<readonly string[]> {
   const io = fakeIo({ columns });
-  await printStatus(new Output(io.stdout, { format: 'table', color: false, lines: true }), of, []);
+  await printStatus(new Output(io.stdout, { format: 'table', color: false, lines: true }), of, {
+    findings: [],
+    zones: [],
+  });
   return io.said.out().trimEnd().split('\n');
 }
 
@@ -62,7 +65,7 @@ async function column(place: number, ...states: readonly Partial<ParsedStatus>[]
   await printStatus(
     new Output(io.stdout, { format: 'table', color: false, lines: true }),
     report(...states),
-    [],
+    { findings: [], zones: [] },
   );
   const lines = io.said.out().trimEnd().split('\n');
   return lines.map((line) => line.split(/ {2,}/u)[place]);

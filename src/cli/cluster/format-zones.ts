@@ -1,0 +1,25 @@
+/** Formats the table of zones for a terminal, in the same way for `status` and `doctor`. */
+import { formatLoadIfLost, formatWorkingCount, type ZoneHealth } from '../../health/zones.ts';
+import { colorize } from '../terminal/format-error.ts';
+import type { Output } from '../terminal/output.ts';
+import { columnWidths, formatTableRow } from '../terminal/table.ts';
+
+/** The sentence comes last, so that a narrow terminal wraps it and cuts nothing off. */
+const COLUMNS = ['ZONE', 'STATE', 'VOTERS', 'REPLICAS', 'LOAD WITHOUT IT', 'WITHOUT IT'];
+
+export function formatZones(
+  zones: readonly ZoneHealth[],
+  { color }: Pick<Output, 'color'>,
+): readonly string[] {
+  const rows = zones.map((health) => [
+    health.zone,
+    health.state === 'up' ? health.state : colorize(color, 'red', health.state),
+    formatWorkingCount(health.voters),
+    formatWorkingCount(health.replicas),
+    formatLoadIfLost(health),
+    health.missingShare === 'minority' ? health.ifLost : colorize(color, 'yellow', health.ifLost),
+  ]);
+  const widths = columnWidths([COLUMNS, ...rows], Infinity);
+  const line = (cells: readonly string[]): string => formatTableRow(cells, widths, Infinity);
+  return [colorize(color, 'bold', line(COLUMNS)), ...rows.map(line)];
+}

@@ -1,0 +1,193 @@
+/** Says for each zone what its loss would mean now, and finds zones that are lost or cut off. */
+import { formatZoneCounts, voterShare, ZONE_LOSS_TEXTS, type VoterShare } from '../wire/names/zones.ts';
+import { type ClusterFacts, replicatingVoters, type RespondingNode } from './cluster-facts.ts';
+import type { Finding } from './finding-causes.ts';
+import { formatDuration } from './format.ts';
+import { currentMembers, currentPlacement } from './report.ts';
+import { isLinked, type StatusMember } from './status.ts';
+import { probePeerCommand, startNodeCommand } from './suggested-commands.ts';
+import { threshold } from './thresholds.ts';
+
+/** How many members of one role a zone has, and how many of them work with the rest of the cluster. */
+export interface WorkingCount {
+  readonly working: number;
+  readonly all: number;
+}
+
+export interface ZoneHealth {
+  readonly zone: string;
+  readonly nodes: readonly string[];
+  /** `down`: none of its nodes runs, as far as the statuses show. `cut off`: they run, but reach no other zone. */
+  readonly state: 'up' | 'down' | 'cut off';
+  readonly voters: WorkingCount;
+  readonly replicas: WorkingCount;
+  /** The share of all voters that would be missing without this zone, counting those that are missing already. */
+  readonly missingShare: VoterShare;
+  /** What happens without this zone, as a clause. */
+  readonly ifLost: string;
+  /**
+   * How busy the nodes of the other zones would be with the present load of all nodes, where 1 is a whole core; null if
+   * that is unknown, or if none would be left. It is an upper bound, since every node applies all writes already.
+   */
+  readonly busyShareIfLost: number | null;
+}
+
+/** Returns the zones of the members, sorted by name; none if no member has a zone. */
+export function describeZones(facts: ClusterFacts): readonly ZoneHealth[] {
+  const members = currentMembers(facts.report);
+  const zones = new Set(members.flatMap(({ zone }) => zone ?? []));
+  return [...zones].toSorted().map((zone) => describeZone(facts, zone, members));
+}
+
+function describeZone(facts: ClusterFacts, zone: string, members: readonly StatusMember[]): ZoneHealth {
+  const own = members.filter((member) => member.zone === zone);
+  const nodes = own.map(({ id }) => id);
+  const isOutside = ({ id }: { readonly id: string }): boolean => !nodes.includes(id);
+  const working = workingMembers(facts);
+  const count = (role: string): WorkingCount => {
+    const ids = own.filter((member) => member.role === role).map(({ id }) => id);
+    return { working: ids.filter((id) => working.includes(id)).length, all: ids.length };
+  };
+  const votersLeft = replicatingVoters(facts).filter(isOutside).length;
+  const missingShare = voterShare(facts.size - votersLeft, facts.size);
+  const survivors = facts.responding.filter(isOutside);
+  return {
+    zone,
+    nodes,
+    state: stateOfZone(facts, nodes),
+    voters: count('voter'),
+    replicas: count('replica'),
+    missingShare,
+    ifLost: runningMembers(facts).some(isOutside)
+      ? describeLoss(missingShare, survivors)
+      : 'no node is left; only a backup helps',
+    busyShareIfLost: spreadLoad(
+      facts.responding,
+      survivors.filter(({ id }) => working.includes(id)),
+    ),
+  };
+}
+
+/** Returns the voters and replicas that answer, or to which a node that answers is connected. */
+function runningMembers({ responding, unreachable }: ClusterFacts): readonly { readonly id: string }[] {
+  return [...responding, ...unreachable.filter(({ linkedBy }) => linkedBy.length > 0)];
+}
+
+function workingMembers(facts: ClusterFacts): readonly string[] {
+  const isServing = (id: string): boolean => {
+    const status = facts.responding.find((node) => node.id === id)?.status;
+    return (
+      status === undefined ||
+      (status.phase === 'serving' && !status.isBehind && (facts.leader ?? status.leader) === status.leader)
+    );
+  };
+  const replicas = runningMembers(facts).filter(({ id }) => facts.replicas.includes(id) && isServing(id));
+  return [...replicatingVoters(facts), ...replicas].map(({ id }) => id);
+}
+
+function stateOfZone(facts: ClusterFacts, nodes: readonly string[]): ZoneHealth['state'] {
+  const running = runningMembers(facts).map(({ id }) => id);
+  const inside = running.filter((id) => nodes.includes(id));
+  const outside = running.filter((id) => !nodes.includes(id));
+  if (inside.length === 0) return 'down';
+  const reports = facts.responding.filter(({ status }) => status.phase === 'serving');
+  const isConnected = reports.some(({ id, status }) =>
+    (nodes.includes(id) ? outside : inside).some((other) => isLinked(status, other)),
+  );
+  const hasEvidence = outside.length > 0 && reports.some(({ id }) => nodes.includes(id));
+  // Of two sides that do not reach each other, the one with the leader is the cluster.
+  return isConnected || !hasEvidence || nodes.includes(facts.leader ?? '') ? 'up' : 'cut off';
+}
+
+/** Adds the age of the newest state that survives, which is the RPO, if a recovery may lose writes. */
+function describeLoss(share: VoterShare, survivors: readonly RespondingNode[]): string {
+  const agesMs = survivors.flatMap(({ status }) => status.stateAgeMs ?? []);
+  return share === 'majority' && agesMs.length > 0
+    ? `${ZONE_LOSS_TEXTS[share]} (of the last ${formatDuration(Math.min(...agesMs))})`
+    : ZONE_LOSS_TEXTS[share];
+}
+
+function spreadLoad(all: readonly RespondingNode[], left: readonly RespondingNode[]): number | null {
+  const shares = all.flatMap(({ status }) => status.busyShare ?? []);
+  if (left.length === 0 || shares.length === 0) return null;
+  // A node that has just started has no figure yet, and counts as an average one.
+  const mean = shares.reduce((sum, share) => sum + share, 0) / shares.length;
+  return (mean * all.length) / left.length;
+}
+
+export function formatWorkingCount({ working, all }: WorkingCount): string {
+  return working === all ? String(all) : `${working} of ${all}`;
+}
+
+/** Says whether the other zones could carry the present load; `-` if that is unknown. */
+export function formatLoadIfLost({ busyShareIfLost: share }: ZoneHealth): string {
+  if (share === null) return '-';
+  return `${share > threshold('busyShare') ? 'may not fit' : 'fits'} (${formatShare(share)} busy)`;
+}
+
+function formatShare(share: number): string {
+  return `${Math.ceil(100 * share)} %`;
+}
+
+export function checkZones(facts: ClusterFacts): readonly Finding[] {
+  const zones = describeZones(facts);
+  return [
+    ...zones.flatMap((zone) => checkZoneState(facts, zone)),
+    ...checkVotersMatchPlacement(facts, zones),
+    ...checkLeaderZone(facts, zones),
+    ...checkSpareCapacity(zones),
+  ];
+}
+
+function checkZoneState(facts: ClusterFacts, { zone, nodes, state }: ZoneHealth): readonly Finding[] {
+  const [first = ''] = nodes;
+  if (state === 'cut off') {
+    const other = runningMembers(facts).find(({ id }) => !nodes.includes(id))?.id ?? first;
+    const what = `zone ${zone} is cut off: no node of another zone is connected to ${nodes.join(', ')}`;
+    return [{ cause: 'zone-cut-off', nodes, what, command: probePeerCommand(facts, first, other) }];
+  }
+  // The finding about a single node says it all.
+  if (state === 'up' || nodes.length === 1) return [];
+  const what = `zone ${zone} is down, or cut off from here: none of ${nodes.join(', ')} answers or is connected`;
+  return [{ cause: 'zone-down', nodes, what, command: startNodeCommand(facts, first) }];
+}
+
+/** Leaves out the findings about single nodes and links that only repeat that their zone is cut off. */
+export function withoutEffectsOfCutZones(findings: readonly Finding[]): readonly Finding[] {
+  const zones = findings.filter(({ cause }) => cause === 'zone-cut-off').map(({ nodes }) => nodes);
+  const isEffect = ({ cause, nodes }: Finding): boolean =>
+    (cause === 'link-missing' || cause === 'node-cut-off') &&
+    zones.some((zone) => nodes.filter((id) => zone.includes(id)).length === 1);
+  return findings.filter((finding) => !isEffect(finding));
+}
+
+function checkVotersMatchPlacement(facts: ClusterFacts, zones: readonly ZoneHealth[]): readonly Finding[] {
+  const placement = currentPlacement(facts.report);
+  if (placement === null || facts.leader === null) return [];
+  const counts = zones.flatMap(({ zone, voters }) => (voters.all === 0 ? [] : { zone, count: voters.all }));
+  const [wanted, actual] = [formatZoneCounts(placement.voters), formatZoneCounts(counts)];
+  const wantedSize = placement.voters.reduce((sum, { count }) => sum + count, 0);
+  if (wanted === actual && wantedSize === facts.size) return [];
+  const what = `the placement asks for the voters ${wanted}, but ${facts.size} vote (${actual}): the leader waits until each zone has enough members that are connected and caught up`;
+  return [{ cause: 'placement-pending', nodes: [], what, command: 'quorate placement' }];
+}
+
+function checkLeaderZone({ report, leader }: ClusterFacts, zones: readonly ZoneHealth[]): readonly Finding[] {
+  const preferred = currentPlacement(report)
+    ?.leaderZones.map((name) => zones.find(({ zone }) => zone === name))
+    .find((zone) => (zone?.voters.working ?? 0) > 0);
+  if (leader === null || preferred === undefined || preferred.nodes.includes(leader)) return [];
+  const what = `${leader} leads, although zone ${preferred.zone} is preferred: it transfers leadership by itself once a voter there has been steady for a while`;
+  return [{ cause: 'leader-elsewhere', nodes: [], what, command: 'quorate placement' }];
+}
+
+function checkSpareCapacity(zones: readonly ZoneHealth[]): readonly Finding[] {
+  const [worst] = zones
+    .flatMap(({ zone, state, busyShareIfLost: share }) =>
+      share === null || state !== 'up' ? [] : { zone, share },
+    )
+    .toSorted((a, b) => b.share - a.share);
+  if (worst === undefined || worst.share <= threshold('busyShare')) return [];
+  const what = `without zone ${worst.zone}, the other nodes may not carry the present load: they would be up to ${formatShare(worst.share)} busy`;
+  return [{ cause: 'capacity-low', nodes: [], what, command: 'quorate top' }];
+}

@@ -1,0 +1,168 @@
+import { describe, expect, test } from 'vitest';
+import { printStatus } from '../../../src/cli/cluster/status-table.ts';
+import { Output } from '../../../src/cli/terminal/output.ts';
+import { diagnose } from '../../../src/health/diagnose.ts';
+import type { ClusterReport } from '../../../src/health/report.ts';
+import { formatLoadIfLost } from '../../../src/health/zones.ts';
+import { type Change, clusterOf, GONE } from '../cli/doctor-cases.ts';
+import { fakeIo } from '../cli/fake-io.ts';
+
+interface Situation {
+  /** The nodes whose processes have ended. */
+  readonly gone?: readonly string[];
+  /** The nodes on the other side of a partition. */
+  readonly cut?: readonly string[];
+  /** @default n1 */
+  readonly leader?: string | null;
+  readonly placement?: Change;
+  readonly all?: Change;
+  readonly only?: Readonly<Record<string, Change>>;
+}
+
+/** Each letter of `layout` is a node in that zone, from n1 on. A capital one is a voter, a small one a replica. */
+function sitesOf(layout: string, situation: Situation = {}): ClusterReport {
+  const { gone = [], cut = [], leader = 'n1', all = {}, only = {} } = situation;
+  const members = layout.split('').map((letter, index) => ({
+    id: `n${index + 1}`,
+    zone: letter.toLowerCase(),
+    role: letter === letter.toUpperCase() ? 'voter' : 'replica',
+    peer: `10.0.0.${index + 1}:7401`,
+    client: `10.0.0.${index + 1}:7400`,
+  }));
+  const voterZones = members.flatMap(({ zone, role }) => (role === 'voter' ? zone : []));
+  const voters = [...new Set(voterZones)].map((zone) => ({
+    zone,
+    count: voterZones.filter((each) => each === zone).length,
+  }));
+  const placement = { voters, leaderZones: [], replaceAfterMs: 30_000, ...situation.placement };
+  const changes = members.map(({ id, zone, role }): [string, Change | string] => {
+    const reaches = (other: string): boolean =>
+      !gone.includes(other) && cut.includes(other) === cut.includes(id);
+    const status = {
+      zone,
+      placement,
+      role: id === leader ? 'leader' : 'follower',
+      leader: leader !== null && reaches(leader) ? leader : null,
+      hasVote: role === 'voter',
+      stateAgeMs: 200,
+      busyShare: 0.1,
+      members: members.map((member) => ({ ...member, linked: reaches(member.id) })),
+    };
+    return [id, gone.includes(id) ? GONE : { ...status, ...all, ...only[id] }];
+  });
+  return clusterOf(
+    Object.fromEntries(changes),
+    members.map(({ id }) => id),
+  );
+}
+
+function outcomes(report: ClusterReport): readonly string[] {
+  return diagnose(report).zones.map(({ zone, state, ifLost }) => `${zone} ${state}: ${ifLost}`);
+}
+
+function causes(report: ClusterReport): readonly string[] {
+  return diagnose(report).findings.map(({ cause, nodes }) => [cause, ...nodes].join(' '));
+}
+
+const CONTINUES = 'the cluster continues, and no write is lost';
+const STOPS = 'the cluster stops; quorate recover loses no write';
+const LOSES = 'the cluster stops; quorate recover may lose the newest writes (of the last 200 ms)';
+const ENDS = 'no node is left; only a backup helps';
+
+describe('what the loss of a zone means', () => {
+  test.each([
+    ['AABBC', [`a up: ${CONTINUES}`, `b up: ${CONTINUES}`, `c up: ${CONTINUES}`]],
+    ['AAaBBb', [`a up: ${STOPS}`, `b up: ${STOPS}`]],
+    ['AAAbbb', [`a up: ${LOSES}`, `b up: ${CONTINUES}`]],
+    ['AAA', [`a up: ${ENDS}`]],
+  ])('follows from the voters of a healthy cluster %s', (layout, expected) => {
+    expect(outcomes(sitesOf(layout))).toEqual(expected);
+    expect(causes(sitesOf(layout))).toEqual([]);
+  });
+
+  test('counts the voters that are missing already', () => {
+    expect(outcomes(sitesOf('AABBC', { gone: ['n5'] }))).toEqual([
+      `a up: ${LOSES}`,
+      `b up: ${LOSES}`,
+      `c down: ${CONTINUES}`,
+    ]);
+  });
+
+  test('is told by the replicas alone when all voters are lost', () => {
+    const report = sitesOf('AAAbbb', { gone: ['n1', 'n2', 'n3'], leader: null });
+    expect(outcomes(report)).toEqual([`a down: ${LOSES}`, `b up: ${ENDS}`]);
+    expect(causes(report).slice(0, 2)).toEqual(['no-quorum n1 n2 n3', 'zone-down n1 n2 n3']);
+  });
+
+  test('is not mentioned in a cluster without zones', async () => {
+    expect(diagnose(clusterOf()).zones).toEqual([]);
+    expect(await statusText(clusterOf())).not.toMatch(/zone|lag|replica/iu);
+  });
+});
+
+test('the load of all nodes is spread over those that a lost zone leaves', () => {
+  const report = sitesOf('AABBC', { all: { busyShare: 0.5 } });
+  expect(diagnose(report).zones.map(formatLoadIfLost)).toEqual([
+    'may not fit (84 % busy)',
+    'may not fit (84 % busy)',
+    'fits (63 % busy)',
+  ]);
+  expect(causes(report)).toEqual(['capacity-low']);
+});
+
+describe('findings', () => {
+  test('a zone that is cut off is one finding, and not one for each link', () => {
+    const report = sitesOf('AABBC', { cut: ['n3', 'n4'] });
+    expect(causes(report)).toEqual(['quorum-at-risk n3 n4', 'zone-cut-off n3 n4']);
+  });
+
+  test('of two sides, the one with the leader is not the one that is cut off', () => {
+    expect(causes(sitesOf('AAAbbb', { cut: ['n4', 'n5', 'n6'] }))).toEqual(['zone-cut-off n4 n5 n6']);
+  });
+
+  test('a replica that is gone fails the check, and is started again with its zone', () => {
+    const { failedChecks, spare } = diagnose(sitesOf('AAAb', { gone: ['n4'] }));
+    expect(failedChecks).toMatchObject([
+      { cause: 'node-gone', command: expect.stringContaining('--zone b') },
+    ]);
+    expect(spare).toBe(1);
+  });
+
+  test.each([
+    [{ stateAgeMs: 5_000 }, 'replica-behind n4'],
+    [{ stateAgeMs: null, isBehind: true }, 'replica-behind n4'],
+    [{ certificateValidMs: 1_000 }, 'certificate-ends n4'],
+    [{ shortOfSpace: ['n4'] }, 'disk-short n4'],
+    [{ settings: { heartbeatMs: '70' } }, 'settings-differ n4'],
+  ])('a replica with %j is reported as %s', (change, expected) => {
+    expect(causes(sitesOf('AAAb', { only: { n4: change } }))).toEqual([expected]);
+  });
+
+  test('voters that differ from the placement are reported', () => {
+    const placement = { voters: [{ zone: 'b', count: 3 }] };
+    expect(causes(sitesOf('AAAbbb', { placement }))).toEqual(['placement-pending']);
+  });
+
+  test('a leader outside of the preferred zone is reported only while that zone has a working voter', () => {
+    const placement = { leaderZones: ['b', 'a'] };
+    expect(causes(sitesOf('AABBC', { placement }))).toEqual(['leader-elsewhere']);
+    expect(causes(sitesOf('AABBC', { placement, gone: ['n3', 'n4'] }))).not.toContain('leader-elsewhere');
+  });
+});
+
+async function statusText(report: ClusterReport): Promise<string> {
+  const io = fakeIo();
+  await printStatus(
+    new Output(io.stdout, { format: 'table', color: false, lines: true }),
+    report,
+    diagnose(report),
+  );
+  return io.said.out();
+}
+
+test('status shows the zone of each node, the lag of replicas, and a row for each zone', async () => {
+  const text = await statusText(sitesOf('AAAbb', { gone: ['n5'] }));
+  expect(text).toMatch(/^n4 +b +replica +200 ms /mu);
+  expect(text).toMatch(/^n5 +b +down /mu);
+  expect(text).toMatch(/^b +up +0 +1 of 2 +fits \(14 % busy\) +the cluster continues/mu);
+});
