@@ -4,6 +4,7 @@ import { lstat, open, realpath, rename, rm, stat } from 'node:fs/promises';
 import type { FileHandle } from 'node:fs/promises';
 import path from 'node:path';
 import { deleteAtExit } from '../../server/backups/delete-at-exit.ts';
+import type { SnapshotManifest } from '../../server/backups/new-cluster.ts';
 import { syncFolder } from '../../server/backups/staging-folder.ts';
 import { openBackup } from '../../server/backups/read-backup.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
@@ -16,7 +17,7 @@ export async function saveAtomically(
   out: Output,
   name: string,
   write: (tempPath: string) => Promise<void>,
-): Promise<void> {
+): Promise<SnapshotManifest> {
   const file = await resolveTargetPath(name);
   const tempPath = `${file}.${randomBytes(4).toString('hex')}.new`;
   using _ = deleteAtExit(tempPath);
@@ -27,6 +28,7 @@ export async function saveAtomically(
     await rename(tempPath, file);
     await syncFolder(path.dirname(file));
     await printNamedValues(out, { file, ...manifestFields(backup.manifest) });
+    return backup.manifest;
   } finally {
     await rm(tempPath, { force: true });
   }

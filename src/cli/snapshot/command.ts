@@ -27,7 +27,7 @@ export function addSnapshotCommands(parent: Command, io: Io, interruptible: RunI
     .description('Backup and restore: a snapshot of all keys in one file.')
     .addHelpText('after', EXAMPLES);
   addSaveCommand(snapshot, io, interruptible);
-  addVerifyCommand(snapshot, io);
+  addVerifyCommand(snapshot, io, interruptible);
   addRestoreCommand(snapshot, io, interruptible);
 }
 
@@ -63,10 +63,10 @@ function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible
     .description(
       'Save a snapshot of all keys to a file. It contains every write that was acknowledged before the command began. ' +
         'The snapshot is downloaded from a follower if possible, verified, and only then renamed to FILE, replacing ' +
-        'any existing file. If a step fails, FILE is unchanged. Symbolic links are followed; devices and pipes are ' +
-        'refused.',
+        'any existing file. If a step fails, FILE is unchanged. Symbolic links are followed; devices and named pipes ' +
+        'are refused.',
     )
-    .argument('<FILE>', '', parseFilePath)
+    .argument('<FILE>', 'the file to write, or - for standard output', parseFilePath)
     .addHelpText('after', SAVE_HELP);
   addEndpointsFlag(save)
     .addOption(
@@ -99,28 +99,38 @@ function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible
     );
   addOutputFlag(save).action(async (file: string) => {
     const { connection, timeoutMs, out } = readClientFlags(save, io);
-    const { data, every, keep } = save.opts<SaveFlags>();
-    if (every === undefined && keep !== undefined)
-      throw new QuorateError('INVALID_ARGUMENT', '--keep requires --every');
-    if (data !== undefined) {
-      const { saveFromDataDirectory } = await import('./save-offline.ts');
-      return await interruptible((interrupt) =>
-        saveFromDataDirectory(out, io.stderr, { file, data, interrupt }),
-      );
-    }
-    if (every !== undefined) {
-      const { savePeriodically } = await import('./save-periodically.ts');
-      const schedule = { everyMs: every, keep: keep ?? DEFAULT_KEEP };
-      return await interruptible((interrupt) =>
-        savePeriodically(out, io.stderr, { file, connection, timeoutMs, interrupt }, schedule),
-      );
-    }
-    const { saveSnapshot } = await import('./save.ts');
-    await interruptible((interrupt) => saveSnapshot(out, { file, connection, timeoutMs, interrupt }));
+    const flags = save.opts<SaveFlags>();
+    checkSaveFlags(file, flags);
+    const { data, every, keep = DEFAULT_KEEP } = flags;
+    await interruptible(async (interrupt) => {
+      const options = { connection, timeoutMs, interrupt };
+      if (every !== undefined) {
+        const { savePeriodically } = await import('./save-periodically.ts');
+        return await savePeriodically(out, io.stderr, file, options, { everyMs: every, keep });
+      }
+      const { SnapshotOutput } = await import('./standard-streams.ts');
+      const output = file === '-' ? new SnapshotOutput(io, interrupt) : null;
+      if (data !== undefined) {
+        const offline = await import('./save-offline.ts');
+        if (output === null) await offline.saveFromDataDirectory(out, io.stderr, { file, data, interrupt });
+        else await offline.saveDataDirectoryToStandardOutput(output, io.stderr, { data, interrupt });
+        return;
+      }
+      const { saveSnapshot, saveToStandardOutput } = await import('./save.ts');
+      if (output === null) await saveSnapshot(out, file, options);
+      else await saveToStandardOutput(output, options);
+    });
   });
 }
 
-function addVerifyCommand(parent: Command, io: Io): void {
+function checkSaveFlags(file: string, { every, keep }: SaveFlags): void {
+  if (every === undefined && keep !== undefined)
+    throw new QuorateError('INVALID_ARGUMENT', '--keep requires --every');
+  if (every !== undefined && file === '-')
+    throw new QuorateError('INVALID_ARGUMENT', '--every needs a folder, and cannot write to standard output');
+}
+
+function addVerifyCommand(parent: Command, io: Io, interruptible: RunInterruptible): void {
   const verify = parent
     .command('verify')
     .summary('check a snapshot file')
@@ -128,11 +138,12 @@ function addVerifyCommand(parent: Command, io: Io): void {
       'Check every byte of a snapshot file, and that its state matches its digest. If the file is damaged, list ' +
         'the damaged chunks and exit with code 7. Needs memory for all keys, but not for their values.',
     )
-    .argument('<FILE>');
+    .argument('<FILE>', 'a snapshot file, or - for standard input');
   addOutputFlag(verify).action(async (file: string) => {
     applyEnvVariables(verify, io.env);
     const { verifySnapshot } = await import('./verify-restore.ts');
-    await verifySnapshot(createOutput(io, verify.opts<ClientFlags>().output), file);
+    const out = createOutput(io, verify.opts<ClientFlags>().output);
+    await interruptible((interrupt) => verifySnapshot(out, io, file, interrupt));
   });
 }
 
@@ -145,7 +156,7 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
         'Copy each to its machine and run quorate start there. A damaged snapshot is refused, and existing files ' +
         'are never overwritten.',
     )
-    .argument('<FILE>')
+    .argument('<FILE>', 'a snapshot file, or - for standard input')
     .requiredOption('--peers <ID=HOST:PORT,…>', 'all members of the new cluster, as for quorate start')
     .requiredOption('--output <DIR>', 'parent folder: DIR/n1, DIR/n2, …', parseFilePath)
     .addOption(
@@ -172,7 +183,7 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
       const flags = restore.opts<RestoreFlags>();
       const { restoreSnapshot } = await import('./verify-restore.ts');
       const out = createOutput(io, flags.o);
-      await interruptible((interrupt) => restoreSnapshot(out, io.stderr, file, flags, interrupt));
+      await interruptible((interrupt) => restoreSnapshot(out, io, file, flags, interrupt));
     });
 }
 
@@ -186,6 +197,12 @@ Backup and restore in three commands:
     --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401`;
 
 const SAVE_HELP = `
+To encrypt, compress or upload a snapshot, write it to standard output. If the command fails, its exit code is not 0,
+and verify and restore refuse what it has written. A shell shows that code only with pipefail:
+  set -o pipefail
+  quorate snapshot save - | gpg --encrypt --recipient ops >monday.snapshot.gpg
+  gpg --decrypt monday.snapshot.gpg | quorate snapshot verify -
+
 For scheduled backups, run the command as a service. It verifies each new snapshot before it deletes older scheduled
 snapshots of the same cluster, and leaves other files alone. It retries while no node answers, and exits with code 0
 on SIGTERM:

@@ -1,64 +1,62 @@
-/** Stores the response of `GET /v1/snapshot` in a file. */
-import type { FileHandle } from 'node:fs/promises';
+/** Downloads the body of a response from a node, such as that of `GET /v1/snapshot`. */
 import type { IncomingMessage } from 'node:http';
 import { QuorateError } from '../../server/cli-exports.ts';
 import { sendHttpRequest, readErrorResponse } from '../cluster/http-request.ts';
 import type { ConnectionSettings } from '../cluster/http-request.ts';
-import { writeAllAndSync } from './atomic-save.ts';
 
 /**
- * Minimum idle timeout of the download. While a node prepares the snapshot, it sends only one keep-alive byte per
- * second. A shorter timeout could expire between two of those bytes.
+ * Minimum idle timeout of a snapshot's download. While a node prepares the snapshot, it sends only one interim response
+ * per second. A shorter timeout could expire between two of them.
  */
 const MIN_IDLE_TIMEOUT_MS = 3_000;
 
-const OLD_VERSION_HINT = 'the node may run an older version that does not serve snapshots';
+const OLD_VERSION_HINT = 'the node may run an older version that does not serve this path';
 
 export interface DownloadOptions {
   readonly connection: ConnectionSettings;
-  /** Idle timeout of the download. Values below `MIN_IDLE_TIMEOUT_MS` are raised to it. */
+  /** How long the node may send nothing. The time in which the caller does not read is not counted. */
   readonly timeoutMs: number;
   readonly interrupt: AbortSignal;
 }
 
-/**
- * Downloads a snapshot from the node at `client` into the empty file `target`. Rejects with the node's error, with
- * UNAVAILABLE if the connection breaks, or with IO_FAILED.
- */
-export async function downloadSnapshot(
-  client: string,
-  target: FileHandle,
-  { connection, timeoutMs, interrupt }: DownloadOptions,
-): Promise<void> {
-  try {
-    const response = await requestSnapshot(connection, client, timeoutMs, interrupt);
-    if (response.statusCode !== 200) throw await readErrorResponse(response, { hint: OLD_VERSION_HINT });
-    await writeAllAndSync(target, response);
-  } catch (cause) {
-    if (QuorateError.is(cause) || interrupt.aborted) throw cause;
-    const why = cause instanceof Error ? cause.message : String(cause);
-    throw new QuorateError('UNAVAILABLE', `the download from ${client} failed: ${why}`, { cause });
-  }
+/** Yields a snapshot of the node at `client` in pieces. Timeouts below `MIN_IDLE_TIMEOUT_MS` are raised to it. */
+export function downloadSnapshot(client: string, options: DownloadOptions): AsyncGenerator<Uint8Array> {
+  const timeoutMs = Math.max(options.timeoutMs, MIN_IDLE_TIMEOUT_MS);
+  return download(client, `/v1/snapshot?timeoutMs=${options.timeoutMs}`, { ...options, timeoutMs });
 }
 
-function requestSnapshot(
-  connection: ConnectionSettings,
+/** Yields a response's body in pieces. Rejects with the node's error, or with UNAVAILABLE if the connection breaks. */
+export async function* download(
   client: string,
-  timeoutMs: number,
-  signal: AbortSignal,
-): Promise<IncomingMessage> {
-  return new Promise((resolve, reject) => {
-    const request = sendHttpRequest(
-      connection,
-      client,
-      `/v1/snapshot?timeoutMs=${timeoutMs}`,
-      signal,
-      resolve,
-    );
-    request.on('error', reject);
-    const idleTimeoutMs = Math.max(timeoutMs, MIN_IDLE_TIMEOUT_MS);
-    request.setTimeout(idleTimeoutMs, () =>
-      request.destroy(new Error(`no data received for ${idleTimeoutMs} ms`)),
-    );
-  });
+  path: string,
+  { connection, timeoutMs, interrupt }: DownloadOptions,
+): AsyncGenerator<Uint8Array> {
+  const hangUp = new AbortController();
+  const onInterrupt = (): void => hangUp.abort();
+  let isWaiting = true;
+  const idleTimer = setTimeout(() => isWaiting && hangUp.abort(), timeoutMs);
+  interrupt.addEventListener('abort', onInterrupt);
+  try {
+    interrupt.throwIfAborted();
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      sendHttpRequest(connection, client, path, hangUp.signal, resolve)
+        .on('error', reject)
+        .on('information', () => idleTimer.refresh());
+    });
+    if (response.statusCode !== 200) throw await readErrorResponse(response, { hint: OLD_VERSION_HINT });
+    for await (const piece of response) {
+      isWaiting = false;
+      if (piece instanceof Uint8Array) yield piece;
+      isWaiting = true;
+      idleTimer.refresh();
+    }
+  } catch (cause) {
+    if (QuorateError.is(cause) || interrupt.aborted) throw cause;
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    const why = hangUp.signal.aborted ? `no data received for ${timeoutMs} ms` : reason;
+    throw new QuorateError('UNAVAILABLE', `the download from ${client} failed: ${why}`, { cause });
+  } finally {
+    clearTimeout(idleTimer);
+    interrupt.removeEventListener('abort', onInterrupt);
+  }
 }

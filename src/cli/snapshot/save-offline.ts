@@ -3,18 +3,20 @@
  * has lost its quorum.
  */
 import { realpath } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Writable } from 'node:stream';
 import { encodeStateAsBackup } from '../../server/backups/backup-of-state.ts';
 import { openLatestData } from '../../server/inspection/offline-directory.ts';
 import { salvageState } from '../../server/inspection/salvage.ts';
 import type { SalvagedState } from '../../server/inspection/salvage.ts';
-import { withScratchFile } from '../../server/inspection/offline-state.ts';
+import { offlineStateOptions, withScratchFile } from '../../server/inspection/offline-state.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
 import type { ErrorCode } from '../../server/cli-exports.ts';
 import { withHint } from '../terminal/format-error.ts';
 import type { Output } from '../terminal/output.ts';
 import { createSnapshotFile, invalidTargetError, saveAtomically, writeAllAndSync } from './atomic-save.ts';
+import type { SnapshotOutput } from './standard-streams.ts';
 import type { StateOptions } from '../../server/snapshots/chunks.ts';
 
 export interface OfflineSaveOptions {
@@ -45,6 +47,20 @@ export async function saveFromDataDirectory(
     });
   });
   stderr.write(description);
+}
+
+export async function saveDataDirectoryToStandardOutput(
+  output: SnapshotOutput,
+  stderr: Writable,
+  { data, interrupt }: Omit<OfflineSaveOptions, 'file'>,
+): Promise<void> {
+  const copy = await salvageDataDirectory(data, offlineStateOptions(tmpdir()), interrupt);
+  try {
+    await output.write(stopOnAbort(encodeStateAsBackup(copy.machine, copy.origin), interrupt));
+    stderr.write(describeContents(copy));
+  } finally {
+    copy.machine.close();
+  }
 }
 
 async function salvageDataDirectory(

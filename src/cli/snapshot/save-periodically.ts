@@ -6,7 +6,7 @@ import { QuorateError } from '../../server/cli-exports.ts';
 import { formatError, toQuorateError, withHint } from '../terminal/format-error.ts';
 import type { Output } from '../terminal/output.ts';
 import { saveSnapshot } from './save.ts';
-import type { SaveOptions } from './save.ts';
+import type { DownloadOptions } from './download.ts';
 import { deleteOldSnapshots, newestSnapshotTime, periodicSnapshotName } from './periodic-snapshot-files.ts';
 
 export interface BackupSchedule {
@@ -28,7 +28,8 @@ const RETRY_MS = 30_000;
 export async function savePeriodically(
   out: Output,
   stderr: Writable,
-  { file: folder, ...options }: SaveOptions,
+  folder: string,
+  options: DownloadOptions,
   { everyMs, keep }: BackupSchedule,
 ): Promise<void> {
   const { interrupt } = options;
@@ -49,7 +50,7 @@ export async function savePeriodically(
     const name = periodicSnapshotName(begunAt);
     const started = performance.now();
     try {
-      await saveSnapshot(out, { ...options, file: path.join(folder, name) });
+      await saveSnapshot(out, path.join(folder, name), options);
     } catch (error) {
       if (interrupt.aborted) return;
       waitMs = Math.min(retryMs, everyMs);

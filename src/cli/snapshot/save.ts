@@ -1,48 +1,57 @@
 /** `snapshot save`: downloads a snapshot from one of the nodes. */
+import type { SnapshotManifest } from '../../server/backups/new-cluster.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
-import type { ClusterReport } from '../../health/report.ts';
 import type { Output } from '../terminal/output.ts';
-import type { ConnectionSettings } from '../cluster/http-request.ts';
-import { downloadSnapshot } from './download.ts';
-import { createSnapshotFile, saveAtomically } from './atomic-save.ts';
+import { type DownloadOptions, downloadSnapshot } from './download.ts';
+import { createSnapshotFile, saveAtomically, writeAllAndSync } from './atomic-save.ts';
+import type { SnapshotOutput } from './standard-streams.ts';
 
-export interface SaveOptions {
-  readonly file: string;
-  readonly connection: ConnectionSettings;
-  /** Timeout for each node's status, and idle timeout of the download. */
-  readonly timeoutMs: number;
-  readonly interrupt: AbortSignal;
-}
-
-export async function saveSnapshot(out: Output, options: SaveOptions): Promise<void> {
-  const { file, connection, timeoutMs } = options;
-  await saveAtomically(out, file, async (tempPath) => {
-    await downloadFromAnyNode(await fetchClusterReport(connection, timeoutMs), tempPath, options);
+export async function saveSnapshot(
+  out: Output,
+  file: string,
+  options: DownloadOptions,
+): Promise<SnapshotManifest> {
+  return await saveAtomically(out, file, async (tempPath) => {
+    const save = async (pieces: AsyncIterable<Uint8Array>): Promise<void> => {
+      await using target = await createSnapshotFile(tempPath);
+      await writeAllAndSync(target, pieces);
+    };
+    await downloadFromAnyNode(options, save, () => true);
   });
 }
 
-/**
- * Downloads a snapshot to `target`, trying one node after another. Followers are tried first, to keep load off the
- * leader.
- */
-async function downloadFromAnyNode(
-  { nodes }: ClusterReport,
-  target: string,
-  options: SaveOptions,
-): Promise<void> {
+/** Another node is tried only while nothing was written, because a pipe cannot be rewound. */
+export async function saveToStandardOutput(output: SnapshotOutput, options: DownloadOptions): Promise<void> {
+  await downloadFromAnyNode(
+    options,
+    (pieces) => output.write(pieces),
+    () => output.isEmpty,
+  );
+}
+
+/** Returns the client addresses of the nodes that answer. Followers come first, to keep load off the leader. */
+export async function findSources({ connection, timeoutMs }: DownloadOptions): Promise<readonly string[]> {
+  const { nodes } = await fetchClusterReport(connection, timeoutMs);
   const up = nodes.filter(({ status }) => status !== null);
   const followers = up.filter(({ status }) => status?.role !== 'leader');
+  return [...new Set([...followers, ...up])].map(({ client }) => client);
+}
+
+/** Passes the download from one node after another to `save`, until it succeeds. */
+async function downloadFromAnyNode(
+  options: DownloadOptions,
+  save: (pieces: AsyncIterable<Uint8Array>) => Promise<void>,
+  mayRepeat: () => boolean,
+): Promise<void> {
   let rejection: unknown = null;
-  for (const { client } of new Set([...followers, ...up])) {
-    const file = await createSnapshotFile(target);
+  for (const client of await findSources(options)) {
     try {
-      return await downloadSnapshot(client, file, options);
+      return await save(downloadSnapshot(client, options));
     } catch (error) {
-      if (options.interrupt.aborted || (QuorateError.is(error) && error.code === 'IO_FAILED')) throw error;
+      const isLocal = QuorateError.is(error) && error.code === 'IO_FAILED';
+      if (options.interrupt.aborted || isLocal || !mayRepeat()) throw error;
       rejection = error;
-    } finally {
-      await file.close();
     }
   }
   throw rejection;

@@ -1,16 +1,27 @@
 /** `snapshot verify` and `snapshot restore`, which use only files and need no cluster. */
 import type { Output, OutputFormat } from '../terminal/output.ts';
-import type { Writable } from 'node:stream';
+import type { Io } from '../terminal/io.ts';
 import { restoreNewCluster, loadBackupState } from '../../server/backups/new-cluster.ts';
-import type { SnapshotManifest } from '../../server/backups/new-cluster.ts';
+import type { BackupSource, SnapshotManifest } from '../../server/backups/new-cluster.ts';
 import { WITHOUT_VALUES } from '../../server/inspection/offline-state.ts';
 import { name, peers } from '../../server/config/setting-kinds.ts';
 import { nodeNameOf, QuorateError } from '../../server/cli-exports.ts';
 import { type NamedValues, printNamedValues } from '../terminal/named-values.ts';
 import { parseFlagValue } from '../command/commander-setup.ts';
+import { standardInputSource } from './standard-streams.ts';
 
-export async function verifySnapshot(out: Output, file: string): Promise<void> {
-  const { machine, manifest } = await loadBackupState(file, WITHOUT_VALUES);
+function sourceOf(io: Io, file: string, interrupt: AbortSignal): BackupSource {
+  if (file === '-') return standardInputSource(io, interrupt);
+  return (options) => loadBackupState(file, options, interrupt);
+}
+
+export async function verifySnapshot(
+  out: Output,
+  io: Io,
+  file: string,
+  interrupt: AbortSignal,
+): Promise<void> {
+  const { machine, manifest } = await sourceOf(io, file, interrupt)(WITHOUT_VALUES);
   const { keyCount, leaseCount } = machine;
   await printNamedValues(out, { file, ...manifestFields(manifest), keys: keyCount, leases: leaseCount });
 }
@@ -24,7 +35,7 @@ export function manifestFields({ last, membership, ...manifest }: SnapshotManife
 
 export async function restoreSnapshot(
   out: Output,
-  stderr: Writable,
+  io: Io,
   file: string,
   { peers: members, output, cluster, bumpRevision }: RestoreFlags,
   interrupt: AbortSignal,
@@ -32,7 +43,8 @@ export async function restoreSnapshot(
   const clusterName = parseFlagValue('--cluster', name, cluster);
   const parsedMembers = parseFlagValue('--peers', peers, members);
   const ids = parsedMembers.map(({ id }) => id);
-  const options = { backup: file, output, clusterName, members: parsedMembers, bumpRevision, interrupt };
+  const backup = sourceOf(io, file, interrupt);
+  const options = { backup, output, clusterName, members: parsedMembers, bumpRevision, interrupt };
   const made = await restoreNewCluster(options).catch(rethrowWithOutputHint);
   const { genesis, start, directories } = made;
   await out.printMany(
@@ -48,7 +60,7 @@ export async function restoreSnapshot(
       };
     }),
   );
-  stderr.write(
+  io.stderr.write(
     `Copy each directory to its machine, and start it there: quorate start --id ${ids[0]} --data DIRECTORY ` +
       `--cluster ${clusterName} --peers ${members} …\n`,
   );

@@ -18,6 +18,7 @@ export interface Io {
 
 export type OutputStream = Writable & {
   readonly isTTY?: boolean;
+  readonly fd?: number;
   readonly columns?: number;
   readonly rows?: number;
 };

@@ -8,20 +8,28 @@
  */
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
-import type { StateMachine } from '../../kv/index.ts';
 import { type DataDirectory, openDataDirectory, type SnapshotManifest } from '../../storage/index.ts';
 import { type PeerEndpoint, systemClock } from '../../transport/index.ts';
 import { SnapshotDecoder } from '../snapshots/chunks.ts';
 import { type RestoreOptions, type RestoredCluster, restoreIntoDirectories } from './restored-directories.ts';
 import { withScratchFile } from '../inspection/offline-state.ts';
 import { StagingFolder } from './staging-folder.ts';
-import { openBackup } from './read-backup.ts';
+import { type BackupFile, openBackup } from './read-backup.ts';
 import type { StateOptions } from '../snapshots/chunks.ts';
 
 export type { SnapshotManifest };
 
+/** A state from which a new cluster can be made. The caller must close the state machine. */
+export interface LoadedBackup extends Pick<RestoreOptions, 'machine'> {
+  readonly manifest: SnapshotManifest;
+}
+
+/** Loads a backup from something else than a single file. */
+export type BackupSource = (options: StateOptions) => Promise<LoadedBackup>;
+
 export interface NewClusterOptions {
-  readonly backup: string;
+  /** The path of a backup file, or another source. */
+  readonly backup: string | BackupSource;
   /** The directory of member `n1` will be `<output>/n1`. */
   readonly output: string;
   readonly clusterName: string;
@@ -57,7 +65,9 @@ export async function restoreNewCluster(options: NewClusterOptions): Promise<New
 async function restoreWithStateOptions(options: NewClusterOptions, state: StateOptions): Promise<NewCluster> {
   const { backup, output, members, interrupt } = options;
   await using staging = await StagingFolder.create(output);
-  const { machine, manifest } = await loadBackupState(backup, state, interrupt);
+  const { machine, manifest } = await (typeof backup === 'string'
+    ? loadBackupState(backup, state, interrupt)
+    : backup(state));
   try {
     const restore = { ...options, machine, manifest, randomBytes, timeOfDayMs: Date.now() };
     const made = await restoreDataDirectories(staging.folder, restore);
@@ -78,17 +88,28 @@ export async function loadBackupState(
   file: string,
   options: StateOptions,
   interrupt?: AbortSignal,
-): Promise<{
-  readonly machine: StateMachine;
-  readonly manifest: SnapshotManifest;
-}> {
+): Promise<LoadedBackup> {
   await using backup = await openBackup(file);
+  return await decodeBackup(backup, options, interrupt);
+}
+
+/** Like `loadBackupState`, for a backup that is open. */
+export async function decodeBackup(
+  backup: Pick<BackupFile, 'manifest' | 'check'>,
+  options: StateOptions,
+  interrupt?: AbortSignal,
+): Promise<LoadedBackup> {
   const { manifest } = backup;
   const state = new SnapshotDecoder(manifest, options);
-  await backup.check((chunk) => {
-    interrupt?.throwIfAborted();
-    state.add(chunk);
-  });
+  try {
+    await backup.check((chunk) => {
+      interrupt?.throwIfAborted();
+      state.add(chunk);
+    });
+  } catch (error) {
+    state.abandon();
+    throw error;
+  }
   return { machine: state.finish(), manifest };
 }
 

@@ -1,6 +1,6 @@
 /** Reads a backup file and reports damage, with the number of the chunk and its position in the file. */
 import { createHash, type Hash } from 'node:crypto';
-import { type FileHandle, open, stat } from 'node:fs/promises';
+import { open, stat } from 'node:fs/promises';
 import {
   assertFeatureLevel,
   chunkRange,
@@ -12,6 +12,7 @@ import type { SnapshotManifest } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { FEATURE_LEVELS } from '../../wire/versions.ts';
 import { HASH, HASH_BYTES, HEADER_BYTES, MAGIC, paddingAfter } from './backup-file.ts';
+import { type ByteSource, fileSource } from './byte-source.ts';
 
 /** The size limit for a backup's manifest. With 12 bytes per chunk, it allows a state of about 1.4 TB. */
 const MAX_MANIFEST_BYTES = 64 * 1024 * 1024;
@@ -34,11 +35,16 @@ export async function openBackup(path: string): Promise<BackupFile> {
     const why = cause instanceof Error ? cause.message : String(cause);
     throw new QuorateError('INVALID_ARGUMENT', `${path} cannot be read: ${why}`, { cause });
   };
-  // Only regular files are accepted: opening a pipe would block until it has a writer, and a pipe cannot seek.
+  // Only regular files are accepted: opening a pipe would block until it has a writer.
   if (!(await stat(path).catch(unreadable)).isFile()) unreadable('it is not a regular file');
-  const file = await open(path, 'r').catch(unreadable);
+  return await readBackup(path, fileSource(await open(path, 'r').catch(unreadable)));
+}
+
+/** Like `openBackup`, for a backup from any source. `path` names it in errors. */
+export async function readBackup(path: string, file: ByteSource): Promise<BackupFile> {
   try {
-    const head = await readPart(file, 0, HEADER_BYTES);
+    const head = await file.read(HEADER_BYTES);
+    if (head.length === 0) throw corruptBackupError(path, 'is not a snapshot: it is empty');
     if (!head.subarray(0, MAGIC.length).equals(MAGIC)) {
       throw corruptBackupError(
         path,
@@ -46,7 +52,7 @@ export async function openBackup(path: string): Promise<BackupFile> {
       );
     }
     const length = head.length === HEADER_BYTES ? head.readUInt32BE(MAGIC.length) : 0;
-    const record = await readPart(file, HEADER_BYTES, Math.min(length, MAX_MANIFEST_BYTES));
+    const record = await file.read(Math.min(length, MAX_MANIFEST_BYTES));
     const manifest = record.length === length ? decodeManifest(record, SNAPSHOT_CHUNK_BYTES) : null;
     if (manifest === null)
       throw corruptBackupError(path, `is damaged: invalid manifest at byte ${HEADER_BYTES}`);
@@ -58,13 +64,14 @@ export async function openBackup(path: string): Promise<BackupFile> {
   }
 }
 
+/** An open backup. Its content can be read once, by `findDamage` or `check`. */
 export class BackupFile implements AsyncDisposable {
   readonly path: string;
   readonly manifest: SnapshotManifest;
-  readonly #file: FileHandle;
+  readonly #file: ByteSource;
   readonly #head: Buffer;
 
-  constructor(path: string, file: FileHandle, manifest: SnapshotManifest, head: Buffer) {
+  constructor(path: string, file: ByteSource, manifest: SnapshotManifest, head: Buffer) {
     this.path = path;
     this.manifest = manifest;
     this.#file = file;
@@ -86,7 +93,7 @@ export class BackupFile implements AsyncDisposable {
     for (const index of this.manifest.chunks.keys()) {
       const [from, to] = chunkRange(this.manifest, index, SNAPSHOT_CHUNK_BYTES);
       const offset = this.#head.length + from;
-      const chunk = await readPart(this.#file, offset, to - from);
+      const chunk = await this.#file.read(to - from);
       hash.update(chunk);
       if (isValidChunk(this.manifest, index, chunk, SNAPSHOT_CHUNK_BYTES)) {
         if (isSound) onIntactChunk(chunk);
@@ -102,11 +109,7 @@ export class BackupFile implements AsyncDisposable {
   }
 
   async *#findTrailerDamage(hash: Hash): AsyncGenerator<BackupDamage> {
-    const rest = await readPart(
-      this.#file,
-      this.#chunksEndOffset,
-      paddingAfter(this.#chunksEndOffset) + HASH_BYTES + 1,
-    );
+    const rest = await this.#file.read(paddingAfter(this.#chunksEndOffset) + HASH_BYTES + 1);
     // Backups of version 0.2 have no padding before the hash.
     const padding = rest.length === HASH_BYTES ? 0 : paddingAfter(this.#chunksEndOffset);
     const end = padding + HASH_BYTES;
@@ -145,16 +148,4 @@ function formatList(findDamage: readonly string[]): string {
 function corruptBackupError(path: string, what: string): QuorateError {
   const hint = 'Nothing can be restored from it; use another snapshot file.';
   return new QuorateError('CORRUPT', `${path} ${what}`, { details: { hint } });
-}
-
-/** Reads `length` bytes at `offset`. Returns fewer bytes if the file ends before that. */
-async function readPart(file: FileHandle, offset: number, length: number): Promise<Buffer> {
-  const part = Buffer.allocUnsafe(length);
-  let filled = 0;
-  while (filled < length) {
-    const { bytesRead } = await file.read(part, filled, length - filled, offset + filled);
-    if (bytesRead === 0) break;
-    filled += bytesRead;
-  }
-  return part.subarray(0, filled);
 }

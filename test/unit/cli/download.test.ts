@@ -1,23 +1,39 @@
-import { mkdtemp, open, readFile, rm } from 'node:fs/promises';
-import { createServer } from 'node:http';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
-import { expect, test } from 'vitest';
-import { downloadSnapshot } from '../../../src/cli/snapshot/download.ts';
+import { once } from 'node:events';
+import { createServer, type RequestListener } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { setTimeout as pause } from 'node:timers/promises';
+import { expect, onTestFinished, test } from 'vitest';
+import { download, downloadSnapshot } from '../../../src/cli/snapshot/download.ts';
 
-test('a snapshot download succeeds although the node takes longer than --timeout to begin its response', async () => {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-download-'));
-  const file = path.join(folder, 'saved');
-  const server = createServer((_request, response) => void setTimeout(() => response.end('all'), 500));
-  await new Promise<void>((resolve) => {
-    server.listen(0, '127.0.0.1', resolve);
-  });
+const OPTIONS = { connection: { endpoints: '' }, timeoutMs: 50, interrupt: new AbortController().signal };
+
+async function serve(respond: RequestListener): Promise<string> {
+  const server = createServer(respond).listen(0, '127.0.0.1');
+  onTestFinished(() => server.close().closeAllConnections());
+  await once(server, 'listening');
   const address = server.address();
   if (address === null || typeof address === 'string') expect.unreachable('it listens on a port');
-  await using target = await open(file, 'w');
-  const options = { connection: { endpoints: '' }, timeoutMs: 50, interrupt: new AbortController().signal };
-  await downloadSnapshot(`127.0.0.1:${address.port}`, target, options);
-  expect(await readFile(file, 'utf8')).toBe('all');
-  server.close();
-  await rm(folder, { recursive: true });
+  return `127.0.0.1:${address.port}`;
+}
+
+test('a snapshot download succeeds although the node takes longer than --timeout to begin its response', async () => {
+  const node = await serve((_request, response) => void setTimeout(() => response.end('all'), 500));
+  expect(await text(downloadSnapshot(node, OPTIONS))).toBe('all');
+});
+
+test('a download fails if the node falls silent', async () => {
+  const node = await serve((_request, response) => void response.write('a part'));
+  const failure = { code: 'UNAVAILABLE', message: expect.stringContaining('no data received for 50 ms') };
+  await expect(text(download(node, '/', OPTIONS))).rejects.toMatchObject(failure);
+});
+
+test('a download waits for a reader that is slower than the timeout', { tags: ['long'] }, async () => {
+  const body = Buffer.alloc(8 << 20);
+  const node = await serve((_request, response) => void response.end(body));
+  let bytes = 0;
+  for await (const piece of download(node, '/', { ...OPTIONS, timeoutMs: 1_000 })) {
+    if (bytes === 0) await pause(1_500);
+    bytes += piece.length;
+  }
+  expect(bytes).toBe(body.length);
 });

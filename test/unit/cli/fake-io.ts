@@ -3,7 +3,7 @@ import type { Io } from '../../../src/cli/terminal/io.ts';
 
 export interface FakeIo extends Io {
   /** What was written to standard output and standard error so far. */
-  readonly said: { readonly out: () => string; readonly err: () => string };
+  readonly said: { readonly out: () => string; readonly outBytes: () => Buffer; readonly err: () => string };
 }
 
 /** A process without a terminal by default. */
@@ -23,13 +23,14 @@ export function fakeIo(
     stdout: out.stream,
     stderr: err.stream,
     env: options.env ?? {},
-    said: { out: out.text, err: err.text },
+    said: { out: out.text, outBytes: out.bytes, err: err.text },
   };
 }
 
 function collector(columns: number | undefined): {
   readonly stream: Io['stdout'];
   readonly text: () => string;
+  readonly bytes: () => Buffer;
 } {
   const chunks: Buffer[] = [];
   const stream = new Writable({
@@ -39,5 +40,6 @@ function collector(columns: number | undefined): {
     },
   });
   const terminal = columns === undefined ? {} : { isTTY: true, columns };
-  return { stream: Object.assign(stream, terminal), text: () => Buffer.concat(chunks).toString('utf8') };
+  const bytes = (): Buffer => Buffer.concat(chunks);
+  return { stream: Object.assign(stream, terminal), text: () => bytes().toString('utf8'), bytes };
 }

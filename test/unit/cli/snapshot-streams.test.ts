@@ -1,0 +1,66 @@
+import { readdir } from 'node:fs/promises';
+import path from 'node:path';
+import { Writable } from 'node:stream';
+import { expect, test } from 'vitest';
+import { runCli } from '../../../src/cli/program.ts';
+import { SnapshotOutput } from '../../../src/cli/snapshot/standard-streams.ts';
+import { survivor } from '../server/inspection/survivor.ts';
+import { temporaryFolder } from '../storage/fixtures.ts';
+import { fakeIo } from './fake-io.ts';
+
+const PEERS = ['--peers', 'n1=127.0.0.1:7401'];
+
+async function savedToStandardOutput(): Promise<Buffer> {
+  const io = fakeIo();
+  expect(await runCli(['snapshot', 'save', '-', '--data', await survivor()], io), io.said.err()).toBe(0);
+  expect(io.said.err()).toContain('saved revision');
+  return io.said.outBytes();
+}
+
+test('a snapshot on standard output can be verified and restored from standard input', async () => {
+  const input = await savedToStandardOutput();
+  expect(await runCli(['snapshot', 'verify', '-'], fakeIo({ input }))).toBe(0);
+  const output = await temporaryFolder();
+  expect(await runCli(['snapshot', 'restore', '-', '--output', output, ...PEERS], fakeIo({ input }))).toBe(0);
+  expect(await readdir(output)).toEqual(['n1']);
+});
+
+test('input that is empty, cut short or too long is refused, and nothing is restored', async () => {
+  const whole = await savedToStandardOutput();
+  const folder = await temporaryFolder();
+  const restore = ['snapshot', 'restore', '-', '--output', path.join(folder, 'new'), ...PEERS];
+  const parts = [0, 10, 100, -32, -1].map((end) => whole.subarray(0, end));
+  for (const input of [...parts, Buffer.concat([whole, whole])]) {
+    expect(await runCli(['snapshot', 'verify', '-'], fakeIo({ input }))).toBe(7);
+    expect(await runCli(restore, fakeIo({ input }))).toBe(7);
+  }
+  expect(await readdir(folder)).toEqual([]);
+});
+
+test('a download that breaks after its last byte leaves no valid snapshot on standard output', async () => {
+  const whole = await savedToStandardOutput();
+  async function* download(): AsyncGenerator<Uint8Array> {
+    yield* [whole.subarray(0, 100), whole.subarray(100)];
+    throw new Error('connection reset');
+  }
+  const io = fakeIo();
+  const writing = new SnapshotOutput(io, new AbortController().signal).write(download());
+  await expect(writing).rejects.toThrow('connection reset');
+  expect(await runCli(['snapshot', 'verify', '-'], fakeIo({ input: io.said.outBytes() }))).toBe(7);
+});
+
+test('a save fails if the reader of its output has exited', async () => {
+  const stdout = new Writable({ write: (_chunk, _encoding, done) => done(new Error('write EPIPE')) });
+  const io = { ...fakeIo(), stdout: stdout.on('error', () => {}) };
+  expect(await runCli(['snapshot', 'save', '-', '--data', await survivor()], io)).toBe(7);
+  expect(io.said.err()).toContain('error[IO_FAILED]: standard output cannot be written: write EPIPE');
+});
+
+test('a snapshot is neither written to a terminal nor read from one, nor saved there by schedule', async () => {
+  const io = fakeIo({ columns: 80 });
+  Object.assign(io.stdin, { isTTY: true });
+  expect(await runCli(['snapshot', 'save', '-'], io)).toBe(2);
+  expect(await runCli(['snapshot', 'verify', '-'], io)).toBe(2);
+  expect(io.said.out()).toBe('');
+  expect(await runCli(['snapshot', 'save', '-', '--every', '1h'], fakeIo())).toBe(2);
+});
