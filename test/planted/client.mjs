@@ -209,4 +209,29 @@ export const CLIENT = [
     replace: 'if (link === null) break;',
     finder: { test: 'test/unit/client/engine-histories.test.ts' },
   },
+  {
+    name: 'client-watch-stays-far',
+    effect:
+      'A watch that has failed over to another site stays there, and gets every change a round trip late.',
+    file: 'src/client/engine/watch-tracker.ts',
+    find: 'attachment.isMoving = true;',
+    replace: '',
+    finder: { test: 'test/unit/client/engine-nearest.test.ts' },
+  },
+  {
+    name: 'client-near-node-behind',
+    effect: 'Local reads and watches use a near node that has just returned and lacks the writes of hours.',
+    file: 'src/client/engine/state/nearness.ts',
+    find: 'return revision < this.#old;',
+    replace: 'return false;',
+    finder: { test: 'test/unit/client/engine-nearest.test.ts' },
+  },
+  {
+    name: 'client-handshake-trusted',
+    effect: 'All clients on one network open their first watches on the node that happened to answer first.',
+    file: 'src/client/engine/state/nearness.ts',
+    find: 'this.atLeastMs = handshakeMs - HANDSHAKE_ERROR_MS;',
+    replace: 'this.atLeastMs = handshakeMs;',
+    finder: { test: 'test/unit/client/engine-nearest.test.ts' },
+  },
 ];

@@ -20,6 +20,7 @@ import {
   pingTimeoutError,
 } from './state/request-errors.ts';
 import { type ConnectionId, NodeConnection } from './state/node-connection.ts';
+import { ReportedRevisions } from './state/nearness.ts';
 import type { FrameBatcher } from './state/frame-batcher.ts';
 import type { RandomFunction } from './rules/retry-policy.ts';
 import {
@@ -54,6 +55,7 @@ export interface ConnectionEvents {
 }
 
 type WelcomeMessage = Extract<ServerMessage, { type: 'welcome' }>;
+type PongMessage = Extract<ServerMessage, { type: 'pong' }>;
 type FailedMessage = Extract<ServerMessage, { type: 'failed' }>;
 
 interface ConnectionPoolDependencies {
@@ -71,6 +73,7 @@ export class ConnectionPool {
   readonly #events: ConnectionEvents;
   readonly #endpoints = new Map<string, EndpointState>();
   readonly #byConnection = new Map<ConnectionId, EndpointState>();
+  readonly #revisions = new ReportedRevisions();
   /** Maps each member's address to its id, according to the latest membership report. */
   #memberIds: ReadonlyMap<string, string> = new Map();
   /** The established connections, in the order of their endpoints. */
@@ -143,8 +146,10 @@ export class ConnectionPool {
     return phase?.kind === 'open' ? phase.link : undefined;
   }
 
-  opened(connection: ConnectionId): void {
-    if (!this.#byConnection.has(connection)) return;
+  opened(connection: ConnectionId, now: Millis): void {
+    const endpoint = this.#byConnection.get(connection);
+    if (endpoint === undefined) return;
+    endpoint.helloAt = now;
     const { min, max } = CLIENT_PROTOCOL;
     const { clientName: client } = this.#options;
     const { clusterId } = this.view;
@@ -200,7 +205,8 @@ export class ConnectionPool {
     if (this.#settlesAt === Infinity) this.#settlesAt = now + this.#seedsMs;
     if (this.#links.length === 0) this.#events.connected();
     const { nodeId, limits, topology } = welcome;
-    const link = new NodeConnection(connection, { nodeId, limits, view: topology }, now);
+    const measured = { isBehind: this.#revisions.add(welcome.revision, now), tookMs: now - endpoint.helloAt };
+    const link = new NodeConnection(connection, { nodeId, limits, view: topology, ...measured }, now);
     endpoint.onWelcome(link);
     this.#rebuildOpenConnections();
     this.#applyTopology(topology, now);
@@ -217,6 +223,11 @@ export class ConnectionPool {
   /** Handles a node's rejection of the whole connection: closes it, and records the rejection as the reason. */
   rejected(connection: ConnectionId, failed: FailedMessage, now: Millis): void {
     this.drop(connection, errorFromFailedMessage(failed), now);
+  }
+
+  onPong(link: NodeConnection, { nonce, revision }: PongMessage, now: Millis): void {
+    link.onPong(nonce, now);
+    link.isBehind = this.#revisions.add(revision, now);
   }
 
   topologyChanged(link: NodeConnection, topology: Topology, now: Millis): void {

@@ -148,8 +148,8 @@ export class Engine {
     this.#requests.abort(id, reason);
   }
 
-  opened(connection: ConnectionId): void {
-    this.#connections.opened(connection);
+  opened(connection: ConnectionId, now: Millis): void {
+    this.#connections.opened(connection, now);
   }
 
   received(connection: ConnectionId, messages: readonly ServerMessage[], now: Millis): void {
@@ -289,7 +289,7 @@ export class Engine {
         return;
       }
       case 'pong':
-        return;
+        return this.#connections.onPong(link, message, now);
     }
   }
 

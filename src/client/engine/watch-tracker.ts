@@ -1,4 +1,4 @@
-/** Tracks all open watches. Each watch is served by one node, and moves to another node if that node fails. */
+/** Tracks all open watches. Each is served by one node, and moves if that node fails or another one is nearer. */
 import type { RequestId, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
 import type { QuorateError } from '../../wire/errors.ts';
@@ -16,9 +16,19 @@ import { OpenWatch, type WatchId, type WatchUpdate, type WatchParams } from './s
 import type { FrameBatcher } from './state/frame-batcher.ts';
 import { ID_RANGES, RequestIdAllocator } from './rules/request-ids.ts';
 import { type RandomFunction, retryDelayMs } from './rules/retry-policy.ts';
-import { hasOtherUsableConnection, type UsableConnections, chooseWatchConnection } from './state/routing.ts';
+import {
+  hasOtherUsableConnection,
+  isFarForWatches,
+  type UsableConnections,
+  chooseWatchConnection,
+} from './state/routing.ts';
 import type { RevisionRollbackDetector } from './state/rollback-detector.ts';
-import { type Millis, STABLE_CONNECTION_MS } from './rules/timeouts-and-limits.ts';
+import {
+  type Millis,
+  STABLE_CONNECTION_MS,
+  WATCH_MOVE_MS,
+  WATCH_REFUSED_MS,
+} from './rules/timeouts-and-limits.ts';
 
 type WatchMessage = Extract<ServerMessage, { type: 'progress' | 'events' }>;
 type FailedMessage = Extract<ServerMessage, { type: 'failed' }>;
@@ -126,7 +136,8 @@ export class WatchTracker {
     // A watch may begin in the future. Only a revision to which it has advanced is known to exist.
     if (watch.next > next) this.#history.observe(watch.next - 1);
     if (applied.value !== null) this.#updates.push(applied.value);
-    this.#sendFlowControlCredit(watch);
+    if (applied.value !== null && watch.attachment.isMoving) this.#requeue(watch);
+    else this.#sendFlowControlCredit(watch);
     return null;
   }
 
@@ -157,31 +168,50 @@ export class WatchTracker {
     const delayMs = watch.failures === 1 ? 0 : retryDelayMs(watch.failures, this.#random);
     watch.retryAt = now + Math.max(delayMs, error.details.retryAfterMs ?? 0);
     watch.avoid = attachment?.link ?? null;
+    // A node that lacks a leader says so when it has one again. Nothing announces the end of any other cause.
+    if (watch.avoid !== null && error.code !== 'NO_QUORUM')
+      watch.avoid.refusesWatchesUntil = now + WATCH_REFUSED_MS;
     watch.bestError = moreInformativeError(watch.bestError, error);
     this.#detach(watch);
     this.#waiting.add(watch);
   }
 
-  /** Moves watches away from nodes that are silent or shutting down, and attaches each waiting watch to a node. */
+  /** Moves watches away from nodes that are silent, shutting down or far, and attaches each waiting watch to a node. */
   dispatch(links: Iterable<NodeConnection>, routes: UsableConnections, now: Millis): void {
     for (const link of links) {
-      const isGoingAway = link.watches.size > 0 && !routes.links.includes(link);
-      if (isGoingAway && hasOtherUsableConnection(link, routes)) this.#requeueWatchesOf(link);
+      if (link.watches.size === 0) link.farSince = null;
+      else if (routes.links.includes(link)) this.#moveWatchesIfFar(link, routes, now);
+      else if (hasOtherUsableConnection(link, routes))
+        for (const watch of link.watches.values()) this.#requeue(watch);
     }
     if (now >= this.#nextCheck) this.#retryStalledWatches(now);
     for (const watch of this.#waiting) {
       if (watch.retryAt > now) continue;
-      const link = chooseWatchConnection(watch, routes, this.#random);
+      const link = chooseWatchConnection(watch, routes, this.#random, now);
       if (link === null) return;
       this.#attach(watch, link, now);
     }
   }
 
-  #requeueWatchesOf(link: NodeConnection): void {
-    for (const watch of link.watches.values()) {
-      this.#detach(watch);
-      this.#waiting.add(watch);
+  /**
+   * Begins to move the watches of a node that has been far for `WATCH_MOVE_MS`. Each asks for its progress first: the
+   * last known revision of an idle watch may be compacted by now, and the next node would refuse it. Watches stay if
+   * retries are off, because a refusal by the next node would end them.
+   */
+  #moveWatchesIfFar(link: NodeConnection, routes: UsableConnections, now: Millis): void {
+    link.farSince = this.#retry && isFarForWatches(link, routes, now) ? (link.farSince ?? now) : null;
+    if (link.farSince === null || now < link.farSince + WATCH_MOVE_MS) return;
+    link.farSince = null;
+    for (const { attachment } of link.watches.values()) {
+      if (attachment === null || attachment.isMoving) continue;
+      attachment.isMoving = true;
+      this.#outbox.add(link.connection, { type: 'requestProgress', id: attachment.request });
     }
+  }
+
+  #requeue(watch: OpenWatch): void {
+    this.#detach(watch);
+    this.#waiting.add(watch);
   }
 
   #retryStalledWatches(now: Millis): void {
@@ -203,6 +233,7 @@ export class WatchTracker {
     const id = this.#requestIds.take(link.watches);
     const { range, filter, previous, progressMs } = watch.terms;
     const creditBytes = watch.attach({ link, request: id, since: now });
+    watch.avoid = null;
     this.#waiting.delete(watch);
     link.watches.set(id, watch);
     this.#scheduleStallCheck(now + watch.idleTimeoutMs);

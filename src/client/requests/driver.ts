@@ -274,7 +274,7 @@ export class EngineDriver {
   #dial({ connection, address }: DialRequest): void {
     const socket = dial(this.#platform, this.#credentials, address, {
       opened: () => {
-        this.#engine.opened(connection);
+        this.#engine.opened(connection, this.#platform.now());
         this.#drainEngine();
       },
       onBytes: () => this.#engine.onBytes(connection, this.#platform.now()),

@@ -276,7 +276,11 @@ export class ClientConnections {
           this.watches.requestProgress(connection, message.id);
           break;
         case 'ping':
-          this.#ports.sendToClient(connection, { type: 'pong', nonce: message.nonce });
+          this.#ports.sendToClient(connection, {
+            type: 'pong',
+            nonce: message.nonce,
+            revision: this.#machine.revision,
+          });
           break;
       }
     }
@@ -288,7 +292,7 @@ export class ClientConnections {
       this.#closeWithError(connection, ...response);
       return false;
     }
-    this.#ports.sendToClient(connection, response);
+    this.#ports.sendToClient(connection, { ...response, revision: this.#machine.revision });
     if (this.#isDraining) this.#ports.sendToClient(connection, { type: 'goodbye' });
     return true;
   }

@@ -9,7 +9,7 @@ import type { NodeLimits } from '../config/settings.ts';
 import type { NodeIdentity } from '../loop/loop-types.ts';
 
 type Hello = Extract<ClientMessage, { type: 'hello' }>;
-type Welcome = Extract<ServerMessage, { type: 'welcome' }>;
+type Welcome = Omit<Extract<ServerMessage, { type: 'welcome' }>, 'revision'>;
 type HelloRejection = readonly [code: ErrorCode, message: string, details?: ErrorDetails];
 
 const RESTORED_HINT = 'a cluster that was restored from a backup is a new one: open a new client';

@@ -129,7 +129,10 @@ const clientMessageEncoder = clientMessageShape(
 const clientMessageDecoder = /* @__PURE__ */ clientMessageShape(/* @__PURE__ */ queryShape(decodeReadTxn));
 
 const serverMessage: Shape<ServerMessage> = unionByTypeShape<ServerMessage>({
-  welcome: { tag: 0, fields: { protocol: count, clusterId: name, nodeId: name, topology, limits } },
+  welcome: {
+    tag: 0,
+    fields: { protocol: count, clusterId: name, nodeId: name, topology, limits, revision: count },
+  },
   writeResponse: { tag: 1, fields: { id: requestId, term: count, response } },
   readResponse: {
     tag: 2,
@@ -147,7 +150,7 @@ const serverMessage: Shape<ServerMessage> = unionByTypeShape<ServerMessage>({
   },
   topology: { tag: 4, fields: { topology } },
   goodbye: { tag: 5, fields: {} },
-  pong: { tag: 6, fields: { nonce: count } },
+  pong: { tag: 6, fields: { nonce: count, revision: count } },
   progress: { tag: 7, fields: { id: requestId, revision: count } },
   events: {
     tag: 8,

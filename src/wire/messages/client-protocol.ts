@@ -134,6 +134,8 @@ export type ServerMessage =
       readonly nodeId: string;
       readonly topology: Topology;
       readonly limits: ClientLimits;
+      /** The revision that the node has applied. */
+      readonly revision: Revision;
     }
   | {
       readonly type: 'writeResponse';
@@ -188,7 +190,8 @@ export type ServerMessage =
   | { readonly type: 'topology'; readonly topology: Topology }
   /** The node is shutting down. It still answers pending requests, but new requests must go to another node. */
   | { readonly type: 'goodbye' }
-  | { readonly type: 'pong'; readonly nonce: number };
+  /** The response to `ping`, with the revision that the node has applied. */
+  | { readonly type: 'pong'; readonly nonce: number; readonly revision: Revision };
 
 export interface Topology {
   readonly term: number;

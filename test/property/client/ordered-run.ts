@@ -205,7 +205,7 @@ export class OrderedRun {
         const node = this.#cluster.nodes.find((each) => each.address === address);
         if (node === undefined) throw new Error(`dialled ${address}`);
         node.connection = connection;
-        this.#engine.opened(connection);
+        this.#engine.opened(connection, this.#time.now);
         this.#drain();
       });
     }

@@ -225,7 +225,7 @@ export class Run {
         continue;
       }
       node.connection = connection;
-      this.#engine.opened(connection);
+      this.#engine.opened(connection, this.#now);
       this.#drain();
     }
   }
@@ -238,7 +238,7 @@ export class Run {
         node.welcomed = true;
         return this.#say(node, node.welcome(this.#topology(), this.#maxInFlight));
       case 'ping':
-        this.#responses.push([node, { type: 'pong', nonce: 1 }]);
+        this.#responses.push([node, { type: 'pong', nonce: 1, revision: 0 }]);
         return;
       case 'cancel':
         node.open.delete(message.id);

@@ -172,10 +172,11 @@ export class StoreCluster {
           nodeId: node.id,
           topology,
           limits,
+          revision: 0,
         });
       }
       case 'ping':
-        return this.#say(node, { type: 'pong', nonce: message.nonce });
+        return this.#say(node, { type: 'pong', nonce: message.nonce, revision: 0 });
       case 'read': {
         const keys = message.query.type === 'get' ? message.query.keys : [];
         const result = { type: 'get', records: keys.map(() => null) } as const;

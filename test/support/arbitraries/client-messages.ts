@@ -100,6 +100,7 @@ export const serverMessage: Arbitrary<ServerMessage> = fc.oneof(
       maxRequestBytes: count,
       maxInFlight: count,
     }),
+    revision: count,
   }),
   fc.record({ type: fc.constant('writeResponse' as const), id: requestId, term: count, response }),
   fc.record({
@@ -121,7 +122,7 @@ export const serverMessage: Arbitrary<ServerMessage> = fc.oneof(
   }),
   fc.record({ type: fc.constant('topology' as const), topology }),
   fc.constant({ type: 'goodbye' as const }),
-  fc.record({ type: fc.constant('pong' as const), nonce: count }),
+  fc.record({ type: fc.constant('pong' as const), nonce: count, revision: count }),
   fc.record({ type: fc.constant('progress' as const), id: requestId, revision: count }),
   fc.record({
     type: fc.constant('events' as const),

@@ -118,7 +118,7 @@ export class EngineBench {
 
   welcome(address: string, changes: Partial<Extract<ServerMessage, { type: 'welcome' }>> = {}): void {
     const connection = this.connection(address);
-    this.engine.opened(connection);
+    this.engine.opened(connection, this.now);
     this.drain();
     this.say(address, {
       type: 'welcome',
@@ -127,6 +127,7 @@ export class EngineBench {
       nodeId: nodeAt(address),
       topology: topology(1, 'n1'),
       limits: LIMITS,
+      revision: 0,
       ...changes,
     });
   }
@@ -178,7 +179,7 @@ export class EngineBench {
     const until = this.now + ms;
     while (this.now < until) {
       this.pass(Math.min(100, until - this.now));
-      for (const address of addresses) this.say(address, { type: 'pong', nonce: 1 });
+      for (const address of addresses) this.say(address, { type: 'pong', nonce: 1, revision: 0 });
     }
   }
 

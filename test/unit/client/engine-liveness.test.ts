@@ -125,7 +125,7 @@ test('a leader that was avoided for its silence gets requests again as soon as i
   bench.passAlive(2_100, OTHERS);
   const elsewhere = bench.submit(WRITE);
   expect(bench.sentTo('b:1')).toEqual([`write ${elsewhere}`]);
-  bench.say('a:1', { type: 'pong', nonce: 1 });
+  bench.say('a:1', { type: 'pong', nonce: 1, revision: 0 });
   const write = bench.submit(WRITE);
   expect(bench.sentTo('a:1')).toEqual([`write ${write}`]);
 });
@@ -213,7 +213,7 @@ test('a pause of the client is not mistaken for a silence of the nodes', () => {
   bench.now += 30_000;
   bench.drain();
   expect(bench.closes).toEqual([]);
-  for (const address of ['a:1', ...OTHERS]) bench.say(address, { type: 'pong', nonce: 1 });
+  for (const address of ['a:1', ...OTHERS]) bench.say(address, { type: 'pong', nonce: 1, revision: 0 });
   bench.passAlive(2_000);
   expect(bench.closes).toEqual([]);
   expect(bench.result(write)).toBeUndefined();
@@ -226,7 +226,7 @@ test('if the timer of the client fires late, a silent node gets a little more ti
   bench.now += 100;
   bench.drain();
   expect(bench.closes).toEqual([]);
-  for (const address of OTHERS) bench.say(address, { type: 'pong', nonce: 1 });
+  for (const address of OTHERS) bench.say(address, { type: 'pong', nonce: 1, revision: 0 });
   bench.pass(100);
   expect(bench.closes).toEqual([bench.dials[0]?.connection]);
 });
@@ -278,7 +278,7 @@ test('an unreachable endpoint is tried repeatedly, at most a second apart', () =
 test('an endpoint that accepts the connection but sends no hello is abandoned after ten seconds', () => {
   const bench = new EngineBench({ seeds: ['a:1'], discover: false });
   bench.submit({ kind: 'connect' });
-  bench.engine.opened(1);
+  bench.engine.opened(1, bench.now);
   bench.pass(9_999);
   expect(bench.closes).toEqual([]);
   bench.pass(1);
@@ -309,7 +309,7 @@ test('a node of another cluster than the first is disconnected, and the next hel
   expect(bench.result(connect)).toBe('ok');
   expect(bench.closes).toEqual([bench.connection('b:1')]);
   bench.passAlive(6_000, ['a:1']);
-  bench.engine.opened(bench.connection('b:1'));
+  bench.engine.opened(bench.connection('b:1'), bench.now);
   bench.drain();
   expect(bench.framesTo('b:1').flat()).toEqual([expect.objectContaining({ type: 'hello', clusterId: 'c1' })]);
 });
@@ -319,7 +319,7 @@ test('if all endpoints refuse permanently, the call fails at once with WRONG_CLU
   const [connect, write] = [bench.submit({ kind: 'connect' }), bench.submit(WRITE)];
   bench.welcome('a:1', { clusterId: 'theirs' });
   expect(bench.result(connect)).toBeUndefined();
-  bench.engine.opened(bench.connection('b:1'));
+  bench.engine.opened(bench.connection('b:1'), bench.now);
   bench.say('b:1', failed(0, 'WRONG_CLUSTER'));
   expect([connect, write].map((id) => bench.result(id))).toEqual(Array(2).fill('WRONG_CLUSTER not-applied'));
 });
@@ -372,7 +372,7 @@ test('a node that reconnects and reports in its hello that it is the leader gets
 test('if a starting node refuses a connection with retryAfterMs, the client reconnects only after that time', () => {
   const bench = new EngineBench({ seeds: ['a:1'], discover: false });
   bench.submit({ kind: 'connect' }, 60_000);
-  bench.engine.opened(bench.connection('a:1'));
+  bench.engine.opened(bench.connection('a:1'), bench.now);
   bench.say('a:1', {
     type: 'failed',
     id: 0,

@@ -322,7 +322,7 @@ test('a response that arrives after its request was abandoned is ignored', () =>
 test('a node that sends messages before its hello is disconnected', () => {
   const bench = new EngineBench({ seeds: ['a:1'], discover: false });
   bench.submit({ kind: 'connect' });
-  bench.engine.opened(bench.connection('a:1'));
+  bench.engine.opened(bench.connection('a:1'), bench.now);
   bench.say('a:1', { type: 'topology', topology: topology(1, 'n1') });
   expect(bench.closes).toEqual([1]);
 });

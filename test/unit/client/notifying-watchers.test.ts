@@ -32,7 +32,7 @@ test('if a write is answered together with its watch event, the next write is se
     write: ({ id }, to) => {
       to.say(written(id), ...told.splice(0));
       // One more frame in the same turn.
-      to.say({ type: 'pong', nonce: 0 });
+      to.say({ type: 'pong', nonce: 0, revision: 0 });
     },
   });
   await using db = await connectWithPlatform(platform, node.url, { sessions: false });

@@ -200,7 +200,7 @@ export class ScriptedNode implements AsyncDisposable {
       case 'read':
         return this.script.read?.(message, to);
       case 'ping':
-        if (this.script.pongs !== false) to.say({ type: 'pong', nonce: message.nonce });
+        if (this.script.pongs !== false) to.say({ type: 'pong', nonce: message.nonce, revision: 0 });
         return;
       case 'watch':
       case 'credit':
@@ -219,7 +219,7 @@ export class ScriptedNode implements AsyncDisposable {
     };
     const clusterId = this.script.clusterId ?? 'cluster-1';
     const limits = { ...LIMITS, ...this.script.limits };
-    return { type: 'welcome', protocol: 1, clusterId, nodeId: this.nodeId, topology, limits };
+    return { type: 'welcome', protocol: 1, clusterId, nodeId: this.nodeId, topology, limits, revision: 0 };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

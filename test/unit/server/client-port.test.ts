@@ -142,7 +142,7 @@ test('small unread responses use little memory, whatever other clients get in th
   for (const socket of [slow, busy]) port.accept(socket, 'token:ci');
   const message = 'x'.repeat(100_000);
   for (let turn = 0; turn < 100; turn += 1) {
-    port.send(1, { type: 'pong', nonce: turn });
+    port.send(1, { type: 'pong', nonce: turn, revision: 0 });
     port.send(2, { type: 'failed', id: 1, code: 'TIMEOUT', message, outcome: 'unknown', details: {} });
     port.flush();
   }
@@ -197,7 +197,7 @@ test('of many clients that do not read, those that stopped reading first are dis
   for (const socket of [reader, idle, ...deaf]) port.accept(socket, 'token:ci');
   let most = 0;
   for (const [at] of deaf.entries()) {
-    for (const connection of [1, at + 3]) port.send(connection, { type: 'pong', nonce: at });
+    for (const connection of [1, at + 3]) port.send(connection, { type: 'pong', nonce: at, revision: 0 });
     port.flush();
     reader.take();
     most = Math.max(
@@ -223,7 +223,7 @@ test('the port tells the loop when a client stops reading, and when it has caugh
   const socket = new CountingSocket();
   port.accept(socket, 'token:ci');
   for (const nonce of [1, 2, 3]) {
-    port.send(1, { type: 'pong', nonce });
+    port.send(1, { type: 'pong', nonce, revision: 0 });
     port.flush();
   }
   expect(told).toEqual([true]);
@@ -288,7 +288,7 @@ function framesOf(sockets: readonly FullSocket[]): number {
 test('messages to ten thousand clients are sent in parts, without delaying answers, votes and heartbeats', () => {
   const crowds = new Crowds();
   const sockets = crowds.told(250);
-  crowds.port.send(crowds.last, { type: 'pong', nonce: 1 });
+  crowds.port.send(crowds.last, { type: 'pong', nonce: 1, revision: 0 });
   const events = { revision: 2, more: false, events: new Uint8Array(10) };
   crowds.port.send(crowds.last - 1, { type: 'events', ids: [1], ...events });
   crowds.port.flush();

@@ -139,6 +139,7 @@ export const SERVER_MESSAGES: OneOfEach<ServerMessage> = {
     nodeId: 'n1',
     topology,
     limits: { maxKeyBytes: 4_096, maxValueBytes: 1_048_576, maxRequestBytes: 1_572_864, maxInFlight: 256 },
+    revision: 7,
   },
   writeResponse: {
     type: 'writeResponse',
@@ -165,7 +166,7 @@ export const SERVER_MESSAGES: OneOfEach<ServerMessage> = {
   },
   topology: { type: 'topology', topology: { ...topology, leader: null } },
   goodbye: { type: 'goodbye' },
-  pong: { type: 'pong', nonce: 9 },
+  pong: { type: 'pong', nonce: 9, revision: 7 },
   progress: { type: 'progress', id: 7, revision: 2 ** 33 },
   events: { type: 'events', ids: [7], revision: 301, more: true, events: value },
 };

@@ -38,6 +38,8 @@ export class EndpointState {
   nodeId: string | null;
   /** Why the last connection or attempt to connect failed. Reset to null by a successful handshake. */
   failure: QuorateError | null = null;
+  /** When the client last sent `hello` to this address. */
+  helloAt: Millis = 0;
   #failures = 0;
 
   constructor(address: string, seed: boolean, nodeId: string | null) {

@@ -2,6 +2,7 @@
  * A link is a connection whose handshake has completed. It tracks its requests, its watches and the node's liveness.
  */
 import type { ClientLimits, RequestId, Topology } from '../../../wire/messages/client-protocol.ts';
+import { RoundTrip } from './nearness.ts';
 import type { OpenWatch } from './open-watch.ts';
 import {
   DEAD_MS,
@@ -52,6 +53,16 @@ interface ConnectionRequest {
   phase: RequestPhase;
 }
 
+/** What the handshake has shown about a node. */
+interface Handshake {
+  readonly nodeId: string;
+  readonly limits: ClientLimits;
+  readonly view: Topology;
+  readonly isBehind: boolean;
+  /** The time from `hello` to `welcome`. */
+  readonly tookMs: Millis;
+}
+
 export class NodeConnection {
   readonly connection: ConnectionId;
   readonly nodeId: string;
@@ -61,6 +72,13 @@ export class NodeConnection {
   inFlight = 0;
   readonly watches = new Map<RequestId, OpenWatch>();
   view: Topology;
+  readonly roundTrip: RoundTrip;
+  /** Whether the node was behind the others when it last reported its revision. */
+  isBehind: boolean;
+  /** Since when the watches of this connection could be served by a better node; null if they could not. */
+  farSince: Millis | null = null;
+  /** Until this time new watches avoid the node, because it has refused or lost one. */
+  refusesWatchesUntil: Millis = Number.NEGATIVE_INFINITY;
   /**
    * True if the node has announced its shutdown or is no longer a member. The connection then gets no new requests, and
    * is closed once it has none in flight.
@@ -85,15 +103,13 @@ export class NodeConnection {
    */
   #outdatedSince: Millis | null = null;
 
-  constructor(
-    connection: ConnectionId,
-    welcome: { readonly nodeId: string; readonly limits: ClientLimits; readonly view: Topology },
-    now: Millis,
-  ) {
+  constructor(connection: ConnectionId, welcome: Handshake, now: Millis) {
     this.connection = connection;
     this.nodeId = welcome.nodeId;
     this.limits = welcome.limits;
     this.view = welcome.view;
+    this.isBehind = welcome.isBehind;
+    this.roundTrip = new RoundTrip(welcome.tookMs);
     this.openedAt = now;
     this.#lastReceivedAt = now;
     this.#lastPingAt = now;
@@ -210,10 +226,16 @@ export class NodeConnection {
     return this.#nonce;
   }
 
+  /** Measures the round trip, if this is the response to the newest ping. */
+  onPong(nonce: number, now: Millis): void {
+    if (nonce === this.#nonce) this.roundTrip.addPing(now - this.#lastPingAt);
+  }
+
   #nextPingDueAt(): Millis {
     const isBusy = this.inFlight > 0 || this.watches.size > 0;
     const silentAt = this.#lastReceivedAt + (isBusy ? PING_BUSY_MS : PING_IDLE_MS);
-    return Math.min(silentAt, this.#lastPingAt + MAX_PING_INTERVAL_MS);
+    // The first ping comes early on a busy connection too, because it gives the first exact round trip.
+    return Math.min(silentAt, this.#lastPingAt + (this.#nonce === 0 ? PING_IDLE_MS : MAX_PING_INTERVAL_MS));
   }
 
   /**

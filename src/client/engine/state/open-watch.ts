@@ -3,6 +3,7 @@
  *
  *   waiting  ──► attached   the watch was sent to a node
  *   attached ──► waiting    the connection broke, or the node is silent, is shutting down or cannot serve it now
+ *   attached ──► waiting    another node is nearer
  *   attached ──► ended      the program closed the watch, or a node refused it permanently
  *
  * Each node is asked for the changes from revision `next` on, so a move causes no gaps and no duplicates.
@@ -56,6 +57,7 @@ interface WatchConnection {
   readonly watches: Map<RequestId, OpenWatch>;
   /** True while a frame is partly received on this connection. */
   readonly isArriving: boolean;
+  refusesWatchesUntil: Millis;
 }
 
 export interface WatchAttachment {
@@ -66,6 +68,8 @@ export interface WatchAttachment {
   lastEventAt: Millis;
   /** The flow-control credit: how many more bytes the node may send. Negative after a message that exceeded it. */
   credit: number;
+  /** True if the watch moves to a nearer node after the next complete revision or progress message. */
+  isMoving: boolean;
 }
 
 type ProgressMessage = Extract<ServerMessage, { type: 'progress' }>;
@@ -97,9 +101,9 @@ export class OpenWatch {
     this.deadline = deadline;
   }
 
-  attach(attachment: Omit<WatchAttachment, 'credit' | 'lastEventAt'>): number {
+  attach(attachment: Omit<WatchAttachment, 'credit' | 'lastEventAt' | 'isMoving'>): number {
     const credit = Math.max(0, WATCH_WINDOW_BYTES - this.#unconsumed);
-    this.attachment = { ...attachment, credit, lastEventAt: attachment.since };
+    this.attachment = { ...attachment, credit, lastEventAt: attachment.since, isMoving: false };
     return credit;
   }
 

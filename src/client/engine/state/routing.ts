@@ -1,4 +1,5 @@
 /** Chooses the connection for a request. */
+import { nearest, prefer } from './nearness.ts';
 import type { NodeConnection } from './node-connection.ts';
 import type { OpenWatch } from './open-watch.ts';
 import { mayApplyTwice, type PendingRequest } from './request.ts';
@@ -41,7 +42,8 @@ export function computeRoutes(
  *
  * A request that needs the leader goes to the leader. If the leader's connection is full, the request waits, because
  * other nodes would only forward it to the leader. If the leader is not available, a write goes to the forwarding node
- * `routes.writeLink`. All other requests go to the least busy node.
+ * `routes.writeLink`. Local and bounded reads go to the least busy of the nearest nodes that have room, and all other
+ * requests to the least busy node.
  */
 export function chooseConnection(request: PendingRequest, routes: UsableConnections): NodeConnection | null {
   const { leader, writeLink } = routes;
@@ -51,8 +53,8 @@ export function chooseConnection(request: PendingRequest, routes: UsableConnecti
   if (writeLink !== null && writeLink !== request.avoid && isWrite(request) && writeLink.canAccept(request))
     return writeLink;
   const available = routes.links.filter((link) => link.canAccept(request));
-  const others = available.filter((link) => link !== request.avoid);
-  return leastBusy(others.length > 0 ? others : available);
+  const others = prefer(available, (link) => link !== request.avoid);
+  return leastBusy(needsLeader(request.payload) ? others : nearest(others));
 }
 
 /**
@@ -79,20 +81,29 @@ function leastBusy(links: readonly NodeConnection[]): NodeConnection | null {
 }
 
 /**
- * Chooses the connection for a watch. Prefers nodes that know a leader, because other nodes receive no new changes.
- * Among those, picks the node that serves the fewest of this client's watches. Ties are broken at random, to spread
- * clients over the nodes.
+ * Chooses the connection for a watch: of the nearest nodes, the one that serves the fewest of this client's watches. Ties
+ * are broken at random, to spread clients over the nodes.
  */
 export function chooseWatchConnection(
   { avoid }: OpenWatch,
   { links }: UsableConnections,
   random: RandomFunction,
+  now: Millis,
 ): NodeConnection | null {
-  const others = links.filter((link) => link !== avoid);
-  const candidates = others.length > 0 ? others : links;
-  const led = candidates.filter(({ view }) => view.leader !== null);
-  const able = led.length > 0 ? led : candidates;
-  const fewest = Math.min(...able.map(({ watches }) => watches.size));
-  const equals = able.filter(({ watches }) => watches.size === fewest);
+  const others = prefer(links, (link) => link !== avoid);
+  const led = prefer(others, ({ view }) => view.leader !== null);
+  const near = nearest(prefer(led, (link) => takesWatches(link, now)));
+  const fewest = Math.min(...near.map(({ watches }) => watches.size));
+  const equals = near.filter(({ watches }) => watches.size === fewest);
   return equals[Math.floor(random() * equals.length)] ?? null;
+}
+
+/** Whether `link` is not among the nearest of the nodes that its watches could move to. */
+export function isFarForWatches(link: NodeConnection, { links }: UsableConnections, now: Millis): boolean {
+  const near = nearest(links.filter((other) => other === link || takesWatches(other, now)));
+  return near.length > 0 && !near.includes(link);
+}
+
+function takesWatches({ refusesWatchesUntil }: NodeConnection, now: Millis): boolean {
+  return now >= refusesWatchesUntil;
 }

@@ -1,0 +1,80 @@
+/**
+ * Finds the nodes that should serve local reads, bounded reads and watches: the nearest of those that have current data.
+ * The handshake and every ping measure the round trip to a node, and report its revision.
+ *
+ *   round trips in ms     near
+ *   0.2   0.9   80        0.2 and 0.9, which are within 1 ms
+ *   30    40    80        30 and 40, which are within 50 %
+ */
+import type { Revision, Topology } from '../../../wire/messages/client-protocol.ts';
+import {
+  BEHIND_MS,
+  HANDSHAKE_ERROR_MS,
+  type Millis,
+  NEAR_FACTOR,
+  NEAR_MARGIN_MS,
+  ROUND_TRIPS_KEPT,
+} from '../rules/timeouts-and-limits.ts';
+
+/** The round trip of one connection. It is the lowest recent measurement, because load only adds to a measurement. */
+export class RoundTrip {
+  atMostMs: Millis;
+  /** Lower than `atMostMs` while the handshake is the only measurement. */
+  atLeastMs: Millis;
+  #recentMs: readonly Millis[];
+
+  constructor(handshakeMs: Millis) {
+    this.atMostMs = handshakeMs;
+    this.atLeastMs = handshakeMs - HANDSHAKE_ERROR_MS;
+    this.#recentMs = [handshakeMs];
+  }
+
+  addPing(tookMs: Millis): void {
+    this.#recentMs = [...this.#recentMs, tookMs].slice(-ROUND_TRIPS_KEPT);
+    this.atMostMs = Math.min(...this.#recentMs);
+    this.atLeastMs = this.atMostMs;
+  }
+}
+
+/** Compares the revisions that nodes report. Healthy nodes differ too, so a report is compared only with older ones. */
+export class ReportedRevisions {
+  /** A revision that a node reported at least `BEHIND_MS` ago. */
+  #old: Revision = 0;
+  /** Becomes `#old` when it is old enough. */
+  #next = { revision: 0, at: Number.NEGATIVE_INFINITY };
+  #highest: Revision = 0;
+
+  /** Records the report of a node, and returns whether that node is behind. */
+  add(revision: Revision, now: Millis): boolean {
+    this.#highest = Math.max(this.#highest, revision);
+    if (now - this.#next.at >= BEHIND_MS) {
+      this.#old = this.#next.revision;
+      this.#next = { revision: this.#highest, at: now };
+    }
+    return revision < this.#old;
+  }
+}
+
+interface MeasuredConnection {
+  readonly view: Topology;
+  readonly isBehind: boolean;
+  readonly roundTrip: RoundTrip;
+}
+
+/**
+ * Returns the connections to the nearest nodes; empty only if `links` is. A node without a leader receives no changes,
+ * so it counts only if no node has a leader. The same holds for a node that is behind.
+ */
+export function nearest<Link extends MeasuredConnection>(links: readonly Link[]): readonly Link[] {
+  const led = prefer(links, ({ view }) => view.leader !== null);
+  const current = prefer(led, ({ isBehind }) => !isBehind);
+  const nearestMs = current.reduce((ms, { roundTrip }) => Math.min(ms, roundTrip.atMostMs), Infinity);
+  const limitMs = Math.max(nearestMs + NEAR_MARGIN_MS, nearestMs * NEAR_FACTOR);
+  return current.filter(({ roundTrip }) => roundTrip.atLeastMs <= limitMs);
+}
+
+/** Returns the items that match, or all items if none does. */
+export function prefer<Item>(items: readonly Item[], matches: (item: Item) => boolean): readonly Item[] {
+  const matching = items.filter(matches);
+  return matching.length > 0 ? matching : items;
+}

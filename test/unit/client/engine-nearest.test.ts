@@ -1,0 +1,233 @@
+import { expect, test } from 'vitest';
+
+import type { ClientMessage, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
+import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
+import {
+  type BenchOptions,
+  EngineBench,
+  LOCAL_READ,
+  newLeader,
+  nodeAt,
+  READ,
+  topology,
+  WRITE,
+} from './engine-bench.ts';
+import { failed, LIMITS } from './scripted-node.ts';
+
+const BOUNDED_READ: RequestPayload = {
+  kind: 'read',
+  level: { maxStalenessMs: 1_000 },
+  minRevision: 0,
+  query: { type: 'get', keys: [] },
+};
+const STEP_MS = 0.5;
+
+interface Node {
+  roundTripMs: number;
+  isUp: boolean;
+  revision: number;
+  maxWatches: number;
+  requests: number;
+}
+
+/** A client and three nodes at a distance. The leader n1 is at a:1. The nodes answer everything except reads and writes. */
+class Sites {
+  readonly bench: EngineBench;
+  readonly a: Node;
+  readonly b: Node;
+  readonly c: Node;
+  /** The node and the first revision of every watch request. */
+  readonly watchRequests: string[] = [];
+  readonly #nodes: ReadonlyMap<string, Node>;
+  readonly #watchIds = new Map<number, Set<number>>();
+  #inTransit: { at: number; connection: number; message: ServerMessage }[] = [];
+
+  constructor([a, b, c]: readonly [number, number, number], options: BenchOptions = {}) {
+    const usual = { isUp: true, revision: 0, maxWatches: Infinity, requests: 0 };
+    this.a = { ...usual, roundTripMs: a };
+    this.b = { ...usual, roundTripMs: b };
+    this.c = { ...usual, roundTripMs: c };
+    this.#nodes = new Map(Object.entries({ 'a:1': this.a, 'b:1': this.b, 'c:1': this.c }));
+    this.bench = new EngineBench(options);
+    this.bench.submit({ kind: 'connect' });
+    this.pass(100);
+  }
+
+  pass(ms: number): void {
+    const { bench } = this;
+    for (const until = bench.now + ms; bench.now < until; ) {
+      for (const { address, connection } of bench.dials.splice(0)) {
+        if (this.#nodes.get(address)?.isUp === true) bench.engine.opened(connection, bench.now);
+        else bench.cut(address);
+        bench.drain();
+      }
+      this.#receiveAll();
+      bench.now += STEP_MS;
+      const due = this.#inTransit.filter(({ at }) => at <= bench.now);
+      this.#inTransit = this.#inTransit.filter(({ at }) => at > bench.now);
+      for (const { connection, message } of due) bench.engine.received(connection, [message], bench.now);
+      if (due.length > 0 || bench.wakeAt <= bench.now) bench.drain();
+    }
+  }
+
+  #receiveAll(): void {
+    for (const address of this.bench.connections.keys())
+      for (const message of this.bench.framesTo(address).flat()) this.#receive(address, message);
+  }
+
+  #receive(address: string, message: ClientMessage): void {
+    const node = this.#nodes.get(address);
+    if (node === undefined || !node.isUp) return;
+    const connection = this.bench.connection(address);
+    const watchIds = this.#watchIds.get(connection) ?? new Set();
+    this.#watchIds.set(connection, watchIds);
+    const { revision } = node;
+    const say = (response: ServerMessage): void =>
+      void this.#inTransit.push({ at: this.bench.now + node.roundTripMs, connection, message: response });
+    const welcome = { protocol: 1, clusterId: 'c1', topology: topology(1, 'n1'), limits: LIMITS };
+    if (message.type === 'hello') say({ type: 'welcome', ...welcome, nodeId: nodeAt(address), revision });
+    if (message.type === 'ping') say({ type: 'pong', nonce: message.nonce, revision });
+    if (message.type === 'requestProgress') say({ type: 'progress', id: message.id, revision });
+    if (message.type === 'read' || message.type === 'write') node.requests += 1;
+    if (message.type === 'cancel') watchIds.delete(message.id);
+    if (message.type !== 'watch') return;
+    this.watchRequests.push(`${nodeAt(address)} from ${message.from}`);
+    if (watchIds.size >= node.maxWatches) return say(failed(message.id, 'OVERLOADED'));
+    watchIds.add(message.id);
+    say({ type: 'progress', id: message.id, revision: message.from - 1 });
+  }
+
+  /** Sends twelve requests at once, and returns how many each node gets. */
+  spread(request: RequestPayload): readonly number[] {
+    for (const node of this.#nodes.values()) node.requests = 0;
+    const ids = Array.from({ length: 12 }, () => this.bench.submit(request));
+    this.#receiveAll();
+    for (const id of ids) this.bench.engine.abort(id, null);
+    this.bench.drain();
+    return [...this.#nodes.values()].map(({ requests }) => requests);
+  }
+
+  /** Opens watches whose nodes may stay silent for a long time, and returns a function that names their nodes. */
+  watch(count = 1): () => string {
+    const { bench } = this;
+    const ids = Array.from({ length: count }, () => bench.watch({ progressMs: 60_000 }));
+    const nodeOf = (id: number): string => bench.engine.watches.status(id, bench.now)?.node ?? 'none';
+    return () => ids.map(nodeOf).toSorted().join();
+  }
+}
+
+test('local reads, bounded reads and watches use the near nodes from the first call on; writes go to the far leader', () => {
+  const sites = new Sites([80, 0.5, 1]);
+  expect(sites.spread(LOCAL_READ)).toEqual([0, 6, 6]);
+  expect(sites.spread(BOUNDED_READ)).toEqual([0, 6, 6]);
+  expect(sites.spread(READ)).toEqual([12, 0, 0]);
+  expect(sites.spread(WRITE)).toEqual([12, 0, 0]);
+  expect(sites.watch(4)()).toBe('n2,n2,n3,n3');
+});
+
+test.each([
+  { roundTripsMs: [0.5, 1.5, 2], reads: [6, 6, 0] },
+  { roundTripsMs: [46, 30, 45], reads: [0, 6, 6] },
+] as const)('a node is near within 1 ms or 50 % of the nearest: $roundTripsMs', ({ roundTripsMs, reads }) => {
+  const sites = new Sites(roundTripsMs);
+  sites.pass(2_000);
+  expect(sites.spread(LOCAL_READ)).toEqual(reads);
+});
+
+test('handshakes that differ by some milliseconds do not put all watches on one node, now or later', () => {
+  const sites = new Sites([3, 9, 15]);
+  for (const node of [sites.a, sites.b, sites.c]) node.roundTripMs = 0.5;
+  const nodes = sites.watch(3);
+  sites.pass(10_000);
+  expect(nodes()).toBe('n1,n2,n3');
+  expect(sites.watchRequests).toHaveLength(3);
+});
+
+test('a few slow pings move nothing, but a lasting delay does', () => {
+  const sites = new Sites([80, 0.5, 30]);
+  const node = sites.watch();
+  sites.b.roundTripMs = 200;
+  sites.pass(3_000);
+  expect([node(), sites.spread(LOCAL_READ)]).toEqual(['n2', [0, 12, 0]]);
+  sites.pass(6_000);
+  expect([node(), sites.spread(LOCAL_READ)]).toEqual(['n3', [0, 0, 12]]);
+});
+
+test('a watch moves to a near node that is discovered later, and asks it only for what the far node has not reached', () => {
+  const sites = new Sites([80, 0.5, 80], { seeds: ['a:1'] });
+  const node = sites.watch();
+  expect(node()).toBe('n1');
+  for (const each of [sites.a, sites.b, sites.c]) each.revision = 900;
+  sites.pass(3_000);
+  expect(sites.watchRequests).toEqual(['n1 from 1', 'n2 from 901']);
+});
+
+test('a watch that has failed over to a far node returns when the near node does', () => {
+  const sites = new Sites([80, 0.5, 200]);
+  const node = sites.watch();
+  sites.b.isUp = false;
+  sites.bench.cut('b:1');
+  sites.pass(3_000);
+  expect(node()).toBe('n1');
+  sites.b.isUp = true;
+  sites.pass(4_000);
+  expect(node()).toBe('n2');
+});
+
+test('a near node without a leader is avoided until it has one again', () => {
+  const sites = new Sites([80, 0.5, 200]);
+  const node = sites.watch();
+  sites.bench.say('b:1', newLeader(1, null));
+  sites.pass(3_000);
+  expect([node(), sites.spread(LOCAL_READ)]).toEqual(['n1', [12, 0, 0]]);
+  sites.bench.say('b:1', newLeader(1, 'n1'));
+  sites.pass(3_000);
+  expect([node(), sites.spread(LOCAL_READ)]).toEqual(['n2', [0, 12, 0]]);
+});
+
+test('a near node that returns with old data is avoided until it has caught up', () => {
+  const sites = new Sites([80, 0.5, 200]);
+  const node = sites.watch();
+  sites.b.isUp = false;
+  sites.bench.cut('b:1');
+  for (const each of [sites.a, sites.c]) each.revision = 900;
+  sites.pass(4_000);
+  sites.b.isUp = true;
+  sites.pass(6_000);
+  expect([node(), sites.spread(LOCAL_READ)]).toEqual(['n1', [12, 0, 0]]);
+  sites.b.revision = 900;
+  sites.pass(5_000);
+  expect([node(), sites.spread(LOCAL_READ)]).toEqual(['n2', [0, 12, 0]]);
+});
+
+test('a near node that follows the leader by half a second is used', () => {
+  const sites = new Sites([80, 0.5, 200]);
+  for (let step = 1; step <= 20; step += 1) {
+    sites.b.revision = sites.a.revision;
+    sites.a.revision = step;
+    sites.pass(500);
+    expect(sites.spread(LOCAL_READ)).toEqual([0, 12, 0]);
+  }
+});
+
+test('watches for which the near nodes have no room go to a far node, and stay there for a while', () => {
+  const sites = new Sites([80, 0.5, 0.5]);
+  for (const each of [sites.b, sites.c]) each.maxWatches = 1;
+  const nodes = sites.watch(4);
+  sites.pass(1_000);
+  expect(nodes()).toBe('n1,n1,n2,n3');
+  const requests = sites.watchRequests.length;
+  sites.pass(25_000);
+  expect(sites.watchRequests).toHaveLength(requests);
+  sites.b.maxWatches = Infinity;
+  sites.c.maxWatches = Infinity;
+  sites.pass(10_000);
+  expect(nodes()).toBe('n2,n2,n3,n3');
+});
+
+test('with retry: false a watch stays at its node, because a refusal elsewhere would end it', () => {
+  const sites = new Sites([80, 0.5, 80], { seeds: ['a:1'], retry: false });
+  const node = sites.watch();
+  sites.pass(5_000);
+  expect(node()).toBe('n1');
+});
