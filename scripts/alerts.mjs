@@ -42,7 +42,12 @@ await writeFile(page, Buffer.alloc(4_096));
 const faults = buildMachineFaults(machine);
 if ('why' in faults) throw new Error(faults.why);
 const variables = { LD_PRELOAD: faults.library, QUORATE_TEST_MACHINE: page, NODE_OPTIONS: SMALL_HEAP };
-const cluster = await Cluster.start({ name: 'alerts', tls: true, args: ['--drills'], env: variables });
+const cluster = await Cluster.start({
+  name: 'alerts',
+  tls: true,
+  args: ['--drills', '--zone', 'a'],
+  env: variables,
+});
 const tls = String(cluster.backend.clientKeys);
 const [address = ''] = await freeAddresses(1);
 try {
@@ -94,6 +99,17 @@ function troubles() {
       alerts: ['QuorateNoLeader', 'QuorateNodeBehind'],
       cause: () => Promise.all([two.kill9(), three.kill9()]),
       end: () => Promise.all([two.start(), three.start()]),
+    },
+    {
+      alerts: ['QuorateStateOld'],
+      cause: async () => {
+        await quorate('placement', 'set', '--voters', 'a=3');
+        await Promise.all([two.kill9(), three.kill9()]);
+      },
+      end: async () => {
+        await Promise.all([two.start(), three.start()]);
+        await quorate('placement', 'clear');
+      },
     },
     {
       alerts: ['QuorateReplicaRepaired'],

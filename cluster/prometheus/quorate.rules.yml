@@ -77,6 +77,14 @@ groups:
           summary: "{{ $labels.instance }} lacks data that the others have"
           runbook: docs/operations.md#a-node-is-behind
 
+      - alert: QuorateStateOld
+        expr: quorate_state_age_seconds > 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "the state of {{ $labels.instance }} is {{ $value | humanizeDuration }} old: a recovery from it may lose that much"
+          runbook: docs/operations.md#a-state-is-old
+
       - alert: QuorateReplicaRepaired
         expr: sum by (job, instance) (increase(quorate_logged_problems_total{code=~"CORRUPT|RECOVERING"}[1h])) > 0
         labels: { severity: warning }

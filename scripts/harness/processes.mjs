@@ -13,6 +13,7 @@ import { STATUS_UNDER_FAULTS_TIMEOUT_MS } from './status.mjs';
  * @property {number} [nodes] three unless said otherwise
  * @property {string} [name] the cluster's name
  * @property {readonly string[]} [args] more arguments for every `quorate start`
+ * @property {readonly string[]} [zones] one for each node, from n1 on
  * @property {readonly string[]} [dataDirs] one for each node; in the cluster's folder unless given
  * @property {Readonly<Record<string, string>>} [env] more variables for every node
  * @property {string | undefined} [main] another program than the `quorate` of this tree
@@ -167,7 +168,8 @@ export class Processes {
   /** @param {string} id */
   #moreArgs(id) {
     const tls = this.clientKeys === null ? [] : ['--tls', path.join(this.#certs, id)];
-    return [...(this.#options.args ?? []), ...tls];
+    const zone = this.#options.zones?.find((_, index) => id === `n${index + 1}`);
+    return [...(this.#options.args ?? []), ...tls, ...(zone === undefined ? [] : ['--zone', zone])];
   }
 
   /** @param {Address} changed */

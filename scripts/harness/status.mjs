@@ -28,7 +28,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
  * @property {readonly string[]} shortOfSpace
  * @property {boolean} rejectsGrowth
  * @property {{ budgetBytes: number, memoryBytes: number, coldBytes: number }} values
- * @property {readonly { id: string, peer: string, linked: boolean }[]} members
+ * @property {readonly { id: string, peer: string, role: string, linked: boolean }[]} members
+ * @property {number} membersIndex
+ * @property {boolean} isReplica
+ * @property {number | null} stateAgeMs
+ * @property {readonly { leader: string, msAgo: number }[]} leaderChanges the newest first
  * @property {readonly string[]} settingMismatches
  * @property {readonly string[]} duplicateIds
  * @property {readonly { peer: string, index: number, stopped: string | null, message: string }[]} forks

@@ -15,6 +15,7 @@ import { addConfigCommands, addStartCommand } from './start/command.ts';
 import { addStatusCommand } from './status/command.ts';
 import { addTopCommand } from './top/command.ts';
 import { addMemberCommands } from './member/command.ts';
+import { addPlacementCommands } from './placement/command.ts';
 import { addTransferCommand } from './transfer/command.ts';
 import { addDataCommands } from './data/commands.ts';
 import type { Io } from './terminal/io.ts';
@@ -43,6 +44,9 @@ export function addAllCommands(program: Command, { io, setExitCode, runWithSessi
     addClientFlags,
   );
   addMemberCommands(program, io);
+  addPlacementCommands(program, (command, use) =>
+    use({ ...readClientFlags(command, io), warn: (line) => void io.stderr.write(`${line}\n`) }),
+  ).forEach(addClientFlags);
   addConfigCommands(program, io);
   addCertsCommand(program, io);
   addAccessTokenCommand(program, io);

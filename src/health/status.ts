@@ -53,6 +53,7 @@ const statusSchema = v.looseObject({
   appliedIndex: v.number(),
   isBehind: flag,
   hasVote: v.optional(v.boolean()),
+  isReplica: flag,
   revision: v.number(),
   keyCount: v.number(),
   integrity: v.optional(v.looseObject({ undecided: v.nullable(v.string()), damaged: strings }), {

@@ -17,6 +17,7 @@ export {
 export { nodeNameOf } from '../wire/names/member-id.ts';
 export {
   DEFAULT_REPLACE_AFTER_MS,
+  formatPlacement,
   formatZoneCounts,
   ZONE_LOSS_TEXTS,
   zoneLosses,

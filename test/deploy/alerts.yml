@@ -74,6 +74,17 @@ tests:
           - { labels: '{alertname="QuorateNoSpareNode"}', value: 1 }
       - { expr: *firing, eval_time: 20m, exp_samples: [] }
 
+  - name: the state of a replica is old for ten minutes
+    interval: 1m
+    input_series:
+      - { series: 'quorate_state_age_seconds{job="quorate",instance="n4"}', values: "0.3x5 4x10 0.3x20" }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{alertname="QuorateStateOld"}', value: 1 }
+      - { expr: *firing, eval_time: 20m, exp_samples: [] }
+
   - name: a node lacks many entries
     interval: 1m
     input_series:

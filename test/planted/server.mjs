@@ -126,10 +126,9 @@ export const SERVER = [
     name: 'server-learner-promoted-behind',
     effect:
       'A learner gets a vote as soon as it is connected. A majority that needs it has to wait until it has caught up.',
-    file: 'src/server/leader/learner-promoter.ts',
-    find: 'const ready = peers.find(({ id, match, linkUp }) => learners.includes(id) && linkUp && match >= committed);',
-    replace:
-      'const ready = peers.find(({ id, match, linkUp }) => learners.includes(id) && linkUp && match >= 0);',
+    file: 'src/server/leader/placement-keeper.ts',
+    find: 'isCaughtUp: linkUp && match > 0 && match >= this.#committed,',
+    replace: 'isCaughtUp: linkUp && this.#committed >= 0,',
     finder: {
       simulator: {
         minutes: 1,
@@ -143,8 +142,8 @@ export const SERVER = [
     effect:
       'If a request for a read index is lost with the link to the leader, the node waits for its response forever. It serves no linearizable reads until it restarts.',
     file: 'src/server/reads/read-path.ts',
-    find: 'this.#pending = null; this.#bounded.onReadIndexFailed();',
-    replace: 'this.#bounded.onReadIndexFailed();',
+    find: 'this.#pending = null; this.bounded.onReadIndexFailed();',
+    replace: 'this.bounded.onReadIndexFailed();',
     finder: { test: 'test/unit/server/node-loop.test.ts' },
   },
   {
@@ -352,7 +351,7 @@ export const SERVER = [
     effect:
       'Two nodes with the same state count as a majority in a cluster of any size. Two wrong nodes replace the state of the others.',
     file: 'src/server/integrity/state-comparison.ts',
-    find: 'const majority = states.find((ids) => 2 * ids.length > voters.length);',
+    find: 'const majority = states.find((ids) => 2 * ids.filter((id) => voters.includes(id)).length > voters.length);',
     replace: 'const majority = states.find((ids) => ids.length > 1);',
     finder: { test: 'test/unit/server/integrity/state-comparison.test.ts' },
   },

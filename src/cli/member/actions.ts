@@ -1,7 +1,6 @@
 /** The actions of `member …`: ask the leader for a change, and watch until it is complete. */
 import { setTimeout as wait } from 'node:timers/promises';
 import * as v from 'valibot';
-import type { MemberChange } from '../../server/cluster/membership-plans.ts';
 import { formatEndpoint, hasTlsScheme, parseEndpoints, QuorateError } from '../../server/cli-exports.ts';
 import { fetchClusterReport, fetchResponseBody } from '../cluster/fetch-status.ts';
 import { memberSchema } from '../../health/status.ts';
@@ -12,6 +11,12 @@ import type { Output } from '../terminal/output.ts';
 import type { ConnectionSettings } from '../cluster/http-request.ts';
 import { requireLeader } from '../transfer/transfer.ts';
 
+interface MemberChange {
+  readonly type: 'add' | 'remove';
+  /** The name of the node. */
+  readonly id: string;
+}
+
 /** Longest wait for one node's status. It is short because a running node answers at once. */
 const NODE_TIMEOUT_MS = 2_000;
 const POLL_INTERVAL_MS = 200;
@@ -21,7 +26,7 @@ const POLL_INTERVAL_MS = 200;
  */
 const JOIN_WAIT_MS = 5_000;
 const JOINING_NOTICE =
-  'the node is being added, and becomes a voter once it has fetched the data; quorate member remove ID undoes it';
+  'the node is being added, and is ready once it has fetched the data; quorate member remove ID undoes it';
 
 const listSchema = v.looseObject({
   members: v.array(memberSchema),
@@ -115,17 +120,21 @@ export async function changeMembers(
       known = { ...connection, endpoints: urlWithReachableNodes(connection, report) };
       const members = currentMembers(report);
       const isHere = members.some(({ id }) => id === change.id);
+      // With a placement, a replica takes the vote of a removed voter, so the number of voters stays as it is.
+      const isPlaced = report.nodes.some(
+        ({ id, status }) => id === report.leader && status?.placement !== null,
+      );
       const voters = members.filter(({ role }) => role === 'voter').length;
       votersBefore ??= voters;
-      if (acceptedAt !== null && isChangeComplete(members, change)) {
-        if (toleratedFailures(voters) < toleratedFailures(votersBefore))
+      if (acceptedAt !== null && isChangeComplete(report, change)) {
+        if (!isPlaced && toleratedFailures(voters) < toleratedFailures(votersBefore))
           printNotice(faultToleranceWarning(voters));
         return await printChangeResult(out, members, change);
       }
       if (acceptedAt !== null && change.type === 'add' && !isHere && Date.now() - acceptedAt > JOIN_WAIT_MS)
         return await printJoinInstructions(out, members, change.id);
       await requestMemberChange(known, requireLeader(report).client, change, timeoutMs);
-      if (acceptedAt === null && change.type === 'add' && !isChangeComplete(members, change))
+      if (acceptedAt === null && change.type === 'add' && !isChangeComplete(report, change))
         printNotice(JOINING_NOTICE.replaceAll('ID', change.id));
       acceptedAt ??= Date.now();
       const unreached = members.find(({ id, linked }) => id === change.id && !linked);
@@ -188,7 +197,7 @@ function unreachableMemberError({ id, peer, role }: StatusMember): QuorateError 
           'start it; a node that has lost its data rejoins by itself, and quorate status --check passes when it votes',
         ]
       : [
-          'was added but is not a voter yet',
+          role === 'replica' ? 'is a replica without a connection' : 'was added but is not a voter yet',
           `if the address is wrong, start the node with its right address in --peers; quorate member remove ${id} undoes it`,
         ];
   const message = `${id} ${what}: the leader cannot connect to it at ${peer}`;
@@ -219,9 +228,17 @@ async function printJoinInstructions(
   await out.printOne({ json: { id, members: ids }, raw: ids.join(','), cells: [sentence] });
 }
 
-/** A voter must be connected too: after a node has lost its data, its name is listed as a voter while it rejoins. */
-function isChangeComplete(members: readonly StatusMember[], { type, id }: MemberChange): boolean {
+/**
+ * A voter must be connected too: after a node has lost its data, its name is listed as a voter while it rejoins. A
+ * replica must report that it has the data.
+ */
+function isChangeComplete(report: ClusterReport, { type, id }: MemberChange): boolean {
+  const members = currentMembers(report);
   const member = members.find((each) => each.id === id);
-  const isSettled = members.every(({ role }) => role !== 'leaving');
-  return isSettled && (type === 'add' ? member?.role === 'voter' && member.linked : member === undefined);
+  if (members.some(({ role }) => role === 'leaving')) return false;
+  if (member === undefined || type === 'remove') return member === undefined && type === 'remove';
+  if (member.role !== 'replica') return member.role === 'voter' && member.linked;
+  const status = report.nodes.find((node) => node.id === id)?.status ?? null;
+  // This machine may be unable to reach a replica in another site. Then the leader's connection to it has to do.
+  return member.linked && (status === null || (status.isReplica && status.stateAgeMs !== null));
 }

@@ -38,8 +38,8 @@ export function addMemberCommands(parent: Command, io: Io): Command {
   addClientFlags(member.command('add'))
     .summary('add a node')
     .description(
-      'Add a node with this name. If the node is running, wait until it is a voter. --timeout limits each wait for ' +
-        'the cluster, not the time that the node needs to catch up.',
+      'Add a node with this name. If the node is running, wait until it is a voter, or a replica that has the data. ' +
+        '--timeout limits each wait for the cluster, not the time that the node needs to catch up.',
     )
     .argument('<ID>', 'name of the node (its --id)')
     .action(async (id: string, _flags: object, command: Command) => {
@@ -50,7 +50,8 @@ export function addMemberCommands(parent: Command, io: Io): Command {
   addClientFlags(member.command('remove'))
     .summary('remove a node')
     .description(
-      'Remove a node, running or not. It then answers no requests. Refused if the other nodes would have no majority.',
+      'Remove a node, running or not. It then answers no requests. Refused if the other nodes would have no majority, ' +
+        'or if its zone would have too few members for the placement.',
     )
     .argument('<ID>', 'name of the node (its --id)')
     .action(async (id: string, _flags: object, command: Command) => {

@@ -26,7 +26,7 @@ export async function listMembers(
     await currentRevision({ link: call.link, timeoutMs });
   } catch (error) {
     // A removed node is not told that its removal was committed, so its own list would be wrong.
-    if (linearizable || !call.node.cluster().hasVote) throw error;
+    if (linearizable || !call.node.cluster().isMember) throw error;
   }
   return buildMembersResponse(call);
 }

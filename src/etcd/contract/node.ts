@@ -31,7 +31,7 @@ export interface EtcdCluster {
   /** The total size of all stored values, including those of earlier revisions. */
   readonly valueBytes: number;
   /** False while this node joins, and once its removal has begun. */
-  readonly hasVote: boolean;
+  readonly isMember: boolean;
   /** Why the node does not serve; null if it does. */
   readonly notReady: string | null;
   /** The ids of the members that are out of space. Empty unless writes are being refused for lack of space. */

@@ -33,7 +33,11 @@ export function onElectionTimer(core: RaftState, now: Millis): void {
   const { explain } = core.options;
   const { term, leader: peer } = core;
   const obstacle = reasonNotToCampaign(core, now) ?? reasonToAwaitVoteWrite(core);
-  if (obstacle !== null) return explain?.({ about: 'election', term, peer }, `no election: ${obstacle}`);
+  if (obstacle !== null) {
+    // A voter forgets a silent leader when it campaigns. A learner may stay one for good, so it forgets the leader here.
+    if (peer !== null && !mayBeVoter(core)) becomeFollower(core, term, null, now);
+    return explain?.({ about: 'election', term, peer }, `no election: ${obstacle}`);
+  }
   explain?.(
     { about: 'election', term, peer },
     `pre-vote begins: ${describeCampaignReason(core, reason, now)}`,
@@ -68,13 +72,14 @@ function describeCampaignReason(core: RaftState, reason: Campaign['reason'], now
  * - The node's disk must not be stuck. A candidate that cannot store its vote can never win.
  */
 function reasonNotToCampaign(core: RaftState, now: Millis): string | null {
-  const voter =
-    isVoter(core.log.membership, core.id) ||
-    isVoter(core.log.membershipAt(core.committed).membership, core.id);
-  if (!voter) return 'this node is not a voter';
+  if (!mayBeVoter(core)) return 'this node is not a voter';
   const oldest = core.writes.oldestIssuedAt;
   if (oldest === null || now - oldest < core.options.maxElectionTimeoutMs) return null;
   return `the disk has not finished a write for ${now - oldest} ms`;
+}
+
+function mayBeVoter({ log, committed, id }: RaftState): boolean {
+  return isVoter(log.membership, id) || isVoter(log.membershipAt(committed).membership, id);
 }
 
 /**

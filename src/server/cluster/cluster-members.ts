@@ -12,7 +12,7 @@ import type { DecisionLogger, EffectiveMembership } from '../../raft/contract/io
 import type { MemberRecord, Membership, MembershipAt, Placement } from '../../raft/contract/membership.ts';
 import { membersOf, votersOf } from '../../raft/members/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
-import type { MemberId, Millis } from '../../raft/contract/types.ts';
+import type { LogIndex, MemberId, Millis } from '../../raft/contract/types.ts';
 import { assertFeatureLevel } from '../../storage/index.ts';
 import type { KnownMembers, PeerEndpoint, PeerLinks } from '../../transport/index.ts';
 import { formatEndpoint, parseEndpoint } from '../../wire/names/endpoints.ts';
@@ -121,6 +121,11 @@ export class ClusterMembers {
     if (this.#latestCommitted !== null) return this.#latestCommitted;
     this.#founders ??= this.#genesis === null ? null : genesisMembership(this.#genesis);
     return this.#founders;
+  }
+
+  /** The log index of the newest committed membership. */
+  get index(): LogIndex {
+    return this.#committedMembership?.index ?? 0;
   }
 
   /** The voters of the newest committed membership. */

@@ -1,24 +1,31 @@
 /**
- * Calculates the next membership for a request to add or remove a node, or for a node that asks to join. Pure
- * functions.
+ * Calculates the next membership for a request to add or remove a node or to set the placement, or for a node that
+ * asks to join. Pure functions.
  */
-import type { MemberRecord, Membership } from '../../raft/contract/membership.ts';
+import type { MemberRecord, Membership, Placement } from '../../raft/contract/membership.ts';
 import { membersOf } from '../../raft/members/quorum.ts';
 import type { RaftStatus } from '../../raft/status.ts';
 import type { MemberId, Millis } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { memberRecord } from '../../wire/log/membership-codec.ts';
-import { zoneOf } from '../../wire/names/zones.ts';
+import { formatPlacement, zoneOf } from '../../wire/names/zones.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../wire/versions.ts';
 import { MAX_MEMBERS, name as nameKind } from '../config/setting-kinds.ts';
+import { checkPlacement, checkRemoval, type PlacedMember } from '../placement/check-placement.ts';
 import type { SupportedLevels } from './supported-levels.ts';
 import { isReachable } from './moved-members.ts';
 
-export interface MemberChange {
-  readonly type: 'add' | 'remove';
-  /** The name of the node. */
-  readonly id: string;
+export type MemberChange =
+  /** `id` is the name of the node. */
+  | { readonly type: 'add' | 'remove'; readonly id: string }
+  /** Sets the placement, or clears it. The voters follow later (leader/placement-keeper.ts). */
+  | { readonly type: 'place'; readonly placement: Placement | null };
+
+/** Describes a change for the audit trail and for traces. */
+export function describeMemberChange(change: MemberChange): string {
+  if (change.type !== 'place') return `${change.type} ${change.id}`;
+  return change.placement === null ? 'clear the placement' : `place ${formatPlacement(change.placement)}`;
 }
 
 export interface JoiningNode extends MemberRecord {
@@ -42,7 +49,8 @@ export interface MembershipContext {
 const REPLACE_AFTER_MS: Millis = 5_000;
 
 /**
- * Returns the membership to propose, or null if nothing has to change. Throws INVALID_ARGUMENT, CONFLICT or NO_QUORUM.
+ * Returns the membership to propose, or null if nothing has to change. Throws INVALID_ARGUMENT, CONFLICT, NO_QUORUM
+ * or UNAVAILABLE.
  */
 export function planMemberChange(change: MemberChange, context: MembershipContext): Membership | null {
   const { status } = context;
@@ -50,11 +58,47 @@ export function planMemberChange(change: MemberChange, context: MembershipContex
     const leader = status.leader === null ? 'there is none now' : nodeNameOf(status.leader);
     throw new QuorateError('NO_QUORUM', `only the leader can change members: ${leader}`);
   }
-  const next = change.type === 'add' ? planInvitation(change.id, context) : planRemoval(change.id, context);
+  const next = planChange(change, context);
   if (next === null) return null;
   if (!status.mayReconfigure)
     throw new QuorateError('CONFLICT', 'another change of members is in progress; try again when it is done');
   return next;
+}
+
+function planChange(change: MemberChange, context: MembershipContext): Membership | null {
+  switch (change.type) {
+    case 'add':
+      return planInvitation(change.id, context);
+    case 'remove':
+      return planRemoval(change.id, context);
+    case 'place':
+      return planPlacement(change.placement, context);
+  }
+}
+
+function planPlacement(placement: Placement | null, context: MembershipContext): Membership | null {
+  const { status, roster } = context;
+  const { placement: present = null, ...rest } = status.membership;
+  if (isSamePlacement(placement, present)) return null;
+  if (placement === null) return { ...rest, roster };
+  checkPlacement(placement, placedMembers(context), nodeNameOf(status.id));
+  return { ...rest, roster, placement };
+}
+
+function isSamePlacement(one: Placement | null, other: Placement | null): boolean {
+  return one === null || other === null ? one === other : formatPlacement(one) === formatPlacement(other);
+}
+
+/** Returns one member for each node. A learner that replaces a voter is left out. */
+function placedMembers({ status, roster, isUp }: MembershipContext): readonly PlacedMember[] {
+  const { voters, learners } = status.membership;
+  const replicas = learners.filter((id) => !voters.map(nodeNameOf).includes(nodeNameOf(id)));
+  return [...voters, ...replicas].toSorted().map((id) => ({
+    id: nodeNameOf(id),
+    zone: zoneOf({ roster }, id),
+    isVoter: voters.includes(id),
+    isConnected: isUp(id),
+  }));
 }
 
 /**
@@ -78,14 +122,18 @@ export function nodeNamesOf({ voters, learners, invited: names = [] }: Membershi
 }
 
 /** Whether a membership is as the wish asks. A voter is removed only once the joint membership has ended. */
-export function isChangeApplied({ type, id }: MemberChange, membership: Membership): boolean {
+export function isChangeApplied(change: MemberChange, membership: Membership): boolean {
+  if (change.type === 'place') return isSamePlacement(change.placement, membership.placement ?? null);
+  const { type, id } = change;
   if (nodeNamesOf(membership).has(id)) return type === 'add';
   return type === 'remove' && !membership.outgoing.some((each) => nodeNameOf(each) === id);
 }
 
-function planRemoval(name: string, { status, roster, isUp }: MembershipContext): Membership | null {
+function planRemoval(name: string, context: MembershipContext): Membership | null {
+  const { status, roster, isUp } = context;
   const { membership } = status;
   if (!nodeNamesOf(membership).has(name)) return null;
+  if (membership.placement !== undefined) checkRemoval(name, membership.placement, placedMembers(context));
   const voters = membership.voters.filter((id) => nodeNameOf(id) !== name);
   const learners = membership.learners.filter((id) => nodeNameOf(id) !== name);
   if (voters.length < membership.voters.length && 2 * voters.filter(isUp).length <= voters.length) {
@@ -108,7 +156,7 @@ export function notAMemberMessage(name: string): string {
 
 /**
  * Returns a membership that adds the joining node as a learner, or a message that says why the node cannot join now.
- * When the learner has caught up, it becomes a voter and replaces any voter with the same name (learner-promoter.ts).
+ * placement/choose-voters.ts decides when the learner becomes a voter.
  */
 export function planJoin(joiner: JoiningNode, context: MembershipContext): Membership | string {
   const { status, roster, isUp, disconnectedMs } = context;

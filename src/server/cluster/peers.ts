@@ -215,7 +215,12 @@ export class Peers {
   }
 
   onMembershipChanged(change: EffectiveMembership): void {
+    const { index: before } = this.members;
     this.members.onMembershipChanged(change, this.#links);
+    const { voters, outgoing, placement } = change.membership;
+    const names = voters.map(nodeNameOf);
+    if (placement !== undefined && outgoing.length === 0 && this.members.index > before)
+      this.#recentEvents.log.info({ event: 'voters', voters: names }, `the voters are ${names.join(', ')}`);
   }
 
   async close(): Promise<void> {

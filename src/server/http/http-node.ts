@@ -35,13 +35,13 @@ export interface HttpNode {
   metrics(): string;
   /** Returns the principal's interface for reads and writes. A request is abandoned if `response` closes first. */
   client(response: EventEmitter): KvClient;
-  /** Transfers leadership to node `to`. If `to` is null, the follower with the longest log is chosen. */
+  /** Transfers leadership to node `to`. If `to` is null, the leader chooses. */
   transfer(to: string | null): Promise<TransferOutcome>;
   /** Founds a cluster; see `RunningNode.init`. */
   init(options: InitOptions): Promise<InitResult>;
   /** Resolves when this node has applied every write and change of members that was answered before the call. */
   catchUp(timeoutMs: number): Promise<void>;
-  /** Adds or removes a member, and resolves when that is committed. See `MemberChangeRequests.make`. */
+  /** Changes the members or the placement, and resolves when that is committed. See `MemberChangeRequests.request`. */
   changeMembers(change: MemberChange, timeoutMs: number): Promise<boolean>;
   /**
    * Takes a snapshot that contains every write that was acknowledged before the call. To ensure that, it first performs

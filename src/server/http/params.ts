@@ -24,6 +24,8 @@ const NAMES = {
   snapshot: ['timeoutMs'],
   drill: ['fault', 'forMs', 'dryRun'],
   members: ['add', 'remove', 'timeoutMs'],
+  placement: ['voters', 'leader', 'replaceAfterMs', 'dryRun', 'timeoutMs'],
+  clearPlacement: ['clear', 'timeoutMs'],
   memberList: ['timeoutMs'],
   ready: ['maxLagMs'],
   events: ['sinceMs'],

@@ -10,6 +10,7 @@ import { ADMIN_REQUEST_HEADER } from '../../wire/versions.ts';
 import type { DrillRequest, Drills } from '../drills/drills.ts';
 import { FAULT_MS, FAULTS } from '../host/faults.ts';
 import { runAudited } from './run-audited.ts';
+import { placementAuditTarget, servePlacement } from './serve-placement.ts';
 import { serveBackup } from './serve-backup.ts';
 import { isDashboardRequest, serveDashboard } from './dashboard-files.ts';
 import { sendError, sendJson, sendPreflightResponse, sendNotAllowed, sendText } from './responses.ts';
@@ -24,7 +25,7 @@ const INDEX = `Quorate node. A browser shows the dashboard here.
 
 GET    /livez                      200 while the process answers
 GET    /startupz                   200 once the node has joined its cluster and opened its log
-GET    /readyz?maxLagMs=N          200 while the node has a leader, is caught up, and has a committed vote
+GET    /readyz?maxLagMs=N          200 while the node has a leader, is caught up, and has a committed vote or is a replica
 GET    /leader                     200 on the leader only
 GET    /health, /version           the same for clients of etcd, whose JSON API is at /v3/ (docs/etcd.md)
 GET    /metrics                    for Prometheus; docs/metrics.md says what each means
@@ -40,13 +41,15 @@ POST   /v1/init?timeoutMs=N        founds a new cluster, as quorate init does; n
 GET    /v1/members                 the members, including every change that was answered before
 POST   /v1/members?add=ID          lets a node join, and answers when that is committed; only on the leader
 POST   /v1/members?remove=ID       removes a node, and answers when that is committed; only on the leader
+POST   /v1/placement?voters=a=2,b=1   sets the placement, and answers when that is committed; only on the leader.
+                                   ?leader=a,b, ?replaceAfterMs=N; ?dryRun only checks it; ?clear alone removes it
 POST   /v1/compact?revision=N      removes the history before revision N
-POST   /v1/transfer?to=ID          makes another node the leader; only on the leader. Without ?to, the node with the newest log
+POST   /v1/transfer?to=ID          makes another node the leader; only on the leader. Without ?to, the leader chooses
 POST   /v1/drill?fault=F&forMs=N   the leader fails for N ms, if drills are allowed: leader-pause or leader-isolate;
                                    ?dryRun only checks whether a drill is possible
 GET    /v1/snapshot                a snapshot of all keys as a file, for quorate snapshot verify and restore
 
-init, changes of members, compact, transfer, drill and snapshot need this header, which web pages cannot add:
+init, changes of members or placement, compact, transfer, drill and snapshot need this header, which web pages cannot add:
 curl -H '${ADMIN_REQUEST_HEADER}: 1' -o FILE http://HOST:PORT/v1/snapshot
 `;
 
@@ -148,6 +151,16 @@ const ADMIN_ROUTES: ReadonlyMap<string, AdminRoute> = new Map<string, AdminRoute
       serve: serveMemberChange,
     },
   ],
+  [
+    '/v1/placement',
+    {
+      operation: 'placement',
+      method: 'POST',
+      requiredRight: ALL,
+      target: placementAuditTarget,
+      serve: servePlacement,
+    },
+  ],
   // The snapshot route does not support HEAD, because the content length is known only after taking the snapshot.
   [
     '/v1/snapshot',
@@ -212,8 +225,8 @@ async function listMembers(response: ServerResponse, url: HttpTarget, node: Http
   node.require({ right: 'observe' }, url.path);
   checkParamNames('memberList', url);
   await node.catchUp(timeoutOf(url));
-  const { members, invited } = node.status();
-  sendJson(response, 200, { members, invited });
+  const { members, invited, placement } = node.status();
+  sendJson(response, 200, { members, invited, placement });
 }
 
 /** Adds or removes a member. Responds when the change is committed. */

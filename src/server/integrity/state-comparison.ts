@@ -6,6 +6,8 @@
  *   index@term   digests
  *   812@7        n1 51ab…   n2 51ab…   n3 90c1…     n3 sees that a majority of all voters has a different state
  *   812@7        n1 51ab…   n2 90c1…   n3 is down   no majority: the right state is unknown, and an error is logged
+ *
+ * A node without a vote compares its state with the voters' too, but counts towards no majority.
  */
 import { STATE_DIGEST_FORMAT } from '../../kv/index.ts';
 import type { LogIndex, MemberId, LogPosition } from '../../raft/contract/types.ts';
@@ -66,9 +68,7 @@ export class StateComparison {
    */
   get isUnconfirmed(): boolean {
     const own = this.#reports.get(this.#options.self) ?? [];
-    return own.some(
-      ({ at }) => at.index > this.#agreedIndex && this.#groupVotersByDigest(at.index).length > 1,
-    );
+    return own.some(({ at }) => at.index > this.#agreedIndex && this.#groupByDigest(at.index).length > 1);
   }
 
   peerUp(peer: MemberId): void {
@@ -125,9 +125,9 @@ export class StateComparison {
   #compare(index: LogIndex, isLate: boolean): void {
     const { self, onDiverged } = this.#options;
     const voters = this.#options.voters();
-    const states = this.#groupVotersByDigest(index);
+    const states = this.#groupByDigest(index);
     const own = states.find((ids) => ids.includes(self));
-    const majority = states.find((ids) => 2 * ids.length > voters.length);
+    const majority = states.find((ids) => 2 * ids.filter((id) => voters.includes(id)).length > voters.length);
     if (own === undefined) return;
     if (majority === undefined) {
       const missing = voters.filter((id) => id !== self && !states.some((ids) => ids.includes(id)));
@@ -143,12 +143,12 @@ export class StateComparison {
   }
 
   /**
-   * Groups the voters by their state digest at `index`. Voters whose entries at `index` have different terms are put
-   * into different groups even if their digests are equal, because their logs have diverged.
+   * Groups the voters and this node by their state digest at `index`. Nodes whose entries there have different terms are
+   * put into different groups even if their digests are equal, because their logs have diverged.
    */
-  #groupVotersByDigest(index: LogIndex): readonly (readonly MemberId[])[] {
+  #groupByDigest(index: LogIndex): readonly (readonly MemberId[])[] {
     const states = new Map<string, MemberId[]>();
-    for (const voter of this.#options.voters()) {
+    for (const voter of new Set([...this.#options.voters(), this.#options.self])) {
       const reports = this.#reports.get(voter)?.find(({ at }) => at.index === index);
       if (reports === undefined) continue;
       const state = `${reports.at.term} ${reports.digest}`;

@@ -1,5 +1,5 @@
 /**
- * Transfers leadership on request (`POST /v1/transfer`). Writes wait until the next leader is known, so a transfer
+ * Chooses successors and transfers leadership, on request (`POST /v1/transfer`) or for a reason of this node. Writes wait until the next leader is known, so a transfer
  * begins only if the target can take over at once. If it fails anyway, this node continues to lead after at most one
  * election timeout (raft/elections/leadership-transfer.ts).
  */
@@ -8,6 +8,8 @@ import type { Raft } from '../../raft/raft.ts';
 import type { PeerStatus, RaftStatus } from '../../raft/status.ts';
 import type { MemberId, Millis, RequestRef } from '../../raft/contract/types.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
+import { leaderRankOf } from '../../wire/names/zones.ts';
+import type { Steadiness } from '../placement/steadiness.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
 import type { ShortageTracker } from '../space/shortage-tracker.ts';
 import type { TransferRequest } from '../loop/loop-types.ts';
@@ -18,11 +20,12 @@ import type { TransferRequest } from '../loop/loop-types.ts';
  */
 const MAX_LAG_ENTRIES = 1_000;
 /**
- * The request id (`ref`) of the leadership transfers that `transferToAny` starts. Their results are ignored. The id
+ * The request id (`ref`) of the leadership transfers that `transferToAny` starts. This id and the next
  * must differ from those in node/graceful-shutdown.ts and space/shortage-tracker.ts.
  */
 const TRANSFER_TO_ANY_REF: RequestRef = 2;
-const FIRST_REF: RequestRef = 3;
+const PREFERRED_ZONE_REF: RequestRef = 3;
+const FIRST_REF: RequestRef = 4;
 
 interface PendingTransfer extends TransferRequest {
   readonly target: MemberId;
@@ -33,6 +36,7 @@ interface TransferRequestsParts {
   readonly raft: Raft;
   readonly view: LeaderView;
   readonly space: ShortageTracker;
+  readonly steadiness: Steadiness;
   readonly maxSilentMs: Millis;
 }
 
@@ -40,7 +44,10 @@ export class TransferRequests {
   readonly #raft: Raft;
   readonly #view: LeaderView;
   readonly #space: ShortageTracker;
+  readonly #steadiness: Steadiness;
   readonly #maxSilentMs: Millis;
+  /** The target of the transfer in progress. The Raft core runs one at a time. */
+  #target: MemberId | null = null;
   readonly #pending = new Map<RequestRef, PendingTransfer>();
   /**
    * Requests for a leadership transfer that the Raft core has finished, but that are not answered yet. The target may
@@ -50,10 +57,11 @@ export class TransferRequests {
   #nextRef = FIRST_REF;
 
   /** A follower that has sent nothing for longer than `maxSilentMs` cannot take over. */
-  constructor({ raft, view, space, maxSilentMs }: TransferRequestsParts) {
+  constructor({ raft, view, space, steadiness, maxSilentMs }: TransferRequestsParts) {
     this.#raft = raft;
     this.#view = view;
     this.#space = space;
+    this.#steadiness = steadiness;
     this.#maxSilentMs = maxSilentMs;
   }
 
@@ -73,18 +81,70 @@ export class TransferRequests {
     const ref = this.#nextRef;
     this.#nextRef += 1;
     this.#pending.set(ref, { ...request, target: target.id, since: now });
-    this.#raft.step({ type: 'transfer', ref, to: target.id }, now);
+    this.transferTo(target.id, ref, now);
   }
 
   /**
    * Transfers leadership to another node if this node leads. Called when this node's state differs from the majority's.
    */
   transferToAny(now: Millis): void {
-    if (this.#view.isLeader) this.#raft.step({ type: 'transfer', ref: TRANSFER_TO_ANY_REF, to: null }, now);
+    if (this.#view.isLeader) this.transferTo(this.successor(now), TRANSFER_TO_ANY_REF, now);
+  }
+
+  /** Transfers leadership if the placement prefers the zone of a steady voter that has caught up. */
+  transferToPreferredZone(isCaughtUp: (id: MemberId) => boolean, now: Millis): void {
+    const { membership } = this.#raft;
+    const ownRank = leaderRankOf(membership, this.#view.self);
+    if (ownRank === 0) return;
+    const target = this.#successors(now).find(
+      ({ id }) =>
+        leaderRankOf(membership, id) < ownRank && this.#steadiness.isSteady(id, now) && isCaughtUp(id),
+    );
+    if (target !== undefined) this.transferTo(target.id, PREFERRED_ZONE_REF, now);
+  }
+
+  /** Starts a transfer. If `to` is null, the Raft core chooses any voter that answers. */
+  transferTo(to: MemberId | null, ref: RequestRef, now: Millis): void {
+    this.#raft.step({ type: 'transfer', ref, to }, now);
+    this.#target = this.#raft.status().transferTarget;
+  }
+
+  /** Returns the best voter that can take over at once; null if there is none. */
+  successor(now: Millis): MemberId | null {
+    return this.#successors(now)[0]?.id ?? null;
   }
 
   /**
-   * Returns the target of a transfer: the voter named `to`, or the most up-to-date voter if `to` is null. If that voter
+   * Returns the voters that can take over at once, the best first. Those that have answered lately come first. If the
+   * placement has zones for the leader, steadiness and then the zone decide next. The longest log decides the rest.
+   */
+  #successors(now: Millis): readonly PeerStatus[] {
+    const status = this.#raft.status();
+    const { membership } = status;
+    const hasPreference = (membership.placement?.leaderZones.length ?? 0) > 0;
+    const isLate = ({ contactAt }: PeerStatus): number => Number(now - contactAt >= this.#maxSilentMs / 2);
+    const isUnsteady = ({ id }: PeerStatus): number =>
+      Number(hasPreference && !this.#steadiness.isSteady(id, now));
+    return status.peers
+      .filter(
+        (peer) => membership.voters.includes(peer.id) && this.#whyCannotTakeOver(peer, status, now) === null,
+      )
+      .toSorted(
+        (a, b) =>
+          isLate(a) - isLate(b) ||
+          isUnsteady(a) - isUnsteady(b) ||
+          leaderRankOf(membership, a.id) - leaderRankOf(membership, b.id) ||
+          b.match - a.match,
+      );
+  }
+
+  /** Whether the peer has not answered for an election timeout, which is extended while packets are being lost. */
+  isSilent({ contactAt }: PeerStatus, now: Millis): boolean {
+    return now - contactAt >= this.#maxSilentMs * this.#raft.timeoutMultiplier(now);
+  }
+
+  /**
+   * Returns the target of a transfer: the voter named `to`, or the best successor if `to` is null. If that voter
    * cannot take over, returns the reason as a string.
    */
   #targetOf(to: string | null, now: Millis): PeerStatus | string {
@@ -97,9 +157,7 @@ export class TransferRequests {
         : (this.#whyCannotTakeOver(target, status, now) ?? target);
     }
     if (voters.length === 0) return `${nodeNameOf(status.id)} is the only voter`;
-    const [best] = voters
-      .filter((peer) => this.#whyCannotTakeOver(peer, status, now) === null)
-      .toSorted((a, b) => b.match - a.match);
+    const [best] = this.#successors(now);
     return (
       best ??
       `no node can take over: ${voters.map((peer) => this.#whyCannotTakeOver(peer, status, now)).join(', ')}`
@@ -111,17 +169,19 @@ export class TransferRequests {
     const name = nodeNameOf(id);
     if (!linkUp || this.#view.linkIdOf(id) === null)
       return `${name} is not reachable from ${nodeNameOf(this.#view.self)}`;
-    // `timeoutMultiplier` is a factor from 1 to 3 that extends the timeout while packets are being lost or machines are
-    // busy.
-    if (now - contactAt >= this.#maxSilentMs * this.#raft.timeoutMultiplier(now))
-      return `${name} has not answered for ${now - contactAt} ms`;
+    if (this.isSilent(peer, now)) return `${name} has not answered for ${now - contactAt} ms`;
     if (state === 'snapshot') return `${name} is far behind and is fetching a snapshot`;
     if (committed - match > MAX_LAG_ENTRIES) return `${name} is ${committed - match} entries behind`;
     if (this.#space.shortMembers.includes(id)) return `${name} is short of disk space or memory`;
     return null;
   }
 
-  onTransferEnded({ ref }: Extract<RaftResult, { type: 'transferred' }>, now: Millis): void {
+  onTransferEnded({ ref, ok }: Extract<RaftResult, { type: 'transferred' }>, now: Millis): void {
+    // A transfer that a newer one has replaced ends while the newer one is in progress.
+    if (this.#target !== null && this.#raft.status().transferTarget === null) {
+      if (!ok) this.#steadiness.recordFailure(this.#target, now);
+      this.#target = null;
+    }
     const pending = this.#pending.get(ref);
     if (pending === undefined) return;
     this.#pending.delete(ref);

@@ -62,10 +62,7 @@ export class LeaderView {
     return this.#leader;
   }
 
-  /**
-   * True if this node is the leader or is connected to it. The connection matters for a learner that was removed: it
-   * never starts an election, so it would otherwise believe forever that it has a leader.
-   */
+  /** True if this node is the leader or is connected to it. */
   get hasReachableLeader(): boolean {
     return this.isLeader || this.reachableLeader !== null;
   }

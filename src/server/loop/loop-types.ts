@@ -156,7 +156,7 @@ export interface NodeLoopOptions {
 }
 
 export interface TransferRequest {
-  /** The name of the new leader. null selects the follower with the longest log among those that can take over. */
+  /** The name of the new leader. null selects the best of the voters that can take over. */
   readonly to: string | null;
   /**
    * Called once, from inside the node's event loop, with the outcome of the transfer. Not called if the consensus core

@@ -19,7 +19,7 @@ import { NEVER_SCRUBBED } from '../integrity/scrubber.ts';
 import { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { HeapStatus } from '../space/heap-monitor.ts';
 import type { MemberStatus, NodeStatus, TablesStatus } from '../status/node-status.ts';
-import { isCommittedVoter, notReadyReason, type Readiness } from '../status/readiness.ts';
+import { isCommittedVoter, isPlacedMember, notReadyReason, type Readiness } from '../status/readiness.ts';
 import type { CoreLifecycle } from './core-lifecycle.ts';
 import type { NodeCore } from './node-core.ts';
 
@@ -173,6 +173,7 @@ type ConsensusStatus = Pick<
   | 'membersIndex'
   | 'isBehind'
   | 'hasVote'
+  | 'isReplica'
   | 'revision'
   | 'clusterTimeMs'
   | 'keyCount'
@@ -205,17 +206,26 @@ function consensusStatus(core: NodeCore | null, now: Millis): ConsensusStatus {
 
 type ReplicationProgress = Pick<
   Readiness,
-  'leader' | 'isBehind' | 'hasVote' | 'commitIndex' | 'appliedIndex'
+  'leader' | 'isBehind' | 'hasVote' | 'isReplica' | 'commitIndex' | 'appliedIndex'
 >;
 
 function replicationProgressOf(core: Pick<NodeCore, 'isBehind' | 'raft'> | null): ReplicationProgress {
   if (core === null)
-    return { leader: null, isBehind: false, hasVote: false, commitIndex: 0, appliedIndex: 0 };
+    return {
+      leader: null,
+      isBehind: false,
+      hasVote: false,
+      isReplica: false,
+      commitIndex: 0,
+      appliedIndex: 0,
+    };
   const { leader, leaderCommitted, committed, applied } = core.raft.status();
+  const hasVote = isCommittedVoter(core.raft);
   return {
     leader: leader === null ? null : nodeNameOf(leader),
     isBehind: core.isBehind || (leader !== null && leaderCommitted === null),
-    hasVote: isCommittedVoter(core.raft),
+    hasVote,
+    isReplica: !hasVote && isPlacedMember(core.raft),
     commitIndex: leaderCommitted ?? committed,
     appliedIndex: applied,
   };
@@ -246,6 +256,12 @@ function memberStatus(
 
 /** Whether a node with this core is ready. It is called after every turn, so it does not build the whole status. */
 export function isCoreReady(core: Pick<NodeCore, 'isBehind' | 'raft'> | null): boolean {
-  const rest = { phase: 'serving', waitingFor: '', leaderContactMsAgo: 0, digest: '' } as const;
+  const rest = {
+    phase: 'serving',
+    waitingFor: '',
+    leaderContactMsAgo: 0,
+    stateAgeMs: null,
+    digest: '',
+  } as const;
   return notReadyReason({ ...rest, ...replicationProgressOf(core) }, null) === null;
 }

@@ -7,7 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import type { ClusterActions } from '../../etcd/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { AccessRight } from '../authorization/required-rights.ts';
-import type { MemberChange } from '../cluster/membership-plans.ts';
+import { describeMemberChange, type MemberChange } from '../cluster/membership-plans.ts';
 import { runAudited } from '../http/run-audited.ts';
 import type { HttpNode } from '../http/http-node.ts';
 import { enforceMinDownloadRate, saveBackup } from '../http/serve-backup.ts';
@@ -17,7 +17,7 @@ const NEEDS_ALL_RIGHTS: AccessRight = { right: 'all' };
 export function createClusterActions(node: HttpNode): Omit<ClusterActions, 'logIn'> {
   const change = async (wish: MemberChange, timeoutMs: number): Promise<void> => {
     node.require(NEEDS_ALL_RIGHTS, 'members');
-    await runAudited(node, 'members', `${wish.type} ${wish.id}`, async () => {
+    await runAudited(node, 'members', describeMemberChange(wish), async () => {
       await node.changeMembers(wish, timeoutMs);
     });
   };

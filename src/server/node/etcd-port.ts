@@ -143,7 +143,7 @@ export class EtcdPort implements EtcdNode {
       commitIndex: status.commitIndex,
       appliedIndex: status.appliedIndex,
       valueBytes: values.memoryBytes + values.coldBytes,
-      hasVote: status.hasVote,
+      isMember: status.hasVote || status.isReplica,
       notReady: notReadyReason(status, null),
       membersOutOfSpace: Array.from(full, (name) => etcdMemberId(clusterId, name)),
       members: members.map(({ id, role, peer, client }) => ({

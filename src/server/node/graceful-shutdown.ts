@@ -3,9 +3,9 @@
  * requests are answered before the connections close (Raft dissertation, section 3.10).
  */
 import type { RaftResult } from '../../raft/contract/io.ts';
-import type { Raft } from '../../raft/raft.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { ClientConnections } from '../clients/connections.ts';
+import type { TransferRequests } from '../leader/transfer-requests.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
 import type { LoopPorts } from '../loop/loop-types.ts';
 import type { Timer, TimerQueue } from '../scheduling/timer-queue.ts';
@@ -32,7 +32,7 @@ type ShutdownPhase = 'transferring' | 'draining' | 'stopped';
 const TRANSFER_REF = 0;
 
 interface GracefulShutdownParts {
-  readonly raft: Raft;
+  readonly transfers: TransferRequests;
   readonly view: LeaderView;
   readonly clients: ClientConnections;
   readonly ports: LoopPorts;
@@ -70,7 +70,8 @@ export class GracefulShutdown {
   #transferLeadership(now: Millis): void {
     this.#isTransferring = true;
     this.#nextTransferAt = now + TRANSFER_INTERVAL_MS;
-    this.#parts.raft.step({ type: 'transfer', ref: TRANSFER_REF, to: null }, now);
+    const { transfers } = this.#parts;
+    transfers.transferTo(transfers.successor(now), TRANSFER_REF, now);
   }
 
   /** Handles the end of a leadership transfer. Even if the transfer has failed, tells clients to disconnect. */

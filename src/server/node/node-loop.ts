@@ -39,7 +39,8 @@ import { describeMembers } from './debug-log.ts';
 import { type PeerMessageHandlers, receivePeerMessages } from './peer-messages.ts';
 import { createReadResponses } from '../clients/read-responses.ts';
 import { ReadPath } from '../reads/read-path.ts';
-import { LearnerPromoter } from '../leader/learner-promoter.ts';
+import { PlacementKeeper } from '../leader/placement-keeper.ts';
+import { Steadiness } from '../placement/steadiness.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import { ShortageTracker } from '../space/shortage-tracker.ts';
 import { GracefulShutdown } from './graceful-shutdown.ts';
@@ -74,7 +75,8 @@ export class NodeLoop {
   readonly #transfers: TransferRequests;
   readonly #compactor: AutoCompactor;
   readonly #expirer: Expirer;
-  readonly #promoter: LearnerPromoter;
+  readonly #steadiness: Steadiness;
+  readonly #placement: PlacementKeeper;
   readonly #leaderless: NoLeaderTimeout;
   readonly #outages: OutageTracker;
   readonly #tap: LoopObserver | undefined;
@@ -117,6 +119,7 @@ export class NodeLoop {
       limits: options.limits,
       ports,
       timers,
+      transfers: () => this.#transfers,
     });
     this.#writes = new WritePath({
       raft,
@@ -176,12 +179,14 @@ export class NodeLoop {
       },
       now,
     );
-    this.#promoter = new LearnerPromoter({ raft, view: this.#view, timers, explain: ports.explain });
-    this.#transfers = new TransferRequests({
-      raft,
-      view: this.#view,
-      space: this.space,
-      maxSilentMs: options.maxElectionTimeoutMs,
+    this.#steadiness = new Steadiness(raft.membership, now);
+    const peers = { raft, view: this.#view, space: this.space, steadiness: this.#steadiness };
+    this.#transfers = new TransferRequests({ ...peers, maxSilentMs: options.maxElectionTimeoutMs });
+    this.#placement = new PlacementKeeper({
+      ...peers,
+      transfers: this.#transfers,
+      timers,
+      explain: ports.explain,
     });
     this.#compactor = new AutoCompactor(
       {
@@ -267,11 +272,13 @@ export class NodeLoop {
         return this.#ports.scheduler.memoryFreed();
       case 'peerUp':
         this.#view.linkUp(event.peer);
+        this.#steadiness.linkUp(event.peer, now);
         if (this.#clients.members.setAddress(event.peer, event.client)) this.#clients.publishTopology();
         this.#raft.step({ type: 'link', peer: event.peer, up: true }, now);
         return this.#writes.routeWaiting();
       case 'peerDown':
         this.#view.linkDown(event.peer);
+        this.#steadiness.linkDown(event.peer);
         this.#writes.peerDown(event.peer);
         this.#reads.peerDown(event.peer);
         if (event.closed) this.#raft.step({ type: 'link', peer: event.peer, up: false }, now);
@@ -290,7 +297,7 @@ export class NodeLoop {
       case 'stop':
         this.#shutdown ??= new GracefulShutdown(
           {
-            raft: this.#raft,
+            transfers: this.#transfers,
             view: this.#view,
             clients: this.#clients,
             ports: this.#ports,
@@ -378,7 +385,8 @@ export class NodeLoop {
   #membersChanged(members: EffectiveMembership, now: Millis): void {
     this.#ports.explain?.({ about: 'members' }, describeMembers(members));
     this.#ports.membersChanged(members);
-    this.#promoter.onMembersChanged(now);
+    this.#steadiness.onMembersChanged(members.membership, now);
+    this.#placement.onMembersChanged(now);
     this.#reads.bounded.measureAge({ isOn: members.membership.placement !== undefined });
     if (this.#clients.members.applyMembership(members)) this.#clients.publishTopology();
   }
@@ -396,7 +404,8 @@ export class NodeLoop {
     this.#leaderless.onLeadershipChanged(now);
     this.#expirer.onLeadershipChanged(now);
     this.#compactor.onLeadershipChanged();
-    this.#promoter.onLeadershipChanged(now);
+    this.#steadiness.onLeadershipChanged(leadership, now);
+    this.#placement.onLeadershipChanged(now);
     this.#reads.requeuePendingReads();
     this.#writes.routeWaiting();
     // Notify clients of the leadership change. Skip the message if there was no leader before and there is still none:

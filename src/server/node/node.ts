@@ -145,7 +145,7 @@ export class RunningNode {
 
   /**
    * Resolves when the node is first ready: it has a leader, has applied everything that was committed, and the final
-   * membership with its vote is committed.
+   * membership with its vote is committed, unless it is a replica.
    */
   get ready(): Promise<void> {
     return this.#ready.promise;

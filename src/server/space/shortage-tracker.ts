@@ -3,7 +3,7 @@
  * once more when the shortage ends. So a new leader knows of all shortages without asking.
  *
  *   no majority has enough space   the leader refuses writes that grow the store, before they enter the log
- *   only the leader is short       the leader transfers leadership to the most up-to-date voter that has enough
+ *   only the leader is short       the leader transfers leadership to a voter that has enough
  *
  * A disconnected voter's last report stays valid for `GONE_AFTER_MS`. After that, the voter counts as unable to store
  * anything. Otherwise writes could fill the disk of a node that the remaining majority needs, and then not even a
@@ -14,7 +14,7 @@ import type { Bytes, Operation, TxnStep } from '../../kv/contract/operation-and-
 import { touchedKeysOf } from '../../ops/touched-keys.ts';
 import { membersOf, highestValueReachedByQuorum, votersOf } from '../../raft/members/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
-import type { MemberId, Millis } from '../../raft/contract/types.ts';
+import type { MemberId, Millis, RequestRef } from '../../raft/contract/types.ts';
 import { decodeOperationWithAck } from '../../wire/operations/acknowledged-operation.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { RESOURCES, type StorageResourceKind } from '../../wire/messages/peer-protocol.ts';
@@ -49,7 +49,14 @@ interface PeerShortage {
   readonly link: number | null;
 }
 
+/** What this class needs of leader/transfer-requests.ts. */
+interface Transfers {
+  successor(now: Millis): MemberId | null;
+  transferTo(to: MemberId, ref: RequestRef, now: Millis): void;
+}
+
 interface ShortageTrackerParts {
+  readonly transfers: () => Transfers;
   readonly raft: Raft;
   readonly machine: StateMachine;
   readonly view: LeaderView;
@@ -63,6 +70,7 @@ export class ShortageTracker {
   readonly #machine: StateMachine;
   readonly #view: LeaderView;
   readonly #limits: NodeLimits;
+  readonly #transfers: () => Transfers;
   readonly #ports: Pick<LoopPorts, 'sendToPeer'>;
   /** The resources (disk, memory) that this node is short of. */
   readonly #own = new Set<StorageResourceKind>();
@@ -77,12 +85,13 @@ export class ShortageTracker {
   readonly #reviewTimer: Timer;
   #nextTransferAt: Millis = 0;
 
-  constructor({ raft, machine, view, limits, ports, timers }: ShortageTrackerParts) {
+  constructor({ raft, machine, view, limits, ports, timers, transfers }: ShortageTrackerParts) {
     this.#reviewTimer = timers.add((now) => this.#reactToShortages(now));
     this.#raft = raft;
     this.#machine = machine;
     this.#view = view;
     this.#limits = limits;
+    this.#transfers = transfers;
     this.#ports = ports;
   }
 
@@ -202,14 +211,11 @@ export class ShortageTracker {
   }
 
   #transferLeadership(now: Millis): void {
-    const { membership, peers, transferTarget } = this.#raft.status();
-    if (now < this.#nextTransferAt || transferTarget !== null) return;
-    const [successor] = peers
-      .filter(({ id }) => membership.voters.includes(id) && this.#isConnectedWithSpace(id))
-      .toSorted((a, b) => b.match - a.match);
-    if (successor === undefined) return;
+    if (now < this.#nextTransferAt || this.#raft.status().transferTarget !== null) return;
+    const successor = this.#transfers().successor(now);
+    if (successor === null) return;
     this.#nextTransferAt = now + TRANSFER_RETRY_MS;
-    this.#raft.step({ type: 'transfer', ref: TRANSFER_REF, to: successor.id }, now);
+    this.#transfers().transferTo(successor, TRANSFER_REF, now);
   }
 
   #shortageMessage(gone: readonly MemberId[]): string {

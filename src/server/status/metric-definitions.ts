@@ -98,6 +98,12 @@ export const METRICS: readonly MetricDefinition[] = [
     'The last entry that was applied to the state. Compare nodes to see their lag.',
     ({ appliedIndex }) => appliedIndex,
   ),
+  {
+    name: 'quorate_state_age_seconds',
+    type: 'gauge',
+    help: 'The node has every write that is older. Only with a placement; the uptime until the node has first caught up.',
+    value: ({ status }) => (status.placement === null ? [] : (status.stateAgeMs ?? status.uptimeMs) / 1_000),
+  },
   gauge(
     'quorate_snapshot_index',
     'The last entry in the newest snapshot.',

@@ -76,6 +76,11 @@ export interface NodeStatus {
    * has lost its data, and once its removal has begun.
    */
   readonly hasVote: boolean;
+  /**
+   * True if the cluster has a placement, and this node is a committed member without a vote. False while it joins, while
+   * it replaces a voter with its name, and once its removal has begun.
+   */
+  readonly isReplica: boolean;
   readonly revision: number;
   readonly clusterTimeMs: number;
   readonly keyCount: number;

@@ -3,6 +3,8 @@
  * use `notReadyReason`. Ready means that the node serves current data, and that an operator may take down the next
  * node.
  */
+import { membersOf } from '../../raft/members/quorum.ts';
+import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { NodeStatus } from './node-status.ts';
 
@@ -13,7 +15,9 @@ export type Readiness = Pick<
   | 'leader'
   | 'leaderContactMsAgo'
   | 'isBehind'
+  | 'stateAgeMs'
   | 'hasVote'
+  | 'isReplica'
   | 'appliedIndex'
   | 'commitIndex'
   | 'digest'
@@ -24,7 +28,10 @@ export function notReadyReason(status: Readiness, maxLagMs: number | null): stri
   if (status.phase !== 'serving') return status.waitingFor;
   if (status.leader === null) return 'no leader';
   if (status.isBehind) return 'fetching a snapshot, or the commit index is not known yet';
-  if (!status.hasVote) return 'not a voter: the node is still joining, or is being removed';
+  if (!status.hasVote && !status.isReplica)
+    return 'not a voter: the node is still joining, or is being removed';
+  if (maxLagMs !== null && status.stateAgeMs !== null && status.stateAgeMs > maxLagMs)
+    return `the state may be ${status.stateAgeMs} ms old`;
   if (maxLagMs !== null && status.leaderContactMsAgo > maxLagMs)
     return `the leader was last heard ${status.leaderContactMsAgo} ms ago`;
   const lag = status.commitIndex - status.appliedIndex;
@@ -53,4 +60,17 @@ export function isCommittedVoter(raft: Pick<Raft, 'status' | 'membershipAt'>): b
   const { voters, outgoing } = raft.membershipAt(committed).membership;
   const isSettled = voters.includes(id) && (outgoing.length === 0 || outgoing.includes(id));
   return isSettled && membership.voters.includes(id);
+}
+
+/**
+ * Whether this node is a committed member of a cluster with a placement, in which it need not vote. False while it
+ * replaces a voter with its name, for the reason above, and once its removal has begun.
+ */
+export function isPlacedMember(raft: Pick<Raft, 'status' | 'membershipAt'>): boolean {
+  const { id, membership: latest, committed } = raft.status();
+  const { membership } = raft.membershipAt(committed);
+  if (membership.placement === undefined || ![...latest.voters, ...latest.learners].includes(id))
+    return false;
+  const namesakes = membersOf(membership).filter((member) => nodeNameOf(member) === nodeNameOf(id));
+  return namesakes.length === 1 && namesakes[0] === id;
 }

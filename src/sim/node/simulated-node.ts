@@ -2,7 +2,7 @@
  * One node of a simulated cluster: its settings, its disk, and the process that currently runs on it, if any. Each
  * process runs the production class `RunningNode` on simulated hardware.
  */
-import type { MemberChange } from '../../server/cluster/membership-plans.ts';
+import { describeMemberChange, type MemberChange } from '../../server/cluster/membership-plans.ts';
 import type { InitOptions } from '../../server/cluster/init-requests.ts';
 import { isCoreReady } from '../../server/node/describe-node.ts';
 import { RunningNode } from '../../server/node/node.ts';
@@ -285,13 +285,13 @@ export class SimulatedNode {
     });
   }
 
-  /** Asks this node to add or remove a member, as the HTTP API does. A rejection (a QuorateError) is ignored. */
+  /** Asks this node to change the members or the placement, as the HTTP API does. A rejection (a QuorateError) is ignored. */
   changeMembers(change: MemberChange): void {
     const process = this.#process;
     process?.self.run(() => {
       try {
         const hasBegun = process.running.changeMembers(change);
-        if (hasBegun) this.#world.note(() => `${this.id} begins to ${change.type} ${change.id}`);
+        if (hasBegun) this.#world.note(() => `${this.id} begins to ${describeMemberChange(change)}`);
       } catch (error) {
         if (!QuorateError.is(error)) throw error;
       }

@@ -54,3 +54,16 @@ export function formatZoneCounts(counts: readonly ZoneCount[]): string {
 export function zoneOf({ roster }: Pick<Membership, 'roster'>, id: MemberId): string | null {
   return roster?.find((record) => record.id === id)?.zone ?? null;
 }
+
+/** Returns the place of the member's zone among the leader's zones, from 0. All other zones share the place after them. */
+export function leaderRankOf(membership: Pick<Membership, 'roster' | 'placement'>, id: MemberId): number {
+  const zones = membership.placement?.leaderZones ?? [];
+  const rank = zones.findIndex((zone) => zone === zoneOf(membership, id));
+  return rank === -1 ? zones.length : rank;
+}
+
+/** Formats a placement as the flags of `quorate placement set`. */
+export function formatPlacement({ voters, leaderZones, replaceAfterMs }: Placement): string {
+  const leader = leaderZones.length === 0 ? '' : ` --leader ${leaderZones.join()}`;
+  return `--voters ${formatZoneCounts(voters)}${leader} --replace-after ${replaceAfterMs / 1_000}s`;
+}

@@ -11,7 +11,7 @@ import type { NodeAddress } from './peer-network.ts';
 import { processCapabilities, SHARE_A_DISK } from './process-capabilities.ts';
 import { able, unable } from './vocabulary.ts';
 
-export interface FaultOptions extends Pick<ProcessOptions, 'nodes' | 'name' | 'args' | 'main'> {
+export interface FaultOptions extends Pick<ProcessOptions, 'nodes' | 'name' | 'args' | 'main' | 'zones'> {
   /** @default false: they share that of this machine */
   readonly ownDisks?: boolean;
   /** Uses TLS. @default false */
@@ -31,14 +31,14 @@ export function withFaults({
     name: 'faults',
     ...options,
     tls: secured,
-    faults: (folder, nodes) => prepare(folder, nodes, { ownDisks }),
+    faults: (folder, nodes) => prepare(folder, nodes, { ownDisks, hasRoster: options.zones !== undefined }),
   };
 }
 
 async function prepare(
   folder: string,
   nodes: readonly NodeAddress[],
-  { ownDisks }: { readonly ownDisks: boolean },
+  { ownDisks, hasRoster }: { readonly ownDisks: boolean; readonly hasRoster: boolean },
 ): Promise<ProcessFaults> {
   const ids = nodes.map(({ id }) => id);
   const network = await PeerNetwork.between(nodes);
@@ -51,8 +51,11 @@ async function prepare(
     const busyFile = path.join(folder, `${id}.busy`);
     return {
       proxy: network.addressFor(CLIENTS, id),
-      peers: peersAsSeenBy(id, ids, network),
-      env: troubleEnv(busyFile),
+      // With zones the leader writes its addresses of all nodes to the log, so they must not be those of its proxies.
+      peers: hasRoster
+        ? nodes.map((node) => `${node.id}=${node.peer}`).join()
+        : peersAsSeenBy(id, ids, network),
+      env: troubleEnv(busyFile, hasRoster ? proxiesOf(id, nodes, network) : null),
       machine: machines.get(id) ?? null,
       disk: typeof disks === 'string' ? null : (disks.get(id) ?? null),
       busyFile,
@@ -81,11 +84,25 @@ async function certify(folder: string, nodes: readonly NodeAddress[], network: P
   await writeKeys(path.join(folder, CLIENT), authority.keys(CLIENT, 'client'));
 }
 
-/** Loads the modules that cause faults inside a node on a signal. */
-function troubleEnv(busyFile: string): Readonly<Record<string, string>> {
-  const troubles = ['busy-loop.mjs', 'wrong-state.mjs'].map((name) => new URL(name, import.meta.url).href);
+/** Maps the peer address of each other node to the proxy through which `own` reaches it. */
+function proxiesOf(
+  own: string,
+  nodes: readonly NodeAddress[],
+  network: PeerNetwork,
+): Readonly<Record<string, string>> {
+  const others = nodes.filter(({ id }) => id !== own);
+  return Object.fromEntries(others.map(({ id, peer }) => [peer, network.addressFor(own, id)]));
+}
+
+/** Loads the modules that cause faults inside a node on a signal, and the one that dials through `proxies`. */
+function troubleEnv(
+  busyFile: string,
+  proxies: Readonly<Record<string, string>> | null,
+): Readonly<Record<string, string>> {
+  const modules = ['busy-loop.mjs', 'wrong-state.mjs', ...(proxies === null ? [] : ['dial-proxies.mjs'])];
   return {
-    NODE_OPTIONS: troubles.map((trouble) => `--import=${trouble}`).join(' '),
+    NODE_OPTIONS: modules.map((name) => `--import=${new URL(name, import.meta.url).href}`).join(' '),
     QUORATE_TEST_BUSY: busyFile,
+    TEST_PEER_PROXIES: JSON.stringify(proxies),
   };
 }

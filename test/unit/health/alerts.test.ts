@@ -21,6 +21,7 @@ const EXPLAINED_BY: Readonly<Record<string, readonly FindingCause[]>> = {
   NodeDown: ['node-gone', 'node-silent', 'node-out-of-reach'],
   NoSpareNode: ['quorum-at-risk', 'two-nodes', 'one-node'],
   NodeBehind: ['node-behind', 'node-cut-off', 'node-starting', 'node-recovering'],
+  StateOld: ['replica-behind'],
   ReplicaRepaired: ['disk-damaged', 'node-recovering'],
   LeaderChangesOften: [],
   DiskSlow: ['disk-slow'],
@@ -55,6 +56,7 @@ test('every critical finding has a critical alert, except two-clusters, and ever
 
 test.each([
   ['NodeBehind', `quorate_applied_index > ${threshold('behindEntries')}\n`],
+  ['StateOld', `age_seconds > ${threshold('stateAgeMs') / 1_000}\n`],
   ['EventLoopSlow', `delay_seconds > ${threshold('lateWakeMs') / 1_000}\n`],
   ['DiskFilling', `< ${threshold('fillingReserves')} * quorate_disk_reserve_bytes`],
   ['ClockOff', `> ${threshold('clockOffMs') / 1_000}\n`],

@@ -29,6 +29,17 @@ test('a learner receives all entries and does not count for any majority', () =>
   expect(cluster.status('D')).toMatchObject({ role: 'follower', votedFor: null });
 });
 
+test('a learner forgets a leader that it no longer hears, and follows it again afterwards', () => {
+  const cluster = new Cluster('ABCD', {}, members('ABC', '', 'D')).start();
+  cluster.run(300);
+  cluster.cut('A-D');
+  cluster.run(5_000);
+  expect(cluster.status('D')).toMatchObject({ role: 'follower', term: 1, leader: null });
+  cluster.heal();
+  cluster.run(300);
+  expect(cluster.status('D')).toMatchObject({ term: 1, leader: 'A' });
+});
+
 test('a learner votes when it is asked, because it may have been promoted without knowing it', () => {
   const cluster = new Cluster('ABCD', {}, members('ABC', '', 'D')).start();
   cluster.deliver({

@@ -10,7 +10,7 @@ import {
   type MembershipContext,
 } from '../../../src/server/cluster/membership-plans.ts';
 import { SupportedLevels } from '../../../src/server/cluster/supported-levels.ts';
-import { nextMembership } from '../../../src/server/leader/learner-promoter.ts';
+import { nextMembership } from '../../../src/server/placement/choose-voters.ts';
 import { memberId } from '../../../src/wire/names/member-id.ts';
 import { ManualClock } from '../transport/manual-clock.ts';
 
@@ -52,14 +52,12 @@ const ask = (text: string, given: Given, replaces: string | null = null): Member
   planJoin({ ...recordOf(text), replaces: replaces === null ? null : idOf(replaces) }, situation(given));
 
 const become = (learner: string, match: number, up: string): Membership | null =>
-  nextMembership(
-    {
-      membership: situation({ learners: learner }).status.membership,
-      peers: [{ id: idOf(learner), match, linkUp: true }],
-    },
-    10,
-    (id) => ids(up).includes(id),
-  );
+  nextMembership(situation({ learners: learner }).status.membership, idOf('n1'), (id) => ({
+    isConnected: ids(up).includes(id),
+    isCaughtUp: match >= 10,
+    isAbsent: false,
+    isFit: true,
+  }))?.membership ?? null;
 
 describe('a requested membership change', () => {
   test('invites a new node by name, even if that node has not connected yet', () => {

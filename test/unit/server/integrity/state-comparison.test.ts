@@ -55,6 +55,16 @@ test('a node whose state differs from a majority of all voters is wrong, and lea
   expect(bench.wrong).toEqual([{ index: 7, right: [N2, N3] }]);
 });
 
+test('a replica is judged by the majority of the voters, and adds nothing to it', () => {
+  const bench = new Bench([N2, N3, N4]);
+  bench.own(7, WRONG);
+  bench.hears(N2, 7, WRONG);
+  bench.hears(N3, 7, RIGHT);
+  expect([bench.wrong, bench.comparison.agreedIndex]).toEqual([[], 0]);
+  bench.hears(N4, 7, RIGHT);
+  expect(bench.wrong).toEqual([{ index: 7, right: [N3, N4] }]);
+});
+
 test('among five voters, a node is found wrong only when three others agree, not when two do', () => {
   const bench = new Bench([N1, N2, N3, N4, N5]);
   bench.own(7, WRONG);

@@ -237,6 +237,7 @@ describe('a leader that is short of space itself', () => {
 
   test('keeps its clients until the leadership transfer is complete if it is stopped during a leadership transfer', () => {
     const bench = shortLeaderOfFive();
+    says(bench, N2, false, 615);
     bench.loop.step({ type: 'stop' }, 620);
     bench.settle(620);
     expect(bench.raft.status().transferTarget).toBe(N2);

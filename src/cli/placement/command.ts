@@ -1,0 +1,76 @@
+/** Defines `placement …`, which says how many voters each zone has, and where the leader should be. */
+import { type Command, InvalidArgumentError } from 'commander';
+import { DEFAULT_REPLACE_AFTER_MS } from '../../server/cli-exports.ts';
+import { flagWithoutEnv } from '../command/flags.ts';
+import type { PlacementContext, PlacementFlags } from './actions.ts';
+
+const ABOUT = `
+A node gets its zone from quorate start --zone. Members beyond the number of voters of their zone are replicas: they
+serve reads and watches, forward writes, and take the vote of a voter in their zone that has fallen silent.
+
+Examples:
+  quorate placement
+  quorate placement set --voters a=1,b=1,c=1                # three zones; further nodes are spares
+  quorate placement set --voters a=2,b=2,c=1 --leader a,b   # two sites and a witness
+  quorate placement set --voters a=3                        # all nodes outside of a are a standby site
+  quorate placement set --voters b=3 --dry-run              # check a switchover to b`;
+
+/** Returns the subcommands, to which the caller adds the flags of a client. `run` provides the cluster and the output. */
+export function addPlacementCommands(
+  parent: Command,
+  run: (command: Command, use: (context: PlacementContext) => Promise<void>) => Promise<void>,
+): readonly Command[] {
+  const placement = parent
+    .command('placement')
+    .summary('choose the zones of the voters and of the leader')
+    .description('Show or change how many voters each zone has. Without a placement, every member votes.')
+    .addHelpText('after', ABOUT);
+  placement
+    .command('show', { isDefault: true })
+    .summary('show the placement, and what the loss of each zone means (the default)')
+    .description('Show the placement, the voters and replicas of each zone, and what its loss means.')
+    .action(async (_flags: object, command: Command) => {
+      await run(command, (await import('./actions.ts')).showPlacement);
+    });
+  placement
+    .command('set')
+    .summary('set the placement')
+    .description(
+      'Replace the whole placement, and wait until the voters match it, at most 10s longer than --timeout. Clients keep ' +
+        'their sessions, locks and watches. Refused if a zone has too few members, or too few that are connected.',
+    )
+    .addOption(
+      flagWithoutEnv('--voters <ZONE=N,…>', 'the number of voters in each zone').makeOptionMandatory(),
+    )
+    .addOption(
+      flagWithoutEnv('--leader <ZONE,…>', 'the zones of the leader, the most preferred first; default: any'),
+    )
+    .addOption(
+      flagWithoutEnv(
+        '--replace-after <TIME>',
+        `a replica takes the vote of a voter that is silent for this long; default ${DEFAULT_REPLACE_AFTER_MS / 1_000}s`,
+        requireUnit,
+      ),
+    )
+    .addOption(flagWithoutEnv('--dry-run', 'check the placement and show its result, but change nothing'))
+    .action(async (flags: PlacementFlags, command: Command) => {
+      const { setPlacement } = await import('./actions.ts');
+      await run(command, (context) => setPlacement(context, flags));
+    });
+  placement
+    .command('clear')
+    .summary('remove the placement')
+    .description(
+      'Remove the placement, and wait until every connected member votes, also those in distant zones.',
+    )
+    .action(async (_flags: object, command: Command) => {
+      await run(command, (await import('./actions.ts')).clearPlacement);
+    });
+  return placement.commands;
+}
+
+/** Refuses a number without a unit, which could mean seconds or milliseconds. The leader checks the rest. */
+function requireUnit(text: string): string {
+  if (/[a-z]$/u.test(text)) return text;
+  throw new InvalidArgumentError('it must be a time with a unit, like 30s or 5m.');
+}
