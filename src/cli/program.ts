@@ -9,6 +9,7 @@ import { addDrillCommands } from './drill/command.ts';
 import { addLockAndElectCommands, addLockStatusCommand } from './lock/command.ts';
 import { addInitCommand } from './init/command.ts';
 import { addInspectCommands } from './inspect/command.ts';
+import { addRecoverCommand } from './recover/command.ts';
 import { addSimCommand } from './sim/command.ts';
 import { addSnapshotCommands } from './snapshot/command.ts';
 import { addConfigCommands, addStartCommand } from './start/command.ts';
@@ -47,6 +48,7 @@ export function addAllCommands(program: Command, { io, setExitCode, runWithSessi
   addPlacementCommands(program, (command, use) =>
     use({ ...readClientFlags(command, io), warn: (line) => void io.stderr.write(`${line}\n`) }),
   ).forEach(addClientFlags);
+  addRecoverCommand(program, io);
   addConfigCommands(program, io);
   addCertsCommand(program, io);
   addAccessTokenCommand(program, io);

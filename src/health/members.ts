@@ -22,7 +22,7 @@ export function checkQuorum(facts: ClusterFacts): readonly Finding[] {
     const empty = present.filter(({ status }) => status.clusterId === null).map(({ id }) => id);
     const lost =
       size - empty.length < needed
-        ? `. ${empty.join(', ')} have no data: start them with their former directories, or follow docs/operations.md#lose-a-majority`
+        ? `. ${empty.join(', ')} have no data: start them with their former directories, or run quorate recover --dry-run`
         : '';
     const what = `no majority, so there are no writes: ${available.length} of ${size} nodes are available, and ${needed} are needed${lost}`;
     return [{ cause: 'no-quorum', what, ...missingVotersAndCommand(facts, available) }];
@@ -177,6 +177,8 @@ function checkNodeLifecyclePhase(facts: ClusterFacts, { id, status }: Responding
       },
     ];
   }
+  if (phase === 'retired')
+    return [{ cause: 'node-recovering', nodes: [id], what: state, command: 'quorate recover --dry-run' }];
   if (phase === 'recovering' || isRejoiningVoter(facts, id, status)) {
     const what =
       phase === 'recovering'

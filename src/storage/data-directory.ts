@@ -7,11 +7,11 @@
  *   identity file again, because another process may have changed it before the lock was taken.
  * - Renew, after data loss: move all files to `lost/` (data-loss.ts), then create the directory again.
  */
-import type { Membership, MembershipAt } from '../raft/contract/membership.ts';
+import type { MemberRecord, Membership, MembershipAt } from '../raft/contract/membership.ts';
 import { QuorateError } from '../wire/errors.ts';
 import type { Genesis } from '../wire/messages/peer-protocol.ts';
 import { FEATURE_LEVELS, type VersionRange } from '../wire/versions.ts';
-import { assertFeatureLevel, wrongNodeError } from './contract/errors.ts';
+import { assertFeatureLevel, corruptError, wrongNodeError } from './contract/errors.ts';
 import { chainStart } from './contract/hash-chain.ts';
 import type { DirectoryHandle, Disk, KeyValueEngine, LogStore } from './contract/interfaces.ts';
 import {
@@ -31,6 +31,7 @@ import {
   newIdentity,
   normalizeGenesis,
   type ReplacedDirectory,
+  type SurvivorRecord,
 } from './directory/identity.ts';
 import {
   decodePeerWriteCounts,
@@ -38,7 +39,12 @@ import {
   PEER_WRITE_COUNTS_FILE,
   type PeerWriteCounts,
 } from './directory/peer-write-counts.ts';
-import { hasOtherVoters, isDataLoss, readReplacedDirectory } from './directory/data-loss.ts';
+import {
+  hasOtherVoters,
+  isDataLoss,
+  readReplacedDirectory,
+  replacedBySuccessor,
+} from './directory/data-loss.ts';
 import { LOCAL_DISK } from './disk/local-disk.ts';
 import { openLog } from './log/log-opening.ts';
 import type { DurableLog } from './log/log-store.ts';
@@ -126,7 +132,7 @@ async function openOrCreate(
       found ?? (await writeInitialFiles(handle, options.nodeId, options.randomBytes, replaces));
     // The subfolder `lost/` holds unusable old data, which the node deletes when it rejoins its cluster. If the node
     // has rejoined and `lost/` still exists, a crash interrupted that step, so delete the subfolder now.
-    if (identity.genesis !== null && names?.includes(LOST_FOLDER) === true)
+    if (identity.genesis !== null && !identity.keepsLostData && names?.includes(LOST_FOLDER) === true)
       await handle.removeQuarantinedData();
     const peerWriteCounts = await handle.files.read(PEER_WRITE_COUNTS_FILE);
     return new DataDirectory({
@@ -233,17 +239,60 @@ export class DataDirectory {
    * member id.
    *
    * Also deletes the subfolder `lost/`, which holds this node's unusable old data. That data is no longer needed: a
-   * majority has committed `membership`, so that majority also has all earlier committed entries.
+   * majority has committed `membership`, so that majority also has all earlier committed entries. If the cluster
+   * is a successor of the old one, `lost/` stays until `deleteLostData`.
    */
   async completeJoin(genesis: Genesis, membership: MembershipAt): Promise<void> {
     const memberSince = membership.index;
+    const keepsLostData = this.#identity.replaces?.successor !== undefined;
     await this.#updateIdentityFile({
       genesis: normalizeGenesis(genesis),
       membership,
       memberSince,
       replaces: null,
+      keepsLostData,
     });
-    await this.#wrapDiskErrors(() => this.#parts.handle.removeQuarantinedData());
+    if (!keepsLostData) await this.#wrapDiskErrors(() => this.#parts.handle.removeQuarantinedData());
+  }
+
+  /** Deletes the subfolder `lost/` that `completeJoin` has kept. Call it when the node has the data of its cluster. */
+  async deleteLostData(): Promise<void> {
+    if (!this.#identity.keepsLostData) return;
+    this.#identity = { ...this.#identity, keepsLostData: false };
+    // Both steps are queued at once, so that `close` and `replaceWithEmpty` wait for both.
+    await Promise.all([
+      this.#updateIdentityFile({ keepsLostData: false }),
+      this.#enqueue(() => this.#parts.handle.removeQuarantinedData()),
+    ]);
+  }
+
+  /** Closes the log, which must not be in use, and records that this node never runs it again. */
+  async retire(retired: SurvivorRecord): Promise<void> {
+    await this.#log?.close();
+    await this.#updateIdentityFile({ retired });
+  }
+
+  /**
+   * Makes this directory the first member of a successor cluster, in one atomic step. The log must be closed, and the
+   * successor's first snapshot must be stored and end behind the log. From then on the older snapshots belong to another
+   * cluster and are ignored, and `openLog` replaces the log by that snapshot, as it does with a fetched one.
+   */
+  async foundSuccessor(genesis: Genesis, membership: MembershipAt): Promise<void> {
+    await this.#updateIdentityFile({ genesis, membership, memberSince: 0, retired: null });
+    this.#snapshots = this.#createSnapshotStore(true);
+  }
+
+  /**
+   * Gives up this node's cluster for its successor. Moves the data to `lost/`, as `replaceWithEmpty` does. `roster` has
+   * the nodes that this node will ask to let it join.
+   */
+  async yieldToSuccessor(successor: Genesis, roster: readonly MemberRecord[]): Promise<void> {
+    const { genesis, replaces } = this.#identity;
+    const retired = { kind: 'succeeded', successor, roster } as const;
+    const replaced = replacedBySuccessor(replaces?.incarnation ?? null, retired);
+    if (genesis === null) return await this.#updateIdentityFile({ replaces: replaced });
+    await this.#updateIdentityFile({ retired });
+    await this.replaceWithEmpty(replaced.reason);
   }
 
   /** Whether the cluster has other nodes from which lost data could be fetched again. */
@@ -304,13 +353,15 @@ export class DataDirectory {
 
   /** Writes a change to the identity file. Calls are serialized, and each builds on the result of the previous call. */
   async #updateIdentityFile(change: Partial<IdentityRecord>): Promise<void> {
-    const saving = this.#saving.then(() =>
-      this.#wrapDiskErrors(async () => {
-        const identity = { ...this.#identity, ...change };
-        await this.#parts.handle.files.replace(IDENTITY_FILE, encodeIdentity(identity));
-        this.#identity = identity;
-      }),
-    );
+    await this.#enqueue(async () => {
+      const identity = { ...this.#identity, ...change };
+      await this.#parts.handle.files.replace(IDENTITY_FILE, encodeIdentity(identity));
+      this.#identity = identity;
+    });
+  }
+
+  async #enqueue(work: () => Promise<void>): Promise<void> {
+    const saving = this.#saving.then(() => this.#wrapDiskErrors(work));
     this.#saving = saving.catch(() => {});
     await saving;
   }
@@ -342,6 +393,10 @@ export class DataDirectory {
     }).catch((error: unknown) => {
       throw wrapIfDiskFailure(handle.path, error);
     });
+    // If a founder's first snapshot is damaged before it has replaced the log, the log is still the predecessor's.
+    const { genesis, memberSince } = this.#identity;
+    if (memberSince === 0 && this.#log.baseIndex <= (genesis?.succession?.lastIndex ?? -1))
+      throw corruptError(`${handle.path} has lost the first snapshot of its cluster`);
     return this.#log;
   }
 

@@ -1,6 +1,6 @@
 export { DataDirectory, type DataDirectoryOptions, openDataDirectory } from './data-directory.ts';
 export { takeUpToBytes } from './contract/take-up-to-bytes.ts';
-export type { ForkPoint, IdentityRecord } from './directory/identity.ts';
+export type { ForkPoint, IdentityRecord, SurvivorRecord } from './directory/identity.ts';
 export type {
   LogCheckCursor,
   Disk,

@@ -48,6 +48,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   LOCK_LOST: 'test/cli/lock.test.ts',
   DRILL_REJECTED: 'test/cli/drill.test.ts',
   INIT_REJECTED: 'test/process/second-cluster.test.ts',
+  RECOVERY_REJECTED: 'test/cli/recover.test.ts',
   NOT_FOUNDED: 'test/cli/init.test.ts',
   TRANSFER_REJECTED: 'test/cli/transfer.test.ts',
   NO_QUORUM: 'test/faults/minority.test.ts',

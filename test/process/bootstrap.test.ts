@@ -46,7 +46,7 @@ test('two wiped nodes do not form a second cluster beside the remaining node', {
     await wipe(node);
     node.launch();
   }
-  for (const node of cluster.nodes) if (node !== left) await said(node, 'quorate snapshot restore ');
+  for (const node of cluster.nodes) if (node !== left) await said(node, 'quorate recover ');
   await expectNoQuorum(cluster, [left]);
   expect((await left.status()).clusterId).toBe(clusterId);
 });

@@ -61,7 +61,7 @@ test('of two nodes, one that lost its log waits, and the other explains how to c
   damaged.launch();
   await waitFor('the way out', async () => {
     const status = await damaged.status().catch(() => null);
-    return status?.waitingFor.includes('quorate snapshot restore ') === true ? true : undefined;
+    return status?.waitingFor.includes('quorate recover ') === true ? true : undefined;
   });
 });
 

@@ -16,6 +16,10 @@ const recordSchema = v.object({
    * The duration of the outage: from the last contact with the old leader until the new leader could serve requests.
    */
   servedMs: v.number(),
+  /** Present if `quorate recover` has ended the outage. `from` is then the id of the cluster that was replaced. */
+  recovery: v.optional(
+    v.object({ isStartKnown: v.boolean(), isLossless: v.boolean(), completeUntilMs: v.nullable(v.number()) }),
+  ),
 });
 
 export type FailoverRecord = v.InferOutput<typeof recordSchema> & { readonly at: string };

@@ -103,8 +103,12 @@ export async function printFailureHistory(
     await out.write(`${colorize(out.color, 'bold', each)}\n`);
 }
 
-function toFailoverRow({ at, from, to, servedMs }: FailoverRecord): OutputRow {
-  return toReportRow(at, ['leader-lost', from, to, `${servedMs} ms`, '-', '-']);
+function toFailoverRow({ at, from, to, servedMs, recovery }: FailoverRecord): OutputRow {
+  if (recovery === undefined) return toReportRow(at, ['leader-lost', from, to, `${servedMs} ms`, '-', '-']);
+  const { isStartKnown, isLossless, completeUntilMs } = recovery;
+  const after = completeUntilMs === null ? null : new Date(completeUntilMs).toJSON();
+  const lost = isLossless ? '0' : after === null ? 'unknown' : `those after ${after}`;
+  return toReportRow(at, ['majority-lost', '-', to, isStartKnown ? `${servedMs} ms` : 'unknown', lost, '-']);
 }
 
 function formatReliability({ count, periodMs, mtbfMs, mttrMs, availability }: ReliabilityStats): string {

@@ -208,8 +208,8 @@ snapshots of the same cluster, and leaves other files alone. It retries while no
 on SIGTERM:
   quorate snapshot save /var/backups/quorate --every 6h --keep 28
 
-If a majority of the nodes have lost their data permanently, the cluster cannot provide a snapshot. Stop a node that
-still has its data, and create a new cluster from its data directory:
+After the loss of a majority, use quorate recover. If no node with data can be started any more, create a new cluster
+from the data directory of a stopped node:
   quorate snapshot save rescued.snapshot --data /var/lib/quorate
   quorate snapshot restore rescued.snapshot …
 This snapshot contains every write that the node had, including writes that it did not yet know to be committed. Writes

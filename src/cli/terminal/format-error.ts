@@ -44,7 +44,7 @@ const HINTS: Partial<Record<QuorateError['code'], string>> = {
     'makes; --access-token replaces the client certificate, but not ca.crt',
   NO_QUORUM:
     'quorate doctor shows the cause and what to do; get --level local reads without a majority; ' +
-    'quorate snapshot save --help explains how to recover if the majority is lost permanently',
+    'quorate recover --dry-run shows how to go on if the majority is lost permanently',
   NO_SPACE:
     'quorate status shows the nodes that are short of space; writes continue once there is space again',
   CONFLICT: 'read the key again and retry if the change still applies',

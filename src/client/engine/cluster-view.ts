@@ -11,6 +11,8 @@ const WILDCARD_HOSTS = new Set(['0.0.0.0', '::']);
 export class ClusterView {
   /** The cluster id, from the options or else from the first node's handshake. Nodes with another id are refused. */
   clusterId: string | null;
+  /** The ids of the clusters that recoveries have replaced by this one. The client never returns to them. */
+  predecessors: readonly string[] = [];
   /** The limits that a node sent in the most recent handshake; null before the first handshake. */
   limits: ClientLimits | null = null;
   #term = 0;
@@ -27,6 +29,12 @@ export class ClusterView {
 
   get members(): readonly TopologyMember[] {
     return this.#members;
+  }
+
+  /** Forgets the term and the members, because a successor has replaced the cluster. */
+  reset(): void {
+    this.#term = 0;
+    this.#membersIndex = -1;
   }
 
   /**

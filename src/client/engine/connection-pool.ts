@@ -6,6 +6,7 @@
  *
  * Unless the options name a cluster id, the client settles on a cluster only when every address of its URL has answered
  * or failed once, or `SEED_WAIT_MS` after the first handshake. If it has met two clusters by then, it uses neither.
+ * A successor, which `quorate recover` has founded, is no second cluster: the client switches to it for good.
  */
 import type { ServerMessage, Topology } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -18,6 +19,7 @@ import {
   twoClustersError,
   noNodeReachableError,
   pingTimeoutError,
+  replacedError,
 } from './state/request-errors.ts';
 import { type ConnectionId, NodeConnection } from './state/node-connection.ts';
 import { ReportedRevisions } from './state/nearness.ts';
@@ -152,7 +154,8 @@ export class ConnectionPool {
     endpoint.helloAt = now;
     const { min, max } = CLIENT_PROTOCOL;
     const { clientName: client } = this.#options;
-    const { clusterId } = this.view;
+    // A node of a predecessor would refuse the successor's id like any other. Its welcome tells the two cases apart.
+    const clusterId = this.view.predecessors.length === 0 ? this.view.clusterId : null;
     this.#outbox.add(connection, { type: 'hello', minProtocol: min, maxProtocol: max, client, clusterId });
   }
 
@@ -194,13 +197,19 @@ export class ConnectionPool {
       return this.drop(connection, protocolViolation(endpoint.phase.link, 'sent a second welcome'), now);
     }
     const ours = this.view.clusterId;
-    if (ours !== null && welcome.clusterId !== ours) {
+    if (this.view.predecessors.includes(welcome.clusterId))
+      return this.drop(connection, replacedError(), now);
+    if (ours !== null && welcome.predecessors.includes(ours)) {
+      for (const link of this.#links) this.drop(link.connection, replacedError(), now);
+      this.view.reset();
+    } else if (ours !== null && welcome.clusterId !== ours) {
       const message = `the node belongs to cluster ${welcome.clusterId}, not to ${ours}`;
       return this.drop(connection, new QuorateError('WRONG_CLUSTER', message), now);
     }
     if (this.#isConnectedTo(welcome.nodeId))
       return this.#dropDuplicate(endpoint, connection, welcome.nodeId, now);
     this.view.clusterId = welcome.clusterId;
+    this.view.predecessors = welcome.predecessors;
     this.view.limits = welcome.limits;
     if (this.#settlesAt === Infinity) this.#settlesAt = now + this.#seedsMs;
     if (this.#links.length === 0) this.#events.connected();

@@ -30,8 +30,9 @@ export function nodesView(
 
 function nodeRow(member: MemberView, leader: string | null, now: number): VirtualElement {
   const { id, report, address, condition } = member;
-  // A forked node keeps its data, but has not loaded it. Its zeros would make it look empty.
-  const current = condition === 'responding' && report?.phase !== 'forked' ? report : null;
+  // A forked or retired node keeps its data, but has not loaded it. Its zeros would make it look empty.
+  const isLoaded = report?.phase !== 'forked' && report?.phase !== 'retired';
+  const current = condition === 'responding' && isLoaded ? report : null;
   const cells = [
     current === null ? '–' : formatCount(current.term),
     current === null ? '–' : formatCount(current.commitIndex),

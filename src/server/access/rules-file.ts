@@ -1,7 +1,7 @@
 /** The file with the access rules. It is read again while the node runs, so rules change without a restart. */
 import type { Clock } from '../../transport/index.ts';
 import { AccessRules } from '../authorization/access-rules.ts';
-import type { RulesSource } from '../host/node-host.ts';
+import type { NodeHost, RulesSource } from '../host/node-host.ts';
 import type { Logger } from '../host/logger.ts';
 import { PolledFile, FilePoller } from './polled-files.ts';
 import { readProtectedFile } from './protected-file.ts';
@@ -50,4 +50,25 @@ export class RulesFile implements RulesSource {
   stop(): void {
     this.#poller.stop();
   }
+}
+
+/** Calls `changed` whenever the host's access rules change, and records each version in the audit trail. */
+export function watchAccessRules(
+  { rules: source, audit, clock }: Pick<NodeHost, 'rules' | 'audit' | 'clock'>,
+  changed: (rules: AccessRules) => void,
+): void {
+  if (source === undefined) return;
+  const auditRules = ({ digest }: AccessRules): void =>
+    audit?.record({
+      audit: 'admin',
+      principal: 'node',
+      operation: 'accessRules',
+      target: `digest ${digest}`,
+      outcome: 'applied',
+    });
+  auditRules(source.rules);
+  source.watch(clock, (rules) => {
+    auditRules(rules);
+    changed(rules);
+  });
 }

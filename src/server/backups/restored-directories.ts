@@ -5,7 +5,7 @@
 import { MAX_FIRST_REVISION, type Revision, revisionOfTime, type StateMachine } from '../../kv/index.ts';
 import type { MemberRecord, Membership } from '../../raft/contract/membership.ts';
 import { type DataDirectory, SNAPSHOT_CHUNK_BYTES } from '../../storage/index.ts';
-import type { SnapshotManifest, SnapshotWriter } from '../../storage/index.ts';
+import type { SnapshotManifest, SnapshotStore, SnapshotWriter } from '../../storage/index.ts';
 import type { PeerEndpoint } from '../../transport/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
@@ -56,11 +56,15 @@ export async function restoreIntoDirectories(
     // Quorate, which may not understand the restored data.
     ...(level === undefined ? {} : { level }),
   };
-  machine.beginNewCluster({ revision: firstRevision(restore), clusterId });
+  machine.beginNewCluster({ revision: firstRevision(machine.revision, restore), clusterId });
   return { genesis, start: await writeDirectories(directories, genesis, membership, restore) };
 }
 
-function firstRevision({ machine: { revision: old }, timeOfDayMs, bumpRevision }: RestoreOptions): Revision {
+/** Returns the first revision of a cluster that begins from a state at revision `old`. Throws INVALID_ARGUMENT. */
+export function firstRevision(
+  old: Revision,
+  { timeOfDayMs, bumpRevision }: Pick<RestoreOptions, 'timeOfDayMs' | 'bumpRevision'>,
+): Revision {
   const ofTime = revisionOfTime(timeOfDayMs);
   const isClockPlausible = ofTime > old && ofTime <= MAX_FIRST_REVISION;
   if (bumpRevision !== undefined) {
@@ -93,25 +97,43 @@ async function writeDirectories(
   directories: readonly DataDirectory[],
   genesis: Genesis,
   membership: Membership,
-  { machine, manifest, randomBytes, interrupt }: RestoreOptions,
+  restore: RestoreOptions,
 ): Promise<SnapshotManifest> {
   for (const directory of directories) {
     await directory.saveGenesis(genesis);
     await (await directory.openLog(membership)).close();
   }
-  const { term } = manifest.last;
+  const stores = directories.map(({ snapshots }) => snapshots);
+  const { term } = restore.manifest.last;
+  const start = await writeFirstSnapshot(stores, { clusterId: genesis.clusterId, term, membership }, restore);
+  const { last } = start;
+  for (const directory of directories) {
+    const { baseIndex } = await directory.openLog(membership);
+    if (baseIndex !== last.index)
+      throw new Error(`the restored log has base index ${baseIndex}; expected ${last.index}`);
+    await directory.saveMembership({ index: last.index, membership });
+  }
+  return start;
+}
+
+/** Writes the state with which a new cluster begins to each of the stores, and returns the manifest. */
+export async function writeFirstSnapshot(
+  stores: readonly SnapshotStore[],
+  { clusterId, term, membership }: Pick<SnapshotManifest, 'clusterId' | 'term' | 'membership'>,
+  { machine, randomBytes, interrupt }: Pick<RestoreOptions, 'machine' | 'randomBytes' | 'interrupt'>,
+): Promise<SnapshotManifest> {
   const last = { index: machine.appliedIndex, term };
   const name = `${last.index}-${toHex(randomBytes(4))}`;
-  const writers = directories.map(({ snapshots }) => snapshots.begin(name));
+  const writers = stores.map((store) => store.begin(name));
   const capture = machine.capture();
-  const chunkBytes = directories[0]?.snapshots.chunkBytes ?? SNAPSHOT_CHUNK_BYTES;
+  const chunkBytes = stores[0]?.chunkBytes ?? SNAPSHOT_CHUNK_BYTES;
   for (const chunk of encodeChunks(capture.pages(), chunkBytes)) {
     interrupt?.throwIfAborted();
     if (chunk !== null) await Promise.all(writers.map((writer) => writeChunk(writer, chunk)));
   }
   const { clusterTimeMs, revision, compactRevision, digest } = capture;
   const facts = {
-    clusterId: genesis.clusterId,
+    clusterId,
     last,
     term,
     membership,
@@ -123,12 +145,6 @@ async function writeDirectories(
     digest,
   };
   const [start] = await Promise.all(writers.map((writer) => writer.finish(facts)));
-  for (const directory of directories) {
-    const { baseIndex } = await directory.openLog(membership);
-    if (baseIndex !== last.index)
-      throw new Error(`the restored log has base index ${baseIndex}; expected ${last.index}`);
-    await directory.saveMembership({ index: last.index, membership });
-  }
   if (start === undefined) throw new Error('a restored cluster must have at least one member');
   return start;
 }

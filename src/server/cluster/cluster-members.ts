@@ -210,10 +210,9 @@ export class ClusterMembers {
    */
   get others(): readonly PeerEndpoint[] {
     const { id: self, peers } = this.#settings;
-    const { replaces } = this.#directory.identity;
     const names = new Set([
       ...peers.map(({ id }) => id),
-      ...(replaces?.roster ?? []).map(({ id }) => nodeNameOf(id)),
+      ...this.#memberRecords.map(({ id }) => nodeNameOf(id)),
       ...(this.known?.peers ?? []).map(({ id }) => id),
       ...this.#greeters.keys(),
     ]);
@@ -380,18 +379,10 @@ export class ClusterMembers {
   #referToLeader(core: MembershipCore | null): PeerMessage {
     const leader = core?.raft.status().leader ?? null;
     if (leader !== null) return reject('NO_QUORUM', `only the leader ${nodeNameOf(leader)} can add nodes`);
-    const { id: self, dataDir, clusterName } = this.#settings;
-    const peers = this.list(null)
-      .members.map(({ id, peer }) => `${id}=${peer}`)
-      .join();
     return reject(
       'UNAVAILABLE',
-      `${self} has data but no leader: a majority of ${this.voters.map(nodeNameOf).join(', ')} has to run with its former data. ` +
-        `If that data is lost, make a new cluster from what is left: from the node with the highest revision in quorate status. ` +
-        `If that is ${self}: stop all nodes, and run on ${self}: ` +
-        `quorate snapshot save rescued.snapshot --data ${dataDir} && quorate snapshot restore rescued.snapshot --peers ${peers} ` +
-        `--cluster ${clusterName} --output ${dataDir}.restored; then put each folder in ${dataDir}.restored in place of the data ` +
-        'directory of its node, and start all nodes as usual',
+      `${this.#settings.id} has data but no leader: a majority of ${this.voters.map(nodeNameOf).join(', ')} has to run with its former data. ` +
+        'If that data is lost, quorate recover --dry-run shows how the cluster can go on with what is left',
     );
   }
 
@@ -417,8 +408,27 @@ export class ClusterMembers {
   }
 
   get #memberRecords(): readonly MemberRecord[] {
-    const { replaces } = this.#directory.identity;
-    return [...this.#memberships.flatMap(({ roster }) => roster ?? []), ...(replaces?.roster ?? [])];
+    const { replaces, retired } = this.#directory.identity;
+    const founder = retired?.kind === 'survivor' && retired.founder !== null ? [retired.founder] : [];
+    return [
+      ...founder,
+      ...this.#memberships.flatMap(({ roster }) => roster ?? []),
+      ...(replaces?.roster ?? []),
+    ];
+  }
+
+  /**
+   * If `address` is that of a member according to the log, the data directory or the settings: all known members with
+   * their addresses. Otherwise null. Addresses that other nodes have reported do not count, since those nodes may run
+   * on copied disks, for a rehearsal.
+   */
+  rosterContaining(address: string): readonly MemberRecord[] | null {
+    const roster = this.#memberRecords;
+    const own = [
+      ...roster.map((each) => each.address),
+      ...this.#settings.peers.map((each) => formatEndpoint(each.address)),
+    ];
+    return own.includes(address) ? roster : null;
   }
 
   /** Returns the zone with which a member runs, or else its zone in the roster; null if it has none. */
@@ -448,7 +458,7 @@ function proposeMembership(core: MembershipCore, membership: Membership | null):
 }
 
 /** Checks an address before it is written to the log, because any process that reaches the peer port can send one. */
-function isAddress(text: string): boolean {
+export function isAddress(text: string): boolean {
   const parsed = addressKind.parse(text);
   const isPlain = parsed.ok && addressKind.show(parsed.value) === text && text.length <= MAX_ADDRESS_BYTES;
   // `node.1` looks like a host name, but is not valid in a URL, so opening a WebSocket to it throws. With that address

@@ -1,4 +1,6 @@
+/** What follows from a genesis record: the first membership, and which clusters it replaces. */
 import type { MembershipAt } from '../../raft/contract/membership.ts';
+import type { IdentityRecord } from '../../storage/index.ts';
 import { memberId } from '../../wire/names/member-id.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 
@@ -6,4 +8,18 @@ import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 export function genesisMembership(genesis: Genesis): MembershipAt {
   const voters = genesis.voters.map(({ id, incarnation }) => memberId(id, incarnation)).toSorted();
   return { index: 0, membership: { voters, outgoing: [], learners: [] } };
+}
+
+export function isSuccessorOf({ succession }: Genesis, clusterId: string | null): boolean {
+  return clusterId !== null && succession?.predecessors.includes(clusterId) === true;
+}
+
+/** Returns the id of the cluster that a node belongs to, or asks to join again; null if it knows of none. */
+export function clusterIdOf({ genesis, replaces }: IdentityRecord): string | null {
+  return genesis?.clusterId ?? replaces?.clusterId ?? null;
+}
+
+/** Returns the genesis record of a node's cluster, or of the successor for which it has given up its data. */
+export function newestGenesisOf({ genesis, replaces }: IdentityRecord): Genesis | null {
+  return genesis ?? replaces?.successor ?? null;
 }

@@ -47,6 +47,8 @@ export interface JoinSchedulerEffects {
   onMemberFound(peer: string): void;
   /** Called when a peer answers that it has another history than this node. */
   reported(peer: string, report: LogHistoryMessage): void;
+  /** Called when the node at `address` answers that a successor has replaced this node's cluster. */
+  succeeded(address: string, successor: Genesis): void;
   failed(error: QuorateError): void;
 }
 
@@ -165,6 +167,7 @@ export class JoinScheduler {
       },
       onRejected: (peer, reason, code) => this.#onRejected(peer, reason, code),
       onHistoryReport: (peer, report) => this.#effects.reported(peer, report),
+      onSuccessor: (address, genesis) => this.#effects.succeeded(formatEndpoint(address), genesis),
       onWrongServer: (peer, reason) => this.#recordRejection(peer, reason),
     };
     const requester = new JoinRequester({ ...this.#links, peers }, buildRequest, handlers);

@@ -66,3 +66,8 @@ export function linkOptions(
     dial: host.dialPeer,
   };
 }
+
+/** Returns the address at which the other nodes reach this one, as `host:port`. */
+export function ownPeerAddress({ id, peers, peerListen }: NodeSettings): string {
+  return formatEndpoint(peers.find((each) => each.id === id)?.address ?? peerListen);
+}

@@ -1,6 +1,6 @@
 /** Manages this node's peers: the connections to them, the founding of the cluster, and the membership. */
 import type { EffectiveMembership } from '../../raft/contract/io.ts';
-import type { MembershipAt } from '../../raft/contract/membership.ts';
+import type { MemberRecord, MembershipAt } from '../../raft/contract/membership.ts';
 import type { LogOutline, MemberId, Millis } from '../../raft/contract/types.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { ForkPoint, IdentityRecord } from '../../storage/index.ts';
@@ -22,7 +22,8 @@ import type { RunningCore } from '../loop/running-core.ts';
 import { isName } from '../config/setting-kinds.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { RecentEvents } from '../events/recent-events.ts';
-import { linkOptions } from './link-options.ts';
+import { linkOptions, ownPeerAddress } from './link-options.ts';
+import { clusterIdOf, isSuccessorOf, newestGenesisOf } from './genesis-members.ts';
 
 /**
  * How often a node without a leader asks the other nodes for the current membership, in election timeouts. The first
@@ -44,6 +45,8 @@ export interface PeersEffects {
   replaced(reason: string): void;
   /** Called when this node must stop, because it has another history than its cluster. */
   forked(forked: ForkPoint): void;
+  /** Called when a successor has replaced this node's cluster. `roster` has the members that this node knows. */
+  succeeded(successor: Genesis, roster: readonly MemberRecord[]): void;
   /** Returns the factor by which timeouts for silent peers are currently extended (1 to 3). */
   timeoutMultiplier(): number;
   /** Called on a fatal error: this node can never join the cluster, or its disk has failed. */
@@ -98,8 +101,10 @@ export class Peers {
       explain: createDecisionLogger('debug', recentEvents.log),
     });
     const options = { ...linkOptions(settings, directory.identity, host), ...this.members.known };
+    // A retired node keeps no link. So the others miss it, and it only exchanges join requests with them.
+    const retired = directory.identity.retired === null ? {} : { peers: [], members: new Map() };
     this.#links = new PeerLinks(
-      { ...options, timeoutMultiplier: () => effects.timeoutMultiplier() },
+      { ...options, ...retired, timeoutMultiplier: () => effects.timeoutMultiplier() },
       {
         onUp: (peer, hello) => this.#onLinkUp(peer, hello),
         onDown: (peer, reason) => this.#onLinkDown(peer, reason),
@@ -140,8 +145,7 @@ export class Peers {
         everyMs: SEARCH_ELECTION_TIMEOUTS * settings.maxElectionTimeoutMs,
         buildRequest: () => buildJoinRequest(settings, directory.identity, levels, this.forks.outline),
         peers: () => this.#joinTargets(directory.identity.genesis !== null),
-        missing: () =>
-          (this.members.known?.peers ?? []).filter(({ id }) => id !== settings.id && !this.#links.isUp(id)),
+        missing: () => this.#missingMembers(),
         onPoll: () => {
           this.#forwardAddressChanges();
           this.forks.poll();
@@ -154,6 +158,7 @@ export class Peers {
         replaced: (reason) => effects.replaced(reason),
         onMemberFound: (peer) => this.#onExistingClusterFound(peer),
         onWaiting: (reason) => recentEvents.log.warn({}, reason),
+        succeeded: (address, successor) => this.#onSuccessorNamed(address, successor),
         reported: (peer, report) => this.forks.onJoinResponse(peer, report),
         failed: (error) => effects.failed(error),
       },
@@ -241,6 +246,18 @@ export class Peers {
       .catch((error: unknown) => this.#effects.failed(error));
   }
 
+  #onSuccessorNamed(address: string, successor: Genesis): void {
+    const roster = this.members.rosterContaining(address);
+    if (roster !== null && isSuccessorOf(successor, clusterIdOf(this.#directory.identity)))
+      this.#effects.succeeded(successor, roster);
+  }
+
+  #missingMembers(): readonly PeerEndpoint[] {
+    const { nodeId, retired } = this.#identity;
+    if (retired !== null) return this.members.others;
+    return (this.members.known?.peers ?? []).filter(({ id }) => id !== nodeId && !this.#links.isUp(id));
+  }
+
   #onLinkUp(name: string, hello: PeerHello): void {
     const peer = memberId(name, hello.incarnation);
     this.#connected.set(name, { peer, client: hello.client });
@@ -299,6 +316,12 @@ export class Peers {
    * address.
    */
   #onJoinRequest(request: JoinRequest): PeerMessage {
+    const { nodeId, retired } = this.#identity;
+    const newest = newestGenesisOf(this.#directory.identity);
+    if (newest !== null && isSuccessorOf(newest, request.clusterId))
+      return { type: 'successor', genesis: newest };
+    if (retired !== null)
+      return { type: 'reject', code: 'UNAVAILABLE', message: `quorate recover has retired ${nodeId}` };
     const ordinary = (): PeerMessage =>
       this.members.respondToJoin(request, this.#effects.core(), this.#links);
     const own = this.#directory.identity.genesis?.clusterId;
@@ -347,6 +370,8 @@ export class Peers {
 
   #onLinkWarning(warning: LinkWarning): void {
     if (warning.kind !== 'settings') this.#setLinkFailure(warning.peer, warning.message);
+    // The other cluster may be the successor of this one, which only its response to a join request tells.
+    if (warning.code === 'WRONG_CLUSTER') this.#joinScheduler.requestNow();
     if (warning.code !== 'INCARNATION_FENCED') return this.#recentEvents.linkWarning(warning);
     // This node and the peer disagree about which incarnations are members. Fetching the current membership resolves
     // that, so no warning is logged.
@@ -355,18 +380,20 @@ export class Peers {
 }
 
 function buildJoinRequest(
-  { clusterName, id, peers, peerListen, zone = null }: NodeSettings,
-  { incarnation, genesis, memberSince, replaces }: IdentityRecord,
+  settings: NodeSettings,
+  identity: IdentityRecord,
   { min: minLevel, max: maxLevel }: VersionRange,
   outline: LogOutline | null,
 ): JoinRequest {
+  const { clusterName, id, zone = null } = settings;
+  const { incarnation, genesis, memberSince, replaces } = identity;
   return {
     type: 'joinRequest',
     clusterName,
-    clusterId: genesis?.clusterId ?? replaces?.clusterId ?? null,
+    clusterId: clusterIdOf(identity),
     nodeId: id,
     incarnation,
-    address: formatEndpoint(peers.find((each) => each.id === id)?.address ?? peerListen),
+    address: ownPeerAddress(settings),
     zone,
     memberSince: genesis === null ? null : memberSince,
     replaces: replaces?.incarnation ?? null,

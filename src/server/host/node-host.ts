@@ -109,6 +109,10 @@ export type NodeDirectory = Pick<
   | 'markSnapshotsUntrusted'
   | 'keepOnlyTrustedSnapshot'
   | 'saveForkPoint'
+  | 'retire'
+  | 'foundSuccessor'
+  | 'yieldToSuccessor'
+  | 'deleteLostData'
   | 'snapshots'
   | 'close'
 >;

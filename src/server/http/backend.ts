@@ -36,6 +36,7 @@ export interface HttpBackendDeps extends Pick<DrillTarget, 'faults'> {
   /** Returns the running core; null until the node has joined its cluster, and while a snapshot is being installed. */
   core(): (HttpCore & ReturnType<DrillTarget['core']>) | null;
   init(options: InitOptions): Promise<InitResult>;
+  readonly recover: HttpNode['recover'];
   readonly changeMembers: HttpNode['changeMembers'];
   readonly connect: OpenConnection;
   status(): NodeStatus;
@@ -50,7 +51,8 @@ export interface HttpBackendDeps extends Pick<DrillTarget, 'faults'> {
 
 /** Carries out what the HTTP routes ask of the node. Each read or write gets a connection of its own. */
 export class HttpBackend
-  implements Omit<HttpNode, 'principal' | 'require' | 'audit' | 'init' | 'client' | 'takeSnapshot'>
+  implements
+    Omit<HttpNode, 'principal' | 'require' | 'audit' | 'init' | 'recover' | 'client' | 'takeSnapshot'>
 {
   /** Makes the reads and writes of the node itself. */
   readonly ownClient: KvClient = this.#clientFor({ principal: 'node', protocol: 'http' });
@@ -90,6 +92,7 @@ export class HttpBackend
       metrics: () => this.metrics(),
       client: (response) => this.#clientFor({ principal, address, protocol: 'http' }, response),
       init: (options) => this.#owner.init(options),
+      recover: (request) => this.#owner.recover(request),
       transfer: (to) => this.transfer(to),
       catchUp: (timeoutMs) => this.catchUp(timeoutMs),
       changeMembers: (change, timeoutMs) => this.changeMembers(change, timeoutMs),
@@ -171,7 +174,8 @@ export class HttpBackend
   #requireServingCore(): Pick<RunningCore, 'post'> {
     if (this.#stoppedBy !== null) throw this.#stoppedBy;
     const { phase, waitingFor } = this.#owner.condition();
-    if (phase === 'recovering' || phase === 'forked') throw new QuorateError('RECOVERING', waitingFor);
+    if (phase === 'recovering' || phase === 'forked' || phase === 'retired')
+      throw new QuorateError('RECOVERING', waitingFor);
     if (phase === 'stalled') throw new QuorateError('NO_QUORUM', waitingFor);
     if (phase === 'starting')
       throw new QuorateError('NO_QUORUM', `the node does not serve yet: ${waitingFor}`);

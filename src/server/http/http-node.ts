@@ -10,6 +10,7 @@ import type { AuditRecord } from '../host/audit.ts';
 import type { TransferOutcome } from '../loop/loop-types.ts';
 import type { Drills } from '../drills/drills.ts';
 import type { EventsResponse } from '../events/recent-events.ts';
+import type { RecoveryRequest, SurvivorReport } from '../recovery/steps.ts';
 import type { PinnedSnapshot } from '../snapshots/on-demand.ts';
 import type { NodeStatus } from '../status/node-status.ts';
 import type { HttpBodies } from './bodies.ts';
@@ -39,6 +40,8 @@ export interface HttpNode {
   transfer(to: string | null): Promise<TransferOutcome>;
   /** Founds a cluster; see `RunningNode.init`. */
   init(options: InitOptions): Promise<InitResult>;
+  /** Carries out one step of `quorate recover`. */
+  recover(request: RecoveryRequest): Promise<SurvivorReport>;
   /** Resolves when this node has applied every write and change of members that was answered before the call. */
   catchUp(timeoutMs: number): Promise<void>;
   /** Changes the members or the placement, and resolves when that is committed. See `MemberChangeRequests.request`. */

@@ -20,6 +20,7 @@ const NAMES = {
   delete: ['timeoutMs', 'ifPresent', 'ifRevision', 'ifVersion'],
   compact: ['timeoutMs', 'revision'],
   init: ['timeoutMs', 'minUptimeMs'],
+  recover: ['step', 'request'],
   transfer: ['to'],
   snapshot: ['timeoutMs'],
   drill: ['fault', 'forMs', 'dryRun'],

@@ -19,6 +19,7 @@ import { checkParamNames, booleanParam, timeoutOf, integerParam, invalidArgument
 import { HttpTarget } from './request-target.ts';
 import { CONTENT_TYPE } from '../metrics/exposition.ts';
 import { notReadyReason } from '../status/readiness.ts';
+import { parseRecoveryRequest } from '../recovery/steps.ts';
 import type { HttpNode } from './http-node.ts';
 
 const INDEX = `Quorate node. A browser shows the dashboard here.
@@ -38,6 +39,7 @@ PUT    /v1/kv/KEY                  the body becomes the value; ?ifAbsent, ?ifPre
 POST   /v1/kv/KEY?increment=N      atomic counter
 DELETE /v1/kv/KEY
 POST   /v1/init?timeoutMs=N        founds a new cluster, as quorate init does; never for a node that has lost its data
+POST   /v1/recover?step=S&request=JSON   one step of quorate recover; only for that command
 GET    /v1/members                 the members, including every change that was answered before
 POST   /v1/members?add=ID          lets a node join, and answers when that is committed; only on the leader
 POST   /v1/members?remove=ID       removes a node, and answers when that is committed; only on the leader
@@ -49,7 +51,7 @@ POST   /v1/drill?fault=F&forMs=N   the leader fails for N ms, if drills are allo
                                    ?dryRun only checks whether a drill is possible
 GET    /v1/snapshot                a snapshot of all keys as a file, for quorate snapshot verify and restore
 
-init, changes of members or placement, compact, transfer, drill and snapshot need this header, which web pages cannot add:
+init, recover, changes of members or placement, compact, transfer, drill and snapshot need this header, which web pages cannot add:
 curl -H '${ADMIN_REQUEST_HEADER}: 1' -o FILE http://HOST:PORT/v1/snapshot
 `;
 
@@ -113,6 +115,16 @@ const ADMIN_ROUTES: ReadonlyMap<string, AdminRoute> = new Map<string, AdminRoute
   [
     '/v1/init',
     { operation: 'init', method: 'POST', requiredRight: ALL, target: () => null, serve: serveInit },
+  ],
+  [
+    '/v1/recover',
+    {
+      operation: 'recover',
+      method: 'POST',
+      requiredRight: ALL,
+      target: ({ searchParams }) => (searchParams.get('step') === 'survey' ? null : searchParams.get('step')),
+      serve: serveRecoveryStep,
+    },
   ],
   [
     '/v1/compact',
@@ -332,4 +344,11 @@ async function serveInit(response: ServerResponse, url: HttpTarget, node: HttpNo
     if (QuorateError.is(error)) node.audit({ ...record, outcome: error.outcome, code: error.code });
     throw error;
   }
+}
+
+/** `/v1/recover`: one step of a recovery. */
+async function serveRecoveryStep(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
+  checkParamNames('recover', url);
+  const request = parseRecoveryRequest(url.searchParams.get('step'), url.searchParams.get('request'));
+  sendJson(response, 200, await node.recover(request));
 }

@@ -10,9 +10,8 @@ import { type KeyValueEngine, SNAPSHOT_CHUNK_BYTES } from '../../storage/index.t
 import { readState } from '../../storage/log/log-records.ts';
 import { SnapshotFiles } from '../../storage/snapshots/snapshot-files.ts';
 import type { StateRecord } from '../../storage/log/state-record.ts';
-import { decodeEnvelope } from '../../wire/log/envelope.ts';
 import { offlineStateOptions } from './offline-state.ts';
-import { restoreState } from '../snapshots/restore.ts';
+import { applyEntry, restoreState } from '../snapshots/restore.ts';
 
 const LOG_END = Number.MAX_SAFE_INTEGER;
 
@@ -97,9 +96,7 @@ export async function applyLog(
     if (piece.kind === 'damage') return `index ${piece.index}: ${piece.what}`;
     const { entry } = piece;
     if (entry.index !== machine.appliedIndex + 1) return `index ${machine.appliedIndex + 1} is missing`;
-    const { clusterTimeMs, requests } =
-      entry.kind === 'command' ? decodeEnvelope(entry.data) : { clusterTimeMs: 0, requests: [] };
-    machine.apply(entry.index, clusterTimeMs, requests, entry.term);
+    applyEntry(machine, entry);
   }
   const isShort = to !== LOG_END && machine.appliedIndex < to;
   return isShort ? `the log ends at index ${machine.appliedIndex}` : null;

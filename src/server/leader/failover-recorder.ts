@@ -26,6 +26,16 @@ export interface FailoverRecord extends Pick<Failover, 'from' | 'fromTerm' | 'to
   readonly electedMs: Millis;
   /** Milliseconds from the last message of the old leader until the new leader could answer requests. */
   readonly servedMs: Millis;
+  /** Present if `quorate recover` has ended the outage. The times then count from when the leader was missed. */
+  readonly recovery?: RecoveryRecord;
+}
+
+export interface RecoveryRecord {
+  /** False if the outage began earlier than the record says, because no survivor had seen a leader since its start. */
+  readonly isStartKnown: boolean;
+  readonly isLossless: boolean;
+  /** Every write that was acknowledged before this time, in milliseconds since 1970, was kept; null if unknown. */
+  readonly completeUntilMs: number | null;
 }
 
 export interface FailoverRecorderDeps {

@@ -126,6 +126,11 @@ export class CoreLifecycle {
     return this.#core?.raft ?? null;
   }
 
+  /** The `NodeCore`, even if it serves no requests; null while the log is not open. */
+  get running(): NodeCore | null {
+    return this.#core;
+  }
+
   /** While this node's state is known to be wrong: the reason, and what the node waits for. Otherwise null. */
   get recoveryReason(): string | null {
     return this.#guard.waitingFor;

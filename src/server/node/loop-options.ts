@@ -26,6 +26,7 @@ export function buildLoopOptions(
     identity: {
       self,
       clusterId: genesis.clusterId,
+      predecessors: genesis.succession?.predecessors,
       client: formatEndpoint(settings.clientAdvertise),
     },
     limits: settings.limits,

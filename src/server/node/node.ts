@@ -4,14 +4,15 @@
  *   starting ── cluster's founding record durable, log open ──► serving ── stop() ──► stopping ──► stopped
  *
  * If its data cannot be used, the node starts again with a new directory, as a new member with the same name. If it has
- * another history than its cluster, it keeps its data and only tells its peers so (cluster/fork-detector.ts). The node
+ * another history than its cluster, it keeps its data and only tells its peers so (cluster/fork-detector.ts). A
+ * recovery retires the node, and then makes it the founder or a new member of a successor (server/recovery). The node
  * fails if another process uses its name, if a disk operation fails, or if an invariant is broken.
  */
 import type { OpenConnection } from '../../api/connection.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
-import type { AccessRules } from '../authorization/access-rules.ts';
+import { watchAccessRules } from '../access/rules-file.ts';
 import { ReconnectDelays } from '../clients/reconnect-delays.ts';
 import { serveWebSocket } from '../clients/websocket-adapter.ts';
 import { MemberChangeRequests } from '../cluster/member-change-requests.ts';
@@ -31,6 +32,7 @@ import { HttpBodies } from '../http/bodies.ts';
 import { HttpBackend } from '../http/backend.ts';
 import { serveHttp } from '../http/routes.ts';
 import { FailoverRecorder } from '../leader/failover-recorder.ts';
+import { describeRetirement, Survivor } from '../recovery/survivor.ts';
 import { DescriptorMonitor } from '../space/descriptor-monitor.ts';
 import { DiskMonitor } from '../space/disk-monitor.ts';
 import { HeapMonitor } from '../space/heap-monitor.ts';
@@ -38,10 +40,13 @@ import type { NodeCondition, NodeStatus } from '../status/node-status.ts';
 import { type ClientServices, createClientServices } from './client-services.ts';
 import { CoreLifecycle } from './core-lifecycle.ts';
 import { describeNode, isCoreReady, type StartTime, captureStartTime } from './describe-node.ts';
+import { conditionOf } from './node-condition.ts';
 import { EtcdPort, isGatewayRequest } from './etcd-port.ts';
 
 export class RunningNode {
   readonly id: string;
+  /** Carries out the steps of `quorate recover`. */
+  readonly survivor: Survivor;
   readonly #settings: NodeSettings;
   readonly #log: Logger;
   readonly #host: NodeHost;
@@ -85,18 +90,28 @@ export class RunningNode {
       raft: () => (this.#closing === null ? (this.core?.raft ?? null) : null),
       begin: (wish) => this.changeMembers(wish),
     });
+    this.survivor = new Survivor({
+      settings,
+      host,
+      log: this.#log,
+      directory: () => (this.#peers === null || this.#closing !== null ? null : this.#directory),
+      running: () => this.#lifecycle?.running ?? null,
+      status: () => this.status(),
+      restart: (work) => this.#restartForRecovery(work),
+    });
     this.#http = new HttpBackend(
       {
         core: () => this.core,
         connect: this.#connect,
         status: () => this.status(),
-        condition: () => this.#phaseAndWaitReason,
+        condition: () => this.#condition,
         events: this.#recentEvents,
         faults: host.faults,
         rules: host.rules,
         audit: host.audit,
         descriptors: () => this.#descriptors?.stats ?? null,
         init: (options) => this.init(options),
+        recover: (request) => this.survivor.handle(request),
         changeMembers: (wish, timeoutMs) => this.#changes.request(wish, timeoutMs),
       },
       settings.limits,
@@ -204,7 +219,7 @@ export class RunningNode {
       );
       if (hasSpace) await this.#start();
       this.#heap?.start();
-      this.#watchAccessRules();
+      watchAccessRules(this.#host, (rules) => this.#lifecycle?.post({ type: 'rules', rules }));
     } catch (error) {
       this.#descriptors?.stop();
       this.#disk.stop();
@@ -230,7 +245,9 @@ export class RunningNode {
   /** Opens a connection for the adapter of any protocol. Throws if the node has lost its data or is still starting. */
   readonly #connect: OpenConnection = (client, adapter) => {
     if (this.core !== null) return this.#clients.port.open(client, adapter);
-    throw this.#reconnects.notServingError(this.#recoveryReason, this.#waitingFor(), this.#host.clock.now());
+    const { phase, waitingFor } = this.#condition;
+    const hasNoData = phase === 'recovering' || phase === 'forked' || phase === 'retired';
+    throw this.#reconnects.notServingError(hasNoData ? waitingFor : null, waitingFor, this.#host.clock.now());
   };
 
   #disconnectAll(reason: QuorateError): void {
@@ -248,24 +265,6 @@ export class RunningNode {
     this.#descriptors.start();
   }
 
-  #watchAccessRules(): void {
-    const { rules: source, audit, clock } = this.#host;
-    if (source === undefined) return;
-    const auditRules = ({ digest }: AccessRules): void =>
-      audit?.record({
-        audit: 'admin',
-        principal: 'node',
-        operation: 'accessRules',
-        target: `digest ${digest}`,
-        outcome: 'applied',
-      });
-    auditRules(source.rules);
-    source.watch(clock, (rules) => {
-      auditRules(rules);
-      this.#lifecycle?.post({ type: 'rules', rules });
-    });
-  }
-
   #start(): Promise<void> {
     this.#starting = this.#openAndJoin();
     return this.#starting;
@@ -274,13 +273,16 @@ export class RunningNode {
   async #openAndJoin(): Promise<void> {
     const directory = await openNodeDirectory(this.#host, this.#settings);
     this.#directory = directory;
+    if (directory.identity.retired !== null) await this.survivor.resume(directory);
     this.#joinCluster(directory);
   }
 
   #joinCluster(directory: NodeDirectory): void {
     if (this.#closing !== null) return;
     const { replaces } = directory.identity;
-    if (replaces !== null)
+    const retirement = describeRetirement(directory.identity, this.#settings);
+    if (retirement !== null) this.#log.warn({ code: 'RECOVERING', event: 'retired' }, retirement);
+    else if (replaces !== null)
       this.#log.warn(
         { code: 'RECOVERING' },
         `${replaces.reason}; this node asks the others to let it join again`,
@@ -298,6 +300,8 @@ export class RunningNode {
         admitted: (...admission) => this.#rejoinCluster(peers, () => directory.completeJoin(...admission)),
         replaced: (reason) => this.#rejoinCluster(peers, () => directory.replaceWithEmpty(reason)),
         forked: (forked) => this.#rejoinCluster(peers, () => directory.saveForkPoint(forked)),
+        succeeded: (...successor) =>
+          this.#rejoinCluster(peers, () => directory.yieldToSuccessor(...successor)),
         timeoutMultiplier: () => this.#lifecycle?.core?.raft.timeoutMultiplier(this.#host.clock.now()) ?? 1,
         failed: (error) => this.#fail(error),
       },
@@ -308,7 +312,8 @@ export class RunningNode {
 
   /**
    * Closes the peer connections and the `NodeCore`, runs `work`, and joins the cluster again. `work` changes the data
-   * directory: it starts a new one after data loss, or records a fork, or that the cluster has admitted this node.
+   * directory: it starts a new one after data loss, records a fork or that the cluster has admitted this node, or takes
+   * a step of a recovery.
    */
   #rejoinCluster(former: Peers, work: () => Promise<void>): void {
     const [directory, lifecycle] = [this.#directory, this.#lifecycle];
@@ -328,6 +333,17 @@ export class RunningNode {
     this.#starting.catch((error: unknown) => this.#fail(error));
   }
 
+  async #restartForRecovery(work: () => Promise<void>): Promise<void> {
+    const [peers, lifecycle] = [this.#peers, this.#lifecycle];
+    if (peers === null) throw new Error('a step of a recovery began while the node was restarting');
+    this.#rejoinCluster(peers, async () => {
+      // The commit index tells which memberships of the log may still be in force.
+      await lifecycle?.storeCommitIndex();
+      await work();
+    });
+    await this.#starting;
+  }
+
   /**
    * Disconnects all clients, because the `NodeCore` that held their open requests has stopped serving. If `stop` is
    * waiting for that core, it stops waiting and closes the node.
@@ -339,7 +355,8 @@ export class RunningNode {
   }
 
   #onFounded(directory: NodeDirectory, genesis: Genesis, peers: Peers): void {
-    if (this.#closing !== null || directory.identity.forked !== null) return;
+    const { forked, retired } = directory.identity;
+    if (this.#closing !== null || forked !== null || retired !== null) return;
     this.#lifecycle = new CoreLifecycle({
       settings: this.#settings,
       genesis,
@@ -379,32 +396,13 @@ export class RunningNode {
     const loss = core === null ? null : this.#recentEvents.turn(core);
     if (core?.loop.view.isLeader === true && loss !== null)
       this.#failovers.onElected(loss, core.raft.status().leaderHeardAt);
+    if (this.#directory?.identity.keepsLostData === true && isCoreReady(core))
+      this.#directory.deleteLostData().catch((error: unknown) => this.#fail(error));
     if (!this.#isReady && isCoreReady(this.core)) {
       this.#isReady = true;
       this.#recentEvents.logReady(this.core);
       this.#ready.resolve();
     }
-  }
-
-  #waitingFor(): string {
-    if (this.core !== null) return '';
-    const special =
-      this.#forkMessage ??
-      this.#lifecycle?.recoveryReason ??
-      this.#lifecycle?.stallReason ??
-      this.#disk.waitingFor;
-    return special ?? this.#peers?.waitingFor ?? 'opening the data directory';
-  }
-
-  /** If this node has stopped because the history has forked: the alarm's message. Otherwise null. */
-  get #forkMessage(): string | null {
-    return this.#peers?.forks.list.find(({ stopped }) => stopped === this.id)?.message ?? null;
-  }
-
-  /** While the node recovers from lost or wrong data: the reason, and what the node waits for. Otherwise null. */
-  get #recoveryReason(): string | null {
-    const hasLost = (this.#directory?.identity.replaces ?? null) !== null;
-    return this.#forkMessage ?? this.#lifecycle?.recoveryReason ?? (hasLost ? this.#waitingFor() : null);
   }
 
   /**
@@ -415,16 +413,15 @@ export class RunningNode {
     return this.core !== null && this.#peers?.members.change(wish, this.core) === true;
   }
 
-  get #phaseAndWaitReason(): NodeCondition {
-    const waitingFor = this.#waitingFor();
-    if (this.#forkMessage !== null) return { phase: 'forked', waitingFor };
-    if ((this.#lifecycle?.stallReason ?? null) !== null) return { phase: 'stalled', waitingFor };
-    return { phase: this.#recoveryReason === null ? this.#phase : 'recovering', waitingFor };
+  get #condition(): NodeCondition {
+    const [lifecycle, peers, disk] = [this.#lifecycle, this.#peers, this.#disk];
+    const identity = this.#directory?.identity ?? null;
+    return conditionOf({ settings: this.#settings, phase: this.#phase, identity, lifecycle, peers, disk });
   }
 
   status(): NodeStatus {
     return describeNode({
-      ...this.#phaseAndWaitReason,
+      ...this.#condition,
       settings: this.#settings,
       identity: this.#directory?.identity ?? null,
       lifecycle: this.#lifecycle,
@@ -462,6 +459,7 @@ export class RunningNode {
 
   async #closeParts(): Promise<void> {
     this.#inits.close();
+    this.survivor.close();
     this.#descriptors?.stop();
     this.#disk.stop();
     this.#heap?.stop();

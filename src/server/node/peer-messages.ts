@@ -70,6 +70,7 @@ export function receivePeerMessages(
       case 'joinRequest':
       case 'durableWrites':
       case 'admitted':
+      case 'successor':
       case 'rememberedWrites':
       case 'stateDigest':
       case 'logRegression':

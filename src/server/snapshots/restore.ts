@@ -4,9 +4,11 @@
  */
 import { createStateMachine } from '../../kv/index.ts';
 import type { StateMachine } from '../../kv/index.ts';
+import type { Entry } from '../../raft/contract/entry.ts';
 import type { LogIndex, LogPosition } from '../../raft/contract/types.ts';
 import type { SnapshotStore } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { decodeEnvelope } from '../../wire/log/envelope.ts';
 import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 import type { NodeHost } from '../host/node-host.ts';
 import type { NodeSettings } from '../config/settings.ts';
@@ -78,4 +80,11 @@ export async function decodeSnapshot(
     state.abandon();
     throw error;
   }
+}
+
+/** Applies the next entry of a log to a state that serves no requests. */
+export function applyEntry(machine: StateMachine, entry: Entry): void {
+  const { clusterTimeMs, requests } =
+    entry.kind === 'command' ? decodeEnvelope(entry.data) : { clusterTimeMs: 0, requests: [] };
+  machine.apply(entry.index, clusterTimeMs, requests, entry.term);
 }

@@ -33,6 +33,7 @@ const PHASES: readonly NodeStatus['phase'][] = [
   'starting',
   'recovering',
   'forked',
+  'retired',
   'stalled',
   'serving',
   'stopping',

@@ -134,6 +134,13 @@ function observedDirectory(
   { observe, onOpened }: HostEnvironment,
   kernel: Kernel,
 ): NodeDirectory {
+  const renew = async (replace: () => Promise<void>): Promise<void> => {
+    observe({ type: 'ended', node: identityOf(directory).node });
+    await replace();
+    const renewed = identityOf(directory);
+    onOpened(renewed.node);
+    observe({ type: 'opened', ...renewed });
+  };
   return {
     get identity() {
       return directory.identity;
@@ -156,13 +163,14 @@ function observedDirectory(
     get hasOtherVoters() {
       return directory.hasOtherVoters;
     },
-    replaceWithEmpty: async (reason) => {
-      observe({ type: 'ended', node: identityOf(directory).node });
-      await directory.replaceWithEmpty(reason);
-      const renewed = identityOf(directory);
-      onOpened(renewed.node);
-      observe({ type: 'opened', ...renewed });
-    },
+    replaceWithEmpty: (reason) => renew(() => directory.replaceWithEmpty(reason)),
+    yieldToSuccessor: (...successor) =>
+      directory.identity.genesis === null
+        ? directory.yieldToSuccessor(...successor)
+        : renew(() => directory.yieldToSuccessor(...successor)),
+    retire: (record) => directory.retire(record),
+    foundSuccessor: (...beginning) => directory.foundSuccessor(...beginning),
+    deleteLostData: () => directory.deleteLostData(),
     saveForkPoint: (forked) => {
       observe({ type: 'ended', node: identityOf(directory).node });
       return directory.saveForkPoint(forked);

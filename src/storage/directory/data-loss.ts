@@ -10,9 +10,12 @@
  * A directory that has `lost/` but no identity is an unfinished replacement, and the next start continues it.
  *
  * `lost/` is kept until the node is a member again. Only then is it certain that a majority has everything that was
- * ever acknowledged. Until then `lost/` may be the last copy.
+ * ever acknowledged. Until then `lost/` may be the last copy. A successor cluster begins on a single disk, so a node
+ * that joins one keeps `lost/` until it has fetched the data.
  */
+import type { MemberRecord } from '../../raft/contract/membership.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import { memberId } from '../../wire/names/member-id.ts';
 import { LOST_FOLDER } from './folder-inspection.ts';
 import { decodeIdentity, IDENTITY_FILE, type IdentityRecord, type ReplacedDirectory } from './identity.ts';
@@ -47,12 +50,23 @@ export async function readReplacedDirectory(
 ): Promise<ReplacedDirectory> {
   const record = await files.read(`${LOST_FOLDER}/${IDENTITY_FILE}`);
   const former = record === null ? null : tryDecodeIdentity(record, path);
+  if (former?.retired?.kind === 'succeeded') return replacedBySuccessor(former.incarnation, former.retired);
   return {
     reason,
     incarnation: former?.incarnation ?? null,
     clusterId: former?.genesis?.clusterId ?? null,
     roster: former?.membership?.membership.roster ?? [],
   };
+}
+
+/** Describes an old directory whose whole cluster was replaced. */
+export function replacedBySuccessor(
+  incarnation: string | null,
+  { successor, roster }: { readonly successor: Genesis; readonly roster: readonly MemberRecord[] },
+): ReplacedDirectory {
+  const { clusterId, voters } = successor;
+  const reason = `quorate recover has replaced its cluster by ${clusterId}, founded on ${voters[0]?.id}`;
+  return { reason, incarnation, clusterId, roster, successor };
 }
 
 function tryDecodeIdentity(record: Uint8Array, path: string): IdentityRecord | null {

@@ -5,7 +5,7 @@
  */
 import type { MemberRecord, MembershipAt } from '../../raft/contract/membership.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
-import type { Genesis, FoundingVoter } from '../../wire/messages/peer-protocol.ts';
+import type { Genesis, FoundingVoter, Succession } from '../../wire/messages/peer-protocol.ts';
 import { corruptError, unsupportedFormatError } from '../contract/errors.ts';
 import {
   isHexId,
@@ -41,6 +41,10 @@ export interface IdentityRecord {
   readonly distrusted: string | null;
   /** Normally null. Set when this node has found that it has another history than its cluster. It then never serves. */
   readonly forked: ForkPoint | null;
+  /** Normally null. Set by a recovery: the node never runs its log again. */
+  readonly retired: Retirement | null;
+  /** True from joining a successor cluster until the node has fetched its data. So long it keeps `lost/`. */
+  readonly keepsLostData: boolean;
   /** The newest committed membership that this node knows; null until members first change. */
   readonly membership: MembershipAt | null;
 }
@@ -52,6 +56,25 @@ export interface ForkPoint {
   readonly index: LogIndex;
 }
 
+export type Retirement =
+  /** `quorate recover` has stopped this node. Its log may become the beginning of a successor cluster. */
+  | SurvivorRecord
+  /** This node has met the successor of its cluster, and is about to move its data to `lost/`. */
+  | { readonly kind: 'succeeded'; readonly successor: Genesis; readonly roster: readonly MemberRecord[] };
+
+/** What a survivor remembers, so that an interrupted recovery can go on. Times are in milliseconds since 1970. */
+export interface SurvivorRecord {
+  readonly kind: 'survivor';
+  /** The client addresses of all survivors. */
+  readonly clients: readonly string[];
+  /** The survivor that was chosen to found the successor; null until one is. */
+  readonly founder: MemberRecord | null;
+  /** The log has every write that was acknowledged before this time; null if no such time is known. */
+  readonly completeUntilMs: number | null;
+  /** When the node lost its leader; null if it had seen none since it started. */
+  readonly leaderLostAtMs: number | null;
+}
+
 /** Describes an earlier data directory that was given up and replaced. */
 export interface ReplacedDirectory {
   /** Why the old directory's data could not be used. */
@@ -61,6 +84,8 @@ export interface ReplacedDirectory {
   readonly clusterId: string | null;
   /** The members and addresses recorded in the old directory. The node asks these members to let it rejoin. */
   readonly roster: readonly MemberRecord[];
+  /** The cluster that has replaced that of the old directory, and which the node asks instead; absent if none has. */
+  readonly successor?: Genesis;
 }
 
 /** Returns the identity of a new directory. */
@@ -70,7 +95,7 @@ export function newIdentity(
   replaces: ReplacedDirectory | null = null,
 ): IdentityRecord {
   const incarnation = Buffer.from(randomBytes(INCARNATION_BYTES)).toString('hex');
-  const marks = { replaces, distrusted: null, forked: null };
+  const marks = { replaces, distrusted: null, forked: null, retired: null, keepsLostData: false };
   return { nodeId, incarnation, genesis: null, membership: null, memberSince: 0, ...marks };
 }
 
@@ -82,6 +107,8 @@ export function encodeIdentity({
   replaces,
   distrusted,
   forked,
+  retired,
+  keepsLostData,
   membership,
 }: IdentityRecord): Uint8Array {
   const marks = {
@@ -89,6 +116,8 @@ export function encodeIdentity({
     ...(replaces === null ? {} : { replaces }),
     ...(distrusted === null ? {} : { distrusted }),
     ...(forked === null ? {} : { forked }),
+    ...(retired === null ? {} : { retired }),
+    ...(keepsLostData ? { keepsLostData } : {}),
     ...(membership === null ? {} : { membership }),
   };
   return encodeChecksummedJson({ nodeId, incarnation, genesis, ...marks }, DIRECTORY_VERSION);
@@ -105,16 +134,39 @@ export function decodeIdentity(record: Uint8Array, path: string): IdentityRecord
 
 function parseIdentity(parsed: JsonObject | null): IdentityRecord | null {
   if (parsed === null) return null;
-  const { nodeId, incarnation, genesis, memberSince = 0, distrusted = null } = parsed;
-  const { membership = null, replaces = null, forked = null } = parsed;
+  const { nodeId, incarnation, genesis, memberSince = 0, membership = null } = parsed;
   if (typeof nodeId !== 'string' || !isHexId(incarnation) || !isIndex(memberSince)) return null;
+  if (membership !== null && !isMembershipAt(membership)) return null;
+  if (genesis !== null && !isGenesis(genesis)) return null;
+  const marks = parseMarks(parsed);
+  return marks === null ? null : { nodeId, incarnation, genesis, memberSince, membership, ...marks };
+}
+
+function parseMarks(
+  parsed: JsonObject,
+): Pick<IdentityRecord, 'replaces' | 'distrusted' | 'forked' | 'retired' | 'keepsLostData'> | null {
+  const { replaces = null, distrusted = null, forked = null, retired = null, keepsLostData } = parsed;
   if (distrusted !== null && typeof distrusted !== 'string') return null;
   if (replaces !== null && !isReplacedDirectory(replaces)) return null;
   if (forked !== null && !isForkPoint(forked)) return null;
-  if (membership !== null && !isMembershipAt(membership)) return null;
-  const known = genesis === null ? null : parseGenesis(genesis);
-  if (known === null && genesis !== null) return null;
-  return { nodeId, incarnation, genesis: known, memberSince, replaces, distrusted, forked, membership };
+  if (retired !== null && !isRetirement(retired)) return null;
+  return { replaces, distrusted, forked, retired, keepsLostData: keepsLostData === true };
+}
+
+function isRetirement(value: unknown): value is Retirement {
+  if (!isObject(value)) return false;
+  const { kind, successor, roster, clients, founder, completeUntilMs, leaderLostAtMs } = value;
+  if (kind === 'succeeded') return isGenesis(successor) && isRoster(roster);
+  return (
+    kind === 'survivor' &&
+    isTextList(clients) &&
+    (founder === null || isRoster([founder])) &&
+    [completeUntilMs, leaderLostAtMs].every((time) => time === null || typeof time === 'number')
+  );
+}
+
+function isTextList(value: unknown): value is readonly string[] {
+  return Array.isArray(value) && value.every((each) => typeof each === 'string');
 }
 
 function isIndex(value: unknown): value is LogIndex {
@@ -131,22 +183,31 @@ function isForkPoint(value: unknown): value is ForkPoint {
 
 function isReplacedDirectory(value: unknown): value is ReplacedDirectory {
   if (!isObject(value)) return false;
-  const { reason, incarnation, clusterId, roster } = value;
+  const { reason, incarnation, clusterId, roster, successor } = value;
+  if (successor !== undefined && !isGenesis(successor)) return false;
   const ids = [incarnation, clusterId];
   return typeof reason === 'string' && ids.every((id) => id === null || isHexId(id)) && isRoster(roster);
 }
 
-function parseGenesis(value: unknown): Genesis | null {
-  if (!isObject(value)) return null;
-  const { clusterId, clusterName, voters } = value;
-  if (!isHexId(clusterId) || typeof clusterName !== 'string' || !Array.isArray(voters)) return null;
-  const known: unknown[] = voters;
-  return known.every(isVoter) ? { clusterId, clusterName, voters: known } : null;
+function isGenesis(value: unknown): value is Genesis {
+  if (!isObject(value)) return false;
+  const { clusterId, clusterName, voters, succession } = value;
+  if (!isHexId(clusterId) || typeof clusterName !== 'string' || !Array.isArray(voters)) return false;
+  return voters.every(isVoter) && (succession === undefined || isSuccession(succession));
+}
+
+function isSuccession(value: unknown): value is Succession {
+  if (!isObject(value)) return false;
+  const { predecessors, lastIndex, revision, committedIndex, survivors } = value;
+  return (
+    isTextList(predecessors) && [lastIndex, revision, committedIndex].every(isIndex) && isTextList(survivors)
+  );
 }
 
 /** Copies the cluster's founding record with its fields in a fixed order, so that records can be compared as JSON. */
-export function normalizeGenesis({ clusterId, clusterName, voters }: Genesis): Genesis {
-  return { clusterId, clusterName, voters: voters.map(({ id, incarnation }) => ({ id, incarnation })) };
+export function normalizeGenesis({ clusterId, clusterName, voters, succession }: Genesis): Genesis {
+  const founders = voters.map(({ id, incarnation }) => ({ id, incarnation }));
+  return { clusterId, clusterName, voters: founders, ...(succession === undefined ? {} : { succession }) };
 }
 
 function isVoter(value: unknown): value is FoundingVoter {

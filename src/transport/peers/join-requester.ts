@@ -9,6 +9,7 @@ import type { LogIndex } from '../../raft/contract/types.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
 import { decodePeerFrame, encodePeerMessages } from '../../wire/messages/peer-codec.ts';
 import type { Genesis, LogHistoryMessage, JoinRequest } from '../../wire/messages/peer-protocol.ts';
+import type { Endpoint } from '../../wire/names/endpoints.ts';
 import { systemClock } from '../sockets/clock.ts';
 import type { Clock } from '../sockets/clock.ts';
 import { Dialler } from './dialler.ts';
@@ -30,6 +31,8 @@ export interface JoinRequesterHandlers {
   onRejected(peer: string, reason: string, code: ErrorCode): void;
   /** Called when a peer answers that it has another history than this node. */
   onHistoryReport(peer: string, report: LogHistoryMessage): void;
+  /** Called when the node at `address` answers that a successor has replaced this node's cluster. */
+  onSuccessor(address: Endpoint, genesis: Genesis): void;
   /** Called when the server at a peer's address responds, but is not that node's peer port. */
   onWrongServer(peer: string, reason: string): void;
 }
@@ -86,7 +89,7 @@ export class JoinRequester {
     const responseMs = Math.max(PAUSE_MS, this.#tuning.dialTimeoutMs);
     const cancel = this.#clock.schedule(responseMs, () => socket.terminate());
     this.#sockets.add(socket);
-    socket.on('message', (data) => this.#onResponse(peer, socket, data));
+    socket.on('message', (data) => this.#onResponse(peer, socket, dialler.dialledAddress, data));
     socket.on('error', () => {});
     socket.on('close', () => {
       cancel();
@@ -96,7 +99,7 @@ export class JoinRequester {
     socket.send(encodePeerMessages([this.#createRequest()]));
   }
 
-  #onResponse(peer: string, socket: FrameSocket, data: unknown): void {
+  #onResponse(peer: string, socket: FrameSocket, address: Endpoint | null, data: unknown): void {
     if (this.#isDone) return;
     const decoded = data instanceof Uint8Array ? decodePeerFrame(data, this.#options) : null;
     const [message] = decoded?.ok === true ? decoded.value : [];
@@ -105,6 +108,8 @@ export class JoinRequester {
       this.#handlers.onAdmitted(message.genesis, message.membership, message.index);
     if (message?.type === 'outline' || message?.type === 'forked')
       this.#handlers.onHistoryReport(peer, message);
+    if (message?.type === 'successor' && address !== null)
+      this.#handlers.onSuccessor(address, message.genesis);
     if (message?.type === 'reject') this.#handlers.onRejected(peer, message.message, message.code);
   }
 }

@@ -115,6 +115,7 @@ export function estimatedBytes(message: PeerMessage): number {
     case 'admitted':
       return HEAD_BYTES + (message.membership.roster?.length ?? 0) * RESULT_BYTES;
     case 'genesis':
+    case 'successor':
       return HEAD_BYTES + message.genesis.voters.length * RESULT_BYTES;
     case 'outline':
       return HEAD_BYTES + message.outline.terms.length * TERM_RUN_BYTES;

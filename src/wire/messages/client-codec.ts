@@ -131,7 +131,15 @@ const clientMessageDecoder = /* @__PURE__ */ clientMessageShape(/* @__PURE__ */ 
 const serverMessage: Shape<ServerMessage> = unionByTypeShape<ServerMessage>({
   welcome: {
     tag: 0,
-    fields: { protocol: count, clusterId: name, nodeId: name, topology, limits, revision: count },
+    fields: {
+      protocol: count,
+      clusterId: name,
+      nodeId: name,
+      topology,
+      limits,
+      revision: count,
+      predecessors: list(name),
+    },
   },
   writeResponse: { tag: 1, fields: { id: requestId, term: count, response } },
   readResponse: {

@@ -136,6 +136,8 @@ export type ServerMessage =
       readonly limits: ClientLimits;
       /** The revision that the node has applied. */
       readonly revision: Revision;
+      /** The ids of the clusters that this one has replaced by recoveries. Their clients must switch to this one. */
+      readonly predecessors: readonly string[];
     }
   | {
       readonly type: 'writeResponse';

@@ -28,6 +28,7 @@ import type {
   ClusterInitObjection,
   PeerMessage,
   SnapshotManifest,
+  Succession,
 } from './peer-protocol.ts';
 import {
   bool,
@@ -138,7 +139,36 @@ const hexId: Shape<string> = {
 
 const founders = list(record<FoundingVoter>({ id: name, incarnation: hexId }));
 
-const genesis: Shape<Genesis> = record<Genesis>({ clusterId: hexId, clusterName: name, voters: founders });
+const succession = record<Succession>({
+  predecessors: list(hexId),
+  lastIndex: count,
+  revision: count,
+  committedIndex: count,
+  survivors: list(name),
+});
+
+/** The schema of a genesis record: [cluster id, name, voters], followed by the succession if there is one. */
+const genesis: Shape<Genesis> = {
+  toWire: (value) => [
+    value.clusterId,
+    value.clusterName,
+    founders.toWire(value.voters),
+    ...(value.succession === undefined ? [] : [succession.toWire(value.succession)]),
+  ],
+  read: (from) => {
+    const length = from.enterList();
+    if (length !== 3 && length !== 4)
+      throw new SchemaMismatchError('a genesis record must have 3 or 4 fields');
+    const founding = {
+      clusterId: hexId.read(from),
+      clusterName: name.read(from),
+      voters: founders.read(from),
+    };
+    const value = length === 3 ? founding : { ...founding, succession: succession.read(from) };
+    from.leaveList();
+    return value;
+  },
+};
 
 const initObjection = record<ClusterInitObjection>({
   reason: enumShape<ClusterInitObjection['reason']>('cluster', 'unlinked', 'young'),
@@ -416,6 +446,7 @@ const peerMessage: Shape<PeerMessage> = unionByTypeShape<PeerMessage>({
     },
   },
   admitted: { tag: 34, fields: { genesis, membership, index: count } },
+  successor: { tag: 37, fields: { genesis } },
   outline: { tag: 35, fields: { outline } },
   forked: { tag: 36, fields: { index: count } },
   stateDigest: { tag: 32, fields: { format: count, at: position, digest: hexId } },

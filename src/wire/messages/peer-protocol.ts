@@ -32,6 +32,8 @@ export type PeerMessage =
       readonly membership: Membership;
       readonly index: LogIndex;
     }
+  /** Answers a `joinRequest` from a predecessor of the cluster that `genesis` has founded. The receiver must retire. */
+  | { readonly type: 'successor'; readonly genesis: Genesis }
   | ClusterInitMessage
   /**
    * Carries the cluster's founding record: its id and first voters. When a cluster is created, the node with the
@@ -184,14 +186,29 @@ export interface PeerHello {
 }
 
 /**
- * A cluster's founding record: its id, name and first voters. It is created once, by `quorate init` or by a restore.
- * A node persists it before its first vote.
+ * A cluster's founding record: its id, name and first voters. It is created once, by `quorate init`, a restore or a
+ * recovery. A node persists it before its first vote.
  */
 export interface Genesis {
   readonly clusterId: string;
   readonly clusterName: string;
   /** The founding voters, sorted by id. */
   readonly voters: readonly FoundingVoter[];
+  /** Absent unless `quorate recover` has founded the cluster. */
+  readonly succession?: Succession;
+}
+
+/** What a successor cluster has taken over from the cluster that it replaces. */
+export interface Succession {
+  /** The ids of the replaced cluster and of its own predecessors, the newest first. */
+  readonly predecessors: readonly string[];
+  /** The last log entry that was taken over, and the revision after it. */
+  readonly lastIndex: LogIndex;
+  readonly revision: number;
+  /** Up to this index the log was known to be committed. Later entries may differ from those of other old nodes. */
+  readonly committedIndex: LogIndex;
+  /** The names of the founder and of the nodes that it has invited, sorted. */
+  readonly survivors: readonly string[];
 }
 
 export interface FoundingVoter {

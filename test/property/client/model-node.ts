@@ -34,7 +34,16 @@ export class ModelNode {
 
   welcome(topology: Topology, maxInFlight: number): ServerMessage {
     const limits = { maxKeyBytes: 4_096, maxValueBytes: 1_048_576, maxRequestBytes: 1_572_864, maxInFlight };
-    return { type: 'welcome', protocol: 1, clusterId: 'c', nodeId: this.id, topology, limits, revision: 0 };
+    return {
+      type: 'welcome',
+      protocol: 1,
+      clusterId: 'c',
+      nodeId: this.id,
+      topology,
+      limits,
+      predecessors: [],
+      revision: 0,
+    };
   }
 }
 

@@ -173,6 +173,7 @@ export class StoreCluster {
           topology,
           limits,
           revision: 0,
+          predecessors: [],
         });
       }
       case 'ping':

@@ -264,6 +264,7 @@ function brief(message: PeerMessage): string {
     case 'snapshotRequest':
     case 'joinRequest':
     case 'admitted':
+    case 'successor':
     case 'durableWrites':
     case 'rememberedWrites':
     case 'stateDigest':

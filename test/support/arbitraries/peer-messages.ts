@@ -171,6 +171,21 @@ export const peerMessage: Arbitrary<PeerMessage> = fc.oneof(
   }),
   fc.record({ type: fc.constant('reject' as const), code: errorCode, message: name }),
   fc.record({
+    type: fc.constant('successor' as const),
+    genesis: fc.record({
+      clusterId: hexId,
+      clusterName: name,
+      voters: fc.array(fc.record({ id: name, incarnation: hexId }), { maxLength: 1 }),
+      succession: fc.record({
+        predecessors: fc.array(hexId, { maxLength: 3 }),
+        lastIndex: count,
+        revision: count,
+        committedIndex: count,
+        survivors: fc.array(name, { maxLength: 3 }),
+      }),
+    }),
+  }),
+  fc.record({
     type: fc.constant('genesis' as const),
     genesis: fc.record({
       clusterId: hexId,

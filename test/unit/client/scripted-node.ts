@@ -219,7 +219,16 @@ export class ScriptedNode implements AsyncDisposable {
     };
     const clusterId = this.script.clusterId ?? 'cluster-1';
     const limits = { ...LIMITS, ...this.script.limits };
-    return { type: 'welcome', protocol: 1, clusterId, nodeId: this.nodeId, topology, limits, revision: 0 };
+    return {
+      type: 'welcome',
+      protocol: 1,
+      clusterId,
+      nodeId: this.nodeId,
+      topology,
+      limits,
+      predecessors: [],
+      revision: 0,
+    };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

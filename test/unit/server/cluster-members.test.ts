@@ -35,7 +35,14 @@ class Node {
   constructor(id: string, founders: string, peers: string, membership: MembershipAt | null = null) {
     const voters = namesIn(founders).map((each) => ({ id: each, incarnation: incarnationOf(each) }));
     const genesis = { clusterId: 'c'.repeat(32), clusterName: 'test', voters };
-    const marks = { memberSince: 0, replaces: null, distrusted: null, forked: null };
+    const marks = {
+      memberSince: 0,
+      replaces: null,
+      distrusted: null,
+      forked: null,
+      retired: null,
+      keepsLostData: false,
+    };
     this.identity = { nodeId: id, incarnation: incarnationOf(id), genesis, membership, ...marks };
     const given = namesIn(peers).map((each) => `${each}=${each}:7401`);
     const flags = { id, data: '/nowhere', cluster: 'test', peers: given.join(), client: 'localhost:7400' };

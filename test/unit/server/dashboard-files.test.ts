@@ -30,6 +30,7 @@ const node: HttpNode = {
   }),
   transfer: nobody,
   init: nobody,
+  recover: nobody,
   catchUp: nobody,
   changeMembers: nobody,
   principal: 'token:ci',

@@ -40,6 +40,7 @@ function requests(
       faults: undefined,
       rules: rules && { rules },
       init: () => expect.unreachable(),
+      recover: () => expect.unreachable(),
       changeMembers: () => Promise.resolve(false),
       connect: (client, adapter) => port.open(client, adapter),
       // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the code under test uses nothing else

@@ -37,6 +37,7 @@ const node: HttpNode = {
   }),
   eventsSince: unasked,
   init: unasked,
+  recover: unasked,
   catchUp: unasked,
   changeMembers: unasked,
   client: () =>

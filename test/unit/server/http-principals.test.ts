@@ -60,6 +60,7 @@ const GUARDED: Readonly<Record<string, readonly string[]>> = {
   '/v1/compact': ['POST'],
   '/v1/drill': ['POST'],
   '/v1/init': ['POST'],
+  '/v1/recover': ['POST'],
   '/v1/members': ['GET', 'POST'],
   '/v1/transfer': ['POST'],
 };
@@ -76,6 +77,7 @@ const ORDERS = [
   'POST /v1/drill',
   'POST /v1/init',
   'POST /v1/members',
+  'POST /v1/recover',
   'POST /v1/transfer',
 ];
 
@@ -152,6 +154,7 @@ const node: HttpNode = {
   client: () => ({ read: unavailable, write: unavailable }),
   transfer: unavailable,
   init: unavailable,
+  recover: unavailable,
   catchUp: unavailable,
   changeMembers: () => Promise.resolve(false),
   takeSnapshot: unavailable,

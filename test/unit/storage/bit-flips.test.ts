@@ -102,6 +102,8 @@ describe('a flipped bit', () => {
       replaces: { reason: 'a block is gone', incarnation: null, clusterId: 'cd'.repeat(16), roster: [] },
       distrusted: null,
       forked: null,
+      retired: null,
+      keepsLostData: false,
       membership: null,
     };
     const record = encodeIdentity(identity);

@@ -47,6 +47,8 @@ describe('a data directory', () => {
       replaces: null,
       distrusted: null,
       forked: null,
+      retired: null,
+      keepsLostData: false,
       membership: null,
     });
     expect(incarnation).toMatch(/^[0-9a-f]{32}$/u);

@@ -140,6 +140,7 @@ export const SERVER_MESSAGES: OneOfEach<ServerMessage> = {
     topology,
     limits: { maxKeyBytes: 4_096, maxValueBytes: 1_048_576, maxRequestBytes: 1_572_864, maxInFlight: 256 },
     revision: 7,
+    predecessors: ['fedcba9876543210fedcba9876543210'],
   },
   writeResponse: {
     type: 'writeResponse',
@@ -340,6 +341,21 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
     outline,
     minLevel: 2,
     maxLevel: 3,
+  },
+  successor: {
+    type: 'successor',
+    genesis: {
+      clusterId: '0123456789abcdef0123456789abcdef',
+      clusterName: 'orders',
+      voters: [{ id: 'n1', incarnation: 'fedcba9876543210fedcba9876543210' }],
+      succession: {
+        predecessors: ['00112233445566778899aabbccddeeff'],
+        lastIndex: 868,
+        revision: 411,
+        committedIndex: 866,
+        survivors: ['n1', 'n2'],
+      },
+    },
   },
   admitted: {
     type: 'admitted',

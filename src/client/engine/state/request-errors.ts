@@ -190,6 +190,10 @@ export function protocolViolation(link: NodeConnection, what: string): QuorateEr
   return new QuorateError('FRAME_INVALID', `${link.nodeId} ${what}`);
 }
 
+export function replacedError(): QuorateError {
+  return new QuorateError('UNAVAILABLE', 'a recovery has replaced its cluster');
+}
+
 export function pingTimeoutError(link: NodeConnection, now: Millis): QuorateError {
   return new QuorateError('UNAVAILABLE', `no message for ${Math.round(link.silentMs(now))} ms`);
 }

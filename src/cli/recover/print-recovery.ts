@@ -1,0 +1,114 @@
+/** Prints what `quorate recover` has found and done. As JSON it prints one object, at the end. */
+import { formatDuration } from '../../health/format.ts';
+import type { Answer, Assessment } from '../../server/recovery/assessment.ts';
+import type { RecoveryResult } from '../../server/recovery/procedure.ts';
+import type { Outlook } from '../../server/recovery/steps.ts';
+import { bytesToPrintableText, toPrintableJson } from '../terminal/bytes-text.ts';
+import type { Output } from '../terminal/output.ts';
+
+export async function printAssessment(out: Output, assessment: Assessment, nowMs: number): Promise<void> {
+  if (out.format === 'json') return;
+  const rows = [
+    ...assessment.answers.map((answer) => cellsOf(answer, assessment)),
+    ...assessment.missing.map((id) => [id, '-', '-', '-', 'no answer']),
+  ];
+  await out.printMany(
+    ['NODE', 'ZONE', 'TERM', 'INDEX', 'STATE'],
+    rows.map((cells) => cells.map(printable)).map((cells) => ({ json: null, raw: cells.join('\t'), cells })),
+  );
+  const { chosen, leader, hasMajority } = assessment;
+  if (chosen !== null && leader === null && !hasMajority)
+    await printLines(out, describeLoss(assessment, nowMs));
+}
+
+function cellsOf(answer: Answer, assessment: Assessment): readonly string[] {
+  const { id, zone, state } = answer;
+  const last = 'log' in state ? state.log.last : null;
+  return [
+    id,
+    zone ?? '-',
+    String(last?.term ?? '-'),
+    String(last?.index ?? '-'),
+    describeState(answer, assessment),
+  ];
+}
+
+function describeState({ member, clusterId, state }: Answer, assessment: Assessment): string {
+  if (clusterId !== null && clusterId !== assessment.clusterId)
+    return 'still in the cluster that was replaced';
+  if (state.kind === 'empty') return 'no data';
+  if (!('log' in state)) return `${state.kind}: ${state.reason}`;
+  if (!state.log.isTrusted) return `${state.kind}; its state is wrong or damaged`;
+  return member === assessment.chosen?.member ? `${state.kind}; has the newest log` : state.kind;
+}
+
+function describeLoss(
+  { isLossless, completeUntilMs, leaderLostAtMs }: Outlook,
+  nowMs: number,
+): readonly string[] {
+  if (isLossless) return ['No acknowledged write is lost: the survivors are at least half of the voters.'];
+  const at = (ms: number): string => `${new Date(ms).toISOString()} (${formatDuration(nowMs - ms)} ago)`;
+  const stopOthers =
+    'If the other nodes still run as a majority, they accept writes until they reach a survivor. Switch them off first.';
+  if (completeUntilMs !== null)
+    return [`Writes acknowledged after ${at(completeUntilMs)} may be lost.`, stopOthers];
+  const known =
+    leaderLostAtMs === null
+      ? 'The survivors have seen no leader since they started, so the age of their data is not known.'
+      : `The survivors lost their leader at ${at(leaderLostAtMs)}; how far they were behind it is not known.`;
+  return [`Acknowledged writes may be lost. ${known}`, stopOthers];
+}
+
+/** `before` is null if an earlier command had founded the successor. */
+export async function printResult(
+  out: Output,
+  result: RecoveryResult,
+  before: Assessment | null,
+  nowMs: number,
+): Promise<void> {
+  if (out.format === 'json') return await out.write(`${toPrintableJson(toJson(result, before))}\n`);
+  if (result.kind === 'possible') {
+    const flag = before?.isLossless === true ? '' : ' --accept-loss';
+    return await printLines(out, [
+      `Nothing was changed. quorate recover${flag} founds a successor on ${before?.chosen?.id}.`,
+    ]);
+  }
+  const { clusterId, members, succession, outlook } = result;
+  const inspect = `On an old node, quorate inspect log DIR/lost --from ${succession.committedIndex + 1} --keys lists the writes that may be lost.`;
+  await printLines(out, [
+    `${outlook === null ? 'Recovered already' : 'Recovered'}: cluster ${clusterId} has the members ${members.join(', ')}. ` +
+      `It continues from index ${succession.lastIndex} and revision ${succession.revision} of its predecessor.`,
+    ...(outlook === null
+      ? ['quorate report shows whether writes may be lost.']
+      : describeLoss(outlook, nowMs).slice(0, 1)),
+    ...(outlook?.isLossless === true ? [] : [inspect]),
+    `${members.length < 3 ? 'It tolerates no failure yet. ' : ''}quorate member add ID adds an old or a new node.`,
+  ]);
+}
+
+function toJson(result: RecoveryResult, before: Assessment | null): object {
+  const outlook = result.kind === 'possible' ? before : result.outlook;
+  const loss = { isLossless: outlook?.isLossless ?? null, completeUntilMs: outlook?.completeUntilMs ?? null };
+  if (result.kind === 'recovered') {
+    const { clusterId, members, succession } = result;
+    const { predecessors, lastIndex, revision, committedIndex } = succession;
+    const takenOver = { predecessor: predecessors[0], lastIndex, revision, inspectFrom: committedIndex + 1 };
+    return { clusterId, isNew: outlook !== null, members, ...takenOver, ...loss };
+  }
+  const survivors = before?.survivors.map(({ id, zone, state }) => ({ id, zone, ...state.log.last }));
+  return {
+    clusterId: before?.clusterId,
+    survivors,
+    missing: before?.missing,
+    founder: before?.chosen?.id,
+    ...loss,
+  };
+}
+
+async function printLines(out: Output, lines: readonly string[]): Promise<void> {
+  await out.write(lines.map((line) => `${printable(line)}\n`).join(''));
+}
+
+function printable(text: string): string {
+  return bytesToPrintableText(Buffer.from(text));
+}

@@ -1,0 +1,119 @@
+/** `runRecover`: runs the procedure of a recovery over HTTP. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import * as v from 'valibot';
+import {
+  errorFromTlsFailure,
+  formatEndpoint,
+  parseEndpoints,
+  QuorateError,
+} from '../../server/cli-exports.ts';
+import type { Assessment } from '../../server/recovery/assessment.ts';
+import { recover, type RecoveryOptions } from '../../server/recovery/procedure.ts';
+import type { RecoveryRequest, SurvivorReport } from '../../server/recovery/steps.ts';
+import { fetchResponseBody } from '../cluster/fetch-status.ts';
+import type { ConnectionSettings } from '../cluster/http-request.ts';
+import type { Io } from '../terminal/io.ts';
+import type { Output } from '../terminal/output.ts';
+import { printAssessment, printResult } from './print-recovery.ts';
+
+const strings = v.array(v.string());
+const time = v.nullable(v.number());
+
+const logSchema = v.object({
+  last: v.object({ index: v.number(), term: v.number() }),
+  committedIndex: v.number(),
+  revision: v.number(),
+  isTrusted: v.boolean(),
+  voterLists: v.array(v.array(strings)),
+  names: strings,
+  completeUntilMs: time,
+  leaderLostAtMs: time,
+});
+
+const reportSchema = v.object({
+  id: v.string(),
+  member: v.string(),
+  zone: v.nullable(v.string()),
+  peer: v.string(),
+  clients: strings,
+  clusterId: v.nullable(v.string()),
+  succession: v.nullable(
+    v.object({
+      predecessors: strings,
+      lastIndex: v.number(),
+      revision: v.number(),
+      committedIndex: v.number(),
+      survivors: strings,
+    }),
+  ),
+  state: v.variant('kind', [
+    v.object({ kind: v.literal('busy'), reason: v.string() }),
+    v.object({ kind: v.literal('empty') }),
+    v.object({ kind: v.literal('unusable'), reason: v.string() }),
+    v.object({
+      kind: v.literal('running'),
+      log: logSchema,
+      leader: v.nullable(v.string()),
+      isSettled: v.boolean(),
+    }),
+    v.object({ kind: v.literal('retired'), log: logSchema, founder: v.nullable(v.string()) }),
+  ]),
+});
+
+interface RecoverContext {
+  readonly connection: ConnectionSettings;
+  readonly out: Output;
+  readonly io: Io;
+}
+
+export async function runRecover(
+  { connection, out, io }: RecoverContext,
+  options: Omit<RecoveryOptions, 'endpoints'>,
+): Promise<void> {
+  const endpoints = parseEndpoints(connection.endpoints).map(formatEndpoint);
+  let before: Assessment | null = null;
+  const result = await recover(
+    { ...options, endpoints },
+    {
+      ask: (client, request, timeoutMs) => askNode(connection, client, request, timeoutMs),
+      sleep: (ms) => sleep(ms),
+      now: () => performance.now(),
+      timeOfDayMs: () => Date.now(),
+      assessed: async (assessment) => {
+        before = assessment;
+        await printAssessment(out, assessment, Date.now());
+      },
+      progress: (text) => void io.stderr.write(`${text}\n`),
+    },
+  );
+  await printResult(out, result, before, Date.now());
+}
+
+async function askNode(
+  connection: ConnectionSettings,
+  client: string,
+  { step, ...request }: RecoveryRequest,
+  timeoutMs: number,
+): Promise<SurvivorReport | null> {
+  const path = `/v1/recover?step=${step}&request=${encodeURIComponent(JSON.stringify(request))}`;
+  let body: string;
+  try {
+    body = await fetchResponseBody(
+      connection,
+      client,
+      path,
+      AbortSignal.timeout(Math.ceil(timeoutMs)),
+      'POST',
+    );
+  } catch (error) {
+    // A node that rejects this principal, or whose certificate is not accepted, runs. It must not count as lost.
+    const tls = error instanceof Error ? errorFromTlsFailure(error, connection.tls !== undefined) : null;
+    const rejection = QuorateError.is(error) ? error : tls;
+    if (rejection === null || rejection.code === 'UNAVAILABLE') return null;
+    const { code, message, details, outcome } = rejection;
+    throw new QuorateError(code, `${client}: ${message}`, { details, outcome });
+  }
+  const report = v.safeParse(v.pipe(v.string(), v.parseJson(), reportSchema), body);
+  if (report.success) return report.output;
+  throw new QuorateError('PROTOCOL_MISMATCH', `${client} is not a Quorate node, or one of another version`);
+}

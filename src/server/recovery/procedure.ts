@@ -1,0 +1,316 @@
+/**
+ * The procedure of `quorate recover`. It keeps no state of its own: it asks all nodes, takes the first step that their
+ * reports still call for, and asks again. So it can be repeated after an interruption at any point.
+ *
+ *   retire   every survivor stops for good. Only from then on is its log final
+ *   choose   every survivor records the one with the newest log, so that no later attempt founds a second successor
+ *   found    that one founds the successor, and invites the others
+ *   join     the procedure waits until they vote
+ *
+ * The conditions are checked before every step. The caller supplies network and clocks, so the simulator runs this code.
+ */
+import type { Millis } from '../../raft/contract/types.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import type { Succession } from '../../wire/messages/peer-protocol.ts';
+import { firstRevision } from '../backups/restored-directories.ts';
+import { type Answer, assess, type Assessment, founderOf, type LogHolder } from './assessment.ts';
+import type { Outlook, RecoveryRequest, RecoveryStep, SurvivorReport } from './steps.ts';
+
+/** How long a node may take to report. One that is silent for so long at the beginning counts as lost. */
+const ANSWER_MS: Millis = 2_000;
+const POLL_MS: Millis = 100;
+/** How long the survivors may still name a leader that has lost its majority. */
+const STALE_LEADER_MS: Millis = 3_000;
+
+export interface RecoveryOptions {
+  /** The client addresses to begin with. The nodes there name further ones. */
+  readonly endpoints: readonly string[];
+  readonly isDryRun: boolean;
+  readonly acceptsLoss: boolean;
+  /** The names of nodes that are treated as lost for good. */
+  readonly without: readonly string[];
+  readonly bumpRevision: number | null;
+  readonly timeoutMs: Millis;
+}
+
+export interface RecoveryPorts {
+  /** Sends a request to the node at a client address. Resolves with null if none answers; rejects with its error. */
+  ask(client: string, request: RecoveryRequest, timeoutMs: Millis): Promise<SurvivorReport | null>;
+  sleep(ms: Millis): Promise<void>;
+  /** Returns the time of a monotonic clock. */
+  now(): Millis;
+  timeOfDayMs(): number;
+  /** Called once, before anything is changed or refused. */
+  assessed(assessment: Assessment): void | Promise<void>;
+  /** Called with a sentence whenever the procedure begins a step, or waits for something else than before. */
+  progress(text: string): void;
+}
+
+export type RecoveryResult =
+  | { readonly kind: 'possible' }
+  | {
+      readonly kind: 'recovered';
+      readonly clusterId: string;
+      readonly succession: Succession;
+      readonly members: readonly string[];
+      /** What the founder was told; null if an earlier command has founded the successor. */
+      readonly outlook: Outlook | null;
+    };
+
+/** Rejects with RECOVERY_REJECTED, WRONG_CLUSTER, UNAVAILABLE, TIMEOUT, or the error of a node. */
+export async function recover(options: RecoveryOptions, ports: RecoveryPorts): Promise<RecoveryResult> {
+  return await new Recovery(options, ports).run();
+}
+
+class Recovery {
+  readonly #options: RecoveryOptions;
+  readonly #ports: RecoveryPorts;
+  readonly #deadline: Millis;
+  /** The nodes that answered at the beginning. If one falls silent, the procedure waits, since its log may be the best. */
+  #participants: readonly Answer[] = [];
+  #founding: { readonly predecessor: string; readonly outlook: Outlook } | null = null;
+  #isAssessed = false;
+  #hasDroppedFounder = false;
+  #activity = '';
+
+  constructor(options: RecoveryOptions, ports: RecoveryPorts) {
+    this.#options = options;
+    this.#ports = ports;
+    this.#deadline = ports.now() + options.timeoutMs;
+  }
+
+  async run(): Promise<RecoveryResult> {
+    let answers = await this.#discover();
+    this.#participants = answers;
+    const patientUntil = this.#ports.now() + STALE_LEADER_MS;
+    for (;;) {
+      const result = await this.#advance(assess(answers), patientUntil);
+      if (result !== null) return result;
+      if (this.#ports.now() >= this.#deadline) {
+        const details = { hint: 'repeat quorate recover: it finishes what has begun' };
+        throw new QuorateError('TIMEOUT', `the recovery has not finished in time: ${this.#activity}`, {
+          details,
+        });
+      }
+      answers = await this.#survey(this.#participants.map(({ client }) => client));
+    }
+  }
+
+  async #discover(): Promise<readonly Answer[]> {
+    const asked = new Set<string>();
+    const found = new Map<string, Answer>();
+    const visit = async (client: string): Promise<void> => {
+      if (asked.has(client)) return;
+      asked.add(client);
+      const [answer] = await this.#survey([client]);
+      if (answer === undefined) return;
+      if (!found.has(answer.member)) found.set(answer.member, answer);
+      await Promise.all(answer.clients.map(visit));
+    };
+    await Promise.all(this.#options.endpoints.map(visit));
+    const { without } = this.#options;
+    const names = [...found.values()].flatMap(({ id, state }) => [
+      id,
+      ...('log' in state ? state.log.names : []),
+    ]);
+    const unknown = without.find((name) => !names.includes(name));
+    if (unknown !== undefined && found.size > 0)
+      throw new QuorateError(
+        'INVALID_ARGUMENT',
+        `--without names "${unknown}", which no node knows as a member`,
+      );
+    const answers = [...found.values()].filter(({ id }) => !without.includes(id));
+    if (answers.length > 0) return answers.toSorted((a, b) => (a.id < b.id ? -1 : 1));
+    throw new QuorateError('UNAVAILABLE', `no survivor answers (tried ${[...asked].join(', ')})`);
+  }
+
+  async #survey(clients: readonly string[]): Promise<readonly Answer[]> {
+    const answers = await Promise.all(
+      clients.map(async (client) => {
+        const report = await this.#ask(client, { step: 'survey' });
+        return report === null ? [] : [{ ...report, client }];
+      }),
+    );
+    return answers.flat();
+  }
+
+  /** Takes the next step, or waits a moment. Returns null if the procedure must go on. */
+  async #advance(assessment: Assessment, patientUntil: Millis): Promise<RecoveryResult | null> {
+    const { clusterId, succession, answers, leader, hasMajority } = assessment;
+    if (clusterId !== null && succession !== null && this.#isRecovered(assessment, succession))
+      return await this.#awaitSurvivors(assessment, clusterId, succession);
+    const silent = this.#participants.find(({ client }) => !answers.some((each) => each.client === client));
+    if (silent !== undefined) return await this.#wait(`waiting for ${silent.id}, which no longer answers`);
+    for (const { id, state } of answers)
+      if (state.kind === 'busy') return await this.#wait(`waiting for ${id}: ${state.reason}`);
+    if (leader !== null && !hasMajority && this.#ports.now() < patientUntil)
+      return await this.#wait(`waiting until ${leader} no longer counts as the leader`);
+    if (!this.#isAssessed) await this.#ports.assessed(assessment);
+    this.#isAssessed = true;
+    const chosen = requireRecoverable(assessment, this.#options);
+    const bumpRevision = this.#options.bumpRevision ?? undefined;
+    firstRevision(chosen.state.log.revision, { timeOfDayMs: this.#ports.timeOfDayMs(), bumpRevision });
+    if (this.#options.isDryRun) return { kind: 'possible' };
+    if (!assessment.isLossless && !this.#options.acceptsLoss) throw lossError(assessment);
+    this.#hasDroppedFounder ||= assessment.missingFounders.length > 0;
+    const isTaken = await this.#takeStep(assessment, chosen, clusterId ?? '');
+    if (!isTaken) await this.#ports.sleep(POLL_MS);
+    return null;
+  }
+
+  /** Whether the cluster is the successor that this command has founded, or one that only the survivors have joined. */
+  #isRecovered({ survivors, hasMajority }: Assessment, succession: Succession): boolean {
+    if (this.#founding !== null && succession.predecessors.includes(this.#founding.predecessor)) return true;
+    const names = survivors[0]?.state.log.names ?? [];
+    return hasMajority && names.every((name) => succession.survivors.includes(name));
+  }
+
+  async #awaitSurvivors(
+    { survivors }: Assessment,
+    clusterId: string,
+    succession: Succession,
+  ): Promise<RecoveryResult | null> {
+    const leading = survivors.find(({ id, state }) => state.kind === 'running' && state.leader === id)?.state;
+    if (leading?.kind !== 'running') return await this.#wait('waiting until the successor has a leader');
+    const members = leading.log.names.toSorted();
+    if (leading.isSettled || this.#options.isDryRun)
+      return { kind: 'recovered', clusterId, succession, members, outlook: this.#founding?.outlook ?? null };
+    return await this.#wait(
+      `cluster ${clusterId} serves; waiting until ${members.join(', ')} vote. Until then a write may be on one disk only`,
+    );
+  }
+
+  /** Returns false if a node has not taken the step. The next survey then shows why. */
+  async #takeStep(assessment: Assessment, chosen: LogHolder, clusterId: string): Promise<boolean> {
+    const { survivors, empty, isLossless, completeUntilMs, leaderLostAtMs } = assessment;
+    const running = survivors.filter(({ state }) => state.kind === 'running');
+    if (running.length > 0) {
+      this.#report(`retiring ${namesOf(running)}`);
+      const clients = this.#participants.map(({ client }) => client);
+      return await this.#askAll(running, () => ({ step: 'retire', clusterId, clients }));
+    }
+    const undecided = survivors.filter((each) => founderOf(each) !== chosen.member);
+    if (undecided.length > 0) {
+      this.#report(`choosing the log of ${chosen.id}`);
+      // An earlier founder withdraws first. Until it has, the others must remember that it may have founded.
+      const earlier = undecided.filter(({ member }) => survivors.some((each) => founderOf(each) === member));
+      const founder = { id: chosen.member, address: chosen.peer };
+      const choose = (each: LogHolder): RecoveryStep => ({
+        step: 'choose',
+        clusterId,
+        founder,
+        replaces: founderOf(each),
+      });
+      return await this.#askAll(earlier.length > 0 ? earlier : undecided, choose);
+    }
+    this.#report(`founding the successor on ${chosen.id}`);
+    const outlook = { isLossless: isLossless && !this.#hasDroppedFounder, completeUntilMs, leaderLostAtMs };
+    this.#founding = { predecessor: clusterId, outlook };
+    const invited = [...survivors, ...empty].flatMap(({ id, zone }) =>
+      id === chosen.id ? [] : { id, zone },
+    );
+    const { bumpRevision } = this.#options;
+    return await this.#askAll([chosen], () => ({
+      step: 'found',
+      clusterId,
+      invited,
+      bumpRevision,
+      ...outlook,
+    }));
+  }
+
+  async #askAll(nodes: readonly LogHolder[], stepFor: (node: LogHolder) => RecoveryStep): Promise<boolean> {
+    const reports = await Promise.all(nodes.map((node) => this.#ask(node.client, stepFor(node))));
+    return !reports.includes(null);
+  }
+
+  /** Resolves with null if the node does not answer, or if its state has changed since its last report. */
+  async #ask(client: string, step: RecoveryStep): Promise<SurvivorReport | null> {
+    // Founding takes as long as the state is large, and only its response says why it has failed.
+    const timeoutMs =
+      step.step === 'found' ? Math.max(ANSWER_MS, this.#deadline - this.#ports.now()) : ANSWER_MS;
+    try {
+      return await this.#ports.ask(client, { ...step, timeOfDayMs: this.#ports.timeOfDayMs() }, timeoutMs);
+    } catch (error) {
+      if (QuorateError.is(error) && step.step !== 'survey' && PASSING_CODES.has(error.code)) return null;
+      throw error;
+    }
+  }
+
+  async #wait(activity: string): Promise<null> {
+    this.#report(activity);
+    await this.#ports.sleep(POLL_MS);
+    return null;
+  }
+
+  #report(activity: string): void {
+    if (activity !== this.#activity) this.#ports.progress(activity);
+    this.#activity = activity;
+  }
+}
+
+/** The errors after which the node's next report differs: it has changed, restarts, or has found its data damaged. */
+const PASSING_CODES: ReadonlySet<string> = new Set([
+  'CONFLICT',
+  'UNAVAILABLE',
+  'SHUTTING_DOWN',
+  'CORRUPT',
+  'RECOVERING',
+]);
+
+/** Returns the survivor that must found the successor. Throws RECOVERY_REJECTED if no recovery may take place. */
+function requireRecoverable(assessment: Assessment, { without }: RecoveryOptions): LogHolder {
+  const { survivors, chosen, leader, hasMajority, missingFounders } = assessment;
+  const retired = survivors.filter(({ state }) => state.kind === 'retired');
+  const rejoin =
+    retired.length === 0
+      ? ''
+      : `. An earlier attempt has retired ${namesOf(retired)}: to rejoin, stop each, move its data directory aside, and start it`;
+  if (leader !== null)
+    throw rejection(
+      `the cluster needs no recovery: ${leader} leads it`,
+      `quorate doctor shows what is wrong, and quorate member remove ID removes a node that is lost${rejoin}`,
+    );
+  if (hasMajority)
+    throw rejection(
+      'the cluster needs no recovery: a majority of its voters runs',
+      `quorate doctor shows why they have no leader${rejoin}`,
+    );
+  if (chosen === null) throw noDataError(assessment);
+  const name = missingFounders.find((each) => !without.includes(each));
+  if (name !== undefined)
+    throw rejection(
+      `an earlier attempt chose ${name}, which may have founded a successor and does not answer with its data`,
+      `start ${name} and repeat the command. If it is lost for good, keep it off and add --without ${name} --accept-loss`,
+    );
+  return chosen;
+}
+
+function noDataError({ succession, clusterId }: Assessment): QuorateError {
+  const restore =
+    'quorate snapshot save --data DIR saves what a stopped node has left, and quorate snapshot restore makes a cluster of that or of a backup';
+  if (succession === null)
+    return rejection('no node that answers has usable data', `start a node that has; otherwise ${restore}`);
+  return rejection(
+    `no node that answers has the data of the successor ${clusterId}`,
+    `add one of ${succession.survivors.join(', ')} to --endpoints, or start it; otherwise ${restore}`,
+  );
+}
+
+function lossError({ survivors }: Assessment): QuorateError {
+  return rejection(
+    `acknowledged writes may be lost: the survivors (${namesOf(survivors)}) cannot prove that they have them all`,
+    'start more of the voters if you can. Otherwise make sure that the other nodes are off, and add --accept-loss',
+  );
+}
+
+function rejection(message: string, hint: string): QuorateError {
+  return new QuorateError('RECOVERY_REJECTED', message, { details: { hint } });
+}
+
+function namesOf(nodes: readonly Answer[]): string {
+  return nodes
+    .map(({ id }) => id)
+    .toSorted()
+    .join(', ');
+}
