@@ -3,7 +3,7 @@ import { formatZoneCounts, voterShare, ZONE_LOSS_TEXTS, type VoterShare } from '
 import { type ClusterFacts, replicatingVoters, type RespondingNode } from './cluster-facts.ts';
 import type { Finding } from './finding-causes.ts';
 import { formatDuration } from './format.ts';
-import { currentMembers, currentPlacement } from './report.ts';
+import { currentMembers, currentPlacement, type NodeReport, statusesOf } from './report.ts';
 import { isLinked, type StatusMember } from './status.ts';
 import { probePeerCommand, startNodeCommand } from './suggested-commands.ts';
 import { threshold } from './thresholds.ts';
@@ -48,7 +48,7 @@ function describeZone(facts: ClusterFacts, zone: string, members: readonly Statu
     const ids = own.filter((member) => member.role === role).map(({ id }) => id);
     return { working: ids.filter((id) => working.includes(id)).length, all: ids.length };
   };
-  const votersLeft = replicatingVoters(facts).filter(isOutside).length;
+  const votersLeft = countConnected(replicatingVoters(facts).filter(isOutside), facts.leader);
   const missingShare = voterShare(facts.size - votersLeft, facts.size);
   const survivors = facts.responding.filter(isOutside);
   return {
@@ -66,6 +66,13 @@ function describeZone(facts: ClusterFacts, zone: string, members: readonly Statu
       survivors.filter(({ id }) => working.includes(id)),
     ),
   };
+}
+
+/** Returns how many of these voters could decide together. Without a leader, they may be on two sides of a partition. */
+function countConnected(voters: readonly NodeReport[], leader: string | null): number {
+  const statuses = statusesOf(voters);
+  if (leader !== null || statuses.length === 0) return voters.length;
+  return Math.max(...statuses.map((status) => voters.filter(({ id }) => isLinked(status, id)).length));
 }
 
 /** Returns the voters and replicas that answer, or to which a node that answers is connected. */

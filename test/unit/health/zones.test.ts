@@ -88,6 +88,11 @@ describe('what the loss of a zone means', () => {
     ]);
   });
 
+  test('does not count voters together that are cut off from each other', () => {
+    const report = sitesOf('AABBC', { gone: ['n5'], cut: ['n1', 'n2'], leader: null });
+    expect(outcomes(report)).toEqual([`a cut off: ${LOSES}`, `b cut off: ${LOSES}`, `c down: ${LOSES}`]);
+  });
+
   test('is told by the replicas alone when all voters are lost', () => {
     const report = sitesOf('AAAbbb', { gone: ['n1', 'n2', 'n3'], leader: null });
     expect(outcomes(report)).toEqual([`a down: ${LOSES}`, `b up: ${ENDS}`]);
