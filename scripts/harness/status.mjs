@@ -31,6 +31,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
  * @property {readonly { id: string, peer: string, role: string, linked: boolean }[]} members
  * @property {number} membersIndex
  * @property {boolean} isReplica
+ * @property {string | null} zone
  * @property {number | null} stateAgeMs
  * @property {readonly { leader: string, msAgo: number }[]} leaderChanges the newest first
  * @property {readonly string[]} settingMismatches

@@ -6,23 +6,15 @@
 import { expect } from 'vitest';
 
 import { waitFor } from '../../scripts/support/wait-for.mjs';
-import type { Database, LocalNode } from '../support/cluster.ts';
-import { lostPuts } from '../support/put-load.ts';
+import type { LocalNode } from '../support/cluster.ts';
 import { milliseconds, report } from '../support/report.ts';
 import { testOverTrials } from '../support/trials.ts';
-import { ZoneLoad } from '../support/zone-load.ts';
+import { expectNothingLost, ZoneLoad } from '../support/zone-load.ts';
 import { startZones, type Zones } from '../support/zones.ts';
 
 const RUNS = Number(process.env['QUORATE_ZONE_RUNS'] ?? 1);
 const REPLACE_AFTER_MS = 8_000;
 const SWITCHOVERS = 20;
-
-async function expectNothingLost(db: Database, load: ZoneLoad): Promise<void> {
-  await load.stop();
-  expect(await lostPuts(db, load)).toEqual([]);
-  await load.expectAllWatched();
-  expect(load.lock.lost.aborted).toBe(false);
-}
 
 /** The times for which nodes of this zone have led, as `node` has seen it. */
 async function leadershipsMs(sites: Zones, zone: string, node: LocalNode): Promise<readonly number[]> {

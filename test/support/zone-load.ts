@@ -1,9 +1,11 @@
 /** The clients of the acceptance tests for zones: 16 writers, the holder of a lock, and a watch. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { expect } from 'vitest';
 
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { QuorateError } from '../../src/client/index.ts';
 import type { Database } from './cluster.ts';
+import { lostPuts } from './put-load.ts';
 
 const WRITERS = 16;
 /** The pause of each writer between two writes. Without it, the writers would take all processors from the nodes. */
@@ -105,4 +107,12 @@ export class ZoneLoad implements AsyncDisposable {
       }
     }
   }
+}
+
+/** Stops the writers, and checks that the store and the watch have every acknowledged write, and that the lock is held. */
+export async function expectNothingLost(db: Database, load: ZoneLoad): Promise<void> {
+  await load.stop();
+  expect(await lostPuts(db, load)).toEqual([]);
+  await load.expectAllWatched();
+  expect(load.lock.lost.aborted).toBe(false);
 }

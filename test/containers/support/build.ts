@@ -27,6 +27,8 @@ export interface BuiltHosts {
 export interface HostOptions {
   /** Gives each host a small disk in memory, which `fillDisk` needs. @default false */
   readonly ownDisks?: boolean;
+  /** The zone of each node, from n1 on. @default none */
+  readonly zones?: readonly string[];
 }
 
 interface Seat {
@@ -40,7 +42,7 @@ export async function buildHosts(
   name: string,
   count: number,
   args: readonly string[],
-  { ownDisks = false }: HostOptions = {},
+  { ownDisks = false, zones = [] }: HostOptions = {},
 ): Promise<BuiltHosts> {
   const folder = folderOf(name);
   await mkdir(folder);
@@ -59,6 +61,7 @@ export async function buildHosts(
     const pod = await startPod(podName, name, port);
     const peers = all.map((each) => `${each.id}=${each.podName}:${PEER_PORT}`).join(',');
     const client = `127.0.0.1:${port}`;
+    const zone = zones[all.findIndex((each) => each.id === id)];
     return await ContainerHost.make({
       id,
       podName,
@@ -66,7 +69,7 @@ export async function buildHosts(
       pod,
       cluster: name,
       peers,
-      args,
+      args: zone === undefined ? args : [...args, '--zone', zone],
       folder,
       library,
     });
