@@ -209,10 +209,32 @@ describe('the shell, from a pipe', () => {
     expect(err).toContain('error[INVALID_ARGUMENT]: put needs a value');
     expect(err).toContain('error[INVALID_ARGUMENT]: a quote is not closed');
     expect(err).toMatch(/error\[INVALID_ARGUMENT\]: .*\nhint: lease keep-alive ID --once /);
-    expect(err).toMatch(/error\[UNAVAILABLE\]: .*\nhint: restart NODE starts a stopped node\n/);
+    expect(err).toMatch(/error\[UNAVAILABLE\]: .*\nhint: restart NODE starts a stopped node, /);
     expect(out).toMatch(/^\d+\nx\n/);
     expect(out).toContain('kill');
     expect(code).toBe(2);
+  });
+
+  test('with --sites, site b takes over from a site that is cut off', { tags: ['long'] }, async () => {
+    const script = `
+      put greeting hello
+      partition a
+      put greeting again
+      doctor
+      kill a
+      heal
+      restart a
+      placement set --voters b=2,c=1
+      get greeting
+      partition a b c`;
+    const args = ['demo', '--sites', '--port', String(await freeBase(5)), '--output', 'table'];
+    const { out, err } = await quorate(args, { input: script });
+    expect(err).toContain('n1, n2 cut off from n3, n4, n5');
+    expect(out).toMatch(/^warning +zone a is cut off/mu);
+    expect(out).toMatch(/^a +cut off +0 of 2 .*the cluster continues, and no write is lost$/mu);
+    expect(out).toMatch(/^a +- +n1, n2 /mu);
+    expect(out).toContain('again');
+    expect(err.match(/^error.*/gmu)).toEqual(['error[INVALID_ARGUMENT]: no node is left for the other side']);
   });
 
   test('ends gracefully when its output is closed', { tags: ['long'] }, async () => {

@@ -18,6 +18,11 @@ export function addDemoCommand(parent: Command, io: Io, setExitCode: (code: Exit
     )
     .addOption(envFlag('--nodes <N>', 'number of nodes; default 3', integerParser(1, MAX_DEMO_NODES)))
     .addOption(
+      envFlag('--sites', 'start five nodes in two sites a and b, with a witness in zone c').conflicts(
+        'nodes',
+      ),
+    )
+    .addOption(
       envFlag(
         '--port <PORT>',
         'node i (from 0) uses PORT + 10 i for clients and the next port for peers; default 7400',
@@ -45,8 +50,10 @@ const DEMO_HELP = `
 Examples:
   quorate demo
   quorate demo --nodes 5 --data ./my-cluster
+  quorate demo --sites          # then: status · partition a · status · heal
   printf 'put a 1\\nkill leader\\nget a\\n' | quorate demo
 
 In the shell: put, get, delete, scan, increment, watch, txn, lease, fence, session, compact, resolve, drill FAULT, report,
-status, doctor, transfer [NODE], kill NODE|leader, restart NODE, help, exit.
+status, doctor, placement, transfer [NODE], kill NODE, restart NODE, partition NODE, heal, help, exit.
+NODE is n1, n2, …, leader, or a zone.
 In a script, all commands run even if one fails. The exit code is that of the first failed command.`;

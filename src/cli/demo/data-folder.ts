@@ -15,14 +15,15 @@ export interface DemoFolder {
   readonly isFounded: boolean;
 }
 
-/** The file that marks a demo's data folder. It stores the number of nodes, and whether they have had `init`. */
+/** The file that marks a demo's data folder. It stores the layout of the nodes, and whether they have had `init`. */
 const MARKER_FILE = 'demo.json';
 const markerSchema = v.object({
   nodes: v.pipe(v.number(), v.integer(), v.minValue(1)),
+  hasSites: v.optional(v.boolean(), false),
   isFounded: v.optional(v.boolean(), true),
 });
 
-type MarkerFileContent = v.InferOutput<typeof markerSchema>;
+export type MarkerFileContent = v.InferOutput<typeof markerSchema>;
 
 /** Returns what the folder was created for, or null if it is new. */
 export async function readMarkerFile(folder: string): Promise<MarkerFileContent | null> {

@@ -1,7 +1,10 @@
 /** The nodes of a demo cluster. */
+import { Writable } from 'node:stream';
+import { setTimeout as pause } from 'node:timers/promises';
 import { initCluster } from '../cluster/init-cluster.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
-import type { ClusterReport } from '../../health/report.ts';
+import { type ClusterReport, statusesOf } from '../../health/report.ts';
+import { isLinked } from '../../health/status.ts';
 import { toEnvName } from '../../server/config/flag-and-env-names.ts';
 import {
   CLIENT_MEMORY_BYTES,
@@ -11,18 +14,30 @@ import {
 } from '../../server/config/memory-limits.ts';
 import { DRILLS } from '../../server/config/setting-definitions.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
+import { setPlacement } from '../placement/actions.ts';
+import { Output } from '../terminal/output.ts';
 import { machineMemoryBytes } from '../start/machine-memory.ts';
 import { NodeProcess } from './node-process.ts';
 import type { ExitStatus } from './node-process.ts';
 import type { NodePorts } from './ports.ts';
 
+/** The cluster of `--sites`: two sites and a witness. */
+export const SITES = {
+  zones: ['a', 'a', 'b', 'b', 'c'],
+  placement: { voters: 'a=2,b=2,c=1', leader: 'a,b' },
+} as const;
+
 const STATUS_TIMEOUT_MS = 1_000;
 const INIT_TIMEOUT_MS = 60_000;
+const LINKS_TIMEOUT_MS = 5_000;
+const LINKS_POLL_MS = 50;
 /** A node that has not stopped within this time is killed. The time suffices to transfer leadership and shut down. */
 const STOP_TIMEOUT_MS = 10_000;
 
 interface DemoClusterOptions {
   readonly plans: readonly NodePorts[];
+  /** The zone of each node, in the order of `plans`; empty for a cluster without zones. */
+  readonly zones: readonly string[];
   readonly folder: string;
   readonly env: NodeJS.ProcessEnv;
   readonly onExit: (node: NodeProcess, death: ExitStatus) => void;
@@ -32,10 +47,12 @@ export class DemoCluster {
   readonly nodes: readonly NodeProcess[];
   readonly #env: NodeJS.ProcessEnv;
 
-  constructor({ plans, folder, env, onExit }: DemoClusterOptions) {
+  constructor({ plans, zones, folder, env, onExit }: DemoClusterOptions) {
     const peers = plans.map(({ id, peerPort }) => `${id}=127.0.0.1:${peerPort}`).join(',');
     const args = ['--cluster', 'demo', '--peers', peers];
-    this.nodes = plans.map((plan) => new NodeProcess({ plan, folder, args, onExit }));
+    this.nodes = plans.map(
+      (plan, index) => new NodeProcess({ plan, zone: zones[index] ?? null, folder, args, onExit }),
+    );
     this.#env = nodeEnvironment(env, plans.length);
   }
 
@@ -45,6 +62,10 @@ export class DemoCluster {
 
   get url(): string {
     return `quorate://${this.endpoints.join(',')}`;
+  }
+
+  get hasZones(): boolean {
+    return this.nodes.some(({ zone }) => zone !== null);
   }
 
   /** Whether a majority of the node processes is running. Nodes that are still starting count as running. */
@@ -57,7 +78,7 @@ export class DemoCluster {
     await Promise.all(this.nodes.map((node) => node.start(this.#env)));
   }
 
-  /** Does the same for nodes that have never had a cluster, and founds it. */
+  /** Does the same for nodes that have never had a cluster, and founds it, with the placement of `SITES` if they have zones. */
   async startAndInit(): Promise<void> {
     const ended = new AbortController();
     // The data directories are known to be new, so the nodes need not wait for the greeting of an older cluster.
@@ -67,22 +88,56 @@ export class DemoCluster {
     } finally {
       ended.abort();
     }
+    if (!this.hasZones) return;
+    const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
+    const out = new Output(nowhere, { format: 'raw', color: false, lines: true });
+    const connection = { endpoints: this.url };
+    await setPlacement({ connection, timeoutMs: INIT_TIMEOUT_MS, out, warn: () => {} }, SITES.placement);
   }
 
   async restart(node: NodeProcess): Promise<void> {
     await node.start(this.#env);
   }
 
-  /** Throws if there is no node with this id. */
-  node(id: string): NodeProcess {
-    const found = this.nodes.find((node) => node.id === id);
-    if (found !== undefined) return found;
-    throw new QuorateError('INVALID_ARGUMENT', `there is no node "${id}"`, {
-      details: { hint: `the nodes are ${this.nodes.map((node) => node.id).join(', ')}` },
+  /**
+   * Cuts the links between these nodes and all others, and restores all other links. Resolves when the running nodes
+   * report that, or after `LINKS_TIMEOUT_MS`.
+   */
+  async partition(side: readonly NodeProcess[]): Promise<void> {
+    const ids = side.map(({ id }) => id);
+    const isAcross = (one: string, other: string): boolean => ids.includes(one) !== ids.includes(other);
+    for (const node of this.nodes)
+      node.cutOff(this.nodes.flatMap(({ id }) => (isAcross(node.id, id) ? id : [])));
+    const until = performance.now() + LINKS_TIMEOUT_MS;
+    while (performance.now() < until) {
+      const statuses = statusesOf((await this.fetchReport()).nodes);
+      if (
+        statuses.every((status) =>
+          statuses.every(({ id }) => isLinked(status, id) !== isAcross(status.id, id)),
+        )
+      )
+        return;
+      await pause(LINKS_POLL_MS);
+    }
+  }
+
+  /** The ids of the nodes, and the names of their zones. */
+  get names(): readonly string[] {
+    return [...this.nodes.map(({ id }) => id), ...new Set(this.nodes.flatMap(({ zone }) => zone ?? []))];
+  }
+
+  /** Returns the node with this id, the nodes of this zone, or the `leader`. Throws if there is none. */
+  async select(name: string): Promise<readonly NodeProcess[]> {
+    if (name === 'leader') return [await this.#leader()];
+    const found = this.nodes.filter(({ id, zone }) => id === name || zone === name);
+    if (found.length > 0) return found;
+    const kinds = this.hasZones ? 'nodes and zones' : 'nodes';
+    throw new QuorateError('INVALID_ARGUMENT', `there is no node "${name}"`, {
+      details: { hint: `the ${kinds} are ${this.names.join(', ')}` },
     });
   }
 
-  async leader(): Promise<NodeProcess> {
+  async #leader(): Promise<NodeProcess> {
     const { leader } = await this.fetchReport();
     if (leader === null) throw new QuorateError('NO_QUORUM', 'there is no leader at the moment');
     const found = this.nodes.find((node) => node.id === leader);
@@ -127,17 +182,17 @@ const MALLOC_TUNABLES = [
 
 /**
  * Returns the environment for the demo's nodes. It is a copy of `env` without the variables that would give all nodes
- * the same id or address. It adds defaults that divide this machine's memory equally among the nodes and allow
- * `quorate drill`.
+ * the same address or zone. It adds defaults that divide this machine's memory equally among the nodes, and allows
+ * the faults of `drill` and `partition`.
  */
 function nodeEnvironment(env: NodeJS.ProcessEnv, nodes: number): NodeJS.ProcessEnv {
-  const { QUORATE_CONFIG: _config, QUORATE_ADVERTISE: _advertise, ...rest } = env;
+  const { QUORATE_CONFIG: _config, QUORATE_ADVERTISE: _advertise, QUORATE_ZONE: _zone, ...rest } = env;
   const memoryBytes = machineMemoryBytes() / nodes;
   return {
     GLIBC_TUNABLES: MALLOC_TUNABLES,
     [toEnvName(MEMORY_BUDGET_BYTES.key)]: String(memoryBudgetFor(memoryBytes)),
     [toEnvName(CLIENT_MEMORY_BYTES.key)]: String(clientMemoryFor(memoryBytes)),
-    [toEnvName(DRILLS.key)]: 'true',
     ...rest,
+    [toEnvName(DRILLS.key)]: 'true',
   };
 }

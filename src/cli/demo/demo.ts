@@ -7,7 +7,7 @@ import type { ExitCode } from '../terminal/exit-codes.ts';
 import { hasColor, colorize } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
 import { StopSignals } from '../terminal/stop-signals.ts';
-import { DemoCluster } from './demo-cluster.ts';
+import { DemoCluster, SITES } from './demo-cluster.ts';
 import {
   deleteFolderIfTemporary,
   prepareDataFolder,
@@ -15,7 +15,7 @@ import {
   deleteFolderIfTemporarySync,
   writeMarkerFile,
 } from './data-folder.ts';
-import type { DemoFolder } from './data-folder.ts';
+import type { DemoFolder, MarkerFileContent } from './data-folder.ts';
 import type { ExitStatus, NodeProcess } from './node-process.ts';
 import { assertPortsFree, assignPorts } from './ports.ts';
 import { Shell } from './shell.ts';
@@ -26,14 +26,16 @@ const SLOW_START_MS = 3_000;
 
 export async function runDemo(flags: DemoFlags, io: Io): Promise<ExitCode> {
   const marker = flags.data === undefined ? null : await readMarkerFile(flags.data);
-  const nodes = resolveNodeCount(flags, marker?.nodes ?? null);
+  const layout = resolveLayout(flags, marker);
+  const { nodes, hasSites } = layout;
   const plans = assignPorts(nodes, flags.port ?? DEFAULT_CLIENT_PORT);
   await assertPortsFree(plans);
-  const folder = await prepareDataFolder(flags.data, marker ?? { nodes, isFounded: false });
+  const folder = await prepareDataFolder(flags.data, marker ?? { ...layout, isFounded: false });
   let printNotice = (line: string): void => void io.stderr.write(`${line}\n`);
   let started = false;
   const cluster = new DemoCluster({
     plans,
+    zones: hasSites ? SITES.zones : [],
     folder: folder.path,
     env: process.env,
     onExit: (node, death) => {
@@ -71,7 +73,11 @@ async function startCluster(
 ): Promise<void> {
   if (!folder.isFounded) {
     await cluster.startAndInit();
-    return await writeMarkerFile(folder.path, { nodes: cluster.nodes.length, isFounded: true });
+    return await writeMarkerFile(folder.path, {
+      nodes: cluster.nodes.length,
+      hasSites: cluster.hasZones,
+      isFounded: true,
+    });
   }
   const printed = new Set<string>();
   const explain = async (): Promise<void> => {
@@ -90,15 +96,26 @@ async function startCluster(
   }
 }
 
-/**
- * Returns the number of nodes to start. An existing data folder fixes the number; a different `--nodes` is an error.
- */
-function resolveNodeCount({ data, nodes }: DemoFlags, founded: number | null): number {
-  if (founded === null) return nodes ?? DEFAULT_NODES;
-  if (nodes === undefined || nodes === founded) return founded;
-  throw new QuorateError('CONFIG_INVALID', `${data} holds a cluster of ${founded} nodes, not of ${nodes}`, {
-    details: { hint: 'omit --nodes, or use another --data' },
-  });
+/** Returns which nodes to start. An existing data folder fixes that; flags that say otherwise are an error. */
+function resolveLayout(
+  { data, nodes, sites = false }: DemoFlags,
+  marker: MarkerFileContent | null,
+): Pick<MarkerFileContent, 'nodes' | 'hasSites'> {
+  if (marker === null)
+    return { nodes: sites ? SITES.zones.length : (nodes ?? DEFAULT_NODES), hasSites: sites };
+  if (sites && !marker.hasSites) {
+    throw new QuorateError('CONFIG_INVALID', `${data} holds a cluster without sites`, {
+      details: { hint: 'omit --sites, or use another --data' },
+    });
+  }
+  if (nodes === undefined || nodes === marker.nodes) return marker;
+  throw new QuorateError(
+    'CONFIG_INVALID',
+    `${data} holds a cluster of ${marker.nodes} nodes, not of ${nodes}`,
+    {
+      details: { hint: 'omit --nodes, or use another --data' },
+    },
+  );
 }
 
 interface DemoContext {
@@ -162,16 +179,20 @@ function formatBanner(cluster: DemoCluster, folder: DemoFolder, color: boolean):
   const bold = (text: string): string => colorize(color, 'bold', text);
   const dim = (text: string): string => colorize(color, 'dim', text);
   const kept = folder.temporary ? 'temporary: it is removed at the end; --data DIR keeps it' : 'kept';
+  const fault = cluster.hasZones ? 'partition a' : 'kill leader';
   return [
     '',
     `${bold(`A cluster of ${cluster.nodes.length} is running.`)} help lists the commands; exit or Ctrl-D stops it.`,
     '',
-    ...cluster.nodes.map(({ id, client, pid }) => `  ${bold(id)}  ${client}  ${dim(`pid ${pid}`)}`),
+    ...cluster.nodes.map(
+      ({ id, zone, client, pid }) =>
+        `  ${bold(id)}  ${zone === null ? '' : `zone ${zone}  `}${client}  ${dim(`pid ${pid}`)}`,
+    ),
     '',
-    `  dashboard  ${dashboardUrl(cluster)} ${dim('(watch it survive: kill leader)')}`,
+    `  dashboard  ${dashboardUrl(cluster)} ${dim(`(watch it survive: ${fault})`)}`,
     `  data, logs ${folder.path} ${dim(`(${kept})`)}`,
     '',
-    `  Try: ${dim('put greeting hello · get greeting · status · kill leader · get greeting')}`,
+    `  Try: ${dim(`put greeting hello · get greeting · status · ${fault} · get greeting`)}`,
     '',
     '',
   ].join('\n');
@@ -200,6 +221,7 @@ async function stopClusterAndCleanUp(
 
 export interface DemoFlags {
   readonly nodes?: number;
+  readonly sites?: boolean;
   readonly port?: number;
   readonly data?: string;
   readonly shell: boolean;

@@ -4,7 +4,7 @@ import type { ChildProcess } from 'node:child_process';
 import { closeSync, fstatSync, openSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
-import type { Readable } from 'node:stream';
+import { type Readable, Writable } from 'node:stream';
 import * as v from 'valibot';
 import { ERROR_CODES, QuorateError } from '../../server/cli-exports.ts';
 import type { ErrorCode } from '../../server/cli-exports.ts';
@@ -35,6 +35,7 @@ interface SpawnedProcess {
 
 interface NodeProcessOptions {
   readonly plan: NodePorts;
+  readonly zone: string | null;
   readonly folder: string;
   readonly args: readonly string[];
   readonly onExit: (node: NodeProcess, exitStatus: ExitStatus) => void;
@@ -42,20 +43,30 @@ interface NodeProcessOptions {
 
 export class NodeProcess {
   readonly id: string;
+  readonly zone: string | null;
   readonly client: string;
   readonly peer: string;
   readonly logFile: string;
   readonly #args: readonly string[];
   readonly #onExit: (node: NodeProcess, exitStatus: ExitStatus) => void;
   #spawned: SpawnedProcess | null = null;
+  #cutOff: readonly string[] = [];
 
-  constructor({ plan, folder, args, onExit }: NodeProcessOptions) {
+  constructor({ plan, zone, folder, args, onExit }: NodeProcessOptions) {
     this.id = plan.id;
+    this.zone = zone;
     this.client = `127.0.0.1:${plan.clientPort}`;
     this.peer = `127.0.0.1:${plan.peerPort}`;
     this.logFile = path.join(folder, `${plan.id}.log`);
     this.#onExit = onExit;
-    this.#args = ['--id', plan.id, '--data', path.join(folder, plan.id), ...args];
+    this.#args = [
+      '--id',
+      plan.id,
+      '--data',
+      path.join(folder, plan.id),
+      ...args,
+      ...(zone === null ? [] : ['--zone', zone]),
+    ];
   }
 
   get alive(): boolean {
@@ -72,7 +83,15 @@ export class NodeProcess {
     const spawned = this.#spawn(env);
     this.#spawned = spawned;
     void this.#watchExit(spawned);
+    this.cutOff(this.#cutOff);
     await spawned.ready;
+  }
+
+  /** Makes the node drop its connections to these peers, also after a restart, until the next call. */
+  cutOff(peers: readonly string[]): void {
+    this.#cutOff = peers;
+    const pipe = this.#spawned?.child.stdio[3];
+    if (pipe instanceof Writable) pipe.write(`${peers.join(',')}\n`);
   }
 
   async #watchExit(spawned: SpawnedProcess): Promise<void> {
@@ -90,6 +109,8 @@ export class NodeProcess {
       detached: true,
       env,
     });
+    // Writing to a process that has just ended fails. Its exit is reported below.
+    child.stdio[3]?.on('error', () => {});
     const logBefore = fstatSync(log).size;
     closeSync(log);
     const end = new Promise<ExitStatus>((resolve) => {

@@ -14,6 +14,7 @@ import { configureCommander } from '../command/commander-setup.ts';
 import type { Db } from '../../client/index.ts';
 import { DEFAULT_TIMEOUT_MS, QuorateError } from '../../server/cli-exports.ts';
 import { flagWithoutEnv } from '../command/flags.ts';
+import { addPlacementCommands } from '../placement/command.ts';
 import { transferLeadership } from '../transfer/transfer.ts';
 import { hasColor } from '../terminal/format-error.ts';
 import type { DemoCluster } from './demo-cluster.ts';
@@ -32,7 +33,7 @@ export interface ShellContext {
 }
 
 export const SHELL_COMMANDS: readonly string[] =
-  'put get delete scan increment watch txn lease fence session compact resolve drill report status doctor transfer kill restart help exit'.split(
+  'put get delete scan increment watch txn lease fence session compact resolve drill report status doctor placement transfer kill restart partition heal help exit'.split(
     ' ',
   );
 
@@ -41,6 +42,8 @@ export const SHELL_COMMANDS: readonly string[] =
  * `withoutMajorityMs` whether a majority of the nodes is running, and stops waiting if not.
  */
 const RESTART_WAIT = { withoutMajorityMs: 5_000, maxMs: 60_000 };
+
+const NODE_NAMES = 'n1, n2, …, leader, or a zone';
 
 export function buildShellProgram(context: ShellContext): Command {
   const program: Command = new Command('shell')
@@ -64,9 +67,18 @@ export function buildShellProgram(context: ShellContext): Command {
   addDrillCommands(program, run, () => ({ endpoints: context.cluster.url })).forEach(addOutputFlag);
   addStatusCommand(program, context);
   addDoctorCommand(program, context);
+  addPlacementCommands(program, (command, use) =>
+    use({
+      connection: { endpoints: context.cluster.url },
+      timeoutMs: DEFAULT_TIMEOUT_MS,
+      out: createCommandOutput(command, context),
+      warn: context.printNotice,
+    }),
+  ).forEach(addOutputFlag);
   addTransferCommand(program, context);
   addKillCommand(program, context);
   addRestartCommand(program, context);
+  addPartitionCommands(program, context);
   program.command('exit').alias('quit').summary('stop the cluster and leave').action(context.exitShell);
   // Disable the top-level `--help` only after all commands are added. Otherwise they would lose their `--help` too.
   return program.helpOption(false);
@@ -130,18 +142,16 @@ function addKillCommand(program: Command, { cluster, printNotice }: ShellContext
   program
     .command('kill')
     .summary('stop a node with SIGKILL, as in a crash')
-    .argument('<NODE...>', 'n1, n2, … or leader')
+    .argument('<NODE...>', NODE_NAMES)
     .action(async (names: readonly string[]) => {
       for (const name of names) {
-        const node = name === 'leader' ? await cluster.leader() : cluster.node(name);
-        if (!node.alive) {
-          printNotice(`${node.id} is already stopped`);
-          continue;
-        }
-        await node.kill();
-        printNotice(
-          `${node.id} killed${name === 'leader' ? '; it was the leader' : ''}; restart ${node.id} starts it again`,
-        );
+        const role = name === 'leader' ? '; it was the leader' : '';
+        const kill = async (node: NodeProcess): Promise<string> => {
+          if (!node.alive) return `${node.id} is already stopped`;
+          await node.kill();
+          return `${node.id} killed${role}; restart ${node.id} starts it again`;
+        };
+        for (const line of await Promise.all((await cluster.select(name)).map(kill))) printNotice(line);
       }
     });
 }
@@ -150,11 +160,44 @@ function addRestartCommand(program: Command, { cluster, printNotice }: ShellCont
   program
     .command('restart')
     .summary('restart nodes, running or stopped')
-    .argument('<NODE...>', 'n1, n2, …')
+    .argument('<NODE...>', NODE_NAMES)
     .action(async (names: readonly string[]) => {
-      const nodes = names.map((name) => cluster.node(name));
+      const nodes = await selectNodes(cluster, names);
       await Promise.all(nodes.map(async (node) => printNotice(await restartNode(cluster, node))));
     });
+}
+
+function addPartitionCommands(program: Command, { cluster, printNotice }: ShellContext): void {
+  program
+    .command('partition')
+    .summary('cut nodes off from all others, until heal')
+    .description(
+      'Close the connections between these nodes and all others, and refuse new ones. Clients still reach every ' +
+        'node. It replaces an earlier partition. A real network would drop packets instead, which nodes notice ' +
+        'only after an election timeout.',
+    )
+    .argument('<NODE...>', NODE_NAMES)
+    .action(async (names: readonly string[]) => {
+      const side = await selectNodes(cluster, names);
+      const others = cluster.nodes.filter((node) => !side.includes(node));
+      if (others.length === 0)
+        throw new QuorateError('INVALID_ARGUMENT', 'no node is left for the other side');
+      await cluster.partition(side);
+      const [inside, outside] = [side, others].map((nodes) => nodes.map(({ id }) => id).join(', '));
+      printNotice(`${inside} cut off from ${outside}; heal connects them again`);
+    });
+  program
+    .command('heal')
+    .summary('end the partition')
+    .action(async () => {
+      await cluster.partition([]);
+      printNotice('all nodes can reach each other again');
+    });
+}
+
+async function selectNodes(cluster: DemoCluster, names: readonly string[]): Promise<readonly NodeProcess[]> {
+  const selected = await Promise.all(names.map((name) => cluster.select(name)));
+  return cluster.nodes.filter((node) => selected.flat().includes(node));
 }
 
 /** Restarts the node, and returns what to print. */

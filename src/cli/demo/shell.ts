@@ -133,7 +133,7 @@ export class Shell {
  */
 function withRestartHint(error: QuorateError): QuorateError {
   if (error.code !== 'UNAVAILABLE' && error.code !== 'NO_QUORUM') return error;
-  return withHint(error, 'restart NODE starts a stopped node');
+  return withHint(error, 'restart NODE starts a stopped node, and heal ends a partition');
 }
 
 function completeInput(line: string, cluster: DemoCluster): [string[], string] {
@@ -141,16 +141,16 @@ function completeInput(line: string, cluster: DemoCluster): [string[], string] {
   const last = words.at(-1) ?? '';
   const about = words[0] ?? '';
   const ids = cluster.nodes.map(({ id }) => id);
+  const names = ['leader', ...cluster.names];
+  const argumentsOf: Readonly<Record<string, readonly string[]>> = {
+    kill: names,
+    restart: names,
+    partition: names,
+    transfer: ids,
+    help: SHELL_COMMANDS,
+  };
   const candidates =
-    words.length === 1
-      ? [...SHELL_COMMANDS]
-      : about === 'kill'
-        ? ['leader', ...ids]
-        : about === 'restart' || about === 'transfer'
-          ? ids
-          : about === 'help'
-            ? [...SHELL_COMMANDS]
-            : [];
+    words.length === 1 ? SHELL_COMMANDS : Object.hasOwn(argumentsOf, about) ? (argumentsOf[about] ?? []) : [];
   return [candidates.filter((each) => each.startsWith(last)).map((each) => `${each} `), last];
 }
 

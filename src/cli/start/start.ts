@@ -1,5 +1,4 @@
 /** Runs one node in the foreground, from reading its settings to an orderly stop. */
-import { Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 import type { Logger } from 'pino';
@@ -14,6 +13,7 @@ import type { ExitCode } from '../terminal/exit-codes.ts';
 import { waitForFlush, type Io } from '../terminal/io.ts';
 import { createLogger, createLogStream } from './logger.ts';
 import { machineMemoryBytes } from './machine-memory.ts';
+import { ParentPipe } from './parent-pipe.ts';
 import { StopSignals } from '../terminal/stop-signals.ts';
 import { tuneV8 } from './v8-tuning.ts';
 import { withRecoveryHint } from './recovery-hints.ts';
@@ -68,7 +68,7 @@ async function runNode(
   log: Logger,
   options: StartCommandOptions,
 ): Promise<ExitCode> {
-  if (options.dieWithParent) dieWithParent();
+  const parent = options.dieWithParent ? new ParentPipe() : null;
   tuneV8(divideMemory(settings.memoryBytes).garbage);
   warnAboutSettings(settings, log);
   ignoreStdoutErrors(io, log);
@@ -82,6 +82,7 @@ async function runNode(
     commandLine: options.commandLine,
   });
   if (node === null) return EXIT.ok;
+  parent?.onPartition((peers) => node.cutOff(peers));
   log.info({ ...addressesOf(node), waitingFor: node.status().waitingFor }, 'listening');
   const readying = node.ready.then(() => printReadyLine(node, io));
   // Avoid an unhandled rejection: if the node fails before it is ready, `node.failed` reports the error.
@@ -191,16 +192,4 @@ function warnAboutSettings(settings: NodeSettings, log: Logger): void {
       'with an even number of members, the cluster tolerates no more failures than with one member fewer',
     );
   }
-}
-
-/**
- * Makes this process exit when its parent does, which it detects when the pipe on file descriptor 3 closes. The node
- * does not transfer leadership first: the parent is `quorate demo`, so all other nodes exit at the same time.
- */
-function dieWithParent(): void {
-  const pipe = new Socket({ fd: 3, readable: true, writable: false });
-  pipe.on('error', () => process.exit(EXIT.failed));
-  pipe.on('close', () => process.exit(EXIT.failed));
-  pipe.resume();
-  pipe.unref();
 }

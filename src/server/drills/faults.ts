@@ -20,6 +20,7 @@ export function withFaults(host: NodeHost, settings: NodeSettings, log: Logger):
       blockEventLoop(forMs);
       log.warn({ fault }, 'the drill is over');
     },
+    cutOff: (peers) => gate.cutOff(peers),
     now: host.clock.now,
     wallNow: () => Date.now(),
     maxSilentMs: settings.maxElectionTimeoutMs,
@@ -31,10 +32,11 @@ export function withFaults(host: NodeHost, settings: NodeSettings, log: Logger):
       host.bind(to, {
         ...handlers,
         onPeer: (socket, certified) => {
-          if (gate.admit(socket)) handlers.onPeer(socket, certified);
+          if (gate.admit(socket, null)) handlers.onPeer(socket, certified);
         },
       }),
-    dialPeer: (...target) => gate.trackDialled(host.dialPeer(...target)),
+    dialPeer: (address, maxFrameBytes, id) =>
+      gate.trackDialled(host.dialPeer(address, maxFrameBytes, id), id),
   };
 }
 
@@ -46,7 +48,9 @@ function blockEventLoop(forMs: Millis): void {
 /** All connections to other nodes pass through here, so that a drill can close them and refuse new ones. */
 class PeerGate {
   readonly #clock: Clock;
-  readonly #open = new Set<FrameSocket>();
+  /** The open connections, each with the peer that this node dialled; null if the peer has dialled. */
+  readonly #open = new Map<FrameSocket, string | null>();
+  #cutOff: readonly string[] = [];
   #isClosed = false;
 
   constructor(clock: Clock) {
@@ -55,31 +59,39 @@ class PeerGate {
 
   closeFor(forMs: Millis, onReopened: () => void): void {
     this.#isClosed = true;
-    for (const socket of this.#open) socket.terminate();
+    for (const socket of this.#open.keys()) socket.terminate();
     this.#clock.schedule(forMs, () => {
       this.#isClosed = false;
       onReopened();
     });
   }
 
-  /** Registers a peer connection. While a drill isolates this node, closes the connection and returns false. */
-  admit(socket: FrameSocket): boolean {
-    if (this.#isClosed) socket.terminate();
-    else this.#track(socket);
-    return !this.#isClosed;
+  cutOff(peers: readonly string[]): void {
+    this.#cutOff = peers;
+    for (const [socket, peer] of this.#open) if (this.#refuses(peer)) socket.terminate();
+  }
+
+  /** Registers a peer connection. If a fault forbids the connection, closes it and returns false. */
+  admit(socket: FrameSocket, peer: string | null): boolean {
+    if (this.#refuses(peer)) {
+      socket.terminate();
+      return false;
+    }
+    this.#open.set(socket, peer);
+    socket.on('close', () => this.#open.delete(socket));
+    return true;
   }
 
   /**
    * Registers an outgoing peer connection. While a drill (a failover test) isolates this node, the connection is closed
    * right after it has opened. Aborting the connection attempt instead would be reported as an error of the peer.
    */
-  trackDialled(socket: DialledSocket): DialledSocket {
-    socket.on('open', () => void this.admit(socket));
+  trackDialled(socket: DialledSocket, peer: string): DialledSocket {
+    socket.on('open', () => void this.admit(socket, peer));
     return socket;
   }
 
-  #track(socket: FrameSocket): void {
-    this.#open.add(socket);
-    socket.on('close', () => this.#open.delete(socket));
+  #refuses(peer: string | null): boolean {
+    return this.#isClosed || (peer !== null && this.#cutOff.includes(peer));
   }
 }

@@ -242,6 +242,14 @@ export class RunningNode {
     return await this.#inits.init(options);
   }
 
+  /**
+   * Makes a partition for a demo or a test, if it is called on the nodes of both sides: this node keeps no connection
+   * that it has dialled to these peers, until the next call. Does nothing unless the setting `drills` is on.
+   */
+  cutOff(peers: readonly string[]): void {
+    this.#host.faults?.cutOff(peers);
+  }
+
   /** Opens a connection for the adapter of any protocol. Throws if the node has lost its data or is still starting. */
   readonly #connect: OpenConnection = (client, adapter) => {
     if (this.core !== null) return this.#clients.port.open(client, adapter);

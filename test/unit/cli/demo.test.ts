@@ -96,12 +96,14 @@ describe('the data folder of a demo', () => {
     await using place = await scratch();
     const kept = path.join(place.path, 'deep', 'demo');
     expect(await readMarkerFile(kept)).toBe(null);
-    await deleteFolderIfTemporary(await prepareDataFolder(kept, { nodes: 5, isFounded: false }));
-    expect(await readMarkerFile(kept)).toEqual({ nodes: 5, isFounded: false });
+    await deleteFolderIfTemporary(
+      await prepareDataFolder(kept, { nodes: 5, hasSites: false, isFounded: false }),
+    );
+    expect(await readMarkerFile(kept)).toEqual({ nodes: 5, hasSites: false, isFounded: false });
   });
 
   test('is temporary if the user named none, and is deleted at the end', async () => {
-    const folder = await prepareDataFolder(undefined, { nodes: 3, isFounded: false });
+    const folder = await prepareDataFolder(undefined, { nodes: 3, hasSites: false, isFounded: false });
     expect(folder.temporary).toBe(true);
     await deleteFolderIfTemporary(folder);
     await expect(readdir(folder.path)).rejects.toMatchObject({ code: 'ENOENT' });
@@ -109,7 +111,7 @@ describe('the data folder of a demo', () => {
 
   test('causes DATA_DIR_UNUSABLE if it is temporary and cannot be created', async () => {
     vi.stubEnv('TMPDIR', '/nowhere');
-    const opening = prepareDataFolder(undefined, { nodes: 3, isFounded: false });
+    const opening = prepareDataFolder(undefined, { nodes: 3, hasSites: false, isFounded: false });
     vi.unstubAllEnvs();
     await expect(opening).rejects.toMatchObject({ code: 'DATA_DIR_UNUSABLE' });
   });

@@ -21,7 +21,7 @@ test('a demo without enough disk space leaves no folder behind', async () => {
   const parent = await temporaryFolder();
   vi.stubEnv('TMPDIR', parent);
   vi.mocked(writeFile).mockRejectedValueOnce(new Error('ENOSPC: no space left on device'));
-  const opening = prepareDataFolder(undefined, { nodes: 3, isFounded: false }).finally(() =>
+  const opening = prepareDataFolder(undefined, { nodes: 3, hasSites: false, isFounded: false }).finally(() =>
     vi.unstubAllEnvs(),
   );
   await expect(opening).rejects.toMatchObject({ code: 'DATA_DIR_UNUSABLE' });

@@ -88,6 +88,7 @@ class Leader {
 
   drills(isAllowed = true): Drills {
     const faults: FaultInjector = {
+      cutOff: () => {},
       inject: (...blow) => this.struck.push(blow),
       now: () => this.now,
       wallNow: () => this.date,
