@@ -101,7 +101,7 @@ class KvStateMachine implements StateMachine {
     term = NO_TERM,
   ): OperationResponse[] {
     const responses = this.begin(index, clusterTimeMs, requests, term);
-    while (responses.length < requests.length) this.advance(1);
+    while (responses.length < requests.length && this.isUnfinished) this.advance(1);
     return responses;
   }
 
@@ -256,6 +256,10 @@ class KvStateMachine implements StateMachine {
   capture(): StateCapture {
     this.#state.unfinished.finish();
     return new CopyOnWriteCapture(this.#state);
+  }
+
+  stopAtRevision(revision: Revision): void {
+    this.#state.stopAtRevision(revision);
   }
 
   beginNewCluster(beginning: NewClusterIdentity): void {

@@ -172,6 +172,12 @@ export interface StateMachine {
    */
   beginNewCluster(beginning: NewClusterIdentity): void;
 
+  /**
+   * Makes `apply` skip everything after the change that reaches `revision`, even within an entry. This is for a restore
+   * to a revision. Never call it in a running node.
+   */
+  stopAtRevision(revision: Revision): void;
+
   /** Frees the values stored on disk. The state machine must not be used afterwards. */
   close(): void;
 }

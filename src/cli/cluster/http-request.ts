@@ -2,9 +2,9 @@
  * Holds a cluster's endpoints and credentials, as given by flags or environment variables, and sends HTTP requests to
  * its nodes.
  */
-import { request } from 'node:http';
+import { Agent, request } from 'node:http';
 import type { ClientRequest, IncomingMessage } from 'node:http';
-import { request as requestSecurely } from 'node:https';
+import { Agent as SecureAgent, request as requestSecurely } from 'node:https';
 import { lookup } from '../../client/dns-lookup.ts';
 import type { ConnectOptions } from '../../client/index.ts';
 import { readTlsFolder } from '../../client/tls-folder.ts';
@@ -16,6 +16,17 @@ export interface ConnectionSettings {
   /** The path of a folder with TLS certificates. */
   readonly tls?: string;
   readonly accessToken?: string;
+  /** Keeps connections open between requests. Without it, each request has a connection of its own. */
+  readonly agent?: Agent;
+}
+
+/** Returns settings whose requests reuse their connections. An idle connection does not keep the process alive. */
+export function keptAlive(connection: ConnectionSettings): ConnectionSettings {
+  return { ...connection, agent: new (isSecure(connection) ? SecureAgent : Agent)({ keepAlive: true }) };
+}
+
+function isSecure({ endpoints, tls, accessToken }: ConnectionSettings): boolean {
+  return tls !== undefined || accessToken !== undefined || hasTlsScheme(endpoints);
 }
 
 export function credentialsOf({
@@ -30,19 +41,20 @@ export function credentialsOf({
  * blocks some ports that a node may listen on.
  */
 export function sendHttpRequest(
-  { endpoints, tls, accessToken }: ConnectionSettings,
+  connection: ConnectionSettings,
   client: string,
   path: string,
   signal: AbortSignal,
   onResponse: (response: IncomingMessage) => void,
   method: 'GET' | 'POST' = 'GET',
 ): ClientRequest {
+  const { tls, accessToken, agent = false } = connection;
   const headers = {
     [ADMIN_REQUEST_HEADER]: '1',
     ...(accessToken === undefined ? {} : { authorization: `Bearer ${accessToken}` }),
   };
-  const options = { method, signal, headers, lookup, agent: false } as const;
-  if (tls === undefined && accessToken === undefined && !hasTlsScheme(endpoints)) {
+  const options = { method, signal, headers, lookup, agent } as const;
+  if (!isSecure(connection)) {
     return request(`http://${client}${path}`, options, onResponse).end();
   }
   const { ca, cert, key } = tls === undefined ? {} : readTlsFolder(tls);

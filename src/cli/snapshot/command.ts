@@ -35,6 +35,7 @@ interface SaveFlags {
   readonly data?: string;
   readonly every?: number;
   readonly keep?: number;
+  readonly log?: boolean;
 }
 
 /** Default number of snapshots that `--every` keeps: a week's worth at an interval of 6 h. */
@@ -52,6 +53,18 @@ function parseInterval(text: string): number {
   const ms = Number(count) * (UNIT_MS.get(unit) ?? Number.NaN);
   if (ms >= INTERVAL_MS.min && ms <= INTERVAL_MS.max) return ms;
   throw new InvalidArgumentError('it must be a time like 30m, 6h or 1d, from 1s to 7d.');
+}
+
+/** Parses a time with its zone. A time without one is refused, because it could mean UTC or the local time. */
+function parseTime(text: string): number {
+  const day =
+    /^(\d{4}-\d\d-\d\d)[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:?\d\d)$/.exec(text)?.[1] ?? '';
+  const timeMs = Date.parse(text.replace(' ', 'T'));
+  // `Date` takes February 30 for a day in March.
+  if (day !== '' && !Number.isNaN(timeMs) && new Date(day).toISOString().startsWith(day)) return timeMs;
+  throw new InvalidArgumentError(
+    'it must be a time with its zone, like 2026-12-22T10:36:00Z or 2026-12-22T11:36+01:00.',
+  );
 }
 
 function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible): void {
@@ -96,17 +109,27 @@ function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible
         `with --every: how many snapshots to keep; default ${DEFAULT_KEEP}`,
         integerParser(1),
       ),
+    )
+    .addOption(
+      flagWithoutEnv(
+        '--log',
+        'with --every: also archive every write, so that any revision or time can be restored',
+      ),
     );
   addOutputFlag(save).action(async (file: string) => {
     const { connection, timeoutMs, out } = readClientFlags(save, io);
     const flags = save.opts<SaveFlags>();
     checkSaveFlags(file, flags);
-    const { data, every, keep = DEFAULT_KEEP } = flags;
+    const { data, every, keep = DEFAULT_KEEP, log = false } = flags;
     await interruptible(async (interrupt) => {
       const options = { connection, timeoutMs, interrupt };
       if (every !== undefined) {
         const { savePeriodically } = await import('./save-periodically.ts');
-        return await savePeriodically(out, io.stderr, file, options, { everyMs: every, keep });
+        return await savePeriodically(out, io.stderr, file, options, {
+          everyMs: every,
+          keep,
+          archivesLog: log,
+        });
       }
       const { SnapshotOutput } = await import('./standard-streams.ts');
       const output = file === '-' ? new SnapshotOutput(io, interrupt) : null;
@@ -123,7 +146,9 @@ function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible
   });
 }
 
-function checkSaveFlags(file: string, { every, keep }: SaveFlags): void {
+function checkSaveFlags(file: string, { every, keep, log }: SaveFlags): void {
+  if (every === undefined && log !== undefined)
+    throw new QuorateError('INVALID_ARGUMENT', '--log requires --every');
   if (every === undefined && keep !== undefined)
     throw new QuorateError('INVALID_ARGUMENT', '--keep requires --every');
   if (every !== undefined && file === '-')
@@ -133,12 +158,14 @@ function checkSaveFlags(file: string, { every, keep }: SaveFlags): void {
 function addVerifyCommand(parent: Command, io: Io, interruptible: RunInterruptible): void {
   const verify = parent
     .command('verify')
-    .summary('check a snapshot file')
+    .summary('check a snapshot file, or list what can be restored from a folder')
     .description(
       'Check every byte of a snapshot file, and that its state matches its digest. If the file is damaged, list ' +
-        'the damaged chunks and exit with code 7. Needs memory for all keys, but not for their values.',
+        'the damaged chunks and exit with code 7. Needs memory for all keys, but not for their values.\n\n' +
+        'For a folder, check the checksums of all its snapshots and log files, and print the ranges of revisions and ' +
+        'times that can be restored. Between two ranges is a gap. If a file is damaged or missing, exit with code 7.',
     )
-    .argument('<FILE>', 'a snapshot file, or - for standard input');
+    .argument('<FILE>', SOURCE_HELP);
   addOutputFlag(verify).action(async (file: string) => {
     applyEnvVariables(verify, io.env);
     const { verifySnapshot } = await import('./verify-restore.ts');
@@ -156,9 +183,23 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
         'Copy each to its machine and run quorate start there. A damaged snapshot is refused, and existing files ' +
         'are never overwritten.',
     )
-    .argument('<FILE>', 'a snapshot file, or - for standard input')
+    .argument('<FILE>', SOURCE_HELP)
     .requiredOption('--peers <ID=HOST:PORT,…>', 'all members of the new cluster, as for quorate start')
     .requiredOption('--output <DIR>', 'parent folder: DIR/n1, DIR/n2, …', parseFilePath)
+    .addOption(
+      flagWithoutEnv(
+        '--revision <N>',
+        'from a log archive: restore the keys as they were at this revision',
+        integerParser(1),
+      ).conflicts('time'),
+    )
+    .addOption(
+      flagWithoutEnv(
+        '--time <TIME>',
+        'from a log archive: restore what it had received by this time, such as 2026-12-22T10:36:00Z',
+        parseTime,
+      ),
+    )
     .addOption(
       flagWithoutEnv('--cluster <NAME>', 'name of the new cluster, as for quorate start').default('restored'),
     )
@@ -189,6 +230,8 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
 
 const format = choiceParser(...FORMATS);
 
+const SOURCE_HELP = 'a snapshot file, the folder of save --every, or - for standard input';
+
 const EXAMPLES = `
 Backup and restore in three commands:
   quorate snapshot save monday.snapshot
@@ -208,6 +251,10 @@ snapshots of the same cluster, and leaves other files alone. It retries while no
 on SIGTERM:
   quorate snapshot save /var/backups/quorate --every 6h --keep 28
 
+With --log it also copies every write to that folder, usually within half a second. Log files are deleted with the
+snapshot before them. If the job was away until the nodes had deleted that part of their log, or the cluster was
+replaced, it saves a snapshot at once and reports the gap. Only one such job can use a folder.
+
 After the loss of a majority, use quorate recover. If no node with data can be started any more, create a new cluster
 from the data directory of a stopped node:
   quorate snapshot save rescued.snapshot --data /var/lib/quorate
@@ -218,6 +265,10 @@ directories remain, restore the one with the highest term, then the highest inde
 exit code 7.`;
 
 const RESTORE_HELP = `
+From a folder, the newest state is restored unless --revision or --time is given. quorate snapshot verify lists what
+the folder has; a target in a gap is refused. With one of these flags, a snapshot file is restored with the log files
+beside it.
+
 A restore preserves every key with its value, revisions and version. These change:
   revisions   begin at the number of microseconds since 2026, so above all that the old cluster or an earlier
               restore has issued. The clock of this machine must be right

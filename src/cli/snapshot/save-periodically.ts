@@ -1,18 +1,22 @@
-/** `snapshot save --every`: saves snapshots in a folder at an interval, until it is interrupted. */
+/** `snapshot save --every`: saves snapshots in a folder at an interval, and with `--log` the log, until interrupted. */
 import path from 'node:path';
 import type { Writable } from 'node:stream';
-import { setTimeout as pause } from 'node:timers/promises';
+import { archiveFileName, filesOfKind, timeOfFile } from '../../server/archive/archive-folder.ts';
+import { LocalArchiveFolder } from '../../server/archive/local-folder.ts';
+import { deleteOldFiles } from '../../server/archive/retention.ts';
+import type { SnapshotManifest } from '../../server/backups/new-cluster.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
-import { formatError, toQuorateError, withHint } from '../terminal/format-error.ts';
 import type { Output } from '../terminal/output.ts';
-import { saveSnapshot } from './save.ts';
+import { archiveLog, createLogArchiver } from './archive-log.ts';
 import type { DownloadOptions } from './download.ts';
-import { deleteOldSnapshots, newestSnapshotTime, periodicSnapshotName } from './periodic-snapshot-files.ts';
+import { FailureReporter, sleepUnlessAborted } from './background-job.ts';
+import { saveSnapshot } from './save.ts';
 
 export interface BackupSchedule {
   readonly everyMs: number;
-  /** How many files are kept, at least 1. */
+  /** How many snapshots are kept, at least 1. */
   readonly keep: number;
+  readonly archivesLog: boolean;
 }
 
 /**
@@ -28,57 +32,98 @@ const RETRY_MS = 30_000;
 export async function savePeriodically(
   out: Output,
   stderr: Writable,
-  folder: string,
+  folderPath: string,
   options: DownloadOptions,
-  { everyMs, keep }: BackupSchedule,
+  schedule: BackupSchedule,
 ): Promise<void> {
-  const { interrupt } = options;
-  // Schedule the first save one interval after the newest existing snapshot. If that snapshot's date is in the future,
-  // a clock was wrong, so save immediately.
-  const ageMs = Date.now() - (await newestSnapshotTime(folder));
-  let waitMs = ageMs >= 0 && ageMs < everyMs ? everyMs - ageMs : 0;
-  let retryMs = RETRY_MS;
-  const reported = new Set<string>();
-  const report = (error: unknown, hint: string): void => {
-    const failure = toIoError(error);
-    if (reported.has(failure.code)) return;
-    reported.add(failure.code);
-    stderr.write(formatError(withHint(failure, hint), out.format === 'json'));
+  const folder = new LocalArchiveFolder(folderPath);
+  const names = await folder.list().catch(throwUnusableFolder(folderPath));
+  if (schedule.archivesLog) await folder.createLockFile().catch(throwUnusableFolder(folderPath));
+  await using _ = await folder.lock();
+  const ageMs = Date.now() - timeOfFile(filesOfKind(names, 'snapshot').at(-1) ?? '');
+  const failures = new FailureReporter(stderr, out.format);
+  const snapshots = new ScheduledSnapshots({ out, failures, folder, options, schedule }, ageMs);
+  if (!schedule.archivesLog) return await snapshots.run();
+  const archiver = createLogArchiver(new FailureReporter(stderr, out.format), options, {
+    folder,
+    maxSnapshotPauseMs: schedule.everyMs,
+    saveSnapshot: () => snapshots.saveNow(),
+  });
+  // If this fails, as on a full disk, the first step repeats it and reports the failure.
+  await archiver.open().catch(() => {});
+  await Promise.all([archiveLog(archiver, options.interrupt), snapshots.run()]);
+}
+
+function throwUnusableFolder(folder: string): (cause: Error) => never {
+  return (cause) => {
+    const details = { hint: 'with --every, name a folder that exists, and that this user may write' };
+    const message = `no snapshots can be saved in ${folder}: ${cause.message}`;
+    throw new QuorateError('INVALID_ARGUMENT', message, { cause, details });
   };
-  while (await sleepUnlessAborted(waitMs, interrupt)) {
-    const begunAt = Date.now();
-    const name = periodicSnapshotName(begunAt);
-    const started = performance.now();
-    try {
-      await saveSnapshot(out, path.join(folder, name), options);
-    } catch (error) {
-      if (interrupt.aborted) return;
-      waitMs = Math.min(retryMs, everyMs);
-      retryMs *= 2;
-      report(error, `no snapshot is saved until this is fixed; the next attempt is in ${waitMs / 1_000} s`);
-      continue;
-    }
-    retryMs = RETRY_MS;
-    waitMs = Math.max(0, everyMs - (performance.now() - started));
-    try {
-      await deleteOldSnapshots(folder, name, keep, begunAt - everyMs);
-      reported.clear();
-    } catch (error) {
-      report(error, 'snapshots are saved, but older ones are not deleted: make room in the folder');
+}
+
+interface ScheduledSnapshotsParts {
+  readonly out: Output;
+  readonly failures: FailureReporter;
+  readonly folder: LocalArchiveFolder;
+  readonly options: DownloadOptions;
+  readonly schedule: BackupSchedule;
+}
+
+class ScheduledSnapshots {
+  readonly #parts: ScheduledSnapshotsParts;
+  /** When the next snapshot is due, by `performance.now()`. */
+  #dueAt: number;
+  #saving: Promise<SnapshotManifest> | null = null;
+
+  /** `ageMs` is that of the newest snapshot; NaN if there is none. If it is negative, a clock was wrong. */
+  constructor(parts: ScheduledSnapshotsParts, ageMs: number) {
+    const { everyMs } = parts.schedule;
+    this.#parts = parts;
+    this.#dueAt = performance.now() + (ageMs >= 0 && ageMs < everyMs ? everyMs - ageMs : 0);
+  }
+
+  async run(): Promise<void> {
+    const { failures, options, schedule } = this.#parts;
+    let retryMs = RETRY_MS;
+    for (let dueAt = this.#dueAt; await sleepUnlessAborted(dueAt - performance.now(), options.interrupt); ) {
+      try {
+        // A snapshot that was saved for the log in the meantime has moved the schedule.
+        if (dueAt === this.#dueAt) await this.saveNow();
+        retryMs = RETRY_MS;
+      } catch (error) {
+        if (options.interrupt.aborted) return;
+        const waitMs = Math.min(retryMs, schedule.everyMs);
+        retryMs *= 2;
+        this.#dueAt = performance.now() + waitMs;
+        const hint = `no snapshot is saved until this is fixed; the next attempt is in ${waitMs / 1_000} s`;
+        failures.report(error, hint);
+      }
+      dueAt = this.#dueAt;
     }
   }
-}
 
-/** Waits for `ms` milliseconds. Returns false if the signal has aborted. */
-async function sleepUnlessAborted(ms: number, signal: AbortSignal): Promise<boolean> {
-  await pause(ms, undefined, { signal }).catch(() => {});
-  return !signal.aborted;
-}
+  /** Saves a snapshot and deletes the older ones, or waits for the save that is in progress. */
+  saveNow(): Promise<SnapshotManifest> {
+    this.#saving ??= this.#save().finally(() => {
+      this.#saving = null;
+    });
+    return this.#saving;
+  }
 
-/**
- * Converts a system error, such as ENOENT, to IO_FAILED. Otherwise it would be reported as a bug, with a stack trace.
- */
-function toIoError(error: unknown): QuorateError {
-  const isOfSystem = error instanceof Error && 'syscall' in error;
-  return isOfSystem ? new QuorateError('IO_FAILED', error.message, { cause: error }) : toQuorateError(error);
+  async #save(): Promise<SnapshotManifest> {
+    const { out, failures, folder, options, schedule } = this.#parts;
+    const { everyMs, keep } = schedule;
+    const [begunAt, timeOfDayMs] = [performance.now(), Date.now()];
+    const newest = archiveFileName('snapshot', timeOfDayMs);
+    const manifest = await saveSnapshot(out, path.join(folder.path, newest), options);
+    this.#dueAt = begunAt + everyMs;
+    try {
+      await deleteOldFiles(folder, { newest, keep, unfinishedBeforeMs: timeOfDayMs - everyMs });
+      failures.forget();
+    } catch (error) {
+      failures.report(error, 'snapshots are saved, but older ones are not deleted: make room in the folder');
+    }
+    return manifest;
+  }
 }

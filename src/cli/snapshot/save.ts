@@ -44,6 +44,7 @@ async function downloadFromAnyNode(
   save: (pieces: AsyncIterable<Uint8Array>) => Promise<void>,
   mayRepeat: () => boolean,
 ): Promise<void> {
+  options.interrupt.throwIfAborted();
   let rejection: unknown = null;
   for (const client of await findSources(options)) {
     try {

@@ -2,7 +2,7 @@
 import { fstatSync, fsyncSync, writeFileSync } from 'node:fs';
 import { addAbortSignal } from 'node:stream';
 import { streamSource } from '../../server/backups/byte-source.ts';
-import { type BackupSource, decodeBackup } from '../../server/backups/new-cluster.ts';
+import { type BackupSource, decodeBackup, type LoadedSnapshot } from '../../server/backups/new-cluster.ts';
 import { readBackup } from '../../server/backups/read-backup.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
 import { withHint } from '../terminal/format-error.ts';
@@ -94,7 +94,7 @@ export class SnapshotOutput {
 }
 
 /** Returns the snapshot on standard input. Throws INVALID_ARGUMENT if that is a terminal. */
-export function standardInputSource({ stdin }: Io, interrupt: AbortSignal): BackupSource {
+export function standardInputSource({ stdin }: Io, interrupt: AbortSignal): BackupSource<LoadedSnapshot> {
   if (stdin.isTTY === true) {
     throw new QuorateError('INVALID_ARGUMENT', 'a snapshot is not read from a terminal', {
       details: { hint: 'name a file, or use a pipe: gunzip <backup.snapshot.gz | quorate snapshot verify -' },

@@ -1,16 +1,46 @@
 /** `snapshot verify` and `snapshot restore`, which use only files and need no cluster. */
+import { stat } from 'node:fs/promises';
+import type { RestoreTarget } from '../../server/archive/restore-point.ts';
 import type { Output, OutputFormat } from '../terminal/output.ts';
 import type { Io } from '../terminal/io.ts';
 import { restoreNewCluster, loadBackupState } from '../../server/backups/new-cluster.ts';
-import type { BackupSource, SnapshotManifest } from '../../server/backups/new-cluster.ts';
+import type { BackupSource, LoadedSnapshot, SnapshotManifest } from '../../server/backups/new-cluster.ts';
+import { openBackup } from '../../server/backups/read-backup.ts';
 import { WITHOUT_VALUES } from '../../server/inspection/offline-state.ts';
 import { name, peers } from '../../server/config/setting-kinds.ts';
 import { nodeNameOf, QuorateError } from '../../server/cli-exports.ts';
 import { type NamedValues, printNamedValues } from '../terminal/named-values.ts';
 import { parseFlagValue } from '../command/commander-setup.ts';
+import { archiveSource, verifyArchive } from './archive-ranges.ts';
 import { standardInputSource } from './standard-streams.ts';
 
-function sourceOf(io: Io, file: string, interrupt: AbortSignal): BackupSource {
+async function isFolder(file: string): Promise<boolean> {
+  return file !== '-' && (await stat(file).catch(() => null))?.isDirectory() === true;
+}
+
+async function restoreSourceOf(
+  io: Io,
+  file: string,
+  flags: RestoreFlags,
+  interrupt: AbortSignal,
+): Promise<BackupSource> {
+  const target = targetOf(flags);
+  if (await isFolder(file))
+    return archiveSource(io.stderr, { path: file, kind: 'folder' }, target, interrupt);
+  if (target.type === 'end') return sourceOf(io, file, interrupt);
+  if (file === '-')
+    throw new QuorateError('INVALID_ARGUMENT', '--revision and --time need the folder of a log archive');
+  // Reports a file that is missing or is no snapshot.
+  await using _ = await openBackup(file);
+  return archiveSource(io.stderr, { path: file, kind: 'snapshot file' }, target, interrupt);
+}
+
+function targetOf({ revision, time }: RestoreFlags): RestoreTarget {
+  if (revision !== undefined) return { type: 'revision', revision };
+  return time === undefined ? { type: 'end' } : { type: 'time', timeMs: time };
+}
+
+function sourceOf(io: Io, file: string, interrupt: AbortSignal): BackupSource<LoadedSnapshot> {
   if (file === '-') return standardInputSource(io, interrupt);
   return (options) => loadBackupState(file, options, interrupt);
 }
@@ -21,6 +51,7 @@ export async function verifySnapshot(
   file: string,
   interrupt: AbortSignal,
 ): Promise<void> {
+  if (await isFolder(file)) return await verifyArchive(out, file, interrupt);
   const { machine, manifest } = await sourceOf(io, file, interrupt)(WITHOUT_VALUES);
   const { keyCount, leaseCount } = machine;
   await printNamedValues(out, { file, ...manifestFields(manifest), keys: keyCount, leases: leaseCount });
@@ -37,13 +68,14 @@ export async function restoreSnapshot(
   out: Output,
   io: Io,
   file: string,
-  { peers: members, output, cluster, bumpRevision }: RestoreFlags,
+  flags: RestoreFlags,
   interrupt: AbortSignal,
 ): Promise<void> {
+  const { peers: members, output, cluster, bumpRevision } = flags;
   const clusterName = parseFlagValue('--cluster', name, cluster);
   const parsedMembers = parseFlagValue('--peers', peers, members);
   const ids = parsedMembers.map(({ id }) => id);
-  const backup = sourceOf(io, file, interrupt);
+  const backup = await restoreSourceOf(io, file, flags, interrupt);
   const options = { backup, output, clusterName, members: parsedMembers, bumpRevision, interrupt };
   const made = await restoreNewCluster(options).catch(rethrowWithOutputHint);
   const { genesis, start, directories } = made;
@@ -81,5 +113,8 @@ export interface RestoreFlags {
   readonly output: string;
   readonly cluster: string;
   readonly bumpRevision?: number;
+  readonly revision?: number;
+  /** Milliseconds since 1970. */
+  readonly time?: number;
   readonly o?: OutputFormat;
 }

@@ -34,6 +34,8 @@ export class ApplyProgress {
   #clusterTimeMs = 0;
   #revision: Revision = EMPTY_STORE_REVISION;
   #origin: ClusterOrigin = { revision: EMPTY_STORE_REVISION, idOffset: 0n };
+  /** The revision of `StateMachine.stopAtRevision`; null in a running node. */
+  #lastRevision: Revision | null = null;
   #changed = false;
   #term = 0;
   #ordinal = 0;
@@ -77,6 +79,15 @@ export class ApplyProgress {
   /** The revision of the last change. The response to an operation that changes nothing carries this revision. */
   get revision(): Revision {
     return this.#revision;
+  }
+
+  stopAtRevision(revision: Revision): void {
+    this.#lastRevision = revision;
+  }
+
+  /** Whether the revision of `stopAtRevision` is reached. Ask only between two changes. */
+  get isStopped(): boolean {
+    return this.#lastRevision !== null && this.#revision >= this.#lastRevision;
   }
 
   beginEntry(index: number, clusterTimeMs: number, term: number): void {

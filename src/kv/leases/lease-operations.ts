@@ -91,6 +91,7 @@ function* expireLeases(
     yield;
     const rest = state.takeDeferredWork();
     if (rest !== null) yield* rest;
+    if (state.isStopped) break;
     const lease = leases.find(id);
     if (lease === null || lease.deadlineMs > state.clusterTimeMs) continue;
     state.startNewRevision();

@@ -62,6 +62,7 @@ export function* executeEntryRequests(
 ): Generator<unknown, void> {
   let ordinal = 0;
   for (const request of requests) {
+    if (state.isStopped) return;
     const { session, operation } = request;
     const isInSession = session !== 0n && !isSessionOperation(operation);
     state.beginOperation(ordinal, isInSession || isAwaited(ordinal) ? 'value' : 'length', request);

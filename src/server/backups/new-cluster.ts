@@ -20,12 +20,14 @@ import type { StateOptions } from '../snapshots/chunks.ts';
 export type { SnapshotManifest };
 
 /** A state from which a new cluster can be made. The caller must close the state machine. */
-export interface LoadedBackup extends Pick<RestoreOptions, 'machine'> {
+export type LoadedBackup = Pick<RestoreOptions, 'machine' | 'manifest' | 'issuedRevision'>;
+
+export interface LoadedSnapshot extends LoadedBackup {
   readonly manifest: SnapshotManifest;
 }
 
 /** Loads a backup from something else than a single file. */
-export type BackupSource = (options: StateOptions) => Promise<LoadedBackup>;
+export type BackupSource<T = LoadedBackup> = (options: StateOptions) => Promise<T>;
 
 export interface NewClusterOptions {
   /** The path of a backup file, or another source. */
@@ -45,8 +47,6 @@ export interface NewClusterOptions {
 }
 
 export interface NewCluster extends RestoredCluster {
-  /** The manifest of the backup. */
-  readonly backup: SnapshotManifest;
   /** The paths of the new data directories, in the order of `members`. */
   readonly directories: readonly string[];
 }
@@ -65,18 +65,18 @@ export async function restoreNewCluster(options: NewClusterOptions): Promise<New
 async function restoreWithStateOptions(options: NewClusterOptions, state: StateOptions): Promise<NewCluster> {
   const { backup, output, members, interrupt } = options;
   await using staging = await StagingFolder.create(output);
-  const { machine, manifest } = await (typeof backup === 'string'
+  const loaded = await (typeof backup === 'string'
     ? loadBackupState(backup, state, interrupt)
     : backup(state));
   try {
-    const restore = { ...options, machine, manifest, randomBytes, timeOfDayMs: Date.now() };
+    const restore = { ...options, ...loaded, randomBytes, timeOfDayMs: Date.now() };
     const made = await restoreDataDirectories(staging.folder, restore);
     interrupt?.throwIfAborted();
     const ids = members.map(({ id }) => id);
     await staging.publish(ids);
-    return { ...made, backup: manifest, directories: ids.map((id) => path.join(output, id)) };
+    return { ...made, directories: ids.map((id) => path.join(output, id)) };
   } finally {
-    machine.close();
+    loaded.machine.close();
   }
 }
 
@@ -88,7 +88,7 @@ export async function loadBackupState(
   file: string,
   options: StateOptions,
   interrupt?: AbortSignal,
-): Promise<LoadedBackup> {
+): Promise<LoadedSnapshot> {
   await using backup = await openBackup(file);
   return await decodeBackup(backup, options, interrupt);
 }
@@ -98,7 +98,7 @@ export async function decodeBackup(
   backup: Pick<BackupFile, 'manifest' | 'check'>,
   options: StateOptions,
   interrupt?: AbortSignal,
-): Promise<LoadedBackup> {
+): Promise<LoadedSnapshot> {
   const { manifest } = backup;
   const state = new SnapshotDecoder(manifest, options);
   try {

@@ -19,6 +19,8 @@ export interface RestoreOptions {
   readonly machine: StateMachine;
   /** The manifest of the backup. */
   readonly manifest: Pick<SnapshotManifest, 'last' | 'membership'>;
+  /** The highest revision that the old cluster is known to have issued, if that is above the state's. */
+  readonly issuedRevision?: Revision;
   readonly clusterName: string;
   /** The peer address of each member, which is stored in the membership. */
   readonly members: readonly PeerEndpoint[];
@@ -56,7 +58,7 @@ export async function restoreIntoDirectories(
     // Quorate, which may not understand the restored data.
     ...(level === undefined ? {} : { level }),
   };
-  machine.beginNewCluster({ revision: firstRevision(machine.revision, restore), clusterId });
+  machine.beginNewCluster({ revision: firstRevision(Math.max(machine.revision, restore.issuedRevision ?? 0), restore), clusterId });
   return { genesis, start: await writeDirectories(directories, genesis, membership, restore) };
 }
 

@@ -2,6 +2,7 @@ import type { EventEmitter } from 'node:events';
 import type { ClientInfo, OpenConnection } from '../../api/connection.ts';
 import { type KvClient, LocalClient } from '../../api/local-client.ts';
 import type { Principal } from '../../kv/contract/principal.ts';
+import type { Revision } from '../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { BACKUPS_PREFIX } from '../../wire/keys/system-key-prefixes.ts';
 import { buildBackupTimeTxn } from '../backups/backup-time-txn.ts';
@@ -29,6 +30,7 @@ import type { HttpNode } from './http-node.ts';
 
 interface HttpCore extends Pick<RunningCore, 'post' | 'meters'> {
   takeSnapshot(principal: Principal): Promise<PinnedSnapshot>;
+  readonly readLog: HttpNode['readLog'];
 }
 
 /** What HTTP needs from the node. */
@@ -52,7 +54,7 @@ export interface HttpBackendDeps extends Pick<DrillTarget, 'faults'> {
 /** Carries out what the HTTP routes ask of the node. Each read or write gets a connection of its own. */
 export class HttpBackend
   implements
-    Omit<HttpNode, 'principal' | 'require' | 'audit' | 'init' | 'recover' | 'client' | 'takeSnapshot'>
+    Omit<HttpNode, 'principal' | 'require' | 'audit' | 'init' | 'recover' | 'client' | 'takeSnapshot' | 'readLog'>
 {
   /** Makes the reads and writes of the node itself. */
   readonly ownClient: KvClient = this.#clientFor({ principal: 'node', protocol: 'http' });
@@ -97,6 +99,7 @@ export class HttpBackend
       catchUp: (timeoutMs) => this.catchUp(timeoutMs),
       changeMembers: (change, timeoutMs) => this.changeMembers(change, timeoutMs),
       takeSnapshot: (timeoutMs) => this.takeSnapshot(timeoutMs, principal),
+      readLog: async (after, maxBytes) => await this.#requireCore().readLog(after, maxBytes),
       recordBackupTime: () => this.recordBackupTime(),
     };
   }
@@ -194,8 +197,8 @@ export class HttpBackend
     return await this.#requireCore().takeSnapshot(principal);
   }
 
-  async catchUp(timeoutMs: number): Promise<void> {
-    await this.ownClient.read({ ...BARRIER, timeoutMs });
+  async catchUp(timeoutMs: number): Promise<Revision> {
+    return (await this.ownClient.read({ ...BARRIER, timeoutMs })).revision;
   }
 
   async recordBackupTime(): Promise<void> {
@@ -222,7 +225,7 @@ export class HttpBackend
     return await this.#owner.changeMembers(change, timeoutMs);
   }
 
-  #requireCore(): Pick<HttpCore, 'post' | 'takeSnapshot'> {
+  #requireCore(): Pick<HttpCore, 'post' | 'takeSnapshot' | 'readLog'> {
     const core = this.#owner.core();
     if (core !== null) return core;
     throw new QuorateError(

@@ -2,6 +2,9 @@
 import type { EventEmitter } from 'node:events';
 import type { KvClient } from '../../api/local-client.ts';
 import type { Principal } from '../../kv/contract/principal.ts';
+import type { Revision } from '../../kv/contract/operation-and-query-types.ts';
+import type { LogIndex } from '../../raft/contract/types.ts';
+import type { LogPage } from '../archive/log-page.ts';
 import type { AccessRight } from '../authorization/required-rights.ts';
 import type { MemberChange } from '../cluster/membership-plans.ts';
 import type { InitOptions, InitResult } from '../cluster/init-requests.ts';
@@ -14,6 +17,11 @@ import type { RecoveryRequest, SurvivorReport } from '../recovery/steps.ts';
 import type { PinnedSnapshot } from '../snapshots/on-demand.ts';
 import type { NodeStatus } from '../status/node-status.ts';
 import type { HttpBodies } from './bodies.ts';
+
+export interface CommittedEntries extends Pick<LogPage, 'after' | 'entries'> {
+  /** The last entry that the node could have read. */
+  readonly lastIndex: LogIndex;
+}
 
 export interface HttpNode {
   /** The sender of the request. */
@@ -42,8 +50,16 @@ export interface HttpNode {
   init(options: InitOptions): Promise<InitResult>;
   /** Carries out one step of `quorate recover`. */
   recover(request: RecoveryRequest): Promise<SurvivorReport>;
-  /** Resolves when this node has applied every write and change of members that was answered before the call. */
-  catchUp(timeoutMs: number): Promise<void>;
+  /**
+   * Resolves with this node's revision, once it has applied every write and change of members that was answered before
+   * the call.
+   */
+  catchUp(timeoutMs: number): Promise<Revision>;
+  /**
+   * Reads the applied entries after the index `after`, up to the one that reaches `maxBytes`. Rejects with COMPACTED or
+   * FUTURE_REVISION if that index is not in the log.
+   */
+  readLog(after: LogIndex, maxBytes: number): Promise<CommittedEntries>;
   /** Changes the members or the placement, and resolves when that is committed. See `MemberChangeRequests.request`. */
   changeMembers(change: MemberChange, timeoutMs: number): Promise<boolean>;
   /**

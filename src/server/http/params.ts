@@ -23,6 +23,7 @@ const NAMES = {
   recover: ['step', 'request'],
   transfer: ['to'],
   snapshot: ['timeoutMs'],
+  log: ['after', 'timeoutMs'],
   drill: ['fault', 'forMs', 'dryRun'],
   members: ['add', 'remove', 'timeoutMs'],
   placement: ['voters', 'leader', 'replaceAfterMs', 'dryRun', 'timeoutMs'],

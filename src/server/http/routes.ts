@@ -12,6 +12,7 @@ import { FAULT_MS, FAULTS } from '../host/faults.ts';
 import { runAudited } from './run-audited.ts';
 import { placementAuditTarget, servePlacement } from './serve-placement.ts';
 import { serveBackup } from './serve-backup.ts';
+import { serveLog } from './serve-log.ts';
 import { isDashboardRequest, serveDashboard } from './dashboard-files.ts';
 import { sendError, sendJson, sendPreflightResponse, sendNotAllowed, sendText } from './responses.ts';
 import { serveCompact, serveKey } from './kv.ts';
@@ -50,8 +51,10 @@ POST   /v1/transfer?to=ID          makes another node the leader; only on the le
 POST   /v1/drill?fault=F&forMs=N   the leader fails for N ms, if drills are allowed: leader-pause or leader-isolate;
                                    ?dryRun only checks whether a drill is possible
 GET    /v1/snapshot                a snapshot of all keys as a file, for quorate snapshot verify and restore
+GET    /v1/log?after=INDEX         the committed log entries after INDEX, for quorate snapshot save --log
 
-init, recover, changes of members or placement, compact, transfer, drill and snapshot need this header, which web pages cannot add:
+init, recover, changes of members or placement, compact, transfer, drill, snapshot and log need this header,
+which web pages cannot add:
 curl -H '${ADMIN_REQUEST_HEADER}: 1' -o FILE http://HOST:PORT/v1/snapshot
 `;
 
@@ -182,6 +185,16 @@ const ADMIN_ROUTES: ReadonlyMap<string, AdminRoute> = new Map<string, AdminRoute
       requiredRight: { right: 'snapshot' },
       target: () => 'all keys',
       serve: serveBackup,
+    },
+  ],
+  [
+    '/v1/log',
+    {
+      operation: 'log',
+      method: 'GET',
+      requiredRight: { right: 'snapshot' },
+      target: () => null,
+      serve: serveLog,
     },
   ],
 ]);

@@ -30,6 +30,8 @@ import type { AppliedLogState } from '../snapshots/maker.ts';
 import type { PinnedSnapshot } from '../snapshots/on-demand.ts';
 import { Snapshots } from '../snapshots/snapshots.ts';
 import { isDiskLow, maxSnapshotBytes } from '../space/disk-thresholds.ts';
+import type { CommittedEntries } from '../http/http-node.ts';
+import { readCommittedEntries } from './committed-log.ts';
 import type { CoreEffects, CoreStores } from './core-types.ts';
 import { EventDriver } from './event-driver.ts';
 import { LogFetcher } from './log-fetcher.ts';
@@ -57,6 +59,7 @@ export class NodeCore implements RunningCore {
   readonly load: RecentLoad;
   readonly #driver: EventDriver;
   readonly #clock: HostClock;
+  readonly #clusterId: string;
   readonly #log: LogStore;
   readonly #snapshotStore: SnapshotStore;
   readonly #throttle: BackgroundRateLimiter;
@@ -81,6 +84,7 @@ export class NodeCore implements RunningCore {
     const now = host.clock.now();
     const { log, restored } = stores;
     this.meters = new NodeMetrics(host.preciseNow, host.requests);
+    this.#clusterId = genesis.clusterId;
     this.#log = log;
     this.#stallMs = stallTimeoutMs(settings);
     this.#commitHint = log.recovered.commitHint;
@@ -168,6 +172,14 @@ export class NodeCore implements RunningCore {
   /** Takes a snapshot that contains everything that is applied now. Rejects with the errors of `Snapshots.take`. */
   takeSnapshot(principal: Principal): Promise<PinnedSnapshot> {
     return this.#snapshots.take(this.machine.appliedIndex, principal);
+  }
+
+  readLog(after: LogIndex, maxBytes: number): Promise<CommittedEntries> {
+    return readCommittedEntries(
+      { clusterId: this.#clusterId, raft: this.raft, store: this.#log },
+      after,
+      maxBytes,
+    );
   }
 
   /** Stops making snapshots of the state and sending them to peers. Called when the state is known to be wrong. */

@@ -36,6 +36,7 @@ const node: HttpNode = {
   principal: 'token:ci',
   recordBackupTime: nobody,
   takeSnapshot: nobody,
+  readLog: nobody,
 };
 const server = createServer((asked, response) => void serveHttp(asked, response, node));
 let base = '';

@@ -32,6 +32,7 @@ function requests(
     {
       core: () => ({
         post,
+        readLog: () => expect.unreachable(),
         takeSnapshot: () => Promise.reject(new Error('nobody asks for one')),
         meters: new NodeMetrics(),
         raft: { status: () => ({ peers: [] }) },

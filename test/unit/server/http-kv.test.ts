@@ -56,6 +56,7 @@ const node: HttpNode = {
     }),
   transfer: unasked,
   takeSnapshot: unasked,
+  readLog: unasked,
   principal: 'token:ci',
   recordBackupTime: () => Promise.resolve(),
 };

@@ -158,6 +158,7 @@ const node: HttpNode = {
   catchUp: unavailable,
   changeMembers: () => Promise.resolve(false),
   takeSnapshot: unavailable,
+  readLog: unavailable,
   // test/cli/init.test.ts shows that the route of `init` itself refuses a token.
   principal: 'cert:app',
   recordBackupTime: () => Promise.resolve(),

@@ -1,0 +1,82 @@
+/** `snapshot save --log`: connects the log archiver to the nodes, the clocks and standard error. */
+import { buffer } from 'node:stream/consumers';
+import {
+  type ArchiverEvent,
+  LogArchiver,
+  type LogArchiverOptions,
+} from '../../server/archive/log-archiver.ts';
+import { LOG_FILE_LIMITS } from '../../server/archive/log-writer.ts';
+import { keptAlive } from '../cluster/http-request.ts';
+import { type FailureReporter, sleepUnlessAborted, toJobError } from './background-job.ts';
+import { download, type DownloadOptions } from './download.ts';
+import { findSources } from './save.ts';
+
+/** The highest `timeoutMs` that a node accepts. */
+const MAX_NODE_TIMEOUT_MS = 60_000;
+/** How long an interrupted job may go on, to archive what was acknowledged before the interruption. */
+const LAST_STEP_MS = 2_000;
+
+export function createLogArchiver(
+  reporter: FailureReporter,
+  options: DownloadOptions,
+  job: Pick<LogArchiverOptions, 'folder' | 'maxSnapshotPauseMs' | 'saveSnapshot'>,
+): LogArchiver {
+  const connection = keptAlive(options.connection);
+  const interrupt = delayed(options.interrupt, LAST_STEP_MS);
+  return new LogArchiver({
+    ...job,
+    fileLimits: LOG_FILE_LIMITS,
+    maxTimeoutMs: options.timeoutMs,
+    saveSnapshot: () => job.saveSnapshot().catch(throwJobError),
+    findNodes: async (timeoutMs) =>
+      options.interrupt.aborted ? [] : await findSources({ ...options, timeoutMs }).catch(throwJobError),
+    fetchPage: (node, after, timeoutMs) => {
+      const path = `/v1/log?after=${after}&timeoutMs=${Math.min(timeoutMs, MAX_NODE_TIMEOUT_MS)}`;
+      return buffer(download(node, path, { connection, timeoutMs, interrupt })).catch(throwJobError);
+    },
+    now: () => performance.now(),
+    timeOfDayMs: () => Date.now(),
+    report: (event) => {
+      if (!options.interrupt.aborted || event.type === 'gap') report(reporter, event);
+    },
+  });
+}
+
+function delayed(signal: AbortSignal, ms: number): AbortSignal {
+  const later = new AbortController();
+  signal.addEventListener('abort', () => setTimeout(() => later.abort(), ms).unref());
+  return later.signal;
+}
+
+function throwJobError(error: unknown): never {
+  throw toJobError(error);
+}
+
+/** Runs until it is interrupted, and then fetches one more page. */
+export async function archiveLog(archiver: LogArchiver, interrupt: AbortSignal): Promise<void> {
+  while (!interrupt.aborted) await sleepUnlessAborted(await archiver.step(), interrupt);
+  await archiver.step();
+  await archiver.close();
+}
+
+function report(reporter: FailureReporter, event: ArchiverEvent): void {
+  switch (event.type) {
+    case 'current':
+      reporter.forget();
+      return reporter.note(`the log archive is current at revision ${event.revision}`);
+    case 'failed':
+      return reporter.report(
+        event.error,
+        'the log archive falls behind until this is fixed; the job keeps trying',
+      );
+    case 'gap':
+      reporter.forget();
+      return reporter.report(
+        event.reason,
+        `the log archive has a gap, and continues with a snapshot at revision ${event.snapshot.revision}; ` +
+          'quorate snapshot verify lists what can be restored',
+      );
+    case 'repaired':
+      return reporter.note(`${event.message}; the entries from there on are fetched again`);
+  }
+}

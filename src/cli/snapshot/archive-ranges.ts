@@ -1,0 +1,75 @@
+/** `snapshot verify` and `snapshot restore` for the folder of `snapshot save --every`. */
+import path from 'node:path';
+import type { Writable } from 'node:stream';
+import { type ArchiveRange, damageError, findRanges, readCatalog } from '../../server/archive/catalog.ts';
+import { LocalArchiveFolder } from '../../server/archive/local-folder.ts';
+import { loadRestorePoint, type RestoreTarget } from '../../server/archive/restore-point.ts';
+import type { BackupSource } from '../../server/backups/new-cluster.ts';
+import { QuorateError } from '../../server/cli-exports.ts';
+import type { Output, OutputRow } from '../terminal/output.ts';
+
+/** A restored state that is older than its target by more than this gets a warning. */
+const USUAL_LAG_MS = 5_000;
+
+/** Prints the ranges that can be restored. Then rejects if a file is damaged or missing. */
+export async function verifyArchive(out: Output, folder: string, interrupt: AbortSignal): Promise<void> {
+  const catalog = await readCatalog(new LocalArchiveFolder(folder), { check: 'every byte', interrupt });
+  const ranges = findRanges(catalog);
+  const columns = ['FROM REVISION', 'TO REVISION', 'FROM TIME', 'TO TIME', 'CLUSTER', 'SNAPSHOTS'];
+  await out.printMany(columns, ranges.map(toRow), Number.POSITIVE_INFINITY);
+  const hint =
+    ranges.length === 0 ? 'nothing can be restored from it' : 'the printed ranges can still be restored';
+  const damage = damageError(catalog.damage, hint);
+  if (damage !== null) throw damage;
+  if (ranges.length > 0) return;
+  throw new QuorateError('INVALID_ARGUMENT', `${folder} has no snapshot`, {
+    details: { hint: 'name the folder of quorate snapshot save --every, or a snapshot file' },
+  });
+}
+
+function toRow({ first, snapshots, logs, lastRevision, times }: ArchiveRange): OutputRow {
+  const { clusterId } = first.last;
+  const [fromTime = null, toTime = null] = times === null ? [] : [times.fromMs, times.toMs].map(formatTime);
+  const bounds = { fromRevision: first.revision, toRevision: lastRevision, fromTime, toTime };
+  const cells = [...Object.values(bounds), clusterId, snapshots.length].map((value) => String(value ?? '-'));
+  const json = { ...bounds, clusterId, snapshots: snapshots.map(({ name }) => name), logFiles: logs.length };
+  return { json, raw: cells.join(' '), cells };
+}
+
+export interface ArchiveLocation {
+  readonly path: string;
+  /** A snapshot file is restored with the log files beside it. */
+  readonly kind: 'folder' | 'snapshot file';
+}
+
+export function archiveSource(
+  stderr: Writable,
+  location: ArchiveLocation,
+  target: RestoreTarget,
+  interrupt: AbortSignal,
+): BackupSource {
+  const isFolder = location.kind === 'folder';
+  const folder = new LocalArchiveFolder(isFolder ? location.path : path.dirname(location.path));
+  const snapshot = isFolder ? undefined : path.basename(location.path);
+  const warn = (message: string): void => void stderr.write(`warning: ${message}\n`);
+  return async (state) => {
+    const point = await loadRestorePoint(folder, { target, state, snapshot, interrupt, warn });
+    const { machine, clusterId, receivedAtMs } = point;
+    const when = receivedAtMs === null ? '' : `, as received at ${formatTime(receivedAtMs)}`;
+    stderr.write(
+      `loaded revision ${machine.revision} of cluster ${clusterId}${when}, from ${point.snapshot}\n`,
+    );
+    const lagMs = target.type === 'time' && receivedAtMs !== null ? target.timeMs - receivedAtMs : 0;
+    if (lagMs > USUAL_LAG_MS) {
+      warn(
+        `the job was not current for the ${Math.round(lagMs / 1_000)} s before this time, so writes of that period ` +
+          'are not restored. --revision can select them',
+      );
+    }
+    return point;
+  };
+}
+
+function formatTime(timeMs: number): string {
+  return new Date(timeMs).toISOString();
+}

@@ -1,0 +1,104 @@
+/** Appends pages to the log files of an archive. After any error the writer must be replaced by a new one. */
+import { type ArchiveFolder, archiveFileName, filesOfKind, timeOfFile } from './archive-folder.ts';
+import { closedName, encodeFooter, type LogSummary, readLogFile, summaryWithPage } from './log-file.ts';
+import { encodeLogPage, type LogPage } from './log-page.ts';
+
+/** A file is closed at this age or size. A program that uploads only closed files is behind by that much. */
+export interface LogFileLimits {
+  readonly maxAgeMs: number;
+  readonly maxBytes: number;
+}
+
+export const LOG_FILE_LIMITS: LogFileLimits = { maxAgeMs: 60_000, maxBytes: 16 * 1024 * 1024 };
+
+interface OpenFile {
+  readonly name: string;
+  /** The monotonic time of its first page. */
+  readonly begunAt: number;
+  readonly bytes: number;
+  readonly summary: LogSummary;
+}
+
+export class LogWriter {
+  readonly #folder: ArchiveFolder;
+  readonly #limits: LogFileLimits;
+  /** The time in the name of the newest file. Names increase even if the clock is set back. */
+  #newestNameMs: number;
+  #file: OpenFile | null = null;
+
+  private constructor(folder: ArchiveFolder, limits: LogFileLimits, newestNameMs: number) {
+    this.#folder = folder;
+    this.#limits = limits;
+    this.#newestNameMs = newestNameMs;
+  }
+
+  /** Closes the files that an earlier writer has left open. `onDamage` is told of pages that are dropped. */
+  static async open(
+    folder: ArchiveFolder,
+    limits: LogFileLimits,
+    onDamage: (message: string) => void,
+  ): Promise<LogWriter> {
+    const names = await folder.list();
+    for (const name of filesOfKind(names, 'log.open')) {
+      if (!names.includes(closedName(name))) await closeAbandonedFile(folder, name, onDamage);
+      await folder.remove([name]);
+    }
+    const newest = filesOfKind(names, 'log', 'log.open').at(-1);
+    return new LogWriter(folder, limits, newest === undefined ? 0 : timeOfFile(newest));
+  }
+
+  /** Resolves when the page is durable. It must continue the page before it, unless `closeFile` was called. */
+  async append(page: LogPage, now: number): Promise<void> {
+    const before = this.#file;
+    if (before === null) this.#newestNameMs = Math.max(this.#newestNameMs + 1, page.receivedAtMs);
+    const name = archiveFileName('log.open', this.#newestNameMs);
+    const encoded = encodeLogPage(page);
+    await this.#folder.append(name, encoded);
+    const summary = summaryWithPage(before?.summary ?? null, page);
+    this.#file = {
+      name,
+      begunAt: before?.begunAt ?? now,
+      bytes: (before?.bytes ?? 0) + encoded.length,
+      summary,
+    };
+  }
+
+  async closeFileIfDue(now: number): Promise<void> {
+    if (this.#file === null) return;
+    const { begunAt, bytes } = this.#file;
+    if (now - begunAt >= this.#limits.maxAgeMs || bytes >= this.#limits.maxBytes) await this.closeFile();
+  }
+
+  async closeFile(): Promise<void> {
+    if (this.#file === null) return;
+    const { name, summary } = this.#file;
+    await this.#folder.append(name, encodeFooter(summary));
+    await this.#folder.rename(name, closedName(name));
+    this.#file = null;
+  }
+}
+
+/**
+ * Writes the intact pages of an open file to a closed one. They are written again because after a failed sync the
+ * kernel may return data that it will never write to the disk.
+ */
+async function closeAbandonedFile(
+  folder: ArchiveFolder,
+  name: string,
+  onDamage: (message: string) => void,
+): Promise<void> {
+  const content = await readLogFile(folder, name);
+  if (content === null) return;
+  if (content.summary !== null) {
+    const temporary = `${closedName(name)}.new`;
+    await folder.remove([temporary]);
+    try {
+      await folder.append(temporary, Buffer.concat([content.pageBytes, encodeFooter(content.summary)]));
+    } catch (error) {
+      await folder.remove([temporary]);
+      throw error;
+    }
+    await folder.rename(temporary, closedName(name));
+  }
+  if (content.damage !== null) onDamage(`${name} ${content.damage}`);
+}

@@ -1,0 +1,44 @@
+/** Reads committed entries from a node's log, for `GET /v1/log`. */
+import type { Raft } from '../../raft/raft.ts';
+import type { LogIndex } from '../../raft/contract/types.ts';
+import type { LogStore } from '../../storage/index.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import type { CommittedEntries } from '../http/http-node.ts';
+
+export interface CommittedLog {
+  readonly clusterId: string;
+  readonly raft: Pick<Raft, 'status' | 'termsThrough'>;
+  readonly store: Pick<LogStore, 'read'>;
+}
+
+/** See `HttpNode.readLog`. A failed read fails only the request; the scrubber deals with a damaged log. */
+export async function readCommittedEntries(
+  { clusterId, raft, store }: CommittedLog,
+  index: LogIndex,
+  maxBytes: number,
+): Promise<CommittedEntries> {
+  // Applied entries are both committed and on this node's disk.
+  const { base, applied: lastIndex } = raft.status();
+  if (index > lastIndex)
+    throw new QuorateError(
+      'FUTURE_REVISION',
+      `index ${index} is not committed; the log ends at ${lastIndex}`,
+    );
+  const run = index < base.index ? undefined : raft.termsThrough(index).at(-1);
+  if (run === undefined) throw compactedError(index);
+  const after = { clusterId, index, term: run.term, termId: run.id };
+  if (index === lastIndex) return { after, entries: [], lastIndex };
+  return await new Promise((resolve, reject) => {
+    store.read(index + 1, lastIndex, maxBytes, (cause, entries) => {
+      if (cause !== null)
+        reject(new QuorateError('UNAVAILABLE', `the log cannot be read: ${cause.message}`, { cause }));
+      else if (entries.length === 0) reject(compactedError(index));
+      else resolve({ after, entries, lastIndex });
+    });
+  });
+}
+
+function compactedError(index: LogIndex): QuorateError {
+  const details = { hint: 'ask another node, or save a snapshot and continue after its index' };
+  return new QuorateError('COMPACTED', `this node has deleted log entry ${index + 1}`, { details });
+}
