@@ -1,6 +1,7 @@
 /** The table of planted bugs, from one file for each area. */
 import { ACCESS_RULES } from './access-rules.mjs';
 import { ADAPTERS } from './adapters.mjs';
+import { ARCHIVE } from './archive.mjs';
 import { CLIENT } from './client.mjs';
 import { HISTORIES } from './histories.mjs';
 import { KV } from './kv.mjs';
@@ -17,6 +18,7 @@ export const BUGS = [
   ...SERVER,
   ...ACCESS_RULES,
   ...ADAPTERS,
+  ...ARCHIVE,
   ...STORAGE,
   ...WIRE,
 ];

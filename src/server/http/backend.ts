@@ -247,4 +247,4 @@ const RECORD_TIMEOUT_MS = 10_000;
  * An empty linearizable read. Once it is answered, the node has applied every write that was acknowledged before the
  * read was sent.
  */
-const BARRIER = { level: 'linearizable', minRevision: 0, query: { type: 'get', keys: [] } } as const;
+export const BARRIER = { level: 'linearizable', minRevision: 0, query: { type: 'get', keys: [] } } as const;

@@ -37,6 +37,8 @@ export const LIFECYCLE_EVENTS = [
   'restored clusters that served',
   'second histories',
   'nodes stopped by a fork',
+  'restores from a log archive',
+  'gaps in a log archive',
 ] as const;
 
 export type LifecycleEvent = (typeof LIFECYCLE_EVENTS)[number];

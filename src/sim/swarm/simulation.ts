@@ -33,6 +33,7 @@ import {
   checkReadyNodeIsVoter,
 } from './checks/member-changes.ts';
 import { SingleHistoryChecks } from './checks/single-history-checks.ts';
+import { ArchiveAudit } from './checks/archive-audit.ts';
 import { AvailabilityAudit } from './checks/availability-audit.ts';
 import { failOnUnhandledRejection } from './checks/unhandled-rejections.ts';
 import { DamagedNodes } from './faults/damaged-nodes.ts';
@@ -86,6 +87,7 @@ class Simulation {
   readonly #rolledBack: RolledBackNodes;
   readonly #restores: BackupRestorer;
   readonly #versions: MixedVersions;
+  readonly #logArchive: ArchiveAudit | null;
   readonly #situations: Partial<Record<LifecycleEvent, number>> = {};
   #callIds = 0;
   readonly #recording: HistorySink = {
@@ -145,6 +147,7 @@ class Simulation {
     );
     this.#restores = this.#createRestorer();
     this.#injector = this.#createInjector();
+    this.#logArchive = plan.hasArchive ? new ArchiveAudit(plan, this, this.#singleHistory) : null;
     const endpoints = settings.map(({ clientListen }) => formatEndpoint(clientListen));
     this.#clients = createPlanClients(plan, this, endpoints, this.#locks, this.#recording);
     // The simulator checks that healthy nodes answer probe requests in time. With membership changes (`plan.spares >
@@ -237,6 +240,7 @@ class Simulation {
     const hasRecovered = await this.#checkRecovery();
     if (!hasRecovered)
       await this.#forks.wipeForkedNodesAndWait(this.kernel, (node) => this.#wipeForkedNode(node));
+    await this.#logArchive?.check({ hasRecovered }, (...counted) => this.#countLifecycleEvent(...counted));
     const state = { nodes: this.#members, watchers: this.#clients.watchers, hasRecovered };
     return this.#buildResult(this.#singleHistory.finishAndRunFinalChecks(state, this.kernel.now()));
   }
@@ -246,7 +250,8 @@ class Simulation {
   }
 
   #allClients(): readonly { start(): void; stop(): void }[] {
-    return [...Object.values(this.#clients).flat(), ...this.#restores.clients];
+    const job = this.#logArchive === null ? [] : [this.#logArchive];
+    return [...Object.values(this.#clients).flat(), ...this.#restores.clients, ...job];
   }
 
   note(line: () => string): void {
@@ -298,6 +303,7 @@ class Simulation {
     if (this.#singleHistory.tolerance === 'over') return;
     this.note(() => `two histories are possible from now on: ${why}`);
     this.#countLifecycleEvent('runs beyond what Raft tolerates');
+    this.#logArchive?.onSingleHistoryOver();
     const state = { nodes: [], watchers: this.#clients.watchers, hasRecovered: false };
     this.#runCheck(() => this.#singleHistory.finishAndRunFinalChecks(state, this.kernel.now()));
   }

@@ -61,7 +61,8 @@ export interface PlanOptions {
    */
   readonly extras?: 'often' | 'never';
   /**
-   * `all` adds clients of the HTTP and etcd APIs. It does not change the faults of a seed.
+   * `all` adds clients of the HTTP and etcd APIs, and the job that archives the log, which otherwise 20 % of the seeds
+   * have. It does not change the faults of a seed.
    * @default 'websocket'
    */
   readonly protocols?: RunPlan['protocols'];
@@ -112,6 +113,7 @@ const FEW_SESSIONS: readonly Partial<SessionLimits>[] = [{}, { maxSessions: 8 },
 const WATCHERS = 2;
 
 const EVERY_LEVEL_PERCENT = 30;
+const ARCHIVE_PERCENT = 20;
 
 const NO_SNAPSHOTS = Number.MAX_SAFE_INTEGER;
 /**
@@ -157,6 +159,8 @@ export function drawPlan(seed: number, options: PlanOptions = {}): RunPlan {
     watchers: watches === 'never' ? 0 : WATCHERS,
     locks: locks !== 'never',
     protocols: options.protocols ?? 'websocket',
+    hasArchive:
+      options.protocols === 'all' || (extras !== 'never' && source.stream('archive').chance(ARCHIVE_PERCENT)),
     // The longest pause between a client's requests. It is scaled so that all clients together (about two on each
     // machine) send about 50 requests a second.
     maxThinkMs: 2 * clients * shape.pick([20, 40, 40, 80]) * (isLight ? LIGHT_LOAD_FACTOR : 1),

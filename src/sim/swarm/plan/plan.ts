@@ -30,6 +30,8 @@ export interface RunPlan extends HeavyLoad {
   readonly locks: boolean;
   /** With `all`, the run also has clients of the HTTP and etcd APIs. */
   readonly protocols: 'all' | 'websocket';
+  /** Whether a job archives the log. */
+  readonly hasArchive: boolean;
   readonly maxThinkMs: number;
   readonly linkQuality: LinkQuality;
   /** Limits of the Raft core. Small replication windows fill quickly, and a small log cache forces reads from disk. */

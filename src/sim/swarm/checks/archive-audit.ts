@@ -1,0 +1,211 @@
+/**
+ * Runs the log archive job, and restores from its folder at the end of the run with the product's code.
+ *
+ * While there is one history, restores are compared with historical reads on the committed log. After a fork or a
+ * restore that log is not known, so the archive is only compared with itself: the log must lead from each snapshot to
+ * the later ones of its range.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { ALL_IN_MEMORY, createStateMachine } from '../../../kv/index.ts';
+import type { KvRecord, Revision, SessionLimits, StateMachine } from '../../../kv/index.ts';
+import type { Entry } from '../../../raft/index.ts';
+import { type ArchiveRange, findRanges, readCatalog } from '../../../server/archive/catalog.ts';
+import { endOfPage, type LogPage } from '../../../server/archive/log-page.ts';
+import { loadRestorePoint } from '../../../server/archive/restore-point.ts';
+import { applyEntry } from '../../../server/inspection/replay.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import { MemoryArchiveFolder } from '../../disk/memory-archive-folder.ts';
+import { InvariantViolation } from '../../invariants/model/invariant.ts';
+import type { SimulatedNode, SimulationContext } from '../../node/simulated-node.ts';
+import { ArchiveJob, type ArchiveJobParts } from '../../workload/archive-job.ts';
+import type { RunPlan } from '../plan/plan.ts';
+import type { SingleHistoryChecks } from './single-history-checks.ts';
+
+const RESTORES = 'a restore to a revision has the records of that revision';
+const ONLY_COMMITTED = 'the archive gets only committed entries';
+const IS_CURRENT = 'the archive catches up';
+
+/** The most restores of a run for each kind of revision: at the end of a log entry, and inside one. */
+const MAX_RESTORES = 10;
+const EVERYTHING = { start: new Uint8Array(0), end: new Uint8Array(0) };
+const SCAN = {
+  type: 'scan',
+  range: EVERYTHING,
+  limit: 0,
+  reverse: false,
+  keysOnly: false,
+  countOnly: false,
+} as const;
+const ONE_PAGE = { maxPageRecords: 1 << 20, maxPageBytes: 1 << 30 };
+
+type ArchiveEvent = 'restores from a log archive' | 'gaps in a log archive';
+
+interface ArchiveAuditWorld extends Pick<SimulationContext, 'kernel' | 'network' | 'random' | 'note'> {
+  readonly nodes: readonly SimulatedNode[];
+}
+
+interface ArchiveAuditParts extends Pick<ArchiveJobParts, 'world' | 'draws'> {
+  readonly singleHistory: Pick<SingleHistoryChecks, 'archive' | 'tolerance'>;
+  readonly sessionLimits: SessionLimits;
+}
+
+export class ArchiveAudit {
+  readonly #job: ArchiveJob;
+  readonly #parts: ArchiveAuditParts;
+  /** The folder as it was when a second history became possible; null until then. */
+  #ofSingleHistory: MemoryArchiveFolder | null = null;
+  #committedAtStop = 0;
+  #restoreCount = 0;
+
+  constructor(
+    { sessionLimits }: RunPlan,
+    world: ArchiveAuditWorld,
+    singleHistory: ArchiveAuditParts['singleHistory'],
+  ) {
+    const parts = { world, singleHistory, sessionLimits, draws: world.random.stream('archive job') };
+    this.#parts = parts;
+    this.#job = new ArchiveJob({
+      ...parts,
+      host: 'c1',
+      nodes: world.nodes,
+      note: (line) => world.note(line),
+      onRequest: () => {
+        const { length } = parts.singleHistory.archive.committed;
+        return (page) => this.#checkPage(page, length);
+      },
+    });
+  }
+
+  start(): void {
+    this.#job.start();
+  }
+
+  stop(): void {
+    this.#job.stop();
+    this.#committedAtStop = this.#parts.singleHistory.archive.committed.length;
+  }
+
+  onSingleHistoryOver(): void {
+    this.#ofSingleHistory ??= new MemoryArchiveFolder(this.#job.folder);
+  }
+
+  /** @throws InvariantViolation */
+  async check(
+    { hasRecovered }: { readonly hasRecovered: boolean },
+    count: (event: ArchiveEvent, times: number) => void,
+  ): Promise<void> {
+    const folder = new MemoryArchiveFolder(this.#job.folder);
+    const ranges = await this.#rangesOf(folder);
+    for (const { first, snapshots } of ranges) {
+      for (const { name, revision } of snapshots.slice(1, 3))
+        this.#compare(
+          revision,
+          await this.#restore(folder, revision, first.name),
+          await this.#restore(folder, revision, name),
+        );
+    }
+    await this.#compareWithCommittedLog(this.#ofSingleHistory ?? folder);
+    count('restores from a log archive', this.#restoreCount);
+    count('gaps in a log archive', this.#job.gapCount);
+    const lastIndex = Math.max(0, ...ranges.map(({ last }) => last.index));
+    if (hasRecovered && lastIndex < this.#committedAtStop)
+      throw this.#violation(IS_CURRENT, `it ends at index ${lastIndex}, before ${this.#committedAtStop}`);
+  }
+
+  #checkPage(page: LogPage, committedBefore: number): void {
+    const { singleHistory, world } = this.#parts;
+    if (singleHistory.tolerance === 'over') return;
+    const { committed } = singleHistory.archive;
+    const wrong = page.entries.find(({ index, term }) => committed[index - 1]?.entry.term !== term);
+    if (wrong !== undefined)
+      world.kernel.fail(this.#violation(ONLY_COMMITTED, `a node sends entry ${wrong.index}@${wrong.term}`));
+    const { index } = endOfPage(page);
+    if (page.currentRevision !== null && index < committedBefore)
+      world.kernel.fail(
+        this.#violation(IS_CURRENT, `a current page ends at ${index}, before ${committedBefore}`),
+      );
+  }
+
+  async #rangesOf(folder: MemoryArchiveFolder): Promise<readonly ArchiveRange[]> {
+    const catalog = await readCatalog(folder, { check: 'every byte' });
+    const [damage] = catalog.damage;
+    if (damage !== undefined) throw this.#violation(RESTORES, damage.error.message);
+    return findRanges(catalog);
+  }
+
+  async #compareWithCommittedLog(folder: MemoryArchiveFolder): Promise<void> {
+    const { singleHistory, sessionLimits } = this.#parts;
+    const log = singleHistory.archive.committed.map(({ entry }) => entry);
+    const targets = this.#drawRevisions(log, await this.#rangesOf(folder));
+    const machine = createStateMachine(sessionLimits);
+    for (const entry of log) {
+      const before = machine.revision;
+      applyEntry(machine, entry);
+      for (const revision of targets.filter((each) => before < each && each <= machine.revision)) {
+        const result = machine.query({ type: 'historical', revision, read: SCAN }, ONE_PAGE);
+        // The read fails if the same entry has compacted the revision.
+        if (result.type !== 'historical' || result.result.type !== 'scan') continue;
+        this.#compare(revision, await this.#restore(folder, revision), result.result.records);
+      }
+    }
+  }
+
+  /** Returns the ends of the ranges, and random revisions in them. Those inside an entry are rare, and preferred. */
+  #drawRevisions(log: readonly Entry[], ranges: readonly ArchiveRange[]): readonly Revision[] {
+    const { draws, sessionLimits } = this.#parts;
+    const machine = createStateMachine(sessionLimits);
+    const ends = new Set<Revision>();
+    for (const entry of log) {
+      applyEntry(machine, entry);
+      ends.add(machine.revision);
+    }
+    const all = ranges.flatMap(({ first, lastRevision }) =>
+      Array.from({ length: lastRevision - first.revision + 1 }, (_, offset) => first.revision + offset),
+    );
+    const drawn = [all, all.filter((revision) => !ends.has(revision))].flatMap((revisions) =>
+      revisions.slice(0, MAX_RESTORES).map(() => draws.pick(revisions)),
+    );
+    return [...new Set([...drawn, ...ranges.map(({ lastRevision }) => lastRevision)])];
+  }
+
+  async #restore(
+    folder: MemoryArchiveFolder,
+    revision: Revision,
+    snapshot?: string,
+  ): Promise<readonly KvRecord[]> {
+    const state = { sessionLimits: this.#parts.sessionLimits, newMemory: () => ALL_IN_MEMORY };
+    const options = { target: { type: 'revision', revision }, state, snapshot, warn: () => {} } as const;
+    const { machine } = await loadRestorePoint(folder, options).catch((error: unknown) => {
+      throw QuorateError.is(error)
+        ? this.#violation(RESTORES, `revision ${revision}: ${error.message}`)
+        : error;
+    });
+    this.#restoreCount += 1;
+    return recordsOf(machine);
+  }
+
+  #compare(revision: Revision, restored: readonly KvRecord[], expected: readonly KvRecord[]): void {
+    const [found, wanted] = [restored.map(describeRecord), expected.map(describeRecord)];
+    if (isDeepStrictEqual(found, wanted)) return;
+    const extra = found.filter((record) => !wanted.includes(record));
+    const missing = wanted.filter((record) => !found.includes(record));
+    throw this.#violation(
+      RESTORES,
+      `revision ${revision} has [${extra.join(', ')}] for [${missing.join(', ')}]`,
+    );
+  }
+
+  #violation(invariant: string, detail: string): InvariantViolation {
+    return new InvariantViolation(invariant, null, this.#parts.world.kernel.now(), detail);
+  }
+}
+
+function recordsOf(machine: StateMachine): readonly KvRecord[] {
+  const result = machine.query(SCAN, ONE_PAGE);
+  return result.type === 'scan' ? result.records : [];
+}
+
+function describeRecord({ key, value, createRevision, modRevision, version, lease }: KvRecord): string {
+  const [keyText, valueText] = [key, value].map((bytes) => Buffer.from(bytes).toString('latin1'));
+  return `${keyText}=${valueText} (${createRevision}, ${modRevision}, version ${version}, lease ${lease})`;
+}

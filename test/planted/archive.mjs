@@ -1,0 +1,42 @@
+/** Bugs of the log archive, and of a restore from it. */
+
+/** With all protocols, every seed has the archive job. @type {import('./bug.mjs').Finder} */
+const WITH_ARCHIVE = { simulator: { protocols: 'all', size: 3, kinds: ['crash'] } };
+
+/** @type {readonly import('./bug.mjs').Bug[]} */
+export const ARCHIVE = [
+  {
+    name: 'archive-uncommitted-entry',
+    effect:
+      'The archive gets an entry that the cluster may discard, so a restore has a write that never happened.',
+    file: 'src/server/node/committed-log.ts',
+    find: 'const { base, applied: lastIndex } = raft.status();',
+    replace: 'const { base, durableIndex: lastIndex } = raft.status();',
+    finder: WITH_ARCHIVE,
+  },
+  {
+    name: 'archive-whole-last-entry',
+    effect: 'A restore to the revision before a deletion has the deletion, if both are in one log entry.',
+    file: 'src/server/archive/restore-point.ts',
+    find: 'machine.stopAtRevision(lastRevision);',
+    replace: '',
+    finder: WITH_ARCHIVE,
+  },
+  {
+    name: 'archive-gap-skipped',
+    effect: 'A restore continues behind a gap in the archive, and silently lacks the writes in it.',
+    file: 'src/server/archive/catalog.ts',
+    find: 'if (!containsPosition(file, last)) continue;',
+    replace: 'if (file.last.index < last.index) continue;',
+    also: [
+      {
+        file: 'src/server/archive/restore-point.ts',
+        find: 'if (isDone() || entry.index !== machine.appliedIndex + 1) continue;',
+        replace:
+          'if (isDone() || entry.index <= machine.appliedIndex) continue; ' +
+          'while (machine.appliedIndex + 1 < entry.index) machine.apply(machine.appliedIndex + 1, 0, []);',
+      },
+    ],
+    finder: WITH_ARCHIVE,
+  },
+];
