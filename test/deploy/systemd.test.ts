@@ -50,7 +50,9 @@ test('a node runs as a systemd service, and is restarted unless only an operator
     return /^\S+\.snapshot$/mu.exec(names)?.[0];
   });
   await machine.run(`quorate snapshot verify ${backups}/${saved}`);
+  await waitFor('a log file', async () => /\.log/u.exec(await machine.run(`ls ${backups}`))?.[0]);
   await machine.run('systemctl stop quorate-backup');
+  await machine.run(`quorate snapshot verify ${backups}`);
   expect(await machine.run('systemctl show quorate-backup --value --property Result')).toBe('success\n');
 
   await machine.run(commandsIn(PAGE, 'Restart'));

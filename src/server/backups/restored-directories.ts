@@ -58,7 +58,10 @@ export async function restoreIntoDirectories(
     // Quorate, which may not understand the restored data.
     ...(level === undefined ? {} : { level }),
   };
-  machine.beginNewCluster({ revision: firstRevision(Math.max(machine.revision, restore.issuedRevision ?? 0), restore), clusterId });
+  machine.beginNewCluster({
+    revision: firstRevision(Math.max(machine.revision, restore.issuedRevision ?? 0), restore),
+    clusterId,
+  });
   return { genesis, start: await writeDirectories(directories, genesis, membership, restore) };
 }
 

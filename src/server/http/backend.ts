@@ -54,7 +54,10 @@ export interface HttpBackendDeps extends Pick<DrillTarget, 'faults'> {
 /** Carries out what the HTTP routes ask of the node. Each read or write gets a connection of its own. */
 export class HttpBackend
   implements
-    Omit<HttpNode, 'principal' | 'require' | 'audit' | 'init' | 'recover' | 'client' | 'takeSnapshot' | 'readLog'>
+    Omit<
+      HttpNode,
+      'principal' | 'require' | 'audit' | 'init' | 'recover' | 'client' | 'takeSnapshot' | 'readLog'
+    >
 {
   /** Makes the reads and writes of the node itself. */
   readonly ownClient: KvClient = this.#clientFor({ principal: 'node', protocol: 'http' });

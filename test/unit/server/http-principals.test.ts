@@ -55,6 +55,7 @@ const GUARDED: Readonly<Record<string, readonly string[]>> = {
   '/v1/status': READ,
   '/v1/events': READ,
   '/v1/snapshot': ['GET'],
+  '/v1/log': ['GET'],
   '/v1/kv/': KEYS,
   '/v1/kv/a': KEYS,
   '/v1/compact': ['POST'],
@@ -73,6 +74,7 @@ const ASKED = ALL.filter(([where, method]) => ROUTES[where]?.includes(method));
 /** Requests that need the header. */
 const ORDERS = [
   'GET /v1/snapshot',
+  'GET /v1/log',
   'POST /v1/compact',
   'POST /v1/drill',
   'POST /v1/init',
@@ -251,6 +253,7 @@ test('administrative requests are recorded in the audit trail with target and ou
     ['/v1/drill?fault=leader-pause&dryRun', 'POST'],
     ['/v1/drill?fault=leader-pause&dryRun=false', 'POST'],
     ['/v1/snapshot', 'GET'],
+    ['/v1/log?after=7', 'GET'],
   ] as const;
   await given(false, { who: 'a program', headers: PROGRAM, may: everything }, orders);
   expect(audited).toMatchObject([
@@ -259,6 +262,7 @@ test('administrative requests are recorded in the audit trail with target and ou
     { operation: 'transfer', target: 'n2', code: 'INVALID_ARGUMENT' },
     { operation: 'drill', target: 'leader-pause', code: 'DRILL_REJECTED' },
     { operation: 'snapshot', target: 'all keys', code: 'UNAVAILABLE' },
+    { operation: 'log', target: 'entries after 7', code: 'UNAVAILABLE' },
   ]);
 });
 

@@ -12,7 +12,7 @@ import type { Entry } from '../../../raft/index.ts';
 import { type ArchiveRange, findRanges, readCatalog } from '../../../server/archive/catalog.ts';
 import { endOfPage, type LogPage } from '../../../server/archive/log-page.ts';
 import { loadRestorePoint } from '../../../server/archive/restore-point.ts';
-import { applyEntry } from '../../../server/inspection/replay.ts';
+import { applyEntry } from '../../../server/snapshots/restore.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { MemoryArchiveFolder } from '../../disk/memory-archive-folder.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';

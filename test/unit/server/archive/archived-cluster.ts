@@ -6,7 +6,7 @@ import { findRanges, readCatalog } from '../../../../src/server/archive/catalog.
 import { type ArchiverEvent, LogArchiver } from '../../../../src/server/archive/log-archiver.ts';
 import { encodeLogPage, endOfPage } from '../../../../src/server/archive/log-page.ts';
 import { loadRestorePoint, type RestoreTarget } from '../../../../src/server/archive/restore-point.ts';
-import { applyEntry } from '../../../../src/server/inspection/replay.ts';
+import { applyEntry } from '../../../../src/server/snapshots/restore.ts';
 import { encodeChunks } from '../../../../src/server/snapshots/chunks.ts';
 import { MemoryArchiveFolder } from '../../../../src/sim/disk/memory-archive-folder.ts';
 import type { SnapshotManifest } from '../../../../src/storage/index.ts';
