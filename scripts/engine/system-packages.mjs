@@ -29,6 +29,14 @@ export const DISK_TOOLS = [
   { program: 'mkfs.ext4', packages: ['e2fsprogs'] },
 ];
 
+/** @type {readonly Requirement[]} */
+export const NAMESPACE_TOOLS = [
+  { program: 'ip', packages: ['iproute2'] },
+  { program: 'arping', packages: ['iputils-arping'] },
+  { program: 'unshare', packages: ['util-linux'] },
+  { program: 'curl', packages: ['curl'] },
+];
+
 /** @type {Requirement} */
 export const HAPROXY = { program: 'haproxy', packages: ['haproxy'] };
 

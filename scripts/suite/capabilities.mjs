@@ -22,6 +22,7 @@ import {
   HAPROXY,
   howToInstall,
   missingOf,
+  NAMESPACE_TOOLS,
   POSTGRES_TOOLS,
 } from '../engine/system-packages.mjs';
 import { MachineRoom } from '../powercuts/disks.mjs';
@@ -88,6 +89,13 @@ const TABLE = {
   prometheus: {
     offers: 'the metrics and the alert rules',
     programs: [{ program: 'prometheus', packages: ['prometheus'] }],
+    onlyFull: true,
+  },
+  namespaces: {
+    offers: 'hosts with their own networks, for a virtual IP',
+    requires: 'root',
+    programs: NAMESPACE_TOOLS,
+    probe: async () => await run('unshare', ['--net', '--pid', '--fork', '--mount-proc', 'true']),
     onlyFull: true,
   },
   postgres: { offers: 'PostgreSQL that fails over with Patroni', programs: POSTGRES_TOOLS, onlyFull: true },

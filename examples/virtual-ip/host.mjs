@@ -1,0 +1,106 @@
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { createInterface } from 'node:readline';
+
+export const BRIDGE = 'switch';
+/** The shell is the first process of the host. It ends with its input, and the kernel then ends all others. */
+const NAMESPACES = ['--net', '--uts', '--pid', '--mount-proc', '--kill-child', 'sh', '-s'];
+
+/** A machine made of Linux namespaces, with its own network, name and processes, and a cable to the bridge. */
+export class Host {
+  /** @readonly */ name;
+  #options;
+  /** @type {import('node:child_process').ChildProcess | null} */
+  #child = null;
+  /** Each start uses a new cable, because the kernel removes the last one in the background. */
+  #starts = 0;
+
+  /**
+   * @param {string} name
+   * @param {{ address: string, script: string, env: Record<string, string>, onLine: (line: string) => void }} options
+   */
+  constructor(name, options) {
+    this.name = name;
+    this.#options = options;
+  }
+
+  get isOn() {
+    return this.#child !== null;
+  }
+
+  get #cable() {
+    return `${this.name}-${this.#starts}`;
+  }
+
+  async powerOn() {
+    const { address, script, env, onLine } = this.#options;
+    const child = spawn('unshare', NAMESPACES, { env: { ...process.env, ...env }, detached: true });
+    const lines = createInterface({ input: child.stdout });
+    child.stdin.write('exec 2>&1; echo the namespaces exist\n');
+    await once(lines, 'line');
+    lines.on('line', onLine);
+    this.#child = child;
+    this.#starts += 1;
+    ip(`link add ${this.#cable} type veth peer name eth0 netns ${child.pid}`);
+    ip(`link set ${this.#cable} master ${BRIDGE} up`);
+    child.stdin.write(`hostname ${this.name}; ip address add ${address} dev eth0; ip link set eth0 up\n`);
+    child.stdin.write(`${script}\n`);
+  }
+
+  async powerOff() {
+    const child = this.#child;
+    if (child === null) return;
+    this.setCable('down');
+    child.stdin?.end();
+    await once(child, 'exit');
+    this.#child = null;
+  }
+
+  /** @param {'up' | 'down'} state */
+  setCable(state) {
+    ip(`link set ${this.#cable} ${state}`);
+  }
+
+  /** Asks the kernel, so the answer is right for a host that is cut off or frozen, too. @param {string} address */
+  has(address) {
+    return this.#child !== null && readProc(`${this.#child.pid}/net/fib_trie`).includes(`|-- ${address}\n`);
+  }
+
+  /** Signals the programs of this host. @param {NodeJS.Signals} signal @param {string} [argument] only those that have it */
+  signal(signal, argument) {
+    const [shell] = childrenOf(this.#child?.pid);
+    for (const pid of descendantsOf(shell)) {
+      if (argument !== undefined && !readProc(`${pid}/cmdline`).split('\0').includes(argument)) continue;
+      try {
+        process.kill(pid, signal);
+      } catch {
+        // The process has ended meanwhile.
+      }
+    }
+  }
+}
+
+/** @param {string} words */
+export function ip(words) {
+  execFileSync('ip', words.split(' '));
+}
+
+/** @param {number | undefined} pid @returns {readonly number[]} */
+function descendantsOf(pid) {
+  return childrenOf(pid).flatMap((child) => [child, ...descendantsOf(child)]);
+}
+
+/** @param {number | undefined} pid */
+function childrenOf(pid) {
+  return readProc(`${pid}/task/${pid}/children`).split(' ').filter(Boolean).map(Number);
+}
+
+/** Returns no text if the process has ended. @param {string} file */
+function readProc(file) {
+  try {
+    return readFileSync(`/proc/${file}`, 'utf8');
+  } catch {
+    return '';
+  }
+}

@@ -1,0 +1,33 @@
+/** @module-tag long */
+import { symlink } from 'node:fs/promises';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+import { expect, test } from 'vitest';
+
+import { MAIN } from '../../scripts/harness/local-node.mjs';
+import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { Running } from '../cli/cli-process.ts';
+import { startCluster } from '../support/cluster.ts';
+
+const SCRIPT = fileURLToPath(new URL('../../examples/dns-record/publish-name.sh', import.meta.url));
+
+test('the record that CoreDNS reads names the leader, and ends with the last candidate', async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  const db = await cluster.connect();
+  const { folder } = cluster.backend;
+  await symlink(MAIN, path.join(folder, 'quorate'));
+  const env = { PATH: `${folder}:${process.env['PATH']}`, QUORATE_ENDPOINTS: cluster.endpoints };
+  const candidate = (host: string): Running =>
+    new Running(['elect', 'db', '--', SCRIPT, 'DB.example.test', host], env);
+  const record = async (): Promise<unknown> => (await db.get('/skydns/test/example/db'))?.json();
+
+  await using first = candidate('192.0.2.1');
+  expect(await waitFor('a record', record)).toEqual({ host: '192.0.2.1', ttl: 2 });
+  await using second = candidate('192.0.2.2');
+  first.signal('SIGTERM');
+  await first.ended;
+  expect(await waitFor('the next record', record)).toEqual({ host: '192.0.2.2', ttl: 2 });
+  second.signal('SIGKILL');
+  await waitFor('no record', async () => ((await record()) === undefined ? true : undefined));
+});
