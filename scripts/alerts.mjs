@@ -182,6 +182,7 @@ function troubles() {
       },
     },
     starvedProcess(three),
+    manyReads(),
     copiedNode(one),
     {
       alerts: ['QuorateMemoryFilling'],
@@ -214,6 +215,31 @@ function starvedProcess(node) {
     end: async () => {
       over.abort();
       await starving;
+    },
+  };
+}
+
+/** Clients keep all nodes busy with reads. @returns {Trouble} */
+function manyReads() {
+  const over = new AbortController();
+  /** @type {Promise<unknown>} */
+  let reading = Promise.resolve();
+  const read = async (/** @type {LocalNode} */ node) => {
+    const db = await cluster.connect({ only: [node], discover: false, timeoutMs: 30_000 });
+    // A comparison of a range costs the node much, and the client little.
+    const when = Array.from({ length: 100 }, () => ({ prefix: 'many/', version: 1 }));
+    while (!over.signal.aborted) await Promise.all([1, 2, 3].map(() => db.txn({ when, do: [] })));
+  };
+  return {
+    alerts: ['QuorateCapacityLow'],
+    cause: async () => {
+      const db = await cluster.connect({ timeoutMs: 30_000 });
+      await Promise.all(Array.from({ length: 1_000 }, (_, at) => db.put(`many/${at}`, '')));
+      reading = Promise.all(cluster.nodes.map(read));
+    },
+    end: async () => {
+      over.abort();
+      await reading;
     },
   };
 }

@@ -14,6 +14,7 @@ import { LABEL } from './engine/remains.mjs';
 import { waitFor } from './support/wait-for.mjs';
 
 const MANIFEST = await readFile(new URL('../cluster/kubernetes/quorate.yaml', import.meta.url), 'utf8');
+const DRILL = await readFile(new URL('../cluster/kubernetes/drill.yaml', import.meta.url), 'utf8');
 const IMAGE = process.env['QUORATE_TEST_IMAGE'];
 if (IMAGE === undefined) throw new Error('there is no image; start this script with scripts/engine/run.mjs');
 const FOUNDERS = ['quorate-0', 'quorate-1', 'quorate-2'];
@@ -39,6 +40,9 @@ await Promise.all([
 ]);
 await quorate('put', 'kept', 'yes');
 report('three pods found a cluster');
+
+await waitFor('a drill is possible', () => quorate('drill', 'leader-pause', '--dry-run'), PATIENCE_MS);
+report(await quorate(...inManifest(/args: \[(.+)\]/u, DRILL).split(', ')));
 
 for (const pod of FOUNDERS.toReversed()) {
   await deletePod(pod);
@@ -110,12 +114,17 @@ function variablesOf(pod) {
   ];
   const expanded = all.map(([name = '', value = '']) => [name, value.replaceAll('$(QUORATE_ID)', pod)]);
   // All pods share one volume with certificates here.
-  return { ...Object.fromEntries(expanded), QUORATE_ID: pod, QUORATE_TLS: `/certs/${pod}` };
+  return {
+    ...Object.fromEntries(expanded),
+    QUORATE_ID: pod,
+    QUORATE_TLS: `/certs/${pod}`,
+    QUORATE_DRILLS: 'true',
+  };
 }
 
 /** Returns the first group of the match. @param {RegExp} pattern */
-function inManifest(pattern) {
-  const found = pattern.exec(MANIFEST)?.[1];
+function inManifest(pattern, manifest = MANIFEST) {
+  const found = pattern.exec(manifest)?.[1];
   if (found === undefined) throw new Error(`the manifest has nothing that matches ${pattern}`);
   return found;
 }

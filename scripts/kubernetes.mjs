@@ -17,7 +17,9 @@ import { Leftovers } from './support/leftovers.mjs';
 import { waitFor } from './support/wait-for.mjs';
 
 /** cluster/kubernetes/issuer.yaml needs the types of cert-manager, which the server does not have. */
-const FILE = fileURLToPath(new URL('../cluster/kubernetes/quorate.yaml', import.meta.url));
+const FILES = ['quorate.yaml', 'drill.yaml'].map((name) =>
+  fileURLToPath(new URL(`../cluster/kubernetes/${name}`, import.meta.url)),
+);
 const TOKEN = 'check';
 
 const folder = await mkdtemp(path.join(tmpdir(), 'quorate-kubernetes-'));
@@ -50,7 +52,9 @@ try {
   });
   const server = ['--server', `https://127.0.0.1:${api}`, '--token', TOKEN, '--insecure-skip-tls-verify'];
   await waitFor('the API server', async () => await run('kubectl', [...server, 'get', '--raw', '/readyz']));
-  process.stdout.write(await run('kubectl', [...server, 'apply', '--validate=strict', '--filename', FILE]));
+  process.stdout.write(
+    await run('kubectl', [...server, 'apply', '--validate=strict', '--filename', FILES.join()]),
+  );
 } finally {
   await leftovers.close();
   await rm(folder, { recursive: true, force: true });

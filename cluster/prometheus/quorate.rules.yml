@@ -117,6 +117,17 @@ groups:
           summary: "the process of {{ $labels.instance }} runs too late"
           runbook: docs/operations.md#the-event-loop-is-slow
 
+      # The busy time of all nodes that answer, shared by one node less. A single node has QuorateNoSpareNode instead.
+      - alert: QuorateCapacityLow
+        expr: |
+          sum by (job) (rate(nodejs_event_loop_busy_seconds_total{job=~"quorate.*"}[5m]))
+          / (count by (job) (nodejs_event_loop_busy_seconds_total) - 1 > 0) > 0.8
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "if a node of {{ $labels.job }} fails, the others may be {{ $value | humanizePercentage }} busy"
+          runbook: docs/operations.md#capacity-is-low
+
       - alert: QuorateDiskFilling
         expr: |
           quorate_disk_free_bytes < 2 * quorate_disk_reserve_bytes

@@ -181,6 +181,33 @@ tests:
           - { labels: '{alertname="QuorateEventLoopSlow"}', value: 1 }
       - { expr: *firing, eval_time: 20m, exp_samples: [] }
 
+  - name: three nodes are busy for 60 % of the time, which two could not be, and then for 50 %
+    interval: 1m
+    input_series:
+      - {
+          series: 'nodejs_event_loop_busy_seconds_total{job="quorate",instance="n1"}',
+          values: "0+36x30 1110+30x20",
+        }
+      - {
+          series: 'nodejs_event_loop_busy_seconds_total{job="quorate",instance="n2"}',
+          values: "0+36x30 1110+30x20",
+        }
+      - {
+          series: 'nodejs_event_loop_busy_seconds_total{job="quorate",instance="n3"}',
+          values: "0+36x30 1110+30x20",
+        }
+      # A single node has no other that could take its load.
+      - {
+          series: 'nodejs_event_loop_busy_seconds_total{job="quorate-single",instance="n1"}',
+          values: "0+36x50",
+        }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{alertname="QuorateCapacityLow"}', value: 1 }
+      - { expr: *firing, eval_time: 45m, exp_samples: [] }
+
   - name: less than two reserves are free, then the disk is enlarged
     interval: 1m
     input_series:

@@ -74,3 +74,29 @@ test('a node runs as a systemd service, and is restarted unless only an operator
   }
   expect(outcomes).toEqual({ 1: 'auto-restart', 2: 'failed', 4: 'failed', 7: 'auto-restart' });
 });
+
+test('a timer runs a drill, whose service fails while the cluster cannot have one', async () => {
+  await using machine = await SystemdMachine.start();
+  const peers = 'n1=127.0.0.1:7401,n2=127.0.0.1:7411,n3=127.0.0.1:7421';
+  await machine.run(`quorate certs --output certs --peers ${peers}`);
+  // The other nodes are found through the first.
+  await machine.run(commandsIn(PAGE, 'Drill every month').replace(/=10\.0\.0\.1.*'/u, "=127.0.0.1:7400'"));
+  expect(await machine.run('systemd-analyze verify quorate-drill.timer quorate-drill.service 2>&1')).toBe('');
+  const next = await machine.run(
+    'systemctl show quorate-drill.timer --value --property NextElapseUSecRealtime',
+  );
+  expect(next).toMatch(/^Tue \d{4}-\d\d-0[1-7] 10:00:00/u);
+  await expect(machine.run('systemctl start quorate-drill')).rejects.toThrow('quorate-drill.service failed');
+
+  for (const [at, id] of ['n1', 'n2', 'n3'].entries()) {
+    const own = `--id ${id} --data /tmp/${id} --tls /tmp/certs/${id} --client 127.0.0.1:74${at}0`;
+    await machine.run(
+      `systemd-run --unit ${id} quorate start ${own} --cluster prod --peers ${peers} --drills`,
+    );
+  }
+  await machine.run(`${CLIENT} quorate init --timeout 30s`);
+  await waitFor('a drill is possible', () => machine.run(`${CLIENT} quorate drill leader-pause --dry-run`));
+  await machine.run('systemctl start quorate-drill');
+  expect(await machine.run('journalctl --unit quorate-drill')).toMatch(/lost writes +0 of /u);
+  expect(await machine.run(`${CLIENT} quorate report`)).toContain('leader-pause');
+});
