@@ -5,6 +5,7 @@ import { ARCHIVE } from './archive.mjs';
 import { CLIENT } from './client.mjs';
 import { HISTORIES } from './histories.mjs';
 import { KV } from './kv.mjs';
+import { PLACEMENT } from './placement.mjs';
 import { RAFT } from './raft.mjs';
 import { SERVER } from './server.mjs';
 import { STORAGE } from './storage.mjs';
@@ -14,6 +15,7 @@ export const BUGS = [
   ...CLIENT,
   ...HISTORIES,
   ...KV,
+  ...PLACEMENT,
   ...RAFT,
   ...SERVER,
   ...ACCESS_RULES,

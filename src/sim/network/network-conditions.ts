@@ -7,6 +7,7 @@
  * - Late link: the latency grows steadily up to a limit, as when a queue fills. The gaps between frames stay short, so
  *   connections do not time out.
  * - Narrow link: the bandwidth is limited, in bytes per millisecond. Each frame waits for the frames before it.
+ * - Distance: the link joins two zones, and adds a fixed latency for the whole run.
  * - Delay: each frame has a random latency within a range, usually near the minimum.
  * - Packet loss: TCP must retransmit a percentage of frames, which delays them and all later frames.
  * - Lost responses: a percentage of frames from nodes to clients are dropped while the connection stays open.
@@ -70,6 +71,7 @@ export class NetworkConditions {
   #blocked: ReadonlySet<string> = new Set();
   readonly #clogged = new Map<string, number>();
   #late: ReadonlyMap<string, DelayedLink> = new Map();
+  #distancesMs: ReadonlyMap<string, number> = new Map();
   #narrow: ReadonlyMap<string, number> = new Map();
   readonly #watchers: (() => void)[] = [];
   #linkQuality: LinkQuality = HEALTHY_LINKS;
@@ -113,6 +115,11 @@ export class NetworkConditions {
     this.#late = new Map(pairs.map((late) => [linkKey(late.from, late.to), late]));
   }
 
+  /** Gives exactly these links a latency to which all faults add. */
+  setDistance(pairs: readonly DirectedLink[], delayMs: number): void {
+    this.#distancesMs = new Map(pairs.map(({ from, to }) => [linkKey(from, to), delayMs]));
+  }
+
   /** Replaces the list of links with limited bandwidth. */
   setThrottled(pairs: readonly ThrottledLink[]): void {
     this.#narrow = new Map(pairs.map(({ from, to, bytesPerMs }) => [linkKey(from, to), bytesPerMs]));
@@ -141,6 +148,7 @@ export class NetworkConditions {
       minDelayMs +
       delaySpreadMs * share +
       lost +
+      (this.#distancesMs.size === 0 ? 0 : (this.#distancesMs.get(linkKey(from, to)) ?? 0)) +
       this.#extraLatencyMs(from, to, nowMs) +
       this.#remainingStallMs(from, to, nowMs)
     );

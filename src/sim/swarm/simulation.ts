@@ -32,6 +32,7 @@ import {
   currentMembers,
   checkReadyNodeIsVoter,
 } from './checks/member-changes.ts';
+import { awaitPlacement, reportedAges } from './checks/placement-audit.ts';
 import { SingleHistoryChecks } from './checks/single-history-checks.ts';
 import { ArchiveAudit } from './checks/archive-audit.ts';
 import { AvailabilityAudit } from './checks/availability-audit.ts';
@@ -44,6 +45,7 @@ import { SimulatedFaultInjector } from './faults/fault-injector.ts';
 import { BackupRestorer } from './faults/backup-restorer.ts';
 import { MAX_RESPONSE_MS, createPlanClients } from './plan-clients.ts';
 import { maxClockGainMs } from './plan/clock-drift.ts';
+import { linksOfZone } from './plan/link-faults.ts';
 import type { RunPlan } from './plan/plan.ts';
 import { hostsOf, nodeSettingsOf } from './plan/node-settings.ts';
 import { countOutcomes } from './run-result.ts';
@@ -167,9 +169,18 @@ class Simulation {
         nodes: this.nodes,
         endpoints,
         isImpaired,
+        isMajority: (nodes) => this.#isMajority(nodes),
       },
       { ...this.#recording, record: (operation) => this.#singleHistory.record(operation) },
       livenessOptions(plan.timing.maxElectionTimeoutMs),
+    );
+  }
+
+  /** With a placement the voters change, so the nodes must be a majority of every list that may be in force. */
+  #isMajority(nodes: readonly SimulatedNode[]): boolean {
+    if (this.#plan.zoning === null) return 2 * nodes.length > this.nodes.length;
+    return this.#singleHistory.archive.requiredVoterSets.every(
+      (voters) => 2 * nodes.filter(({ member }) => voters.includes(member)).length > voters.length,
     );
   }
 
@@ -221,6 +232,9 @@ class Simulation {
   async run(): Promise<RunResult> {
     const { rounds, faults, seed } = this.#plan;
     this.network.conditions.linkQuality = this.#plan.linkQuality;
+    const hosts = hostsOf(this.#plan);
+    const distant = hosts.zones.flatMap((_, zone) => linksOfZone(zone, hosts));
+    this.network.conditions.setDistance(distant, this.#plan.zoning?.delayMs ?? 0);
     for (const node of this.nodes) node.start();
     this.#inits.retryInitUntilSuccess(seed);
     for (const worker of this.#allClients()) worker.start();
@@ -237,6 +251,8 @@ class Simulation {
       await this.kernel.run(round.untilMs);
     }
     await this.#stopClients();
+    if (this.#plan.zoning !== null)
+      await awaitPlacement(this, this.#singleHistory.archive, () => this.#recheckIntactMajority());
     const hasRecovered = await this.#checkRecovery();
     if (!hasRecovered)
       await this.#forks.wipeForkedNodesAndWait(this.kernel, (node) => this.#wipeForkedNode(node));
@@ -345,7 +361,9 @@ class Simulation {
     this.#singleHistory.markFaultFreeFrom(this.#settledAtMs + leaderWithinMs);
     this.kernel.schedule(settlesMs, () => {
       if (this.#faultPhases !== phase || !this.#recheckIntactMajority()) return;
-      checkMemberChangesDone(this.#singleHistory.archive.membership, this.kernel.now());
+      // With zones, the voters may change for longer. `awaitPlacement` checks the result.
+      if (this.#plan.zoning === null)
+        checkMemberChangesDone(this.#singleHistory.archive.membership, this.kernel.now());
       this.#singleHistory.liveness.onHealed(
         this.#members.map(({ member }) => member),
         this.kernel.now(),
@@ -373,6 +391,7 @@ class Simulation {
   #checkPeriodically(): void {
     this.kernel.schedule(CHECK_EVERY_MS, () => {
       const nowMs = this.kernel.now();
+      for (const age of reportedAges(this.nodes)) this.observe(age);
       if (this.#recheckIntactMajority()) {
         this.#singleHistory.liveness.check(nowMs);
         this.#availability.check();

@@ -8,8 +8,11 @@
  *   loadStopped ─ convergeWithinMs ──▶ all running healthy nodes have the same applied index and state digest
  *
  *   n1 leads term 7 at 900 ms, n2 leads term 8 at 4,000 ms, without a fault in between      <- broken: not stable
+ *
+ * A leadership transfer that the placement asks for is allowed, and starts the deadline for a leader again.
  */
 import type { MemberId, RaftStatus } from '../../../raft/index.ts';
+import { leaderRankOf } from '../../../wire/names/zones.ts';
 import { InvariantViolation, type Observation } from '../model/invariant.ts';
 import { PerNode } from '../model/per-node.ts';
 
@@ -165,6 +168,10 @@ export class Liveness {
     seen.leader = status.leader;
     seen.applied = status.applied;
     if (status.applied > this.#top.applied) this.#top = { applied: status.applied, atMs: nowMs };
+    if (this.#healedAtMs !== null && isTransferForPlacement(status)) {
+      this.#healedAtMs = nowMs;
+      this.#stable = null;
+    }
     const stable = this.#stable;
     if (this.#healedAtMs === null || stable === null || !this.#healthyNodes.includes(node)) return;
     const follows = status.term === stable.term && status.leader === stable.leader;
@@ -223,6 +230,15 @@ export class Liveness {
   #runningHealthyNodes(): [MemberId, ObservedNode][] {
     return [...this.#nodes.all()].filter(([node, seen]) => seen.running && this.#healthyNodes.includes(node));
   }
+}
+
+/** Whether a leader hands over because it has become a replica, or to a more preferred zone. */
+function isTransferForPlacement({ id, role, transferTarget, membership }: RaftStatus): boolean {
+  if (role !== 'leader' || transferTarget === null) return false;
+  return (
+    membership.learners.includes(id) ||
+    leaderRankOf(membership, transferTarget) < leaderRankOf(membership, id)
+  );
 }
 
 function describeLeader(node: MemberId, term: number, leader: MemberId | null): string {

@@ -5,7 +5,6 @@
 import type { RandomSource } from '../../kernel/random.ts';
 import type { LivenessOptions } from '../../invariants/service/liveness.ts';
 import { Availability } from '../../invariants/service/availability.ts';
-import type { NetworkConditions } from '../../network/network-conditions.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { Prober } from '../../workload/prober.ts';
 import type { HistorySink } from '../../workload/recording/call-recorder.ts';
@@ -18,6 +17,8 @@ export interface AuditedCluster extends ClientContext {
   readonly endpoints: readonly string[];
   /** Whether a fault affects the node or the whole network. Blocked links do not count; they are checked separately. */
   isImpaired(this: void, node: SimulatedNode): boolean;
+  /** Whether these nodes can elect a leader and commit without the others. */
+  isMajority(this: void, nodes: readonly SimulatedNode[]): boolean;
 }
 
 export class AvailabilityAudit {
@@ -48,8 +49,7 @@ export class AvailabilityAudit {
   /** Determines the healthy majority again. Call this whenever a fault begins or ends. */
   refreshHealthyMajority(): void {
     if (this.#isOver) return;
-    const { nodes, network, isImpaired } = this.#cluster;
-    const healthy = healthyMajority(nodes, network.conditions, isImpaired);
+    const healthy = healthyMajority(this.#cluster);
     const processes = healthy.map(({ running }) => running);
     const isSame =
       processes.length === this.#healthy.length && processes.every((each, i) => each === this.#healthy[i]);
@@ -95,11 +95,12 @@ export class AvailabilityAudit {
  * empty list if another running node has only some of its links to and from this group. The tests in test/property/sim
  * cover such partial connectivity.
  */
-function healthyMajority(
-  nodes: readonly SimulatedNode[],
-  conditions: NetworkConditions,
-  isImpaired: (node: SimulatedNode) => boolean,
-): readonly SimulatedNode[] {
+function healthyMajority({
+  nodes,
+  network: { conditions },
+  isImpaired,
+  isMajority,
+}: AuditedCluster): readonly SimulatedNode[] {
   const up = nodes.filter((node) => node.isRunning && !node.isPaused);
   const canReceive = (a: SimulatedNode, b: SimulatedNode): boolean =>
     a === b || !conditions.isBlocked(b.id, a.id);
@@ -112,7 +113,7 @@ function healthyMajority(
       }),
     );
     const healthy = group.filter((node) => !node.isStopping && !isImpaired(node));
-    if (isWhole && healthy.length > nodes.length / 2) return healthy;
+    if (isWhole && isMajority(healthy)) return healthy;
   }
   return [];
 }

@@ -1,6 +1,7 @@
 import type { Entry, MembershipEntry } from '../../../raft/contract/entry.ts';
 import type { Membership } from '../../../raft/contract/membership.ts';
 import type { LogIndex, MemberId, Term } from '../../../raft/contract/types.ts';
+import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import type { Observation } from '../../invariants/model/invariant.ts';
 import type { EntryWithTimes } from './final-checks.ts';
 
@@ -31,6 +32,11 @@ export class CommittedArchive {
     return this.#membership?.voters ?? this.#founders;
   }
 
+  /** The voters and replicas of the last committed membership. A learner that replaces a voter is not among them. */
+  get settledMembers(): readonly MemberId[] {
+    return this.#membership === null ? this.#founders : settledMembersOf(this.#membership);
+  }
+
   /**
    * Every list of voters of which the cluster needs a majority now, or will once a proposed change is committed. A
    * joint membership has two lists.
@@ -40,8 +46,8 @@ export class CommittedArchive {
     return [this.voters, this.#membership?.outgoing ?? [], ...proposed].filter(({ length }) => length > 0);
   }
 
-  /** Whether a committed membership that is not joint has ever had this voter. */
-  wasEverCommittedVoter(member: MemberId): boolean {
+  /** Whether a committed membership that is not joint has ever had this voter or replica. */
+  wasEverSettled(member: MemberId): boolean {
     return this.#founders.includes(member) || this.#confirmed.has(member);
   }
 
@@ -65,7 +71,7 @@ export class CommittedArchive {
     if (entry.kind !== 'membership') return;
     this.#membership = entry.membership;
     if (entry.membership.outgoing.length === 0)
-      for (const id of entry.membership.voters) this.#confirmed.add(id);
+      for (const id of settledMembersOf(entry.membership)) this.#confirmed.add(id);
   }
 
   /**
@@ -86,4 +92,9 @@ export class CommittedArchive {
     const compacted = this.#committed.slice(0, observation.recovered.base.index).map(({ entry }) => entry);
     return { ...observation, entries: [...compacted, ...observation.entries] };
   }
+}
+
+export function settledMembersOf({ voters, learners, placement }: Membership): readonly MemberId[] {
+  if (placement === undefined) return voters;
+  return [...voters, ...learners.filter((id) => !voters.map(nodeNameOf).includes(nodeNameOf(id)))];
 }

@@ -13,6 +13,7 @@ import type { Kernel } from '../../kernel/kernel.ts';
 import { areForked, type HistoryPoint } from '../../invariants/histories/history-tree.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
+import { settledMembersOf } from './committed-archive.ts';
 
 const STOPS = 'one of two histories stops';
 const ALARM = 'a fork raises the alarm';
@@ -131,10 +132,10 @@ export class ForkAudit {
     const due = this.#due.get(leader.node) ?? leader.lastCommitted;
     return this.#membersOf(leader).flatMap((node): ForkProblem[] => {
       const applied = node.running?.core?.raft.status().applied ?? 0;
-      const isVoter = leader.status.membership.voters.includes(node.member);
-      if (!isInSameCluster(node, leader) || (isVoter && applied >= due.index)) return [];
+      const isSettled = settledMembersOf(leader.status.membership).includes(node.member);
+      if (!isInSameCluster(node, leader) || (isSettled && applied >= due.index)) return [];
       const { phase = 'down', waitingFor = '' } = node.running?.status() ?? {};
-      const detail = `it does not follow ${leader.node.id} as a voter: it is ${phase} ${waitingFor}`;
+      const detail = `it does not follow ${leader.node.id} as a voter or replica: it is ${phase} ${waitingFor}`;
       return [{ invariant: CONVERGES, node, detail }];
     });
   }

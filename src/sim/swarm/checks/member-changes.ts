@@ -46,8 +46,9 @@ export function checkReadyNodeIsVoter(
   archive: CommittedArchive,
   nowMs: number,
 ): void {
-  if (archive.wasEverCommittedVoter(member)) return;
-  const detail = 'it reports that it is ready, but no final membership with its vote is committed';
+  if (archive.wasEverSettled(member)) return;
+  const detail =
+    'it reports that it is ready, but no final membership with it as a voter or replica is committed';
   throw new InvariantViolation('a ready node has a committed vote', member, nowMs, detail);
 }
 

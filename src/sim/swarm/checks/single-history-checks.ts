@@ -12,10 +12,12 @@ import { InvariantViolation, type Observation } from '../../invariants/model/inv
 import { BoundedStaleness } from '../../invariants/service/bounded-staleness.ts';
 import type { LeaseExpiryStats } from '../../invariants/service/lease-expiry.ts';
 import { Liveness, livenessOptions } from '../../invariants/service/liveness.ts';
+import { PlacedVoters } from '../../invariants/service/placed-voters.ts';
 import type { ClientOperation, History } from '../../linearizability/index.ts';
 import { SERVED } from '../../workload/bulk-client.ts';
 import { BY_DEADLINE } from '../../workload/recording/call-recorder.ts';
 import { maxClockLossMs } from '../plan/clock-drift.ts';
+import { zonesOf } from '../plan/node-settings.ts';
 import type { RunPlan } from '../plan/plan.ts';
 import { CommittedArchive } from './committed-archive.ts';
 import { type FaultFreePeriod, runFinalChecks, type RunRecord } from './final-checks.ts';
@@ -38,7 +40,12 @@ export class SingleHistoryChecks {
   constructor(plan: RunPlan, founders: readonly MemberId[]) {
     this.#plan = plan;
     const boundedAge = new BoundedStaleness((fromMs, toMs) => maxClockLossMs(plan, fromMs, toMs));
-    this.#invariants = new Invariants(founders, { ...plan.timing, others: plan.spares }, [boundedAge]);
+    const hasRemovals = plan.faults.some(({ spec }) => spec.kind === 'other members');
+    const placed = new PlacedVoters({ zones: zonesOf(plan), hasRemovals });
+    this.#invariants = new Invariants(founders, { ...plan.timing, others: plan.spares }, [
+      boundedAge,
+      placed,
+    ]);
     this.liveness = new Liveness(livenessOptions(plan.timing.maxElectionTimeoutMs));
   }
 

@@ -1,6 +1,6 @@
 /**
  * Tracks the nodes whose stored data the simulator has damaged or replaced, and whether the others are still a
- * majority. A node counts as damaged until it is a voter again with a new data directory.
+ * majority. A node counts as damaged until it is a voter or replica again with a new data directory.
  */
 import type { MemberId } from '../../../raft/contract/types.ts';
 import { hasOtherVoters } from '../../../storage/directory/data-loss.ts';
@@ -18,6 +18,8 @@ const LOSSES: ReadonlySet<string> = new Set(['CORRUPT', 'RECOVERING']);
 export interface VoterView {
   /** The voters of the last committed membership; empty until the cluster is founded. */
   readonly voters: readonly MemberId[];
+  /** Those voters, and the replicas. */
+  readonly settledMembers: readonly MemberId[];
   /** Every list of voters of which the cluster needs a majority now, or will once a proposed change is committed. */
   readonly requiredVoterSets: readonly (readonly MemberId[])[];
 }
@@ -80,9 +82,9 @@ export class DamagedNodes {
     if (node.hasOpened) this.#lost.add(node.member);
   }
 
-  /** Whether the node was damaged and is not yet a voter again. */
+  /** Whether the node was damaged and is not yet a voter or replica again. */
   isRecovering(node: SimulatedNode): boolean {
-    const isBack = !this.#lost.has(node.member) && this.#cluster.voters.includes(node.member);
+    const isBack = !this.#lost.has(node.member) && this.#cluster.settledMembers.includes(node.member);
     if (isBack) this.#damaged.delete(node);
     return this.#damaged.has(node);
   }
@@ -94,17 +96,17 @@ export class DamagedNodes {
   }
 
   /**
-   * Checks at the end of a run that every member is running and is a voter. Damaged nodes must have recovered by now if
-   * a majority was never damaged at the same time.
+   * Checks at the end of a run that every member is running and is a voter or replica. Damaged nodes must have
+   * recovered by now if a majority was never damaged at the same time.
    * @throws InvariantViolation
    */
   checkRecovered(members: readonly SimulatedNode[], nowMs: number): void {
     for (const { member, running } of members) {
-      const hasVote = this.#cluster.voters.includes(member);
-      if (running !== null && running.core !== null && hasVote) continue;
+      const isSettled = this.#cluster.settledMembers.includes(member);
+      if (running !== null && running.core !== null && isSettled) continue;
       const state =
         running === null ? 'down' : `${running.status().phase} and ${running.status().waitingFor}`;
-      const detail = `it is ${state}${hasVote ? '' : ', and has no vote'}`;
+      const detail = `it is ${state}${isSettled ? '' : ', and has no vote'}`;
       throw new InvariantViolation('a damaged node recovers', member, nowMs, detail);
     }
   }

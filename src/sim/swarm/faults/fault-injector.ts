@@ -7,6 +7,7 @@ import {
   afterDiskSteps,
   interruptSnapshotTransfers,
   keepRequestingMemberChange,
+  keepRequestingPlacement,
   crashInTruncation,
   onDamageTrigger,
 } from './triggered-faults.ts';
@@ -15,7 +16,7 @@ import type { ScheduledFault, FaultSpec, FaultKind, FaultTarget } from '../plan/
 import * as effects from '../plan/fault-effects.ts';
 import type { FaultTargets } from './fault-targets.ts';
 import type { LinkQuality, NetworkConditions } from '../../network/network-conditions.ts';
-import { blockedLinks, delayedLinks } from '../plan/link-faults.ts';
+import { blockedLinks, delayedLinks, hostsInZone } from '../plan/link-faults.ts';
 import type { HostNames } from '../plan/link-faults.ts';
 import { responseLossPercent, duplicateRate } from '../plan/fault-effects.ts';
 
@@ -185,6 +186,9 @@ export class SimulatedFaultInjector {
       case 'emptied directories':
       case 'older copies':
       case 'restored backup':
+      case 'zone down':
+      case 'zone cut':
+      case 'other placement':
         return true;
     }
   }
@@ -194,6 +198,8 @@ export class SimulatedFaultInjector {
     const { spec } = active.fault;
     if (spec.kind === 'emptied directories') return this.#directories.wipeDirectories(spec, active);
     if (spec.kind === 'restored backup') return this.#directories.backUpAndScheduleRestore(spec, active);
+    if (spec.kind === 'zone down') return this.#crashZone(spec, active);
+    if (spec.kind === 'other placement') active.cleanups.push(keepRequestingPlacement(spec, this.#targets));
     if (spec.kind !== 'older copies') return true;
     active.down = false;
     return this.#directories.scheduleRollback(spec, active, () => {
@@ -206,6 +212,15 @@ export class SimulatedFaultInjector {
     if (!node.isRunning) return false;
     node.crash(crashKind);
     return true;
+  }
+
+  #crashZone({ zone, crashKind }: Extract<FaultSpec, { kind: 'zone down' }>, active: ActiveFault): boolean {
+    const { nodes, hosts, restart } = this.#targets;
+    const crashed = nodes.filter(
+      (node) => hostsInZone(zone, hosts).includes(node.id) && this.#crash(node, crashKind),
+    );
+    for (const node of crashed) active.cleanups.push(() => restart(node));
+    return crashed.length > 0;
   }
 
   #waitUntilBehind(active: ActiveFault, last: LogIndex, then: () => void): void {

@@ -3,7 +3,8 @@
  * one fault and returns one or more functions that cancel it.
  */
 import { membersOf } from '../../../raft/members/quorum.ts';
-import type { MemberChange } from '../../../server/cluster/membership-plans.ts';
+import type { Placement } from '../../../raft/contract/membership.ts';
+import { isChangeApplied, type MemberChange } from '../../../server/cluster/membership-plans.ts';
 import type { DiskWriteStage } from '../../disk/index.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { FaultSpec } from '../plan/faults.ts';
@@ -122,6 +123,45 @@ export function keepRequestingMemberChange(
   return () => {
     isOver = true;
   };
+}
+
+/** Asks the current leader for the placement again and again, until it has it or the returned function is called. */
+export function keepRequestingPlacement(
+  spec: Extract<FaultSpec, { kind: 'other placement' }>,
+  { kernel, nodes, members }: Pick<FaultTargets, 'kernel' | 'nodes' | 'members'>,
+): RemoveTrigger {
+  let isOver = false;
+  const request = (): void => {
+    if (isOver) return;
+    kernel.schedule(RETRY_MS, request);
+    const leader = nodes.find((each) => each.isLeader && !each.isPaused);
+    const membership = leader?.running?.core?.raft.membership;
+    const change = { type: 'place', placement: placementOf(spec, nodes, members()) } as const;
+    isOver = membership !== undefined && isChangeApplied(change, membership);
+    if (!isOver) leader?.changeMembers(change);
+  };
+  request();
+  return () => {
+    isOver = true;
+  };
+}
+
+function placementOf(
+  spec: Extract<FaultSpec, { kind: 'other placement' }>,
+  nodes: readonly SimulatedNode[],
+  members: readonly SimulatedNode[],
+): Placement | null {
+  const zones = [...new Set(nodes.flatMap(({ settings }) => settings.zone ?? []))];
+  const voters = zones.flatMap((zone, at) => {
+    const count = Math.min(
+      spec.voters[at] ?? 0,
+      members.filter(({ settings }) => settings.zone === zone).length,
+    );
+    return count === 0 ? [] : [{ zone, count }];
+  });
+  if (voters.length === 0) return null;
+  const leaderZones = new Set(spec.leaderZones.flatMap((at) => voters[at % voters.length]?.zone ?? []));
+  return { voters, leaderZones: [...leaderZones], replaceAfterMs: spec.replaceAfterMs };
 }
 
 function onDiskStep(node: SimulatedNode, listener: (step: DiskWriteStage) => void): RemoveTrigger {

@@ -7,6 +7,8 @@ import type { FaultSpec, FaultKind, FaultTarget } from './faults.ts';
 /** The feature level (format version) of a fictitious next release, used to simulate upgrades. */
 export const NEXT_LEVEL = FEATURE_LEVELS.max + 1;
 
+const MAX_ZONES = 3;
+
 export function drawFaultSpec(
   kind: FaultKind,
   draws: RandomStream,
@@ -120,6 +122,19 @@ export function drawFaultSpec(
       return { kind, ...drawDirectoryRollback(draws, size) };
     case 'restored backup':
       return { kind, ...drawRestoredNodes(draws, size), times: draws.between(1, 2) };
+    case 'zone down':
+      return { kind, zone: draws.below(MAX_ZONES), crashKind: draws.pick(['kill', 'power cut']) };
+    case 'zone cut':
+      return { kind, zone: draws.below(MAX_ZONES) };
+    case 'other placement': {
+      const first = draws.below(MAX_ZONES);
+      return {
+        kind,
+        voters: allNodeNumbers(MAX_ZONES).map(() => draws.pick([0, 0, 1, 1, 2, 2, 3])),
+        leaderZones: allNodeNumbers(draws.below(MAX_ZONES)).map((rank) => first + rank),
+        replaceAfterMs: draws.pick([1_000, 1_000, 3_000, 30_000]),
+      };
+    }
     case 'growth':
     case 'second init':
     case 'rolling replacement':

@@ -14,13 +14,14 @@ import { withMinorityOutage } from './minority-outage.ts';
 import { drawLifecycleFaults, LIFECYCLE_KINDS } from './draw-lifecycle-faults.ts';
 import { drawFloodSettings, drawExtraFaults, EXTRA_KINDS } from './draw-extra-faults.ts';
 import { drawFaultSpec } from './draw-fault.ts';
+import { drawZoneFaults, drawZones, ZONE_KINDS, zoningOf } from './draw-zones.ts';
 import { FAULT_KINDS, SPARES } from './faults.ts';
 import type { ScheduledFault, FaultKind } from './faults.ts';
 import { drawHeavyLoad, HEAVY_KINDS, NOT_HEAVY } from './heavy-load.ts';
 import type { RunPlan, FaultRound, RaftTiming } from './plan.ts';
 
 export interface PlanOptions {
-  /** The initial number of nodes. @default 1, 3 or 5, chosen at random */
+  /** The initial number of nodes. @default 1, 3 or 5, chosen at random; with zones 1 or 4 to 6 */
   readonly size?: number;
   /** The length of the run in virtual milliseconds, excluding the final checks. @default 120,000 */
   readonly durationMs?: number;
@@ -55,8 +56,8 @@ export interface PlanOptions {
    */
   readonly locks?: 'often' | 'never';
   /**
-   * `never` omits the fault kinds in draw-extra-faults.ts and draw-lifecycle-faults.ts, to reproduce seeds that were
-   * recorded before these kinds existed.
+   * `never` omits the fault kinds in draw-extra-faults.ts, draw-lifecycle-faults.ts and draw-zones.ts, to reproduce
+   * seeds that were recorded before these kinds existed.
    * @default 'often'; 'never' if `locks` is 'never'
    */
   readonly extras?: 'often' | 'never';
@@ -125,13 +126,15 @@ const SNAPSHOT_LOG_BYTES: readonly number[] = [1_000, 3_000, 10_000];
 export function drawPlan(seed: number, options: PlanOptions = {}): RunPlan {
   const source = new RandomSource(seed);
   const shape = source.stream('shape');
+  const { watches = options.snapshots, locks = watches, extras = locks } = options;
+  const zones = drawZones(source, extras === 'never' ? [] : options.kinds);
   // A single founder grows to `size` nodes.
-  const size = options.size === undefined || options.size === 1 ? shape.pick([3, 3, 5]) : options.size;
+  const size =
+    options.size === undefined || options.size === 1 ? (zones?.size ?? shape.pick([3, 3, 5])) : options.size;
   const rounds = splitIntoFaultRounds(options.durationMs ?? DURATION_MS);
   const kinds = drawKinds(source.stream('kinds'), allowedFaultKinds(options));
   const isLight = options.load === 'light';
   const clients = shape.between(2, isLight ? 2 : 4);
-  const { watches = options.snapshots, locks = watches, extras = locks } = options;
   const drawnReads = extras !== 'never' && source.stream('extra reads').chance(EVERY_LEVEL_PERCENT);
   const { reads = drawnReads ? 'every' : 'plain' } = options;
   const timing = shape.pick(isLight ? SLOW_TIMINGS : TIMINGS);
@@ -147,6 +150,7 @@ export function drawPlan(seed: number, options: PlanOptions = {}): RunPlan {
   const faults = [
     ...withMinorityOutage(drawn, source.stream('absence'), kinds, { rounds, size, timing }),
     ...edges.faults,
+    ...(zones === null ? [] : drawZoneFaults(source, zones, { rounds, size })),
   ];
   const nodes = faults.some(({ spec }) => spec.kind === 'other members') ? size + SPARES : edges.grown;
   return {
@@ -154,6 +158,7 @@ export function drawPlan(seed: number, options: PlanOptions = {}): RunPlan {
     seed,
     size: edges.founders,
     spares: nodes - edges.founders,
+    zoning: zones === null ? null : zoningOf(zones, { timing }),
     timing,
     clients,
     watchers: watches === 'never' ? 0 : WATCHERS,
@@ -195,7 +200,7 @@ function splitIntoFaultRounds(durationMs: number): readonly FaultRound[] {
  */
 function allowedFaultKinds({ snapshots, load, kinds: wanted }: PlanOptions): readonly FaultKind[] {
   const all = (wanted ?? FAULT_KINDS).filter(
-    (kind) => !EXTRA_KINDS.includes(kind) && !LIFECYCLE_KINDS.includes(kind),
+    (kind) => !EXTRA_KINDS.includes(kind) && !LIFECYCLE_KINDS.includes(kind) && !ZONE_KINDS.includes(kind),
   );
   if (wanted !== undefined) return all;
   const kinds = load === 'heavy' ? all : all.filter((kind) => !HEAVY_KINDS.includes(kind));

@@ -165,6 +165,20 @@ export type FaultSpec =
    * the previous fault phase. For 'another', it is a peer's current directory. Never affects a majority.
    */
   | { readonly kind: 'copied directory'; readonly target: FaultTarget; readonly of: 'itself' | 'another' }
+  /** Crashes all nodes of a zone. Zones are numbered from 0, modulo the number of zones in the run. */
+  | { readonly kind: 'zone down'; readonly zone: number; readonly crashKind: CrashKind }
+  /** Cuts a zone off from the other nodes. */
+  | { readonly kind: 'zone cut'; readonly zone: number }
+  /**
+   * Sets a placement, which stays after the fault. `voters` has a number for each zone, which is lowered to the number of
+   * its members. If that leaves no voter, the placement is cleared.
+   */
+  | {
+      readonly kind: 'other placement';
+      readonly voters: readonly number[];
+      readonly leaderZones: readonly number[];
+      readonly replaceAfterMs: number;
+    }
   /** Adds a spare node with `member add`. The founders keep their original list of peers. */
   | { readonly kind: 'growth'; readonly target: FaultTarget }
   /** Runs `init` on this node while the first `init` has not finished. */
@@ -249,4 +263,7 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   'rolling replacement',
   'older copies',
   'restored backup',
+  'zone down',
+  'zone cut',
+  'other placement',
 ];

@@ -6,6 +6,22 @@ export interface HostNames {
   readonly nodes: readonly HostName[];
   readonly clients: readonly HostName[];
   readonly watchers: readonly HostName[];
+  /** The nodes of each zone; empty in a run without zones. */
+  readonly zones: readonly (readonly HostName[])[];
+}
+
+/** Returns the nodes of the zone with this number. */
+export function hostsInZone(zone: number, { zones }: HostNames): readonly HostName[] {
+  return zones[zone % zones.length] ?? [];
+}
+
+/** Returns the links between this zone and all other nodes. */
+export function linksOfZone(zone: number, hosts: HostNames): readonly DirectedLink[] {
+  const inside = hostsInZone(zone, hosts);
+  return linksBetween(
+    inside,
+    hosts.nodes.filter((host) => !inside.includes(host)),
+  );
 }
 
 /** Returns the directed links that the fault blocks. `self` is the host of the node that the fault targets. */
@@ -25,6 +41,8 @@ export function blockedLinks(spec: FaultSpec, self: HostName, hosts: HostNames):
         hosts.nodes.filter((host) => !group.includes(host)),
       );
     }
+    case 'zone cut':
+      return linksOfZone(spec.zone, hosts);
     case 'isolate':
       return isolationLinks(self, spec.way, hosts);
     case 'flap':
@@ -75,6 +93,8 @@ export function blockedLinks(spec: FaultSpec, self: HostName, hosts: HostNames):
     case 'emptied directories':
     case 'rolling replacement':
     case 'restored backup':
+    case 'zone down':
+    case 'other placement':
       return [];
   }
 }

@@ -12,16 +12,25 @@ const HISTORY = { keptMs: 3_600_000, keptRevisions: 200, keptBytes: 64 * 1_024 }
 /** The memory that a node may use for values. It is tiny, so that most values spill to the node's scratch file. */
 const MEMORY_BUDGET_BYTES = 512;
 
-export function hostsOf({ size, spares, clients, watchers }: RunPlan): HostNames {
+export function hostsOf({ size, spares, clients, watchers, zoning }: RunPlan): HostNames {
+  const nodes = Array.from({ length: size + spares }, (_, i) => `n${i + 1}`);
   return {
-    nodes: Array.from({ length: size + spares }, (_, i) => `n${i + 1}`),
+    nodes,
+    zones: zoning?.zones.map((_zone, zone, { length }) => nodes.filter((_, i) => i % length === zone)) ?? [],
     clients: Array.from({ length: clients }, (_, i) => `c${i + 1}`),
     watchers: Array.from({ length: watchers }, (_, i) => `w${i + 1}`),
   };
 }
 
+/** Returns the zone of each node by its name; empty in a run without zones. */
+export function zonesOf(plan: RunPlan): ReadonlyMap<string, string> {
+  const { zones } = hostsOf(plan);
+  return new Map(plan.zoning?.zones.flatMap((zone, at) => zones[at]?.map((id) => [id, zone] as const) ?? []));
+}
+
 export function nodeSettingsOf(plan: RunPlan): readonly NodeSettings[] {
   const { nodes } = hostsOf(plan);
+  const zones = zonesOf(plan);
   const all = nodes.map((id) => ({ id, address: { host: id, port: PEER_PORT } }));
   const founders = all.slice(0, plan.size);
   return nodes.map((id, position) => ({
@@ -31,6 +40,7 @@ export function nodeSettingsOf(plan: RunPlan): readonly NodeSettings[] {
     // A spare node, which joins later, lists all nodes as peers. It must reach the leader in order to join, and the
     // leader may be another spare node.
     peers: position < plan.size ? founders : all,
+    zone: zones.get(id) ?? null,
     join: position >= plan.size,
     clientListen: { host: id, port: CLIENT_PORT },
     peerListen: { host: id, port: PEER_PORT },

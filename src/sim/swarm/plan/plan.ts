@@ -13,12 +13,21 @@ export interface RaftTiming {
   readonly maxElectionTimeoutMs: number;
 }
 
+/** The nodes are in the zones in turn: with a and b, n1 is in a, n2 in b, n3 in a, and so on. */
+export interface Zoning {
+  readonly zones: readonly string[];
+  /** The additional delay of each message between nodes of different zones. */
+  readonly delayMs: number;
+}
+
 export interface RunPlan extends HeavyLoad {
   readonly seed: number;
   /** The initial number of nodes in the cluster. */
   readonly size: number;
   /** The number of spare nodes, which can be added to the cluster during the run. */
   readonly spares: number;
+  /** null if the nodes have no zones. */
+  readonly zoning: Zoning | null;
   readonly timing: RaftTiming;
   /** The number of client machines. Each runs a few clients. */
   readonly clients: number;

@@ -40,6 +40,8 @@ const STORY_LINES = 120;
 const CALL = { timeoutMs: 60_000, signal: undefined };
 
 export interface Premises {
+  /** The zone of each node. @default none */
+  readonly zones?: readonly string[];
   /** Leaves out the clients that read and write all the time. @default false */
   readonly isQuiet?: boolean;
   /** @default the timing that belongs to E_MS */
@@ -104,9 +106,9 @@ export class LinkedCluster implements SimulationContext {
   constructor(
     seed: number,
     size: number,
-    { timing = TIMING, syncMs, freeBytes, lifeSize, scrubPace, isQuiet = false }: Premises = {},
+    { timing = TIMING, syncMs, freeBytes, lifeSize, scrubPace, zones, isQuiet = false }: Premises = {},
   ) {
-    const drawn = { ...drawPlan(seed, { size }), timing, clients: 2, spares: 0 };
+    const drawn = { ...drawPlan(seed, { size }), timing, clients: 2, spares: 0, zoning: null };
     const plan = lifeSize === undefined ? drawn : { ...drawn, ...LIFE_SIZE, ...lifeSize };
     this.random = new RandomSource(seed);
     this.network = new Network({
@@ -115,7 +117,7 @@ export class LinkedCluster implements SimulationContext {
       trace: new TraceHash(),
     });
     this.network.conditions.linkQuality = plan.linkQuality;
-    const settings = nodeSettingsOf(plan);
+    const settings = nodeSettingsOf(plan).map((each, place) => ({ ...each, zone: zones?.[place] ?? null }));
     this.nodes = settings.map(
       (each) => new SimulatedNode(each, { ...plan, ...(scrubPace === undefined ? {} : { scrubPace }) }, this),
     );

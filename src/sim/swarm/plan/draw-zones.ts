@@ -1,0 +1,68 @@
+/**
+ * Generates the zones of a run and their faults. They have their own random streams, so a seed without zones is as it
+ * was before the simulator had them.
+ */
+import type { RandomSource } from '../../kernel/random.ts';
+import { drawFaultSpec } from './draw-fault.ts';
+import type { FaultKind, ScheduledFault } from './faults.ts';
+import type { RunPlan, Zoning } from './plan.ts';
+
+export const ZONE_KINDS: readonly FaultKind[] = ['zone down', 'zone cut', 'other placement'];
+
+/** The percentage of seeds that have zones. */
+const PERCENT = 20;
+/** By this time the cluster has usually formed. */
+const FOUNDED_MS = 1_000;
+
+export interface DrawnZones {
+  readonly count: number;
+  /** The number of nodes, unless the user has chosen it. Most placements need more than three. */
+  readonly size: number;
+  /** The one-way delay between two zones, as a share of the shortest election timeout. */
+  readonly delayShare: number;
+  readonly kinds: readonly FaultKind[];
+}
+
+/** Returns null for a run without zones. If `wanted` is given, the run has zones if it lists one of their faults. */
+export function drawZones(source: RandomSource, wanted: readonly FaultKind[] | undefined): DrawnZones | null {
+  const draws = source.stream('zones');
+  const isDrawn = draws.chance(PERCENT);
+  const drawnKinds = ZONE_KINDS.filter((kind) => isDrawn && (kind === 'other placement' || draws.chance(60)));
+  const kinds = wanted === undefined ? drawnKinds : ZONE_KINDS.filter((kind) => wanted.includes(kind));
+  if (kinds.length === 0) return null;
+  // An eighth is about 40 ms with the default timeouts.
+  return {
+    count: draws.pick([1, 2, 2, 3, 3]),
+    size: draws.between(4, 6),
+    delayShare: draws.pick([0, 1 / 32, 1 / 8]),
+    kinds,
+  };
+}
+
+export function zoningOf({ count, delayShare }: DrawnZones, { timing }: Pick<RunPlan, 'timing'>): Zoning {
+  return { zones: ['a', 'b', 'c'].slice(0, count), delayMs: delayShare * timing.minElectionTimeoutMs };
+}
+
+export function drawZoneFaults(
+  source: RandomSource,
+  { kinds }: DrawnZones,
+  { rounds, size }: Pick<RunPlan, 'rounds' | 'size'>,
+): readonly ScheduledFault[] {
+  return kinds.flatMap((kind) => {
+    const draws = source.stream(`zones ${kind}`);
+    const faultAt = (atMs: number, healAtMs: number): ScheduledFault => ({
+      atMs,
+      forMs: Math.min(draws.pick([1_000, 4_000, 12_000]), healAtMs - atMs),
+      spec: drawFaultSpec(kind, draws, size),
+    });
+    const faults = rounds.flatMap(({ fromMs, healAtMs }, round) => {
+      const times = Array.from(
+        { length: draws.between(1, 2) },
+        () => fromMs + draws.below(Math.ceil(healAtMs - fromMs)),
+      );
+      if (round === 0 && kind === 'other placement') times.push(FOUNDED_MS);
+      return times.map((atMs) => faultAt(atMs, healAtMs));
+    });
+    return faults.filter(({ forMs }) => forMs > 0);
+  });
+}

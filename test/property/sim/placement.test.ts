@@ -1,0 +1,102 @@
+/** Placements on simulated nodes, where times and numbers of transfers are exact. */
+import { expect, test } from 'vitest';
+import { parsePlacement } from '../../../src/server/placement/check-placement.ts';
+import type { Observation } from '../../../src/sim/invariants/model/invariant.ts';
+import { nodeNameOf } from '../../../src/wire/names/member-id.ts';
+import { allLinks } from '../../support/connectivity.ts';
+import { LinkedCluster } from './connectivity/linked-cluster.ts';
+
+const TIMING = { heartbeatMs: 50, minElectionTimeoutMs: 300, maxElectionTimeoutMs: 600 };
+
+/** Each letter of `layout` is the zone of one node. */
+class PlacedCluster extends LinkedCluster {
+  /** The target of each leadership transfer, by the term in which it began. */
+  readonly transfers = new Map<number, string>();
+
+  static async start(layout: string, voters: string, leader: string): Promise<PlacedCluster> {
+    const cluster = new PlacedCluster(1, layout.length, {
+      zones: layout.split(''),
+      timing: TIMING,
+      isQuiet: true,
+    });
+    await cluster.run(1_000);
+    cluster.leaders[0]?.changeMembers({
+      type: 'place',
+      placement: parsePlacement({ voters, leader, replaceAfter: '5s' }),
+    });
+    await cluster.run(3_000);
+    cluster.separate(80);
+    cluster.transfers.clear();
+    return cluster;
+  }
+
+  get leaderZone(): string | null {
+    return this.leadership === null ? null : (this.node(this.leadership.leader).settings.zone ?? null);
+  }
+
+  override observe(seen: Observation): void {
+    super.observe(seen);
+    if (seen.type !== 'turned' || seen.status.role !== 'leader' || seen.status.transferTarget === null)
+      return;
+    this.transfers.set(seen.status.term, nodeNameOf(seen.status.transferTarget));
+  }
+
+  heal(): void {
+    this.plant(allLinks(this.ids));
+  }
+}
+
+test('a preferred node that is cut for 1 s every 15 s gets the leadership at most 6 times in 10 minutes', {
+  tags: ['long'],
+}, async () => {
+  const cluster = await PlacedCluster.start('abc', 'a=1,b=1,c=1', 'a,b');
+  expect(cluster.leaderZone).toBe('a');
+  for (let count = 0; count < 40; count += 1) {
+    await cluster.leaveBehind(['n1'], 1_000);
+    cluster.heal();
+    await cluster.run(14_000);
+  }
+  const returns = [...cluster.transfers.values()].filter((target) => target === 'n1').length;
+  expect(returns).toBeGreaterThan(0);
+  expect(returns).toBeLessThanOrEqual(6);
+});
+
+test('when the first zone is cut off, the second leads and offers it nothing, until 10 s after its return', async () => {
+  const cluster = await PlacedCluster.start('aabbc', 'a=2,b=2,c=1', 'a,b');
+  await cluster.leaveBehind(['n1', 'n2'], 3_000);
+  expect(cluster.leaderZone).toBe('b');
+  cluster.heal();
+  await cluster.run(9_900);
+  expect([...cluster.transfers.values()].filter((target) => ['n1', 'n2'].includes(target))).toEqual([]);
+  await cluster.run(5_000);
+  expect(cluster.leaderZone).toBe('a');
+});
+
+test('a stopping leader chooses a successor in the most preferred zone', async () => {
+  const cluster = await PlacedCluster.start('acb', 'a=1,b=1,c=1', 'a,b');
+  await cluster.run(10_000);
+  cluster.stop(cluster.node('n1'));
+  await cluster.run(2_000);
+  expect([...cluster.transfers.values()]).toEqual(['n3']);
+});
+
+test('a replica with a wrong state repairs itself', async () => {
+  const cluster = await PlacedCluster.start('aaab', 'a=3', 'a');
+  cluster.suspended.add('equal digests');
+  const machine = cluster.node('n4').running?.core?.machine;
+  if (machine === undefined) throw new Error('n4 has no state');
+  const begin = machine.begin.bind(machine);
+  machine.begin = (index, clusterTimeMs, requests, term) =>
+    begin(
+      index,
+      clusterTimeMs,
+      requests.filter(({ operation }) => operation.type !== 'put'),
+      term,
+    );
+  for (const key of ['one', 'two', 'three']) {
+    await cluster.put([{ key, value: Buffer.from('x') }]);
+    await cluster.run(1_500);
+  }
+  const states = cluster.nodes.map(({ running }) => running?.core?.machine.digest());
+  expect(states).toEqual(states.map(() => states[0]));
+});
