@@ -3,6 +3,7 @@
  * QUORATE_ZONE_RUNS=10 loses a zone ten times in each way, for published figures.
  * @module-tag long
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 
 import { waitFor } from '../../scripts/support/wait-for.mjs';
@@ -15,6 +16,8 @@ import { startZones, type Zones } from '../support/zones.ts';
 const RUNS = Number(process.env['QUORATE_ZONE_RUNS'] ?? 1);
 const REPLACE_AFTER_MS = 8_000;
 const SWITCHOVERS = 20;
+/** Faster sampling would take the processors from the nodes. */
+const SAMPLE_EVERY_MS = 50;
 
 /** The times for which nodes of this zone have led, as `node` has seen it. */
 async function leadershipsMs(sites: Zones, zone: string, node: LocalNode): Promise<readonly number[]> {
@@ -132,6 +135,10 @@ testOverTrials(
     const db = await sites.cluster.connect();
     await using load = await ZoneLoad.start(db);
 
+    await waitFor('the watch in b', () => sites.zoneOf(load.watchNode) === 'b' || undefined);
+    const farReadsBefore = await readsAnsweredIn(sites, 'a');
+    const watchZones = new Set<string | undefined>();
+    let localReads = 0;
     const agesMs: number[] = [];
     const switchoversMs: number[] = [];
     for (let count = 0; count < SWITCHOVERS; count += 1) {
@@ -144,14 +151,22 @@ testOverTrials(
           if (isReplica) agesMs.push(stateAgeMs ?? Infinity);
         }
         await db.get('load/1', { level: 'local' });
+        localReads += 1;
+        await sleep(SAMPLE_EVERY_MS);
         return state.isDone || undefined;
       });
       await placed;
+      watchZones.add(sites.zoneOf(load.watchNode));
       switchoversMs.push(performance.now() - begunAtMs);
       expect(await connectedVoters(sites)).toEqual(sites.nodesIn(standby).map(({ id }) => id));
     }
+    // Each command makes one read of its own on the leader, which is in a for half of them.
+    const farReads = (await readsAnsweredIn(sites, 'a')) - farReadsBefore - SWITCHOVERS / 2;
     await expectNothingLost(db, load);
     expect(load.failures).toEqual([]);
+    report(`${farReads} of ${localReads} local reads went to the far zone`);
+    bound(() => expect(farReads / localReads).toBeLessThanOrEqual(0.01));
+    bound(() => expect([...watchZones]).toEqual(['b']));
     const ageMs = quantile(agesMs, 0.99);
     report(
       `age of ${agesMs.length} samples: median ${quantile(agesMs, 0.5)} ms, p99 ${ageMs} ms; ` +
@@ -162,6 +177,15 @@ testOverTrials(
     bound(() => expect(load.longestWriteMs).toBeLessThan(1_000));
   },
 );
+
+async function readsAnsweredIn(sites: Zones, zone: string): Promise<number> {
+  let reads = 0;
+  for (const { addresses } of sites.nodesIn(zone)) {
+    const metrics = await (await fetch(`http://${addresses.client}/metrics`)).text();
+    reads += Number(/^quorate_request_seconds_count\{kind="read"\} (\d+)/mu.exec(metrics)?.[1]);
+  }
+  return reads;
+}
 
 function quantile(values: readonly number[], share: number): number {
   return values.toSorted((a, b) => a - b)[Math.floor(share * values.length)] ?? Number.NaN;

@@ -59,6 +59,11 @@ export class ZoneLoad implements AsyncDisposable {
     return await waitFor('an acknowledged write', () => this.writes.find(({ sentAtMs }) => sentAtMs > atMs));
   }
 
+  /** The node at which the watch runs. */
+  get watchNode(): string | null {
+    return this.#watch.status().node;
+  }
+
   get longestWriteMs(): number {
     return this.writes.reduce((most, write) => Math.max(most, write.acknowledgedAtMs - write.sentAtMs), 0);
   }
