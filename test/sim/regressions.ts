@@ -263,4 +263,11 @@ export const REGRESSIONS: readonly Regression[] = [
     found:
       'the checker gave a revision to the later of two increments by 0, although the earlier had created the key',
   },
+  {
+    seed: 461_420_393,
+    minutes: 0.5,
+    load: 'light',
+    protocols: 'all',
+    found: 'the simulator restored the log archive of an upgraded cluster with the older version',
+  },
 ];

@@ -97,7 +97,10 @@ export async function readCatalog(folder: ArchiveFolder, options: CatalogOptions
       await noteFailure(name, error);
     }
   }
-  return { snapshots, logs, damage: [...damage, ...findMissingFiles({ snapshots, logs, damage })] };
+  // The job deletes a snapshot before its log files. So those are not missed if it did that during this call.
+  const left = new Set(await folder.list());
+  const found = { snapshots: snapshots.filter(({ name }) => left.has(name)), logs, damage };
+  return { ...found, damage: [...damage, ...findMissingFiles(found)] };
 }
 
 export function corruptFile(name: string, what: string): ArchiveDamage {

@@ -4,7 +4,7 @@ import type { Entry } from '../../raft/contract/entry.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { assertFeatureLevel } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { FEATURE_LEVELS } from '../../wire/versions.ts';
+import { FEATURE_LEVELS, type VersionRange } from '../../wire/versions.ts';
 import { decodeBackup, type LoadedBackup } from '../backups/new-cluster.ts';
 import { applyEntry } from '../snapshots/restore.ts';
 import type { StateOptions } from '../snapshots/chunks.ts';
@@ -33,6 +33,8 @@ export type RestoreTarget =
 export interface RestorePointOptions extends Omit<CatalogOptions, 'check'> {
   readonly target: RestoreTarget;
   readonly state: StateOptions;
+  /** The feature levels whose entries may be replayed. @default those of this version */
+  readonly levels?: VersionRange;
   /** Is told of damage that the restore could avoid. */
   readonly warn: (message: string) => void;
 }
@@ -97,7 +99,7 @@ async function loadFromCatalog(
       last = { index: entry.index, term: entry.term };
       if (entry.kind !== 'membership') return;
       ({ membership } = entry);
-      assertFeatureLevel(membership, FEATURE_LEVELS, folder.path);
+      assertFeatureLevel(membership, options.levels ?? FEATURE_LEVELS, folder.path);
     });
   } catch (error) {
     machine.close();

@@ -14,10 +14,12 @@ import { endOfPage, type LogPage } from '../../../server/archive/log-page.ts';
 import { loadRestorePoint } from '../../../server/archive/restore-point.ts';
 import { applyEntry } from '../../../server/snapshots/restore.ts';
 import { QuorateError } from '../../../wire/errors.ts';
+import { FEATURE_LEVELS } from '../../../wire/versions.ts';
 import { MemoryArchiveFolder } from '../../disk/memory-archive-folder.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import type { SimulatedNode, SimulationContext } from '../../node/simulated-node.ts';
 import { ArchiveJob, type ArchiveJobParts } from '../../workload/archive-job.ts';
+import { NEXT_LEVEL } from '../plan/draw-fault.ts';
 import type { RunPlan } from '../plan/plan.ts';
 import type { SingleHistoryChecks } from './single-history-checks.ts';
 
@@ -36,6 +38,8 @@ const SCAN = {
   keysOnly: false,
   countOnly: false,
 } as const;
+/** The restore runs the newest version that a simulated node can have. */
+const LEVELS = { ...FEATURE_LEVELS, max: NEXT_LEVEL };
 const ONE_PAGE = { maxPageRecords: 1 << 20, maxPageBytes: 1 << 30 };
 
 type ArchiveEvent = 'restores from a log archive' | 'gaps in a log archive';
@@ -174,7 +178,13 @@ export class ArchiveAudit {
     snapshot?: string,
   ): Promise<readonly KvRecord[]> {
     const state = { sessionLimits: this.#parts.sessionLimits, newMemory: () => ALL_IN_MEMORY };
-    const options = { target: { type: 'revision', revision }, state, snapshot, warn: () => {} } as const;
+    const options = {
+      target: { type: 'revision', revision },
+      state,
+      snapshot,
+      levels: LEVELS,
+      warn: () => {},
+    } as const;
     const { machine } = await loadRestorePoint(folder, options).catch((error: unknown) => {
       throw QuorateError.is(error)
         ? this.#violation(RESTORES, `revision ${revision}: ${error.message}`)
