@@ -11,25 +11,37 @@ import {
   startNodeCommand,
 } from './suggested-commands.ts';
 import { formatDuration } from './format.ts';
-import { currentMembers, isLastingRole, NO_RESPONSE, type NodeReport, statusesOf } from './report.ts';
+import {
+  currentMembers,
+  isLastingRole,
+  NO_RESPONSE,
+  type NodeReport,
+  statusesOf,
+  votersNoun,
+} from './report.ts';
 import type { ParsedStatus } from './status.ts';
 import { threshold } from './thresholds.ts';
 
 export function checkQuorum(facts: ClusterFacts): readonly Finding[] {
   const { present, size, needed, leader } = facts;
   const available = availableVoters(facts);
+  const all = `${size} ${votersNoun(facts.report)}`;
   if (available.length < needed) {
     const empty = present.filter(({ status }) => status.clusterId === null).map(({ id }) => id);
     const lost =
       size - empty.length < needed
         ? `. ${empty.join(', ')} have no data: start them with their former directories, or run quorate recover --dry-run`
         : '';
-    const what = `no majority, so there are no writes: ${available.length} of ${size} nodes are available, and ${needed} are needed${lost}`;
+    const what = `no majority, so there are no writes: ${available.length} of ${all} are available, and ${needed} are needed${lost}`;
     return [{ cause: 'no-quorum', what, ...missingVotersAndCommand(facts, available) }];
   }
   if (leader === null) {
-    const what = `there is no leader, although ${available.length} of ${size} nodes are available: their logs show which nodes are connected`;
+    const what = `there is no leader, although ${available.length} of ${all} are available: their logs show which nodes are connected`;
     return [{ cause: 'no-leader', nodes: [], what, command: 'quorate status' }];
+  }
+  if (size < 3 && facts.replicas.length > 0) {
+    const what = `the placement has only ${size === 1 ? 'one voter' : 'two voters'}, so the cluster stops when one fails: give it three`;
+    return [{ cause: size === 1 ? 'one-node' : 'two-nodes', nodes: [], what, command: 'quorate placement' }];
   }
   if (size === 1) {
     const what = 'a cluster of 1 tolerates no failure; one of 3 tolerates one';
@@ -37,15 +49,15 @@ export function checkQuorum(facts: ClusterFacts): readonly Finding[] {
   }
   if (size === 2) {
     const what =
-      'a cluster of 2 stops when one node fails, and if a disk is lost it has to be restored by hand: add a third node';
+      'a cluster of 2 stops when one node fails, and if a disk is lost it needs quorate recover: add a third node';
     return [{ cause: 'two-nodes', nodes: [], what, command: 'quorate member --help' }];
   }
   const replicating = replicatingVoters(facts);
   if (replicating.length > needed) return [];
   const what =
     replicating.length === needed
-      ? `if one more node fails, the cluster stops: ${needed} of ${size} nodes are available, and ${needed} are needed`
-      : `writes wait until ${needed} of ${size} nodes keep up with the leader ${leader}; now it is ${replicating.length}`;
+      ? `if one more node fails, the cluster stops: ${needed} of ${all} are available, and ${needed} are needed`
+      : `writes wait until ${needed} of ${all} keep up with the leader ${leader}; now it is ${replicating.length}`;
   return [{ cause: 'quorum-at-risk', what, ...missingVotersAndCommand(facts, replicating) }];
 }
 

@@ -61,6 +61,11 @@ export function currentPlacement(report: ClusterReport): ParsedStatus['placement
   return newestStatus(report)?.placement ?? null;
 }
 
+/** Returns the word for the voters. Where every member votes, its users need not know of that difference. */
+export function votersNoun(report: ClusterReport): 'nodes' | 'voters' {
+  return currentPlacement(report) === null ? 'nodes' : 'voters';
+}
+
 /** Returns the voters. A learner, a replica, or a member that is being removed, does not count for a majority. */
 export function currentVoters(report: ClusterReport): readonly NodeReport[] {
   const members = currentMembers(report);

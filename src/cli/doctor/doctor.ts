@@ -2,7 +2,7 @@
 import { CAUSES, type Finding, needsAction } from '../../health/finding-causes.ts';
 import { describeTwoClusters } from '../../health/cluster-identity.ts';
 import { diagnose, type ClusterHealth } from '../../health/diagnose.ts';
-import { type ClusterReport, statusesOf, currentPlacement, currentVoters } from '../../health/report.ts';
+import { type ClusterReport, statusesOf, currentVoters, votersNoun } from '../../health/report.ts';
 import { threshold } from '../../health/thresholds.ts';
 import { INIT_MIN_UPTIME_MS } from '../../server/cli-exports.ts';
 import { formatFindings } from '../cluster/format-findings.ts';
@@ -77,6 +77,5 @@ function formatSummary({ report, leader, findings }: Diagnosis): string {
   const alarms = findings.filter(needsAction).length;
   const verdict = alarms === 0 ? 'no problems' : `${alarms} ${alarms === 1 ? 'problem' : 'problems'}`;
   const leads = leader === null ? 'there is no leader' : `${leader} leads`;
-  const noun = currentPlacement(report) === null ? 'nodes' : 'voters';
-  return `${answered} of ${nodes.length} ${noun} answer, ${leads}: ${verdict}.`;
+  return `${answered} of ${nodes.length} ${votersNoun(report)} answer, ${leads}: ${verdict}.`;
 }

@@ -1,6 +1,7 @@
 /** Words the result of `diagnose` as the headline of the page. */
 import { type FindingCause, CAUSES, type Finding, type Severity } from '../../health/finding-causes.ts';
 import { diagnose, type ClusterHealth } from '../../health/diagnose.ts';
+import { votersNoun } from '../../health/report.ts';
 import type { ClusterTracker, PollFailure } from './cluster-tracker.ts';
 
 export type StatusTone = 'good' | 'warn' | 'bad';
@@ -35,7 +36,7 @@ export function summarizeHealth({
   }
   const health = diagnose(report);
   const { findings, zones, leader, spare } = health;
-  const headline = hasNoStatus ? 'No node answers this page' : headlineOf(health);
+  const headline = hasNoStatus ? 'No node answers this page' : headlineOf(health, votersNoun(report));
   return { findings, zones, leader, spare, term, tone: toneOf(health), headline };
 }
 
@@ -45,7 +46,7 @@ function toneOf({ findings: [worst], size, needed, spare }: ClusterHealth): Stat
   return tone === 'good' && (spare === 0 || spare !== size - needed) ? 'warn' : tone;
 }
 
-function headlineOf({ findings, size, needed, available, spare }: ClusterHealth): string {
+function headlineOf({ findings, size, needed, available, spare }: ClusterHealth, voters: string): string {
   const found = (cause: FindingCause): Finding | undefined =>
     findings.find((finding) => finding.cause === cause);
   const waiting = found('not-founded')?.nodes.length;
@@ -53,7 +54,7 @@ function headlineOf({ findings, size, needed, available, spare }: ClusterHealth)
   if (waiting !== undefined) return `No cluster yet: ${waiting} of ${size} nodes wait for quorate init`;
   if (found('history-forked')) return 'The history has forked';
   if (found('no-quorum'))
-    return `Does not serve: only ${available} of ${size} nodes ${available === 1 ? 'is' : 'are'} up, and ${needed} are needed`;
+    return `Does not serve: only ${available} of ${size} ${voters} ${available === 1 ? 'is' : 'are'} up, and ${needed} are needed`;
   if (spare === null) return 'Does not serve: the nodes are electing a leader';
   if (found('memory-full')) return 'Serves reads, but refuses writes: memory is full of keys';
   if (found('disk-full')) return 'Serves reads, but refuses writes: the disks are full';

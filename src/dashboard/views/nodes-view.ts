@@ -1,3 +1,4 @@
+import { formatDuration as formatAge } from '../../health/format.ts';
 import { isLastingRole } from '../../health/report.ts';
 import { isLinked, type ParsedStatus } from '../../health/status.ts';
 import type { MemberView } from '../data/cluster-tracker.ts';
@@ -62,7 +63,7 @@ function cell(label: string, ...children: readonly VirtualNode[]): VirtualElemen
 
 /** Returns the age of a replica's state, and for other members the number of entries that they lack. */
 function lagText({ role, behind }: MemberView, { stateAgeMs }: ParsedStatus): string {
-  return role === 'replica' && stateAgeMs !== null ? formatDuration(stateAgeMs) : formatCount(behind);
+  return role === 'replica' && stateAgeMs !== null ? formatAge(stateAgeMs) : formatCount(behind);
 }
 
 /** Returns the text for a node's uptime, or for a failed node's downtime. Returns an empty string in other cases. */

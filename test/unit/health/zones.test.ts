@@ -143,6 +143,12 @@ describe('findings', () => {
     expect(causes(sitesOf('AAAb', { only: { n4: change } }))).toEqual([expected]);
   });
 
+  test('a placement with two voters is told to get a third vote, and not a third node', () => {
+    expect(diagnose(sitesOf('AAb')).findings).toMatchObject([
+      { cause: 'two-nodes', command: 'quorate placement' },
+    ]);
+  });
+
   test('voters that differ from the placement are reported', () => {
     const placement = { voters: [{ zone: 'b', count: 3 }] };
     expect(causes(sitesOf('AAAbbb', { placement }))).toEqual(['placement-pending']);
