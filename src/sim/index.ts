@@ -19,7 +19,7 @@ export type { MinimalFaults } from './swarm/minimise.ts';
 export { drawPlan } from './swarm/plan/draw-plan.ts';
 export type { PlanOptions } from './swarm/plan/draw-plan.ts';
 export type { RunPlan } from './swarm/plan/plan.ts';
-export { runPlan } from './swarm/simulation.ts';
+export { runPlan } from './swarm/run-plan.ts';
 export type { RunOptions } from './swarm/simulation.ts';
 export { LIFECYCLE_EVENTS } from './swarm/run-result.ts';
 export type { RunResult } from './swarm/run-result.ts';

@@ -277,9 +277,10 @@ export class DataDirectory {
    * successor's first snapshot must be stored and end behind the log. From then on the older snapshots belong to another
    * cluster and are ignored, and `openLog` replaces the log by that snapshot, as it does with a fetched one.
    */
-  async foundSuccessor(genesis: Genesis, membership: MembershipAt): Promise<void> {
-    await this.#updateIdentityFile({ genesis, membership, memberSince: 0, retired: null });
-    this.#snapshots = this.#createSnapshotStore(true);
+  async foundSuccessor(genesis: Genesis, { id, last, membership }: SnapshotManifest): Promise<void> {
+    const first = { index: last.index, membership };
+    await this.#updateIdentityFile({ genesis, membership: first, memberSince: 0, retired: null });
+    await this.#wrapDiskErrors(() => this.#snapshots.deleteAllExcept(new Set([id])));
   }
 
   /**

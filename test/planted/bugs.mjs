@@ -7,6 +7,7 @@ import { HISTORIES } from './histories.mjs';
 import { KV } from './kv.mjs';
 import { PLACEMENT } from './placement.mjs';
 import { RAFT } from './raft.mjs';
+import { RECOVERY } from './recovery.mjs';
 import { SERVER } from './server.mjs';
 import { STORAGE } from './storage.mjs';
 import { WIRE } from './wire.mjs';
@@ -17,6 +18,7 @@ export const BUGS = [
   ...KV,
   ...PLACEMENT,
   ...RAFT,
+  ...RECOVERY,
   ...SERVER,
   ...ACCESS_RULES,
   ...ADAPTERS,

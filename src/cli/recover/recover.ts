@@ -89,7 +89,8 @@ export async function runRecover(
   await printResult(out, result, before, Date.now());
 }
 
-async function askNode(
+/** Sends one step to a node. Resolves with null if no node answers there. */
+export async function askNode(
   connection: ConnectionSettings,
   client: string,
   { step, ...request }: RecoveryRequest,

@@ -117,7 +117,7 @@ async function storeSuccessor(
   recordRecovery(machine, founding, term);
   const source = { machine, randomBytes: (count: number) => host.randomBytes(count), interrupt };
   const start = await writeFirstSnapshot([directory.snapshots], { clusterId, term, membership }, source);
-  await directory.foundSuccessor(genesis, { index: start.last.index, membership });
+  await directory.foundSuccessor(genesis, start);
   founding.log.warn({ clusterId, ...succession }, 'this node has founded a successor cluster');
 }
 

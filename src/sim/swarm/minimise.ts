@@ -5,7 +5,7 @@
  */
 import { InvariantViolation } from '../invariants/model/invariant.ts';
 import type { RunPlan } from './plan/plan.ts';
-import { runPlan } from './simulation.ts';
+import { runPlan } from './run-plan.ts';
 
 /** Identifies a failure: returns the name of the violated invariant, or the first line of any other error's message. */
 export function failureSignature(error: unknown): string {

@@ -36,6 +36,8 @@ export const LIFECYCLE_EVENTS = [
   'backups restored',
   'restored clusters that served',
   'second histories',
+  'successors founded',
+  'recoveries without a loss',
   'nodes stopped by a fork',
   'restores from a log archive',
   'gaps in a log archive',

@@ -3,7 +3,7 @@ import { failureSignature } from './minimise.ts';
 import { drawPlan } from './plan/draw-plan.ts';
 import type { PlanOptions } from './plan/draw-plan.ts';
 import type { RunPlan } from './plan/plan.ts';
-import { runPlan } from './simulation.ts';
+import { runPlan } from './run-plan.ts';
 import type { RunResult } from './run-result.ts';
 
 export type SeedVerdict =

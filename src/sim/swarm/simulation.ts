@@ -56,11 +56,8 @@ export interface RunOptions {
   readonly note?: (line: string) => void;
 }
 
-/**
- * Runs one simulation. Rejects with `InvariantViolation` if an invariant is violated, or with any error that a node or
- * the SDK throws.
- */
-export async function runPlan(plan: RunPlan, options: RunOptions = {}): Promise<RunResult> {
+/** Runs the plan's cluster with its faults. run-plan.ts has the entry point. */
+export async function simulate(plan: RunPlan, options: RunOptions): Promise<RunResult> {
   const simulation = new Simulation(plan, options);
   return await failOnUnhandledRejection(simulation.kernel, () => simulation.run());
 }

@@ -10,13 +10,14 @@ import type {
   Operation,
   Revision,
 } from '../../kv/contract/operation-and-query-types.ts';
+import type { StateMachine } from '../../kv/index.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { RestoreInvariants } from '../invariants/histories/restored-clusters.ts';
 import type { LeaseHolderContext } from './lease-holder.ts';
 import { ClientLoop } from './recording/client-loop.ts';
 import { leaseGrantRequest, grantedLeaseId, ClientRuntime } from './recording/client-runtime.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
-import { WAIT_QUEUE } from './requests/lock-keys.ts';
+import { WAIT_QUEUE, WAIT_QUEUE_RANGE } from './requests/lock-keys.ts';
 import { bytes } from './requests/keys.ts';
 
 const PAUSE_MS = 200;
@@ -34,7 +35,7 @@ interface RestoreClientParts extends Pick<LeaseHolderContext, 'aheadMs'> {
   readonly driver: EngineDriver;
   readonly inheritance: InheritedState;
   readonly invariant: RestoreInvariants;
-  readonly recording: HistorySink;
+  readonly recording: Pick<HistorySink, 'kernel' | 'fail'>;
 }
 
 export class RestoredClusterClient {
@@ -117,3 +118,27 @@ const PUT = {
   conditions: [],
   returnPrevious: false,
 } as const;
+
+const PAGE = { maxPageRecords: 1_000, maxPageBytes: 1 << 20 };
+
+export function inheritedStateOf(machine: StateMachine): Omit<InheritedState, 'cluster'> {
+  return { leases: leasesIn(machine), tokens: fencingTokensIn(machine) };
+}
+
+function leasesIn(machine: StateMachine): InheritedState['leases'] {
+  const result = machine.query({ type: 'leaseList', after: null, limit: PAGE.maxPageRecords }, PAGE);
+  return result.type === 'leaseList' ? result.leases : [];
+}
+
+function fencingTokensIn(machine: StateMachine): InheritedState['tokens'] {
+  const scan = {
+    type: 'scan',
+    range: WAIT_QUEUE_RANGE,
+    limit: 0,
+    reverse: false,
+    keysOnly: true,
+    countOnly: false,
+  } as const;
+  const result = machine.query(scan, PAGE);
+  return result.type === 'scan' ? result.records.map(({ createRevision }) => createRevision) : [];
+}

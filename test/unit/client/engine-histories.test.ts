@@ -194,3 +194,35 @@ describe('a client that has seen revision 50', () => {
     expect(bench.news.at(-1)?.type).toBe(last);
   });
 });
+
+describe('a client that meets a successor of its cluster', () => {
+  const SUCCESSOR = { clusterId: 'c2', predecessors: ['c1'], topology: topology(1, 'n3', ['c:1'], 0) };
+
+  test('switches to it, although the old leader still answers, and never goes back', () => {
+    const bench = new EngineBench({ discover: false, seeds: ALL });
+    const inFlight = bench.submit(WRITE);
+    for (const address of ALL) bench.welcome(address, { topology: topology(9, 'n1') });
+    bench.cut('c:1');
+    bench.passAlive(1_000, ['a:1', 'b:1']);
+    bench.welcome('c:1', SUCCESSOR);
+    expect(bench.result(inFlight)).toBe('UNAVAILABLE unknown');
+
+    bench.passAlive(1_000, ['c:1']);
+    bench.welcome('a:1', { topology: topology(9, 'n1') });
+    bench.forgetSent();
+    const write = bench.submit(WRITE);
+    expect(bench.sentTo('c:1')).toEqual([`write ${write}`]);
+    expect(bench.engine.status()).toMatchObject({ clusterId: 'c2', leader: 'n3', conflict: null });
+    expect(bench.warnings).toEqual([]);
+  });
+
+  test.each([
+    ['a:1', 'b:1', 'c:1'],
+    ['c:1', 'a:1', 'b:1'],
+  ])('uses it from the start, if the nodes answer in the order %s, %s, %s', (...order) => {
+    const bench = new EngineBench();
+    const write = bench.submit(WRITE);
+    for (const address of order) bench.welcome(address, address === 'c:1' ? SUCCESSOR : {});
+    expect(ALL.map((address) => bench.sentTo(address))).toEqual([[], [], [`write ${write}`]]);
+  });
+});

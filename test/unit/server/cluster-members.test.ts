@@ -248,3 +248,25 @@ test.each([
     expect(responseOf({ memberSince: null, address })).toMatchObject({ type: 'reject', code });
   },
 );
+
+test('a node believes in a successor only at an address of its roster, not at one that a copy of a member reports', () => {
+  const n1 = new Node('n1', 'n1 n2 n3', 'n1 n2 n3');
+  const request = {
+    type: 'joinRequest',
+    clusterName: 'test',
+    clusterId: 'c'.repeat(32),
+    nodeId: 'n3',
+    incarnation: incarnationOf('n3'),
+    address: 'rehearsal:7401',
+    zone: null,
+    memberSince: 0,
+    replaces: null,
+    outline: null,
+    minLevel: 2,
+    maxLevel: 3,
+  } as const;
+  n1.members.respondToJoin(request, null, n1.links);
+  expect(n1.linked?.peers).toContainEqual({ id: 'n3', address: { host: 'rehearsal', port: 7401 } });
+  expect(n1.members.rosterContaining('rehearsal:7401')).toBeNull();
+  expect(n1.members.rosterContaining('n3:7401')).not.toBeNull();
+});

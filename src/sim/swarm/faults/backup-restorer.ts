@@ -23,13 +23,15 @@ import {
   type ClientContext,
   simulatedDriver,
 } from '../../workload/recording/simulated-client.ts';
-import { WAIT_QUEUE_RANGE } from '../../workload/requests/lock-keys.ts';
-import { type InheritedState, RestoredClusterClient } from '../../workload/restored-cluster-client.ts';
+import {
+  type InheritedState,
+  inheritedStateOf,
+  RestoredClusterClient,
+} from '../../workload/restored-cluster-client.ts';
 import { NEXT_LEVEL } from '../plan/draw-fault.ts';
 
 /** The time of day at which every run begins. */
 const BEGIN_MS = Date.UTC(2026, 6, 1);
-const PAGE = { maxPageRecords: 1_000, maxPageBytes: 1 << 20 };
 
 export type SimulatedBackup = readonly Entry[];
 
@@ -82,7 +84,7 @@ export class BackupRestorer {
     this.#begun += 1;
     this.#invariant.onRevision(this.#replayIntoStateMachine(log()).revision);
     const machine = this.#replayIntoStateMachine(backup);
-    const taken = { leases: leasesIn(machine), tokens: fencingTokensIn(machine) };
+    const taken = inheritedStateOf(machine);
     const { images, ...restored } = await this.#buildDirectories(machine, backup, members);
     const { genesis, start } = restored;
     recording.note(
@@ -177,24 +179,6 @@ export class BackupRestorer {
 function membershipIn(backup: SimulatedBackup): Membership {
   const last = backup.findLast((entry) => entry.kind === 'membership');
   return last?.membership ?? { voters: [], outgoing: [], learners: [] };
-}
-
-function leasesIn(machine: StateMachine): InheritedState['leases'] {
-  const result = machine.query({ type: 'leaseList', after: null, limit: PAGE.maxPageRecords }, PAGE);
-  return result.type === 'leaseList' ? result.leases : [];
-}
-
-function fencingTokensIn(machine: StateMachine): InheritedState['tokens'] {
-  const scan = {
-    type: 'scan',
-    range: WAIT_QUEUE_RANGE,
-    limit: 0,
-    reverse: false,
-    keysOnly: true,
-    countOnly: false,
-  } as const;
-  const result = machine.query(scan, PAGE);
-  return result.type === 'scan' ? result.records.map(({ createRevision }) => createRevision) : [];
 }
 
 function formatNodeIds(nodes: readonly SimulatedNode[]): string {

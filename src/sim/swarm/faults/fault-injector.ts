@@ -189,6 +189,7 @@ export class SimulatedFaultInjector {
       case 'zone down':
       case 'zone cut':
       case 'other placement':
+      case 'recover':
         return true;
     }
   }

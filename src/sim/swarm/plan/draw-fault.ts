@@ -120,6 +120,8 @@ export function drawFaultSpec(
       return { kind, group: draws.chance(25) ? allNodeNumbers(size) : drawNodeSubset(draws, size) };
     case 'older copies':
       return { kind, ...drawDirectoryRollback(draws, size) };
+    case 'recover':
+      return { kind };
     case 'restored backup':
       return { kind, ...drawRestoredNodes(draws, size), times: draws.between(1, 2) };
     case 'zone down':

@@ -13,6 +13,8 @@ export const SPARES = 2;
 export type FaultTarget = number | 'leader' | 'follower';
 
 export type FaultSpec =
+  /** The loss of a majority, and `quorate recover`. It has a run of its own after the other faults (sim/recovery). */
+  | { readonly kind: 'recover' }
   | { readonly kind: 'crash'; readonly target: FaultTarget; readonly crashKind: CrashKind }
   /**
    * Crashes the node after `steps` more disk steps. A disk step is one stage of a durable operation: before the write,
@@ -266,4 +268,5 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   'zone down',
   'zone cut',
   'other placement',
+  'recover',
 ];

@@ -95,6 +95,7 @@ export function blockedLinks(spec: FaultSpec, self: HostName, hosts: HostNames):
     case 'restored backup':
     case 'zone down':
     case 'other placement':
+    case 'recover':
       return [];
   }
 }

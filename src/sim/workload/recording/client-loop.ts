@@ -5,12 +5,12 @@ import type { HistorySink } from './call-recorder.ts';
  * The loop function must return once `shouldRun` is false.
  */
 export class ClientLoop {
-  readonly #recording: HistorySink;
+  readonly #recording: Pick<HistorySink, 'fail'>;
   readonly #run: () => Promise<void>;
   #isOn = false;
   #isBusy = false;
 
-  constructor(recording: HistorySink, run: () => Promise<void>) {
+  constructor(recording: Pick<HistorySink, 'fail'>, run: () => Promise<void>) {
     this.#recording = recording;
     this.#run = run;
   }

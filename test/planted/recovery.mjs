@@ -1,0 +1,97 @@
+/** Bugs of `quorate recover`, of the nodes that meet a successor, and of the clients that follow it. */
+
+/** @type {import('./bug.mjs').Finder} */
+const SIMULATED = { simulator: { load: 'light', kinds: ['recover'] } };
+/** @type {import('./bug.mjs').Finder} */
+const PROCEDURE = { test: 'test/unit/server/recovery/procedure.test.ts' };
+
+/** @type {readonly import('./bug.mjs').Bug[]} */
+export const RECOVERY = [
+  {
+    name: 'recovery-position-read-before-retiring',
+    effect:
+      'A survivor that got more entries before it retired is passed over, and they are lost without a warning.',
+    file: 'src/server/recovery/procedure.ts',
+    find: 'const chosen = requireRecoverable(assessment, this.#options);',
+    replace:
+      'requireRecoverable(assessment, this.#options); const chosen = assess(this.#participants).chosen;',
+    finder: PROCEDURE,
+  },
+  {
+    name: 'recovery-retired-not-synced',
+    effect:
+      'A survivor that restarts votes in the old cluster again, which can then commit beside the successor.',
+    file: 'src/storage/data-directory.ts',
+    find: 'await this.#log?.close(); await this.#updateIdentityFile({ retired });',
+    replace: 'await this.#log?.close(); this.#identity = { ...this.#identity, retired };',
+    finder: SIMULATED,
+  },
+  {
+    name: 'recovery-choice-by-index',
+    effect: 'The long log of a deposed leader is chosen, and the writes of its successor are lost.',
+    file: 'src/server/recovery/assessment.ts',
+    find: 'return one.term - other.term || one.index - other.index;',
+    replace: 'return one.index - other.index;',
+    finder: PROCEDURE,
+  },
+  {
+    name: 'recovery-half-of-joint-membership',
+    effect:
+      'During a change of voters, a recovery promises no loss although the old voters can have committed more.',
+    file: 'src/server/recovery/assessment.ts',
+    find: 'voterLists.flat().every(',
+    replace: 'voterLists.map(([first = []]) => first).every(',
+    finder: PROCEDURE,
+  },
+  {
+    name: 'recovery-only-committed-entries',
+    effect:
+      'The last acknowledged writes are lost, because the survivor had not heard that they were committed.',
+    file: 'src/server/recovery/found-successor.ts',
+    find: 'for (const entry of entries) applyEntry(machine, entry);',
+    replace:
+      "for (const entry of entries) applyEntry(machine, entry.index > log.recovered.commitHint ? { ...entry, kind: 'noop' } : entry);",
+    finder: SIMULATED,
+  },
+  {
+    name: 'recovery-founder-forgotten',
+    effect: 'While the founder is down, a repeated command founds a second successor.',
+    file: 'src/server/recovery/assessment.ts',
+    find: 'const founders = new Set(survivors.flatMap((each) => founderOf(each) ?? []));',
+    replace: 'const founders = new Set();',
+    finder: PROCEDURE,
+  },
+  {
+    name: 'recovery-constant-jump',
+    effect: 'A successor repeats revisions and tokens that the old site has issued meanwhile.',
+    file: 'src/server/recovery/found-successor.ts',
+    find: 'revision: firstRevision(machine.revision, clock),',
+    replace: 'revision: machine.revision + 1,',
+    finder: SIMULATED,
+  },
+  {
+    name: 'recovery-old-node-rejoins-old-cluster',
+    effect:
+      'A node that has met the successor asks its old cluster for a place, and keeps that cluster alive.',
+    file: 'src/storage/directory/data-loss.ts',
+    find: "if (former?.retired?.kind === 'succeeded') return replacedBySuccessor(former.incarnation, former.retired);",
+    replace: '',
+    finder: SIMULATED,
+  },
+  {
+    name: 'recovery-old-nodes-never-told',
+    effect: 'The old site goes on serving after the network has healed.',
+    file: 'src/server/cluster/peers.ts',
+    find: 'if (roster !== null && isSuccessorOf(',
+    replace: 'if (roster !== null && this.#effects.core() === null && isSuccessorOf(',
+    finder: SIMULATED,
+  },
+  {
+    name: 'recovery-client-keeps-old-connection',
+    effect: 'A client that reaches both sites keeps writing to the old one, and those writes are lost.',
+    file: 'src/client/engine/connection-pool.ts',
+    find: 'for (const link of this.#links) this.drop(link.connection, replacedError(), now);',
+    replace: '',
+    finder: { test: 'test/unit/client/engine-histories.test.ts' },
+  },
+];
