@@ -337,12 +337,13 @@ export class RecoveryRun implements SimulationContext {
 
   #partition(one: readonly string[], other: readonly string[]): void {
     if (one.length > 0) this.note(() => `the network separates ${one.join(', ')} from ${other.join(', ')}`);
-    const both = (a: string, b: string) =>
-      [
-        { from: a, to: b },
-        { from: b, to: a },
-      ] as const;
-    this.network.conditions.setBlocked(one.flatMap((a) => other.flatMap((b) => both(a, b))));
+    const links = one.flatMap((from) => other.map((to) => ({ from, to })));
+    this.network.conditions.setBlocked(
+      links.flatMap(({ from, to }) => [
+        { from, to },
+        { from: to, to: from },
+      ]),
+    );
   }
 
   #crashForAWhile(node: SimulatedNode): void {

@@ -20,7 +20,7 @@ export async function runPlan(plan: RunPlan, options: RunOptions = {}): Promise<
     seed: plan.seed,
     tuning: { ...plan, ...NOT_HEAVY },
     linkQuality: plan.linkQuality,
-    settingsOf: (size) => nodeSettingsOf({ ...plan, size, spares: 0 }),
+    settingsOf: (size) => nodeSettingsOf({ ...plan, size, spares: 0, zoning: null }),
     note: options.note,
   });
   const { hash, simulatedMs, operations, committed, successors, lossless } = await failOnUnhandledRejection(

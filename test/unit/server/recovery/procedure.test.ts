@@ -67,9 +67,10 @@ test('the newest log is that of the highest term, then the longest, then that of
   );
 });
 
+const judge = (last: string) =>
+  assess([survivor('a', 'abcd', last, { isTrusted: false }), survivor('b', 'abcd')]);
+
 test('a survivor with a wrong state is not chosen, and counts only if its log is no newer than the chosen one', () => {
-  const judge = (last: string) =>
-    assess([survivor('a', 'abcd', last, { isTrusted: false }), survivor('b', 'abcd')]);
   expect(judge('9@1')).toMatchObject({ chosen: { id: 'b' }, isLossless: true });
   expect(judge('10@1')).toMatchObject({ chosen: { id: 'b' }, isLossless: false });
 });
@@ -110,8 +111,9 @@ async function stepsOf(
 
 const HALF = [survivor('a', 'abcd'), survivor('b', 'abcd')];
 
+const grown = (node: Answer): Answer => (node.id === 'b' ? survivor('b', 'abcd', '10@1') : node);
+
 test('the log is chosen after the survivors have retired, because it can grow until then', async () => {
-  const grown = (node: Answer): Answer => (node.id === 'b' ? survivor('b', 'abcd', '10@1') : node);
   expect(await stepsOf(HALF, {}, grown)).toEqual([
     'retire a',
     'retire b',
