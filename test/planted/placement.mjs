@@ -1,9 +1,7 @@
 /** Bugs in the choice of voters and leaders by zone, and in replicas. */
 
-/** @type {import('./bug.mjs').Finder} */
-const ZONES = {
-  simulator: { load: 'light', minutes: 1, kinds: ['other-placement', 'zone-down', 'zone-cut', 'crash'] },
-};
+/** The simulator finds such bugs too, but needs about ten seeds. @type {import('./bug.mjs').Finder} */
+const RULES = { test: 'test/unit/server/placement/choose-voters.test.ts' };
 /** @type {import('./bug.mjs').Finder} */
 const SCRIPTED = { test: 'test/property/sim/placement.test.ts' };
 
@@ -15,7 +13,7 @@ export const PLACEMENT = [
     file: 'src/server/placement/choose-voters.ts',
     find: 'chosen.push(...ofZone);',
     replace: "chosen.push(...ofZone.filter(({ standing }) => standing !== 'absent voter'));",
-    finder: ZONES,
+    finder: RULES,
   },
   {
     name: 'placement-age-from-response',
@@ -32,7 +30,7 @@ export const PLACEMENT = [
     file: 'src/server/leader/transfer-requests.ts',
     find: 'if (ownRank === 0) return;',
     replace: 'if (ownRank >= 0) return;',
-    finder: ZONES,
+    finder: SCRIPTED,
   },
   {
     name: 'placement-no-doubling',
@@ -50,7 +48,7 @@ export const PLACEMENT = [
     file: 'src/raft/members/quorum.ts',
     find: 'highestValueReachedByMajority(membership.voters, valueOf),',
     replace: 'highestValueReachedByMajority([...membership.voters, ...membership.learners], valueOf),',
-    finder: ZONES,
+    finder: { simulator: { load: 'light', kinds: ['other-placement', 'zone-cut'] } },
   },
   {
     name: 'placement-replica-not-compared',
@@ -68,7 +66,7 @@ export const PLACEMENT = [
     find: 'ranked.filter((candidate) => candidate.zone === zone)',
     replace:
       "ranked.filter((each) => !chosen.includes(each) && (each.zone === zone || each.standing === 'ready replica'))",
-    finder: ZONES,
+    finder: RULES,
   },
   {
     name: 'placement-switchover-incomplete',
@@ -76,7 +74,7 @@ export const PLACEMENT = [
     file: 'src/server/placement/choose-voters.ts',
     find: 'if (ofZone.length < count) return',
     replace: 'if (ofZone.length === 0) return',
-    finder: ZONES,
+    finder: RULES,
   },
   {
     name: 'placement-transfer-to-lagging-voter',

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { LIFECYCLE_KINDS } from '../../../../src/sim/swarm/plan/draw-lifecycle-faults.ts';
 import { EXTRA_KINDS } from '../../../../src/sim/swarm/plan/draw-extra-faults.ts';
+import { ZONE_KINDS } from '../../../../src/sim/swarm/plan/draw-zones.ts';
 import { FAULT_KINDS } from '../../../../src/sim/swarm/plan/faults.ts';
 import type { ScheduledFault } from '../../../../src/sim/swarm/plan/faults.ts';
 import { HEAVY_KINDS } from '../../../../src/sim/swarm/plan/heavy-load.ts';
@@ -14,7 +15,7 @@ function kindsOf(plans: readonly RunPlan[]): readonly string[] {
 }
 
 function isExtra({ spec }: ScheduledFault): boolean {
-  return EXTRA_KINDS.includes(spec.kind) || LIFECYCLE_KINDS.includes(spec.kind);
+  return [...EXTRA_KINDS, ...LIFECYCLE_KINDS, ...ZONE_KINDS].includes(spec.kind);
 }
 
 describe('a simulation plan', () => {
@@ -26,9 +27,17 @@ describe('a simulation plan', () => {
 
   test('has one, three or five founders by default, and every kind of fault over many seeds', () => {
     const plans = SEEDS.map((seed) => drawPlan(seed));
-    expect(new Set(plans.map(({ size }) => size))).toEqual(new Set([1, 3, 5]));
+    const unzoned = plans.filter(({ zoning }) => zoning === null);
+    expect(new Set(unzoned.map(({ size }) => size))).toEqual(new Set([1, 3, 5]));
     expect(kindsOf(plans)).toEqual(FAULT_KINDS.filter((kind) => !HEAVY_KINDS.includes(kind)).toSorted());
     expect(drawPlan(7, { size: 5 }).size).toBe(5);
+  });
+
+  test('has zones and one, or four to six founders in about a fifth of the seeds', () => {
+    const zoned = SEEDS.map((seed) => drawPlan(seed)).filter(({ zoning }) => zoning !== null);
+    expect(zoned.length).toBeGreaterThan(0.1 * SEEDS.length);
+    expect(zoned.length).toBeLessThan(0.3 * SEEDS.length);
+    expect(new Set(zoned.map(({ size }) => size))).toEqual(new Set([1, 4, 5, 6]));
   });
 
   test('under heavy load has every kind of fault, including those that only matter under load', () => {
@@ -88,8 +97,10 @@ describe('a simulation plan', () => {
 
   test('has the optional kinds of faults in some seeds or on request, and they leave its other faults unchanged', () => {
     const withSome = SEEDS.filter((seed) => {
-      const { faults } = drawPlan(seed, { reads: 'plain' });
-      const before = drawPlan(seed, { extras: 'never' }).faults;
+      // Zones change the number of nodes, unless it is given.
+      const size = drawPlan(seed).zoning === null ? {} : { size: 5 };
+      const { faults } = drawPlan(seed, { ...size, reads: 'plain' });
+      const before = drawPlan(seed, { ...size, extras: 'never' }).faults;
       expect(before.some(isExtra)).toBe(false);
       expect(faults.filter((fault) => !isExtra(fault))).toEqual(before);
       return faults.some(isExtra);
