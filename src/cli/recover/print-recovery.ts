@@ -1,6 +1,6 @@
 /** Prints what `quorate recover` has found and done. As JSON it prints one object, at the end. */
 import { formatDuration } from '../../health/format.ts';
-import type { Answer, Assessment } from '../../server/recovery/assessment.ts';
+import { type Answer, type Assessment, hasData } from '../../server/recovery/assessment.ts';
 import type { RecoveryResult } from '../../server/recovery/procedure.ts';
 import type { Outlook } from '../../server/recovery/steps.ts';
 import { bytesToPrintableText, toPrintableJson } from '../terminal/bytes-text.ts';
@@ -38,6 +38,7 @@ function describeState({ member, clusterId, state }: Answer, assessment: Assessm
     return 'still in the cluster that was replaced';
   if (state.kind === 'empty') return 'no data';
   if (!('log' in state)) return `${state.kind}: ${state.reason}`;
+  if (!hasData(state.log)) return `${state.kind}; has not fetched the data yet`;
   if (!state.log.isTrusted) return `${state.kind}; its state is wrong or damaged`;
   return member === assessment.chosen?.member ? `${state.kind}; has the newest log` : state.kind;
 }
@@ -46,7 +47,11 @@ function describeLoss(
   { isLossless, completeUntilMs, leaderLostAtMs }: Outlook,
   nowMs: number,
 ): readonly string[] {
-  if (isLossless) return ['No acknowledged write is lost: the survivors are at least half of the voters.'];
+  if (isLossless)
+    return [
+      'No acknowledged write is lost: the survivors are at least half of the voters.',
+      'If the other nodes still run, do not recover them too: that would make two separate clusters.',
+    ];
   const at = (ms: number): string => `${new Date(ms).toISOString()} (${formatDuration(nowMs - ms)} ago)`;
   const stopOthers =
     'If the other nodes still run as a majority, they accept writes until they reach a survivor. Switch them off first.';

@@ -21,7 +21,7 @@ export interface Assessment extends Outlook {
   readonly answers: readonly Answer[];
   /** The nodes with a log of that cluster, the newest log first. */
   readonly survivors: readonly LogHolder[];
-  /** The survivor with the newest log among those whose state is trusted; null if there is none. */
+  /** The survivor with the newest log among those that have data and a trusted state; null if there is none. */
   readonly chosen: LogHolder | null;
   /** The members that have no such log, but answer and can join a successor. */
   readonly empty: readonly Answer[];
@@ -41,7 +41,7 @@ export function assess(answers: readonly Answer[]): Assessment {
   const survivors = own
     .filter((each): each is LogHolder => 'log' in each.state)
     .toSorted((a, b) => compareLogs(b.state.log.last, a.state.log.last) || (a.id < b.id ? -1 : 1));
-  const chosen = survivors.find(({ state }) => state.log.isTrusted) ?? null;
+  const chosen = survivors.find(({ state }) => state.log.isTrusted && hasData(state.log)) ?? null;
   const { names = [], voterLists = [] } = survivors[0]?.state.log ?? {};
   const running = survivors.flatMap(({ member, state }) => (state.kind === 'running' ? member : []));
   const canJoin = (each: Answer): boolean => each.state.kind === 'empty' || each.clusterId !== clusterId;
@@ -66,6 +66,14 @@ export function assess(answers: readonly Answer[]): Assessment {
     // A missing founder may have acknowledged writes as the leader of a successor.
     isLossless: outlook.isLossless && missingFounders.length === 0,
   };
+}
+
+/**
+ * False for a node that has joined, but has not fetched its first snapshot yet. It would found an empty successor, for
+ * which it and every other node would then delete their former data.
+ */
+export function hasData({ last }: LogSummary): boolean {
+  return last.index > 0;
 }
 
 /** Returns the member id of the founder that a survivor has on record; null if it has none. */

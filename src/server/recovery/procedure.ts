@@ -287,13 +287,13 @@ function requireRecoverable(assessment: Assessment, { without }: RecoveryOptions
 }
 
 function noDataError({ succession, clusterId }: Assessment): QuorateError {
-  const restore =
-    'quorate snapshot save --data DIR saves what a stopped node has left, and quorate snapshot restore makes a cluster of that or of a backup';
+  const data = succession === null ? 'DIR' : 'DIR/lost';
+  const restore = `otherwise quorate snapshot save --data ${data} saves what a stopped node has left, and quorate snapshot restore makes a cluster of that or of a backup`;
   if (succession === null)
-    return rejection('no node that answers has usable data', `start a node that has; otherwise ${restore}`);
+    return rejection('no node that answers has usable data', `start a node that has; ${restore}`);
   return rejection(
     `no node that answers has the data of the successor ${clusterId}`,
-    `add one of ${succession.survivors.join(', ')} to --endpoints, or start it; otherwise ${restore}`,
+    `add one of ${succession.survivors.join(', ')} to --endpoints, or start it; ${restore}`,
   );
 }
 
