@@ -166,7 +166,7 @@ class Recovery {
   }
 
   async #awaitSurvivors(
-    { survivors }: Assessment,
+    { survivors, missing }: Assessment,
     clusterId: string,
     succession: Succession,
   ): Promise<RecoveryResult | null> {
@@ -175,8 +175,11 @@ class Recovery {
     const members = leading.log.names.toSorted();
     if (leading.isSettled || this.#options.isDryRun)
       return { kind: 'recovered', clusterId, succession, members, outlook: this.#founding?.outlook ?? null };
+    const lost = missing.find((name) => this.#options.without.includes(name));
+    if (lost !== undefined) throw lostSurvivorError(clusterId, lost);
+    const silent = missing.length === 0 ? '' : `. No answer from ${missing.join(', ')}`;
     return await this.#wait(
-      `cluster ${clusterId} serves; waiting until ${members.join(', ')} vote. Until then a write may be on one disk only`,
+      `cluster ${clusterId} serves; waiting until ${members.join(', ')} vote. Until then a write may be on one disk only${silent}`,
     );
   }
 
@@ -301,6 +304,14 @@ function lossError({ survivors }: Assessment): QuorateError {
   return rejection(
     `acknowledged writes may be lost: the survivors (${namesOf(survivors)}) cannot prove that they have them all`,
     'start more of the voters if you can. Otherwise make sure that the other nodes are off, and add --accept-loss',
+  );
+}
+
+/** The successor would wait for the node for ever. With a placement, the other survivors get no vote until then. */
+function lostSurvivorError(clusterId: string, name: string): QuorateError {
+  return rejection(
+    `the successor ${clusterId} serves already, and waits for ${name}: a write may be on one disk only`,
+    `run quorate member remove ${name}. If quorate placement shows a placement, first set one that does not need ${name}`,
   );
 }
 
