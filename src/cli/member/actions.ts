@@ -4,7 +4,7 @@ import * as v from 'valibot';
 import { formatEndpoint, hasTlsScheme, parseEndpoints, QuorateError } from '../../server/cli-exports.ts';
 import { fetchClusterReport, fetchResponseBody } from '../cluster/fetch-status.ts';
 import { memberSchema } from '../../health/status.ts';
-import { currentMembers } from '../../health/report.ts';
+import { currentMembers, currentPlacement } from '../../health/report.ts';
 import type { ClusterReport } from '../../health/report.ts';
 import type { StatusMember } from '../../health/status.ts';
 import type { Output } from '../terminal/output.ts';
@@ -120,14 +120,10 @@ export async function changeMembers(
       known = { ...connection, endpoints: urlWithReachableNodes(connection, report) };
       const members = currentMembers(report);
       const isHere = members.some(({ id }) => id === change.id);
-      // With a placement, a replica takes the vote of a removed voter, so the number of voters stays as it is.
-      const isPlaced = report.nodes.some(
-        ({ id, status }) => id === report.leader && status?.placement !== null,
-      );
       const voters = members.filter(({ role }) => role === 'voter').length;
       votersBefore ??= voters;
       if (acceptedAt !== null && isChangeComplete(report, change)) {
-        if (!isPlaced && toleratedFailures(voters) < toleratedFailures(votersBefore))
+        if (!canFillPlacement(report) && toleratedFailures(voters) < toleratedFailures(votersBefore))
           printNotice(faultToleranceWarning(voters));
         return await printChangeResult(out, members, change);
       }
@@ -241,4 +237,13 @@ function isChangeComplete(report: ClusterReport, { type, id }: MemberChange): bo
   const status = report.nodes.find((node) => node.id === id)?.status ?? null;
   // This machine may be unable to reach a replica in another site. Then the leader's connection to it has to do.
   return member.linked && (status === null || (status.isReplica && status.stateAgeMs !== null));
+}
+
+/** Whether there is a placement, and connected replicas can take all votes that it lacks. */
+function canFillPlacement(report: ClusterReport): boolean {
+  const usable = currentMembers(report).filter(({ role, linked }) => role === 'voter' || linked);
+  const counts = currentPlacement(report)?.voters;
+  return (
+    counts?.every(({ zone, count }) => usable.filter((each) => each.zone === zone).length >= count) ?? false
+  );
 }

@@ -6,7 +6,8 @@ import { fakeIo } from './fake-io.ts';
 
 interface Member {
   readonly id: string;
-  readonly role: 'voter' | 'learner';
+  readonly role: 'voter' | 'learner' | 'replica';
+  readonly zone?: string;
   readonly client: string;
   readonly linked?: boolean;
 }
@@ -25,6 +26,7 @@ class Leader {
   readonly id: string;
   client = '';
   members: readonly Member[] = [];
+  placement: object | null = null;
   asked = 0;
   /** Returns the code of a rejection, or null. */
   hears: (time: number) => string | null = () => null;
@@ -55,10 +57,10 @@ class Leader {
   }
 
   #status(): object {
-    const { id, members } = this;
+    const { id, members, placement } = this;
     const words = { phase: 'serving', waitingFor: '', cluster: 'test', clusterId: 'c', role: 'leader' };
     const counts = { term: 1, commitIndex: 7, appliedIndex: 7, revision: 5, keyCount: 3 };
-    return { id, leader: id, members, ...words, ...counts };
+    return { id, leader: id, members, placement, ...words, ...counts };
   }
 }
 
@@ -112,6 +114,24 @@ test('removing a voter prints how many failures the cluster now survives', async
   expect(notes).toEqual([
     'warning: with 2 voters the cluster stops if one of them fails; quorate member add ID adds one',
   ]);
+});
+
+test.for([
+  [true, 0],
+  [false, 1],
+] as const)('removing a voter whose spare has linked=%s prints %s warnings', async ([linked, warnings]) => {
+  const n1 = await Leader.open('n1');
+  const others = ['n2', 'n3'].map((id) => ({ id, role: 'voter' as const, client: '' }));
+  const spare = { id: 'n4', role: 'replica', client: '', linked } as const;
+  n1.placement = { voters: [{ zone: 'a', count: 3 }], leaderZones: [], replaceAfterMs: 30_000 };
+  n1.members = [n1.member, ...others, spare].map((member) => ({ ...member, zone: 'a' }));
+  n1.hears = () => {
+    n1.members = n1.members.filter(({ id }) => id !== 'n3');
+    return null;
+  };
+  const notes: string[] = [];
+  await change('remove', 'n3', n1, 5_000, notes);
+  expect(notes).toHaveLength(warnings);
 });
 
 test('invalid requests are refused at once', async () => {
