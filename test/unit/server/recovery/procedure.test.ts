@@ -151,6 +151,31 @@ test.for([
   expect(await stepsOf(answers, options)).toEqual([expect.stringMatching(message)]);
 });
 
+const SUCCESSION = {
+  predecessors: ['old'],
+  lastIndex: 9,
+  revision: 1,
+  committedIndex: 9,
+  survivors: ['a', 'b'],
+};
+
+test('a node that has joined a successor, but has not fetched its data, founds nothing', async () => {
+  const joined = { ...survivor('b', 'a', '0@0'), succession: SUCCESSION };
+  expect(await stepsOf([joined], { acceptsLoss: true })).toEqual([
+    expect.stringContaining('no node that answers has the data of the successor'),
+  ]);
+});
+
+test('the command names a survivor that is lost while it joins, and does not wait for it with --without', async () => {
+  const { state, ...founder } = survivor('a', 'a', '11@2', { names: ['a', 'b'] });
+  if (state.kind !== 'running') expect.unreachable();
+  const answers = [
+    { ...founder, succession: SUCCESSION, state: { ...state, leader: 'a', isSettled: false } },
+  ];
+  expect(await stepsOf(answers)).toEqual([expect.stringContaining('No answer from b')]);
+  expect(await stepsOf(answers, { without: ['b'] })).toEqual([expect.stringContaining('waits for b')]);
+});
+
 test('a missing founder can be given up, which counts as a loss', async () => {
   const answers = HALF.map((each) => retired(each, 'c'));
   expect(await stepsOf(answers, { without: ['c'] })).toEqual([expect.stringContaining('may be lost')]);
