@@ -91,7 +91,7 @@ function troubles() {
     },
     { alerts: ['QuorateDrillOverdue'], cause: nothing, end: () => quorate('drill', 'leader-pause') },
     {
-      alerts: ['QuorateNodeDown', 'QuorateNoSpareNode'],
+      alerts: ['QuorateNodeDown', 'QuorateQuorumAtRisk'],
       cause: () => three.kill9(),
       end: () => three.start(),
     },
@@ -112,7 +112,7 @@ function troubles() {
       },
     },
     {
-      alerts: ['QuorateReplicaRepaired'],
+      alerts: ['QuorateNodeRepaired'],
       cause: async () => {
         await three.stop();
         await cp(three.dataDir, copy, { recursive: true });

@@ -55,13 +55,13 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           runbook: docs/operations.md#a-node-is-down
 
-      - alert: QuorateNoSpareNode
+      - alert: QuorateQuorumAtRisk
         expr: max by (job) (quorate_spare_voters) <= 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} stops if one more node fails"
-          runbook: docs/operations.md#no-spare-node
+          runbook: docs/operations.md#the-quorum-is-at-risk
 
       # A follower knows only of the commits that it has received, so the second line compares it with the others. It uses
       # their index of a minute ago, because Prometheus does not read all nodes at the same moment.
@@ -85,12 +85,12 @@ groups:
           summary: "the state of {{ $labels.instance }} is {{ $value | humanizeDuration }} old: a recovery from it may lose that much"
           runbook: docs/operations.md#a-state-is-old
 
-      - alert: QuorateReplicaRepaired
+      - alert: QuorateNodeRepaired
         expr: sum by (job, instance) (increase(quorate_logged_problems_total{code=~"CORRUPT|RECOVERING"}[1h])) > 0
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} found damaged or missing data, and replaces it"
-          runbook: docs/operations.md#a-replica-was-repaired
+          runbook: docs/operations.md#a-node-was-repaired
 
       - alert: QuorateLeaderChangesOften
         expr: max by (job) (increase(quorate_leader_changes_total[15m])) > 5
@@ -117,7 +117,7 @@ groups:
           summary: "the process of {{ $labels.instance }} runs too late"
           runbook: docs/operations.md#the-event-loop-is-slow
 
-      # The busy time of all nodes that answer, shared by one node less. A single node has QuorateNoSpareNode instead.
+      # The busy time of all nodes that answer, shared by one node less. A single node has QuorateQuorumAtRisk instead.
       - alert: QuorateCapacityLow
         expr: |
           sum by (job) (rate(nodejs_event_loop_busy_seconds_total{job=~"quorate.*"}[5m]))

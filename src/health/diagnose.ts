@@ -36,7 +36,7 @@ export interface ClusterHealth extends Pick<ClusterFacts, 'leader' | 'size' | 'n
   /** The number of voters that can take part in an election. */
   readonly available: number;
   /** How many more voters may fail; null without a leader or a majority. */
-  readonly spare: number | null;
+  readonly failureTolerance: number | null;
   /** Empty if no member has a zone, or if the nodes are not exactly one cluster. */
   readonly zones: readonly ZoneHealth[];
 }
@@ -74,10 +74,10 @@ export function diagnose(report: ClusterReport): ClusterHealth {
   const findings = sortBySeverity(runChecks(facts));
   const failedChecks = findings.filter((finding) => failsStatusCheck(finding, report));
   const available = availableVoters(facts).length;
-  const spare =
+  const failureTolerance =
     leader === null || available < needed ? null : Math.max(0, replicatingVoters(facts).length - needed);
   const zones = findings.some(({ cause }) => NOT_ONE_CLUSTER.has(cause)) ? [] : describeZones(facts);
-  return { findings, failedChecks, leader, size, needed, available, spare, zones };
+  return { findings, failedChecks, leader, size, needed, available, failureTolerance, zones };
 }
 
 /** The checks assume one cluster. With several or none, they would blame the network for the missing connections. */

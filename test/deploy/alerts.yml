@@ -71,7 +71,7 @@ tests:
       - expr: *firing
         eval_time: 12m
         exp_samples:
-          - { labels: '{alertname="QuorateNoSpareNode"}', value: 1 }
+          - { labels: '{alertname="QuorateQuorumAtRisk"}', value: 1 }
       - { expr: *firing, eval_time: 20m, exp_samples: [] }
 
   - name: the state of a replica is old for ten minutes
@@ -127,7 +127,7 @@ tests:
       - expr: *firing
         eval_time: 10m
         exp_samples:
-          - { labels: '{alertname="QuorateReplicaRepaired"}', value: 1 }
+          - { labels: '{alertname="QuorateNodeRepaired"}', value: 1 }
       - { expr: *firing, eval_time: 70m, exp_samples: [] }
 
   - name: eight changes in eight minutes

@@ -28,7 +28,7 @@ test('a follower whose syncs do not return is unhealthy, closes its clients, and
   await waitFor('it reports the stall', async () =>
     (await stalled.status()).phase === 'stalled' ? true : undefined,
   );
-  await waitFor('the leader has no spare voter', async () =>
+  await waitFor('the leader tolerates no failure', async () =>
     (await get(leader, '/metrics')).includes('\nquorate_spare_voters 0\n') ? true : undefined,
   );
   expect((await fetch(`http://${stalled.client}/readyz`)).status).toBe(503);

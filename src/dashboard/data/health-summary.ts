@@ -6,7 +6,8 @@ import type { ClusterTracker, PollFailure } from './cluster-tracker.ts';
 
 export type StatusTone = 'good' | 'warn' | 'bad';
 
-export interface HealthSummary extends Pick<ClusterHealth, 'findings' | 'leader' | 'spare' | 'zones'> {
+export interface HealthSummary
+  extends Pick<ClusterHealth, 'findings' | 'leader' | 'failureTolerance' | 'zones'> {
   readonly tone: StatusTone;
   readonly headline: string;
   readonly term: number;
@@ -30,23 +31,26 @@ export function summarizeHealth({
   const hasNoStatus = nodes.every(({ status }) => status === null);
   // Nodes that reject the page may be healthy, so their missing statuses are no findings.
   if (hasNoStatus && (nodes.length === 0 || nodes.some(({ isRunning }) => isRunning === true))) {
-    const nothing = { findings: [], zones: [], leader: null, spare: null, term };
+    const nothing = { findings: [], zones: [], leader: null, failureTolerance: null, term };
     if (failure === null) return { ...nothing, tone: 'warn', headline: 'Asking the nodes …' };
     return { ...nothing, tone: 'bad', headline: WITHOUT_STATUS[failure] };
   }
   const health = diagnose(report);
-  const { findings, zones, leader, spare } = health;
+  const { findings, zones, leader, failureTolerance } = health;
   const headline = hasNoStatus ? 'No node answers this page' : headlineOf(health, votersNoun(report));
-  return { findings, zones, leader, spare, term, tone: toneOf(health), headline };
+  return { findings, zones, leader, failureTolerance, term, tone: toneOf(health), headline };
 }
 
 /** Returns the tone of the worst finding. A cluster that lacks a voter or tolerates no failure is never `good`. */
-function toneOf({ findings: [worst], size, needed, spare }: ClusterHealth): StatusTone {
+function toneOf({ findings: [worst], size, needed, failureTolerance }: ClusterHealth): StatusTone {
   const tone = worst === undefined ? 'good' : TONES[CAUSES[worst.cause].level];
-  return tone === 'good' && (spare === 0 || spare !== size - needed) ? 'warn' : tone;
+  return tone === 'good' && (failureTolerance === 0 || failureTolerance !== size - needed) ? 'warn' : tone;
 }
 
-function headlineOf({ findings, size, needed, available, spare }: ClusterHealth, voters: string): string {
+function headlineOf(
+  { findings, size, needed, available, failureTolerance }: ClusterHealth,
+  voters: string,
+): string {
   const found = (cause: FindingCause): Finding | undefined =>
     findings.find((finding) => finding.cause === cause);
   const waiting = found('not-founded')?.nodes.length;
@@ -55,10 +59,10 @@ function headlineOf({ findings, size, needed, available, spare }: ClusterHealth,
   if (found('history-forked')) return 'The history has forked';
   if (found('no-quorum'))
     return `Does not serve: only ${available} of ${size} ${voters} ${available === 1 ? 'is' : 'are'} up, and ${needed} are needed`;
-  if (spare === null) return 'Does not serve: the nodes are electing a leader';
+  if (failureTolerance === null) return 'Does not serve: the nodes are electing a leader';
   if (found('memory-full')) return 'Serves reads, but refuses writes: memory is full of keys';
   if (found('disk-full')) return 'Serves reads, but refuses writes: the disks are full';
   if (size === 1) return 'Serves on a single node, and tolerates no failure';
-  if (spare === 0) return 'Serves, but tolerates no further failure';
-  return `Serves, and tolerates ${spare === 1 ? 'one more failure' : `${spare} more failures`}`;
+  if (failureTolerance === 0) return 'Serves, but tolerates no further failure';
+  return `Serves, and tolerates ${failureTolerance === 1 ? 'one more failure' : `${failureTolerance} more failures`}`;
 }

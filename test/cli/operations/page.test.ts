@@ -269,7 +269,7 @@ async function replaceNode(operator: Operator): Promise<void> {
   await operator.follow('Replace a node', { step: 0 });
   await prepareMachine(operator, 'n3', address);
   await operator.follow('Replace a node', { step: 1 });
-  await operator.follow('A replica was repaired', { node: address });
+  await operator.follow('A node was repaired', { node: address });
   // While n1 is down, a read needs the new node.
   await operator.kill(N1);
   expect(await site.type('quorate get app/kept')).toBe('by n1');

@@ -174,7 +174,7 @@ test('a silent learner does not reduce the reported fault tolerance, and a remov
   const joining = summarizeHealth(cluster);
   expect(joining).toMatchObject({
     tone: 'good',
-    spare: 1,
+    failureTolerance: 1,
     headline: 'Serves, and tolerates one more failure',
   });
   expect(joining.findings).toMatchObject([
@@ -196,8 +196,8 @@ test('a page that is opened after a node has failed does not show that node as r
   const cluster = new ClusterTracker();
   cluster.recordHomeStatus(reportOf('n1', {}, ['n3']), 0);
   cluster.recordStatus('n2', reportOf('n2', {}, ['n3']), 0);
-  const { spare, findings } = summarizeHealth(cluster);
-  expect(spare).toBe(0);
+  const { failureTolerance, findings } = summarizeHealth(cluster);
+  expect(failureTolerance).toBe(0);
   expect(findings).toMatchObject([{ cause: 'quorum-at-risk' }, { cause: 'node-gone', nodes: ['n3'] }]);
 });
 

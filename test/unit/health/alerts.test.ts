@@ -19,10 +19,10 @@ const EXPLAINED_BY: Readonly<Record<string, readonly FindingCause[]>> = {
   HistoryForked: ['history-forked'],
   StatesDiffer: ['state-undecided', 'node-duplicate'],
   NodeDown: ['node-gone', 'node-silent', 'node-out-of-reach'],
-  NoSpareNode: ['quorum-at-risk', 'two-nodes', 'one-node'],
+  QuorumAtRisk: ['quorum-at-risk', 'two-nodes', 'one-node'],
   NodeBehind: ['node-behind', 'node-cut-off', 'node-starting', 'node-recovering'],
   StateOld: ['replica-behind'],
-  ReplicaRepaired: ['disk-damaged', 'node-recovering'],
+  NodeRepaired: ['disk-damaged', 'node-recovering'],
   LeaderChangesOften: [],
   DiskSlow: ['disk-slow'],
   EventLoopSlow: ['loop-slow'],
@@ -51,7 +51,7 @@ test('every critical finding has a critical alert, except two-clusters, and ever
   const uncovered = Object.entries(CAUSES).filter(
     ([cause, { level }]) => level === 'critical' && !covered.has(cause),
   );
-  // The missing member raises NoSpareNode or NoLeader, as in any other case.
+  // The missing member raises QuorumAtRisk or NoLeader, as in any other case.
   expect(uncovered.map(([cause]) => cause)).toEqual(['two-clusters']);
 });
 

@@ -126,11 +126,11 @@ describe('findings', () => {
   });
 
   test('a replica that is gone fails the check, and is started again with its zone', () => {
-    const { failedChecks, spare } = diagnose(sitesOf('AAAb', { gone: ['n4'] }));
+    const { failedChecks, failureTolerance } = diagnose(sitesOf('AAAb', { gone: ['n4'] }));
     expect(failedChecks).toMatchObject([
       { cause: 'node-gone', command: expect.stringContaining('--zone b') },
     ]);
-    expect(spare).toBe(1);
+    expect(failureTolerance).toBe(1);
   });
 
   test.each([

@@ -8,7 +8,7 @@ export const SPARES = 2;
 
 /**
  * The target node of a fault: either a zero-based node number, or the role that the node has when the fault begins.
- * Spare nodes, which may join the cluster later, have the highest numbers.
+ * Failures tolerated, which may join the cluster later, have the highest numbers.
  */
 export type FaultTarget = number | 'leader' | 'follower';
 
