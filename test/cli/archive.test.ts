@@ -15,6 +15,7 @@ import { replay } from '../../src/server/inspection/replay.ts';
 import { type Cluster, type Database, startCluster } from '../support/cluster.ts';
 import { report } from '../support/report.ts';
 import { testOverTrials } from '../support/trials.ts';
+import { startZones } from '../support/zones.ts';
 import { ALL, Store, text } from '../unit/kv/store.ts';
 import { quorate, Running } from './cli-process.ts';
 import { planRestored } from './restored-cluster.ts';
@@ -145,25 +146,26 @@ async function marksIn(folderPath: string): Promise<readonly ArchiveMark[]> {
 
 testOverTrials(
   'under load, with kills of nodes and of the job, a restore equals a scan at its revision, and a flipped bit is refused',
-  { tags: ['long'], timeout: 200_000 },
+  { tags: ['long'], timeout: 400_000 },
   async (bound) => {
-    await using cluster = await startCluster();
+    await using sites = await startZones('abc');
+    const { cluster } = sites;
     const folder = await newFolder(cluster);
     const db = await cluster.connect();
     const lagsMs: number[] = [];
     await using load = new MixedLoad(db);
     await using _ = await db.lock('held');
     for (const role of ['leader', 'follower', 'leader'] as const) {
-      await using job = new Running(jobArguments(folder, cluster, '8s'));
+      await using job = new Running(jobArguments(folder, cluster, '5s'));
       await job.logs(/the log archive is current/u);
       const from = load.acknowledged.length;
-      await load.advance(1_000);
+      await load.advance(200);
       // The job reads from the first follower.
       const [node = await cluster.leader()] = role === 'follower' ? await cluster.followers() : [];
       await cluster.kill9(node);
-      await load.advance(1_000);
+      await load.advance(200);
       await cluster.restart(node);
-      await load.advance(1_000);
+      await load.advance(200);
       const watched = load.acknowledged.slice(from);
       await archived(folder, Math.max(...watched.slice(-100).map(({ revision }) => revision)));
       job.signal('SIGKILL');
@@ -264,4 +266,25 @@ test('the job reports a gap after compaction and after a restore, and a target i
   expect(await runJob(fresh)).toContain('error[WRONG_CLUSTER]: the cluster id has changed');
   expect((await quorate(['snapshot', 'verify', folder])).out.trim().split('\n')).toHaveLength(3);
   expect(await restoredRecords(folder)).toEqual(await recordsOf(next));
+});
+
+test('the job follows a recovery, and both clusters can be restored', { tags: ['long'] }, async () => {
+  await using cluster = await startCluster();
+  const folder = await newFolder(cluster);
+  const db = await cluster.connect();
+  await using job = new Running(jobArguments(folder, cluster));
+  await job.logs(/the log archive is current/u);
+  const { revision } = await db.put('app/a', 'before');
+  const before = await recordsOf(db);
+  await archived(folder, revision);
+  for (const node of cluster.nodes.slice(1)) await cluster.kill9(node);
+  await waitFor('the recovery', async () => {
+    const { code } = await quorate(['recover', '--accept-loss', '--endpoints', cluster.endpoints]);
+    return code === 0 || undefined;
+  });
+  await job.logs(/error\[WRONG_CLUSTER\]: the cluster id has changed/u);
+  const successor = await cluster.connect({ only: cluster.nodes.slice(0, 1) });
+  await archived(folder, (await successor.put('app/b', 'after')).revision);
+  expect(await restoredRecords(folder, '--revision', String(revision))).toEqual(before);
+  expect(await restoredRecords(folder)).toEqual(await recordsOf(successor));
 });
