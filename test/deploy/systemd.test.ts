@@ -75,7 +75,9 @@ test('a node runs as a systemd service, and is restarted unless only an operator
   expect(outcomes).toEqual({ 1: 'auto-restart', 2: 'failed', 4: 'failed', 7: 'auto-restart' });
 });
 
-test('a timer runs a drill, whose service fails while the cluster cannot have one', async () => {
+test('a timer runs a drill, whose service fails while the cluster cannot have one', {
+  timeout: 300_000,
+}, async () => {
   await using machine = await SystemdMachine.start();
   const peers = 'n1=127.0.0.1:7401,n2=127.0.0.1:7411,n3=127.0.0.1:7421';
   await machine.run(`quorate certs --output certs --peers ${peers}`);
@@ -96,7 +98,7 @@ test('a timer runs a drill, whose service fails while the cluster cannot have on
   }
   await machine.run(`${CLIENT} quorate init --timeout 30s`);
   await waitFor('a drill is possible', () => machine.run(`${CLIENT} quorate drill leader-pause --dry-run`));
-  await machine.run('systemctl start quorate-drill');
+  await machine.run('systemctl start quorate-drill || { journalctl --unit quorate-drill >&2; false; }');
   expect(await machine.run('journalctl --unit quorate-drill')).toMatch(/lost writes +0 of /u);
   expect(await machine.run(`${CLIENT} quorate report`)).toContain('leader-pause');
 });

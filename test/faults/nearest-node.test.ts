@@ -8,6 +8,8 @@ import { type LocalNode, planCluster } from '../support/cluster.ts';
 import { Lane } from '../support/faults/lane.ts';
 import { LinkProxy } from '../support/faults/link-proxy.ts';
 import { report } from '../support/report.ts';
+import { testOverTrials } from '../support/trials.ts';
+import { startZones } from '../support/zones.ts';
 
 const READS = 200;
 
@@ -18,8 +20,8 @@ async function farAway({ id, client }: LocalNode): Promise<LinkProxy> {
   return await LinkProxy.listen(parseEndpoint(client), forth, back);
 }
 
-async function readsAnsweredBy({ client }: LocalNode): Promise<number> {
-  const metrics = await (await fetch(`http://${client}/metrics`)).text();
+async function readsAnsweredBy({ addresses }: LocalNode): Promise<number> {
+  const metrics = await (await fetch(`http://${addresses.client}/metrics`)).text();
   return Number(/^quorate_request_seconds_count\{kind="read"\} (\d+)/mu.exec(metrics)?.[1] ?? 0);
 }
 
@@ -69,3 +71,38 @@ test('a client that is given a far node reads and watches at the near one, also 
     await Promise.all([toFar.close(), toOther.close()]);
   }
 });
+
+testOverTrials(
+  'a client finds the replicas of its zone, and keeps its local reads and watches there during switchovers',
+  { timeout: 200_000 },
+  async (bound) => {
+    await using sites = await startZones('aabb', { clientZone: 'b' });
+    await sites.place('--voters', 'a=2');
+    const [far, near] = [sites.nodesIn('a'), sites.nodesIn('b')];
+    const db = await sites.cluster.connect({ only: far, timeoutMs: 30_000 });
+    const watch = db.watch('key');
+    await watch.started();
+    const isWatchNear = (): boolean => near.some(({ id }) => id === watch.status().node);
+    await waitFor('the watch is at a replica', () => isWatchNear() || undefined);
+
+    const farReads = async (): Promise<number> =>
+      (await Promise.all(far.map(readsAnsweredBy))).reduce((sum, count) => sum + count);
+    const farBefore = await farReads();
+    const counts = { reads: 0, withFarWatch: 0 };
+    for (const zone of ['b', 'a', 'b', 'a']) {
+      const state = { isDone: false };
+      const placed = sites.place('--voters', `${zone}=2`).finally(() => void (state.isDone = true));
+      while (!state.isDone) {
+        await db.get('key', { level: 'local' });
+        counts.reads += 1;
+        if (!isWatchNear()) counts.withFarWatch += 1;
+      }
+      await placed;
+    }
+    const farCount = (await farReads()) - farBefore;
+    report(`${farCount} of ${counts.reads} local reads went to the far zone`);
+    bound(() => expect(farCount).toBeLessThanOrEqual(counts.reads / 100));
+    bound(() => expect(counts.withFarWatch).toBe(0));
+    watch.close();
+  },
+);
