@@ -23,16 +23,11 @@ import type { ParsedStatus } from './status.ts';
 import { threshold } from './thresholds.ts';
 
 export function checkQuorum(facts: ClusterFacts): readonly Finding[] {
-  const { present, size, needed, leader } = facts;
+  const { size, needed, leader } = facts;
   const available = availableVoters(facts);
   const all = `${size} ${votersNoun(facts.report)}`;
   if (available.length < needed) {
-    const empty = present.filter(({ status }) => status.clusterId === null).map(({ id }) => id);
-    const lost =
-      size - empty.length < needed
-        ? `. ${empty.join(', ')} have no data: start them with their former directories, or run quorate recover --dry-run`
-        : '';
-    const what = `no majority, so there are no writes: ${available.length} of ${all} are available, and ${needed} are needed${lost}`;
+    const what = `no majority, so there are no writes: ${available.length} of ${all} are available, and ${needed} are needed${recoveryAdvice(facts)}`;
     return [{ cause: 'no-quorum', what, ...missingVotersAndCommand(facts, available) }];
   }
   if (leader === null) {
@@ -59,6 +54,17 @@ export function checkQuorum(facts: ClusterFacts): readonly Finding[] {
       ? `if one more node fails, the cluster stops: ${needed} of ${all} are available, and ${needed} are needed`
       : `writes wait until ${needed} of ${all} keep up with the leader ${leader}; now it is ${replicating.length}`;
   return [{ cause: 'quorum-at-risk', what, ...missingVotersAndCommand(facts, replicating) }];
+}
+
+/** Returns a sentence about `quorate recover`, unless the voters that run have enough data for a majority. */
+function recoveryAdvice({ present, absent, size, needed }: ClusterFacts): string {
+  const empty = present.filter(({ status }) => status.clusterId === null).map(({ id }) => id);
+  if (size - empty.length < needed)
+    return `. ${empty.join(', ')} have no data: start them with their former directories, or run quorate recover --dry-run`;
+  const gone = absent.filter(({ linkedBy }) => linkedBy.length === 0);
+  return size - empty.length - gone.length < needed
+    ? '. If the others are lost for good, run quorate recover --dry-run'
+    : '';
 }
 
 /** Returns the voters that are not in `counted`, and the command that is recommended for the first of them. */

@@ -95,9 +95,11 @@ function workingMembers(facts: ClusterFacts): readonly string[] {
 function stateOfZone(facts: ClusterFacts, nodes: readonly string[]): ZoneHealth['state'] {
   const running = runningMembers(facts).map(({ id }) => id);
   const inside = running.filter((id) => nodes.includes(id));
-  const outside = running.filter((id) => !nodes.includes(id));
   if (inside.length === 0) return 'down';
+  // A node that starts or has lost its data is not expected to be connected.
   const reports = facts.responding.filter(({ status }) => status.phase === 'serving');
+  const notServing = facts.responding.filter((node) => !reports.includes(node)).map(({ id }) => id);
+  const outside = running.filter((id) => !nodes.includes(id) && !notServing.includes(id));
   const isConnected = reports.some(({ id, status }) =>
     (nodes.includes(id) ? outside : inside).some((other) => isLinked(status, other)),
   );

@@ -97,6 +97,7 @@ describe('what the loss of a zone means', () => {
     const report = sitesOf('AAAbbb', { gone: ['n1', 'n2', 'n3'], leader: null });
     expect(outcomes(report)).toEqual([`a down: ${LOSES}`, `b up: ${ENDS}`]);
     expect(causes(report).slice(0, 2)).toEqual(['no-quorum n1 n2 n3', 'zone-down n1 n2 n3']);
+    expect(diagnose(report).findings[0]?.what).toContain('quorate recover --dry-run');
   });
 
   test('is not mentioned in a cluster without zones', async () => {
@@ -119,6 +120,11 @@ describe('findings', () => {
   test('a zone that is cut off is one finding, and not one for each link', () => {
     const report = sitesOf('AABBC', { cut: ['n3', 'n4'] });
     expect(causes(report)).toEqual(['quorum-at-risk n3 n4', 'zone-cut-off n3 n4']);
+  });
+
+  test('a zone is not cut off because the only node elsewhere has lost its data', () => {
+    const report = sitesOf('Abb', { cut: ['n1'], leader: null, only: { n1: { phase: 'recovering' } } });
+    expect(diagnose(report).zones.map(({ state }) => state)).toEqual(['up', 'up']);
   });
 
   test('of two sides, the one with the leader is not the one that is cut off', () => {
