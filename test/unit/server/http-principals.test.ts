@@ -63,6 +63,7 @@ const GUARDED: Readonly<Record<string, readonly string[]>> = {
   '/v1/init': ['POST'],
   '/v1/recover': ['POST'],
   '/v1/members': ['GET', 'POST'],
+  '/v1/placement': ['POST'],
   '/v1/transfer': ['POST'],
 };
 const ROUTES = { ...OPEN, ...GUARDED };
@@ -79,6 +80,7 @@ const ORDERS = [
   'POST /v1/drill',
   'POST /v1/init',
   'POST /v1/members',
+  'POST /v1/placement',
   'POST /v1/recover',
   'POST /v1/transfer',
 ];
