@@ -24,7 +24,8 @@ const LINGER_MS = 500;
 
 export async function runProcess(addCommands: AddCommands): Promise<void> {
   // If the event loop runs empty before the command has finished, the process must not report success.
-  process.exitCode = EXIT.failed;
+  // The code is set only then, because Commander would take it for that of `help`.
+  process.once('beforeExit', () => void (process.exitCode ??= EXIT.failed));
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     // The reader has closed the pipe (`quorate scan | head`) or the terminal. Stop printing, but do not treat it as an
     // error.

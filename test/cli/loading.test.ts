@@ -67,3 +67,8 @@ test('the other commands require their CommonJS packages instead of importing th
   expect({ code, hasWs: urls.some((url) => url.includes('/ws/')) }).toEqual({ code: 0, hasWs: true });
   expect(urls.filter((url) => url.includes(SCANNER))).toEqual([]);
 });
+
+test('help succeeds, also for a group of commands', async () => {
+  for (const args of [['help'], ['member', 'help']])
+    expect(await quorate(args)).toMatchObject({ code: 0, out: expect.stringContaining('Usage:'), err: '' });
+});
