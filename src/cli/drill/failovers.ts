@@ -45,7 +45,10 @@ export interface ReliabilityStats {
   readonly count: number;
   /** The time from the first recorded failover until now; null if no failover is recorded. */
   readonly periodMs: number | null;
-  /** Mean time between failures: the average uptime from one failover to the next. */
+  /**
+   * Mean time between failures: the average uptime from one failover to the next. This and the next two are null if the
+   * length of an outage is unknown.
+   */
   readonly mtbfMs: number | null;
   /** Mean time to recovery: the average duration of an outage. */
   readonly mttrMs: number | null;
@@ -66,6 +69,8 @@ export function computeReliability(records: readonly FailoverRecord[], now: numb
   const downMs = records.reduce((sum, { servedMs }) => sum + servedMs, 0);
   // This machine's clock may be behind the nodes' clocks. Use at least `downMs`, so that the uptime is never negative.
   const periodMs = Math.max(downMs, now - Date.parse(first.at));
+  if (records.some(({ recovery }) => recovery?.isStartKnown === false))
+    return { count, periodMs, mtbfMs: null, mttrMs: null, availability: null };
   return {
     count,
     periodMs,

@@ -112,9 +112,10 @@ function toFailoverRow({ at, from, to, servedMs, recovery }: FailoverRecord): Ou
 }
 
 function formatReliability({ count, periodMs, mtbfMs, mttrMs, availability }: ReliabilityStats): string {
-  if (periodMs === null || mtbfMs === null || mttrMs === null || availability === null)
-    return 'no failover on record, apart from drills';
+  if (periodMs === null) return 'no failover on record, apart from drills';
   const failovers = `${count} ${count === 1 ? 'failover' : 'failovers'} in ${formatCoarseDuration(periodMs)}`;
+  if (mtbfMs === null || mttrMs === null || availability === null)
+    return `${failovers}; the availability is unknown, because no survivor saw when the majority was lost`;
   const percent = (Math.floor(availability * 10_000_000) / 100_000).toFixed(5);
   return `${failovers}; MTBF ${formatCoarseDuration(mtbfMs)}, MTTR ${mttrMs} ms, availability ${percent} %`;
 }

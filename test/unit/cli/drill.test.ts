@@ -133,6 +133,16 @@ test('MTBF, MTTR and availability are calculated over the time since the first f
   expect(computeReliability([], now)).toMatchObject({ count: 0, availability: null });
 });
 
+test('no availability is given if the length of an outage is unknown', () => {
+  const recovery = { isStartKnown: false, isLossless: true, completeUntilMs: null };
+  const records = [{ ...failover('2026-12-22T12:00:00.000Z', 0), recovery }];
+  expect(computeReliability(records, Date.parse('2026-12-22T12:00:10.000Z'))).toMatchObject({
+    count: 1,
+    mttrMs: null,
+    availability: null,
+  });
+});
+
 test.each(['table', 'raw'] as const)(
   'a record that a client has written cannot control the terminal (%s)',
   async (format) => {
