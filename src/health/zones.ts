@@ -1,5 +1,11 @@
 /** Says for each zone what its loss would mean now, and finds zones that are lost or cut off. */
-import { formatZoneCounts, voterShare, ZONE_LOSS_TEXTS, type VoterShare } from '../wire/names/zones.ts';
+import {
+  formatZoneCounts,
+  LAST_ZONE_LOSS_TEXT,
+  voterShare,
+  ZONE_LOSS_TEXTS,
+  type VoterShare,
+} from '../wire/names/zones.ts';
 import { type ClusterFacts, replicatingVoters, type RespondingNode } from './cluster-facts.ts';
 import type { Finding } from './finding-causes.ts';
 import { formatDuration } from './format.ts';
@@ -58,9 +64,10 @@ function describeZone(facts: ClusterFacts, zone: string, members: readonly Statu
     voters: count('voter'),
     replicas: count('replica'),
     missingShare,
+    // Without a leader the age of a state grows although nothing is written, so it is left out.
     ifLost: runningMembers(facts).some(isOutside)
-      ? describeLoss(missingShare, survivors)
-      : 'no node is left; only a backup helps',
+      ? describeLoss(missingShare, facts.leader === null ? [] : survivors)
+      : LAST_ZONE_LOSS_TEXT,
     busyShareIfLost: spreadLoad(
       facts.responding,
       survivors.filter(({ id }) => working.includes(id)),
@@ -108,7 +115,7 @@ function stateOfZone(facts: ClusterFacts, nodes: readonly string[]): ZoneHealth[
   return isConnected || !hasEvidence || nodes.includes(facts.leader ?? '') ? 'up' : 'cut off';
 }
 
-/** Adds the age of the newest state that survives, which is the RPO, if a recovery may lose writes. */
+/** Adds the age of the newest state among `survivors`, which is the RPO, if a recovery may lose writes. */
 function describeLoss(share: VoterShare, survivors: readonly RespondingNode[]): string {
   const agesMs = survivors.flatMap(({ status }) => status.stateAgeMs ?? []);
   return share === 'majority' && agesMs.length > 0

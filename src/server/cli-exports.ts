@@ -19,6 +19,7 @@ export {
   DEFAULT_REPLACE_AFTER_MS,
   formatPlacement,
   formatZoneCounts,
+  LAST_ZONE_LOSS_TEXT,
   ZONE_LOSS_TEXTS,
   zoneLosses,
 } from '../wire/names/zones.ts';

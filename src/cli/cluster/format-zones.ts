@@ -5,7 +5,7 @@ import type { Output } from '../terminal/output.ts';
 import { columnWidths, formatTableRow } from '../terminal/table.ts';
 
 /** The sentence comes last, so that a narrow terminal wraps it and cuts nothing off. */
-const COLUMNS = ['ZONE', 'STATE', 'VOTERS', 'REPLICAS', 'LOAD WITHOUT IT', 'WITHOUT IT'];
+const COLUMNS = ['ZONE', 'STATE', 'VOTERS', 'REPLICAS', 'LOAD IF LOST', 'IF THE ZONE IS LOST'];
 
 export function formatZones(
   zones: readonly ZoneHealth[],

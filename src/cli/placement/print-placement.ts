@@ -1,5 +1,11 @@
 /** Prints a placement with one row for each zone. */
-import { formatPlacement, type Placement, ZONE_LOSS_TEXTS, zoneLosses } from '../../server/cli-exports.ts';
+import {
+  formatPlacement,
+  LAST_ZONE_LOSS_TEXT,
+  type Placement,
+  ZONE_LOSS_TEXTS,
+  zoneLosses,
+} from '../../server/cli-exports.ts';
 import type { StatusMember } from '../../health/status.ts';
 import type { Output } from '../terminal/output.ts';
 
@@ -43,7 +49,7 @@ export async function printPlacement(
         zone ?? '-',
         voters.map((id) => (id === leader ? `${id} (leader)` : id)).join(', ') || '-',
         replicas.join(', ') || '-',
-        share === null ? '-' : ZONE_LOSS_TEXTS[share],
+        share === null ? '-' : zones.length === 1 ? LAST_ZONE_LOSS_TEXT : ZONE_LOSS_TEXTS[share],
       ],
     })),
     Number.POSITIVE_INFINITY,

@@ -99,7 +99,7 @@ function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible
     .addOption(
       flagWithoutEnv(
         '--every <TIME>',
-        'keep running, and save a snapshot at this interval, such as 30m, 6h or 1d; FILE is then a folder',
+        'keep running, and save a snapshot at this interval, such as 30m, 6h or 1d; FILE is then an existing folder',
         parseInterval,
       ),
     )
@@ -277,6 +277,7 @@ A restore preserves every key with its value, revisions and version. These chang
   leases      live for their full time to live once more, and cannot be renewed. Then their keys are deleted and
               their locks are free. To keep such a key, put it again with a new lease or none
   sessions    are closed; clients of the old cluster must connect again
+  placement   is not restored, so every member votes. Set it again with quorate placement set
 The old and the new cluster reject each other's nodes and clients.
 
 Example:

@@ -1,7 +1,15 @@
 import { formatLoadIfLost, formatWorkingCount, type ZoneHealth } from '../../health/zones.ts';
 import { el, type VirtualElement, type VirtualNode } from './virtual-dom.ts';
 
-const COLUMNS = ['Zone', 'State', 'Nodes', 'Voters', 'Replicas', 'Without it', 'The load then'] as const;
+const COLUMNS = [
+  'Zone',
+  'State',
+  'Nodes',
+  'Voters',
+  'Replicas',
+  'If the zone is lost',
+  'The load then',
+] as const;
 const STATE_NAMES: Readonly<Record<ZoneHealth['state'], string>> = {
   up: 'Up',
   down: 'Down',

@@ -46,10 +46,9 @@ export async function readBackup(path: string, file: ByteSource): Promise<Backup
     const head = await file.read(HEADER_BYTES);
     if (head.length === 0) throw corruptBackupError(path, 'is not a snapshot: it is empty');
     if (!head.subarray(0, MAGIC.length).equals(MAGIC)) {
-      throw corruptBackupError(
-        path,
-        'is not a snapshot made by quorate snapshot save, or its header is damaged',
-      );
+      const message = `${path} is not a snapshot made by quorate snapshot save, or its header is damaged`;
+      const hint = 'If it is compressed or encrypted, undo that first; otherwise use another snapshot file.';
+      throw new QuorateError('CORRUPT', message, { details: { hint } });
     }
     const length = head.length === HEADER_BYTES ? head.readUInt32BE(MAGIC.length) : 0;
     const record = await file.read(Math.min(length, MAX_MANIFEST_BYTES));

@@ -28,6 +28,9 @@ export const ZONE_LOSS_TEXTS: Readonly<Record<VoterShare, string>> = {
   majority: 'the cluster stops; quorate recover may lose the newest writes',
 };
 
+/** What the loss of the only zone means. */
+export const LAST_ZONE_LOSS_TEXT = 'no node is left; only a backup helps';
+
 export function voterShare(count: number, total: number): VoterShare {
   if (2 * count === total) return 'half';
   return 2 * count < total ? 'minority' : 'majority';

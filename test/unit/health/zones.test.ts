@@ -66,7 +66,8 @@ function causes(report: ClusterReport): readonly string[] {
 
 const CONTINUES = 'the cluster continues, and no write is lost';
 const STOPS = 'the cluster stops; quorate recover loses no write';
-const LOSES = 'the cluster stops; quorate recover may lose the newest writes (of the last 200 ms)';
+const MAY_LOSE = 'the cluster stops; quorate recover may lose the newest writes';
+const LOSES = `${MAY_LOSE} (of the last 200 ms)`;
 const ENDS = 'no node is left; only a backup helps';
 
 describe('what the loss of a zone means', () => {
@@ -90,12 +91,16 @@ describe('what the loss of a zone means', () => {
 
   test('does not count voters together that are cut off from each other', () => {
     const report = sitesOf('AABBC', { gone: ['n5'], cut: ['n1', 'n2'], leader: null });
-    expect(outcomes(report)).toEqual([`a cut off: ${LOSES}`, `b cut off: ${LOSES}`, `c down: ${LOSES}`]);
+    expect(outcomes(report)).toEqual([
+      `a cut off: ${MAY_LOSE}`,
+      `b cut off: ${MAY_LOSE}`,
+      `c down: ${MAY_LOSE}`,
+    ]);
   });
 
   test('is told by the replicas alone when all voters are lost', () => {
     const report = sitesOf('AAAbbb', { gone: ['n1', 'n2', 'n3'], leader: null });
-    expect(outcomes(report)).toEqual([`a down: ${LOSES}`, `b up: ${ENDS}`]);
+    expect(outcomes(report)).toEqual([`a down: ${MAY_LOSE}`, `b up: ${ENDS}`]);
     expect(causes(report).slice(0, 2)).toEqual(['no-quorum n1 n2 n3', 'zone-down n1 n2 n3']);
     expect(diagnose(report).findings[0]?.what).toContain('quorate recover --dry-run');
   });
