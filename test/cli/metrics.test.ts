@@ -29,9 +29,13 @@ test('a node reports its work to Prometheus', async () => {
   const [node] = cluster.nodes;
   const metrics = await scrape(node?.client ?? '');
   const families = new Set([...metrics.keys()].map((name) => name.replace(/(?:_count)?(?:\{.*)?$/u, '')));
-  // Without TLS there are no certificates, and clients are not authenticated.
+  // Without TLS there are no certificates, and clients are not authenticated. Only a placement has state ages.
   const absent = METRICS.filter(({ name }) => !families.has(name)).map(({ name }) => name);
-  expect(absent).toEqual(['quorate_certificate_valid_seconds', 'quorate_unauthenticated_total']);
+  expect(absent.toSorted()).toEqual([
+    'quorate_certificate_valid_seconds',
+    'quorate_state_age_seconds',
+    'quorate_unauthenticated_total',
+  ]);
   expect(metrics.get('quorate_is_leader')).toBe(1);
   expect(metrics.get('quorate_keys')).toBe(1);
   expect(metrics.get('quorate_rejections_total{code="CONFLICT"}')).toBe(1);

@@ -5,7 +5,7 @@
  * @module-tag linux
  */
 import { execFile } from 'node:child_process';
-import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -98,15 +98,9 @@ test('for every problem that prevents a node from joining, the printed command r
   const lost = cluster.nodes.filter((node) => node !== n1);
   await Promise.all(lost.map(({ dataDir }) => rm(dataDir, { recursive: true })));
   for (const node of cluster.nodes) node.launch(argsOf(node));
-  const command = await printed(n4, /(quorate snapshot save .+?); then put each folder/u);
-  await Promise.all(cluster.nodes.map((node) => node.kill9()));
-  await shell.type(command);
-  for (const { id, dataDir } of cluster.nodes) {
-    // A node that started slowly was killed before it had created its directory.
-    await rm(dataDir, { recursive: true, force: true });
-    await rename(path.join(`${n1.dataDir}.restored`, id), dataDir);
-  }
-  await Promise.all(cluster.nodes.map((node) => node.start(argsOf(node))));
+  expect(await shell.type(await printed(n4, /(quorate recover --dry-run)/u))).not.toBe('');
+  await shell.type('quorate recover --accept-loss');
+  await Promise.all(cluster.nodes.map((node) => node.ready()));
   expect(await shell.type('quorate get kept')).toBe('through all of it');
   await shell.type('quorate status --check');
 });
