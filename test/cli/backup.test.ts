@@ -18,7 +18,9 @@ import { planRestored } from './restored-cluster.ts';
 const FLIPS = 200;
 const LOAD = { inFlight: 64, milestones: [] };
 
-test('a backup that is taken under load is restored as a new cluster with every earlier acknowledged write', async () => {
+test('a backup that is taken under load is restored as a new cluster with every earlier acknowledged write', {
+  tags: ['long'],
+}, async () => {
   await using old = await startCluster();
   const db = await old.connect();
   const records = await loadRecords(db, MIME_RECORDS, LOAD);

@@ -37,7 +37,9 @@ async function clusterIds({ nodes }: Cluster): Promise<readonly (string | null)[
   return [...new Set(await Promise.all(nodes.map(async (node) => (await node.status()).clusterId)))];
 }
 
-test('empty nodes wait and print both cases, two inits at once found one cluster, and a third changes nothing', async () => {
+test('empty nodes wait and print both cases, two inits at once found one cluster, and a third changes nothing', {
+  tags: ['long'],
+}, async () => {
   await using cluster = await planCluster();
   const { nodes } = cluster;
   for (const node of nodes) node.launch();

@@ -41,7 +41,9 @@ async function etcdIdOf(node: LocalNode, name: string | undefined): Promise<stri
   return typeof response === 'number' ? undefined : response.members.find((each) => each.name === name)?.ID;
 }
 
-test('a change of members is answered when it is committed, and every node lists it from then on', async () => {
+test('a change of members is answered when it is committed, and every node lists it from then on', {
+  tags: ['long'],
+}, async () => {
   await using cluster = await startCluster({ nodes: 4 });
   const leader = await cluster.leader();
   const [gone, ...others] = await cluster.followers();

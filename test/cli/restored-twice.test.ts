@@ -34,7 +34,9 @@ async function etcd(cluster: Cluster, method: string, request: object, wanted = 
   return JSON.parse(text.split('\n').find((line) => line.includes(wanted)) ?? text);
 }
 
-test('a second restore of one file issues higher tokens and other lease ids, and ends the watches of the first', async () => {
+test('a second restore of one file issues higher tokens and other lease ids, and ends the watches of the first', {
+  tags: ['long'],
+}, async () => {
   await using old = await startCluster({ nodes: 1 });
   const file = await saved(old);
   await using first = await restored(file, old, 'first');

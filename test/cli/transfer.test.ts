@@ -7,7 +7,7 @@ import { testOverTrials } from '../support/trials.ts';
 
 testOverTrials(
   'transfer moves the leadership back and forth under load, and no call fails',
-  {},
+  { tags: ['long'] },
   async (bound) => {
     await using cluster = await startCluster({ args: NO_SPONTANEOUS_ELECTION });
     const { endpoints } = cluster;

@@ -14,7 +14,7 @@ const SLACK_MS = 300;
 
 testOverTrials(
   'all nodes serve one store; an isolated leader is replaced, refuses in time, and rejoins',
-  {},
+  { tags: ['long'] },
   async (bound) => {
     await using cluster = await startCluster({ nodes: 3 });
     await expectOneStore(cluster);

@@ -14,6 +14,7 @@ const CALLS = Number(process.env['FUZZ_CALLS'] ?? 700);
 const SEED = Number(process.env['FUZZ_SEED'] ?? 46);
 
 test('requests of every method with extreme values get the responses of etcd', {
+  tags: ['long'],
   timeout: 90_000 + 50 * CALLS,
 }, async () => {
   await using both = await Comparison.start();

@@ -49,7 +49,7 @@ test('a stream has many watches, and each gets whole revisions in their order', 
   ]);
 });
 
-test('progress that a client asks for covers all watches of its stream', async () => {
+test('progress that a client asks for covers all watches of its stream', { tags: ['long'] }, async () => {
   await using cluster = await startCluster();
   using client = new EtcdClient(cluster.nodes.slice(1, 2));
   using stream = await WatchStream.open(client);
@@ -91,7 +91,9 @@ test('all events of a large revision are in one response, unless the client acce
   expect(parts.reduce((sum, count) => sum + count, 0)).toBe(12);
 });
 
-test('a watch ends when its node has lost the majority, so that the client creates it elsewhere', async () => {
+test('a watch ends when its node has lost the majority, so that the client creates it elsewhere', {
+  tags: ['long'],
+}, async () => {
   await using cluster = await startCluster();
   const leader = await cluster.leader();
   const [left, ...others] = cluster.nodes.filter((node) => node !== leader);

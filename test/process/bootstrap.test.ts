@@ -51,7 +51,7 @@ test('two wiped nodes do not form a second cluster beside the remaining node', {
   expect((await left.status()).clusterId).toBe(clusterId);
 });
 
-test("a node does not start from a copy of another node's directory", async () => {
+test("a node does not start from a copy of another node's directory", { tags: ['long'] }, async () => {
   await using cluster = await startCluster();
   await written(cluster);
   const [original, copy] = await cluster.followers();

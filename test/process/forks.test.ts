@@ -26,7 +26,9 @@ const FORKS: readonly Fork[] = [
   { name: 'keys of two of five nodes', nodes: 5, lostKeys: 50, away: 'stop', reusesTerm: false },
 ];
 
-test('a node that meets a leader without its committed entries stops, and all nodes raise the alarm', async () => {
+test('a node that meets a leader without its committed entries stops, and all nodes raise the alarm', {
+  tags: ['long'],
+}, async () => {
   await using cluster = await startCluster();
   const { behind, ahead } = await fork(cluster, { lostKeys: 1, away: 'stop', reusesTerm: false });
   await expectStopped(cluster, ahead, behind);

@@ -10,7 +10,9 @@ import { differences, loadRecords, MIME_RECORDS } from '../support/record-load.t
 const OFTEN = ['--snapshot-log-bytes', '65536'];
 const LOAD = { inFlight: 64, milestones: [] };
 
-test('a node that was down while the others compacted their logs gets a snapshot, and then has the same state', async () => {
+test('a node that was down while the others compacted their logs gets a snapshot, and then has the same state', {
+  tags: ['long'],
+}, async () => {
   await using cluster = await startCluster({ args: OFTEN });
   const db = await cluster.connect();
   const [away] = await cluster.followers();

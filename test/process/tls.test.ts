@@ -37,7 +37,9 @@ async function secured(): Promise<Secured> {
   return { cluster, authority, tls, url, argsOf: (node) => [...node.args, '--tls', folderOf(node)] };
 }
 
-test('three nodes with TLS lose no write when their leader is killed, and accept it again after its restart', async () => {
+test('three nodes with TLS lose no write when their leader is killed, and accept it again after its restart', {
+  tags: ['long'],
+}, async () => {
   const { cluster, tls, url, argsOf } = await secured();
   await using _ = cluster;
   await Promise.all(cluster.nodes.map((node) => node.start(argsOf(node))));

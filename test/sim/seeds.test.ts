@@ -29,7 +29,7 @@ const EDGES = [
 const ADAPTERS = jobs(5_001, 4, { minutes: 1, load: 'light', protocols: 'all' });
 const REPEATED = jobs(1_001, runs(12), { minutes: 0.5, load: 'light' });
 /** The seeds of `npm test`. */
-const SHORT = [...FULL.slice(0, 1), ...EVERY_LEVEL.slice(0, 1), ...EDGES.slice(3, 5)];
+const SHORT = [...FULL.slice(0, 1), ...EDGES.slice(3, 5)];
 const FRESH =
   FRESH_SEED === null
     ? []

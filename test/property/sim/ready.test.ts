@@ -43,7 +43,9 @@ async function roll(seed: number, size: number, prefers: string): Promise<void> 
   expect(cluster.leadership).not.toBeNull();
 }
 
-test('three nodes are emptied in turn, the leader too, each at the moment when the one before is ready', async () => {
+test('three nodes are emptied in turn, the leader too, each at the moment when the one before is ready', {
+  tags: ['long'],
+}, async () => {
   await roll(1, 3, 'leader');
 });
 
