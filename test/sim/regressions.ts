@@ -270,4 +270,13 @@ export const REGRESSIONS: readonly Regression[] = [
     protocols: 'all',
     found: 'the simulator restored the log archive of an upgraded cluster with the older version',
   },
+  ...[738_044_333, 738_044_337].map(
+    (seed): Regression => ({
+      seed,
+      minutes: 5,
+      size: 3,
+      load: 'light',
+      found: 'the simulator gave a distant zone a replication window that was smaller than the load',
+    }),
+  ),
 ];

@@ -14,7 +14,7 @@ import { withMinorityOutage } from './minority-outage.ts';
 import { drawLifecycleFaults, LIFECYCLE_KINDS } from './draw-lifecycle-faults.ts';
 import { drawFloodSettings, drawExtraFaults, EXTRA_KINDS } from './draw-extra-faults.ts';
 import { drawFaultSpec } from './draw-fault.ts';
-import { drawZoneFaults, drawZones, ZONE_KINDS, zoningOf } from './draw-zones.ts';
+import { drawZoneFaults, drawZones, withWindowFor, ZONE_KINDS, zoningOf } from './draw-zones.ts';
 import { FAULT_KINDS, SPARES } from './faults.ts';
 import type { ScheduledFault, FaultKind } from './faults.ts';
 import { drawHeavyLoad, HEAVY_KINDS, NOT_HEAVY } from './heavy-load.ts';
@@ -153,12 +153,14 @@ export function drawPlan(seed: number, options: PlanOptions = {}): RunPlan {
     ...(zones === null ? [] : drawZoneFaults(source, zones, { rounds, size })),
   ];
   const nodes = faults.some(({ spec }) => spec.kind === 'other members') ? size + SPARES : edges.grown;
+  const zoning = zones === null ? null : zoningOf(zones, { timing });
+  const tuning = withWindowFor(zoning, source.stream('tuning').pick(TUNINGS));
   return {
     ...(options.load === 'heavy' ? drawHeavyLoad(source.stream('heavy load')) : NOT_HEAVY),
     seed,
     size: edges.founders,
     spares: nodes - edges.founders,
-    zoning: zones === null ? null : zoningOf(zones, { timing }),
+    zoning,
     timing,
     clients,
     watchers: watches === 'never' ? 0 : WATCHERS,
@@ -174,7 +176,7 @@ export function drawPlan(seed: number, options: PlanOptions = {}): RunPlan {
       minDelayMs: shape.pick([0.1, 0.3, 2]),
       delaySpreadMs: shape.pick([0.2, 1, 8]),
     },
-    ...drawFloodSettings(source.stream('crowds'), faults, source.stream('tuning').pick(TUNINGS)),
+    ...drawFloodSettings(source.stream('crowds'), faults, tuning),
     pages: source.stream('pages').pick(PAGES),
     sessionLimits: { ...SESSION_LIMITS, ...source.stream('sessions').pick(FEW_SESSIONS) },
     snapshotLogBytes:

@@ -2,6 +2,7 @@
  * Generates the zones of a run and their faults. They have their own random streams, so a seed without zones is as it
  * was before the simulator had them.
  */
+import type { CoreTuning } from '../../../server/config/core-tuning.ts';
 import type { RandomSource } from '../../kernel/random.ts';
 import { drawFaultSpec } from './draw-fault.ts';
 import type { FaultKind, ScheduledFault } from './faults.ts';
@@ -13,6 +14,8 @@ export const ZONE_KINDS: readonly FaultKind[] = ['zone down', 'zone cut', 'other
 const PERCENT = 20;
 /** By this time the cluster has usually formed. */
 const FOUNDED_MS = 1_000;
+/** Every replication window that a run can draw carries its load over a link with this round trip. */
+const CARRIED_ROUND_TRIP_MS = 20;
 
 export interface DrawnZones {
   readonly count: number;
@@ -41,6 +44,21 @@ export function drawZones(source: RandomSource, wanted: readonly FaultKind[] | u
 
 export function zoningOf({ count, delayShare }: DrawnZones, { timing }: Pick<RunPlan, 'timing'>): Zoning {
   return { zones: ['a', 'b', 'c'].slice(0, count), delayMs: delayShare * timing.minElectionTimeoutMs };
+}
+
+/**
+ * Widens a small replication window in proportion to the round trip between zones. A link carries one window per round
+ * trip, and writes do not wait for a minority. With a window below the load, a distant member would fall behind for
+ * ever without any fault.
+ */
+export function withWindowFor(zoning: Zoning | null, tuning: Partial<CoreTuning>): Partial<CoreTuning> {
+  const factor = Math.max(1, Math.ceil((2 * (zoning?.delayMs ?? 0)) / CARRIED_ROUND_TRIP_MS));
+  const { windowMessages, windowBytes } = tuning;
+  return {
+    ...tuning,
+    ...(windowMessages !== undefined && { windowMessages: factor * windowMessages }),
+    ...(windowBytes !== undefined && { windowBytes: factor * windowBytes }),
+  };
 }
 
 export function drawZoneFaults(
