@@ -12,8 +12,9 @@ COPY node_modules ./node_modules
 COPY dist ./dist
 COPY cluster ./cluster
 
-# The folders belong to a user without a name and without rights. New volumes take over the owner.
-RUN ["node", "-e", "for (const folder of ['/data', '/certs']) { fs.mkdirSync(folder, { mode: 0o700 }); fs.chownSync(folder, 10001, 10001); }"]
+# The folders belong to a user without a name and without rights. New volumes take over the owner. Those in /ca are for
+# the service `certs` of compose.yaml.
+RUN ["node", "-e", "for (const folder of ['/data', '/certs', '/ca', '/ca/n1', '/ca/n2', '/ca/n3', '/ca/root']) { fs.mkdirSync(folder, { mode: 0o700 }); fs.chownSync(folder, 10001, 10001); }"]
 USER 10001:10001
 VOLUME /data
 

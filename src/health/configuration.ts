@@ -1,7 +1,7 @@
 /** Finds problems in how the cluster is operated: versions, settings, machines, certificates, access and backups. */
 import { isLoopback } from '../wire/names/networks.ts';
 import type { Finding } from './finding-causes.ts';
-import { DEMO_CLUSTER_NAME, withMachineComment, renewCertificatesCommand } from './suggested-commands.ts';
+import { DEMO_CLUSTER_NAME, withMachineComment, RENEW_CERTIFICATES_COMMAND } from './suggested-commands.ts';
 import { formatDuration } from './format.ts';
 import type { ClusterFacts, RespondingNode } from './cluster-facts.ts';
 import { threshold } from './thresholds.ts';
@@ -141,10 +141,9 @@ export function checkCertificates(facts: ClusterFacts): readonly Finding[] {
   const ended = dated.filter(({ validMs }) => validMs <= 0);
   const ending = dated.filter(({ validMs }) => validMs > 0 && validMs < threshold('certificateMs'));
   const soonestMs = Math.min(...ending.map(({ validMs }) => validMs));
-  const command = renewCertificatesCommand(facts);
   return [
-    ...certificateFinding('certificate-ended', ended, 'has expired: clients and nodes refuse it', command),
-    ...certificateFinding('certificate-ends', ending, `expires in ${formatDuration(soonestMs)}`, command),
+    ...certificateFinding('certificate-ended', ended, 'has expired: clients and nodes refuse it'),
+    ...certificateFinding('certificate-ends', ending, `expires in ${formatDuration(soonestMs)}`),
   ];
 }
 
@@ -152,11 +151,17 @@ function certificateFinding(
   cause: Finding['cause'],
   found: readonly RespondingNode[],
   how: string,
-  command: string,
 ): readonly Finding[] {
   if (found.length === 0) return [];
   const nodes = found.map(({ id }) => id);
-  return [{ cause, nodes, what: `the certificate of ${nodes.join(', ')} ${how}`, command }];
+  return [
+    {
+      cause,
+      nodes,
+      what: `the certificate of ${nodes.join(', ')} ${how}`,
+      command: RENEW_CERTIFICATES_COMMAND,
+    },
+  ];
 }
 
 function groupNodesBy(

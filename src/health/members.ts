@@ -7,7 +7,7 @@ import {
   DATA_DIR_PLACEHOLDER,
   withMachineComment,
   probePeerCommand,
-  renewCertificatesCommand,
+  RENEW_CERTIFICATES_COMMAND,
   startNodeCommand,
 } from './suggested-commands.ts';
 import { formatDuration } from './format.ts';
@@ -93,7 +93,7 @@ function absentMemberFinding(facts: ClusterFacts, node: UnreachableNode): Findin
   const at = client === '' ? '' : ` at ${client}`;
   if (error?.includes('CERT_HAS_EXPIRED') === true) {
     const what = `the certificate of ${id} has expired: clients and nodes refuse it`;
-    return { cause: 'certificate-ended', nodes, what, command: renewCertificatesCommand(facts) };
+    return { cause: 'certificate-ended', nodes, what, command: RENEW_CERTIFICATES_COMMAND };
   }
   if (node.otherClusterId !== undefined) {
     const what = `${id}${at} belongs to another cluster, ${node.otherClusterId}`;

@@ -41,9 +41,5 @@ export function probePeerCommand({ responding }: ClusterFacts, from: string, to:
   return withMachineComment(from, `nc -vz ${host} ${port}`);
 }
 
-/** Returns the command that renews all certificates. Nodes load the new certificates without a restart. */
-export function renewCertificatesCommand({ responding }: ClusterFacts): string {
-  const members = responding[0]?.status.members ?? [];
-  const peers = members.map(({ id, peer }) => `${id}=${peer}`).join(',');
-  return `quorate certs --output ${DATA_DIR_PLACEHOLDER} --peers ${peers}   # in the folder with ca.key; then copy ${DATA_DIR_PLACEHOLDER}/ID/* to each node`;
-}
+/** The command that renews all certificates with the names that they have. Nodes load them without a restart. */
+export const RENEW_CERTIFICATES_COMMAND = `quorate certs --output ${DATA_DIR_PLACEHOLDER} --renew   # ${DATA_DIR_PLACEHOLDER} has ca.key; then copy ${DATA_DIR_PLACEHOLDER}/ID/* to each node`;

@@ -4,7 +4,13 @@
  * quickly.
  */
 export { escapeControlCharacters, shellQuote, CONTROL_CHARACTERS } from '../wire/bytes/printable.ts';
-export { DEFAULT_CLIENT_PORT, DEFAULT_TIMEOUT_MS, INIT_MIN_UPTIME_MS, TLS_FILES } from '../wire/defaults.ts';
+export {
+  DEFAULT_CLIENT_PORT,
+  DEFAULT_TIMEOUT_MS,
+  INIT_MIN_UPTIME_MS,
+  NODE_CERTIFICATE_UNIT,
+  TLS_FILES,
+} from '../wire/defaults.ts';
 export { DEFAULT_ENDPOINTS, formatEndpoint, hasTlsScheme, parseEndpoints } from '../wire/names/endpoints.ts';
 export { ERROR_CODES, QuorateError } from '../wire/errors.ts';
 export type { ErrorCode, ErrorDetails } from '../wire/errors.ts';

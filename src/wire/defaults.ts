@@ -98,6 +98,12 @@ export const TLS_FILES = {
 } as const;
 
 /**
+ * The organizational unit (OU) in the subject of the node certificates of `quorate certs`. It tells them from client
+ * certificates that also allow `server auth`, where the name alone cannot: an empty node does not know the members.
+ */
+export const NODE_CERTIFICATE_UNIT = 'Quorate node';
+
+/**
  * How long every node must have run before `quorate init` founds a cluster. The members of an existing cluster greet a
  * missing node about once a second, so a node that has lost its data has heard of them by then.
  */

@@ -36,7 +36,7 @@ test('two commands create all certificates for a cluster and its clients, and wi
   const tokens = path.join(there.folder, 'access-tokens');
   const host = there.client.replace(/:.*/u, '');
   const made = await quorate(['certs', '--output', certs, '--peers', there.peers, '--names', host]);
-  expect(made).toMatchObject({ code: 0, out: `${certs}/n1\n${certs}/client\n` });
+  expect(made).toMatchObject({ code: 0, out: `${certs}/n1\n${certs}/client\n${certs}/root\n` });
   const token = (await quorate(['access-token', 'ci', '--file', tokens])).out.trim();
   for (const file of [...(await filesIn(certs)), tokens]) expect((await stat(file)).mode & 0o777).toBe(0o600);
   expect(await readFile(tokens, 'utf8')).not.toContain(token);

@@ -3,11 +3,11 @@
  * @module-tag compose
  */
 import { randomBytes } from 'node:crypto';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-import { onTestFailed, test } from 'vitest';
+import { expect, onTestFailed, test } from 'vitest';
 
 import { linesOf, run } from '../../scripts/engine/command.mjs';
 import { findProgram } from '../../scripts/engine/system-packages.mjs';
@@ -15,7 +15,7 @@ import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { LABEL, nodeImage } from '../containers/support/engine.ts';
 import { readText } from '../tidy/repository.ts';
 
-test('the compose file starts three healthy nodes with TLS', async () => {
+test('the compose file starts three healthy nodes with TLS, each of which has only its own key', async () => {
   const program = findProgram('docker-compose') ?? 'docker-compose';
   const project = `quorate-${randomBytes(4).toString('hex')}`;
   const folder = await mkdtemp(path.join(tmpdir(), `${project}-`));
@@ -35,6 +35,13 @@ test('the compose file starts three healthy nodes with TLS', async () => {
       const filter = ['--filter', `label=${LABEL}=${project}`, '--filter', 'health=healthy'];
       return linesOf(await run('docker', ['ps', '--quiet', ...filter])).length === 3 ? true : undefined;
     });
+    const listing = "console.log(fs.readdirSync('/certs').join(), fs.existsSync('/ca/ca.key'))";
+    expect((await compose('exec', '-T', 'n1', 'node', '-e', listing)).trim()).toBe(
+      'ca.crt,tls.crt,tls.key false',
+    );
+    const issuer = (await compose('ps', '--all', '--quiet', 'certs')).trim();
+    await run('docker', ['cp', `${issuer}:/ca/client`, path.join(folder, 'certs')]);
+    expect(await readdir(path.join(folder, 'certs'))).toContain('tls.key');
   } finally {
     logs = await compose('logs', '--tail=30');
     await compose('down', '--volumes', '--remove-orphans');

@@ -4,11 +4,12 @@
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';
+import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { QuorateError, TLS_FILES } from '../../server/cli-exports.ts';
 import { canSign, issueCertificate } from './certificate.ts';
 import type { CertificateWithKey } from './certificate.ts';
-import { readTextIfExists, writeAtomically } from './file-io.ts';
+import { readTextIfExists, throwWriteError, writeAtomically } from './file-io.ts';
 
 /** The CA's private key, with which more certificates can be made. It is never copied to a node or client. */
 const CA_KEY_FILE = 'ca.key';
@@ -28,9 +29,21 @@ export interface CertificateAuthority extends CertificateWithKey {
  * cannot be used.
  */
 export async function loadOrCreateAuthority(folder: string, now: number): Promise<CertificateAuthority> {
+  return (await readAuthority(folder, now)) ?? (await createAuthority(folder, now));
+}
+
+/** Returns the CA in the folder. Rejects with INVALID_ARGUMENT if there is none, or it cannot be used. */
+export async function loadAuthority(folder: string, now: number): Promise<CertificateAuthority> {
+  const authority = await readAuthority(folder, now);
+  if (authority !== null) return authority;
+  const hint = `--output names the folder with the cluster's ${CA_KEY_FILE}; for a new cluster, add --peers`;
+  throw unusableCaError(`${folder} has no CA`, { hint });
+}
+
+async function readAuthority(folder: string, now: number): Promise<CertificateAuthority | null> {
   const [caFile, keyFile] = [path.join(folder, TLS_FILES.ca), path.join(folder, CA_KEY_FILE)];
   const [ca, keyText] = await Promise.all([readTextIfExists(caFile), readTextIfExists(keyFile)]);
-  if (ca === null && keyText === null) return await createAuthority(caFile, keyFile, now);
+  if (ca === null && keyText === null) return null;
   if (ca === null || keyText === null) {
     const missing = ca === null ? caFile : keyFile;
     const hint =
@@ -71,14 +84,15 @@ function parseAuthority(
   }
 }
 
-async function createAuthority(caFile: string, keyFile: string, now: number): Promise<CertificateAuthority> {
+async function createAuthority(folder: string, now: number): Promise<CertificateAuthority> {
   const made = issueCertificate(
     { name: 'Quorate CA', use: 'authority', hosts: [], expiresAt: now + CA_LIFETIME_MS },
     now,
   );
   const trusted = made.certificate.toString();
-  await writeAtomically(keyFile, toPem(made.key));
-  await writeAtomically(caFile, trusted);
+  await mkdir(folder, { recursive: true, mode: 0o700 }).catch(throwWriteError);
+  await writeAtomically(path.join(folder, CA_KEY_FILE), toPem(made.key));
+  await writeAtomically(path.join(folder, TLS_FILES.ca), trusted);
   return { ...made, trusted, expiresAt: Date.parse(made.certificate.validTo) };
 }
 

@@ -8,6 +8,7 @@ import type { KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
 import { AsnConvert, OctetString } from '@peculiar/asn1-schema';
 import * as x509 from '@peculiar/asn1-x509';
+import { NODE_CERTIFICATE_UNIT } from '../../server/cli-exports.ts';
 
 export interface CertificateWithKey {
   readonly certificate: X509Certificate;
@@ -20,12 +21,17 @@ export interface CertificateSubject {
   readonly use: 'authority' | 'node' | 'client';
   /** The host names and IP addresses for which the certificate is valid (its subject alternative names). */
   readonly hosts: readonly string[];
+  /** The certificate that this one renews. Its subject and all its alternative names are kept. */
+  readonly previous?: X509Certificate;
   /** When the certificate expires, in milliseconds since 1970. */
   readonly expiresAt: number;
 }
 
 /** A new certificate becomes valid this long before it is created, so that machines with a slow clock accept it. */
 const BACKDATE_MS = 60 * 60 * 1_000;
+
+const COMMON_NAME = '2.5.4.3';
+const ORGANIZATIONAL_UNIT = '2.5.4.11';
 
 /** The SHA-256 signature algorithm for each type of signing key (RFC 5758, RFC 4055). */
 const SIGNATURES: Readonly<Record<string, x509.AlgorithmIdentifier>> = {
@@ -49,18 +55,18 @@ export function issueCertificate(
     throw new Error(`cannot sign with a key of type ${signingKey.asymmetricKeyType}`);
   const publicKeyInfo = publicKey.export({ type: 'spki', format: 'der' });
   const keyId = new OctetString(createHash('sha1').update(publicKeyInfo).digest());
-  const issuer =
-    by === undefined ? null : AsnConvert.parse(by.certificate.raw, x509.Certificate).tbsCertificate;
+  const issuer = by === undefined ? null : contentOf(by.certificate);
+  const name = subject.previous === undefined ? nameOf(subject) : contentOf(subject.previous).subject;
   const content = new x509.TBSCertificate({
     version: x509.Version.v3,
     serialNumber: randomSerialNumber(),
     signature: algorithm,
-    issuer: issuer?.subject ?? commonName(subject.name),
+    issuer: issuer?.subject ?? name,
     validity: new x509.Validity({
       notBefore: new Date(now - BACKDATE_MS),
       notAfter: new Date(subject.expiresAt),
     }),
-    subject: commonName(subject.name),
+    subject: name,
     subjectPublicKeyInfo: AsnConvert.parse(publicKeyInfo, x509.SubjectPublicKeyInfo),
     extensions: new x509.Extensions(
       buildExtensions(subject, keyId, issuer === null ? keyId : keyIdOf(issuer)),
@@ -96,11 +102,29 @@ function randomSerialNumber(): ArrayBuffer {
   return bytes.buffer;
 }
 
-function commonName(name: string): x509.Name {
-  const value = new x509.AttributeValue({ utf8String: name });
-  return new x509.Name([
-    new x509.RelativeDistinguishedName([new x509.AttributeTypeAndValue({ type: '2.5.4.3', value })]),
-  ]);
+function contentOf({ raw }: X509Certificate): x509.TBSCertificate {
+  return AsnConvert.parse(raw, x509.Certificate).tbsCertificate;
+}
+
+function nameOf({ name, use }: CertificateSubject): x509.Name {
+  const unit = use === 'node' ? [nameAttribute(ORGANIZATIONAL_UNIT, NODE_CERTIFICATE_UNIT)] : [];
+  return new x509.Name([...unit, nameAttribute(COMMON_NAME, name)]);
+}
+
+function nameAttribute(type: string, utf8String: string): x509.RelativeDistinguishedName {
+  const value = new x509.AttributeValue({ utf8String });
+  return new x509.RelativeDistinguishedName([new x509.AttributeTypeAndValue({ type, value })]);
+}
+
+/** Returns the alternative names of the previous certificate, followed by the new hosts, each name once. */
+function alternativeNamesOf({ hosts, previous }: CertificateSubject): x509.GeneralName[] {
+  const extensions = previous === undefined ? undefined : contentOf(previous).extensions;
+  const found = extensions?.find(({ extnID }) => extnID === x509.id_ce_subjectAltName);
+  const kept = found === undefined ? [] : AsnConvert.parse(found.extnValue, x509.SubjectAlternativeName);
+  const added = hosts.map(
+    (host) => new x509.GeneralName(isIP(host) === 0 ? { dNSName: host } : { iPAddress: normalizeIp(host) }),
+  );
+  return [...new Map([...kept, ...added].map((name) => [toDer(name).toString('hex'), name])).values()];
 }
 
 /** Returns the certificate's subject key identifier; null if it has none. */
@@ -115,16 +139,15 @@ function normalizeIp(host: string): string {
 }
 
 function buildExtensions(
-  { use, hosts }: CertificateSubject,
+  subject: CertificateSubject,
   keyId: OctetString,
   issuerKeyId: OctetString | null,
 ): x509.Extension[] {
+  const { use } = subject;
   const isAuthority = use === 'authority';
   const { keyCertSign, cRLSign, digitalSignature } = x509.KeyUsageFlags;
   const uses = use === 'node' ? [x509.id_kp_serverAuth, x509.id_kp_clientAuth] : [x509.id_kp_clientAuth];
-  const names = hosts.map(
-    (host) => new x509.GeneralName(isIP(host) === 0 ? { dNSName: host } : { iPAddress: normalizeIp(host) }),
-  );
+  const names = alternativeNamesOf(subject);
   return [
     // A CA certificate may sign certificates and revocation lists, but not intermediate CAs. Node and client
     // certificates may only sign TLS handshakes.

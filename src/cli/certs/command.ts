@@ -4,7 +4,7 @@ import { addOutputFlag, createOutput } from '../command/client-flags.ts';
 import type { ClientFlags } from '../command/client-flags.ts';
 import { applyEnvVariables, flagWithoutEnv, parseFilePath, integerParser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
-import type { CertsFlags } from './issue.ts';
+import type { CertsFlags } from './owners.ts';
 
 /** Maximum validity of a certificate in days. Apple's systems reject server certificates that are valid for longer. */
 const MAX_DAYS = 825;
@@ -35,19 +35,23 @@ export function addCertsCommand(parent: Command, io: Io): void {
     .summary('make the TLS certificates of a cluster')
     .description(
       'Create a CA, and a folder for each node and client with its certificate, its key and the CA certificate. ' +
-        'Any program with such a folder can access the cluster. If the CA already exists, the certificates of the ' +
-        'given nodes and clients are renewed: copy them over the old ones. The nodes load them without a restart.',
+        'The client root has all rights; it is made if it is missing. If the CA already exists, the certificates of ' +
+        'the given nodes and clients are renewed, and keep all their names: copy them over the old ones. The nodes ' +
+        'load them without a restart.',
     )
     .addOption(flagWithoutEnv('--peers <ID=HOST:PORT,…>', 'all members, as for quorate start'))
-    .requiredOption('--output <DIR>', 'parent folder: DIR/n1, DIR/n2, …, DIR/client', parseFilePath)
+    .requiredOption('--output <DIR>', 'parent folder: DIR/n1, DIR/n2, …, DIR/client, DIR/root', parseFilePath)
     .addOption(
       flagWithoutEnv(
         '--names <HOST,…>',
         'host names that clients use for the nodes, besides the hosts in --peers',
-      ).default(''),
+      ),
     )
     .addOption(
-      flagWithoutEnv('--clients <NAME,…>', 'make a folder for each of these clients').default('client'),
+      flagWithoutEnv(
+        '--clients <NAME,…>',
+        'make a folder for each of these clients; with --peers the default is client',
+      ),
     )
     .addOption(
       flagWithoutEnv('--days <N>', 'validity of the certificates', integerParser(1, MAX_DAYS)).default(
@@ -56,20 +60,26 @@ export function addCertsCommand(parent: Command, io: Io): void {
     )
     .addOption(
       flagWithoutEnv(
-        '--revoke <NAME,…>',
-        "revoke all certificates of these nodes or clients; then copy DIR/revoked.txt to each node's TLS folder",
-      ).conflicts('peers'),
+        '--renew [NAME,…]',
+        'renew all certificates in DIR, or these, with the names that they have',
+      ).conflicts(['peers', 'clients']),
+    )
+    .addOption(
+      flagWithoutEnv(
+        '--serials <NAME,…>',
+        'print the serial numbers of all certificates ever made for these names, for quorate access revoke',
+      ).conflicts(['peers', 'clients', 'names', 'renew']),
     )
     .addHelpText('after', HELP);
   certs.action(async () => {
     applyEnvVariables(certs, io.env);
     const flags = certs.opts<CertsFlags>();
-    if (flags.revoke === undefined) {
+    if (flags.serials === undefined) {
       const { makeCertificates } = await import('./issue.ts');
       return await makeCertificates(createOutput(io), flags);
     }
-    const { revokeCertificates } = await import('./revoke.ts');
-    await revokeCertificates(createOutput(io), flags.output, flags.revoke);
+    const { printSerials } = await import('./serials.ts');
+    await printSerials(createOutput(io), flags.output, flags.serials);
   });
 }
 
@@ -81,11 +91,14 @@ Example:
 
 const HELP = `
 Keep DIR/ca.key away from nodes and clients: anyone who has it can issue certificates. The metric
-quorate_certificate_valid_seconds at /metrics shows how long the certificates in use remain valid.
+quorate_certificate_valid_seconds at /metrics shows how long the certificates in use remain valid. A renewal
+does not end the old certificate. To drop a host name from a certificate, remove its folder and make it again.
 
 Example:
   quorate certs --output certs --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401
   scp certs/n1/* 10.0.0.1:/etc/quorate/      # likewise for n2 and n3
   quorate start --tls /etc/quorate --id n1 …
   quorate status --tls certs/client --endpoints 10.0.0.1:7400
-  quorate certs --output certs --revoke ci   # its connections end as soon as the nodes have certs/revoked.txt`;
+  quorate certs --output certs --clients ci  # one more client
+  quorate certs --output certs --renew       # all, before they expire
+  quorate access revoke $(quorate certs --output certs --serials ci) --tls certs/root`;

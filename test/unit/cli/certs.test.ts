@@ -68,7 +68,7 @@ test.each([
   'a CA with a key of type %s and several subject attributes signs certificates that OpenSSL accepts',
   async (name, authority) => {
     const output = await withAuthority(name, authority);
-    expect(await certs(output, ...PEERS)).toBe(`${output}/n1\n${output}/client\n`);
+    expect(await certs(output, ...PEERS)).toBe(`${output}/n1\n${output}/client\n${output}/root\n`);
     expect(await handshake(`${output}/n1`, `${output}/client`)).toEqual([null, null]);
   },
 );
@@ -116,26 +116,53 @@ test('a client certificate is not written into the folder of a node, nor a node 
   expect(await keysIn(`${output}/n1`)).toEqual(before);
 });
 
-test('all certificates of a name are revoked, including replaced ones, and no others', async () => {
-  const output = path.join(folder, 'revoked');
-  for (let time = 0; time < 2; time += 1) await certs(output, ...PEERS, '--clients', 'ci,web');
-  const issued = (await readFile(`${output}/issued.txt`, 'utf8')).split('\n');
-  const ofCi = issued.filter((line) => line.endsWith(' ci'));
-  expect(await certs(output, '--revoke', 'ci')).toBe(`${output}/revoked.txt\n`);
-  await certs(output, '--revoke', 'ci');
-  expect(ofCi).toHaveLength(2);
-  for (const list of ['revoked.txt', 'n1/revoked.txt']) {
-    expect((await readFile(path.join(output, list), 'utf8')).trim().split('\n')).toEqual(ofCi);
+async function certificateIn(place: string): Promise<X509Certificate> {
+  return new X509Certificate((await keysIn(place)).cert);
+}
+
+test('the serial numbers of a name include those of its replaced certificates, and no others', async () => {
+  const output = path.join(folder, 'serials');
+  const serials: string[] = [];
+  for (const args of [[...PEERS, '--clients', 'ci,web-ci'], ['--renew'], ['--clients', 'ci']]) {
+    await certs(output, ...args);
+    serials.push((await certificateIn(`${output}/ci`)).serialNumber);
   }
-  expect(await certs(output, '--revoke', 'nobody')).toContain('no certificate of "nobody" was made in');
-  expect(await certs(output)).toContain('--peers is missing');
+  expect(new Set(serials).size).toBe(3);
+  expect(await certs(output, '--serials', 'ci')).toBe(`${serials.join('\n')}\n`);
+  expect(await certs(output, '--serials', 'nobody')).toContain('no certificate of "nobody" was made in');
 });
 
-test('manually revoked certificates stay revoked, even if their last line has no line break', async () => {
-  const output = path.join(folder, 'by-hand');
+test.each([[['--renew']], [['--renew', 'n1']], [PEERS]])(
+  'a certificate that is renewed with %j keeps its names',
+  async (args) => {
+    const output = await mkdtemp(path.join(folder, 'renewed-'));
+    await certs(output, ...PEERS, '--names', 'kv.example.com,10.0.0.9');
+    const before = await certificateIn(`${output}/n1`);
+    await certs(output, ...args);
+    const after = await certificateIn(`${output}/n1`);
+    expect(after.serialNumber).not.toBe(before.serialNumber);
+    expect(after.subjectAltName).toContain('DNS:kv.example.com');
+    expect([after.subject, after.subjectAltName]).toEqual([before.subject, before.subjectAltName]);
+    expect(await handshake(`${output}/n1`, `${output}/client`)).toEqual([null, null]);
+  },
+);
+
+test('root is made if it is missing, and is replaced only on request', async () => {
+  const output = path.join(folder, 'root');
   await certs(output, ...PEERS);
-  await writeFile(`${output}/revoked.txt`, 'serial=0AFF');
-  await certs(output, '--revoke', 'client');
-  const [first, second] = (await readFile(`${output}/n1/revoked.txt`, 'utf8')).split('\n');
-  expect([first, second]).toEqual(['serial=0AFF', expect.stringMatching(/^[0-9A-F]+ client$/u)]);
+  expect(await certs(output, '--clients', 'ci')).toBe(`${output}/ci\n`);
+  expect(await certs(output, '--renew', 'root')).toBe(`${output}/root\n`);
+  await rm(`${output}/root`, { recursive: true });
+  expect(await certs(output, '--renew', 'ci')).toBe(`${output}/ci\n${output}/root\n`);
+  expect(await certs(output, '--peers', 'root=127.0.0.1:7401')).toContain('give the node another id');
+});
+
+test('a misspelt folder or name is refused, and no CA is created', async () => {
+  const output = path.join(folder, 'misspelt');
+  expect(await certs(output)).toContain('--peers is missing');
+  expect(await certs(output, '--clients', 'ci')).toContain('misspelt has no CA');
+  expect(await certs(output, '--renew')).toContain('misspelt has no certificate to renew');
+  await expect(readFile(output)).rejects.toMatchObject({ code: 'ENOENT' });
+  await certs(output, ...PEERS);
+  expect(await certs(output, '--renew', 'n9')).toContain('n9 has no certificate to renew');
 });

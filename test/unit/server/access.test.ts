@@ -249,9 +249,7 @@ test('a certificate that expires within 30 days is logged', async () => {
     access.watch(clock, () => {});
     access.stop();
   }
-  expect(said).toEqual([
-    expect.stringContaining('of this node or its CA expires soon; make a new one with quorate certs'),
-  ]);
+  expect(said).toEqual([expect.stringContaining('of this node or its CA expires soon; renew it')]);
 });
 
 test('an expiring certificate is logged once a day: as a warning before it expires, and as an error afterwards', () => {

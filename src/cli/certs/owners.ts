@@ -1,0 +1,134 @@
+/** Decides for which nodes and clients `quorate certs` issues certificates, and with which names. */
+import { X509Certificate } from 'node:crypto';
+import { readdir } from 'node:fs/promises';
+import path from 'node:path';
+import { peers, hostName, listOf, name } from '../../server/config/setting-kinds.ts';
+import { QuorateError, TLS_FILES } from '../../server/cli-exports.ts';
+import { parseFlagValue } from '../command/commander-setup.ts';
+import { isServerCertificate } from './certificate.ts';
+import type { CertificateSubject } from './certificate.ts';
+import { throwWriteError, readTextIfExists } from './file-io.ts';
+
+/** Host names that every node's certificate includes, so that programs on the node's own machine can connect. */
+const LOOPBACK_HOSTS = ['localhost', '127.0.0.1', '::1'];
+/** The client whose certificate has all rights, whatever the cluster's rules say. */
+const ROOT = 'root';
+const NAMES = listOf(name, 'NAME,…');
+
+/** A node or client. Its `name` is also the name of its folder. */
+export type CertificateOwner = Omit<CertificateSubject, 'expiresAt'>;
+
+export interface CertsFlags {
+  readonly peers?: string;
+  /** The folder that holds the CA and a subfolder for each node and client. */
+  readonly output: string;
+  readonly names?: string;
+  readonly clients?: string;
+  /** The folders to renew, separated by commas; true for all. */
+  readonly renew?: string | true;
+  /** The nodes and clients whose serial numbers are printed, separated by commas. */
+  readonly serials?: string;
+  readonly days: number;
+}
+
+/** Returns the owners that the flags name, and `root` if it has no certificate yet. Changes no file. */
+export async function chooseOwners(flags: CertsFlags): Promise<readonly CertificateOwner[]> {
+  const { output, renew } = flags;
+  const hosts = parseFlagValue('--names', listOf(hostName, 'HOST,…'), flags.names ?? '');
+  const owners =
+    renew === undefined
+      ? await Promise.all(parseOwners(flags, hosts).map((owner) => withPrevious(output, owner)))
+      : await ownersToRenew(output, renew, hosts);
+  const hasRoot = owners.some((owner) => owner.name === ROOT) || (await readPrevious(output, ROOT)) !== null;
+  return hasRoot ? owners : [...owners, { name: ROOT, use: 'client', hosts: [] }];
+}
+
+function parseOwners({ peers: members, clients }: CertsFlags, more: readonly string[]): CertificateOwner[] {
+  if (members === undefined && clients === undefined) {
+    throw new QuorateError('INVALID_ARGUMENT', '--peers is missing: it lists the nodes', {
+      details: { hint: 'for an existing cluster, use --clients NAME or --renew' },
+    });
+  }
+  if (members === undefined && more.length > 0)
+    throw new QuorateError('INVALID_ARGUMENT', '--names is for nodes: use it with --peers or --renew');
+  const nodes = members === undefined ? [] : parseFlagValue('--peers', peers, members);
+  if (nodes.some(({ id }) => id === ROOT))
+    throw new QuorateError('INVALID_ARGUMENT', `"${ROOT}" is the administrator; give the node another id`);
+  const others = parseFlagValue('--clients', NAMES, clients ?? 'client');
+  const twice = others.find(
+    (client, at) => others.indexOf(client) < at || nodes.some(({ id }) => id === client),
+  );
+  if (twice !== undefined) throw new QuorateError('INVALID_ARGUMENT', `the name "${twice}" is given twice`);
+  return [
+    ...nodes.map(
+      ({ id, address }) =>
+        ({ name: id, use: 'node', hosts: [address.host, ...more, ...LOOPBACK_HOSTS] }) as const,
+    ),
+    ...others.map((client) => ({ name: client, use: 'client', hosts: [] }) as const),
+  ];
+}
+
+/**
+ * Adds the certificate that the owner has now. Throws if a node's certificate would be replaced by a client
+ * certificate, or the reverse: a node cannot start with a client certificate, and is not accepted as a client.
+ */
+async function withPrevious(output: string, owner: CertificateOwner): Promise<CertificateOwner> {
+  const previous = await readPrevious(output, owner.name);
+  if (previous === null) return owner;
+  const use = useOf(previous);
+  if (use === owner.use) return { ...owner, previous };
+  const file = path.join(output, owner.name, TLS_FILES.cert);
+  throw new QuorateError(
+    'INVALID_ARGUMENT',
+    `${file} is the certificate of a ${use}, not of a ${owner.use}`,
+    {
+      details: { hint: `choose another name for the ${owner.use}, or remove that folder` },
+    },
+  );
+}
+
+async function ownersToRenew(
+  output: string,
+  renew: string | true,
+  more: readonly string[],
+): Promise<CertificateOwner[]> {
+  const folders = renew === true ? await listFolders(output) : parseFlagValue('--renew', NAMES, renew);
+  const owners: CertificateOwner[] = [];
+  for (const folder of new Set(folders)) {
+    const previous = await readPrevious(output, folder);
+    if (previous === null && renew === true) continue;
+    if (previous === null) throw nothingToRenewError(path.join(output, folder));
+    const use = useOf(previous);
+    owners.push({ name: folder, use, hosts: use === 'node' ? more : [], previous });
+  }
+  if (owners.length === 0) throw nothingToRenewError(output);
+  return owners;
+}
+
+function nothingToRenewError(folder: string): QuorateError {
+  return new QuorateError('INVALID_ARGUMENT', `${folder} has no certificate to renew`, {
+    details: { hint: '--output names the folder with ca.key; --peers and --clients make new certificates' },
+  });
+}
+
+async function listFolders(output: string): Promise<readonly string[]> {
+  const entries = await readdir(output, { withFileTypes: true }).catch((cause: NodeJS.ErrnoException) =>
+    cause.code === 'ENOENT' ? [] : throwWriteError(cause),
+  );
+  return entries.flatMap((entry) => (entry.isDirectory() ? entry.name : [])).toSorted();
+}
+
+async function readPrevious(output: string, folder: string): Promise<X509Certificate | null> {
+  const file = path.join(output, folder, TLS_FILES.cert);
+  const text = await readTextIfExists(file);
+  try {
+    return text === null ? null : new X509Certificate(text);
+  } catch (cause) {
+    const details = { hint: 'remove its folder, and make it again with --peers or --clients' };
+    throw new QuorateError('INVALID_ARGUMENT', `${file} is not a certificate`, { cause, details });
+  }
+}
+
+function useOf(certificate: X509Certificate): 'node' | 'client' {
+  return isServerCertificate(certificate) ? 'node' : 'client';
+}
