@@ -52,7 +52,7 @@ export const HISTORIES = [
     effect:
       'An old copy of the first node, from when it was alone, leads beside the others under the same cluster id.',
     file: 'src/server/cluster/peers.ts',
-    find: 'const response = isOwnCluster ? this.forks.respondToJoin(request, ordinary) : ordinary();',
+    find: 'const response = isOwnCluster ? this.forks.respondToJoin(request, sender, ordinary) : ordinary();',
     replace: 'const response = ordinary();',
     finder: simulated(['growth', 'older-copies'], 1),
   },

@@ -200,6 +200,14 @@ export class ClusterMembers {
     return { peers, members, level: this.level };
   }
 
+  /** Whether `name` is a member or is invited to become one. While this node is empty, `--peers` decides. */
+  hasName(name: string): boolean {
+    if (this.#committedMembership === null) return this.#settings.peers.some(({ id }) => id === name);
+    return this.#memberships.some(
+      (membership) => nodeNamesOf(membership).has(name) || membership.outgoing.map(nodeNameOf).includes(name),
+    );
+  }
+
   /** The uncommitted membership, if there is one, followed by the committed membership. */
   get #memberships(): readonly Membership[] {
     return [this.#uncommitted, this.#committedMembership].flatMap((each) => each?.membership ?? []);

@@ -144,15 +144,23 @@ export class ForkDetector {
 
   /**
    * Answers a join request that concerns this node's cluster. The ordinary answer tells a member to adopt a membership
-   * or to give up its data, so it is given only after the histories have been compared.
+   * or to give up its data, so it is given only after the histories have been compared. Only the request of
+   * a `member` can stop this node.
    */
-  respondToJoin({ nodeId, memberSince, outline }: JoinRequest, ordinary: () => PeerMessage): PeerMessage {
+  respondToJoin(
+    { nodeId, memberSince, outline }: JoinRequest,
+    sender: 'member' | 'outsider',
+    ordinary: () => PeerMessage,
+  ): PeerMessage {
     const report = this.#historyReport;
     // An empty node no longer has the other history.
     if (memberSince === null) this.#alarms.delete(nodeId);
     if (memberSince === null) return report?.type === 'forked' ? UNDECIDED : ordinary();
     if (report === null || outline === null) return UNDECIDED;
-    if (this.#detectFork(nodeId, { type: 'outline', outline }, true) || report.type === 'forked')
+    if (
+      this.#detectFork(nodeId, { type: 'outline', outline }, sender === 'member') ||
+      report.type === 'forked'
+    )
       return report;
     const response = ordinary();
     // A node that is still catching up may know of the sender's removal, but cannot see a fork beyond its own log.

@@ -109,7 +109,7 @@ export class Peers {
         onUp: (peer, hello) => this.#onLinkUp(peer, hello),
         onDown: (peer, reason) => this.#onLinkDown(peer, reason),
         onMessages: (peer, messages) => this.#onMessages(peer, messages),
-        onJoinRequest: (request) => this.#onJoinRequest(request),
+        onJoinRequest: (request, certified) => this.#onJoinRequest(request, certified),
         onWarning: (warning) => this.#onLinkWarning(warning),
       },
     );
@@ -315,7 +315,7 @@ export class Peers {
    * new address. That request is forwarded later (`#forwardAddressChanges`), once this node has connected to the new
    * address.
    */
-  #onJoinRequest(request: JoinRequest): PeerMessage {
+  #onJoinRequest(request: JoinRequest, certified: string | null): PeerMessage {
     const { nodeId, retired } = this.#identity;
     const newest = newestGenesisOf(this.#directory.identity);
     if (newest !== null && isSuccessorOf(newest, request.clusterId))
@@ -326,8 +326,12 @@ export class Peers {
       this.members.respondToJoin(request, this.#effects.core(), this.#links);
     const own = this.#directory.identity.genesis?.clusterId;
     const isOwnCluster = own !== undefined && (request.clusterId ?? own) === own && isName(request.nodeId);
-    const response = isOwnCluster ? this.forks.respondToJoin(request, ordinary) : ordinary();
-    if (response.type !== 'admitted' && request.memberSince === null) this.#broadcastJoinRequest(request);
+    // A client's certificate may also allow `server auth`, so only a member's name is trusted. Without TLS a sender can
+    // claim any name.
+    const sender = certified === null || this.members.hasName(certified) ? 'member' : 'outsider';
+    const response = isOwnCluster ? this.forks.respondToJoin(request, sender, ordinary) : ordinary();
+    if (sender === 'member' && response.type !== 'admitted' && request.memberSince === null)
+      this.#broadcastJoinRequest(request);
     if (this.members.recordJoinRequestWhileEmpty(request)) {
       this.#onExistingClusterFound(request.nodeId);
       this.#joinScheduler.requestNow();

@@ -64,8 +64,8 @@ export interface PeerLinksHandlers {
   onDown(peer: string, reason: LinkCloseReason): void;
   /** Delivers a peer's messages in the order in which they were sent. Hello, reject and ping are not delivered. */
   onMessages(peer: string, messages: readonly PeerMessage[]): void;
-  /** Answers a node that asks to join, with `admitted` or `reject`. */
-  onJoinRequest(request: JoinRequest): PeerMessage;
+  /** Answers a node that asks to join, with `admitted` or `reject`. `certified` is null without TLS. */
+  onJoinRequest(request: JoinRequest, certified: string | null): PeerMessage;
   /** Reports a problem with a connection. The same warning is reported at most every 30 s. */
   onWarning(warning: LinkWarning): void;
 }

@@ -324,7 +324,7 @@ export class PeerLinks {
       handleJoinRequest: ({ remote }, question) => {
         const impostor = checkCertifiedNodeId(remote.certified, question.nodeId);
         if (impostor !== null) return { type: 'reject', code: impostor.code, message: impostor.message };
-        return this.#handlers.onJoinRequest(question);
+        return this.#handlers.onJoinRequest(question, remote.certified);
       },
       onPeerRejected: (hello, { code, message }) => {
         this.#rejected += 1;
