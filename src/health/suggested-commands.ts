@@ -12,6 +12,7 @@ export function startNodeCommand({ responding, unreachable }: ClusterFacts, id: 
   const [first] = responding;
   if (first === undefined) return `quorate start --id ${id} --data ${DATA_DIR_PLACEHOLDER}`;
   const { cluster, members, insecure } = first.status;
+  const hasTls = responding.some(({ status }) => status.certificateValidMs !== null);
   if (cluster === DEMO_CLUSTER_NAME)
     return `restart ${id}   # in the shell of quorate demo, if it was started there`;
   const peers = members.map((member) => `${member.id}=${member.peer}`).join(',');
@@ -21,7 +22,8 @@ export function startNodeCommand({ responding, unreachable }: ClusterFacts, id: 
     `quorate start --id ${id} --data ${DATA_DIR_PLACEHOLDER} --cluster ${cluster} --peers ${peers}`,
     ...(client === '' ? [] : [`--client ${client}`]),
     ...(zone === null ? [] : [`--zone ${zone}`]),
-    ...(insecure ? ['--insecure'] : []),
+    ...(hasTls ? ['--tls TLS_DIR'] : []),
+    ...(insecure && !hasTls ? ['--insecure'] : []),
   ];
   return withMachineComment(id, words.join(' '));
 }

@@ -433,9 +433,17 @@ test('the finding for a stopped node contains the command that starts it, with a
   const [risk, gone] = examine(clusterOf({ n1: LOST, n2: LOST, n3: GONE }));
   expect(gone?.command).toBe(
     'quorate start --id n3 --data DIR --cluster prod --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401 ' +
-      '--client 10.0.0.3:7400   # on the machine of n3',
+      '--client 10.0.0.3:7400 --tls TLS_DIR   # on the machine of n3',
   );
   expect(risk?.command).toBe(gone?.command);
+});
+
+test('the command that starts a node of a cluster with TLS has --tls, and never --insecure', () => {
+  const secured = { ...LOST, certificateValidMs: 90 * DAY_MS, insecure: true };
+  const gone = examine(clusterOf({ n1: secured, n2: secured, n3: GONE })).find(({ command }) =>
+    command.startsWith('quorate start --id'),
+  );
+  expect(gone?.command).toMatch(/--client 10\.0\.0\.3:7400 --tls TLS_DIR {3}#/u);
 });
 
 function remedyFor(principal: string): string | undefined {
