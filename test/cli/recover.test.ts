@@ -42,6 +42,11 @@ test('one survivor of three becomes a cluster, which a running client follows', 
   const survivor = nodesOf(cluster, 'n3');
   await killAll(nodesOf(cluster, 'n1', 'n2'));
 
+  const file = path.join(cluster.backend.folder, 'survivor.snapshot');
+  expect(await run(survivor, 'snapshot', 'save', file, '--local')).toMatchObject({ code: 0 });
+  const verified = await quorate(['snapshot', 'verify', file, '--output', 'json']);
+  expect(JSON.parse(verified.out)).toMatchObject({ revision, keys: 1 });
+
   expect(await run(survivor, 'recover')).toMatchObject(refused('writes may be lost'));
   expect(await run(survivor, 'recover', '--accept-loss')).toMatchObject({ code: 0 });
   expect((await db.put('after', 'the loss', { timeoutMs: 30_000 })).revision).toBeGreaterThan(revision);

@@ -36,6 +36,7 @@ interface SaveFlags {
   readonly every?: number;
   readonly keep?: number;
   readonly log?: boolean;
+  readonly local?: boolean;
 }
 
 /** Default number of snapshots that `--every` keeps: a week's worth at an interval of 6 h. */
@@ -98,6 +99,12 @@ function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible
     )
     .addOption(
       flagWithoutEnv(
+        '--local',
+        'save what the most advanced running node has applied. It needs no majority, and may lack acknowledged writes',
+      ).conflicts(['data', 'every']),
+    )
+    .addOption(
+      flagWithoutEnv(
         '--every <TIME>',
         'keep running, and save a snapshot at this interval, such as 30m, 6h or 1d; FILE is then an existing folder',
         parseInterval,
@@ -122,7 +129,7 @@ function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible
     checkSaveFlags(file, flags);
     const { data, every, keep = DEFAULT_KEEP, log = false } = flags;
     await interruptible(async (interrupt) => {
-      const options = { connection, timeoutMs, interrupt };
+      const options = { connection, timeoutMs, interrupt, isLocal: flags.local === true };
       if (every !== undefined) {
         const { savePeriodically } = await import('./save-periodically.ts');
         return await savePeriodically(out, io.stderr, file, options, {
@@ -255,8 +262,8 @@ With --log it also copies every write to that folder, usually within half a seco
 snapshot before them. If the job was away until the nodes had deleted that part of their log, or the cluster was
 replaced, it saves a snapshot at once and reports the gap. Only one such job can use a folder.
 
-After the loss of a majority, use quorate recover. If no node with data can be started any more, create a new cluster
-from the data directory of a stopped node:
+After the loss of a majority, save with --local, and use quorate recover. If no node with data can be started any more,
+create a new cluster from the data directory of a stopped node:
   quorate snapshot save rescued.snapshot --data /var/lib/quorate
   quorate snapshot restore rescued.snapshot …
 This snapshot contains every write that the node had, including writes that it did not yet know to be committed. Writes

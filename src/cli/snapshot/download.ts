@@ -17,12 +17,15 @@ export interface DownloadOptions {
   /** How long the node may send nothing. The time in which the caller does not read is not counted. */
   readonly timeoutMs: number;
   readonly interrupt: AbortSignal;
+  /** Takes what a node has applied, without asking a majority. */
+  readonly isLocal?: boolean;
 }
 
 /** Yields a snapshot of the node at `client` in pieces. Timeouts below `MIN_IDLE_TIMEOUT_MS` are raised to it. */
 export function downloadSnapshot(client: string, options: DownloadOptions): AsyncGenerator<Uint8Array> {
   const timeoutMs = Math.max(options.timeoutMs, MIN_IDLE_TIMEOUT_MS);
-  return download(client, `/v1/snapshot?timeoutMs=${options.timeoutMs}`, { ...options, timeoutMs });
+  const query = options.isLocal === true ? 'local' : `timeoutMs=${options.timeoutMs}`;
+  return download(client, `/v1/snapshot?${query}`, { ...options, timeoutMs });
 }
 
 /** Yields a response's body in pieces. Rejects with the node's error, or with UNAVAILABLE if the connection breaks. */

@@ -2,6 +2,7 @@
 import type { SnapshotManifest } from '../../server/backups/new-cluster.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
+import { withHint } from '../terminal/format-error.ts';
 import type { Output } from '../terminal/output.ts';
 import { type DownloadOptions, downloadSnapshot } from './download.ts';
 import { createSnapshotFile, saveAtomically, writeAllAndSync } from './atomic-save.ts';
@@ -30,10 +31,21 @@ export async function saveToStandardOutput(output: SnapshotOutput, options: Down
   );
 }
 
-/** Returns the client addresses of the nodes that answer. Followers come first, to keep load off the leader. */
-export async function findSources({ connection, timeoutMs }: DownloadOptions): Promise<readonly string[]> {
+/**
+ * Returns the client addresses of the nodes that answer. Followers come first, to keep load off the leader. For a local
+ * snapshot, the node that has applied most comes first.
+ */
+export async function findSources({
+  connection,
+  timeoutMs,
+  isLocal,
+}: DownloadOptions): Promise<readonly string[]> {
   const { nodes } = await fetchClusterReport(connection, timeoutMs);
   const up = nodes.filter(({ status }) => status !== null);
+  if (isLocal === true) {
+    const newestFirst = up.toSorted((a, b) => (b.status?.appliedIndex ?? 0) - (a.status?.appliedIndex ?? 0));
+    return newestFirst.map(({ client }) => client);
+  }
   const followers = up.filter(({ status }) => status?.role !== 'leader');
   return [...new Set([...followers, ...up])].map(({ client }) => client);
 }
@@ -55,5 +67,8 @@ async function downloadFromAnyNode(
       rejection = error;
     }
   }
-  throw rejection;
+  const hint = 'snapshot save --local saves what a node has applied, and needs no majority';
+  throw QuorateError.is(rejection) && rejection.code === 'NO_QUORUM' && options.isLocal !== true
+    ? withHint(rejection, hint)
+    : rejection;
 }

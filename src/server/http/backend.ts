@@ -188,7 +188,7 @@ export class HttpBackend
     return this.#requireCore();
   }
 
-  async takeSnapshot(timeoutMs: number, principal: Principal): Promise<PinnedSnapshot> {
+  async takeSnapshot(timeoutMs: number | 'local', principal: Principal): Promise<PinnedSnapshot> {
     const { id, shortOfSpace } = this.status();
     if (shortOfSpace.includes(id)) {
       throw new QuorateError(
@@ -196,7 +196,8 @@ export class HttpBackend
         `${id} is short of disk space and cannot make a snapshot; use another node`,
       );
     }
-    await this.catchUp(timeoutMs);
+    if (timeoutMs === 'local') this.#requireServingCore();
+    else await this.catchUp(timeoutMs);
     return await this.#requireCore().takeSnapshot(principal);
   }
 

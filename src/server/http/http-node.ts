@@ -65,8 +65,9 @@ export interface HttpNode {
   /**
    * Takes a snapshot that contains every write that was acknowledged before the call. To ensure that, it first performs
    * a linearizable read; `timeoutMs` applies only to that read. The caller must release the snapshot.
+   * With `local` it takes what this node has applied, which needs no majority.
    */
-  takeSnapshot(timeoutMs: number): Promise<PinnedSnapshot>;
+  takeSnapshot(timeoutMs: number | 'local'): Promise<PinnedSnapshot>;
   /** Records that a client has received a complete snapshot. */
   recordBackupTime(): Promise<void>;
 }

@@ -22,7 +22,7 @@ const NAMES = {
   init: ['timeoutMs', 'minUptimeMs'],
   recover: ['step', 'request'],
   transfer: ['to'],
-  snapshot: ['timeoutMs'],
+  snapshot: ['timeoutMs', 'local'],
   log: ['after', 'timeoutMs'],
   drill: ['fault', 'forMs', 'dryRun'],
   members: ['add', 'remove', 'timeoutMs'],

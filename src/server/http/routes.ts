@@ -50,7 +50,8 @@ POST   /v1/compact?revision=N      removes the history before revision N
 POST   /v1/transfer?to=ID          makes another node the leader; only on the leader. Without ?to, the leader chooses
 POST   /v1/drill?fault=F&forMs=N   the leader fails for N ms, if drills are allowed: leader-pause or leader-isolate;
                                    ?dryRun only checks whether a drill is possible
-GET    /v1/snapshot                a snapshot of all keys as a file, for quorate snapshot verify and restore
+GET    /v1/snapshot                a snapshot of all keys as a file, for quorate snapshot verify and restore;
+                                   ?local takes this node's own state, which needs no majority
 GET    /v1/log?after=INDEX         the committed log entries after INDEX, for quorate snapshot save --log
 
 init, recover, changes of members or placement, compact, transfer, drill, snapshot and log need this header,

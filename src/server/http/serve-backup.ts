@@ -7,7 +7,7 @@ import type { ServerResponse } from 'node:http';
 import { Readable, Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { QuorateError } from '../../wire/errors.ts';
-import { checkParamNames, timeoutOf } from './params.ts';
+import { booleanParam, checkParamNames, timeoutOf } from './params.ts';
 import type { HttpTarget } from './request-target.ts';
 import { backupLength, encodeBackup } from '../backups/backup-file.ts';
 import type { HttpNode } from './http-node.ts';
@@ -27,7 +27,7 @@ const MIN_DOWNLOAD_RATE: MinRate = { bytes: 4 * 1024 * 1024, everyMs: 120_000 };
 
 export async function serveBackup(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
   checkParamNames('snapshot', url);
-  const timeoutMs = timeoutOf(url);
+  const timeoutMs = booleanParam(url, 'local') ? 'local' : timeoutOf(url);
   const keepAlive = setInterval(() => response.writeProcessing(), KEEP_ALIVE_MS);
   const save = saveBackup(node, timeoutMs, async ({ id, bytes, pieces }) => {
     clearInterval(keepAlive);
@@ -56,7 +56,7 @@ export interface BackupStream {
  */
 export async function saveBackup(
   node: Pick<HttpNode, 'takeSnapshot' | 'recordBackupTime'>,
-  timeoutMs: number,
+  timeoutMs: number | 'local',
   save: (backup: BackupStream) => Promise<void>,
 ): Promise<void> {
   const snapshot = await node.takeSnapshot(timeoutMs);
@@ -67,7 +67,8 @@ export async function saveBackup(
   } finally {
     snapshot.release();
   }
-  await node.recordBackupTime();
+  // A local snapshot may be of any age, so it must not silence the alert for overdue backups.
+  if (timeoutMs !== 'local') await node.recordBackupTime();
 }
 
 export function enforceMinDownloadRate(): Transform {
