@@ -27,6 +27,7 @@ import {
 } from '../engine/system-packages.mjs';
 import { MachineRoom } from '../powercuts/disks.mjs';
 import { GO } from '../support/go-programs.mjs';
+import { etcdToCompareAccess } from '../support/newest-etcd.mjs';
 
 /** @satisfies {Record<string, Capability>} */
 const TABLE = {
@@ -68,6 +69,12 @@ const TABLE = {
       { program: 'etcd', packages: ['etcd-server'] },
     ],
   },
+  'newest-etcd': {
+    offers: 'etcd 3.5, unpacked into a cache folder, to compare users, roles and rights with',
+    requires: 'linux',
+    probe: etcdToCompareAccess,
+    onlyFull: true,
+  },
   go: { offers: "etcd's Go client", programs: GO, onlyFull: true },
   chromium: {
     offers: 'the dashboard in a browser',
@@ -105,7 +112,7 @@ const TABLE = {
 export const CAPABILITIES = TABLE;
 
 /**
- * Returns why this machine lacks the capability and how to get it, or null if it has it. Installs nothing.
+ * Returns why this machine lacks the capability and how to get it, or null if it has it. Installs no package.
  * @param {Capability} capability @returns {Promise<string | null>}
  */
 export async function lackOf({ requires, programs = [], probe }) {

@@ -32,7 +32,7 @@ export const TIERS = [
     parallel: true,
     needs: ['linux', 'cc', 'mount', 'cgroups'],
   },
-  { name: 'etcd', timeoutMs: 90 * SECOND, group: 2, parallel: true, needs: ['linux', 'etcd'] },
+  { name: 'etcd', timeoutMs: 90 * SECOND, group: 2, parallel: true, needs: ['linux', 'etcd', 'newest-etcd'] },
   { name: 'compatibility', timeoutMs: 90 * SECOND, group: 2, parallel: true },
   { name: 'dashboard', timeoutMs: 90 * SECOND, group: 2, parallel: true, needs: ['chromium'] },
   { name: 'programs', timeoutMs: 600 * SECOND, group: 3, parallel: false, needs: ['etcd', 'go'] },

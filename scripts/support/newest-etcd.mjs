@@ -36,6 +36,14 @@ export async function newestEtcd() {
   }
 }
 
+/** Returns the path of etcd 3.5 or later. etcd 3.4 checks far fewer rights. */
+export async function etcdToCompareAccess() {
+  const { program, version, whyNotNewest } = await newestEtcd();
+  if (/^3\.[0-4]\./u.test(version))
+    throw new Error(`only etcd ${version} is there: ${whyNotNewest ?? `delete ${UNPACKED}`}`);
+  return program;
+}
+
 /** @param {string} program @returns {Promise<Etcd>} */
 export async function describeEtcd(program) {
   const [, version] = /^etcd Version: (\S+)/u.exec(await run(program, ['--version'])) ?? [];

@@ -1,11 +1,13 @@
 /**
- * Asks etcd and Quorate the same questions, and expects the same responses.
+ * Asks etcd 3.5 and Quorate the same questions, and expects the same responses.
  * @module-tag etcd
+ * @module-tag newest-etcd
  * @module-tag long
  */
 import { sample } from 'fast-check';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 
+import { etcdToCompareAccess } from '../../scripts/support/newest-etcd.mjs';
 import type { PartialMessage } from '../../src/etcd/protobuf/message.ts';
 import type { Compare } from '../../src/etcd/schema/kv.ts';
 import type { WatchCreateRequest } from '../../src/etcd/schema/watch.ts';
@@ -31,7 +33,7 @@ let both: Comparison;
 let revision = 0;
 
 beforeAll(async () => {
-  both = await Comparison.start();
+  both = await Comparison.start(await etcdToCompareAccess());
 });
 afterAll(async () => {
   await both[Symbol.asyncDispose]();
@@ -330,6 +332,9 @@ test('leases', async () => {
 });
 
 test('requests in JSON that are written in other ways, or wrongly', async () => {
+  // Debian builds etcd 3.5 with a newer gateway, which accepts more than that of etcd's own releases.
+  await using older = await Comparison.start();
+  await older.level();
   const key = bytes('a').toString('base64');
   for (const body of [
     `{"key":"${key}","value":"${key}"}`,
@@ -351,14 +356,14 @@ test('requests in JSON that are written in other ways, or wrongly', async () => 
     'null',
     '{"key":',
   ]) {
-    await both.askInText('/v3/kv/put', body);
+    await older.askInText('/v3/kv/put', body);
   }
   for (const sort of ['"DESCEND"', '2', '"descend"', '"2"', 'null']) {
-    await both.askInText('/v3/kv/range', `{"key":"${key}","rangeEnd":"AA==","sort_order":${sort}}`);
+    await older.askInText('/v3/kv/range', `{"key":"${key}","rangeEnd":"AA==","sort_order":${sort}}`);
   }
-  await both.askInText('/v3/kv/none', '{}');
-  await both.askInText('/v3beta/kv/range', `{"key":"${key}"}`);
-  same();
+  await older.askInText('/v3/kv/none', '{}');
+  await older.askInText('/v3beta/kv/range', `{"key":"${key}"}`);
+  expect(older.differences).toEqual([]);
 });
 
 test('watches', async () => {

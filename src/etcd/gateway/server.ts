@@ -135,7 +135,7 @@ async function writeStreamMessage(
 /** The largest message that is copied into a single HTTP chunk. Copying this many bytes takes about 10 ms. */
 const MAX_CHUNK_BYTES = 16 * 1024 * 1024;
 
-/** The HTTP status for each gRPC status code, as in etcd 3.4. Codes that are not listed map to 500. */
+/** The HTTP status for each gRPC status code, as in etcd 3.5. Codes that are not listed map to 500. */
 const HTTP_STATUS: Readonly<Record<number, number>> = {
   [GRPC.CANCELLED]: 408,
   [GRPC.INVALID_ARGUMENT]: 400,
@@ -143,7 +143,7 @@ const HTTP_STATUS: Readonly<Record<number, number>> = {
   [GRPC.NOT_FOUND]: 404,
   [GRPC.PERMISSION_DENIED]: 403,
   [GRPC.RESOURCE_EXHAUSTED]: 429,
-  [GRPC.FAILED_PRECONDITION]: 412,
+  [GRPC.FAILED_PRECONDITION]: 400,
   [GRPC.OUT_OF_RANGE]: 400,
   [GRPC.UNIMPLEMENTED]: 501,
   [GRPC.UNAVAILABLE]: 503,

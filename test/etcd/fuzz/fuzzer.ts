@@ -15,6 +15,7 @@ import {
   comparable,
   type Comparison,
   type Difference,
+  inGatewayForm,
   isRejection,
   readable,
   type Server,
@@ -205,7 +206,7 @@ export class Fuzzer {
       const { via, rpc, request } = question;
       this.#expectEqual(
         () => `${via} ${rpc.path} ${readable(shortened(exact(rpc.request).toJson(request)))}`,
-        comparable(withoutListed(question, early ?? (await responseOf(this.#etcd, question)))),
+        comparable(withoutListed(question, inGatewayForm(early ?? (await responseOf(this.#etcd, question))))),
         comparable(withoutListed(question, response)),
       );
     }

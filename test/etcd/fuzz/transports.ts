@@ -29,8 +29,8 @@ async function send(server: Server, question: Question): Promise<Json> {
   const { rpc, via, request, following: more } = question;
   if (via === 'JSON') return await overJson(server, question);
   const exactRpc = { ...rpc, request: exact(rpc.request) };
-  if (more === undefined) return await grpcResponse(server.grpc, exactRpc, request);
-  const stream = server.grpc.open(exactRpc);
+  if (more === undefined) return await grpcResponse(server.grpc, exactRpc, request, server.metadata);
+  const stream = server.grpc.open(exactRpc, server.metadata);
   for (const each of [request, ...more]) stream.send(each);
   stream.end();
   for await (const response of stream.responses) {
@@ -40,21 +40,28 @@ async function send(server: Server, question: Question): Promise<Json> {
   return { ...(await stream.status) };
 }
 
-async function overJson({ address }: Server, { rpc, request, following: more }: Question): Promise<Json> {
+async function overJson(
+  { address, metadata: headers = {} }: Server,
+  { rpc, request, following: more }: Question,
+): Promise<Json> {
   const body = [request, ...(more ?? [])].map((each) => JSON.stringify(exact(rpc.request).toJson(each)));
   const { status, text } = await new Promise<{ status: number; text: string }>((resolve, reject) => {
-    const call = post(`http://${address}/v3${rpc.gateway}`, { method: 'POST', agent }, (response) => {
-      let received = '';
-      const done = (): void => resolve({ status: response.statusCode ?? 0, text: received });
-      response.setEncoding('utf8').on('end', done).on('error', reject);
-      response.on('data', (chunk) => {
-        received += String(chunk);
-        if (more === undefined || !received.includes('\n')) return;
-        received = received.slice(0, received.indexOf('\n'));
-        done();
-        call.destroy();
-      });
-    });
+    const call = post(
+      `http://${address}/v3${rpc.gateway}`,
+      { method: 'POST', agent, headers },
+      (response) => {
+        let received = '';
+        const done = (): void => resolve({ status: response.statusCode ?? 0, text: received });
+        response.setEncoding('utf8').on('end', done).on('error', reject);
+        response.on('data', (chunk) => {
+          received += String(chunk);
+          if (more === undefined || !received.includes('\n')) return;
+          received = received.slice(0, received.indexOf('\n'));
+          done();
+          call.destroy();
+        });
+      },
+    );
     call.on('error', reject).end(body.join('\n'));
   });
   if (!text.startsWith('{')) return { code: status, message: text.trim() };

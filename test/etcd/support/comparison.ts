@@ -20,6 +20,8 @@ const FILLER = Buffer.from('\u007Ffiller');
 export interface Server {
   readonly address: string;
   readonly grpc: EtcdConnection;
+  /** The headers of each call. */
+  readonly metadata?: Readonly<Record<string, string>>;
 }
 
 export class Comparison implements AsyncDisposable {
@@ -38,8 +40,8 @@ export class Comparison implements AsyncDisposable {
   }
 
   /** Quorate has one node, because several keep records of their failovers among the keys. */
-  static async start(): Promise<Comparison> {
-    const [etcd, cluster] = await Promise.all([EtcdProcess.start(), Cluster.start({ nodes: 1 })]);
+  static async start(program?: string): Promise<Comparison> {
+    const [etcd, cluster] = await Promise.all([EtcdProcess.start(program), Cluster.start({ nodes: 1 })]);
     return new Comparison(etcd, cluster);
   }
 
@@ -111,7 +113,7 @@ export class Comparison implements AsyncDisposable {
   }
 
   #compare(question: string, etcd: Json, quorate: Json): void {
-    const [one, other] = [comparable(etcd), comparable(quorate)];
+    const [one, other] = [comparable(inGatewayForm(etcd)), comparable(quorate)];
     if (JSON.stringify(one) !== JSON.stringify(other))
       this.differences.push({ question, etcd: readable(one), quorate: readable(other) });
   }
@@ -146,9 +148,10 @@ export async function grpcResponse<Request, Response>(
   server: EtcdConnection,
   rpc: Rpc<Request, Response>,
   request: PartialMessage<Request>,
+  metadata: Server['metadata'] = {},
 ): Promise<Json> {
   try {
-    const response: unknown = await server.call(rpc, request);
+    const response: unknown = await server.call(rpc, request, metadata);
     // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- what was decoded can be written
     return rpc.response.toJson(response as PartialMessage<Response>);
   } catch (error) {
@@ -164,6 +167,17 @@ async function jsonResponse(url: string, body: string): Promise<Json> {
   if (!text.startsWith('{')) return { code: response.status, text: text.trim() };
   const json: Json = JSON.parse(text);
   return response.ok ? json : { http: response.status, ...Object(json) };
+}
+
+/**
+ * Returns an error of the JSON gateway in the form that Quorate uses. Debian builds 3.5 with a newer gateway, which
+ * leaves out `error`, or wraps the whole error of a stream in it. etcd 3.4 has the status 412 where 3.5 has 400.
+ */
+export function inGatewayForm(response: Json): Json {
+  const { http, error, ...rest } = Object(response);
+  const { code, message } = typeof error === 'object' ? error : rest;
+  if (http === undefined) return response;
+  return { http: http === 412 ? 400 : http, error: message, message, code };
 }
 
 /** Fields that differ between any two clusters. Only whether they are there is compared. */

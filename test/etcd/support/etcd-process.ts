@@ -13,7 +13,8 @@ export class EtcdProcess implements AsyncDisposable {
     this.#group = group;
   }
 
-  static async start(): Promise<EtcdProcess> {
+  /** Starts the installed etcd, unless `program` names another one. */
+  static async start(program = 'etcd'): Promise<EtcdProcess> {
     const group = await ProcessGroup.create();
     const [client = '', peer = ''] = (await freeAddresses(2)).map(String);
     const args = Object.entries({
@@ -27,7 +28,7 @@ export class EtcdProcess implements AsyncDisposable {
       'log-level': 'error',
     }).flatMap(([name, value]) => [`--${name}`, value]);
     const etcd = new SupervisedProcess('etcd', group);
-    etcd.spawn({ program: 'etcd', args });
+    etcd.spawn({ program, args });
     await etcd.untilReady(async () => (await fetch(`http://${client}/health`)).ok);
     return new EtcdProcess(client, group);
   }

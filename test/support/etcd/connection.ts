@@ -1,5 +1,6 @@
 /** One gRPC connection to one node, without retries. Works with etcd and with Quorate. */
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2';
+import type { SecureContextOptions } from 'node:tls';
 
 import type { PartialMessage } from '../../../src/etcd/protobuf/message.ts';
 import { readMessages, PREFIX_BYTES, writeLengthPrefix } from '../../../src/etcd/grpc/framing.ts';
@@ -38,9 +39,10 @@ export class Rejection extends Error {
 export class EtcdConnection implements Disposable {
   readonly #session: ClientHttp2Session;
 
-  /** `host:port`. */
-  constructor(address: string) {
-    this.#session = connect(`http://${address}`, { settings: { initialWindowSize: WINDOW_BYTES } });
+  /** `address` is `host:port`. */
+  constructor(address: string, tls?: SecureContextOptions) {
+    const options = { ...tls, settings: { initialWindowSize: WINDOW_BYTES } };
+    this.#session = connect(`${tls === undefined ? 'http' : 'https'}://${address}`, options);
     // Each open call fails by itself.
     this.#session.on('error', () => {});
   }
@@ -53,8 +55,9 @@ export class EtcdConnection implements Disposable {
   async call<Request, Response>(
     rpc: Rpc<Request, Response>,
     draft: PartialMessage<Request>,
+    metadata: Readonly<Record<string, string>> = {},
   ): Promise<Response> {
-    const stream = this.open(rpc);
+    const stream = this.open(rpc, metadata);
     stream.send(draft);
     stream.end();
     const responses: Response[] = [];
