@@ -17,11 +17,12 @@ const root = fileURLToPath(new URL('..', import.meta.url));
 const { dependencies } = JSON.parse(await readFile(path.join(root, 'package.json'), 'utf8'));
 const OUT = 'dist/bin';
 
-// `quorate/server` is not bundled, so the one module that imports protobufjs gets a copy of it.
-const protobuf = await build({
+// `quorate/server` is not bundled, so the modules that import protobufjs and bcryptjs get copies of them.
+const libraries = await build({
   absWorkingDir: root,
-  entryPoints: ['src/etcd/protobuf/wire.ts'],
-  outfile: 'dist/etcd/protobuf/wire.js',
+  entryPoints: ['src/etcd/protobuf/wire.ts', 'src/server/logins/bcrypt-worker.ts'],
+  outbase: 'src',
+  outdir: 'dist',
   bundle: true,
   format: 'esm',
   platform: 'node',
@@ -142,7 +143,7 @@ for (const folder of ['client', 'client/msgpack', 'server', 'sim'])
  * Their licenses require that the text comes with the code. The name and version of each is a line of its own, by which
  * list-of-packages.mjs finds them.
  */
-const bundled = [programs.metafile, entry.metafile, page.metafile, protobuf.metafile]
+const bundled = [programs.metafile, entry.metafile, page.metafile, libraries.metafile]
   .flatMap(({ inputs }) => Object.keys(inputs))
   .flatMap((name) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/u.exec(name) ?? []);
 const licenses = [...new Set(bundled)].toSorted().map(async (folder) => {

@@ -7,14 +7,13 @@
  *   adapter ── send, onUnsentBytesChanged, setBufferedRequestBytes, close ──► node
  *           ◄── deliver, setSlow, close, interrupt, terminate ──
  */
-import type { Principal } from '../kv/contract/principal.ts';
+import type { Sender } from '../kv/contract/principal.ts';
 import type { QuorateError } from '../wire/errors.ts';
 import type { ReceivedMessage, ServerMessage } from '../wire/messages/client-protocol.ts';
 import type { WireWatchEvent } from '../wire/messages/watch-events.ts';
 
 /** The client for which an adapter opens a connection. */
-export interface ClientInfo {
-  readonly principal: Principal;
+export interface ClientInfo extends Sender {
   /** The client's IP address, for the audit trail. Missing for requests of the node itself. */
   readonly address?: string | undefined;
   /**

@@ -1,7 +1,7 @@
 /** The program with all commands. The code of a command's action is loaded when it runs. */
 import type { Command } from 'commander';
 import { addAccessCommands } from './access/command.ts';
-import { addAccessTokenCommand, addCertsCommand } from './certs/command.ts';
+import { addCertsCommand } from './certs/command.ts';
 import { addClientFlags, readClientFlags } from './command/client-flags.ts';
 import { addDemoCommand } from './demo/command.ts';
 import { addDoctorCommand } from './doctor/command.ts';
@@ -51,7 +51,6 @@ export function addAllCommands(program: Command, { io, setExitCode, runWithSessi
   addRecoverCommand(program, io);
   addConfigCommands(program, io);
   addCertsCommand(program, io);
-  addAccessTokenCommand(program, io);
   addAccessCommands(program, io, setExitCode);
   addSimCommand(program, io, setExitCode);
   program.commandsGroup('Back up, restore and examine data:');

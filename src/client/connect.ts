@@ -12,11 +12,11 @@ export async function connectWithPlatform(
   url: string,
   options: ConnectOptions,
 ): Promise<Db> {
-  const { timeoutMs, signal, lazy, tls, accessToken, ...engine } = checkConnectOptions(options);
+  const { timeoutMs, signal, lazy, tls, accessToken, login, ...engine } = checkConnectOptions(options);
   const seeds = new Set(parseEndpoints(checkUrl(url)).map(formatEndpoint));
-  // Use TLS whenever a certificate or an access token is given, so that credentials are never sent in plain text.
+  // Use TLS whenever a certificate or an access token is given, so that a token is never sent in plain text.
   const isSafe = hasTlsScheme(url) || tls !== null || accessToken !== null;
-  const credentials = isSafe ? { tls: tls ?? {}, token: accessToken } : null;
+  const credentials = { tls: tls ?? (isSafe ? {} : null), token: accessToken ?? login };
   const driver = new EngineDriver(platform, { ...engine, seeds: [...seeds] }, credentials);
   if (!lazy) await awaitFirstHandshake(driver, timeoutMs, signal);
   return new Db(driver, timeoutMs, platform.who());

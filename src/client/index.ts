@@ -38,7 +38,7 @@ export async function connect(url: string, options: ConnectOptions = {}): Promis
 const TCP_OPTIONS = { lookup };
 
 const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) => {
-  const tls = credentials === null ? {} : loadCertificates(credentials.tls);
+  const tls = credentials === null || credentials.tls === null ? {} : loadCertificates(credentials.tls);
   const socket = new WebSocket(url, offeredSubprotocols(subprotocol, credentials), {
     ...tls,
     ...TCP_OPTIONS,

@@ -36,30 +36,6 @@ export function checkSettingsMatch({ responding, unreachable }: ClusterFacts): r
   ];
 }
 
-export function checkAccessRules({ responding }: ClusterFacts): readonly Finding[] {
-  const rejected = responding.flatMap(({ id, status }): readonly Finding[] => {
-    const fault = status.accessRules?.fault ?? null;
-    if (fault === null) return [];
-    const what = `${id} keeps its last valid access rules: ${fault}`;
-    return [
-      {
-        cause: 'rules-invalid',
-        nodes: [id],
-        what,
-        command: withMachineComment(id, 'quorate access check FILE'),
-      },
-    ];
-  });
-  // Leave out nodes with an invalid rules file: they are already reported as `rules-invalid`.
-  const sound = responding.filter(({ status }) => (status.accessRules?.fault ?? null) === null);
-  const by = groupNodesBy(sound, ({ status }) => status.accessRules?.digest ?? 'none');
-  if (by.size < 2) return rejected;
-  const [fewest = []] = [...by.values()].toSorted((a, b) => a.length - b.length);
-  const command = withMachineComment(fewest.join(', '), 'quorate access check FILE');
-  const what = `the access rules differ: ${formatGroups(by)}`;
-  return [...rejected, { cause: 'rules-differ', nodes: fewest, what, command }];
-}
-
 /**
  * Reports a host that runs so many voters that its failure would cost the cluster its quorum. Hosts are identified by
  * their peer address, so a machine with two addresses counts as two hosts.

@@ -5,7 +5,6 @@ import { type FindingCause, CAUSES, type Finding, sortBySeverity } from './findi
 import { availableVoters, type ClusterFacts, toClusterFacts, replicatingVoters } from './cluster-facts.ts';
 import { STOP_OTHER_CLUSTER, describeTwoClusters, checkInitialized } from './cluster-identity.ts';
 import {
-  checkAccessRules,
   checkBackups,
   checkCertificates,
   checkInsecureAccess,
@@ -57,7 +56,6 @@ const CHECKS: readonly ((facts: ClusterFacts) => readonly Finding[])[] = [
   checkFencedWrites,
   checkClockSkew,
   checkCertificates,
-  checkAccessRules,
   checkSettingsMatch,
   checkVersions,
   checkNodejsVersion,

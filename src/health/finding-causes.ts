@@ -147,14 +147,6 @@ const TABLE = {
     meaning: 'Writes without a fencing token are refused, because their prefix is bound to a lock.',
   },
   'clock-off': { level: 'warning', meaning: 'The time of day of a node differs from that of the others.' },
-  'rules-invalid': {
-    level: 'warning',
-    meaning: 'The file with the access rules of a node is not valid: the last valid rules remain.',
-  },
-  'rules-differ': {
-    level: 'warning',
-    meaning: 'The access rules are not the same on all nodes.',
-  },
   'settings-differ': { level: 'warning', meaning: 'A setting that should be the same on all nodes differs.' },
   'one-machine': {
     level: 'warning',

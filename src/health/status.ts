@@ -100,7 +100,6 @@ const statusSchema = v.looseObject({
   duplicateIds: strings,
   forks: v.optional(v.array(v.looseObject({ stopped: v.nullable(v.string()), message: v.string() })), []),
   insecure: flag,
-  accessRules: v.nullish(v.looseObject({ digest: v.string(), fault: v.nullable(v.string()) }), null),
   certificateValidMs: numberOrNull,
   uptimeMs: v.optional(v.number(), 0),
   backupMsAgo: numberOrNull,

@@ -1,5 +1,6 @@
 import { declaredKeyAccessesOf, rangeOf } from '../ops/touched-keys.ts';
 import { isWrite } from '../ops/index.ts';
+import type { AccessState } from './access/access-state.ts';
 import { runRead } from './records/reads.ts';
 import { invariant } from './contract/assert.ts';
 import { CopyOnWriteCapture, type StateCapture } from './state/capture.ts';
@@ -84,6 +85,10 @@ class KvStateMachine implements StateMachine {
 
   get clusterTimeMs(): number {
     return this.#state.clusterTimeMs;
+  }
+
+  get access(): AccessState {
+    return this.#state.tables.access.current;
   }
 
   get keyCount(): number {

@@ -36,7 +36,7 @@ export class StateRestorer {
 
   /** Adds the next row of the snapshot. Throws if the row contradicts earlier rows. */
   add(row: StateRow): void {
-    const { leases, fences, records } = this.#state.tables;
+    const { leases, fences, access, records } = this.#state.tables;
     switch (row.type) {
       case 'scalars':
         this.#scalars = row;
@@ -50,6 +50,9 @@ export class StateRestorer {
         break;
       case 'fence':
         fences.set(row);
+        break;
+      case 'access':
+        access.restore(row);
         break;
       case 'record':
         this.#addPlaceholderLeaseIfMissing(row.record.lease);

@@ -1,3 +1,4 @@
+import type { AccessState } from './access/access-state.ts';
 import type { Principal } from './contract/principal.ts';
 import type { TableOccupancy } from './tables/principal-quotas.ts';
 import type { NewClusterIdentity } from './state/new-cluster.ts';
@@ -35,6 +36,8 @@ export interface StateMachine {
   readonly revision: Revision;
   /** The replicated clock, in milliseconds: the highest timestamp that a leader wrote into any applied log entry. */
   readonly clusterTimeMs: number;
+  /** The users, roles, tokens and revocations. Every change replaces this object. */
+  readonly access: AccessState;
   readonly keyCount: number;
   readonly leaseCount: number;
   readonly sessionCount: number;

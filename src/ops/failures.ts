@@ -3,15 +3,14 @@ import type { KvRecord, Revision } from './records.ts';
 
 /**
  * The identity of the client that sent a request. Quotas and ownership are tracked per identity. The string is the same
- * on every node and is compared exactly. Its prefix distinguishes a token named n1 from a certificate named n1.
+ * on every node and is compared exactly.
  *
- *   cert:app            the name in the client certificate
- *   token:ci            the name of the access token
- *   address:10.0.0.7    the IP address of a client that has neither a certificate nor a token
+ *   user:app            the name in the client's certificate, or the user of its token or password
+ *   address:10.0.0.7    the IP address of a client without a login
  *
  * `wire/names/principals.ts` creates and validates these strings.
  */
-export type ClientPrincipal = `cert:${string}` | `token:${string}` | `address:${string}`;
+export type ClientPrincipal = `user:${string}` | `address:${string}`;
 
 /** The sender of a request: a client's identity, or `node` for a node's own request, such as a lease expiry. */
 export type Principal = ClientPrincipal | 'node';
@@ -28,6 +27,11 @@ export type Failure =
   | SessionFailure
   | { readonly code: 'LEASE_EXISTS'; readonly lease: bigint }
   | QuotaFailure
+  /** At the write's place in the log, its sender lacks a right, or has no valid credential. */
+  | { readonly code: 'PERMISSION_DENIED' }
+  | { readonly code: 'UNAUTHENTICATED' }
+  /** `reason` is a `ChangeRejectionReason` of kv/access/changes.ts. */
+  | { readonly code: 'ACCESS_CHANGE_REJECTED'; readonly reason: string; readonly subject: string }
   /** A step of a transaction failed, so no step took effect. `at` is the step's path, such as `do[1].otherwise[0]`. */
   | { readonly code: 'TXN_FAILED'; readonly at: string; readonly cause: StepFailure };
 

@@ -1,4 +1,5 @@
 /** The table of all operations, and the types that are derived from it. */
+import { accessChange } from './access.ts';
 import { compact } from './compact.ts';
 import { remove } from './delete.ts';
 import type { FailureResponse } from './failures.ts';
@@ -30,6 +31,7 @@ export const OPS = {
   leaseExpire,
   fenceSet,
   fenceRemove,
+  accessChange,
 };
 
 type Ops = typeof OPS;
@@ -83,7 +85,7 @@ export type SessionName = Extract<OpName, `session${string}` | 'resolve'>;
 export type LeaseOperation = OperationOf<LeaseName>;
 export type FenceOperation = OperationOf<FenceName>;
 export type SessionOperation = OperationOf<SessionName>;
-/** All operations except those on sessions: they change records, history, leases or fenced prefixes. */
+/** All operations except those on sessions: they change records, history, leases, fenced prefixes or access. */
 export type DataOperation = Exclude<Operation, SessionOperation>;
 
 export type TxnOperation = Txn<TxnStep>;

@@ -89,12 +89,11 @@ export const MAX_SERVER_FRAME_BYTES: number = 64 * MIB;
 /** Default timeout of a client call, in milliseconds, including all retries. A call's `timeoutMs` overrides it. */
 export const DEFAULT_TIMEOUT_MS = 5_000;
 
-/** The file names in a TLS certificate directory. They follow cert-manager in Kubernetes. `revoked` is optional. */
+/** The file names in a TLS certificate directory. They follow cert-manager in Kubernetes. */
 export const TLS_FILES = {
   ca: 'ca.crt',
   cert: 'tls.crt',
   key: 'tls.key',
-  revoked: 'revoked.txt',
 } as const;
 
 /**

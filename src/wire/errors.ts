@@ -53,6 +53,7 @@ export const ERROR_CODES = {
   TOO_MANY_UNACKNOWLEDGED: { retryable: true, outcome: 'not-applied' },
   UNAUTHENTICATED: { retryable: false, outcome: 'not-applied' },
   PERMISSION_DENIED: { retryable: false, outcome: 'not-applied' },
+  ACCESS_CHANGE_REJECTED: { retryable: false, outcome: 'not-applied' },
   WRONG_CLUSTER: { retryable: false, outcome: 'not-applied' },
   HISTORY_FORKED: { retryable: false, outcome: 'not-applied' },
   WRONG_NODE: { retryable: false, outcome: 'not-applied' },
@@ -125,8 +126,10 @@ export const ERROR_MEANINGS = {
   SEQUENCE_ACKNOWLEDGED: 'The client acknowledged this response earlier, so the session no longer stores it.',
   RESOLVED_NEVER: 'A call of resolve() has cancelled this write, so it will never be applied.',
   TOO_MANY_UNACKNOWLEDGED: 'The session stores too many responses that the client has not acknowledged.',
-  UNAUTHENTICATED: 'The certificate or access token is missing or not accepted.',
+  UNAUTHENTICATED: 'The certificate, token or password is missing or not accepted.',
   PERMISSION_DENIED: 'The access rules do not give the principal the right that the request needs.',
+  ACCESS_CHANGE_REJECTED:
+    'A change of users, roles or tokens does not fit the present rules. Nothing was changed.',
   WRONG_CLUSTER: 'The other side, or the data directory, belongs to another cluster.',
   HISTORY_FORKED: 'Two histories exist under one cluster id, because data was replaced by an older copy.',
   WRONG_NODE: 'The node at this address has another id than expected.',
@@ -155,6 +158,8 @@ export function isErrorCode(code: string): code is ErrorCode {
 /** Structured details of an error. Each field is set only for the errors to which it applies. */
 export interface ErrorDetails {
   readonly leader?: string;
+  /** For ACCESS_CHANGE_REJECTED: the cause, without the name of the user or role. */
+  readonly reason?: string;
   readonly retryAfterMs?: number;
   /** For a failed condition: the key's current `modRevision`, or 0 if the key does not exist. */
   readonly currentRevision?: number;

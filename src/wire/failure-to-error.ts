@@ -68,6 +68,15 @@ export function errorFromFailure(failure: Failure): QuorateError {
       const message = `responses up to sequence ${failure.acknowledgedThrough} are acknowledged`;
       return new QuorateError('SEQUENCE_ACKNOWLEDGED', message);
     }
+    case 'PERMISSION_DENIED':
+    case 'UNAUTHENTICATED':
+      return new QuorateError(failure.code, 'the access rules do not allow this write');
+    case 'ACCESS_CHANGE_REJECTED': {
+      const { code, reason, subject } = failure;
+      return new QuorateError(code, subject === '' ? reason : `${reason}: ${subject}`, {
+        details: { reason },
+      });
+    }
     case 'RESOLVED_NEVER':
       return new QuorateError('RESOLVED_NEVER', 'the write was cancelled');
     case 'TOO_MANY_UNACKNOWLEDGED': {

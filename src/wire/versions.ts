@@ -50,6 +50,8 @@ export const PEER_SUBPROTOCOL = 'quorate.peer.v1';
  * but always selects CLIENT_SUBPROTOCOL.
  */
 export const TOKEN_SUBPROTOCOL = 'quorate.token.';
+/** In the place of a token, this prefix is followed by `USER:PASSWORD` in base64url. */
+export const PASSWORD_TOKEN_PREFIX = 'basic.';
 
 /**
  * An HTTP header that is required on administrative requests, which affect a node or the whole cluster. Its value is

@@ -83,7 +83,7 @@ export const ACCESS_RULES = [
     name: 'server-rules-token-of-any-lock',
     effect:
       'Verifying a fencing token needs no right on the lock. A principal learns whether any lock is held.',
-    file: 'src/server/authorization/required-rights.ts',
+    file: 'src/kv/access/required-rights.ts',
     find: 'return [readRight(rangeOfPrefix(query.waitQueue))];',
     replace: 'return NOTHING;',
     finder: { test: 'test/property/server/authorization-in-loop.property.test.ts' },
@@ -107,7 +107,7 @@ export const ACCESS_RULES = [
   {
     name: 'server-rules-watch-of-any-range',
     effect: 'A watch needs no rights. A principal gets the changes of every key.',
-    file: 'src/server/authorization/required-rights.ts',
+    file: 'src/kv/access/required-rights.ts',
     find: 'return [readRight(keys)];',
     replace: 'return NOTHING;',
     finder: { test: 'test/property/server/authorization-in-loop.property.test.ts' },

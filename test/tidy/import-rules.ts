@@ -62,7 +62,7 @@ export const IMPORT_RULES: Readonly<Record<string, Room>> = {
   server: {
     uses: ['raft', 'ops', 'kv', 'storage', 'transport', 'wire', 'api', 'etcd'],
     knows: [],
-    packages: ['ws', 'pino', 'leven'],
+    packages: ['ws', 'pino', 'leven', 'bcryptjs'],
     node: true,
   },
   sim: {

@@ -1,62 +1,184 @@
-/** Defines `access`, which validates a file of access rules and shows what the rules allow a given client to do. */
-import type { Command } from 'commander';
-import { addOutputFlag, createOutput } from '../command/client-flags.ts';
-import type { ClientFlags } from '../command/client-flags.ts';
-import { applyEnvVariables, parseFilePath, envFlag } from '../command/flags.ts';
+/** Defines `access`, which shows and changes the users, roles, tokens and revoked certificates of a cluster. */
+import { type Command, InvalidArgumentError } from 'commander';
+import { addClientFlags, addOutputFlag, readClientFlags } from '../command/client-flags.ts';
+import { flagWithoutEnv, parseFilePath } from '../command/flags.ts';
+import { withCliUnavailableHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
+import type { AccessContext } from './access-client.ts';
+import type { PasswordFlags } from './credential-actions.ts';
+import type { ApplyFlags } from './rule-actions.ts';
 
-type AccessFlags = ClientFlags & { readonly accessRules?: string };
+type RuleActions = typeof import('./rule-actions.ts');
+type CredentialActions = typeof import('./credential-actions.ts');
 
 export function addAccessCommands(parent: Command, io: Io, setExitCode: (code: number) => void): void {
   const access = parent
     .command('access')
-    .summary('check the rules that say which principal may do what')
+    .summary('manage users, roles, tokens and revoked certificates')
     .description(
-      'Check a file of access rules (the accessRules setting). Nodes reload the file when it changes, and keep the ' +
-        'last valid rules if it contains an error.',
+      'Show or change who may do what. The rules are part of the cluster, and take effect on all nodes at once.',
     )
     .addHelpText('after', HELP);
-  const check = access
-    .command('check')
-    .summary('find mistakes in a file with access rules')
-    .description('Print what each principal may do. Errors are reported with their line and column.')
-    .argument('<FILE>', '', parseFilePath);
-  addOutputFlag(check).action(async (file: string) => {
-    applyEnvVariables(check, io.env);
-    const { validateAndPrintRules } = await import('./actions.ts');
-    await validateAndPrintRules(createOutput(io, check.opts<AccessFlags>().output), file);
-  });
-  const can = access
-    .command('can')
-    .summary('tell whether a principal may do something')
+  addRuleCommands(access, io, setExitCode);
+  addCredentialCommands(access, io);
+}
+
+async function run(
+  command: Command,
+  io: Io,
+  act: (context: AccessContext, actions: RuleActions & CredentialActions) => Promise<void>,
+): Promise<void> {
+  const actions = { ...(await import('./rule-actions.ts')), ...(await import('./credential-actions.ts')) };
+  try {
+    await act({ ...readClientFlags(command, io), io }, actions);
+  } catch (error) {
+    throw withCliUnavailableHint(error);
+  }
+}
+
+function addRuleCommands(access: Command, io: Io, setExitCode: (code: number) => void): void {
+  addClientFlags(access.command('apply'))
+    .summary('make the rules of the cluster equal to a file')
+    .description(
+      'Show the difference, and then change all or nothing. On a terminal it asks first. Users and roles that the file ' +
+        'lacks are deleted. Passwords, tokens and revocations that it does not mention stay.',
+    )
+    .argument('<FILE>', 'the rules; - for standard input')
+    .addOption(flagWithoutEnv('--dry-run', 'only show the difference'))
+    .addOption(flagWithoutEnv('--yes', 'do not ask'))
+    .action((file: string, flags: ApplyFlags, command: Command) =>
+      run(command, io, (context, { applyRules }) => applyRules(context, file, flags)),
+    );
+  addClientFlags(access.command('export'))
+    .summary('print the rules of the cluster')
+    .description('Print the rules in the format that apply reads.')
+    .addOption(flagWithoutEnv('--credentials', 'also print the hashes of passwords and tokens'))
+    .action((flags: { readonly credentials?: boolean }, command: Command) =>
+      run(command, io, (context, { exportRules }) => exportRules(context, flags)),
+    );
+  addOutputFlag(access.command('check'))
+    .summary('find mistakes in a file with rules')
+    .description(
+      'Print the rules of a file as export would, without a cluster. Errors have their line and column.',
+    )
+    .argument('<FILE>', 'the rules; - for standard input')
+    .action((file: string, _flags: object, command: Command) =>
+      run(command, io, ({ out }, { checkRules }) => checkRules(out, io, file)),
+    );
+  addClientFlags(access.command('can'))
+    .summary('tell whether a user may do something')
     .description('Print yes or no, and why. The exit code is 0 for yes and 1 for no.')
-    .argument('<PRINCIPAL>', 'cert:NAME, token:NAME or address:ADDRESS')
+    .argument('<USER>', 'the name of the user')
     .argument('<RIGHT...>', 'as in the rules: read config/db, lock nightly, observe, …')
-    .addOption(envFlag('--access-rules <FILE>', 'the rules file', parseFilePath).makeOptionMandatory(false));
-  addOutputFlag(can).action(async (principal: string, right: readonly string[]) => {
-    applyEnvVariables(can, io.env);
-    const { accessRules, output } = can.opts<AccessFlags>();
-    const { checkPermission } = await import('./actions.ts');
-    setExitCode(await checkPermission(createOutput(io, output), accessRules, principal, right));
-  });
+    .addOption(flagWithoutEnv('--file <FILE>', 'judge by this file instead of the cluster', parseFilePath))
+    .action(
+      (user: string, right: readonly string[], { file }: { readonly file?: string }, command: Command) =>
+        run(command, io, async (context, { checkPermission }) =>
+          setExitCode(await checkPermission(context, user, right, file)),
+        ),
+    );
+  addClientFlags(access.command('enable'))
+    .summary('limit users to their rights')
+    .description(
+      'Require a login, and limit users to their rights. apply does this too, unless the file says auth off.',
+    )
+    .action((_flags: object, command: Command) =>
+      run(command, io, (context, { enableRules }) => enableRules(context)),
+    );
+  addClientFlags(access.command('disable'))
+    .summary('let every client do everything')
+    .description(
+      'Let every client do everything. With TLS, clients still need a login. The users and roles are kept.',
+    )
+    .addOption(flagWithoutEnv('--anonymous', 'also with TLS, serve clients without a login'))
+    .action((flags: { readonly anonymous?: boolean }, command: Command) =>
+      run(command, io, (context, { disableRules }) => disableRules(context, flags)),
+    );
+}
+
+function addCredentialCommands(access: Command, io: Io): void {
+  addClientFlags(access.command('password'))
+    .summary('set the password of a user')
+    .description(
+      'Read a new password from the terminal or standard input. A missing user is added. Logins with the old password end.',
+    )
+    .argument('<USER>', 'the name of the user')
+    .addOption(flagWithoutEnv('--remove', 'remove the password').conflicts('print'))
+    .addOption(
+      flagWithoutEnv('--print', 'change nothing, but print a line with the hash for a file of rules'),
+    )
+    .action((user: string, flags: PasswordFlags, command: Command) =>
+      run(command, io, (context, { setPassword }) => setPassword(context, user, flags)),
+    );
+  const token = access
+    .command('token')
+    .summary('add, list and revoke access tokens')
+    .description('An access token logs a client in without a certificate. The cluster stores only its hash.');
+  addClientFlags(token.command('add'))
+    .summary('print a new token')
+    .description('Print a new token for a user. It cannot be shown again. A missing user is added.')
+    .argument('<USER>', 'the name of the user')
+    .addOption(
+      flagWithoutEnv(
+        '--expires <TIME>',
+        'how long it is valid, such as 12h or 30d; default: until it is revoked',
+        parseLifetime,
+      ),
+    )
+    .action((user: string, { expires }: { readonly expires?: number }, command: Command) =>
+      run(command, io, (context, { addToken }) => addToken(context, user, expires)),
+    );
+  addClientFlags(token.command('list'))
+    .summary('list the tokens')
+    .description('List the id, the user and the expiry of each token.')
+    .action((_flags: object, command: Command) =>
+      run(command, io, (context, { listTokens }) => listTokens(context)),
+    );
+  addClientFlags(token.command('revoke'))
+    .summary('revoke tokens')
+    .description('Revoke tokens, and close the connections that use them.')
+    .argument('<TOKEN...>', 'the id of a token, or a user for all of its tokens')
+    .action((names: readonly string[], _flags: object, command: Command) =>
+      run(command, io, (context, { revokeTokens }) => revokeTokens(context, names)),
+    );
+  addClientFlags(access.command('revoke'))
+    .summary('revoke certificates')
+    .description(
+      'Revoke certificates of clients, nodes or intermediate CAs for good, and close the connections that use them.',
+    )
+    .argument('<CERTIFICATE...>', 'a file, a folder of quorate certs, or a serial number')
+    .action((names: readonly string[], _flags: object, command: Command) =>
+      run(command, io, (context, { revokeCertificates }) => revokeCertificates(context, names)),
+    );
+}
+
+const UNIT_MS: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+
+function parseLifetime(text: string): number {
+  const [, count, unit = ''] = /^([1-9]\d{0,4})([smhd])$/u.exec(text) ?? [];
+  if (count === undefined) throw new InvalidArgumentError('it must be a time like 90s, 15m, 12h or 30d.');
+  return Number(count) * (UNIT_MS[unit] ?? 0);
 }
 
 const HELP = `
-Each line names a principal, followed by its rights. Several lines for one principal add up. An unlisted principal has no rights.
+A user is the name in a client's certificate, or logs in with a token or a password. A file of rules:
 
-  # Who may do what.
-  cert:app       read config/*  readwrite builds/*  lock nightly
-  token:backup   snapshot
-  token:grafana  observe
-  cert:ops       all
+  user app      use app/*  read config/*
+  user backup   snapshot
+  role reader   read *
+  user alice    role reader  observe
 
-  read, write, readwrite KEYS    KEYS is one key (config/db), a prefix (config/*) or all keys (*). Conditions,
-                                 previous values and counters also need read
+  read, write, readwrite KEYS    KEYS is one key (config/db), a prefix (config/*), all keys (*) or a range ("a".."c").
+                                 Conditions, previous values and counters also need read
   lock NAME                      likewise election, semaphore, barrier and queue; NAME may be a prefix (jobs/*)
+  use KEYS                       readwrite, and the locks, elections, semaphores, barriers and queues of these names
   observe                        status, events, metrics, quorate report, and lists of sessions, leases and fences
   snapshot                       save all data; includes observe
-  all                            everything, including members, leadership, drills, compaction and fences
+  all                            everything, including access, members, leadership, drills, compaction and fences
 
-Example:
-  quorate access check access-rules
-  quorate access can cert:app write builds/7 --access-rules access-rules`;
+The user root has all rights. So has the certificate root of quorate certs, whatever the rules say.
+
+Examples:
+  quorate access apply access-rules --tls certs/root
+  quorate access token add grafana --expires 90d
+  quorate access can app write app/7`;

@@ -1,7 +1,6 @@
 /** `certs` and `access-token`: certificates and tokens for nodes and clients. */
 import type { Command } from 'commander';
-import { addOutputFlag, createOutput } from '../command/client-flags.ts';
-import type { ClientFlags } from '../command/client-flags.ts';
+import { createOutput } from '../command/client-flags.ts';
 import { applyEnvVariables, flagWithoutEnv, parseFilePath, integerParser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { CertsFlags } from './owners.ts';
@@ -9,25 +8,6 @@ import type { CertsFlags } from './owners.ts';
 /** Maximum validity of a certificate in days. Apple's systems reject server certificates that are valid for longer. */
 const MAX_DAYS = 825;
 const DEFAULT_DAYS = 730;
-
-export function addAccessTokenCommand(parent: Command, io: Io): void {
-  const command = parent
-    .command('access-token')
-    .summary('make an access token for a client, as an alternative to a certificate')
-    .description(
-      'Print a new token, and add its hash to the file that the nodes use as accessTokens. The nodes accept it a few seconds after ' +
-        'the file has changed. When its line is removed, the token is refused and its connections are closed.',
-    )
-    .argument('<NAME>', 'name of the client')
-    .requiredOption('--file <FILE>', 'file of token hashes; created if it does not exist', parseFilePath)
-    .addHelpText('after', TOKEN_HELP);
-  addOutputFlag(command).action(async (name: string) => {
-    applyEnvVariables(command, io.env);
-    const { file, output } = command.opts<{ readonly file: string } & ClientFlags>();
-    const { createAccessToken } = await import('../command/access-token.ts');
-    await createAccessToken(createOutput(io, output), name, file);
-  });
-}
 
 export function addCertsCommand(parent: Command, io: Io): void {
   const certs = parent
@@ -82,12 +62,6 @@ export function addCertsCommand(parent: Command, io: Io): void {
     await printSerials(createOutput(io), flags.output, flags.serials);
   });
 }
-
-const TOKEN_HELP = `
-Example:
-  export QUORATE_ACCESS_TOKEN=$(quorate access-token ci --file access-tokens)
-  scp access-tokens 10.0.0.1:/etc/quorate/     # to every node
-  quorate start --tls /etc/quorate --access-tokens /etc/quorate/access-tokens --id n1 …`;
 
 const HELP = `
 Keep DIR/ca.key away from nodes and clients: anyone who has it can issue certificates. The metric

@@ -11,7 +11,7 @@ import {
   errorFromTlsFailure,
 } from '../../server/cli-exports.ts';
 import { sendHttpRequest, readErrorResponse } from './http-request.ts';
-import type { ConnectionSettings } from './http-request.ts';
+import type { ConnectionSettings, HttpMethod } from './http-request.ts';
 
 /** The result of a status request to one address. */
 export interface StatusResult extends Omit<NodeReport, 'id'> {
@@ -19,7 +19,8 @@ export interface StatusResult extends Omit<NodeReport, 'id'> {
   readonly rejection?: QuorateError | null;
 }
 
-const MAX_BODY_BYTES = 1024 * 1024;
+/** The largest response is that with the access rules. */
+const MAX_BODY_BYTES = 8 * 1024 * 1024;
 const ACCESS_DENIED_CODES: ReadonlySet<string> = new Set(['UNAUTHENTICATED', 'PERMISSION_DENIED']);
 
 export async function fetchNodeStatus(
@@ -49,7 +50,7 @@ export async function fetchResponseBody(
   client: string,
   path: string,
   signal: AbortSignal,
-  method: 'GET' | 'POST' = 'GET',
+  method: HttpMethod = 'GET',
 ): Promise<string> {
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     sendHttpRequest(connection, client, path, signal, resolve, method).on('error', reject);

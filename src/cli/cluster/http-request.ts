@@ -16,6 +16,8 @@ export interface ConnectionSettings {
   /** The path of a folder with TLS certificates. */
   readonly tls?: string;
   readonly accessToken?: string;
+  /** `NAME:PASSWORD`. */
+  readonly user?: string;
   /** Keeps connections open between requests. Without it, each request has a connection of its own. */
   readonly agent?: Agent;
 }
@@ -32,9 +34,18 @@ function isSecure({ endpoints, tls, accessToken }: ConnectionSettings): boolean 
 export function credentialsOf({
   tls,
   accessToken,
-}: ConnectionSettings): Pick<ConnectOptions, 'tls' | 'accessToken'> {
-  return { ...(tls === undefined ? {} : { tls }), ...(accessToken === undefined ? {} : { accessToken }) };
+  user,
+}: ConnectionSettings): Pick<ConnectOptions, 'tls' | 'accessToken' | 'user' | 'password'> {
+  const [name, ...password] = user?.split(':') ?? [];
+  return {
+    ...(tls === undefined ? {} : { tls }),
+    ...(accessToken === undefined ? {} : { accessToken }),
+    ...(name === undefined ? {} : { user: name, password: password.join(':') }),
+  };
 }
+
+/** A GET, a POST without a body, or a POST with one. */
+export type HttpMethod = 'GET' | 'POST' | { readonly body: string };
 
 /**
  * Sends an HTTP request to the node whose client address (`host:port`) is `client`. It does not use `fetch`, which
@@ -46,19 +57,21 @@ export function sendHttpRequest(
   path: string,
   signal: AbortSignal,
   onResponse: (response: IncomingMessage) => void,
-  method: 'GET' | 'POST' = 'GET',
+  how: HttpMethod = 'GET',
 ): ClientRequest {
-  const { tls, accessToken, agent = false } = connection;
+  const { tls, accessToken, user, agent = false } = connection;
+  const [method, body] = typeof how === 'string' ? [how, undefined] : ['POST', how.body];
   const headers = {
     [ADMIN_REQUEST_HEADER]: '1',
     ...(accessToken === undefined ? {} : { authorization: `Bearer ${accessToken}` }),
+    ...(user === undefined ? {} : { authorization: `Basic ${Buffer.from(user).toString('base64')}` }),
   };
   const options = { method, signal, headers, lookup, agent } as const;
   if (!isSecure(connection)) {
-    return request(`http://${client}${path}`, options, onResponse).end();
+    return request(`http://${client}${path}`, options, onResponse).end(body);
   }
   const { ca, cert, key } = tls === undefined ? {} : readTlsFolder(tls);
-  return requestSecurely(`https://${client}${path}`, { ...options, ca, cert, key }, onResponse).end();
+  return requestSecurely(`https://${client}${path}`, { ...options, ca, cert, key }, onResponse).end(body);
 }
 
 /** Converts the body of an HTTP error response to a QuorateError. */

@@ -43,7 +43,8 @@ export function addEndpointsFlag(command: Command): Command {
         '--access-token <TOKEN>',
         'use this token instead of a certificate. Prefer the variable: other users of this machine can see the flag',
       ),
-    );
+    )
+    .addOption(envFlag('--user <NAME:PASSWORD>', 'log in with a password. Prefer the variable here too'));
 }
 
 export function addClientFlags(command: Command): Command {
@@ -68,6 +69,9 @@ export function readClientFlags(
 ): { readonly connection: ConnectionSettings; readonly timeoutMs: number; readonly out: Output } {
   applyEnvVariables(command, io.env);
   const { endpoints = DEFAULT_ENDPOINTS, timeout, output, ...credentialFlags } = command.opts<ClientFlags>();
+  // Checked here, because the parser's message would show the value.
+  if (credentialFlags.user?.includes(':') === false)
+    throw new QuorateError('INVALID_ARGUMENT', '--user and QUORATE_USER take NAME:PASSWORD');
   return {
     connection: { ...credentialFlags, endpoints },
     timeoutMs: timeout ?? DEFAULT_TIMEOUT_MS,

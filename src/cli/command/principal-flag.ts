@@ -7,7 +7,7 @@ export interface PrincipalFlag {
 }
 
 export function principalFlag(what: string): Option {
-  return flagWithoutEnv('--principal <NAME>', `${what}: cert:NAME, token:NAME or address:IP`);
+  return flagWithoutEnv('--principal <NAME>', `${what}: user:NAME or address:IP`);
 }
 
 /**

@@ -60,6 +60,7 @@ export async function runUnderLock(command: Command, io: Io, request: LockReques
       QUORATE_ENDPOINTS: connection.endpoints,
       ...(connection.tls === undefined ? {} : { QUORATE_TLS: connection.tls }),
       ...(connection.accessToken === undefined ? {} : { QUORATE_ACCESS_TOKEN: connection.accessToken }),
+      ...(connection.user === undefined ? {} : { QUORATE_USER: connection.user }),
       [`QUORATE_${request.kind.toUpperCase()}`]: request.name,
       QUORATE_TOKEN: String(held.token),
       QUORATE_FENCE: sequentialKeyText(held.waitQueue, held.token),

@@ -55,6 +55,6 @@ function parseSessionId(text: string): bigint {
 const SESSION_EXAMPLES = `
 Examples:
   quorate session list
-  quorate session list --principal token:ci -o json
+  quorate session list --principal user:ci -o json
   quorate session close 1048576
   quorate session close --principal address:10.0.0.7`;

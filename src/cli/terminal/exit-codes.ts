@@ -25,6 +25,7 @@ const BY_CODE: Partial<Record<ErrorCode, ExitCode>> = {
   LEASE_EXISTS: EXIT.conflict,
   INIT_REJECTED: EXIT.conflict,
   RECOVERY_REJECTED: EXIT.conflict,
+  ACCESS_CHANGE_REJECTED: EXIT.conflict,
   RESOLVED_NEVER: EXIT.conflict,
   // Another process has replaced this node in the cluster, so restarting it does not help.
   INCARNATION_FENCED: EXIT.conflict,

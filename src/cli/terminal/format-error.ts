@@ -41,7 +41,7 @@ const HINTS: Partial<Record<QuorateError['code'], string>> = {
   UNAVAILABLE: UNAVAILABLE_HINT,
   UNAUTHENTICATED:
     '--tls DIR or QUORATE_TLS names a folder with the ca.crt of the cluster and a certificate for this client, which quorate certs ' +
-    'makes; --access-token replaces the client certificate, but not ca.crt',
+    'makes; --access-token or --user NAME:PASSWORD replaces the client certificate, but not ca.crt',
   NO_QUORUM:
     'quorate doctor shows the cause and what to do; get --level local reads without a majority; ' +
     'quorate recover --dry-run shows how to go on if the majority is lost permanently',

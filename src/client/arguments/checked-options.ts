@@ -2,6 +2,8 @@
  * Validates the options of SDK calls. Unknown option names are refused, and so are conditions with the value
  * `undefined`. Without these checks, a typo could turn a conditional write into an unconditional write.
  */
+import { encoder } from '../../wire/bytes/text-coders.ts';
+import { PASSWORD_TOKEN_PREFIX } from '../../wire/versions.ts';
 import type {
   Condition,
   RevisionFilter,
@@ -61,6 +63,8 @@ const OPTION_NAMES = {
     ...CALL_OPTIONS,
     'tls',
     'accessToken',
+    'user',
+    'password',
     'lazy',
     'discover',
     'retry',
@@ -152,6 +156,8 @@ export interface CheckedConnectOptions {
   readonly signal: AbortSignal | undefined;
   readonly tls: string | TlsOptions | null;
   readonly accessToken: string | null;
+  /** The user and the password, in the form of a token. */
+  readonly login: string | null;
   readonly lazy: boolean;
   readonly discover: boolean;
   readonly retry: boolean;
@@ -174,6 +180,7 @@ export function checkConnectOptions(options: ConnectOptions): CheckedConnectOpti
     ...toTimeoutAndSignal(options, DEFAULT_TIMEOUT_MS),
     tls: checkTls(options.tls),
     accessToken: checkAccessToken(options.accessToken),
+    login: checkLogin(options),
     lazy: checkBoolean('lazy', options.lazy, false),
     discover: checkBoolean('discover', options.discover, true),
     retry: checkBoolean('retry', options.retry, true),
@@ -189,6 +196,19 @@ function checkTls(tls: string | TlsOptions | undefined): string | TlsOptions | n
   if (typeof tls === 'string') return tls;
   checkOptionNames('tls', tls);
   return tls;
+}
+
+function checkLogin({ user, password, accessToken }: ConnectOptions): string | null {
+  if ((user ?? password) === undefined) return null;
+  if (
+    typeof user !== 'string' ||
+    user.includes(':') ||
+    typeof password !== 'string' ||
+    accessToken !== undefined
+  )
+    throw invalidArgument('give a user without a colon, a password, and no accessToken');
+  const base64 = btoa(String.fromCharCode(...encoder.encode(`${user}:${password}`)));
+  return PASSWORD_TOKEN_PREFIX + base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
 }
 
 /** Checks the access token. The error message omits the token, because it is a secret. */

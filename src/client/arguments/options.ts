@@ -237,12 +237,21 @@ export interface ConnectOptions {
   readonly tls?: string | TlsOptions | undefined;
 
   /**
-   * A token that authenticates this program instead of a client certificate. `quorate access-token` creates it. Setting
-   * a token enables TLS.
+   * A token that authenticates this program instead of a client certificate. `quorate access token add` creates it.
+   * Setting a token enables TLS.
    *
    * @default none
    */
   readonly accessToken?: string | undefined;
+
+  /**
+   * The user and password with which this program logs in, instead of a certificate or a token. Without `tls` or a
+   * `quorates://` URL, they are sent unencrypted.
+   *
+   * @default none
+   */
+  readonly user?: string | undefined;
+  readonly password?: string | undefined;
 
   /**
    * The timeout of `connect`, and the default timeout of all later calls, in milliseconds.

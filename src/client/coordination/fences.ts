@@ -12,7 +12,7 @@ export interface FencedPrefixInfo {
   readonly prefix: string;
   /** The lock that protects `prefix`. A lock is identified by the prefix of its own keys: `~lock/jobs/nightly#`. */
   readonly waitQueue: string;
-  /** The identity of the client that protected this prefix with `db.fences.set`, such as `token:ci`. */
+  /** The identity of the client that protected this prefix with `db.fences.set`, such as `user:ci`. */
   readonly principal: string;
 }
 

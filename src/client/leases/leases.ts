@@ -21,7 +21,7 @@ export interface GrantedLease {
 /** The state of a lease when the cluster answered. */
 export interface LeaseState {
   readonly id: bigint;
-  /** The identity of the client that the lease was granted to, such as `token:ci`. */
+  /** The identity of the client that the lease was granted to, such as `user:ci`. */
   readonly principal: string;
   readonly ttlMs: number;
   /** Time until the lease expires. 0 means that it is due to expire, unless a renewal arrives first. */

@@ -10,7 +10,7 @@ import { readResponseOf, writeResponseOf } from '../requests/responses.ts';
 /** The state of a session when the cluster answered. */
 export interface SessionState {
   readonly id: bigint;
-  /** The identity of the client that opened the session, such as `token:ci`. */
+  /** The identity of the client that opened the session, such as `user:ci`. */
   readonly principal: string;
   readonly ttlMs: number;
   /** Time until the session expires. 0 means that it is due to expire, unless a renewal arrives first. */

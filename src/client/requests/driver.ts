@@ -63,7 +63,6 @@ export class EngineDriver {
   #closed: Promise<void> | null = null;
   #lastSocketClosed: (() => void) | null = null;
 
-  /** `credentials` are the TLS certificates and the access token; null connects without TLS. */
   constructor(platform: Platform, options: EngineOptions, credentials: ClientCredentials | null = null) {
     this.#platform = platform;
     this.#credentials = credentials;

@@ -41,16 +41,15 @@ export interface TracedCall {
   readonly operation: string;
 }
 
-/** Credentials for a connection with TLS. */
+/** How a connection is encrypted, and how it logs in. */
 export interface ClientCredentials {
-  /** The path of a certificate folder, or the certificates themselves. */
-  readonly tls: string | TlsOptions;
+  /** The path of a certificate folder, or the certificates themselves; null connects without TLS. */
+  readonly tls: string | TlsOptions | null;
   readonly token: string | null;
 }
 
 /**
- * Opens a WebSocket for binary frames. It must not call `events` before it has returned. `credentials` are used for
- * `wss:` URLs.
+ * Opens a WebSocket for binary frames. It must not call `events` before it has returned.
  */
 export type OpenSocket = (
   url: string,
@@ -92,7 +91,7 @@ export function dial(
   events: SocketEvents,
 ): ClientSocket {
   try {
-    const scheme = credentials === null ? 'ws' : 'wss';
+    const scheme = (credentials?.tls ?? null) !== null ? 'wss' : 'ws';
     return platform.openSocket(`${scheme}://${address}`, CLIENT_SUBPROTOCOL, events, credentials);
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);

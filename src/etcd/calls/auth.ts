@@ -13,8 +13,9 @@ export async function authenticate(
   call: CallContext,
 ): Promise<PartialMessage<MessageOf<typeof schema.AuthenticateResponse>>> {
   if (!call.node.needsCredentials) throw etcdError('authNotEnabled');
-  if (!call.actions().logIn(name, password)) throw etcdError('authFailed');
-  return { header: responseHeader(call, call.node.cluster()), token: password };
+  const token = await call.actions().logIn(name, password);
+  if (token === null) throw etcdError('authFailed');
+  return { header: responseHeader(call, call.node.cluster()), token };
 }
 
 export async function authStatus(

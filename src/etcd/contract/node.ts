@@ -12,7 +12,7 @@ export interface EtcdNode {
   term(): number;
   /** Returns the numeric etcd member id for a node name. The node does not have to be a member yet. */
   memberIdOf(name: string): bigint;
-  /** Whether clients need a certificate or an access token. */
+  /** Whether clients need a login. */
   readonly needsCredentials: boolean;
 }
 
@@ -53,8 +53,8 @@ export interface EtcdMember {
  * method except `logIn` checks the client's permissions, and reports failure with a `QuorateError`.
  */
 export interface ClusterActions {
-  /** Returns true if `token` is a valid access token that was issued under `name`. */
-  logIn(name: string, token: string): boolean;
+  /** Resolves with a token for further calls, or with null if the user or the password is wrong. */
+  logIn(name: string, password: string): Promise<string | null>;
   /** Throws unless the client has permission to read the node's status. */
   requireObserveRight(method: string): void;
   /**
@@ -77,6 +77,8 @@ export interface ClusterActions {
 /** The client that sent a call. It is identified in the same way as a client of Quorate's own API. */
 export interface CallSender {
   readonly principal: Principal;
+  /** See kv/access/credentials.ts; '' without a login. */
+  readonly credential: string;
   readonly address: string;
   /** Opens a connection to the node that has this sender's identity. */
   readonly connect: ConnectionOpener;

@@ -9,6 +9,7 @@ import { NodeLink } from './node-link.ts';
 
 interface LinkClient {
   readonly principal: Principal;
+  readonly credential?: string;
   /**
    * The client's IP address, for the audit trail. Behind a proxy, clients with different addresses may share one token
    * and one TCP connection.
@@ -33,8 +34,8 @@ export class LinkPool {
     this.#wait = wait;
   }
 
-  linkFor(socket: Socket, { principal, address = '', connect }: LinkClient): NodeLink {
-    const sender = `${principal} ${address}`;
+  linkFor(socket: Socket, { principal, credential = '', address = '', connect }: LinkClient): NodeLink {
+    const sender = `${principal} ${credential} ${address}`;
     const links = this.#links.get(socket) ?? this.#trackSocket(socket);
     const known = links.get(sender);
     if (known !== undefined && !known.isClosed) {

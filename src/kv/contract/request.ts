@@ -1,8 +1,8 @@
-import type { Principal } from './principal.ts';
+import type { Sender } from './principal.ts';
 import type { Operation } from './operation-and-query-types.ts';
 
 /** A committed request from the log. */
-export interface CommittedRequest {
+export interface CommittedRequest extends Sender {
   /** The id of the request's session; 0n for a request without a session. */
   readonly session: bigint;
   /** The request's number within its session, from 1. Requests may arrive in any order. */
@@ -12,13 +12,6 @@ export interface CommittedRequest {
    * number. Always less than `sequence`; 0 acknowledges nothing.
    */
   readonly acknowledgedThrough: number;
-  readonly principal: Principal;
-  /**
-   * True if access rules restrict the client. The state machine then hides other clients' leases and sessions from this
-   * request.
-   * @default false
-   */
-  readonly isConfined?: boolean;
   /** The client's quota weight. A client with weight n gets n times the usual quota (`PrincipalWeights`). @default 1 */
   readonly weight?: number;
   readonly operation: Operation;

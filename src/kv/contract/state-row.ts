@@ -47,6 +47,8 @@ export interface TableRows {
   };
   readonly sessions: SessionRow | StoredResponseRow;
   readonly fences: { readonly type: 'fence' } & FencedPrefixWithCreator;
+  /** The access rules, as the changes that build them (access/change-codec.ts). Missing if they were never changed. */
+  readonly access: { readonly type: 'access'; readonly revision: number; readonly changes: Bytes };
   /** The starting point for replaying `history`: the records as they were just before the oldest readable revision. */
   readonly records: { readonly type: 'record'; readonly record: KvRecord };
   /**

@@ -25,6 +25,7 @@ const SEEDS = {
   fence: 6,
   principal: 7,
   inheritedLease: 8,
+  access: 9,
 } as const;
 
 /** Size of a record's hashed numbers: createRevision, modRevision and version as float64, and lease as int64. */
@@ -102,6 +103,17 @@ export class FenceHasher {
     this.#murmur.absorb(this.#principal, 0, HASH_BYTES);
     return this.#murmur;
   }
+}
+
+/** Hashes the encoded access rules and their revision. */
+export function hashAccess(revision: number, { buffer, byteOffset, byteLength }: Bytes): Hash128 {
+  const murmur = new Murmur128();
+  const number = new DataView(new ArrayBuffer(8));
+  number.setFloat64(0, revision, true);
+  murmur.start(SEEDS.access);
+  murmur.absorb(number, 0, number.byteLength);
+  murmur.absorb(new DataView(buffer), byteOffset, byteLength);
+  return murmur;
 }
 
 const LEASE_BYTES: number = 24 + HASH_BYTES;

@@ -12,7 +12,7 @@ import type { ValueReadMode } from '../rows/value-blocks.ts';
 /** The revision of an empty store. Its first write makes revision 2. */
 export const EMPTY_STORE_REVISION: Revision = 1;
 
-type RequestSender = Pick<CommittedRequest, 'principal' | 'isConfined' | 'weight'>;
+type RequestSender = Pick<CommittedRequest, 'principal' | 'weight'>;
 const OWN_REQUEST: RequestSender = { principal: 'node' };
 
 /**
@@ -103,15 +103,17 @@ export class ApplyProgress {
 
   /**
    * Starts an operation. `ordinal` is the operation's position within the log entry. `valueMode` says whether the
-   * response needs the bytes of record values, only their lengths, or neither.
+   * response needs the bytes of record values, only their lengths, or neither. `rights` is null if the sender may do
+   * everything.
    */
   beginOperation(
     ordinal: number,
     valueMode: ValueReadMode = 'value',
-    { principal, isConfined = false, weight = 1 }: RequestSender = OWN_REQUEST,
+    { principal, weight = 1 }: RequestSender = OWN_REQUEST,
+    rights: object | null = null,
   ): void {
     this.#principal = principal;
-    this.#isConfined = isConfined;
+    this.#isConfined = rights !== null;
     this.#weight = weight;
     this.#ordinal = ordinal;
     this.#valueMode = valueMode;

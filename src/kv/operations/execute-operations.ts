@@ -7,6 +7,9 @@ import {
   type OpName,
   type ResponseOf,
 } from '../../ops/index.ts';
+import { executeAccessChange } from '../access/access-table.ts';
+import { requiredRights } from '../access/required-rights.ts';
+import { codeOfDenial } from '../access/rights.ts';
 import { ResponseSizeLimiter, resultTooLarge } from '../records/response-size.ts';
 import { unreachable } from '../contract/assert.ts';
 import { isInt64, parseCounter, formatCounter } from '../records/counter.ts';
@@ -65,11 +68,17 @@ export function* executeEntryRequests(
     if (state.isStopped) return;
     const { session, operation } = request;
     const isInSession = session !== 0n && !isSessionOperation(operation);
-    state.beginOperation(ordinal, isInSession || isAwaited(ordinal) ? 'value' : 'length', request);
+    const rights = state.tables.access.current.rightsOf(request);
+    state.beginOperation(ordinal, isInSession || isAwaited(ordinal) ? 'value' : 'length', request, rights);
     const copiedBytes = state.values.coldReadBytes;
     let response = isInSession ? storedResponseOrRejection(state, request) : null;
     if (response === null) {
-      const done = executeOperation(state, operation);
+      // This follows the session's check: a repeated write that was applied must not be reported as denied.
+      const denial = rights?.check(requiredRights(operation)) ?? null;
+      const done =
+        denial === null
+          ? executeOperation(state, operation)
+          : failureResponse(state, { code: codeOfDenial(denial) });
       response = 'next' in done ? yield* done : done;
       if (isInSession) state.tables.sessions.storeResponse(session, request.sequence, response);
     }
@@ -93,6 +102,7 @@ const HANDLERS: OperationHandlers<KvState, OpName> = {
   increment: executeIncrement,
   compact: executeCompact,
   txn: (state, txn) => performTxn(state, txn, (step) => checkFenceAndWrite(state, step)),
+  accessChange: executeAccessChange,
   ...SESSION_HANDLERS,
   ...LEASE_HANDLERS,
   ...FENCE_HANDLERS,

@@ -157,7 +157,12 @@ function asStepFailure(failure: Failure): StepFailure {
     case 'SEQUENCE_ACKNOWLEDGED':
     case 'RESOLVED_NEVER':
     case 'TOO_MANY_UNACKNOWLEDGED':
-      throw new InvariantError('a transaction step must not fail with a session, quota or grant error');
+    case 'PERMISSION_DENIED':
+    case 'UNAUTHENTICATED':
+    case 'ACCESS_CHANGE_REJECTED':
+      throw new InvariantError(
+        'a transaction step must not fail with a session, quota, grant or access error',
+      );
     case 'CONFLICT':
     case 'FENCED':
     case 'NOT_A_COUNTER':

@@ -48,15 +48,17 @@ export class CopyOnWriteCapture implements StateCapture {
   readonly #history: CapturedHistory;
   /** A copy of all fenced prefixes, made when the snapshot begins. The table is small, so it needs no copy-on-write. */
   readonly #fences: readonly TableRows['fences'][];
+  readonly #access: readonly TableRows['access'][];
   #hasStarted = false;
   #isReleased = false;
 
   constructor(state: KvState) {
-    const { leases, sessions, fences, records, history } = state.tables;
+    const { leases, sessions, fences, access, records, history } = state.tables;
     this.#history = new CapturedHistory(records, history);
     leases.captured.beginSnapshot();
     sessions.captured.beginSnapshot();
     this.#fences = fences.rows();
+    this.#access = access.rows();
     this.appliedIndex = state.appliedIndex;
     this.clusterTimeMs = state.clusterTimeMs;
     this.revision = state.revision;
@@ -84,6 +86,7 @@ export class CopyOnWriteCapture implements StateCapture {
       leases: this.#tables.leases.captured.pages(maxCost),
       sessions: this.#tables.sessions.captured.pages(maxCost),
       fences: [this.#fences],
+      access: this.#access.map((row) => [row]),
       records: this.#history.records(maxCost),
       history: this.#history.events(maxCost),
     };

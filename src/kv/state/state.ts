@@ -2,6 +2,7 @@
  * The whole replicated state: the tables, plus a few numbers such as the revision. To add a table, add it to `KvTables`
  * below; the state's hash and its snapshots are derived from that interface.
  */
+import { AccessTable } from '../access/access-table.ts';
 import { invariant } from '../contract/assert.ts';
 import { ALL_IN_MEMORY, type MemoryOptions } from '../rows/memory-options.ts';
 import { FenceTable } from '../fences/fence-table.ts';
@@ -23,6 +24,7 @@ export interface KvTables {
   readonly leases: LeaseTable;
   readonly sessions: SessionTable;
   readonly fences: FenceTable;
+  readonly access: AccessTable;
 }
 
 /** What every table provides: a hash of its content. */
@@ -89,5 +91,12 @@ function emptyTables(sessionLimits: SessionLimits, values: ValueBlocks, keySeed:
   const history = new KeyHistory(values, keySeed);
   const leases = new LeaseTable();
   const records = new RecordTable({ history, leases, values, keySeed });
-  return { records, history, leases, sessions: new SessionTable(sessionLimits), fences: new FenceTable() };
+  return {
+    records,
+    history,
+    leases,
+    sessions: new SessionTable(sessionLimits),
+    fences: new FenceTable(),
+    access: new AccessTable(),
+  };
 }

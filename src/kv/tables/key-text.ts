@@ -40,6 +40,11 @@ export function toLatin1Range({ start, end }: KeyRange): TextRange {
   return { start: first, end: end.length === 0 ? null : keyToLatin1(end) };
 }
 
+/** Returns the range of all keys that begin with `prefix`. */
+export function prefixTextRange(prefix: string): TextRange {
+  return { start: prefix, end: prefixEnd(prefix) };
+}
+
 export function inRange(text: string, { start, end }: TextRange): boolean {
   return text >= start && (end === null || text < end);
 }

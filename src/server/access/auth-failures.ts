@@ -1,28 +1,45 @@
-/** Counts requests without an accepted certificate or token for the metrics, and logs them occasionally. */
+/** Counts and audits requests without an accepted credential, and logs them occasionally. */
+import { addressPrincipal } from '../../wire/names/principals.ts';
+import type { AuditRecord, AuditSink } from '../host/audit.ts';
+import type { CredentialKind } from '../host/listening.ts';
 import type { Logger } from '../host/logger.ts';
-
-export type Credential = 'none' | 'certificate' | 'token';
 
 /** The warning about failed authentications is logged at most once in this many checks (about one check a second). */
 const POLLS_BETWEEN_WARNINGS = 30;
 
 export class AuthFailureLog {
   readonly #log: Logger;
-  readonly #counts = new Map<Credential, number>();
+  readonly #audit: Pick<AuditSink, 'record'> | undefined;
+  readonly #counts = new Map<CredentialKind, number>();
   #unlogged = 0;
   #last = '';
   #pollsUntilWarning = 0;
 
-  constructor(log: Logger) {
+  constructor(log: Logger, audit?: Pick<AuditSink, 'record'>) {
+    this.#audit = audit;
     this.#log = log;
   }
 
   /** The number of requests that failed authentication, by the kind of credential that they had. */
-  get counts(): ReadonlyMap<Credential, number> {
+  get counts(): ReadonlyMap<CredentialKind, number> {
     return this.#counts;
   }
 
-  record(credential: Credential, address: string, message: string): void {
+  record(
+    credential: CredentialKind,
+    address: string,
+    message: string,
+    action: Pick<AuditRecord, 'operation' | 'target'> = { operation: 'connect' },
+  ): void {
+    const principal = addressPrincipal(address);
+    this.#audit?.record({
+      audit: 'rejected',
+      principal,
+      address,
+      ...action,
+      outcome: 'not-applied',
+      code: 'UNAUTHENTICATED',
+    });
     this.#counts.set(credential, (this.#counts.get(credential) ?? 0) + 1);
     this.#unlogged += 1;
     this.#last = `${address}: ${message}`;
@@ -37,7 +54,7 @@ export class AuthFailureLog {
     if (this.#unlogged === 0 || this.#pollsUntilWarning > 0) return;
     this.#log.warn(
       { rejected: this.#unlogged, last: this.#last },
-      'requests without a valid certificate or token',
+      'requests without a valid certificate, token or password',
     );
     this.#unlogged = 0;
     this.#pollsUntilWarning = POLLS_BETWEEN_WARNINGS;

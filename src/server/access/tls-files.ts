@@ -1,5 +1,5 @@
 /**
- * Reads the node's certificate, its private key, the CA certificates and the list of revoked certificates. Refuses a
+ * Reads the node's certificate, its private key and the CA certificates. Refuses a
  * node certificate that the other nodes would refuse.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
@@ -8,13 +8,10 @@ import { type TlsKeys, nodeIdOfCertificate } from '../../transport/index.ts';
 import { TLS_FILES } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { readProtectedFile } from './protected-file.ts';
-import { parseRevokedSerials } from './revoked-certificates.ts';
 import { buildChain, earliestExpiryOf, TrustStore } from './trust-store.ts';
 
 /** The text of the files in the TLS folder. */
 export interface TlsFileContents extends TlsKeys {
-  /** The list of revoked certificates; empty if its file does not exist. */
-  readonly revoked: string;
   readonly isKeyWorldReadable: boolean;
 }
 
@@ -41,21 +38,12 @@ export async function readTlsFiles(folder: string): Promise<TlsFileContents> {
   const cert = await read(TLS_FILES.cert);
   const key = await read(TLS_FILES.key);
   const ca = await read(TLS_FILES.ca);
-  const revoked = await readProtectedFile(path.join(folder, TLS_FILES.revoked), 'a file for TLS').catch(
-    emptyIfMissing,
-  );
   return {
     cert: cert.text,
     key: key.text,
     ca: ca.text,
-    revoked: revoked.text,
     isKeyWorldReadable: key.isWorldReadable,
   };
-}
-
-function emptyIfMissing(error: unknown): { readonly text: string } {
-  if (error instanceof Error && Object(error.cause).code === 'ENOENT') return { text: '' };
-  throw error;
 }
 
 /**
@@ -68,7 +56,6 @@ export function parseNodeKeys(texts: TlsFileContents, folder: string, id: string
     cert: path.join(folder, TLS_FILES.cert),
     key: path.join(folder, TLS_FILES.key),
     ca: path.join(folder, TLS_FILES.ca),
-    revoked: path.join(folder, TLS_FILES.revoked),
   };
   const [own, ...intermediates] = parseCertificates(texts.cert, files.cert);
   const authorities = parseCertificates(texts.ca, files.ca);
@@ -87,7 +74,7 @@ export function parseNodeKeys(texts: TlsFileContents, folder: string, id: string
     throw unusableFileError(files.cert, `or its CA has expired, at ${new Date(endsAt).toISOString()}`);
   if (Date.parse(own.validFrom) > now)
     throw unusableFileError(files.cert, `is not valid before ${own.validFrom}`);
-  const trust = new TrustStore(authorities, parseRevokedSerials(texts.revoked, files.revoked));
+  const trust = new TrustStore(authorities);
   return { ...texts, own, trust, endsAt };
 }
 

@@ -1,27 +1,27 @@
 /**
- * Decides which certificates are accepted: those signed by one of our CAs, not expired and not revoked. OpenSSL checks
- * a certificate only during the handshake. This module can check an open connection again after the CA file or the
- * revocation list has changed.
+ * Decides which certificates come from one of our CAs and have not expired. OpenSSL checks a certificate only during the
+ * handshake. This module can check an open connection again after the CA file has changed.
  */
 import { X509Certificate } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
+import { normalizeSerial } from '../../kv/access/credentials.ts';
 import { certificateOf } from '../../transport/index.ts';
 import type { CertificateCheckResult } from '../../transport/index.ts';
 
 /** The maximum number of certificates that are read from a peer's chain. Real chains are much shorter. */
 const MAX_CHAIN_LENGTH = 10;
 
+/** OpenSSL's error code, or the serial numbers whose revocation would concern the certificate. */
+export type ChainCheck = { readonly fault: string } | { readonly serials: readonly string[] };
+
 export class TrustStore {
   readonly #authorities: readonly X509Certificate[];
-  readonly #revoked: ReadonlySet<string>;
   /** Caches the result of the check for each connection, because all its requests have the same certificate. */
   readonly #checked = new WeakMap<TLSSocket, CertificateCheckResult>();
 
-  /** `revoked` has the serial numbers of revoked certificates in upper-case hex, as Node.js reports them. */
-  constructor(authorities: readonly X509Certificate[], revoked: ReadonlySet<string>) {
+  constructor(authorities: readonly X509Certificate[]) {
     this.#authorities = authorities;
-    this.#revoked = revoked;
   }
 
   /** Returns the sender's certificate and whether it is accepted now. */
@@ -30,22 +30,25 @@ export class TrustStore {
     if (!(socket instanceof TLSSocket)) return { kind: 'none' };
     const known = this.#checked.get(socket);
     if (known !== undefined) return known;
-    const presented = certificateOf(request);
-    const fault = presented.kind === 'valid' ? this.verifyChain(peerChainOf(socket)) : null;
-    const checked: CertificateCheckResult = fault === null ? presented : { kind: 'rejected', fault };
+    const checked = this.#check(socket);
     this.#checked.set(socket, checked);
     return checked;
   }
 
-  /**
-   * Checks a certificate chain: the peer's own certificate, followed by intermediate CAs. Returns null if the chain is
-   * accepted, otherwise OpenSSL's error code.
-   */
-  verifyChain([own, ...between]: readonly X509Certificate[]): string | null {
+  #check(socket: TLSSocket): CertificateCheckResult {
+    const presented = certificateOf({ socket });
+    if (presented.kind !== 'valid') return presented;
+    const chain = this.verifyChain(peerChainOf(socket));
+    return 'fault' in chain ? { kind: 'rejected', ...chain } : { ...presented, ...chain };
+  }
+
+  /** Checks a certificate chain: the peer's own certificate, followed by intermediate CAs. */
+  verifyChain([own, ...between]: readonly X509Certificate[]): ChainCheck {
     const chain = own === undefined ? null : buildChain(own, between, this.#authorities);
-    if (chain === null) return 'UNABLE_TO_VERIFY_LEAF_SIGNATURE';
-    if (chain.some(({ serialNumber }) => this.#revoked.has(serialNumber))) return 'CERT_REVOKED';
-    return earliestExpiryOf(chain) <= Date.now() ? 'CERT_HAS_EXPIRED' : null;
+    if (chain === null) return { fault: 'UNABLE_TO_VERIFY_LEAF_SIGNATURE' };
+    if (earliestExpiryOf(chain) <= Date.now()) return { fault: 'CERT_HAS_EXPIRED' };
+    // The CA itself cannot be revoked, because no certificate could then get in to repair the cluster.
+    return { serials: chain.slice(0, -1).map(({ serialNumber }) => normalizeSerial(serialNumber)) };
   }
 }
 

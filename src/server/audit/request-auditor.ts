@@ -3,19 +3,26 @@
  * answered, because only then is its outcome known. If the setting `auditWrites` selects no keys, ordinary writes are
  * skipped by their operation kind, without being decoded.
  */
+import { decodeChanges } from '../../kv/access/change-codec.ts';
 import { isSameOwner } from '../../kv/contract/principal.ts';
 import { toLatin1Range, type TextRange } from '../../kv/tables/key-text.ts';
-import type { Operation, OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
+import type {
+  AnyQuery,
+  KeyRange,
+  Operation,
+  OperationResponse,
+} from '../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import { OPS } from '../../ops/index.ts';
 import { decodeOperationWithAck } from '../../wire/operations/acknowledged-operation.ts';
 import { ANY_SIZE } from '../../wire/log/envelope.ts';
 import type { ErrorCode, Outcome } from '../../wire/errors.ts';
 import { errorFromFailure } from '../../wire/failure-to-error.ts';
-import { peekOperationSpec } from '../../wire/operations/header.ts';
+import { nameOfOperation, peekOperationSpec } from '../../wire/operations/header.ts';
 import { prefixRange } from '../../wire/keys/ranges.ts';
-import type { KeyRangeSet } from '../authorization/key-ranges.ts';
-import { type AccessRight, requiredRights } from '../authorization/required-rights.ts';
+import type { KeyRangeSet } from '../../kv/access/key-ranges.ts';
+import { type AccessRight, requiredRights, requiredRightsForQuery } from '../../kv/access/required-rights.ts';
+import { describeChanges } from '../authorization/rules-printer.ts';
 import { formatKeyRange } from '../config/key-patterns.ts';
 import type { AuditRecord, LoopAudit } from '../host/audit.ts';
 import type { ClientRequest, WriteRequest } from '../requests/request-table.ts';
@@ -39,7 +46,10 @@ interface AuditedRejection {
   readonly missing?: AccessRight | null;
 }
 
-type AuditSubject = Pick<PendingAuditRecord, 'audit' | 'keys' | 'keysOmitted' | 'target' | 'isLeaseUnknown'>;
+type AuditSubject = Pick<
+  PendingAuditRecord,
+  'audit' | 'keys' | 'keysOmitted' | 'target' | 'changes' | 'isLeaseUnknown'
+>;
 
 /**
  * The most bytes of administrative records that may wait, for their outcome or for the file. One frame can have
@@ -51,17 +61,59 @@ const LINE_BYTES = 256;
 
 export class RequestAuditor {
   readonly #trail: LoopAudit;
-  readonly #machine: Pick<StateMachine, 'leaseOwner'>;
+  readonly #machine: Pick<StateMachine, 'leaseOwner' | 'access'>;
   readonly #writes: KeyRangeSet | null;
+  readonly #reads: KeyRangeSet | null;
   /** The audited writes that have not been answered yet. */
   readonly #open = new Map<ClientRequest, PendingAuditRecord>();
   #openAdminBytes = 0;
 
-  /** `writes` is the set of keys whose writes are audited, or null if no keys are selected. */
-  constructor(trail: LoopAudit, machine: Pick<StateMachine, 'leaseOwner'>, writes: KeyRangeSet | null) {
+  /** `writes` and `reads` are the keys whose writes and reads are audited, or null if no keys are selected. */
+  constructor(
+    trail: LoopAudit,
+    machine: Pick<StateMachine, 'leaseOwner' | 'access'>,
+    writes: KeyRangeSet | null,
+    reads: KeyRangeSet | null = null,
+  ) {
     this.#trail = trail;
     this.#machine = machine;
     this.#writes = writes;
+    this.#reads = reads;
+  }
+
+  get recordsReads(): boolean {
+    return this.#reads !== null;
+  }
+
+  /** Records a read that is about to be executed, if it concerns keys that `auditReads` selects. */
+  recordRead(sender: AuditedSender, query: AnyQuery): void {
+    if (this.#reads !== null)
+      this.#recordReadKeys(sender, query.type, keysFor('read', requiredRightsForQuery(query), this.#reads));
+  }
+
+  recordWatch(sender: AuditedSender, range: KeyRange): void {
+    if (this.#reads === null) return;
+    this.#recordReadKeys(
+      sender,
+      'watch',
+      keysFor('read', [{ right: 'read', keys: toLatin1Range(range) }], this.#reads),
+    );
+  }
+
+  #recordReadKeys(
+    { principal, address }: AuditedSender,
+    operation: string,
+    keys: readonly TextRange[],
+  ): void {
+    if (keys.length === 0 || principal === 'node') return;
+    this.#trail.record({
+      audit: 'read',
+      principal,
+      address,
+      operation,
+      ...formatRecordKeys(keys),
+      outcome: 'applied',
+    });
   }
 
   /**
@@ -73,7 +125,7 @@ export class RequestAuditor {
     operation: string,
     { code, missing = null }: AuditedRejection,
   ): void {
-    if (code !== 'PERMISSION_DENIED' && code !== 'SESSION_NOT_OWNED') return;
+    if (!isDenial(code) && code !== 'SESSION_NOT_OWNED') return;
     const keys = missing !== null && 'keys' in missing ? { keys: [formatKeyRange(missing.keys)] } : {};
     this.#trail.record({
       audit: 'rejected',
@@ -91,10 +143,8 @@ export class RequestAuditor {
    * write must be refused, because it is administrative and the trail cannot buffer its record.
    */
   trackWrite(request: WriteRequest, { address }: AuditedSender): boolean {
-    if (this.#writes === null && !isAdminOrEndsLeases(request)) return true;
-    const decoded = decodeOperationWithAck(request.operation, ANY_SIZE);
-    if (!decoded.ok) throw new Error(`a write that passed validation cannot be decoded: ${decoded.message}`);
-    const { operation } = decoded.value;
+    if (this.#writes === null && this.#reads === null && !isAdminOrEndsLeases(request)) return true;
+    const operation = decodeWrite(request);
     const subject = this.#subjectOf(operation, request);
     if (subject === null) return true;
     const { adminWaitingBytes } = this.#trail;
@@ -107,17 +157,28 @@ export class RequestAuditor {
     return true;
   }
 
-  /** Records the outcome of an answered write. Returns false if the write is not audited. */
-  recordResponse(request: WriteRequest, response: OperationResponse): boolean {
-    if (!this.#open.has(request)) return false;
+  /** Records the outcome of an answered write. */
+  recordResponse(request: WriteRequest, sender: AuditedSender, response: OperationResponse): void {
     const { revision } = response;
-    const { code, outcome } = response.type === 'failure' ? errorFromFailure(response.failure) : APPLIED;
-    this.#writeAuditRecord(request, { outcome, revision, ...(code === undefined ? {} : { code }) });
-    return true;
+    if (response.type !== 'failure') return this.#writeAuditRecord(request, { outcome: 'applied', revision });
+    if (isDenial(response.failure.code) || !this.#open.has(request))
+      return this.#recordDenial(request, sender, response.failure.code);
+    const { code, outcome } = errorFromFailure(response.failure);
+    this.#writeAuditRecord(request, { outcome, revision, code });
   }
 
-  recordFailure(request: ClientRequest, code: ErrorCode, outcome: Outcome): void {
-    this.#writeAuditRecord(request, { outcome, code });
+  recordFailure(request: WriteRequest, sender: AuditedSender, code: ErrorCode, outcome: Outcome): void {
+    if (isDenial(code)) this.#recordDenial(request, sender, code);
+    else this.#writeAuditRecord(request, { outcome, code });
+  }
+
+  /** Records a write that the leader or the state machine has refused. This node's rules tell which right it lacks. */
+  #recordDenial(request: WriteRequest, sender: AuditedSender, code: string): void {
+    this.#close(request);
+    const rights = code === 'PERMISSION_DENIED' ? this.#machine.access.rightsOf(request) : null;
+    const denial = rights?.check(requiredRights(decodeWrite(request)));
+    const missing = denial?.type === 'missing' ? denial.missing : null;
+    this.recordRejection(sender, nameOfOperation(request.operation), { code, missing });
   }
 
   /** Records an audited write whose client has cancelled it or has disconnected before the response. */
@@ -137,12 +198,18 @@ export class RequestAuditor {
     request: ClientRequest,
     result: Pick<AuditRecord, 'outcome' | 'code' | 'revision'>,
   ): void {
-    const action = this.#open.get(request);
+    const action = this.#close(request);
     if (action === undefined) return;
-    this.#open.delete(request);
-    this.#openAdminBytes -= adminRecordBytes(action);
     const { isLeaseUnknown = false, ...known } = action;
     if (!isLeaseUnknown || result.outcome !== 'not-applied') this.#trail.record({ ...known, ...result });
+  }
+
+  #close(request: ClientRequest): PendingAuditRecord | undefined {
+    const action = this.#open.get(request);
+    if (action === undefined) return undefined;
+    this.#open.delete(request);
+    this.#openAdminBytes -= adminRecordBytes(action);
+    return action;
   }
 
   /** Returns the category and target of the operation's audit record, or null if the operation is not audited. */
@@ -154,14 +221,15 @@ export class RequestAuditor {
   }
 
   /**
-   * Returns the audit category and the audited keys of a write: the written keys that the setting `auditWrites`
-   * selects. Returns null if there are none. For a transaction, the keys of both branches count.
+   * Returns the audit category and the audited keys of a write: the written keys that `auditWrites` selects, and the
+   * revealed keys that `auditReads` selects. Returns null if there are none. Both branches of a transaction count.
    */
   #writeSubjectOf(operation: Operation): AuditSubject | null {
-    const written = requiredRights(operation).flatMap((need) => (need.right === 'write' ? [need.keys] : []));
-    const audited = written.filter((keys) => this.#writes?.overlaps(keys));
-    if (audited.length === 0) return null;
-    return { audit: 'write', ...formatRecordKeys(audited) };
+    const rights = requiredRights(operation);
+    const [written, read] = [keysFor('write', rights, this.#writes), keysFor('read', rights, this.#reads)];
+    const audited = new Map([...written, ...read].map((keys) => [JSON.stringify(keys), keys]));
+    if (audited.size === 0) return null;
+    return { audit: written.length > 0 ? 'write' : 'read', ...formatRecordKeys([...audited.values()]) };
   }
 
   /**
@@ -171,7 +239,9 @@ export class RequestAuditor {
    *   another principal's lease     `admin`, or `recordRejection` if the access rules confine the principal to its own leases
    *   a lease unknown here       `admin`. The lease has expired, or this node has not applied its grant yet
    */
-  #revocationSubjectOf(id: bigint, { principal, isConfined }: WriteRequest): AuditSubject | null {
+  #revocationSubjectOf(id: bigint, request: WriteRequest): AuditSubject | null {
+    const { principal } = request;
+    const isConfined = this.#machine.access.rightsOf(request) !== null;
     const owner = this.#machine.leaseOwner(id);
     if (owner === null) {
       // If the access rules let the principal revoke only its own leases (`isConfined`), the revocation counts as an
@@ -185,8 +255,26 @@ export class RequestAuditor {
   }
 }
 
-/** The code and outcome in the audit record of a successful write. */
-const APPLIED = { code: undefined, outcome: 'applied' } as const;
+function isDenial(code: string): code is 'PERMISSION_DENIED' | 'UNAUTHENTICATED' {
+  return code === 'PERMISSION_DENIED' || code === 'UNAUTHENTICATED';
+}
+
+function decodeWrite({ operation }: WriteRequest): Operation {
+  const decoded = decodeOperationWithAck(operation, ANY_SIZE);
+  if (!decoded.ok) throw new Error(`a write that passed validation cannot be decoded: ${decoded.message}`);
+  return decoded.value.operation;
+}
+
+/** Returns the keys for which a request needs this right, as far as they overlap the `selected` ones. */
+function keysFor(
+  right: 'read' | 'write',
+  needed: readonly AccessRight[],
+  selected: KeyRangeSet | null,
+): readonly TextRange[] {
+  return needed.flatMap((need) =>
+    need.right === right && selected?.overlaps(need.keys) === true ? [need.keys] : [],
+  );
+}
 
 /** Whether the write may have to be audited even if `auditWrites` is empty. */
 function isAdminOrEndsLeases({ operation }: WriteRequest): boolean {
@@ -196,6 +284,8 @@ function isAdminOrEndsLeases({ operation }: WriteRequest): boolean {
 
 /** Returns the keys under the operation's field `prefix` if it has one, or else its fields, such as `revision 7`. */
 function adminTargetOf(operation: Operation): Omit<AuditSubject, 'audit'> {
+  if (operation.type === 'accessChange')
+    return { changes: withinRecord(describeChanges(decodeChanges(operation.changes) ?? [])) };
   if ('prefix' in operation) return formatRecordKeys([toLatin1Range(prefixRange(operation.prefix))]);
   const fields = Object.keys(OPS[operation.type].request);
   return { target: fields.map((name) => `${name} ${String(Reflect.get(operation, name))}`).join(', ') };
@@ -205,8 +295,8 @@ function outcomeWithoutResponse(request: ClientRequest): Outcome {
   return request.kind === 'write' && request.mayApply ? 'unknown' : 'not-applied';
 }
 
-function adminRecordBytes({ audit, keys = [] }: AuditSubject): number {
-  return audit === 'admin' ? LINE_BYTES + Buffer.byteLength(JSON.stringify(keys)) : 0;
+function adminRecordBytes({ audit, keys = [], changes = [] }: AuditSubject): number {
+  return audit === 'admin' ? LINE_BYTES + Buffer.byteLength(JSON.stringify([...keys, ...changes])) : 0;
 }
 
 /** The size of all keys of a record, in JSON. One printable key of the default maximum size fits in full. */
@@ -231,6 +321,19 @@ function formatRecordKeys(ranges: readonly TextRange[]): Pick<AuditRecord, 'keys
   }
   const keys = ranges.flatMap((range) => shown.get(range) ?? []);
   return keys.length === ranges.length ? { keys } : { keys, keysOmitted: ranges.length - keys.length };
+}
+
+/** Returns as many of the lines as fit into one record, and the number of the others. */
+function withinRecord(lines: readonly string[]): readonly string[] {
+  const shown: string[] = [];
+  let leftBytes = MAX_KEYS_BYTES;
+  for (const line of lines) {
+    if (leftBytes < MIN_KEY_BYTES) return [...shown, `and ${lines.length - shown.length} more`];
+    const text = truncate(line, leftBytes);
+    shown.push(text);
+    leftBytes -= jsonBytesOf(text);
+  }
+  return shown;
 }
 
 function truncate(text: string, maxBytes: number): string {

@@ -10,14 +10,16 @@ import type {
 import { MAX_SESSION_TTL_MS } from '../../kv/sessions/session-table.ts';
 import { type FieldTypes, featureLevelOf, SPECS } from '../../ops/index.ts';
 import { decodeOperationWithAck } from '../../wire/operations/acknowledged-operation.ts';
-import type { ErrorCode, ErrorDetails } from '../../wire/errors.ts';
 import { checkValueSize } from '../../wire/operations/decode-result.ts';
 import { MAX_KEYS_IN_READ } from '../../wire/defaults.ts';
 import { NODE_RECORD_PREFIXES } from '../../wire/keys/system-key-prefixes.ts';
 import { checkTxn, checkTxnSize } from '../../wire/operations/txn-check.ts';
 import { releaseOfLevel } from '../../wire/versions.ts';
-import { type AccessRight, requiredRights, requiredRightsForQuery } from './required-rights.ts';
-import type { Rights } from './rights.ts';
+import type { AccessState } from '../../kv/access/access-state.ts';
+import { decodeChanges } from '../../kv/access/change-codec.ts';
+import { requiredRights } from '../../kv/access/required-rights.ts';
+import type { Sender } from '../../kv/contract/principal.ts';
+import { describeDenial, type RequestRejection } from './rejections.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import { isLeaseQuery } from '../../kv/contract/query-kinds.ts';
 import { isSessionQuery } from '../../kv/contract/query-kinds.ts';
@@ -28,14 +30,6 @@ export interface UncheckedWrite {
   readonly sequence: number;
   /** The operation, as the client encoded it. */
   readonly operation: Bytes;
-}
-
-export interface RequestRejection {
-  readonly code: ErrorCode;
-  readonly message: string;
-  readonly details?: ErrorDetails;
-  /** Set with PERMISSION_DENIED: the right that the principal lacks, or null if no access rule names the principal. */
-  readonly missing?: AccessRight | null;
 }
 
 /**
@@ -53,21 +47,25 @@ const MIN_FENCED_BYTES = 2;
 
 /**
  * Returns why the request is refused, or null if it is valid. Every request is checked here before it enters the log.
- * `rights` are the principal's rights; null if the principal may do everything or another node has already checked
- * them. `level` is the feature level of the cluster.
+ * `level` is the feature level of the cluster. With `judge`, a write is also refused if its sender lacks a right. That
+ * only keeps it out of the log: the state machine judges every write.
  */
 export function checkWriteRequest(
   request: UncheckedWrite,
   limits: NodeLimits,
   level: number,
-  rights: Rights | null = null,
+  judge: { readonly access: AccessState; readonly sender: Sender } | null = null,
 ): RequestRejection | null {
   const decoded = decodeOperationWithAck(request.operation, limits);
   if (!decoded.ok) return decoded;
   if (request.session !== 0n && request.sequence < 1)
     return invalidArgument('sequences of a session start at 1');
   const { operation } = decoded.value;
-  return checkOperation(operation, level) ?? rights?.check(requiredRights(operation)) ?? null;
+  const rights = judge?.access.rightsOf(judge.sender) ?? null;
+  const denial = rights === null ? null : rights.check(requiredRights(operation));
+  return judge === null || denial === null
+    ? checkOperation(operation, level)
+    : describeDenial(judge.sender, denial);
 }
 
 function checkOperation(operation: Operation, level: number): RequestRejection | null {
@@ -76,11 +74,19 @@ function checkOperation(operation: Operation, level: number): RequestRejection |
   const needed = featureLevelOf(operation);
   if (needed > level) return featureLevelRejection(operation, needed, level);
   if (operation.type === 'txn') return checkTxn(operation);
+  if (operation.type === 'accessChange') return checkAccessChanges(operation.changes);
   for (const [name, type] of LIMITED_FIELDS.get(operation.type) ?? []) {
     const rejection = checkField(type, Reflect.get(operation, name));
     if (rejection !== null) return rejection;
   }
   return null;
+}
+
+function checkAccessChanges(bytes: Bytes): RequestRejection | null {
+  const changes = decodeChanges(bytes);
+  if (changes === null) return invalidArgument('the changes of access are malformed');
+  const isInternal = changes.some(({ type }) => type === 'requireTls');
+  return isInternal ? invalidArgument('requireTls is proposed by the leader alone') : null;
 }
 
 /** A member of an older version could not decode the entry, and would stop. */
@@ -134,19 +140,11 @@ function invalidArgument(message: string): RequestRejection {
   return { code: 'INVALID_ARGUMENT', message };
 }
 
-/** Returns why a query is refused, or null if it is valid. `rights` is null if the principal may read everything. */
-export function checkQuery(
-  query: AnyQuery,
-  limits: NodeLimits,
-  rights: Rights | null = null,
-): RequestRejection | null {
-  return checkSizes(query, limits) ?? rights?.check(requiredRightsForQuery(query)) ?? null;
-}
-
-function checkSizes(query: AnyQuery, limits: NodeLimits): RequestRejection | null {
+/** Returns why a query is refused, or null if it is valid. Its rights are checked when it is executed. */
+export function checkQuery(query: AnyQuery, limits: NodeLimits): RequestRejection | null {
   if (isLeaseQuery(query) || isSessionQuery(query) || query.type === 'fenceList') return null;
   if (query.type === 'fenceVerify') return checkKey(query.waitQueue, limits);
-  if (query.type === 'historical') return checkSizes(query.read, limits);
+  if (query.type === 'historical') return checkQuery(query.read, limits);
   if (query.type === 'txn') return checkTxnSize(query) ?? checkReadTxn(query, limits);
   if (query.type === 'scan') return query.range.end === null ? checkKeys([query.range.start], limits) : null;
   const { keys } = query;

@@ -84,7 +84,7 @@ export class ClientPort {
   }
 
   open(info: ClientInfo, adapter: ProtocolAdapter): ApiConnection {
-    const { principal, address, protocol } = info;
+    const { principal, credential, address, protocol } = info;
     this.#lastId += 1;
     const connection = this.#lastId;
     const client: PortClient = {
@@ -98,7 +98,14 @@ export class ClientPort {
     };
     this.#clients.set(connection, client);
     if (protocol === 'http') this.#httpCount += 1;
-    this.#post({ type: 'clientOpened', connection, principal, address, isLocal: protocol !== 'websocket' });
+    this.#post({
+      type: 'clientOpened',
+      connection,
+      principal,
+      credential,
+      address,
+      isLocal: protocol !== 'websocket',
+    });
     return {
       get isClosing() {
         return client.closing;

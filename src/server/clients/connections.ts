@@ -2,12 +2,9 @@
  * Handles client connections inside the node's event loop: admission, limits and answers. A connection is only a
  * numeric id here, and may stand for a WebSocket, an etcd client or a single HTTP request.
  */
-import type { Principal } from '../../kv/contract/principal.ts';
-import type {
-  AnyQueryResult,
-  Failure,
-  OperationResponse,
-} from '../../kv/contract/operation-and-query-types.ts';
+import type { AccessState } from '../../kv/access/access-state.ts';
+import type { Sender } from '../../kv/contract/principal.ts';
+import type { AnyQueryResult, OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
 import type { TextRange } from '../../kv/tables/key-text.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Millis, Term } from '../../raft/contract/types.ts';
@@ -19,11 +16,9 @@ import type {
 } from '../../wire/messages/client-protocol.ts';
 import type { ErrorCode, ErrorDetails } from '../../wire/errors.ts';
 import { isLinearizable } from '../../wire/messages/read-level.ts';
-import { nameOfOperation } from '../../wire/operations/header.ts';
+import { nameOfOperation, peekOperationSpec } from '../../wire/operations/header.ts';
 import { RequestAuditor } from '../audit/request-auditor.ts';
-import type { AccessRules } from '../authorization/access-rules.ts';
-import { requiredRightsForQuery, requiredRightsForWatch } from '../authorization/required-rights.ts';
-import type { PermissionDenial, Rights } from '../authorization/rights.ts';
+import { requiredRightsForQuery, requiredRightsForWatch } from '../../kv/access/required-rights.ts';
 import { AdmissionControl } from './admission.ts';
 import { bugFailure, toFailedMessage, type RequestFailure } from '../requests/client-failure.ts';
 import { respondToHello, notMemberRejection } from './handshake.ts';
@@ -38,7 +33,8 @@ import type {
 } from '../loop/loop-types.ts';
 import { countResultRecords, messageBytes } from './message-bytes.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
-import { checkQuery, checkWriteRequest, type RequestRejection } from '../authorization/request-checks.ts';
+import { DENIAL_DETAILS, describeDenial, type RequestRejection } from '../authorization/rejections.ts';
+import { checkQuery, checkWriteRequest } from '../authorization/request-checks.ts';
 import type { ReadPath } from '../reads/read-path.ts';
 import { toReadRequest, RequestTable, toWriteRequest } from '../requests/request-table.ts';
 import type {
@@ -67,8 +63,8 @@ interface ClientConnectionsOptions
     | 'minOpenLimit'
     | 'initialOpenLimit'
     | 'maxOpenRequestBytes'
-    | 'rules'
     | 'auditedWrites'
+    | 'auditedReads'
   > {
   readonly members: MemberDirectory;
 }
@@ -92,6 +88,8 @@ interface ClientConnectionsParts {
   readonly ports: LoopPorts;
   readonly writes: WritePath;
   readonly reads: ReadPath;
+  /** Returns the access rules if this node knows that there are no newer ones; otherwise null. */
+  readonly newestAccess: () => AccessState | null;
   readonly timers: TimerQueue;
   readonly options: ClientConnectionsOptions;
 }
@@ -115,10 +113,20 @@ export class ClientConnections {
   readonly #deadlineTimer: Timer;
   readonly #idleTimer: Timer;
   #isDraining = false;
-  #rules: AccessRules | null;
-  #rulesSince: Millis = Number.NEGATIVE_INFINITY;
+  readonly #newestAccess: () => AccessState | null;
+  /** The rules by which the open watches were last judged. */
+  #watchAccess: AccessState;
 
-  constructor({ view, machine, ports, writes, reads, timers, options }: ClientConnectionsParts) {
+  constructor({
+    view,
+    machine,
+    ports,
+    writes,
+    reads,
+    newestAccess,
+    timers,
+    options,
+  }: ClientConnectionsParts) {
     this.#deadlineTimer = timers.add((now) => this.#failExpired(now));
     this.#idleTimer = timers.add((now) => this.#closeIdle(now));
     this.#view = view;
@@ -133,10 +141,13 @@ export class ClientConnections {
       this.#audit?.recordAbandoned(request),
     );
     this.#admission = new AdmissionControl(this.#requests, options.limits.maxInFlightPerConnection, options);
-    this.#rules = options.rules ?? null;
+    this.#newestAccess = newestAccess;
+    this.#watchAccess = machine.access;
     const { audit } = ports;
     this.#audit =
-      audit === undefined ? null : new RequestAuditor(audit, machine, options.auditedWrites ?? null);
+      audit === undefined
+        ? null
+        : new RequestAuditor(audit, machine, options.auditedWrites ?? null, options.auditedReads ?? null);
     this.watches = new Watches({
       view,
       machine,
@@ -162,12 +173,19 @@ export class ClientConnections {
   }
 
   onOpened(
-    { connection, principal, address, isLocal = false }: Extract<LoopEvent, { type: 'clientOpened' }>,
+    {
+      connection,
+      principal,
+      credential = '',
+      address,
+      isLocal = false,
+    }: Extract<LoopEvent, { type: 'clientOpened' }>,
     now: Millis,
   ): void {
     this.#clients.set(connection, {
       connection,
       principal,
+      credential,
       address,
       isLocal,
       lastReceivedAt: now,
@@ -179,27 +197,23 @@ export class ClientConnections {
       this.#closeWithError(connection, ...notMemberRejection(this.#identity.self));
   }
 
-  /**
-   * Replaces the access rules for all further requests. Open watches that the new rules forbid are closed within the
-   * next few event-loop turns.
-   */
-  setRules(rules: AccessRules | null, now: Millis): void {
-    this.#rules = rules;
-    this.#rulesSince = now;
-    this.watches.recheckRights();
-  }
-
-  /** Returns the rights of a principal, or null if the principal may do everything. */
-  #rightsOf(principal: Principal): Rights | null {
-    return this.#rules?.rightsOf(principal) ?? null;
+  /** Called after entries were applied, while none is partly applied. Ends the watches that new rules forbid. */
+  onApplied(): void {
+    const { access } = this.#machine;
+    if (access !== this.#watchAccess) this.watches.recheckRights();
+    this.#watchAccess = access;
+    this.watches.onApplied();
   }
 
   /** Returns why the principal of a connection may not watch these keys, or null if it may. */
   #authorizeWatch(connection: ConnectionId, keys: TextRange): RequestRejection | null {
     const client = this.#clients.get(connection);
     if (client === undefined) return null;
-    const denial = this.#runCheckCatchingBugs(
-      () => this.#rightsOf(client.principal)?.check(requiredRightsForWatch(keys)) ?? null,
+    const denial = this.#runCheckCatchingBugs(() =>
+      describeDenial(
+        client,
+        this.#machine.access.rightsOf(client)?.check(requiredRightsForWatch(keys)) ?? null,
+      ),
     );
     if (denial !== null) this.#audit?.recordRejection(client, 'watch', denial);
     return denial;
@@ -268,6 +282,7 @@ export class ClientConnections {
         case 'watch':
           if (!this.#closeUnlessIdUnused(connection, message.id)) return;
           this.watches.open(client, message, leaderless, now);
+          if (this.watches.has(connection, message.id)) this.#audit?.recordWatch(client, message.range);
           break;
         case 'credit':
           this.watches.credit(connection, message.id, message.bytes);
@@ -307,19 +322,18 @@ export class ClientConnections {
     if (!this.#closeUnlessIdUnused(connection, message.id)) return;
     const full = this.#admission.checkWrite(sender, message.operation);
     if (full !== null) return this.#sendFailure(connection, message.id, 'OVERLOADED', full, 'not-applied');
-    const rights = this.#rightsOf(sender.principal);
+    // Rules that may be outdated could refuse a right that was just granted, so the leader judges most writes. This node
+    // must judge an administrative write, because its record takes room in the audit trail.
+    const isJudgedHere = leaderless !== null || peekOperationSpec(message.operation)?.permission === 'admin';
+    const access = isJudgedHere ? this.#machine.access : this.#newestAccess();
     const rejection = this.#runCheckCatchingBugs(() =>
-      checkWriteRequest(message, this.#limits, this.#ports.featureLevel(), rights),
+      checkWriteRequest(message, this.#limits, this.#ports.featureLevel(), access && { access, sender }),
     );
     if (rejection !== null)
       return this.#reject(sender, message.id, nameOfOperation(message.operation), rejection);
     if (leaderless !== null)
       return this.#sendFailure(connection, message.id, 'NO_QUORUM', leaderless, 'not-applied');
-    const request = toWriteRequest(
-      { connection, principal: sender.principal, isConfined: rights !== null },
-      message,
-      now,
-    );
+    const request = toWriteRequest(sender, message, now);
     if (this.#audit?.trackWrite(request, sender) === false)
       return this.#sendFailure(connection, message.id, 'OVERLOADED', AUDIT_BACKLOG_MESSAGE, 'not-applied');
     this.#addOpenRequest(request);
@@ -332,9 +346,7 @@ export class ClientConnections {
     const request = toReadRequest(sender, message, now);
     const full = this.#admission.checkRead(sender, request.bytes);
     if (full !== null) return this.#sendFailure(connection, message.id, 'OVERLOADED', full, 'not-applied');
-    const rejection = this.#runCheckCatchingBugs(() =>
-      checkQuery(message.query, this.#limits, this.#rightsOf(sender.principal)),
-    );
+    const rejection = this.#runCheckCatchingBugs(() => checkQuery(message.query, this.#limits));
     if (rejection !== null) return this.#reject(sender, message.id, message.query.type, rejection);
     if (leaderless !== null && isLinearizable(message.level)) {
       return this.#sendFailure(connection, message.id, 'NO_QUORUM', leaderless, 'not-applied');
@@ -379,15 +391,8 @@ export class ClientConnections {
 
   /** Sends the result of a read to its client. Returns the cost of the response, or 0 if it was not sent. */
   respondToRead(request: ReadRequest, level: ReadLevel, ageMs: Millis, found: AnyQueryResult): Micros {
-    const denial = this.#reauthorizeRead(request);
-    if (denial !== null) {
-      const sender = this.#clients.get(request.connection);
-      if (sender !== undefined) this.#audit?.recordRejection(sender, request.query.type, denial);
-      this.fail(request, denial.code, denial.message, 'not-applied', denial.details);
-      return 0;
-    }
     if (!this.#settle(request)) return 0;
-    const result = this.#maySeeLease(request.principal, found) ? found : NO_LEASE;
+    const result = this.#maySeeLease(request, found) ? found : NO_LEASE;
     if (result.type === 'failure') this.#meters.recordFailure(result.failure);
     this.#admission.recordLatency(request);
     const { connection, id } = request;
@@ -398,13 +403,20 @@ export class ClientConnections {
     return this.#reads.throttle.charge(request.principal, messageBytes(response), countResultRecords(result));
   }
 
-  /**
-   * Checks the principal's rights again if the access rules changed while the read was waiting. Returns null if
-   * allowed.
-   */
-  #reauthorizeRead(request: ReadRequest): PermissionDenial | null {
-    if (request.receivedAt > this.#rulesSince) return null;
-    return this.#rightsOf(request.principal)?.check(requiredRightsForQuery(request.query)) ?? null;
+  /** Judges a read by the rules of the state that it is about to read. Fails it and returns false if they forbid it. */
+  authorizeRead(request: ReadRequest): boolean {
+    const rights = this.#machine.access.rightsOf(request);
+    if (rights === null && this.#audit?.recordsReads !== true) return true;
+    const rejection = this.#runCheckCatchingBugs(() =>
+      describeDenial(request, rights?.check(requiredRightsForQuery(request.query)) ?? null),
+    );
+    const sender = this.#clients.get(request.connection) ?? request;
+    if (rejection === null) this.#audit?.recordRead(sender, request.query);
+    else {
+      this.#audit?.recordRejection(sender, request.query.type, rejection);
+      this.fail(request, rejection.code, rejection.message, 'not-applied', rejection.details);
+    }
+    return rejection === null;
   }
 
   /**
@@ -412,31 +424,27 @@ export class ClientConnections {
    * with all rights may see a lease, because the result lists its keys. The check runs after the read, because only the
    * read reveals the owner.
    */
-  #maySeeLease(principal: Principal, found: AnyQueryResult): boolean {
+  #maySeeLease(sender: Sender, found: AnyQueryResult): boolean {
     if (found.type !== 'leaseInspect' || found.lease === null) return true;
-    return principal === found.lease.principal || this.#rightsOf(principal) === null;
+    return sender.principal === found.lease.principal || this.#machine.access.rightsOf(sender) === null;
   }
 
   respondToWrite(request: WriteRequest, term: Term, response: OperationResponse): void {
     if (!this.#settle(request)) return;
     this.#admission.recordLatency(request);
-    const isAudited = this.#audit?.recordResponse(request, response) ?? false;
-    if (response.type === 'failure') this.#recordFailure(response.failure, request, isAudited);
+    this.#audit?.recordResponse(request, this.#clients.get(request.connection) ?? request, response);
+    if (response.type === 'failure') this.#meters.recordFailure(response.failure);
     this.#ports.sendToClient(request.connection, { type: 'writeResponse', id: request.id, term, response });
-  }
-
-  #recordFailure(failure: Failure, { connection, operation }: WriteRequest, isAudited: boolean): void {
-    this.#meters.recordFailure(failure);
-    const client = this.#clients.get(connection);
-    if (client !== undefined && !isAudited)
-      this.#audit?.recordRejection(client, nameOfOperation(operation), failure);
   }
 
   fail(request: ClientRequest, ...failure: RequestFailure): void {
     if (!this.#settle(request)) return;
-    const [code, , outcome] = failure;
-    this.#audit?.recordFailure(request, code, outcome);
-    this.#sendFailure(request.connection, request.id, ...failure);
+    // The leader sends no details with its refusal of a forwarded write.
+    const [code, message, outcome, details = code === 'PERMISSION_DENIED' ? DENIAL_DETAILS : undefined] =
+      failure;
+    if (request.kind === 'write')
+      this.#audit?.recordFailure(request, this.#clients.get(request.connection) ?? request, code, outcome);
+    this.#sendFailure(request.connection, request.id, code, message, outcome, details);
   }
 
   /** Closes a request and records its latency. Returns false if it was closed already and must not be answered. */

@@ -25,6 +25,8 @@ export function createReadResponses(
         clients().failReadWithBug(request, error);
         return NOT_SENT;
       };
+      if (!clients().authorizeRead(request)) return NOT_SENT;
+      const { access } = machine;
       // A query changes nothing, and the caller has finished the last entry. So the state survives an exception here.
       let work: Resumable<AnyQueryResult>;
       try {
@@ -32,7 +34,13 @@ export function createReadResponses(
       } catch (error) {
         return fail(error);
       }
-      if ('next' in work) return catchGeneratorErrors(work, () => tap?.read(level, ageMs), fail);
+      // A long read may wait for its turn, and entries are applied meanwhile.
+      const start = (): boolean => {
+        if (machine.access !== access && !clients().authorizeRead(request)) return false;
+        tap?.read(level, ageMs);
+        return true;
+      };
+      if ('next' in work) return runLongRead(work, start, fail);
       tap?.read(level, ageMs);
       return work;
     },
@@ -46,12 +54,12 @@ export function createReadResponses(
   };
 }
 
-function* catchGeneratorErrors<T>(
-  work: Generator<unknown, T>,
-  onStart: () => void,
-  fail: (error: unknown) => T,
-): Generator<unknown, T> {
-  onStart();
+function* runLongRead(
+  work: Generator<unknown, AnyQueryResult>,
+  start: () => boolean,
+  fail: (error: unknown) => AnyQueryResult,
+): Generator<unknown, AnyQueryResult> {
+  if (!start()) return NOT_SENT;
   try {
     return yield* work;
   } catch (error) {

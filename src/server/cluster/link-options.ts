@@ -13,7 +13,7 @@ const MAX_SHOWN_LENGTH = 200;
 export function sharedSettings(settings: NodeSettings): Readonly<Record<string, string>> {
   const { heartbeatMs, minElectionTimeoutMs, maxElectionTimeoutMs, limits, history } = settings;
   const { maxKeyBytes, maxValueBytes, maxRequestBytes } = limits;
-  const { auditWrites = [] } = settings;
+  const { auditWrites = [], auditReads = [] } = settings;
   const shared = {
     heartbeatMs,
     minElectionTimeoutMs,
@@ -26,6 +26,7 @@ export function sharedSettings(settings: NodeSettings): Readonly<Record<string, 
     historyKeptBytes: history.keptBytes,
     // The text of `auditWrites` may be long, so only its beginning is sent to other nodes for comparison.
     ...(auditWrites.length === 0 ? {} : { auditWrites: auditWrites.join(' ').slice(0, MAX_SHOWN_LENGTH) }),
+    ...(auditReads.length === 0 ? {} : { auditReads: auditReads.join(' ').slice(0, MAX_SHOWN_LENGTH) }),
   };
   return Object.fromEntries(Object.entries(shared).map(([name, value]) => [name, String(value)]));
 }

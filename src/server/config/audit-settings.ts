@@ -17,7 +17,7 @@ export const AUDIT_FILE: Setting<string> = {
   kind: kinds.file,
   group: 'security',
   about:
-    'File for the audit trail: administrative actions and refused requests, each with the client’s identity. ' +
+    'File for the audit trail: administrative actions, logins and refused requests, each with the client’s identity. ' +
     'The node appends to the file, and creates a new one if the file is moved away.',
   fallback: { type: 'derived', from: 'none: the audit trail is in the log, at level info' },
 };
@@ -29,5 +29,14 @@ export const AUDIT_WRITES: Setting<readonly string[]> = {
   about:
     'Also record writes to these keys in the audit trail. Give keys or prefixes, such as config/*. By default no ' +
     'keys are listed, because every recorded write adds a line to the trail.',
+  fallback: { type: 'value', value: [] },
+};
+
+export const AUDIT_READS: Setting<readonly string[]> = {
+  key: 'auditReads',
+  kind: kinds.listOf(keys, 'KEYS,…'),
+  group: 'security',
+  about:
+    'Also record the requests that can reveal these keys: reads, watches, and writes that compare or return them.',
   fallback: { type: 'value', value: [] },
 };

@@ -6,6 +6,7 @@
  *   *              all keys
  *   "my key"       JSON, for keys with spaces or quotes; "my keys/"* for a prefix
  *   b64:AAEC       base64, for keys that are not text
+ *   "a".."c"       the keys from a up to but without c; "a".. has no end. Each side is quoted or in base64
  */
 import { isUtf8 } from 'node:buffer';
 import { keyAfter, latin1ToBytes, type TextRange, toLatin1Range } from '../../kv/tables/key-text.ts';
@@ -14,16 +15,25 @@ import { prefixRange } from '../../wire/keys/ranges.ts';
 
 const QUOTED = /^("(?:[^"\\]|\\.)*")(\*?)$/u;
 const PLAIN = /^([^"*][^"*]*)?(\*?)$/u;
+const RANGE = /^("(?:[^"\\]|\\.)*"|b64:[^.]*)\.\.("(?:[^"\\]|\\.)*"|b64:.*)?$/u;
 const BASE64 = 'b64:';
 
 /** Keys in messages are truncated to this many characters. */
 const MAX_SHOWN_LENGTH = 80;
 
-/** Parses a key (`config/db`) or a prefix (`config/*`) into a key range. Returns null if the text is invalid. */
+/** Parses a key (`config/db`), a prefix (`config/*`) or a range. Returns null if the text is invalid. */
 export function parseKeyRange(text: string): TextRange | null {
+  const [, from, to = '""'] = RANGE.exec(text) ?? [];
+  if (from !== undefined) return parseBounds(from, to);
   const pattern = parsePattern(text);
   if (pattern === null) return null;
   return toLatin1Range(pattern.isPrefix ? prefixRange(pattern.key) : { start: pattern.key, end: null });
+}
+
+function parseBounds(from: string, to: string): TextRange | null {
+  const [start, end] = [parseKey(from), parseKey(to)];
+  const range = start === null || end === null ? null : toLatin1Range({ start, end });
+  return range !== null && (range.end === null || range.start < range.end) ? range : null;
 }
 
 /**
@@ -52,25 +62,21 @@ function parseKey(name: string): Bytes | null {
 
 const encoder = new TextEncoder();
 
-/**
- * Formats a key range in the syntax of `parseKeyRange`. A range that is neither one key nor a prefix is described in
- * words.
- * Keys longer than `maxLength` are truncated.
- */
+/** Formats a key range in the syntax of `parseKeyRange`. Keys longer than `maxLength` are truncated. */
 export function formatKeyRange({ start, end }: TextRange, maxLength = MAX_SHOWN_LENGTH): string {
   const key = latin1ToBytes(start);
   const word = formatKey(key, maxLength);
   if (end === keyAfter(start)) return word;
   if (end === toLatin1Range(prefixRange(key)).end) return start === '' ? '*' : `${word}*`;
-  const from = start === '' ? 'the first key' : word;
-  return `all keys from ${from} to ${end === null ? 'the last' : formatKey(latin1ToBytes(end), maxLength)}`;
+  const bound = (text: string): string => formatKey(latin1ToBytes(text), maxLength, () => false);
+  return `${bound(start)}..${end === null ? '' : bound(end)}`;
 }
 
-function formatKey(key: Bytes, maxLength: number): string {
+function formatKey(key: Bytes, maxLength: number, isPlain = needsNoQuotes): string {
   const text = isUtf8(key)
     ? Buffer.from(key).toString('utf8')
     : `${BASE64}${Buffer.from(key).toString('base64')}`;
-  const word = !isUtf8(key) || needsNoQuotes(text) ? text : JSON.stringify(text.slice(0, maxLength));
+  const word = !isUtf8(key) || isPlain(text) ? text : JSON.stringify(text.slice(0, maxLength));
   return word.length <= maxLength ? word : `${word.slice(0, maxLength)}…`;
 }
 

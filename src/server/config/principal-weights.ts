@@ -1,4 +1,4 @@
-/** The type of the setting `principalWeights`: `token:fleet=10,address:10.0.0.7=4`, or an object in a file. */
+/** The type of the setting `principalWeights`: `user:fleet=10,address:10.0.0.7=4`, or an object in a file. */
 import { isIP } from 'node:net';
 import type { Principal, PrincipalWeights, ClientPrincipal } from '../../kv/contract/principal.ts';
 import { addressPrincipal, isPrincipal } from '../../wire/names/principals.ts';
@@ -10,7 +10,7 @@ import { integer, type SettingKind } from './setting-kinds.ts';
  */
 const weight = integer('count', 1, 1_000);
 const RULE =
-  'principals as quorate session list shows them, each with a number from 1 to 1000: token:ci=10,cert:app=2,address:10.0.0.7=4';
+  'principals as quorate session list shows them, each with a number from 1 to 1000: user:ci=10,address:10.0.0.7=4';
 
 export const principalWeights: SettingKind<PrincipalWeights> = {
   metavar: 'PRINCIPAL=N,…',

@@ -12,8 +12,8 @@ import { decodeTextFile } from './decode-text-file.ts';
 import { divideMemory } from './memory-shares.ts';
 import * as memory from './memory-limits.ts';
 import * as table from './setting-definitions.ts';
-import { AUDIT_FILE, AUDIT_WRITES } from './audit-settings.ts';
-import { ACCESS_RULES, ACCESS_TOKENS, TLS } from './tls-settings.ts';
+import { AUDIT_FILE, AUDIT_READS, AUDIT_WRITES } from './audit-settings.ts';
+import { TLS } from './tls-settings.ts';
 
 export interface ResolvedSettings {
   readonly settings: NodeSettings;
@@ -45,10 +45,9 @@ export function resolveSettings(input: SettingsInput): ResolvedSettings {
     clientAdvertise: given.get(table.ADVERTISE) ?? advertisedAddress(clientListen, own),
     insecure: given.require(table.INSECURE),
     tls: given.get(TLS) ?? null,
-    accessTokens: given.get(ACCESS_TOKENS) ?? null,
-    accessRules: given.get(ACCESS_RULES) ?? null,
     auditFile: given.get(AUDIT_FILE) ?? null,
     auditWrites: given.require(AUDIT_WRITES),
+    auditReads: given.require(AUDIT_READS),
     heartbeatMs: given.require(table.HEARTBEAT_MS),
     minElectionTimeoutMs: given.require(table.MIN_ELECTION_TIMEOUT_MS),
     maxElectionTimeoutMs: given.require(table.MAX_ELECTION_TIMEOUT_MS),
@@ -154,16 +153,13 @@ function resolveLimits(given: UserSettings, memoryBytes: number): NodeLimits {
 }
 
 function checkConsistency(settings: NodeSettings): void {
-  const { clientListen, peerListen, insecure, limits, tls = null, accessTokens = null } = settings;
+  const { clientListen, peerListen, insecure, limits, tls = null } = settings;
   const { heartbeatMs, minElectionTimeoutMs: minMs, maxElectionTimeoutMs: maxMs } = settings;
   if (insecure && tls !== null) {
     throw configError('insecure and tls exclude each other', {
       hint: 'leave one of them out',
     });
   }
-  // Tokens require TLS, because anyone who can read unencrypted traffic could steal a token.
-  if (accessTokens !== null && tls === null)
-    throw configError('accessTokens needs tls, because a token is a secret');
   if (tls === null) rejectExposedPorts(settings);
   if (formatEndpoint(clientListen) === formatEndpoint(peerListen)) {
     throw configError(

@@ -14,12 +14,12 @@ import {
 } from '../../wire/defaults.ts';
 import type { PrincipalWeights } from '../../kv/contract/principal.ts';
 import { principalWeights } from './principal-weights.ts';
-import { AUDIT_FILE, AUDIT_WRITES } from './audit-settings.ts';
+import { AUDIT_FILE, AUDIT_READS, AUDIT_WRITES } from './audit-settings.ts';
 import * as kinds from './setting-kinds.ts';
 import { toSettingRow } from './setting-types.ts';
 import type { Setting, SettingRow } from './setting-types.ts';
 import { CLIENT_MEMORY_BYTES, MEMORY_BUDGET_BYTES } from './memory-limits.ts';
-import { ACCESS_RULES, ACCESS_TOKENS, TLS } from './tls-settings.ts';
+import { TLS } from './tls-settings.ts';
 import type { HostPort, LogLevel, PeerAddress } from './settings.ts';
 
 const MIB = 1_024 * 1_024;
@@ -218,8 +218,8 @@ export const PRINCIPAL_WEIGHTS: Setting<PrincipalWeights> = {
   kind: principalWeights,
   group: 'limits',
   about:
-    'Raise the quotas of a principal that many clients use. A principal is a client identity: cert:NAME, token:NAME or ' +
-    'address:IP. With token:fleet=10, the clients with the access token fleet may together use as much of the ' +
+    'Raise the quotas of a principal that many clients use. A principal is a client identity: user:NAME or ' +
+    'address:IP. With user:fleet=10, the clients of the user fleet may together use as much of the ' +
     'node’s capacity as ten other principals. For the quotas of sessions, leases and fences, the leader’s setting ' +
     'applies.',
   fallback: { type: 'value', value: new Map() },
@@ -316,10 +316,9 @@ export const SETTINGS: readonly SettingRow[] = [
   toSettingRow(ALLOWED_HOSTS),
   toSettingRow(TRUSTED_PROXIES),
   toSettingRow(TLS),
-  toSettingRow(ACCESS_TOKENS),
-  toSettingRow(ACCESS_RULES),
   toSettingRow(AUDIT_FILE),
   toSettingRow(AUDIT_WRITES),
+  toSettingRow(AUDIT_READS),
   toSettingRow(HEARTBEAT_MS),
   toSettingRow(MIN_ELECTION_TIMEOUT_MS),
   toSettingRow(MAX_ELECTION_TIMEOUT_MS),

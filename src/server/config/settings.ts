@@ -25,16 +25,6 @@ export interface NodeSettings {
    */
   readonly tls?: string | null;
   /**
-   * The file with the hashes of tokens, with which clients can authenticate instead of a certificate.
-   * @default null: tokens are not accepted
-   */
-  readonly accessTokens?: string | null;
-  /**
-   * The file that says which principal may do what.
-   * @default null: every principal may do everything
-   */
-  readonly accessRules?: string | null;
-  /**
    * The file for the audit trail.
    * @default null: audit records go to the node's logger
    */
@@ -44,6 +34,11 @@ export interface NodeSettings {
    * @default none
    */
   readonly auditWrites?: readonly string[];
+  /**
+   * The keys whose reads and watches are recorded in the audit trail.
+   * @default none
+   */
+  readonly auditReads?: readonly string[];
   readonly heartbeatMs: number;
   readonly minElectionTimeoutMs: number;
   readonly maxElectionTimeoutMs: number;

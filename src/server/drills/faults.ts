@@ -28,13 +28,17 @@ export function withFaults(host: NodeHost, settings: NodeSettings, log: Logger):
   return {
     ...host,
     faults,
-    bind: (to, handlers) =>
-      host.bind(to, {
-        ...handlers,
-        onPeer: (socket, certified) => {
-          if (gate.admit(socket, null)) handlers.onPeer(socket, certified);
+    bind: (to, handlers, authentication) =>
+      host.bind(
+        to,
+        {
+          ...handlers,
+          onPeer: (socket, certified) => {
+            if (gate.admit(socket, null)) handlers.onPeer(socket, certified);
+          },
         },
-      }),
+        authentication,
+      ),
     dialPeer: (address, maxFrameBytes, id) =>
       gate.trackDialled(host.dialPeer(address, maxFrameBytes, id), id),
   };

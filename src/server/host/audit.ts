@@ -6,9 +6,10 @@ import type { ErrorCode, Outcome } from '../../wire/errors.ts';
 export interface AuditRecord {
   /**
    * The category of the record. `admin` is an action that affects other principals or the cluster. `rejected` is a
-   * request for which the principal lacks a right. `write` is a write to a key that the setting `auditWrites` selects.
+   * request for which the principal lacks a right. `login` is an accepted password. `write` and `read` are requests for
+   * keys that the settings `auditWrites` and `auditReads` select.
    */
-  readonly audit: 'admin' | 'rejected' | 'write';
+  readonly audit: 'admin' | 'rejected' | 'login' | 'write' | 'read';
   /** The principal that made the request. `*` marks a summary record for several principals. */
   readonly principal: Principal | '*';
   /** The IP address of the client. Missing for actions of the node itself. */
@@ -20,6 +21,8 @@ export interface AuditRecord {
   readonly keysOmitted?: number;
   /** The target of an operation that does not act on keys: a member, a lease or a revision. */
   readonly target?: string;
+  /** For a change of access: what has changed, as `quorate access apply` shows it. */
+  readonly changes?: readonly string[];
   readonly outcome: Outcome;
   readonly code?: ErrorCode;
   readonly revision?: Revision;

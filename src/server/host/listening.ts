@@ -5,42 +5,79 @@ import type { IncomingHttpHeaders } from 'node:http2';
 import type { Socket } from 'node:net';
 import type { OpenConnection } from '../../api/connection.ts';
 import type { KvClient } from '../../api/local-client.ts';
+import type { AccessState } from '../../kv/access/access-state.ts';
 import type { ClientPrincipal } from '../../kv/contract/principal.ts';
-import type { FrameSocket, HttpRejection, Listener } from '../../transport/index.ts';
+import type {
+  Cancel,
+  CertificateCheckResult,
+  FrameSocket,
+  HttpRejection,
+  Listener,
+} from '../../transport/index.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
+
+/** The sender of a request. `address` is its IP address, even behind a trusted proxy. */
+export interface Caller {
+  readonly principal: ClientPrincipal;
+  /** See kv/access/credentials.ts; '' without a login. */
+  readonly credential: string;
+  readonly address: string;
+}
+
+export interface Identity extends Caller {
+  /** When open connections and streams end, in milliseconds since 1970. Those of a login token outlast it, as in etcd. */
+  readonly endsAtMs: number;
+}
+
+/** What a request has brought, apart from a password. */
+export interface Presented {
+  readonly certificate: CertificateCheckResult;
+  readonly token: string | null;
+  readonly address: string;
+}
+
+export type CredentialKind = 'none' | 'certificate' | 'token' | 'password';
+
+/** What the ports need to know their clients. access/authenticator.ts implements it. */
+export interface Authentication {
+  readonly access: {
+    readonly state: AccessState | null;
+    readonly needsLogin: boolean;
+    subscribe(listener: () => void): Cancel;
+  };
+  readonly failures: {
+    record(credential: CredentialKind, address: string, message: string): void;
+    logSummary(): void;
+  };
+  identify(presented: Presented): Identity | string;
+  identifyPassword(name: string, password: string, address: string): Promise<Identity | null>;
+  isStillValid(identity: Identity): boolean;
+}
 
 /** Authenticates an HTTP/2 (gRPC) call by its headers. Returns its sender, or the rejection. */
 export type AuthenticateCall = (headers: IncomingHttpHeaders) => HttpRejection | AuthenticatedCall;
 
 export interface AuthenticatedCall {
-  readonly principal: ClientPrincipal;
-  readonly address: string;
+  readonly caller: Caller;
   /**
    * Watches the sender's credentials during a long call: `end` is called when they expire or are revoked. Returns a
-   * function that stops watching, to be called when the call ends normally. Undefined without TLS, where
-   * there are no credentials.
+   * function that stops watching, to be called when the call ends normally. Undefined if the call has no
+   * credentials.
    */
   readonly follow: ((end: () => void) => () => void) | undefined;
 }
 
-/**
- * Callbacks for accepted connections and requests. `address` is the client's IP address, even behind a trusted proxy.
- */
+/** Callbacks for accepted connections and requests. */
 export interface ListenerHandlers {
-  onClient(socket: FrameSocket, principal: ClientPrincipal, address: string): void;
+  onClient(socket: FrameSocket, caller: Caller): void;
   /**
    * Called for a new peer connection. `certified` is the node that the peer's certificate names; missing without TLS.
    */
   onPeer(socket: FrameSocket, certified?: string): void;
-  onHttp(
-    request: IncomingMessage,
-    response: ServerResponse,
-    principal: ClientPrincipal,
-    address: string,
-  ): void;
+  onHttp(request: IncomingMessage, response: ServerResponse, caller: Caller): void;
   /**
    * Called for a connection that speaks HTTP/2, which only etcd's gRPC clients do. `owner` is the principal that the
-   * connection itself identifies: by its certificate, or without TLS by its address. null if its calls need tokens.
+   * connection itself identifies: by its certificate, or where no login is needed by its address. null if its calls need tokens.
    */
   readonly onHttp2?: (socket: Socket, authenticate: AuthenticateCall, owner: ClientPrincipal | null) => void;
   /** Returns true if web pages of this origin may read over HTTP. This allows neither writes nor WebSockets. */
@@ -50,7 +87,7 @@ export interface ListenerHandlers {
 /** Adds what the etcd and HTTP adapters use. The simulator, which has no HTTP server, runs the adapters on it. */
 export interface NodeHandlers extends ListenerHandlers {
   readonly connect: OpenConnection;
-  httpClient(principal: ClientPrincipal, address: string, response: EventEmitter): KvClient;
+  httpClient(caller: Caller, response: EventEmitter): KvClient;
 }
 
 export interface BoundPort {

@@ -11,20 +11,20 @@ import type { DataDirectory } from '../../storage/index.ts';
 import type { Cancel, Clock, DialPeer } from '../../transport/index.ts';
 import type { ReadLevel } from '../../wire/messages/client-protocol.ts';
 import type { VersionRange } from '../../wire/versions.ts';
-import type { AccessRules } from '../authorization/access-rules.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { RequestDiagnosticsChannel } from '../metrics/node-metrics.ts';
 import type { AuditSink } from './audit.ts';
 import type { CoreTuning } from '../config/core-tuning.ts';
 import type { FaultInjector } from './faults.ts';
-import type { BoundListeners, NodeHandlers } from './listening.ts';
+import type { Authentication, BoundListeners, NodeHandlers } from './listening.ts';
 
 export interface NodeHost {
   readonly clock: HostClock;
   /** A precise clock, only for measurements. */
   readonly preciseNow?: () => Millis;
   /**
-   * Returns the time of day in milliseconds since 1970. It is used only for display and records, never for timeouts.
+   * Returns the time of day in milliseconds since 1970. It is used for display, records and the expiry of credentials,
+   * never for timeouts.
    */
   readonly wallNow?: () => Millis;
   /** Returns how long the event loop has been busy since the process started. If missing, the load is unknown. */
@@ -47,19 +47,14 @@ export interface NodeHost {
    * Returns the storage for the values of a new state machine. Called for each state machine that this node creates.
    */
   stateMemory(settings: NodeSettings): MemoryOptions;
-  bind(settings: NodeSettings, handlers: NodeHandlers): Promise<BoundListeners>;
+  bind(
+    settings: NodeSettings,
+    handlers: NodeHandlers,
+    authenticator: Authentication,
+  ): Promise<BoundListeners>;
   readonly dialPeer: DialPeer;
   /** Returns the milliseconds until the node's certificate or its CA expires. Missing without TLS. */
   readonly certificateValidMs?: () => Millis;
-  /** Returns the number of requests that failed authentication, by the kind of credential that they had. */
-  readonly unauthenticated?: () => ReadonlyMap<string, number>;
-  /**
-   * Checks an etcd login: returns true if `token` is the access token called `name`. Failed attempts are recorded.
-   * Missing without TLS.
-   */
-  readonly logIn?: (name: string, token: string, address: string) => boolean;
-  /** The source of the access rules. If it is missing, every principal may do everything. */
-  readonly rules?: RulesSource;
   /** The audit trail. If it is missing, no audit records are written. */
   readonly audit?: AuditSink;
   /** Injects the faults of drills. Present only if drills are allowed. */
@@ -79,18 +74,6 @@ export interface NodeHost {
   readonly requests?: RequestDiagnosticsChannel;
   /** Observes the core, for tests and the simulator. */
   readonly tap?: LoopObserver;
-}
-
-export interface RulesSource {
-  readonly rules: AccessRules;
-  /**
-   * Why the latest attempt to read or parse the rules file failed; null if it succeeded. After a failure, `rules` still
-   * holds the last rules that were loaded successfully.
-   */
-  readonly fault: string | null;
-  /** Calls `changed` with the new rules whenever the rules file has changed, until `stop`. */
-  watch(clock: Pick<Clock, 'schedule'>, changed: (rules: AccessRules) => void): void;
-  stop(): void;
 }
 
 /** The part of a data directory that the node uses. */

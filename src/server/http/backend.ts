@@ -1,7 +1,8 @@
 import type { EventEmitter } from 'node:events';
 import type { ClientInfo, OpenConnection } from '../../api/connection.ts';
 import { type KvClient, LocalClient } from '../../api/local-client.ts';
-import type { Principal } from '../../kv/contract/principal.ts';
+import type { AccessState } from '../../kv/access/access-state.ts';
+import type { Principal, Sender } from '../../kv/contract/principal.ts';
 import type { Revision } from '../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { BACKUPS_PREFIX } from '../../wire/keys/system-key-prefixes.ts';
@@ -10,9 +11,9 @@ import { NewestRecordDate } from '../events/dated-records.ts';
 import { Deferred } from '../host/deferred.ts';
 import { type DrillTarget, Drills } from '../drills/drills.ts';
 import type { HttpBodies } from './bodies.ts';
-import type { AccessRight } from '../authorization/required-rights.ts';
+import type { AccessRight } from '../../kv/access/required-rights.ts';
 import type { AuditSink } from '../host/audit.ts';
-import type { RulesSource } from '../host/node-host.ts';
+import type { RequestRejection } from '../authorization/rejections.ts';
 import type { TransferOutcome } from '../loop/loop-types.ts';
 import type { MemberChange } from '../cluster/membership-plans.ts';
 import type { InitOptions, InitResult } from '../cluster/init-requests.ts';
@@ -45,8 +46,11 @@ export interface HttpBackendDeps extends Pick<DrillTarget, 'faults'> {
   /** Returns the part of the status that is cheap to compute, so it can be checked for every request. */
   condition(): NodeCondition;
   readonly events: Pick<RecentEvents, 'since' | 'log' | 'problems'>;
-  /** The source of the access rules. If it is missing, every principal may do everything. */
-  readonly rules?: Pick<RulesSource, 'rules'> | undefined;
+  /** The rules that the node last applied (access/node-access.ts). */
+  readonly access: {
+    readonly state: AccessState | null;
+    check(sender: Sender, right: AccessRight, operation: string): RequestRejection | null;
+  };
   readonly audit?: AuditSink | undefined;
   readonly descriptors?: () => DescriptorStats | null;
 }
@@ -56,7 +60,16 @@ export class HttpBackend
   implements
     Omit<
       HttpNode,
-      'principal' | 'require' | 'audit' | 'init' | 'recover' | 'client' | 'takeSnapshot' | 'readLog'
+      | 'principal'
+      | 'credential'
+      | 'require'
+      | 'audit'
+      | 'init'
+      | 'recover'
+      | 'client'
+      | 'takeSnapshot'
+      | 'readLog'
+      | 'changeMembers'
     >
 {
   /** Makes the reads and writes of the node itself. */
@@ -83,39 +96,49 @@ export class HttpBackend
     });
   }
 
-  /** Returns the interface through which an HTTP route acts on the node on behalf of `principal`. */
-  forPrincipal(principal: Principal, address?: string): HttpNode {
+  /** Returns the interface through which an HTTP route acts on the node on behalf of a client. */
+  forCaller(caller: Omit<ClientInfo, 'protocol'>): HttpNode {
+    const { principal, credential = '', address } = caller;
     return {
       principal,
+      credential,
       limits: this.limits,
       drills: this.drills,
       bodies: this.bodies,
-      require: (right, operation) => this.#require({ principal, address }, right, operation),
+      require: (right, operation) => this.#require(caller, right, operation),
+      readAccess: (timeoutMs) => this.readAccess(timeoutMs),
       audit: (action) => this.#owner.audit?.record({ audit: 'admin', principal, address, ...action }),
       status: () => this.status(),
       eventsSince: (sinceMs) => this.eventsSince(sinceMs),
       metrics: () => this.metrics(),
-      client: (response) => this.#clientFor({ principal, address, protocol: 'http' }, response),
+      client: (response) => this.#clientFor({ principal, credential, address, protocol: 'http' }, response),
       init: (options) => this.#owner.init(options),
       recover: (request) => this.#owner.recover(request),
       transfer: (to) => this.transfer(to),
       catchUp: (timeoutMs) => this.catchUp(timeoutMs),
-      changeMembers: (change, timeoutMs) => this.changeMembers(change, timeoutMs),
-      takeSnapshot: (timeoutMs) => this.takeSnapshot(timeoutMs, principal),
-      readLog: async (after, maxBytes) => await this.#requireCore().readLog(after, maxBytes),
+      changeMembers: (change, timeoutMs) => this.#changeMembers(caller, change, timeoutMs),
+      takeSnapshot: (timeoutMs) => this.takeSnapshot(timeoutMs, caller),
+      readLog: async (after, maxBytes) => {
+        this.#require(caller, { right: 'snapshot' }, 'log');
+        return await this.#requireCore().readLog(after, maxBytes);
+      },
       recordBackupTime: () => this.recordBackupTime(),
     };
   }
 
-  #require(
-    sender: { principal: Principal; address: string | undefined },
-    right: AccessRight,
-    operation: string,
-  ): void {
-    const denial = this.#owner.rules?.rules.rightsOf(sender.principal)?.check([right]) ?? null;
+  #require(sender: Omit<ClientInfo, 'protocol'>, right: AccessRight, operation: string): void {
+    const denial = this.#owner.access.check(sender, right, operation);
     if (denial === null) return;
-    const { code, message, details } = denial;
-    this.#owner.audit?.record({ audit: 'rejected', ...sender, operation, outcome: 'not-applied', code });
+    const { code, message, details = {} } = denial;
+    const { principal, address } = sender;
+    this.#owner.audit?.record({
+      audit: 'rejected',
+      principal,
+      address,
+      operation,
+      outcome: 'not-applied',
+      code,
+    });
     throw new QuorateError(code, message, { details });
   }
 
@@ -188,7 +211,10 @@ export class HttpBackend
     return this.#requireCore();
   }
 
-  async takeSnapshot(timeoutMs: number | 'local', principal: Principal): Promise<PinnedSnapshot> {
+  async takeSnapshot(
+    timeoutMs: number | 'local',
+    caller: Omit<ClientInfo, 'protocol'>,
+  ): Promise<PinnedSnapshot> {
     const { id, shortOfSpace } = this.status();
     if (shortOfSpace.includes(id)) {
       throw new QuorateError(
@@ -198,7 +224,16 @@ export class HttpBackend
     }
     if (timeoutMs === 'local') this.#requireServingCore();
     else await this.catchUp(timeoutMs);
-    return await this.#requireCore().takeSnapshot(principal);
+    // The node may have been behind when it first checked the right.
+    this.#require(caller, { right: 'snapshot' }, 'snapshot');
+    return await this.#requireCore().takeSnapshot(caller.principal);
+  }
+
+  async readAccess(timeoutMs: number): Promise<AccessState> {
+    await this.catchUp(timeoutMs);
+    const { state } = this.#owner.access;
+    if (state === null) throw new Error('a node has answered a read without having the access rules');
+    return state;
   }
 
   async catchUp(timeoutMs: number): Promise<Revision> {
@@ -223,9 +258,14 @@ export class HttpBackend
     return this.#backups.date;
   }
 
-  async changeMembers(change: MemberChange, timeoutMs: number): Promise<boolean> {
+  async #changeMembers(
+    caller: Omit<ClientInfo, 'protocol'>,
+    change: MemberChange,
+    timeoutMs: number,
+  ): Promise<boolean> {
     // A leader that was replaced without noticing would otherwise answer "nothing to change" from an old membership.
     await this.catchUp(timeoutMs);
+    this.#require(caller, { right: 'all' }, 'members');
     return await this.#owner.changeMembers(change, timeoutMs);
   }
 

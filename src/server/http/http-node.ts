@@ -1,11 +1,12 @@
 /** What the HTTP routes need of the node. */
 import type { EventEmitter } from 'node:events';
 import type { KvClient } from '../../api/local-client.ts';
+import type { AccessState } from '../../kv/access/access-state.ts';
 import type { Principal } from '../../kv/contract/principal.ts';
 import type { Revision } from '../../kv/contract/operation-and-query-types.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { LogPage } from '../archive/log-page.ts';
-import type { AccessRight } from '../authorization/required-rights.ts';
+import type { AccessRight } from '../../kv/access/required-rights.ts';
 import type { MemberChange } from '../cluster/membership-plans.ts';
 import type { InitOptions, InitResult } from '../cluster/init-requests.ts';
 import type { NodeLimits } from '../config/settings.ts';
@@ -26,6 +27,8 @@ export interface CommittedEntries extends Pick<LogPage, 'after' | 'entries'> {
 export interface HttpNode {
   /** The sender of the request. */
   readonly principal: Principal;
+  /** See kv/access/credentials.ts; '' without a login. */
+  readonly credential: string;
   readonly limits: NodeLimits;
   readonly drills: Drills;
   readonly bodies: HttpBodies;
@@ -35,6 +38,8 @@ export interface HttpNode {
    * requests.
    */
   require(right: AccessRight, operation: string): void;
+  /** Resolves with rules that include every change that was answered before the call. It checks no right. */
+  readAccess(timeoutMs: number): Promise<AccessState>;
   /** Adds an administrative action of the principal to the audit trail. */
   audit(action: Pick<AuditRecord, 'operation' | 'target' | 'outcome' | 'code'>): void;
   status(): NodeStatus;

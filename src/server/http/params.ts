@@ -28,6 +28,7 @@ const NAMES = {
   members: ['add', 'remove', 'timeoutMs'],
   placement: ['voters', 'leader', 'replaceAfterMs', 'dryRun', 'timeoutMs'],
   clearPlacement: ['clear', 'timeoutMs'],
+  access: ['ifRevision', 'timeoutMs'],
   memberList: ['timeoutMs'],
   ready: ['maxLagMs'],
   events: ['sinceMs'],

@@ -77,7 +77,9 @@ function headersOf(type: string): OutgoingHttpHeaders {
 /** The HTTP status for each error code. Codes that are not listed have the status 500. */
 const HTTP_STATUS: Partial<Record<ErrorCode, number>> = {
   INVALID_ARGUMENT: 400,
+  UNAUTHENTICATED: 401,
   PERMISSION_DENIED: 403,
+  ACCESS_CHANGE_REJECTED: 409,
   KEY_TOO_LARGE: 413,
   VALUE_TOO_LARGE: 413,
   REQUEST_TOO_LARGE: 413,

@@ -4,13 +4,14 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ETCD_VERSION } from '../../etcd/contract/version.ts';
-import type { AccessRight } from '../authorization/required-rights.ts';
+import type { AccessRight } from '../../kv/access/required-rights.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { ADMIN_REQUEST_HEADER } from '../../wire/versions.ts';
 import type { DrillRequest, Drills } from '../drills/drills.ts';
 import { FAULT_MS, FAULTS } from '../host/faults.ts';
 import { runAudited } from './run-audited.ts';
 import { placementAuditTarget, servePlacement } from './serve-placement.ts';
+import { sendAccess, serveAccessChange } from './serve-access.ts';
 import { serveBackup } from './serve-backup.ts';
 import { serveLog } from './serve-log.ts';
 import { isDashboardRequest, serveDashboard } from './dashboard-files.ts';
@@ -46,6 +47,8 @@ POST   /v1/members?add=ID          lets a node join, and answers when that is co
 POST   /v1/members?remove=ID       removes a node, and answers when that is committed; only on the leader
 POST   /v1/placement?voters=a=2,b=1   sets the placement, and answers when that is committed; only on the leader.
                                    ?leader=a,b, ?replaceAfterMs=N; ?dryRun only checks it; ?clear alone removes it
+GET    /v1/access                  users, roles, tokens and revocations, for quorate access export
+POST   /v1/access?ifRevision=N     applies the list of changes in the body, all or none (docs/access.md)
 POST   /v1/compact?revision=N      removes the history before revision N
 POST   /v1/transfer?to=ID          makes another node the leader; only on the leader. Without ?to, the leader chooses
 POST   /v1/drill?fault=F&forMs=N   the leader fails for N ms, if drills are allowed: leader-pause or leader-isolate;
@@ -54,7 +57,7 @@ GET    /v1/snapshot                a snapshot of all keys as a file, for quorate
                                    ?local takes this node's own state, which needs no majority
 GET    /v1/log?after=INDEX         the committed log entries after INDEX, for quorate snapshot save --log
 
-init, recover, changes of members or placement, compact, transfer, drill, snapshot and log need this header,
+init, recover, access, changes of members or placement, compact, transfer, drill, snapshot and log need this header,
 which web pages cannot add:
 curl -H '${ADMIN_REQUEST_HEADER}: 1' -o FILE http://HOST:PORT/v1/snapshot
 `;
@@ -77,10 +80,12 @@ async function dispatch(request: IncomingMessage, response: ServerResponse, node
     if (origin !== undefined && request.method === 'OPTIONS') return sendPreflightResponse(response);
     if (url.path.startsWith('/v1/kv/')) return await serveKey(request, response, url, node);
     if (url.path === '/v1/members' && request.method === 'GET') return await listMembers(response, url, node);
-    const route = ADMIN_ROUTES.get(url.path);
+    const isAccessRead = url.path === '/v1/access' && request.method === 'GET';
+    const route = isAccessRead ? ACCESS_READ : ADMIN_ROUTES.get(url.path);
     if (route !== undefined) {
       if (rejectUnsafeAdminRequest(request, response, route.method)) return;
-      node.require(route.requiredRight, route.operation);
+      const isSurvey = route.operation === 'recover' && url.searchParams.get('step') === 'survey';
+      node.require(route.requiredRight, isSurvey ? 'survey' : route.operation);
       return await serveAdminRoute(route, response, url, node);
     }
     if (request.method !== 'GET' && request.method !== 'HEAD') return sendNotAllowed(response, 'GET, HEAD');
@@ -111,6 +116,14 @@ const OBSERVE_PATHS: ReadonlySet<string> = new Set(['/metrics', '/v1/status', '/
 
 const ALL: AccessRight = { right: 'all' };
 
+const ACCESS_READ: AdminRoute = {
+  operation: 'access',
+  method: 'GET',
+  requiredRight: ALL,
+  target: () => null,
+  serve: sendAccess,
+};
+
 /**
  * The administrative routes, which affect the whole cluster or cause much work. They require `ADMIN_REQUEST_HEADER` as
  * a protection against cross-site request forgery.
@@ -130,6 +143,7 @@ const ADMIN_ROUTES: ReadonlyMap<string, AdminRoute> = new Map<string, AdminRoute
       serve: serveRecoveryStep,
     },
   ],
+  ['/v1/access', { ...ACCESS_READ, method: 'POST', serve: serveAccessChange }],
   [
     '/v1/compact',
     { operation: 'compact', method: 'POST', requiredRight: ALL, target: () => null, serve: serveCompact },
@@ -345,8 +359,8 @@ async function serveInit(response: ServerResponse, url: HttpTarget, node: HttpNo
   response.once('close', () => hungUp.abort());
   const record = { operation: 'init', target: node.status().cluster };
   try {
-    // With TLS every principal has a certificate or a token. Tokens travel through browsers and proxies.
-    if (node.principal.startsWith('token:'))
+    // Tokens travel through browsers and proxies.
+    if (node.credential.startsWith('token:'))
       throw new QuorateError(
         'PERMISSION_DENIED',
         'init needs a client certificate of the CA; an access token is not enough',

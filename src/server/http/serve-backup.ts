@@ -55,14 +55,17 @@ export interface BackupStream {
  * of the backup.
  */
 export async function saveBackup(
-  node: Pick<HttpNode, 'takeSnapshot' | 'recordBackupTime'>,
+  node: Pick<HttpNode, 'takeSnapshot' | 'recordBackupTime' | 'require'>,
   timeoutMs: number | 'local',
   save: (backup: BackupStream) => Promise<void>,
 ): Promise<void> {
   const snapshot = await node.takeSnapshot(timeoutMs);
   const { manifest } = snapshot;
   try {
-    const pieces = encodeBackup(manifest, (chunk) => snapshot.read(chunk));
+    const pieces = encodeBackup(manifest, async (chunk) => {
+      node.require({ right: 'snapshot' }, 'snapshot');
+      return await snapshot.read(chunk);
+    });
     await save({ id: manifest.id, bytes: backupLength(manifest), pieces });
   } finally {
     snapshot.release();

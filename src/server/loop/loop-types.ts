@@ -8,8 +8,7 @@ import type { Membership } from '../../raft/contract/membership.ts';
 import type { LogIndex, MemberId, Millis, LogPosition, Term, WriteSeq } from '../../raft/contract/types.ts';
 import type { ReceivedMessage } from '../../wire/messages/client-protocol.ts';
 import type { PeerMessage, StorageResourceKind } from '../../wire/messages/peer-protocol.ts';
-import type { AccessRules } from '../authorization/access-rules.ts';
-import type { KeyRangeSet } from '../authorization/key-ranges.ts';
+import type { KeyRangeSet } from '../../kv/access/key-ranges.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Scheduler } from '../scheduling/scheduler.ts';
@@ -24,6 +23,7 @@ export type LoopEvent =
       readonly type: 'clientOpened';
       readonly connection: ConnectionId;
       readonly principal: Principal;
+      readonly credential?: string | undefined;
       /** The client's IP address, for the audit trail. Missing for requests of the node itself. */
       readonly address?: string | undefined;
       /**
@@ -54,8 +54,6 @@ export type LoopEvent =
   | { readonly type: 'fetched'; readonly fetch: number; readonly entries: readonly Entry[] }
   /** The log was compacted up to this index. */
   | { readonly type: 'compacted'; readonly base: LogIndex }
-  /** The access rules have changed. If `rules` is null, there are no rules and every principal may do everything. */
-  | { readonly type: 'rules'; readonly rules: AccessRules | null }
   /** This node is short of disk space or memory, or has enough again. A shortage is reported repeatedly. */
   | { readonly type: 'space'; readonly of: StorageResourceKind; readonly isShort: boolean }
   /** Proposes a new membership (cluster/membership-plans.ts). Ignored if this node no longer leads. */
@@ -145,13 +143,18 @@ export interface NodeLoopOptions {
    */
   readonly maxElectionTimeoutMs: Millis;
   readonly meters: NodeMetrics;
-  /** The access rules. @default null: every principal may do everything */
-  readonly rules?: AccessRules | null;
+  /** Whether this node uses TLS. @default false */
+  readonly hasTls?: boolean;
   /**
    * The keys whose writes are in the audit trail.
    * @default null: none
    */
   readonly auditedWrites?: KeyRangeSet | null;
+  /**
+   * The keys whose reads are in the audit trail.
+   * @default null: none
+   */
+  readonly auditedReads?: KeyRangeSet | null;
   readonly tap?: LoopObserver;
 }
 

@@ -1,5 +1,6 @@
 /** Builds the status of a node (`/v1/status`), and decides whether the node is ready. */
 import { createHash } from 'node:crypto';
+import type { NodeAccess } from '../access/node-access.ts';
 import type { ValueStorageStats } from '../../kv/rows/value-blocks.ts';
 import type { RaftStatus } from '../../raft/status.ts';
 import type { Millis } from '../../raft/contract/types.ts';
@@ -12,7 +13,7 @@ import { sharedSettings } from '../cluster/link-options.ts';
 import type { Peers } from '../cluster/peers.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { stallTimeoutMs } from '../config/core-tuning.ts';
-import type { NodeHost, RulesSource } from '../host/node-host.ts';
+import type { NodeHost } from '../host/node-host.ts';
 import { PACKAGE_VERSION } from '../host/package-files.ts';
 import type { RecentEvents } from '../events/recent-events.ts';
 import { NEVER_SCRUBBED } from '../integrity/scrubber.ts';
@@ -42,7 +43,7 @@ export interface StatusSources {
   readonly connections: number;
   readonly freeBytes: number | null;
   readonly heap: HeapStatus | null;
-  readonly accessRules: RulesSource | null;
+  readonly access: Pick<NodeAccess, 'state' | 'needsLogin'>;
   readonly certificateValidMs: number | null;
   readonly unauthenticated: NodeStatus['unauthenticated'];
   /** When a client last fetched a backup, in milliseconds since 1970; 0 for never. */
@@ -112,7 +113,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
     duplicateIds: sources.recentEvents.links.duplicateIds(now),
     forks: sources.peers?.forks.list ?? [],
     insecure: settings.insecure,
-    accessRules: rulesStatus(sources.accessRules),
+    access: accessStatus(sources.access),
     certificateValidMs: sources.certificateValidMs,
     unauthenticated: sources.unauthenticated,
     uptimeMs: now - started.at,
@@ -126,8 +127,8 @@ function featureLevelOf({ identity, peers }: StatusSources): string | null {
   return isMember && peers !== null ? releaseOfLevel(peers.members.level) : null;
 }
 
-function rulesStatus(source: RulesSource | null): NodeStatus['accessRules'] {
-  return source === null ? null : { digest: source.rules.digest, fault: source.fault };
+function accessStatus({ state, needsLogin }: Pick<NodeAccess, 'state' | 'needsLogin'>): NodeStatus['access'] {
+  return state === null ? null : { revision: state.revision, isEnabled: state.rules.isEnabled, needsLogin };
 }
 
 /**

@@ -6,7 +6,7 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { ClusterActions } from '../../etcd/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { AccessRight } from '../authorization/required-rights.ts';
+import type { AccessRight } from '../../kv/access/required-rights.ts';
 import { describeMemberChange, type MemberChange } from '../cluster/membership-plans.ts';
 import { runAudited } from '../http/run-audited.ts';
 import type { HttpNode } from '../http/http-node.ts';

@@ -12,9 +12,10 @@ import type {
   CallSender,
 } from '../../etcd/index.ts';
 import type { ClientPrincipal, Principal } from '../../kv/contract/principal.ts';
+import type { Authenticator } from '../access/authenticator.ts';
 import type { ClientMemory } from '../clients/client-memory.ts';
-import type { HostClock, NodeHost } from '../host/node-host.ts';
-import type { AuthenticateCall } from '../host/listening.ts';
+import type { HostClock } from '../host/node-host.ts';
+import type { AuthenticateCall, Caller } from '../host/listening.ts';
 import type { HttpNode } from '../http/http-node.ts';
 import type { IoLane } from '../scheduling/io-lane.ts';
 import { AsyncWorkMeter } from '../scheduling/async-work-meter.ts';
@@ -26,8 +27,8 @@ export interface EtcdPortDeps {
   readonly connect: OpenConnection;
   /** Returns the current Raft term; 0 while the node does not serve. */
   readonly term: () => number;
-  readonly askedBy: (principal: ClientPrincipal, address: string) => HttpNode;
-  readonly logIn: NodeHost['logIn'];
+  readonly askedBy: (caller: Caller) => HttpNode;
+  readonly authenticator: Authenticator;
   readonly maxRequestBytes: number;
   readonly clock: HostClock;
   /** Whether the ports use TLS. */
@@ -59,36 +60,30 @@ export class EtcdPort implements EtcdNode {
     if (this.#isClosed) return void socket.destroy();
     const admit: IdentifySender = (headers) => {
       const sender = authenticate(headers);
-      if ('code' in sender) return new EtcdError(GRPC.UNAUTHENTICATED, sender.message);
-      return this.#createSender(sender.principal, sender.address, sender.follow);
+      if ('code' in sender)
+        return new EtcdError(sender.status === 503 ? GRPC.UNAVAILABLE : GRPC.UNAUTHENTICATED, sender.message);
+      return this.#createSender(sender.caller, sender.follow);
     };
     this.#ensureAdapter().serveGrpcConnection(socket, admit, owner);
   }
 
   /** Answers an HTTP request to etcd's JSON gateway. */
-  handleRequest(
-    request: IncomingMessage,
-    response: ServerResponse,
-    principal: ClientPrincipal,
-    address: string,
-  ): void {
+  handleRequest(request: IncomingMessage, response: ServerResponse, caller: Caller): void {
     if (this.#isClosed) return void response.destroy();
-    this.#ensureAdapter().serveGateway(request, response, this.#createSender(principal, address));
+    this.#ensureAdapter().serveGateway(request, response, this.#createSender(caller));
   }
 
-  #createSender(
-    principal: ClientPrincipal,
-    address: string,
-    follow?: CallSender['watchCredentials'],
-  ): CallSender {
+  #createSender(caller: Caller, follow?: CallSender['watchCredentials']): CallSender {
+    const { principal, credential, address } = caller;
     return {
       principal,
+      credential,
       address,
       watchCredentials: follow,
-      connect: (adapter) => this.#deps.connect({ principal, address, protocol: 'etcd' }, adapter),
+      connect: (adapter) => this.#deps.connect({ principal, credential, address, protocol: 'etcd' }, adapter),
       actions: () => ({
-        ...createClusterActions(this.#deps.askedBy(principal, address)),
-        logIn: (name, token) => this.#deps.logIn?.(name, token, address) ?? false,
+        ...createClusterActions(this.#deps.askedBy(caller)),
+        logIn: (name, password) => this.#deps.authenticator.logIn(name, password, address),
       }),
     };
   }
@@ -127,7 +122,7 @@ export class EtcdPort implements EtcdNode {
   }
 
   get needsCredentials(): boolean {
-    return this.#deps.logIn !== undefined;
+    return this.#deps.authenticator.access.needsLogin;
   }
 
   cluster(): EtcdCluster {

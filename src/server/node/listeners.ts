@@ -2,71 +2,81 @@
 import type { IncomingHttpHeaders } from 'node:http2';
 import type { Socket } from 'node:net';
 import { listen, systemClock } from '../../transport/index.ts';
-import type { AnyRequest, Clock, ListenerOptions } from '../../transport/index.ts';
+import type {
+  AnyRequest,
+  Cancel,
+  Clock,
+  HttpRejection,
+  Listener,
+  ListenerOptions,
+} from '../../transport/index.ts';
 import { maxClientFrameBytes, maxPeerFrameBytes } from '../../wire/defaults.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../wire/versions.ts';
-import type { Authenticator } from '../access/authenticator.ts';
-import { PrincipalResolver } from '../access/principals.ts';
+import { ClientGate } from '../access/client-gate.ts';
+import type { NodeCertificates } from '../access/node-certificates.ts';
 import { rejectExposedPorts } from '../config/resolve.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import type { ListenerHandlers, BoundListeners, AuthenticateCall } from '../host/listening.ts';
+import type {
+  ListenerHandlers,
+  BoundListeners,
+  AuthenticateCall,
+  Authentication,
+} from '../host/listening.ts';
+
+/** How often the ports look for credentials that have expired. */
+const EXPIRY_CHECK_MS = 1_000;
 
 /**
- * Opens the client port and the peer port. `access` is null without TLS; then every process that reaches the ports has
- * full access.
+ * Opens the client port and the peer port. `certificates` is null without TLS; then every process that reaches the peer
+ * port can act as a node.
  */
 export async function bindPorts(
   settings: NodeSettings,
   handlers: ListenerHandlers,
-  access: Authenticator | null = null,
+  authentication: Authentication,
+  certificates: NodeCertificates | null = null,
   clock: Clock = systemClock,
 ): Promise<BoundListeners> {
   // Check again that no port is exposed without protection. A program that embeds the node may have changed the
   // settings since they were validated.
-  if (access === null) rejectExposedPorts(settings);
-  const principals = new PrincipalResolver(access, settings.trustedProxies ?? []);
-  const isAnonymous = (request: Pick<AnyRequest, 'socket' | 'headers'>): boolean =>
-    access?.principalOf(request) === null;
+  if (certificates === null) rejectExposedPorts(settings);
+  const gate = new ClientGate(authentication, certificates, settings.trustedProxies ?? []);
   const client = await listen({
     ...clientPortOptions(settings, handlers),
-    ...tlsOptions(access, 'client'),
-    ...(access === null ? {} : { reject: createClientAuthenticator(access, principals), isAnonymous }),
-    onConnection: (socket, request) =>
-      handlers.onClient(socket, principals.resolve(request), principals.addressOf(request)),
-    onRequest: (request, response) =>
-      handlers.onHttp(request, response, principals.resolve(request), principals.addressOf(request)),
+    ...tlsOptions(certificates, 'client'),
+    prepare: gate.checkPassword,
+    reject: gate.admit,
+    recheck: gate.recheck,
+    isAnonymous: gate.isAnonymous,
+    onConnection: (socket, request) => handlers.onClient(socket, gate.callerOf(request)),
+    onRequest: (request, response) => handlers.onHttp(request, response, gate.callerOf(request)),
     onHttp2: (socket, calls) => {
       const authenticate: AuthenticateCall = (headers) => {
         const request = grpcCallToRequest(socket, headers);
-        return (
-          calls.checkRequest(request) ?? {
-            principal: principals.resolve(request),
-            address: principals.addressOf(request),
-            follow: access === null ? undefined : (end) => calls.track(request, end),
-          }
-        );
+        const rejection = calls.checkRequest(request);
+        if (rejection !== null) return rejection;
+        const caller = gate.callerOf(request);
+        // If a login becomes necessary, the event loop refuses the further requests of an anonymous call.
+        return { caller, follow: caller.credential === '' ? undefined : (end) => calls.track(request, end) };
       };
-      const connection = { socket, headers: {} };
-      handlers.onHttp2?.(
-        socket,
-        authenticate,
-        isAnonymous(connection) ? null : principals.resolve(connection),
-      );
+      handlers.onHttp2?.(socket, authenticate, gate.ownerOf(socket));
     },
   });
   try {
     const peer = await listen({
       ...peerPortOptions(settings),
-      ...tlsOptions(access, 'peer'),
-      onConnection: (socket, request) => handlers.onPeer(socket, access?.peerNameOf(request)),
+      ...tlsOptions(certificates, 'peer'),
+      ...(certificates !== null && {
+        reject: (request) => rejectNonPeer(request, certificates, authentication),
+      }),
+      onConnection: (socket, request) => {
+        const identified = certificates?.identifyPeer(request);
+        handlers.onPeer(socket, identified && ('node' in identified ? identified.node : ''));
+      },
     });
-    if (access === null) return { client, peer };
-    access.watch(clock, () => {
-      client.updateTlsKeys(access.keys);
-      peer.updateTlsKeys(access.keys);
-    });
+    const stop = followCredentials({ client, peer, gate, authentication, certificates, clock });
     const close = async (): Promise<void> => {
-      access.stop();
+      stop();
       await peer.close();
     };
     return { client, peer: { address: peer.address, close } };
@@ -74,6 +84,60 @@ export async function bindPorts(
     await client.close();
     throw error;
   }
+}
+
+interface GuardedPorts {
+  readonly client: Listener;
+  readonly peer: Listener;
+  readonly gate: ClientGate;
+  readonly authentication: Authentication;
+  readonly certificates: NodeCertificates | null;
+  readonly clock: Clock;
+}
+
+/** Rechecks the open connections whenever the access rules or the TLS files change, or a credential expires. */
+function followCredentials({
+  client,
+  peer,
+  gate,
+  authentication,
+  certificates,
+  clock,
+}: GuardedPorts): Cancel {
+  const { access, failures } = authentication;
+  const unsubscribe = access.subscribe(() => {
+    certificates?.setRevokedSerials(access.state?.rules.revokedSerials ?? new Set());
+    client.recheckCredentials();
+    peer.recheckCredentials();
+  });
+  certificates?.watch(clock, () => {
+    client.updateTlsKeys(certificates.keys);
+    peer.updateTlsKeys(certificates.keys);
+  });
+  const check = (): void => {
+    if (gate.takeExpiry(Date.now())) client.recheckCredentials();
+    failures.logSummary();
+    cancelCheck = clock.schedule(EXPIRY_CHECK_MS, check);
+  };
+  let cancelCheck = clock.schedule(EXPIRY_CHECK_MS, check);
+  return () => {
+    cancelCheck();
+    unsubscribe();
+    certificates?.stop();
+  };
+}
+
+function rejectNonPeer(
+  request: AnyRequest,
+  certificates: NodeCertificates,
+  { failures }: Authentication,
+): HttpRejection | null {
+  const identified = certificates.identifyPeer(request);
+  if ('node' in identified) return null;
+  const message = `a peer needs the certificate of its node; ${identified.problem}`;
+  const credential = certificates.clientCertificateOf(request).kind === 'none' ? 'none' : 'certificate';
+  failures.record(credential, request.socket.remoteAddress ?? '', message);
+  return { status: 401, code: 'UNAUTHENTICATED', message };
 }
 
 /**
@@ -84,22 +148,6 @@ function grpcCallToRequest(socket: Socket, headers: IncomingHttpHeaders): AnyReq
   const { ':authority': host, ':path': url, token } = headers;
   if (token !== undefined) headers.authorization = `Bearer ${String(token)}`;
   return { socket, url, method: 'POST', headers: Object.assign(headers, { host }) };
-}
-
-/**
- * Returns the function that checks a client's credentials. The listener calls it for each new request, and again for
- * open connections after credentials were renewed or revoked.
- */
-function createClientAuthenticator(
-  access: Authenticator,
-  principals: PrincipalResolver,
-): NonNullable<ListenerOptions['reject']> {
-  return (request, wants) => {
-    const rejection = access.checkClient(request, wants);
-    if (rejection !== null || !principals.hasChanged(request)) return rejection;
-    const message = 'the certificate or token with which this connection began is no longer valid';
-    return { status: 401, code: 'UNAUTHENTICATED', message };
-  };
 }
 
 function clientPortOptions(
@@ -139,19 +187,13 @@ function allowedHosts(settings: NodeSettings): readonly string[] {
 }
 
 function tlsOptions(
-  access: Authenticator | null,
+  certificates: NodeCertificates | null,
   port: 'client' | 'peer',
-): Pick<ListenerOptions, 'tls' | 'reject' | 'limits' | 'isOwnHost'> {
-  if (access === null) return {};
-  const { keys } = access;
-  const isOwnHost = (host: string): boolean => access.isOwnHost(host);
-  if (port === 'peer') {
-    return {
-      isOwnHost,
-      tls: { keys, minVersion: 'TLSv1.3' },
-      reject: (request) => access.checkPeer(request),
-    };
-  }
+): Pick<ListenerOptions, 'tls' | 'limits' | 'isOwnHost'> {
+  if (certificates === null) return {};
+  const { keys } = certificates;
+  const isOwnHost = (host: string): boolean => certificates.isOwnHost(host);
+  if (port === 'peer') return { isOwnHost, tls: { keys, minVersion: 'TLSv1.3' } };
   return {
     isOwnHost,
     tls: { keys, minVersion: 'TLSv1.2' },

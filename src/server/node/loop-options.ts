@@ -1,7 +1,7 @@
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
-import { KeyRangeSet } from '../authorization/key-ranges.ts';
+import { KeyRangeSet } from '../../kv/access/key-ranges.ts';
 import { parseKeyRange } from '../config/key-patterns.ts';
 import { coreTuning } from '../config/core-tuning.ts';
 import type { NodeHost } from '../host/node-host.ts';
@@ -15,7 +15,7 @@ export function buildLoopOptions(
   settings: NodeSettings,
   genesis: Genesis,
   { self, log, restored }: CoreStores,
-  { tap, rules, coreTuning: changes }: NodeHost,
+  { tap, coreTuning: changes }: NodeHost,
   meters: NodeMetrics,
 ): NodeLoopOptions {
   const { maxEntryBytes, minOpenLimit, initialOpenLimit, maxProposedBytes, maxOpenRequestBytes } = coreTuning(
@@ -41,19 +41,21 @@ export function buildLoopOptions(
     heartbeatMs: settings.heartbeatMs,
     maxElectionTimeoutMs: settings.maxElectionTimeoutMs,
     meters,
-    rules: rules?.rules ?? null,
-    auditedWrites: auditedWrites(settings),
+    hasTls: (settings.tls ?? null) !== null,
+    auditedWrites: auditedKeys('auditWrites', settings),
+    auditedReads: auditedKeys('auditReads', settings),
     ...(tap === undefined ? {} : { tap }),
   };
 }
 
-function auditedWrites({ auditWrites = [] }: NodeSettings): KeyRangeSet | null {
-  if (auditWrites.length === 0) return null;
+function auditedKeys(setting: 'auditWrites' | 'auditReads', settings: NodeSettings): KeyRangeSet | null {
+  const patterns = settings[setting] ?? [];
+  if (patterns.length === 0) return null;
   return new KeyRangeSet(
-    auditWrites.map((text) => {
+    patterns.map((text) => {
       const keys = parseKeyRange(text);
       if (keys !== null) return keys;
-      throw new QuorateError('CONFIG_INVALID', `auditWrites has "${text}", which is not a key or a prefix`);
+      throw new QuorateError('CONFIG_INVALID', `${setting} has "${text}", which is not a key or a prefix`);
     }),
   );
 }

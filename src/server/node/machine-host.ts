@@ -5,7 +5,7 @@ import path from 'node:path';
 import { ALL_IN_MEMORY, VALUE_BLOCK_BYTES } from '../../kv/rows/memory-options.ts';
 import { openDataDirectory, ScratchFile } from '../../storage/index.ts';
 import { dialWebSocket, systemClock } from '../../transport/index.ts';
-import type { Authenticator } from '../access/authenticator.ts';
+import type { NodeCertificates } from '../access/node-certificates.ts';
 import type { HostClock, NodeHost } from '../host/node-host.ts';
 import { freeDiskBytes } from '../space/free-bytes.ts';
 import { V8HeapMeter } from '../space/heap-meter.ts';
@@ -72,19 +72,17 @@ export const machineHost: NodeHost = {
     const cold = new ScratchFile(path.resolve(dataDir, SCRATCH_FILE));
     return { keySeed, blockBytes: VALUE_BLOCK_BYTES, spill: { budgetBytes, cold } };
   },
-  bind: (settings, handlers) => bindPorts(settings, handlers),
+  bind: bindPorts,
   dialPeer: dialWebSocket,
   coreTuning: { checkInvariants: 'none' },
 };
 
-/** Returns a `NodeHost` for this machine whose connections use TLS and authenticate every peer and client. */
-export function createTlsHost(access: Authenticator): NodeHost {
+/** Returns a `NodeHost` for this machine whose connections use TLS and authenticate every peer. */
+export function createTlsHost(certificates: NodeCertificates): NodeHost {
   return {
     ...machineHost,
-    bind: (settings, handlers) => bindPorts(settings, handlers, access),
-    dialPeer: access.dialPeer,
-    certificateValidMs: access.validMs,
-    unauthenticated: access.unauthenticated,
-    logIn: access.logIn,
+    bind: (...ports) => bindPorts(...ports, certificates),
+    dialPeer: certificates.dialPeer,
+    certificateValidMs: certificates.validMs,
   };
 }

@@ -21,12 +21,14 @@ import type {
 } from '../../raft/contract/io.ts';
 import { membersOf } from '../../raft/members/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
-import type { Millis, LogPosition } from '../../raft/contract/types.ts';
+import type { LogIndex, Millis, LogPosition } from '../../raft/contract/types.ts';
+import type { AccessState } from '../../kv/access/access-state.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import { Applier } from '../writes/applier.ts';
 import { TransferRequests } from '../leader/transfer-requests.ts';
 import { ClientConnections } from '../clients/connections.ts';
 import { ClusterClock } from '../leader/cluster-clock.ts';
+import { AccessKeeper } from '../leader/access-keeper.ts';
 import { Expirer } from '../leader/expirer.ts';
 import { AutoCompactor } from '../leader/auto-compactor.ts';
 import type { LoopObserver } from '../host/node-host.ts';
@@ -75,6 +77,10 @@ export class NodeLoop {
   readonly #transfers: TransferRequests;
   readonly #compactor: AutoCompactor;
   readonly #expirer: Expirer;
+  readonly #accessKeeper: AccessKeeper;
+  /** What this node knew to be committed when the loop began. */
+  readonly #committedAtStart: LogIndex;
+  #hasState = false;
   readonly #steadiness: Steadiness;
   readonly #placement: PlacementKeeper;
   readonly #leaderless: NoLeaderTimeout;
@@ -155,6 +161,7 @@ export class NodeLoop {
       writes: this.#writes,
       reads: this.#reads,
       space: this.space,
+      newestAccess: this.#newestAccess,
     };
     this.#clients = new ClientConnections({
       view: this.#view,
@@ -162,6 +169,7 @@ export class NodeLoop {
       ports,
       writes: this.#writes,
       reads: this.#reads,
+      newestAccess: this.#newestAccess,
       timers,
       options: {
         ...options,
@@ -211,7 +219,32 @@ export class NodeLoop {
       propose: (...own) => this.#writes.proposeInternal(...own),
       hasPeers: () => membersOf(raft.membership).length > 1,
     });
+    this.#accessKeeper = new AccessKeeper(
+      { hasTls: options.hasTls ?? false, propose: (...own) => this.#writes.proposeInternal(...own) },
+      machine.access,
+    );
+    this.#committedAtStart = raft.committed;
   }
+
+  /**
+   * The access rules; null until the node has replayed what it knew to be committed, and the entry that made it a member.
+   * Before that, its state could have the cluster's data but not the rules that protect it, so it must serve no client.
+   */
+  get access(): AccessState | null {
+    if (this.#hasState) return this.#machine.access;
+    const { appliedIndex, isUnfinished, access } = this.#machine;
+    this.#hasState =
+      appliedIndex - (isUnfinished ? 1 : 0) >= this.#committedAtStart &&
+      membersOf(this.#raft.membershipAt(appliedIndex).membership).includes(this.#view.self);
+    return this.#hasState ? access : null;
+  }
+
+  /** Returns the access rules if this node leads and has applied all that is committed; otherwise null. */
+  readonly #newestAccess = (): AccessState | null => {
+    const { index, term } = this.#applier.applied;
+    const isCurrent = this.#view.isLeader && term === this.#view.term && index >= this.#raft.committed;
+    return isCurrent && !this.#applier.isBehind ? this.#machine.access : null;
+  };
 
   /** What this node knows of the leader and the term, for its status. */
   get view(): LeaderView {
@@ -292,8 +325,6 @@ export class NodeLoop {
         return this.#raft.step(event, now);
       case 'space':
         return this.space.reportOwnShortage(event.of, event.isShort);
-      case 'rules':
-        return this.#clients.setRules(event.rules, now);
       case 'stop':
         this.#shutdown ??= new GracefulShutdown(
           {
@@ -434,7 +465,7 @@ export class NodeLoop {
    */
   #serveReadsAndWatches(now: Millis, { hasApplied }: { readonly hasApplied: boolean }): void {
     const { watches } = this.#clients;
-    if (hasApplied) watches.onApplied();
+    if (hasApplied) this.#clients.onApplied();
     if (this.#ports.scheduler.runStateTasks()) watches.resetSendBudget();
     if (hasApplied) this.#compactor.onApplied(now, this.#applier.bytes);
   }
@@ -450,5 +481,10 @@ export class NodeLoop {
     this.#raft.step({ type: 'applied', through: appliedIndex }, now);
     this.#reads.applied(now);
     this.#expirer.onApplied(now, appliedIndex);
+    const { isLeader, term } = this.#view;
+    this.#accessKeeper.onApplied(
+      this.#machine.access,
+      isLeader && this.#applier.applied.term === term ? term : null,
+    );
   }
 }

@@ -10,9 +10,11 @@
  */
 import type { OpenConnection } from '../../api/connection.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
-import type { QuorateError } from '../../wire/errors.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
-import { watchAccessRules } from '../access/rules-file.ts';
+import { AuthFailureLog } from '../access/auth-failures.ts';
+import { Authenticator } from '../access/authenticator.ts';
+import { NodeAccess } from '../access/node-access.ts';
 import { ReconnectDelays } from '../clients/reconnect-delays.ts';
 import { serveWebSocket } from '../clients/websocket-adapter.ts';
 import { MemberChangeRequests } from '../cluster/member-change-requests.ts';
@@ -30,6 +32,7 @@ import type { LoopEvent } from '../loop/loop-types.ts';
 import { RecentEvents } from '../events/recent-events.ts';
 import { HttpBodies } from '../http/bodies.ts';
 import { HttpBackend } from '../http/backend.ts';
+import { changeAccess } from '../http/serve-access.ts';
 import { serveHttp } from '../http/routes.ts';
 import { FailoverRecorder } from '../leader/failover-recorder.ts';
 import { describeRetirement, Survivor } from '../recovery/survivor.ts';
@@ -42,6 +45,10 @@ import { CoreLifecycle } from './core-lifecycle.ts';
 import { describeNode, isCoreReady, type StartTime, captureStartTime } from './describe-node.ts';
 import { conditionOf } from './node-condition.ts';
 import { EtcdPort, isGatewayRequest } from './etcd-port.ts';
+
+const WITHOUT_STATE = 'it is replaying its log, has just joined and is fetching its data, or was removed';
+/** How long the node waits for a change of the access rules that it makes itself. */
+const OWN_CHANGE_TIMEOUT_MS = 5_000;
 
 export class RunningNode {
   readonly id: string;
@@ -56,6 +63,8 @@ export class RunningNode {
   readonly #stopped = new Deferred<void>();
   readonly #clients: ClientServices;
   readonly #reconnects = new ReconnectDelays();
+  readonly #access: NodeAccess;
+  readonly #authenticator: Authenticator;
   readonly #http: HttpBackend;
   readonly #etcd: EtcdPort;
   readonly #inits: InitRequests;
@@ -99,6 +108,7 @@ export class RunningNode {
       status: () => this.status(),
       restart: (work) => this.#restartForRecovery(work),
     });
+    this.#access = new NodeAccess({ hasTls: (settings.tls ?? null) !== null });
     this.#http = new HttpBackend(
       {
         core: () => this.core,
@@ -107,7 +117,7 @@ export class RunningNode {
         condition: () => this.#condition,
         events: this.#recentEvents,
         faults: host.faults,
-        rules: host.rules,
+        access: this.#access,
         audit: host.audit,
         descriptors: () => this.#descriptors?.stats ?? null,
         init: (options) => this.init(options),
@@ -117,6 +127,14 @@ export class RunningNode {
       settings.limits,
       new HttpBodies(memory, scheduler.io),
     );
+    this.#authenticator = new Authenticator({
+      ...host,
+      access: this.#access,
+      failures: new AuthFailureLog(this.#log, host.audit),
+      catchUp: (timeoutMs) => this.#http.catchUp(timeoutMs),
+      change: (changes, ifRevision) =>
+        changeAccess(this.#http.ownClient, changes, { ifRevision, timeoutMs: OWN_CHANGE_TIMEOUT_MS }),
+    });
     this.#inits = new InitRequests(host.clock, {
       identity: () => this.#directory?.identity ?? null,
       founding: () => this.#peers?.founding ?? null,
@@ -124,12 +142,12 @@ export class RunningNode {
     this.#etcd = new EtcdPort({
       connect: this.#connect,
       term: () => this.core?.loop.view.term ?? 0,
-      askedBy: (...from) => this.#http.forPrincipal(...from),
-      logIn: host.logIn,
+      askedBy: (caller) => this.#http.forCaller(caller),
+      authenticator: this.#authenticator,
       clock: host.clock,
       io: scheduler.io,
       memory,
-      isSecure: (settings.tls ?? null) !== null,
+      isSecure: this.#access.hasTls,
       maxRequestBytes: limits.maxRequestBytes,
       status: () => this.status(),
     });
@@ -193,25 +211,23 @@ export class RunningNode {
    * Starts the node. The ports are opened before the data directory, so that a port in use leaves the disk unchanged.
    */
   async open(): Promise<void> {
-    this.#listeners = await this.#host.bind(this.#settings, {
-      onClient: (socket, principal, address) =>
-        serveWebSocket(
-          socket,
-          { principal, address, protocol: 'websocket' },
-          this.#connect,
-          this.#clients.intake,
-        ),
-      onPeer: (socket, id) => (this.#peers === null ? socket.terminate() : this.#peers.accept(socket, id)),
-      onHttp: (request, response, ...from) => {
-        if (isGatewayRequest(request)) this.#etcd.handleRequest(request, response, ...from);
-        else void serveHttp(request, response, this.#http.forPrincipal(...from));
+    this.#listeners = await this.#host.bind(
+      this.#settings,
+      {
+        onClient: (socket, caller) =>
+          serveWebSocket(socket, { ...caller, protocol: 'websocket' }, this.#connect, this.#clients.intake),
+        onPeer: (socket, id) => (this.#peers === null ? socket.terminate() : this.#peers.accept(socket, id)),
+        onHttp: (request, response, caller) => {
+          if (isGatewayRequest(request)) this.#etcd.handleRequest(request, response, caller);
+          else void serveHttp(request, response, this.#http.forCaller(caller));
+        },
+        onHttp2: (...connection) => this.#etcd.serve(...connection),
+        connect: this.#connect,
+        httpClient: (caller, response) => this.#http.forCaller(caller).client(response),
+        isOriginAllowed: (origin) => this.#recentEvents.dashboardOrigins.isAllowed(origin),
       },
-      onHttp2: (...connection) => this.#etcd.serve(...connection),
-      connect: this.#connect,
-      httpClient: (principal, address, response) =>
-        this.#http.forPrincipal(principal, address).client(response),
-      isOriginAllowed: (origin) => this.#recentEvents.dashboardOrigins.isAllowed(origin),
-    });
+      this.#authenticator,
+    );
     this.#watchDescriptors(this.#listeners.client);
     try {
       const hasSpace = await this.#disk.checkSpaceToStart(
@@ -219,7 +235,6 @@ export class RunningNode {
       );
       if (hasSpace) await this.#start();
       this.#heap?.start();
-      watchAccessRules(this.#host, (rules) => this.#lifecycle?.post({ type: 'rules', rules }));
     } catch (error) {
       this.#descriptors?.stop();
       this.#disk.stop();
@@ -252,11 +267,30 @@ export class RunningNode {
 
   /** Opens a connection for the adapter of any protocol. Throws if the node has lost its data or is still starting. */
   readonly #connect: OpenConnection = (client, adapter) => {
-    if (this.core !== null) return this.#clients.port.open(client, adapter);
-    const { phase, waitingFor } = this.#condition;
+    const { core } = this;
+    if (core !== null && this.#followAccess()) return this.#clients.port.open(client, adapter);
+    const { phase, waitingFor } =
+      core === null ? this.#condition : { phase: this.#phase, waitingFor: WITHOUT_STATE };
     const hasNoData = phase === 'recovering' || phase === 'forked' || phase === 'retired';
     throw this.#reconnects.notServingError(hasNoData ? waitingFor : null, waitingFor, this.#host.clock.now());
   };
+
+  /** Passes the access rules of the running core to the ports. Returns false if this node must serve no data. */
+  #followAccess(): boolean {
+    const state = this.core?.loop.access ?? null;
+    if (state === null) return false;
+    this.#access.update(state);
+    if (!state.rules.usesTls || this.#access.hasTls || this.#settings.insecure) return true;
+    // Without TLS, any process on this machine could ask the peer port for the data.
+    const details = {
+      hint: 'start it with --tls DIR; --insecure starts it anyway, and clients still need a login',
+    };
+    if (!this.#hasFailed)
+      this.#fail(
+        new QuorateError('CONFIG_INVALID', 'this cluster uses TLS, and this node does not', { details }),
+      );
+    return false;
+  }
 
   #disconnectAll(reason: QuorateError): void {
     this.#clients.intake.close();
@@ -398,6 +432,7 @@ export class RunningNode {
   #endOfTurn(): void {
     this.#peers?.flush();
     this.#clients.scheduler.io.onFlushed();
+    this.#followAccess();
     this.#clients.port.flush();
     this.#changes.poll();
     const { core } = this;
@@ -438,9 +473,9 @@ export class RunningNode {
       connections: this.#clients.port.count,
       freeBytes: this.#disk.freeBytes,
       heap: this.#heap?.status ?? null,
-      accessRules: this.#host.rules ?? null,
+      access: this.#access,
       certificateValidMs: this.#host.certificateValidMs?.() ?? null,
-      unauthenticated: Object.fromEntries(this.#host.unauthenticated?.() ?? []),
+      unauthenticated: Object.fromEntries(this.#authenticator.failures.counts),
       lastBackupAt: this.#http.lastBackupAt,
       started: this.#started,
     });
@@ -471,7 +506,6 @@ export class RunningNode {
     this.#descriptors?.stop();
     this.#disk.stop();
     this.#heap?.stop();
-    this.#host.rules?.stop();
     this.#lifecycle?.halt();
     this.#disconnectAll(interruptionError('stopping'));
     await this.#etcd.close();

@@ -1,3 +1,4 @@
+import type { AccessState } from '../../kv/access/access-state.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { MemberId, Millis } from '../../raft/contract/types.ts';
 import type { EncodedRequest } from '../../wire/log/envelope.ts';
@@ -18,6 +19,8 @@ export interface PeerMessageHandlers {
   readonly writes: WritePath;
   readonly reads: ReadPath;
   readonly space: ShortageTracker;
+  /** Returns the access rules if this node knows that there are no newer ones; otherwise null. */
+  readonly newestAccess: () => AccessState | null;
 }
 
 export function receivePeerMessages(
@@ -26,7 +29,7 @@ export function receivePeerMessages(
   handlers: PeerMessageHandlers,
   now: Millis,
 ): void {
-  const { raft, limits, writes, reads, space } = handlers;
+  const { raft, writes, reads, space } = handlers;
   for (const message of messages) {
     switch (message.type) {
       case 'raft':
@@ -37,11 +40,7 @@ export function receivePeerMessages(
         // Count this as a sign of life from the peer: its responses to our appends may be queued behind megabytes of
         // forwarded writes.
         raft.step({ type: 'arriving', peer }, now);
-        writes.acceptForwarded(
-          peer,
-          message.batch,
-          checkForwardedWrites(message.requests, limits, handlers.ports.featureLevel()),
-        );
+        writes.acceptForwarded(peer, message.batch, checkForwardedWrites(message.requests, handlers));
         break;
       case 'forwarded':
         writes.onForwardResponse(peer, message.batch, message.results, now);
@@ -104,11 +103,11 @@ export function rejectForwardedWrites(
 /** Checks every forwarded request before it enters the log. An entry that cannot be decoded would stop every node. */
 function checkForwardedWrites(
   requests: readonly EncodedRequest[],
-  limits: NodeLimits,
-  level: number,
+  { limits, ports, newestAccess }: PeerMessageHandlers,
 ): (EncodedRequest | ForwardResult)[] {
+  const [level, access] = [ports.featureLevel(), newestAccess()];
   return requests.map((request) => {
-    const rejection = checkWriteRequest(request, limits, level);
+    const rejection = checkWriteRequest(request, limits, level, access && { access, sender: request });
     if (rejection === null) return request;
     return { accepted: false, code: rejection.code, message: rejection.message, outcome: 'not-applied' };
   });

@@ -1,7 +1,5 @@
-import { Authenticator } from '../access/authenticator.ts';
-import { RulesFile } from '../access/rules-file.ts';
+import { NodeCertificates } from '../access/node-certificates.ts';
 import { openAuditTrail } from '../audit/trail.ts';
-import type { AuditSink } from '../host/audit.ts';
 import { withFaults } from '../drills/faults.ts';
 import { type NodeHost } from '../host/node-host.ts';
 import type { Logger } from '../host/logger.ts';
@@ -20,7 +18,7 @@ export interface StartOptions {
  *
  * Rejects with ADDRESS_IN_USE, DATA_LOCKED, DATA_DIR_UNUSABLE, WRONG_NODE, WRONG_CLUSTER, FORMAT_UNSUPPORTED or
  * CORRUPT. Rejects with CONFIG_INVALID if the configured peers differ from the cluster's founding members, or if a
- * certificate, the access tokens or the access rules are wrong. Rejects with RESOURCE_UNAVAILABLE if an address, a host
+ * certificate is wrong. Rejects with RESOURCE_UNAVAILABLE if an address, a host
  * name or a file is not usable yet; call it again later. After a rejection nothing is left open.
  *
  * If the disk has too little free space, this function resolves and the node waits for space. Errors in the rest of the
@@ -29,8 +27,8 @@ export interface StartOptions {
 export async function startNode(settings: NodeSettings, options: StartOptions): Promise<RunningNode> {
   const { log } = options;
   const audit = await openAuditTrail(settings, options.host ?? machineHost, log);
-  const machine = options.host ?? (await openMachineHost(settings, log, audit));
-  const host = await withAccessRules({ ...machine, audit }, settings, log);
+  const machine = options.host ?? (await openMachineHost(settings, log));
+  const host = { ...machine, audit };
   const node = new RunningNode(
     settings,
     log,
@@ -40,19 +38,6 @@ export async function startNode(settings: NodeSettings, options: StartOptions): 
   return node;
 }
 
-async function withAccessRules(
-  host: NodeHost,
-  { accessRules = null }: NodeSettings,
-  log: Logger,
-): Promise<NodeHost> {
-  return accessRules === null ? host : { ...host, rules: await RulesFile.open(accessRules, log) };
-}
-
-async function openMachineHost(
-  { id, tls = null, accessTokens = null, trustedProxies }: NodeSettings,
-  log: Logger,
-  audit: AuditSink,
-): Promise<NodeHost> {
-  if (tls === null) return machineHost;
-  return createTlsHost(await Authenticator.open({ id, tls, accessTokens, trustedProxies }, log, audit));
+async function openMachineHost({ id, tls = null }: NodeSettings, log: Logger): Promise<NodeHost> {
+  return tls === null ? machineHost : createTlsHost(await NodeCertificates.open({ id, tls }, log));
 }

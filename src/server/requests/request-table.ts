@@ -24,9 +24,12 @@ import { isLeaseQuery } from '../../kv/contract/query-kinds.ts';
 export interface RequestOrigin {
   readonly connection: ConnectionId;
   readonly principal: Principal;
+  /** See kv/access/credentials.ts. @default '': none */
+  readonly credential?: string;
 }
 
 interface ClientRequestBase extends RequestOrigin {
+  readonly credential: string;
   readonly id: RequestId;
   readonly receivedAt: Millis;
   readonly deadline: Millis;
@@ -35,7 +38,6 @@ interface ClientRequestBase extends RequestOrigin {
 
 export interface WriteRequest extends ClientRequestBase {
   readonly kind: 'write';
-  readonly isConfined: boolean;
   readonly session: bigint;
   readonly sequence: number;
   /** The operation as the client encoded it. It has already been validated. */
@@ -64,7 +66,7 @@ export type WriteMessage = Extract<ClientMessage, { type: 'write' }>;
 const MAX_TIMEOUT_MS = 60_000;
 
 export function toWriteRequest(
-  { connection, principal, isConfined }: RequestOrigin & Pick<WriteRequest, 'isConfined'>,
+  { connection, principal, credential = '' }: RequestOrigin,
   message: WriteMessage,
   now: Millis,
 ): WriteRequest {
@@ -72,7 +74,7 @@ export function toWriteRequest(
     kind: 'write',
     connection,
     principal,
-    isConfined,
+    credential,
     id: message.id,
     receivedAt: now,
     deadline: now + Math.min(message.timeoutMs, MAX_TIMEOUT_MS),
@@ -85,7 +87,7 @@ export function toWriteRequest(
 }
 
 export function toReadRequest(
-  { connection, principal }: RequestOrigin,
+  { connection, principal, credential = '' }: RequestOrigin,
   message: ReadMessage,
   now: Millis,
 ): ReadRequest {
@@ -93,6 +95,7 @@ export function toReadRequest(
     kind: 'read',
     connection,
     principal,
+    credential,
     id: message.id,
     receivedAt: now,
     deadline: now + Math.min(message.timeoutMs, MAX_TIMEOUT_MS),

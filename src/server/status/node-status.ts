@@ -144,15 +144,19 @@ export interface NodeStatus {
   readonly forks: readonly Fork[];
   readonly insecure: boolean;
   /**
-   * The access rules in force; null if there are none. `digest` is the same on all nodes with the same rules. `fault`
-   * says why the current content of the rules file cannot be used; null if it can.
+   * The access rules that this node last applied; null until it has the cluster's state. `isEnabled` says whether users
+   * are limited to the rights of their roles.
    */
-  readonly accessRules: { readonly digest: string; readonly fault: string | null } | null;
+  readonly access: {
+    readonly revision: number;
+    readonly isEnabled: boolean;
+    readonly needsLogin: boolean;
+  } | null;
   /** How long the certificate of this node and that of its CA are still valid; null without TLS. */
   readonly certificateValidMs: number | null;
   /**
    * The number of requests refused for their credentials, by the kind of credential that they presented: `none`,
-   * `certificate`, `token`.
+   * `certificate`, `token`, `password`.
    */
   readonly unauthenticated: Readonly<Record<string, number>>;
   readonly uptimeMs: number;

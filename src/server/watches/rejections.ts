@@ -1,7 +1,8 @@
 /** The reasons why a node refuses or ends a watch. */
 import type { ChangeLog } from '../../kv/records/change-log.ts';
 import type { ClientMessage } from '../../wire/messages/client-protocol.ts';
-import { checkRange, type RequestRejection } from '../authorization/request-checks.ts';
+import type { RequestRejection } from '../authorization/rejections.ts';
+import { checkRange } from '../authorization/request-checks.ts';
 import type { NodeLimits } from '../config/settings.ts';
 
 export type OpenWatchRequest = Extract<ClientMessage, { type: 'watch' }>;

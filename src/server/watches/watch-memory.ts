@@ -7,7 +7,7 @@ import type { ConnectionId } from '../loop/loop-types.ts';
 import type { RequestOrigin } from '../requests/request-table.ts';
 import { maxWatchBytes } from '../config/memory-limits.ts';
 import type { NodeLimits } from '../config/settings.ts';
-import type { RequestRejection } from '../authorization/request-checks.ts';
+import type { RequestRejection } from '../authorization/rejections.ts';
 import { type BudgetAccount, MemoryBudget } from '../scheduling/memory-budget.ts';
 
 /** The estimated memory of one watch, without the keys of its range. */

@@ -20,7 +20,7 @@ import type { LeaderView } from '../loop/leader-view.ts';
 import type { ConnectionId, LoopPorts } from '../loop/loop-types.ts';
 import type { RequestOrigin } from '../requests/request-table.ts';
 import type { NodeLimits } from '../config/settings.ts';
-import type { RequestRejection } from '../authorization/request-checks.ts';
+import type { RequestRejection } from '../authorization/rejections.ts';
 import type { Micros, LaneTask } from '../scheduling/lane.ts';
 import { RESPONSE_BYTES_PER_US } from '../scheduling/scheduler.ts';
 import { type EventBatch, type RevisionChanges, toWatchMessage, EventBatchCache } from './event-batches.ts';
@@ -242,7 +242,7 @@ export class Watches {
     return true;
   }
 
-  /** Schedules a new check of every watch's access rights. Called when the access rules have changed. */
+  /** Schedules a new check of every watch's access rights. No event is sent until all are checked. */
   recheckRights(): void {
     this.#unchecked = this.#table.all();
     this.#ports.scheduler.background.add(this.#maintenance);
@@ -295,7 +295,8 @@ export class Watches {
    * Sends new changes to up-to-date watches for about `sliceUs`, and resumes where the last call stopped. Once all are
    * sent, it sends the progress messages that are due.
    */
-  #notifySynced(sliceUs: Micros): 'done' | 'more' {
+  #notifySynced(sliceUs: Micros): 'done' | 'more' | 'nextTurn' {
+    if (!this.#recheckRights()) return 'nextTurn';
     this.#notifyJob ??= this.#sendNewChanges();
     let spentUs = 0;
     while (this.#notifyJob !== null && spentUs < sliceUs) {
@@ -414,7 +415,8 @@ export class Watches {
 
   /** Runs the task of a watch that is behind. */
   #catchUp(watch: ServerWatch): 'done' | 'more' | 'nextTurn' {
-    if (!this.#hasSendBudget(watch.connection) || this.#mustWaitForUnsent(watch)) return 'nextTurn';
+    if (this.#unchecked !== null || !this.#hasSendBudget(watch.connection) || this.#mustWaitForUnsent(watch))
+      return 'nextTurn';
     this.#history ??= new EventBatchCache();
     this.#ports.scheduler.catchUp.charge(
       watch.principal,

@@ -158,7 +158,7 @@ export function toInternalRequest(operation: Operation): EncodedRequest {
     session: 0n,
     sequence: 0,
     principal: 'node',
-    isConfined: false,
+    credential: '',
     operation: encodeOperation(operation),
   };
 }

@@ -41,6 +41,14 @@ import type { ModelState } from './state.ts';
 import { runTxn } from './txn.ts';
 
 const MODEL: OperationModels<OpName> = {
+  // The rules have a check of their own, and change no key.
+  accessChange: {
+    workload: [],
+    step: (state) => ({
+      state,
+      response: { type: 'accessChange', revision: state.revision, accessRevision: 0 },
+    }),
+  },
   put: {
     step(before, { key, value: given, conditions, returnPrevious, lease: wanted = NO_LEASE }, context) {
       const current = findRecord(before.records, key);

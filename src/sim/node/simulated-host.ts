@@ -114,7 +114,11 @@ function bindPorts(
   };
   return {
     client: bind(settings.clientListen, 'client', (socket) =>
-      handlers.onClient(socket, principalOf(socket.other), socket.other?.owner.host ?? ''),
+      handlers.onClient(socket, {
+        principal: principalOf(socket.other),
+        credential: '',
+        address: socket.other?.owner.host ?? '',
+      }),
     ),
     peer: bind(settings.peerListen, 'peer', (socket) => handlers.onPeer(socket)),
   };

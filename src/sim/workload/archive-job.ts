@@ -162,7 +162,7 @@ async function serveSnapshot(node: SimulatedNode, arrival: IncomingRequest): Pro
 }
 
 async function catchUp({ node, principal, address, timeoutMs }: IncomingRequest): Promise<number> {
-  const client = node.httpClient(principal, address, new EventEmitter());
+  const client = node.httpClient({ principal, credential: '', address }, new EventEmitter());
   return (await client.read({ ...BARRIER, timeoutMs })).revision;
 }
 

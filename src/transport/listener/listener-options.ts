@@ -33,6 +33,13 @@ export interface ListenerOptions extends HeaderRules {
    * or null to accept the request.
    */
   readonly reject?: (request: AnyRequest, wants: 'response' | 'webSocket') => HttpRejection | null;
+  /** Like `reject`, for a request or WebSocket that is still open at `recheckCredentials`. @default `reject` */
+  readonly recheck?: (request: AnyRequest, wants: 'response' | 'webSocket') => HttpRejection | null;
+  /**
+   * Returns a promise if `reject` cannot judge the request at once, such as one with a password. The promise must not
+   * be rejected. Not called for HTTP/2.
+   */
+  readonly prepare?: (request: AnyRequest) => Promise<void> | null;
   /**
    * Returns true for an HTTP/1.1 request that `reject` has accepted although it has no credentials, such as a health
    * check. Its connection serves no further request, and does not take the place of a client with credentials.

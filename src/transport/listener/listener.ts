@@ -66,6 +66,9 @@ export class Listener {
   readonly #awaited = new WeakSet<ServerResponse>();
   /** The connections that serve no further request, because one was refused or had no credentials. */
   readonly #ending = new WeakSet<Duplex>();
+  /** The connections on which a request waits for `ListenerOptions.prepare`. */
+  readonly #preparing = new WeakSet<Duplex>();
+  readonly #recheck: ListenerOptions['recheck'];
   readonly #chunkGuard: SmallChunkGuard;
   readonly #calls: OpenHttp2Requests;
   #address: Endpoint | null = null;
@@ -82,13 +85,14 @@ export class Listener {
     this.#options = options;
     this.#limits = { ...LISTENER_LIMITS, ...options.limits };
     this.#clock = options.clock ?? systemClock;
-    this.#webSockets = new OpenWebSockets(this.#clock, this.#limits, options.reject);
+    this.#recheck = options.recheck ?? options.reject;
+    this.#webSockets = new OpenWebSockets(this.#clock, this.#limits, this.#recheck);
     this.#pending = new ConnectionLimit(this.#limits.maxPendingConnections, this.#clock, EVICTION_GRACE_MS);
     this.#http = new ConnectionLimit(options.maxConnections, this.#clock, 0);
     this.#maxWebSockets = options.maxConnections;
     this.#calls = new OpenHttp2Requests(
       this.#clock,
-      (request) => options.reject?.(request, 'response') ?? null,
+      (request) => this.#recheck?.(request, 'response') ?? null,
     );
     this.#chunkGuard = new SmallChunkGuard({
       clock: this.#clock,
@@ -160,8 +164,12 @@ export class Listener {
     server.on('checkExpectation', (request, response) =>
       this.#rejectRequest(request, response, UNKNOWN_EXPECTATION),
     );
-    server.on('request', (request, response) => this.#onRequest(request, response));
-    server.on('upgrade', (request, socket, head) => this.#onUpgradeRequest(request, socket, head));
+    server.on('request', (request, response) =>
+      this.#whenPrepared(request, () => this.#onRequest(request, response)),
+    );
+    server.on('upgrade', (request, socket, head) =>
+      this.#whenPrepared(request, () => this.#onUpgradeRequest(request, socket, head)),
+    );
     server.on('clientError', (error, socket) => this.#onClientError(error, socket));
     return server;
   }
@@ -189,9 +197,14 @@ export class Listener {
     if (tls !== undefined && 'setSecureContext' in this.#server) {
       this.#server.setSecureContext(serverTlsOptions(keys, tls.minVersion));
     }
+    this.recheckCredentials();
+  }
+
+  /** Ends the open requests and connections whose credentials are no longer accepted. */
+  recheckCredentials(): void {
     for (const socket of this.#http.all()) {
       const request = this.#activeResponses.get(socket)?.req;
-      if (request !== undefined && this.#options.reject?.(request, 'response')) socket.destroy();
+      if (request !== undefined && this.#recheck?.(request, 'response')) socket.destroy();
     }
     this.#webSockets.recheckCredentials();
     this.#calls.recheckCredentials();
@@ -284,6 +297,24 @@ export class Listener {
     if (displaced === null) return;
     this.#displaced += 1;
     displaced.destroy();
+  }
+
+  #whenPrepared(request: IncomingMessage, handle: () => void): void {
+    const { socket } = request;
+    // This request was pipelined, and could overtake the one that waits.
+    if (this.#preparing.has(socket)) return void socket.destroy();
+    const prepared = this.#options.prepare?.(request) ?? null;
+    if (prepared === null) return handle();
+    // Node.js has removed its own handler from a socket that asks for an upgrade.
+    const destroy = (): void => void socket.destroy();
+    socket.on('error', destroy);
+    this.#preparing.add(socket);
+    void prepared.finally(() => {
+      this.#preparing.delete(socket);
+      if (socket.destroyed) return;
+      socket.off('error', destroy);
+      handle();
+    });
   }
 
   #onRequest(request: IncomingMessage, response: ServerResponse): void {

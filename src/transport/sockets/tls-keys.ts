@@ -56,6 +56,10 @@ export type CertificateCheckResult =
       readonly node: string | null;
       /** When the certificate expires, in milliseconds since 1970. */
       readonly endsAt: number;
+      /** The serial numbers of the certificate and of its intermediate CAs. */
+      readonly serials: readonly string[];
+      /** Whether the CA for peers has issued it. */
+      readonly isFromPeerCa: boolean;
     };
 
 /** Returns the certificate of the request's sender. */
@@ -70,5 +74,7 @@ export function certificateOf({ socket }: Pick<IncomingMessage, 'socket'>): Cert
     name: String(certificate.subject.CN),
     node: nodeIdOfCertificate(certificate),
     endsAt: Date.parse(certificate.valid_to),
+    serials: [certificate.serialNumber],
+    isFromPeerCa: true,
   };
 }

@@ -1,16 +1,16 @@
 /**
  * The format of an envelope, which is the data of one command entry in the log. It holds a batch of client requests and
  * one timestamp from the leader (cluster time). A request is identified by the index of its entry and its position in
- * the envelope. Each principal is stored once. Numbers are big-endian:
+ * the envelope. Each sender is stored once. Numbers are big-endian:
  *
  *   offset 0   format version   1 byte, now 3
  *          1   kind             1 byte, now 1 (requests)
  *          2   cluster time     8 bytes, milliseconds
  *         10   request count    4 bytes
- *         14   principal count  4 bytes
- *         18   each principal   2 bytes length, 2 bytes quota weight, the principal's name
+ *         14   sender count     4 bytes
+ *         18   each sender      2 bytes length, 2 bytes quota weight, the principal, and after a space its credential
  *              each request     8 bytes session, 8 bytes sequence number,
- *                               4 bytes index into the principals (the highest bit is `isConfined`),
+ *                               4 bytes index into the senders,
  *                               4 bytes operation length, operation
  *
  * The client encodes an operation once. Every node stores those bytes unchanged, and decodes them when it applies the
@@ -37,12 +37,14 @@ export interface EncodedRequest {
   readonly session: bigint;
   readonly sequence: number;
   readonly principal: Principal;
-  readonly isConfined: boolean;
+  /** See kv/access/credentials.ts; '' if the request has none. */
+  readonly credential: string;
   readonly operation: Uint8Array;
 }
 
-interface WeightedPrincipal {
-  readonly principal: Principal;
+type Sender = Pick<EncodedRequest, 'principal' | 'credential'>;
+
+interface WeightedSender extends Sender {
   readonly weight: number;
 }
 
@@ -54,7 +56,6 @@ const PRINCIPALS_OFFSET = 14;
 const HEADER_BYTES = 18;
 const PRINCIPAL_HEADER_BYTES = 4;
 const REQUEST_HEADER_BYTES = 8 + 8 + 4 + 4;
-const CONFINED = 0x8000_0000;
 
 /**
  * Limits that accept any size, for decoding log entries. An operation's sizes were checked before it entered the log,
@@ -66,8 +67,14 @@ export const ANY_SIZE = { maxKeyBytes: Number.MAX_SAFE_INTEGER, maxValueBytes: N
  * Returns an upper bound for the bytes that the request adds to a log entry. The result includes the client's name,
  * although the entry stores that name only once for all requests of the client.
  */
-export function maxEncodedRequestBytes({ principal, operation }: EncodedRequest): number {
-  return PRINCIPAL_HEADER_BYTES + principal.length + REQUEST_HEADER_BYTES + operation.length;
+export function maxEncodedRequestBytes(request: EncodedRequest): number {
+  return (
+    PRINCIPAL_HEADER_BYTES + senderText(request).length + REQUEST_HEADER_BYTES + request.operation.length
+  );
+}
+
+function senderText({ principal, credential }: Sender): string {
+  return credential === '' ? principal : `${principal} ${credential}`;
 }
 
 /**
@@ -79,53 +86,63 @@ export function encodeEnvelope(
   requests: readonly EncodedRequest[],
   weights?: PrincipalWeights,
 ): Uint8Array {
-  const numbers = indexPrincipals(requests);
-  const target = allocate(envelopeBytes(requests, numbers));
+  const { senders, numbers } = indexSenders(requests);
+  const target = allocate(envelopeBytes(requests, senders.keys()));
   const view = new DataView(target.buffer, target.byteOffset, target.byteLength);
   view.setUint8(0, ENVELOPE_FORMAT);
   view.setUint8(1, KIND_REQUESTS);
   setUint53(view, TIME_OFFSET, clusterTimeMs);
   view.setUint32(REQUESTS_OFFSET, requests.length);
-  view.setUint32(PRINCIPALS_OFFSET, numbers.size);
+  view.setUint32(PRINCIPALS_OFFSET, senders.size);
   let at = HEADER_BYTES;
-  for (const principal of numbers.keys()) {
-    view.setUint16(at, principal.length);
+  for (const [text, { principal }] of senders) {
+    view.setUint16(at, text.length);
     view.setUint16(at + 2, weights?.get(principal) ?? 1);
     at += PRINCIPAL_HEADER_BYTES;
-    writeUtf8(target, at, principal, principal.length);
-    at += principal.length;
+    writeUtf8(target, at, text, text.length);
+    at += text.length;
   }
-  for (const { session, sequence, principal, isConfined, operation } of requests) {
+  let ordinal = 0;
+  for (const { session, sequence, operation } of requests) {
     view.setBigInt64(at, session);
     setUint53(view, at + 8, sequence);
-    view.setUint32(at + 16, (numbers.get(principal) ?? 0) + (isConfined ? CONFINED : 0));
+    view.setUint32(at + 16, numbers[ordinal] ?? 0);
     view.setUint32(at + 20, operation.length);
     at += REQUEST_HEADER_BYTES;
     target.set(operation, at);
     at += operation.length;
+    ordinal += 1;
   }
   return target;
 }
 
-/** Assigns an index, from 0, to each distinct client identity, in the order of its first request. */
-function indexPrincipals(
-  requests: readonly { readonly principal: Principal }[],
-): ReadonlyMap<Principal, number> {
-  const numbers = new Map<Principal, number>();
-  let last: Principal | null = null;
-  for (const { principal } of requests) {
-    if (principal !== last && !numbers.has(principal)) numbers.set(principal, numbers.size);
-    last = principal;
-  }
-  return numbers;
+interface NumberedSender extends Sender {
+  readonly number: number;
 }
 
-function envelopeBytes(
-  requests: readonly EncodedRequest[],
-  principals: ReadonlyMap<Principal, number>,
-): number {
+/** Numbers the distinct senders from 0, in the order of their first requests. `numbers` has one for each request. */
+function indexSenders(requests: readonly Sender[]): {
+  readonly senders: ReadonlyMap<string, NumberedSender>;
+  readonly numbers: readonly number[];
+} {
+  const senders = new Map<string, NumberedSender>();
+  const numbers: number[] = [];
+  let last: NumberedSender | undefined;
+  for (const request of requests) {
+    const { principal, credential } = request;
+    if (last?.principal !== principal || last.credential !== credential) {
+      const text = senderText(request);
+      last = senders.get(text) ?? { principal, credential, number: senders.size };
+      senders.set(text, last);
+    }
+    numbers.push(last.number);
+  }
+  return { senders, numbers };
+}
+
+function envelopeBytes(requests: readonly EncodedRequest[], senders: Iterable<string>): number {
   let bytes = HEADER_BYTES;
-  for (const principal of principals.keys()) bytes += PRINCIPAL_HEADER_BYTES + principal.length;
+  for (const text of senders) bytes += PRINCIPAL_HEADER_BYTES + text.length;
   for (const { operation } of requests) bytes += REQUEST_HEADER_BYTES + operation.length;
   return bytes;
 }
@@ -138,9 +155,7 @@ export function decodeEnvelope(data: Uint8Array): Envelope {
   const requests: CommittedRequest[] = [];
   let at = start;
   for (let ordinal = 0; ordinal < count; ordinal += 1) {
-    const number = view.getUint32(at + 16);
-    const isConfined = number >= CONFINED;
-    const sender = principals[isConfined ? number - CONFINED : number];
+    const sender = principals[view.getUint32(at + 16)];
     if (sender === undefined) throw new Error(`request ${ordinal} of an envelope has no principal`);
     const operationAt = at + REQUEST_HEADER_BYTES;
     const end = operationAt + view.getUint32(at + 20);
@@ -155,7 +170,7 @@ export function decodeEnvelope(data: Uint8Array): Envelope {
       acknowledgedThrough: ackDistance === null ? 0 : Math.max(0, sequence - ackDistance),
       principal: sender.principal,
       weight: sender.weight,
-      isConfined,
+      credential: sender.credential,
       operation,
     });
     at = end;
@@ -167,17 +182,19 @@ export function decodeEnvelope(data: Uint8Array): Envelope {
 function decodePrincipals(
   data: Uint8Array,
   view: DataView,
-): { readonly principals: readonly WeightedPrincipal[]; readonly end: number } {
+): { readonly principals: readonly WeightedSender[]; readonly end: number } {
   const count = view.getUint32(PRINCIPALS_OFFSET);
-  const principals: WeightedPrincipal[] = [];
+  const principals: WeightedSender[] = [];
   let at = HEADER_BYTES;
   while (principals.length < count) {
     const from = at + PRINCIPAL_HEADER_BYTES;
     const weight = view.getUint16(at + 2);
     at = from + view.getUint16(at);
-    const principal = readUtf8(data, from, at);
+    const text = readUtf8(data, from, at);
+    const space = text.indexOf(' ');
+    const principal = space < 0 ? text : text.slice(0, space);
     if (!isPrincipal(principal)) throw new Error(`principal ${principals.length} of an envelope is invalid`);
-    principals.push({ principal, weight });
+    principals.push({ principal, credential: space < 0 ? '' : text.slice(space + 1), weight });
   }
   return { principals, end: at };
 }

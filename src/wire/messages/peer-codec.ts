@@ -202,13 +202,24 @@ const forwardedRequests: Shape<readonly EncodedRequest[]> = {
   read: (from) => requestListShape(internedPrincipalShape()).read(from),
 };
 
+/** The id of a credential. It must be ASCII without spaces, because the log counts its characters as bytes. */
+const credential: Shape<string> = {
+  toWire: (value) => value,
+  read: (from) => {
+    const wire = from.read();
+    return typeof wire === 'string' && /^[!-~]{0,800}$/u.test(wire)
+      ? wire
+      : throwMismatch('a credential', wire);
+  },
+};
+
 function requestListShape(principal: Shape<Principal>): Shape<readonly EncodedRequest[]> {
   return list(
     record<EncodedRequest>({
       session: int64,
       sequence: count,
       principal,
-      isConfined: bool,
+      credential,
       operation: bytes,
     }),
   );

@@ -255,6 +255,9 @@ const failure = taggedUnionShape<'code', Failure>('code', {
   TOO_MANY_LEASES: { tag: 14, fields: quota },
   TOO_MANY_FENCES: { tag: 17, fields: quota },
   TOO_MANY_SESSIONS: { tag: 18, fields: quota },
+  PERMISSION_DENIED: { tag: 20, fields: {} },
+  UNAUTHENTICATED: { tag: 21, fields: {} },
+  ACCESS_CHANGE_REJECTED: { tag: 22, fields: { reason: freeText, subject: freeText } },
 });
 
 const getResultFields = { records: list(nullable(kvRecord)) };

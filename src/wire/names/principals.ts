@@ -1,5 +1,5 @@
 /**
- * Creates and validates principals: the strings that identify clients, such as `cert:app` (kv/contract/principal.ts).
+ * Creates and validates principals: the strings that identify clients, such as `user:app` (kv/contract/principal.ts).
  * Such a string contains only printable ASCII, so its length equals its size in bytes, and it cannot contain terminal
  * escapes.
  */
@@ -8,17 +8,17 @@ import { ipv4AddressOrIpv6Prefix } from './networks.ts';
 import { encoder } from '../bytes/text-coders.ts';
 
 /**
- * Maximum length of a client identity such as `cert:app`, in characters; longer names are truncated. Any certificate
+ * Maximum length of a client identity such as `user:app`, in characters; longer names are truncated. Any certificate
  * name fits: it has at most 64 characters (X.520), and percent-encoding turns each character into at most 12.
  */
 const MAX_PRINCIPAL_LENGTH = 800;
-const PRINCIPAL = /^(?:cert|token|address):[!-~]*$/u;
+const PRINCIPAL = /^(?:user|address):[!-~]*$/u;
 
-export function certOrTokenPrincipal(kind: 'cert' | 'token', name: string): ClientPrincipal {
-  return `${kind}:${percentEncode(name)}`;
+export function userPrincipal(name: string): ClientPrincipal {
+  return `user:${percentEncode(name)}`;
 }
 
-/** Returns the identity of a client that has no certificate or token. `::1` gets the same identity as `127.0.0.1`. */
+/** Returns the identity of a client that has no login. `::1` gets the same identity as `127.0.0.1`. */
 export function addressPrincipal(address: string): ClientPrincipal {
   const network = ipv4AddressOrIpv6Prefix(address);
   return `address:${network === '::1' ? '127.0.0.1' : percentEncode(network)}`;
@@ -28,9 +28,12 @@ export function isPrincipal(text: string): text is Principal {
   return text === 'node' || (text.length <= MAX_PRINCIPAL_LENGTH && PRINCIPAL.test(text));
 }
 
-/** Percent-encodes `%` and everything except visible ASCII, as in a URL, and truncates the result. */
-function percentEncode(name: string): string {
-  const text = name.replace(/[^!-$&-~]/gu, (character) =>
+/**
+ * Percent-encodes `%`, `"`, `#` and everything except visible ASCII, as in a URL, and truncates the result. The access
+ * rules hold the names of users and roles in this form.
+ */
+export function percentEncode(name: string): string {
+  const text = name.replace(/[^!$&-~]/gu, (character) =>
     Array.from(encoder.encode(character), percentHex).join(''),
   );
   return text.slice(0, MAX_PRINCIPAL_LENGTH - 'address:'.length);

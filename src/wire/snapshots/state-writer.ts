@@ -102,6 +102,9 @@ export class StateRowWriter {
         this.#writeKey(row.prefix);
         this.#writePrincipal(row.principal);
         return this.#writeValueLength(row.waitQueue);
+      case 'access':
+        this.#writeCount(row.revision);
+        return this.#writeValueLength(row.changes);
       case 'record':
         this.#writeCount(row.record.createRevision);
         this.#writeCount(row.record.modRevision);

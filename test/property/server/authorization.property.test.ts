@@ -15,7 +15,7 @@ import {
   type AccessRight,
   requiredRights,
   requiredRightsForQuery,
-} from '../../../src/server/authorization/required-rights.ts';
+} from '../../../src/kv/access/required-rights.ts';
 import { anyKey, anyOperation, anyReadTxn, anyScan } from '../kv/arbitraries.ts';
 import { runs } from '../../support/runs.ts';
 

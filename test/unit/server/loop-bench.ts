@@ -8,7 +8,7 @@ import type { LogWrite } from '../../../src/raft/contract/io.ts';
 import type { Message } from '../../../src/raft/contract/message.ts';
 import type { MemberId } from '../../../src/raft/contract/types.ts';
 import type { AccessRules } from '../../../src/server/authorization/access-rules.ts';
-import type { KeyRangeSet } from '../../../src/server/authorization/key-ranges.ts';
+import type { KeyRangeSet } from '../../../src/kv/access/key-ranges.ts';
 import type { AuditRecord } from '../../../src/server/host/audit.ts';
 import { CORE_LIMITS } from '../../../src/server/config/core-tuning.ts';
 import type { ConnectionId, LoopPorts } from '../../../src/server/loop/loop-types.ts';

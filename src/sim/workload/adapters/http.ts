@@ -155,7 +155,7 @@ async function send(
   signal.addEventListener('abort', () => response.emit('close'));
   return await handleKeyRequest(
     { method, url, body: async () => body },
-    node.httpClient(principal, address, response),
+    node.httpClient({ principal, credential: '', address }, response),
   );
 }
 

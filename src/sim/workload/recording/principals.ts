@@ -1,18 +1,18 @@
-/** Chooses the identity (certificate, token or address) with which a simulated client machine connects to nodes. */
+/** Chooses the identity (user or address) with which a simulated client machine connects to nodes. */
 import type { ClientPrincipal } from '../../../kv/contract/principal.ts';
-import { addressPrincipal, certOrTokenPrincipal } from '../../../wire/names/principals.ts';
+import { addressPrincipal, userPrincipal } from '../../../wire/names/principals.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 
 const ADDRESSES = 3;
 
 /**
- * Chooses a client machine's identity at random: its own certificate, a token shared with other machines, a fixed
+ * Chooses a client machine's identity at random: a user of its own, a user shared with other machines, a fixed
  * address, or an address that varies between connections.
  */
 export function drawPrincipal(host: string, draws: RandomStream): () => ClientPrincipal {
   return draws.pick([
-    () => certOrTokenPrincipal('cert', host),
-    () => certOrTokenPrincipal('token', 'fleet'),
+    () => userPrincipal(host),
+    () => userPrincipal('fleets'),
     () => addressPrincipal(host),
     () => addressPrincipal(`${host}.${draws.below(ADDRESSES)}`),
   ]);

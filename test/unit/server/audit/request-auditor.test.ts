@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { ClientPrincipal } from '../../../../src/kv/contract/principal.ts';
 import type { Operation, TxnStep } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import { AccessRules } from '../../../../src/server/authorization/access-rules.ts';
-import { KeyRangeSet } from '../../../../src/server/authorization/key-ranges.ts';
+import { KeyRangeSet } from '../../../../src/kv/access/key-ranges.ts';
 import { parseKeyRange } from '../../../../src/server/config/key-patterns.ts';
 import type { AuditRecord } from '../../../../src/server/host/audit.ts';
 import type { ClientMessage } from '../../../../src/wire/messages/client-protocol.ts';

@@ -3,7 +3,7 @@ import type { ClientPrincipal } from '../../../../src/kv/contract/principal.ts';
 import { toLatin1Range } from '../../../../src/kv/tables/key-text.ts';
 import { AccessRules } from '../../../../src/server/authorization/access-rules.ts';
 import { formatKeyRange, parseKeyRange } from '../../../../src/server/config/key-patterns.ts';
-import type { AccessRight } from '../../../../src/server/authorization/required-rights.ts';
+import type { AccessRight } from '../../../../src/kv/access/required-rights.ts';
 import { waitQueuePrefix, toSequentialKey } from '../../../../src/wire/keys/wait-queue-keys.ts';
 
 const RULES = AccessRules.parse(

@@ -1,5 +1,5 @@
 /** A set of keys, stored as sorted ranges that are neither overlapping nor adjacent. */
-import type { TextRange } from '../../kv/tables/key-text.ts';
+import type { TextRange } from '../tables/key-text.ts';
 
 export class KeyRangeSet {
   readonly #ranges: readonly TextRange[];

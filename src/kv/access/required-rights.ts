@@ -9,13 +9,12 @@
  *   put of a lock waiter's key        write on all keys with the given prefix, because the server appends a suffix
  *   write with a fencing token        also read on the keys of the lock
  */
-import { unreachable } from '../../kv/contract/assert.ts';
-import { type TextRange, toLatin1Range } from '../../kv/tables/key-text.ts';
-import type { AnyQuery, Bytes, Operation } from '../../kv/contract/operation-and-query-types.ts';
+import { unreachable } from '../contract/assert.ts';
+import { keyToLatin1, prefixTextRange, type TextRange, toLatin1Range } from '../tables/key-text.ts';
+import type { AnyQuery, Bytes, Operation } from '../contract/operation-and-query-types.ts';
 import { rangeOf, type TouchedKeys, touchedKeysOf } from '../../ops/touched-keys.ts';
 import { OPS } from '../../ops/index.ts';
 import type { Permission } from '../../ops/spec.ts';
-import { prefixRange } from '../../wire/keys/ranges.ts';
 
 export type AccessRight =
   | { readonly right: 'read' | 'write'; readonly keys: TextRange }
@@ -76,5 +75,5 @@ function readRight(keys: TextRange): AccessRight {
 }
 
 function rangeOfPrefix(prefix: Bytes): TextRange {
-  return toLatin1Range(prefixRange(prefix));
+  return prefixTextRange(keyToLatin1(prefix));
 }

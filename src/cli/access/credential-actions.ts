@@ -1,0 +1,149 @@
+/** The commands of `quorate access` for passwords, tokens and certificates. Only hashes leave this process. */
+import { X509Certificate } from 'node:crypto';
+import { readFile, stat } from 'node:fs/promises';
+import path from 'node:path';
+import { hashToken, newToken } from '../../server/access/tokens.ts';
+import { parseSerial } from '../../server/authorization/rules-parser.ts';
+import { type AccessChange, type AccessState, tokenIdOf } from '../../server/access-exports.ts';
+import { QuorateError, TLS_FILES } from '../../server/cli-exports.ts';
+import { derivePasswordKey } from '../../server/logins/passwords.ts';
+import { type Io, readAll } from '../terminal/io.ts';
+import { type AccessContext, fetchAccess, updateAccess } from './access-client.ts';
+import { ask } from './prompt.ts';
+import { printChanges, requireName } from './rule-actions.ts';
+
+export interface PasswordFlags {
+  readonly remove?: boolean;
+  readonly print?: boolean;
+}
+
+export async function setPassword(
+  context: AccessContext,
+  name: string,
+  { remove = false, print = false }: PasswordFlags,
+): Promise<void> {
+  const user = requireName(name);
+  const passwordHash = remove ? null : (await derivePasswordKey(await readPassword(context.io))).hash;
+  if (print) {
+    const line = `user ${user}  password ${passwordHash}`;
+    return await context.out.printOne({ json: { user, passwordHash }, raw: line, cells: [line] });
+  }
+  const changes = await updateAccess(context, (state) => [
+    ...(remove ? [] : addUserIfMissing(state, user)),
+    { type: 'setPassword', user, passwordHash },
+  ]);
+  await printChanges(context.out, changes);
+}
+
+async function readPassword(io: Io): Promise<string> {
+  const isTyped = io.stdin.isTTY === true;
+  const password = isTyped
+    ? await ask(io, 'new password: ', { isSecret: true })
+    : Buffer.from(await readAll(io.stdin))
+        .toString()
+        .replace(/\r?\n$/u, '');
+  if (password === '')
+    throw new QuorateError('INVALID_ARGUMENT', 'the password is empty; --remove removes a password');
+  if (isTyped && password !== (await ask(io, 'again: ', { isSecret: true })))
+    throw new QuorateError('INVALID_ARGUMENT', 'the passwords differ');
+  return password;
+}
+
+function addUserIfMissing({ rules }: AccessState, user: string): readonly AccessChange[] {
+  if (rules.users.has(user)) return [];
+  const added: AccessChange = { type: 'addUser', user, passwordHash: null };
+  return user === 'root' ? [added, { type: 'grantRole', user, role: 'root' }] : [added];
+}
+
+export async function addToken(
+  context: AccessContext,
+  name: string,
+  lifetimeMs: number | undefined,
+): Promise<void> {
+  const [user, token] = [requireName(name), newToken()];
+  const record = {
+    hash: hashToken(token),
+    user,
+    expiresAtMs: lifetimeMs === undefined ? null : Date.now() + lifetimeMs,
+  };
+  const changes = await updateAccess(context, (state) => [
+    ...addUserIfMissing(state, user),
+    { type: 'addToken', ...record },
+  ]);
+  if (changes.length > 1) context.io.stderr.write(`the user ${user} is new\n`);
+  const json = { id: tokenIdOf(record.hash), user, token, expires: formatExpiry(record.expiresAtMs) };
+  await context.out.printOne({ json, raw: token, cells: [token] });
+}
+
+export async function listTokens(context: AccessContext): Promise<void> {
+  const { tokens } = (await fetchAccess(context)).state.rules;
+  const rows = [...tokens].map(([id, { user, expiresAtMs }]) => {
+    const expires = formatExpiry(expiresAtMs);
+    const cells = [
+      id,
+      user,
+      `${expires ?? 'never'}${(expiresAtMs ?? Infinity) <= Date.now() ? ' (expired)' : ''}`,
+    ];
+    return { json: { id, user, expires }, raw: cells.join(' '), cells };
+  });
+  await context.out.printMany(['ID', 'USER', 'EXPIRES'], rows);
+}
+
+function formatExpiry(expiresAtMs: number | null): string | null {
+  return expiresAtMs === null ? null : new Date(expiresAtMs).toISOString();
+}
+
+/** Each of `names` is the id of a token, or a user whose tokens are all meant. */
+export async function revokeTokens(context: AccessContext, names: readonly string[]): Promise<void> {
+  const changes = await updateAccess(context, ({ rules }) => {
+    const ids = names.flatMap((name) => {
+      const found = [...rules.tokens].flatMap(([id, { user }]) =>
+        id === name || user === requireName(name) ? id : [],
+      );
+      if (found.length > 0) return found;
+      const details = { hint: 'quorate access token list shows the tokens' };
+      throw new QuorateError('NOT_FOUND', `no token has the id or user ${name}`, { details });
+    });
+    return [...new Set(ids)].map((id) => ({ type: 'revokeToken', id }));
+  });
+  await printChanges(context.out, changes);
+}
+
+export async function revokeCertificates(
+  context: AccessContext,
+  certificates: readonly string[],
+): Promise<void> {
+  const serials = new Set(await Promise.all(certificates.map(serialOf)));
+  const changes = await updateAccess(context, ({ rules }) =>
+    [...serials].flatMap((serial) =>
+      rules.revokedSerials.has(serial) ? [] : { type: 'revokeCertificate', serial },
+    ),
+  );
+  if (changes.length === 0) context.io.stderr.write('revoked already\n');
+  await printChanges(context.out, changes);
+}
+
+/** A shorter serial number needs `serial=` before it, because a name such as `db` is hexadecimal too. */
+const MIN_BARE_SERIAL_LENGTH = 8;
+
+async function serialOf(certificate: string): Promise<string> {
+  const found = await stat(certificate).catch(() => null);
+  const serial =
+    found === null ? parseSerial(certificate) : parseSerial(await readSerial(certificate, found));
+  if (serial !== null && (found !== null || certificate.length >= MIN_BARE_SERIAL_LENGTH)) return serial;
+  const details = {
+    hint: 'quorate certs --serials NAME prints the serial numbers of a name; write a short one as serial=1F',
+  };
+  throw new QuorateError('INVALID_ARGUMENT', `${certificate} is not a file, a folder or a serial number`, {
+    details,
+  });
+}
+
+async function readSerial(name: string, found: { isDirectory(): boolean }): Promise<string> {
+  const file = found.isDirectory() ? path.join(name, TLS_FILES.cert) : name;
+  try {
+    return new X509Certificate(await readFile(file)).serialNumber.replace('-', '');
+  } catch (cause) {
+    throw new QuorateError('INVALID_ARGUMENT', `${file} cannot be read as a certificate`, { cause });
+  }
+}

@@ -1,0 +1,21 @@
+/** Asks the user on the terminal. */
+import { createInterface } from 'node:readline';
+import { Writable } from 'node:stream';
+import { QuorateError } from '../../server/cli-exports.ts';
+import type { Io } from '../terminal/io.ts';
+
+/** Returns the line that the user types. Rejects with ABORTED after Ctrl-C or Ctrl-D. */
+export async function ask(
+  { stdin, stderr }: Io,
+  question: string,
+  { isSecret }: { readonly isSecret: boolean },
+): Promise<string> {
+  const silent = new Writable({ write: (_chunk, _encoding, done) => done() });
+  const lines = createInterface({ input: stdin, output: silent, terminal: isSecret });
+  stderr.write(question);
+  const { done, value } = await lines[Symbol.asyncIterator]().next();
+  lines.close();
+  if (isSecret || done === true) stderr.write('\n');
+  if (done === true) throw new QuorateError('ABORTED', 'nothing was changed', { outcome: 'not-applied' });
+  return value;
+}

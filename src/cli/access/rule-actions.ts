@@ -1,0 +1,155 @@
+/** The commands of `quorate access` that concern the rules as a whole. */
+import { readFile } from 'node:fs/promises';
+import { describeDenial } from '../../server/authorization/rejections.ts';
+import {
+  parseAccessName,
+  parseGrants,
+  parseRulesFile,
+  type RulesFile,
+  rulesOfFile,
+} from '../../server/authorization/rules-parser.ts';
+import { describeChanges, formatRules } from '../../server/authorization/rules-printer.ts';
+import {
+  type AccessChange,
+  AccessState,
+  applyChanges,
+  differenceOf,
+  NO_RULES,
+  rightsOfGrant,
+} from '../../server/access-exports.ts';
+import { QuorateError } from '../../server/cli-exports.ts';
+import { decodeTextFile } from '../../server/config/decode-text-file.ts';
+import { EXIT, type ExitCode } from '../terminal/exit-codes.ts';
+import { type Io, readAll } from '../terminal/io.ts';
+import type { Output } from '../terminal/output.ts';
+import { type AccessContext, fetchAccess, sendChanges, updateAccess } from './access-client.ts';
+import { ask } from './prompt.ts';
+
+export interface ApplyFlags {
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+}
+
+const LOCK_OUT_HINT = 'first run quorate access password root';
+
+export async function applyRules(
+  context: AccessContext,
+  file: string,
+  { dryRun = false, yes = false }: ApplyFlags,
+): Promise<void> {
+  const { io, out } = context;
+  const wanted = await readRulesFile(file, io);
+  const access = await fetchAccess(context);
+  const changes = differenceOf(access.state.rules, rulesOfFile(wanted, access.state.rules));
+  checkChanges(access.state, changes);
+  await printChanges(out, changes);
+  if (changes.length === 0) return void io.stderr.write('the cluster has these rules already\n');
+  if (dryRun) return;
+  if (
+    !yes &&
+    io.stdin.isTTY === true &&
+    !/^y(?:es)?$/iu.test(await ask(io, 'apply these changes? [y/N] ', { isSecret: false }))
+  )
+    throw new QuorateError('ABORTED', 'nothing was changed', { outcome: 'not-applied' });
+  await sendChanges(context, access, changes);
+  io.stderr.write('applied\n');
+}
+
+/** Throws what the cluster would answer, so that `--dry-run` finds it too. */
+function checkChanges({ rules }: AccessState, changes: readonly AccessChange[]): void {
+  const result = applyChanges(rules, changes);
+  if (!('reason' in result)) return;
+  const details = result.subject === '' ? { hint: LOCK_OUT_HINT } : {};
+  throw new QuorateError('ACCESS_CHANGE_REJECTED', `${result.reason} ${result.subject}`.trim(), { details });
+}
+
+export async function exportRules(
+  context: AccessContext,
+  { credentials = false }: { readonly credentials?: boolean },
+): Promise<void> {
+  const { rules } = (await fetchAccess(context)).state;
+  await printLines(context.out, formatRules(rules, { withCredentials: credentials }));
+}
+
+export async function checkRules(out: Output, io: Io, file: string): Promise<void> {
+  await printLines(
+    out,
+    formatRules(rulesOfFile(await readRulesFile(file, io), NO_RULES), { withCredentials: false }),
+  );
+}
+
+/** Prints whether the user has a right, such as `['read', 'config/*']`, in the cluster or by the rules in `file`. */
+export async function checkPermission(
+  context: AccessContext,
+  user: string,
+  right: readonly string[],
+  file: string | undefined,
+): Promise<ExitCode> {
+  const required = parseGrants(right.map(quoteKey).join(' '), 'RIGHT').flatMap(rightsOfGrant);
+  const sender = { principal: `user:${requireName(user)}` } as const;
+  const state =
+    file === undefined
+      ? (await fetchAccess(context)).state
+      : new AccessState(rulesOfFile(await readRulesFile(file, context.io), NO_RULES));
+  const denial = describeDenial(sender, state.rightsOf(sender)?.check(required) ?? null);
+  const reason = denial?.message ?? (state.rules.isEnabled ? 'the rules allow it' : 'auth is off');
+  const answer = denial === null ? 'yes' : 'no';
+  await context.out.printOne({ json: { answer, reason }, raw: answer, cells: [`${answer}: ${reason}`] });
+  return denial === null ? EXIT.ok : EXIT.failed;
+}
+
+export async function enableRules(context: AccessContext): Promise<void> {
+  const changes = await updateAccess(context, (state) => {
+    const { rules } = state;
+    const root = rules.users.get('root');
+    const roles = [...new Set([...(root?.roles ?? []), 'root'])];
+    const users = new Map(rules.users).set('root', { passwordHash: root?.passwordHash ?? null, roles });
+    const needed = differenceOf(rules, { ...rules, users, isEnabled: true });
+    checkChanges(state, needed);
+    return needed;
+  });
+  await printChanges(context.out, changes);
+}
+
+export async function disableRules(
+  context: AccessContext,
+  { anonymous = false }: { readonly anonymous?: boolean },
+): Promise<void> {
+  const changes = await updateAccess(context, ({ rules }) =>
+    differenceOf(rules, { ...rules, isEnabled: false, allowsAnonymous: anonymous }),
+  );
+  await printChanges(context.out, changes);
+}
+
+export async function printChanges(out: Output, changes: readonly AccessChange[]): Promise<void> {
+  await printLines(out, describeChanges(changes));
+}
+
+async function printLines(out: Output, lines: readonly string[]): Promise<void> {
+  for (const line of lines) await out.printOne({ json: { line }, raw: line, cells: [line] });
+}
+
+/** Reads a file of rules; `-` is standard input. Rejects with INVALID_ARGUMENT or CONFIG_INVALID. */
+export async function readRulesFile(file: string, { stdin }: Io): Promise<RulesFile> {
+  const bytes = await (file === '-' ? readAll(stdin) : readFile(file)).catch((cause: unknown) => {
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    throw new QuorateError('INVALID_ARGUMENT', `the rules cannot be read: ${reason}`, { cause });
+  });
+  const text = decodeTextFile(Buffer.from(bytes));
+  // An empty file would delete every user. It is more likely the result of a command that has failed.
+  if (text.trim() === '')
+    throw new QuorateError('INVALID_ARGUMENT', `${file} is empty; rules without users are "user root"`);
+  return parseRulesFile(text, file);
+}
+
+export function requireName(text: string): string {
+  const name = parseAccessName(text);
+  if (name === null) throw new QuorateError('INVALID_ARGUMENT', 'the name of a user is empty or too long');
+  return name;
+}
+
+/** Quotes a key that contains spaces, as the rule syntax requires. The shell has removed the user's own quotes. */
+function quoteKey(word: string): string {
+  if (!/\s/u.test(word) || word.startsWith('"')) return word;
+  return word.endsWith('*') ? `${JSON.stringify(word.slice(0, -1))}*` : JSON.stringify(word);
+}

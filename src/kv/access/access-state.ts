@@ -1,0 +1,66 @@
+/** One version of the rules. It never changes, so a node notices new rules by comparing references. */
+import type { Bytes } from '../contract/operation-and-query-types.ts';
+import { type Principal, type Sender, userNameOf } from '../contract/principal.ts';
+import { encodeChanges } from './change-codec.ts';
+import { type CredentialId, isRevoked, isRootCertificate } from './credentials.ts';
+import { differenceOf } from './difference.ts';
+import { GrantedRights, noRights, type Rights } from './rights.ts';
+import { type AccessRules, grantsOf, hasAllRights, needsLogin, NO_RULES } from './rules.ts';
+
+/** The revision of rules that no client has changed, as in etcd. */
+export const FIRST_ACCESS_REVISION = 1;
+/** The most principals whose rights are cached. Every request needs them. */
+const MAX_CACHED_PRINCIPALS = 4_096;
+
+const ANONYMOUS = noRights('anonymous');
+const REVOKED = noRights('revoked');
+const UNKNOWN_USER = noRights('unknownUser');
+
+interface CachedRights {
+  readonly rights: Rights | null;
+  /** The credential of the principal's last request that was not revoked. */
+  accepted: CredentialId | null;
+}
+
+export class AccessState {
+  readonly rules: AccessRules;
+  readonly revision: number;
+  /** The changes that build these rules from none, for snapshots and the digest. */
+  readonly encoded: Bytes;
+  readonly #needsLogin: boolean;
+  readonly #cache = new Map<Principal, CachedRights>();
+
+  constructor(rules: AccessRules = NO_RULES, revision: number = FIRST_ACCESS_REVISION) {
+    this.rules = rules;
+    this.revision = revision;
+    this.encoded = encodeChanges(differenceOf(NO_RULES, rules));
+    this.#needsLogin = needsLogin(rules);
+  }
+
+  /** Returns the rights of a request's sender, or null if the sender may do everything. */
+  rightsOf({ principal, credential = '' }: Sender): Rights | null {
+    if (!this.#needsLogin || principal === 'node') return null;
+    const cached = this.#cache.get(principal) ?? this.#remember(principal);
+    if (cached.accepted === credential) return cached.rights;
+    if (isRevoked(this.rules, userNameOf(principal) ?? '', credential)) return REVOKED;
+    if (isRootCertificate(credential)) return null;
+    cached.accepted = credential;
+    return cached.rights;
+  }
+
+  #remember(principal: Principal): CachedRights {
+    if (this.#cache.size === MAX_CACHED_PRINCIPALS) this.#cache.clear();
+    const cached = { rights: this.#rightsOfUser(userNameOf(principal)), accepted: null };
+    this.#cache.set(principal, cached);
+    return cached;
+  }
+
+  #rightsOfUser(name: string | null): Rights | null {
+    const { rules } = this;
+    if (name === null) return ANONYMOUS;
+    if (!rules.isEnabled) return null;
+    const user = rules.users.get(name);
+    if (user === undefined) return UNKNOWN_USER;
+    return hasAllRights(rules, user) ? null : new GrantedRights(grantsOf(rules, user));
+  }
+}

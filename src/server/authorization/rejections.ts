@@ -1,0 +1,49 @@
+/** Why a request is refused, and the words for a refusal by the access rules. */
+import type { AccessRight } from '../../kv/access/required-rights.ts';
+import { codeOfDenial, type Denial } from '../../kv/access/rights.ts';
+import { type Sender, userNameOf } from '../../kv/contract/principal.ts';
+import type { ErrorCode, ErrorDetails } from '../../wire/errors.ts';
+import { formatKeyRange } from '../config/key-patterns.ts';
+
+export interface RequestRejection {
+  readonly code: ErrorCode;
+  readonly message: string;
+  readonly details?: ErrorDetails;
+  /** With PERMISSION_DENIED, the right that the user lacks. Absent if the rules have no such user. */
+  readonly missing?: AccessRight;
+}
+
+export const DENIAL_DETAILS: ErrorDetails = { hint: 'quorate access export shows the rules' };
+
+/** Returns null if `denial` is null. */
+export function describeDenial({ principal }: Sender, denial: Denial | null): RequestRejection | null {
+  if (denial === null) return null;
+  const [code, user] = [codeOfDenial(denial), userNameOf(principal)];
+  switch (denial.type) {
+    case 'anonymous':
+      return { code, message: 'this cluster needs a login' };
+    case 'revoked':
+      return { code, message: `this certificate, token or password of ${user} is no longer valid` };
+    case 'unknownUser':
+      return { code, message: `the access rules have no user ${user}`, details: DENIAL_DETAILS };
+    case 'missing': {
+      const { missing } = denial;
+      const message = `the access rules do not allow ${user} to ${describeRight(missing)}`;
+      return { code, message, details: DENIAL_DETAILS, missing };
+    }
+  }
+}
+
+/** Names the missing right as it is written in the rules. */
+function describeRight(needed: AccessRight): string {
+  return 'keys' in needed
+    ? `${needed.right} ${formatKeyRange(needed.keys)}`
+    : RIGHT_DESCRIPTIONS[needed.right];
+}
+
+const RIGHT_DESCRIPTIONS = {
+  someWrite: 'have leases or sessions (right: write, for any key)',
+  observe: 'observe the cluster (right: observe)',
+  snapshot: 'save snapshots (right: snapshot)',
+  all: 'administer the cluster (right: all)',
+} as const satisfies Record<Exclude<AccessRight['right'], 'read' | 'write'>, string>;

@@ -1,0 +1,63 @@
+/** `/v1/access`: the users, roles, tokens and revocations, and their changes. docs/access.md describes both. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { MAX_ACCESS_BYTES } from '../../kv/access/access-table.ts';
+import { encodeChanges, isChangeList } from '../../kv/access/change-codec.ts';
+import type { AccessChange } from '../../kv/access/changes.ts';
+import { differenceOf } from '../../kv/access/difference.ts';
+import { NO_RULES } from '../../kv/access/rules.ts';
+import type { KvClient } from '../../api/local-client.ts';
+import { readBody } from './bodies.ts';
+import type { HttpNode } from './http-node.ts';
+import { checkParamNames, integerParam, invalidArgumentError, timeoutOf } from './params.ts';
+import type { HttpTarget } from './request-target.ts';
+import { sendJson } from './responses.ts';
+
+/** Answers with the changes that build the present rules from none. */
+export async function sendAccess(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
+  checkParamNames('memberList', url);
+  const { revision, rules } = await node.readAccess(timeoutOf(url));
+  node.require({ right: 'all' }, 'access');
+  sendJson(response, 200, { revision, changes: differenceOf(NO_RULES, rules) });
+}
+
+export async function serveAccessChange(
+  response: ServerResponse,
+  url: HttpTarget,
+  node: HttpNode,
+): Promise<void> {
+  checkParamNames('access', url);
+  const changes = await readChanges(response.req, node);
+  const ifRevision = integerParam(url, 'ifRevision', 1) ?? 0;
+  const revision = await changeAccess(node.client(response), changes, {
+    ifRevision,
+    timeoutMs: timeoutOf(url),
+  });
+  sendJson(response, 200, { revision });
+}
+
+async function readChanges(request: IncomingMessage, node: HttpNode): Promise<readonly AccessChange[]> {
+  const body = await readBody(request, node, MAX_ACCESS_BYTES);
+  try {
+    const changes: unknown = JSON.parse(body.toString());
+    if (isChangeList(changes)) return changes;
+  } catch {
+    // The parser's message quotes the body, which may hold a password by mistake.
+  }
+  throw invalidArgumentError('the body must be a JSON list of valid changes, as GET /v1/access returns them');
+}
+
+/**
+ * Applies the changes, all or none, and resolves with the new revision of the rules. `ifRevision` is the revision that
+ * they must have before, or 0 for any. Rejects with ACCESS_CHANGE_REJECTED, whose `details.reason` says why.
+ */
+export async function changeAccess(
+  client: KvClient,
+  changes: readonly AccessChange[],
+  { ifRevision, timeoutMs }: { readonly ifRevision: number; readonly timeoutMs: number },
+): Promise<number> {
+  const operation = { type: 'accessChange', ifRevision, changes: encodeChanges(changes) } as const;
+  const { response } = await client.write({ operation, timeoutMs });
+  if (response.type !== 'accessChange')
+    throw new Error(`a change of access was answered with ${response.type}`);
+  return response.accessRevision;
+}
