@@ -53,13 +53,24 @@ const DEFRAG_COST_PER_EVENT = 10;
 
 /**
  * Creates an empty state machine. Only tests should override `sessionLimits`, because all nodes must use the same
- * limits. `memory` may differ between nodes: no response or digest depends on it.
+ * limits. `memory` may differ between nodes: no response or digest depends on it. `firstRules` are the encoded
+ * access changes with which the cluster was founded.
  */
 export function createStateMachine(
   sessionLimits: SessionLimits = SESSION_LIMITS,
   memory: MemoryOptions = ALL_IN_MEMORY,
+  firstRules?: Uint8Array,
 ): StateMachine {
-  return stateMachineFromState(new KvState(sessionLimits, memory));
+  const state = new KvState(sessionLimits, memory);
+  if (firstRules !== undefined) {
+    const rejection = state.tables.access.change({
+      type: 'accessChange',
+      ifRevision: 0,
+      changes: firstRules,
+    });
+    invariant(rejection === null, 'the first rules of a cluster must be valid');
+  }
+  return stateMachineFromState(state);
 }
 
 export function stateMachineFromState(state: KvState): StateMachine {

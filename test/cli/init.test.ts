@@ -5,7 +5,6 @@ import { expect, test } from 'vitest';
 
 import { startArgs } from '../../scripts/harness/local-node.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
-import { formatTokenLine, newToken } from '../../src/server/access/tokens.ts';
 import { type Cluster, type LocalNode, planCluster } from '../support/cluster.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
 import { type Ended, quorate, Running } from './cli-process.ts';
@@ -127,46 +126,63 @@ test('init waits for a single node that starts after it', LONG, async () => {
 });
 
 test(
-  'with TLS, init needs a certificate with the right all, and is recorded in the audit trail',
+  'with TLS, init needs a certificate, takes the first rules, and is in the audit trail',
   LONG,
   async () => {
-    await using cluster = await planCluster({ nodes: 1, tls: true });
-    const node = cluster.node('n1');
-    const { folder, clientKeys } = cluster.backend;
-    const [tokens = '', rules = '', trail = ''] = ['tokens', 'rules', 'trail'].map((name) =>
+    await using cluster = await planCluster({ tls: true });
+    const { nodes } = cluster;
+    const { folder } = cluster.backend;
+    const [rules = '', trail = '', certs = ''] = ['rules', 'trail', 'certs'].map((name) =>
       path.join(folder, name),
     );
-    const token = newToken();
-    await writeFile(tokens, formatTokenLine('ci', token));
-    await writeFile(rules, 'token:ci all\ncert:client all\ncert:viewer observe\n');
-    const certs = path.join(folder, 'certs');
-    await quorate(['certs', '--output', certs, '--peers', cluster.backend.peers, '--clients', 'viewer,ci']);
-    await Promise.all(['tls.crt', 'tls.key'].map((name) => rm(path.join(certs, 'ci', name))));
-    node.launch([...node.args, '--access-tokens', tokens, '--access-rules', rules, '--audit-file', trail]);
-    await waiting([node]);
+    await quorate(['certs', '--output', certs, '--clients', 'app,none']);
+    await Promise.all(['tls.crt', 'tls.key'].map((name) => rm(path.join(certs, 'none', name))));
+    // The request goes to a node that is not the founder, so the rules have to travel.
+    const asked = cluster.node('n3');
+    for (const node of nodes) node.launch([...node.args, ...(node === asked ? ['--audit-file', trail] : [])]);
+    await waiting(nodes);
+    const as = (name: string): readonly string[] => ['--tls', path.join(certs, name)];
+    const init = async (name: string): Promise<Ended> =>
+      await at([asked], 'init', '--access', rules, ...as(name));
 
-    const withCa = ['init', '--tls', path.join(certs, 'ci')];
-    expect((await at([node], ...withCa)).err).toContain('error[UNAUTHENTICATED]');
-    expect((await at([node], ...withCa, '--access-token', token)).err).toMatch(
-      /PERMISSION_DENIED.*token is not enough/,
-    );
-    expect((await at([node], 'init', '--tls', path.join(certs, 'viewer'))).err).toContain(
-      'error[PERMISSION_DENIED]',
-    );
+    expect((await init('root')).err).toMatch(/INVALID_ARGUMENT.*ENOENT/);
+    await writeFile(rules, 'user app  reed app/*\n');
+    expect((await init('root')).err).toContain(`${rules}:1`);
+    await writeFile(rules, 'user app  readwrite app/*\n');
+    expect((await at([asked], 'init', '--timeout', '1s', ...as('none'))).err).toContain('client certificate');
     expect(await clusterIds(cluster)).toEqual([null]);
-    expect(await at([node], 'init', '--tls', clientKeys ?? '')).toMatchObject({ code: 0 });
-    await node.stop();
+
+    expect(await init('root')).toMatchObject({ code: 0, out: expect.stringContaining('founded cluster') });
+    expect(await init('root')).toMatchObject({ code: 0, out: expect.stringContaining('exists already') });
+    await writeFile(rules, 'user app  all\n');
+    expect((await init('root')).err).toMatch(/INIT_REJECTED.*not founded with these rules/);
+
+    await asked.stop();
+    await asked.start();
+    for (const node of nodes) {
+      expect(await at([node], 'put', 'app/1', 'x', ...as('app'))).toMatchObject({ code: 0 });
+      expect((await at([node], 'get', 'other', ...as('app'))).err).toContain('PERMISSION_DENIED');
+    }
     const records = (await readFile(trail, 'utf8'))
       .trimEnd()
       .split('\n')
       .map((line) => JSON.parse(line));
     expect(records.filter(({ operation }) => operation === 'init')).toMatchObject([
-      { principal: 'token:ci', outcome: 'not-applied', code: 'PERMISSION_DENIED' },
-      { principal: 'cert:viewer', outcome: 'not-applied', code: 'PERMISSION_DENIED' },
-      { principal: 'cert:client', outcome: 'applied' },
+      { principal: 'user:root', outcome: 'applied' },
+      { principal: 'user:root', outcome: 'not-applied' },
+      { principal: 'user:root', outcome: 'not-applied', code: 'INIT_REJECTED' },
     ]);
   },
 );
+
+test('without TLS, init refuses first rules that nobody could change', LONG, async () => {
+  await using cluster = await planCluster({ nodes: 1 });
+  const rules = path.join(cluster.backend.folder, 'rules');
+  await writeFile(rules, 'user app  readwrite app/*\n');
+  cluster.node('n1').launch();
+  expect((await at(cluster.nodes, 'init', '--access', rules)).err).toContain('needs a password');
+  expect(await clusterIds(cluster)).toEqual([null]);
+});
 
 test.for([
   { id: 'n1', when: 'before', loses: false },

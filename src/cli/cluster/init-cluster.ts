@@ -18,6 +18,8 @@ export interface InitClusterOptions {
   readonly timeoutMs: number;
   /** How long every node must have run. @default the node's own default */
   readonly minUptimeMs?: number;
+  /** The text of the first access rules. */
+  readonly access?: string | undefined;
   readonly signal?: AbortSignal;
 }
 
@@ -65,8 +67,10 @@ async function tryInit(
       'WRONG_CLUSTER',
       `nothing was changed: the endpoints belong to different clusters (${[clusterId, ...others].join(', ')})`,
     );
-  if (clusterId !== undefined) return { clusterId, isNew: false };
-  const target = chooseInitEndpoint(connection, responses);
+  if (clusterId !== undefined && options.access === undefined) return { clusterId, isNew: false };
+  // A member tells whether its cluster was founded with these rules.
+  const member = responses.find(({ status }) => (status?.clusterId ?? null) !== null);
+  const target = member?.client ?? chooseInitEndpoint(connection, responses);
   if (QuorateError.is(target)) return target;
   const timeoutMs = Math.max(0, Math.round(untilMs - performance.now()));
   const uptime = options.minUptimeMs === undefined ? '' : `&minUptimeMs=${options.minUptimeMs}`;
@@ -77,7 +81,9 @@ async function tryInit(
   try {
     return v.parse(
       resultSchema,
-      await fetchResponseBody(connection, target, `/v1/init?timeoutMs=${timeoutMs}${uptime}`, signal, 'POST'),
+      await fetchResponseBody(connection, target, `/v1/init?timeoutMs=${timeoutMs}${uptime}`, signal, {
+        body: options.access ?? '',
+      }),
     );
   } catch (cause) {
     if (QuorateError.is(cause)) return cause;

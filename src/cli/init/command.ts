@@ -21,6 +21,10 @@ export function addInitCommand(parent: Command, io: Io): Command {
     ),
   );
   return addOutputFlag(command)
+    .option(
+      '--access <FILE>',
+      'the first access rules, as for quorate access apply; the cluster never runs without them',
+    )
     .summary('found a new cluster; run it once, after its nodes have started')
     .description(
       'Found a new cluster of the nodes in --peers. Send it to any of them. All must be running and empty, with the ' +
@@ -29,9 +33,9 @@ export function addInitCommand(parent: Command, io: Io): Command {
     .addHelpText('after', INIT_HELP)
     .action(async () => {
       const { connection, out } = readClientFlags(command, io);
-      const { timeout = TIMEOUT_MS } = command.opts<ClientFlags>();
+      const { timeout = TIMEOUT_MS, access } = command.opts<ClientFlags & { readonly access?: string }>();
       const { runInit } = await import('./init.ts');
-      await runInit({ connection, out, io, timeoutMs: timeout });
+      await runInit({ connection, out, io, timeoutMs: timeout, accessFile: access });
     });
 }
 
@@ -42,9 +46,9 @@ a service, a job or a hook: if nodes lose their data while the other members are
 It waits until every node has run for ${INIT_MIN_UPTIME_MS / 1_000} s, so that the members of an existing cluster can reach them first. With TLS it
 needs a client certificate; an access token is not enough.
 
-Exit codes: 0 founded now or before, 4 an empty node knows of an existing cluster (INIT_REJECTED), 5 a node is missing
-or has other settings (NOT_FOUNDED, UNAVAILABLE), 6 interrupted: repeat it.
+Exit codes: 0 founded now or before, 4 an empty node knows of an existing cluster, or the cluster was not founded with
+the rules of --access (INIT_REJECTED), 5 a node is missing or has other settings (NOT_FOUNDED, UNAVAILABLE), 6 interrupted: repeat it.
 
 Examples:
   quorate init
-  quorate init --endpoints 10.0.0.1:7400 --tls certs/client`;
+  quorate init --endpoints 10.0.0.1:7400 --tls certs/root --access access-rules`;

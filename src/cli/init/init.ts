@@ -1,8 +1,11 @@
 /** `runInit`: founds a cluster, waits for its first leader, and prints the result. */
+import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fetchEndpointStatuses, initCluster } from '../cluster/init-cluster.ts';
 import type { ConnectionSettings } from '../cluster/http-request.ts';
 import type { ParsedStatus } from '../../health/status.ts';
+import { parseRulesFile } from '../../server/authorization/rules-parser.ts';
+import { QuorateError } from '../../server/cli-exports.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
 
@@ -15,10 +18,18 @@ interface InitCommandOptions {
   readonly out: Output;
   readonly io: Io;
   readonly timeoutMs: number;
+  readonly accessFile: string | undefined;
 }
 
-export async function runInit({ connection, out, io, timeoutMs }: InitCommandOptions): Promise<void> {
-  const { clusterId, isNew } = await initCluster(connection, { timeoutMs });
+export async function runInit({
+  connection,
+  out,
+  io,
+  timeoutMs,
+  accessFile,
+}: InitCommandOptions): Promise<void> {
+  const access = accessFile === undefined ? undefined : await readRules(accessFile);
+  const { clusterId, isNew } = await initCluster(connection, { timeoutMs, access });
   const statuses = await waitForLeader(connection, isNew);
   const line = isNew
     ? `founded cluster ${clusterId}`
@@ -30,6 +41,18 @@ export async function runInit({ connection, out, io, timeoutMs }: InitCommandOpt
   if (!statuses.some(hasLeader))
     notes.push('no node of --endpoints has a leader now; quorate doctor shows the cause');
   for (const note of notes) io.stderr.write(`${note}\n`);
+}
+
+/** Returns the text of a rules file. It is parsed here too, so that an error names the file. */
+async function readRules(file: string): Promise<string> {
+  const text = await readFile(file, 'utf8').catch((cause: unknown) => {
+    throw new QuorateError('INVALID_ARGUMENT', `--access: ${cause instanceof Error ? cause.message : file}`, {
+      cause,
+    });
+  });
+  parseRulesFile(text, file);
+  // An empty body would found a cluster without rules.
+  return `${text}\n`;
 }
 
 /** Returns the statuses of the endpoints once one of them has a leader, or all if the cluster is new. */

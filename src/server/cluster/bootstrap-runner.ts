@@ -114,8 +114,8 @@ export class BootstrapRunner {
   }
 
   /** Makes one attempt to found a cluster. Returns the latest objection, which may be one to an earlier attempt. */
-  attemptInit(minUptimeMs: Millis): InitFailureReason | null {
-    this.#step({ type: 'init', minUptimeMs, uptimeMs: this.#uptimeMs });
+  attemptInit(minUptimeMs: Millis, firstRules: string | null = null): InitFailureReason | null {
+    this.#step({ type: 'init', minUptimeMs, firstRules, uptimeMs: this.#uptimeMs });
     return this.isFresh ? this.#obstacle : null;
   }
 

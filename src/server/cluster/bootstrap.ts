@@ -60,6 +60,8 @@ interface FreshState extends ConnectedPeers {
   readonly round: number;
   /** The nodes that have not answered that poll yet. Empty if no poll is running. */
   readonly awaited: readonly string[];
+  /** The first rules of the `init` that began that poll; null if it has none. */
+  readonly firstRules: string | null;
 }
 
 export type BootstrapState = ConnectedPeers &
@@ -81,7 +83,12 @@ export type BootstrapInput =
   /** `member` is a member of an existing cluster, or was one until it lost its data. It may be this node. */
   | { readonly type: 'clusterExists'; readonly member: string }
   /** The operator wants a new cluster. `uptimeMs` is how long this node has accepted connections of peers. */
-  | { readonly type: 'init'; readonly minUptimeMs: number; readonly uptimeMs: number }
+  | {
+      readonly type: 'init';
+      readonly minUptimeMs: number;
+      readonly uptimeMs: number;
+      readonly firstRules?: string | null;
+    }
   /** The operator no longer waits, so a running poll must not found a cluster. */
   | { readonly type: 'initAbandoned' }
   | {
@@ -123,6 +130,7 @@ export const NOT_STARTED: BootstrapState = {
   knownMember: null,
   round: 0,
   awaited: [],
+  firstRules: null,
 };
 
 /**
@@ -210,7 +218,7 @@ function failAttempt(state: BootstrapState, by: string, objection: ClusterInitOb
 function beginInitPoll(
   self: BootstrapSelf,
   state: FreshState,
-  { minUptimeMs, uptimeMs }: Extract<BootstrapInput, { type: 'init' }>,
+  { minUptimeMs, uptimeMs, firstRules = null }: Extract<BootstrapInput, { type: 'init' }>,
   newClusterId: string,
 ): BootstrapStep {
   const objection = initObjectionOf(self, state, minUptimeMs - uptimeMs);
@@ -218,10 +226,10 @@ function beginInitPoll(
   // A running poll is not replaced: with a long round trip, no poll would ever be complete.
   if (state.awaited.length > 0) return { state, actions: [] };
   const awaited = self.voters.filter((id) => id !== self.nodeId);
-  if (awaited.length === 0) return onAllAgreed(self, state, newClusterId);
+  if (awaited.length === 0) return onAllAgreed(self, { ...state, firstRules }, newClusterId);
   const message = { type: 'initPoll', round: state.round + 1, minUptimeMs } as const;
   return {
-    state: { ...state, round: message.round, awaited },
+    state: { ...state, round: message.round, awaited, firstRules },
     actions: awaited.map((peer) => ({ type: 'sendInit', peer, message })),
   };
 }
@@ -247,7 +255,7 @@ function onInitMessage(
       return next.awaited.length > 0 ? { state: next, actions: [] } : onAllAgreed(self, next, newClusterId);
     }
     case 'initAgreed':
-      return foundCluster(self, state, message.voters, newClusterId);
+      return foundCluster(self, state, message, newClusterId);
   }
 }
 
@@ -255,10 +263,14 @@ function onInitMessage(
 function onAllAgreed(self: BootstrapSelf, state: FreshState, newClusterId: string): BootstrapStep {
   const objection = initObjectionOf(self, state, 0);
   if (objection !== null) return failAttempt(state, self.nodeId, objection);
-  const voters = connectedGenesisVoters(self, state);
+  const message = {
+    type: 'initAgreed',
+    voters: connectedGenesisVoters(self, state),
+    firstRules: state.firstRules,
+  } as const;
   const [founder = self.nodeId] = self.voters;
-  if (founder === self.nodeId) return foundCluster(self, state, voters, newClusterId);
-  return { state, actions: [{ type: 'sendInit', peer: founder, message: { type: 'initAgreed', voters } }] };
+  if (founder === self.nodeId) return foundCluster(self, state, message, newClusterId);
+  return { state, actions: [{ type: 'sendInit', peer: founder, message }] };
 }
 
 /** Returns the data directories of this node and of the connected voters. */
@@ -276,14 +288,15 @@ function connectedGenesisVoters(self: BootstrapSelf, { linked }: ConnectedPeers)
 function foundCluster(
   self: BootstrapSelf,
   state: BootstrapState,
-  polled: readonly FoundingVoter[],
+  { voters: polled, firstRules }: Extract<ClusterInitMessage, { type: 'initAgreed' }>,
   newClusterId: string,
 ): BootstrapStep {
   const voters = connectedGenesisVoters(self, state);
   const arePolled = voters.every(({ incarnation }, index) => incarnation === polled[index]?.incarnation);
   const mayFound = self.voters[0] === self.nodeId && arePolled && initObjectionOf(self, state, 0) === null;
+  const rules = firstRules === null ? {} : { firstRules };
   return mayFound
-    ? storeGenesis(state, { clusterId: newClusterId, clusterName: self.clusterName, voters })
+    ? storeGenesis(state, { clusterId: newClusterId, clusterName: self.clusterName, voters, ...rules })
     : { state, actions: [] };
 }
 

@@ -23,6 +23,11 @@ export interface InitOptions {
    * @default 3_000
    */
   readonly minUptimeMs?: number | undefined;
+  /**
+   * The rules with which the cluster begins, in the format of `quorate access apply`. If a cluster exists that was not
+   * founded with these rules, the request fails with INIT_REJECTED.
+   */
+  readonly access?: string | undefined;
   /** Ends the request with ABORTED. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -33,10 +38,12 @@ export interface InitResult {
   readonly isNew: boolean;
 }
 
-/** What the requests need of the node. Both are null while it opens its data directory. */
+/** What the requests need of the node. `identity` and `founding` are null while it opens its data directory. */
 export interface InitNode {
   identity(): IdentityRecord | null;
   founding(): Pick<BootstrapRunner, 'attemptInit' | 'abandonInit'> | null;
+  /** Returns the text of a rules file as `Genesis.firstRules`. Throws if a cluster cannot begin with these rules. */
+  encodeFirstRules(text: string): string;
 }
 
 const TIMEOUT_MS: Millis = 30_000;
@@ -55,6 +62,7 @@ const NOT_FOUNDED_HINT = 'start every node of --peers, all with the same list, a
 interface PendingInit {
   readonly result: Deferred<InitResult>;
   readonly minUptimeMs: Millis;
+  readonly firstRules: string | null;
   readonly deadline: Millis;
   /** When a node first reported an existing cluster; null if none has. */
   rejectedAt: Millis | null;
@@ -77,6 +85,7 @@ export class InitRequests {
   async init({
     timeoutMs = TIMEOUT_MS,
     minUptimeMs = INIT_MIN_UPTIME_MS,
+    access,
     signal,
   }: InitOptions): Promise<InitResult> {
     if (![timeoutMs, minUptimeMs].every((ms) => Number.isSafeInteger(ms) && ms >= 0))
@@ -86,9 +95,17 @@ export class InitRequests {
       );
     if (this.#isClosed) throw shuttingDownError();
     if (signal?.aborted === true) throw abortedError();
+    const firstRules = access === undefined ? null : this.#owner.encodeFirstRules(access);
     const result = new Deferred<InitResult>();
     const deadline = this.#clock.now() + timeoutMs;
-    const request: PendingInit = { result, minUptimeMs, deadline, rejectedAt: null, wasEmpty: false };
+    const request: PendingInit = {
+      result,
+      minUptimeMs,
+      firstRules,
+      deadline,
+      rejectedAt: null,
+      wasEmpty: false,
+    };
     const abort = (): void => this.#settleRequest(request, abortedError());
     signal?.addEventListener('abort', abort);
     this.#open.add(request);
@@ -118,13 +135,14 @@ export class InitRequests {
   #tryOnce(request: PendingInit): InitResult | QuorateError | null {
     const identity = this.#owner.identity();
     if (identity !== null && identity.genesis !== null) {
-      const { clusterId, voters } = identity.genesis;
+      const { clusterId, voters, firstRules } = identity.genesis;
+      if (request.firstRules !== null && request.firstRules !== firstRules) return otherRulesError(clusterId);
       // A node that has joined an older cluster meanwhile is not listed in the genesis record.
       const isFounder = voters.some(({ incarnation }) => incarnation === identity.incarnation);
       return { clusterId, isNew: request.wasEmpty && isFounder };
     }
     request.wasEmpty ||= identity !== null;
-    const obstacle = this.#owner.founding()?.attemptInit(request.minUptimeMs) ?? null;
+    const obstacle = this.#owner.founding()?.attemptInit(request.minUptimeMs, request.firstRules) ?? null;
     const now = this.#clock.now();
     if (obstacle?.isFinal === true) request.rejectedAt ??= now;
     const isRejected = obstacle?.isFinal === true && now - (request.rejectedAt ?? now) >= GENESIS_GRACE_MS;
@@ -150,6 +168,12 @@ function initError(obstacle: InitFailureReason | null): QuorateError {
     ? (['INIT_REJECTED', REJECTED_HINT] as const)
     : (['NOT_FOUNDED', NOT_FOUNDED_HINT] as const);
   return new QuorateError(code, `no cluster was founded: ${obstacle.message}`, { details: { hint } });
+}
+
+function otherRulesError(clusterId: string): QuorateError {
+  const message = `nothing was changed: cluster ${clusterId} exists already, and was not founded with these rules`;
+  const hint = 'quorate access apply FILE shows the difference to its present rules, and changes them';
+  return new QuorateError('INIT_REJECTED', message, { details: { hint } });
 }
 
 function shuttingDownError(): QuorateError {

@@ -4,11 +4,13 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ETCD_VERSION } from '../../etcd/contract/version.ts';
+import { MAX_ACCESS_BYTES } from '../../kv/access/access-table.ts';
 import type { AccessRight } from '../../kv/access/required-rights.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { ADMIN_REQUEST_HEADER } from '../../wire/versions.ts';
 import type { DrillRequest, Drills } from '../drills/drills.ts';
 import { FAULT_MS, FAULTS } from '../host/faults.ts';
+import { readBody } from './bodies.ts';
 import { runAudited } from './run-audited.ts';
 import { placementAuditTarget, servePlacement } from './serve-placement.ts';
 import { sendAccess, serveAccessChange } from './serve-access.ts';
@@ -40,7 +42,8 @@ GET    /v1/kv/?prefix=P&limit=N    records as JSON; for the next page add ?after
 PUT    /v1/kv/KEY                  the body becomes the value; ?ifAbsent, ?ifPresent, ?ifRevision=N, ?ifVersion=N, ?lease=ID
 POST   /v1/kv/KEY?increment=N      atomic counter
 DELETE /v1/kv/KEY
-POST   /v1/init?timeoutMs=N        founds a new cluster, as quorate init does; never for a node that has lost its data
+POST   /v1/init?timeoutMs=N        founds a new cluster, as quorate init does; never for a node that has lost its data.
+                                   The body may hold the first access rules
 POST   /v1/recover?step=S&request=JSON   one step of quorate recover; only for that command
 GET    /v1/members                 the members, including every change that was answered before
 POST   /v1/members?add=ID          lets a node join, and answers when that is committed; only on the leader
@@ -365,7 +368,9 @@ async function serveInit(response: ServerResponse, url: HttpTarget, node: HttpNo
         'PERMISSION_DENIED',
         'init needs a client certificate of the CA; an access token is not enough',
       );
-    const result = await node.init({ timeoutMs, minUptimeMs, signal: hungUp.signal });
+    const body = await readBody(response.req, node, MAX_ACCESS_BYTES);
+    const access = body.length === 0 ? undefined : body.toString();
+    const result = await node.init({ timeoutMs, minUptimeMs, access, signal: hungUp.signal });
     node.audit({ ...record, outcome: result.isNew ? 'applied' : 'not-applied' });
     sendJson(response, 200, result);
   } catch (error) {

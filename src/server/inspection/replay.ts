@@ -10,6 +10,7 @@ import { type KeyValueEngine, SNAPSHOT_CHUNK_BYTES } from '../../storage/index.t
 import { readState } from '../../storage/log/log-records.ts';
 import { SnapshotFiles } from '../../storage/snapshots/snapshot-files.ts';
 import type { StateRecord } from '../../storage/log/state-record.ts';
+import { readIdentity } from './offline-directory.ts';
 import { offlineStateOptions } from './offline-state.ts';
 import { applyEntry, restoreState } from '../snapshots/restore.ts';
 
@@ -48,10 +49,12 @@ export async function replay(
     warn,
   });
   await snapshots.load(true);
+  // The keys can be rebuilt without the identity file; only the rules of `init --access` are then missing.
+  const identity = await readIdentity(directory).catch(() => null);
   const { machine, last } = await restoreState(
     snapshots,
     state?.base.index ?? 0,
-    offlineStateOptions(tmpdir()),
+    { ...offlineStateOptions(tmpdir()), genesis: identity?.genesis ?? null },
     warn,
   );
   // If the snapshot conflicts with the log, the node had fetched the snapshot from a peer to replace that log. Ignore

@@ -104,7 +104,7 @@ async function rebuildState(
   });
   const { base, last, hardState, commitHint, memberships } = recovered;
   if (last.index === 0) throw dataLossError(identity) ?? noDataError(directory);
-  const { machine } = await restoreState(snapshots, base.index, options, warn);
+  const { machine } = await restoreState(snapshots, base.index, { ...options, genesis }, warn);
   const broken = await applyLog(engine, machine, last.index, interrupt);
   if (broken !== null) throw new QuorateError('CORRUPT', broken);
   const membership = memberships.at(-1)?.membership ?? founders;

@@ -261,7 +261,12 @@ export class CoreLifecycle {
       fetched !== null && snapshots.manifests.some(({ last }) => isSamePosition(last, fetched.last));
     const restored = isOnDisk
       ? fetched
-      : await restoreState(snapshots, log.baseIndex, stateOptions(this.#settings, this.#host), warn);
+      : await restoreState(
+          snapshots,
+          log.baseIndex,
+          { ...stateOptions(this.#settings, this.#host), genesis: this.#genesis },
+          warn,
+        );
     if (!isOnDisk) fetched?.machine.close();
     // Delete the files of snapshots that the store no longer lists. Those snapshots end before the log begins, so the
     // node cannot start from them.

@@ -15,6 +15,7 @@ import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import { AuthFailureLog } from '../access/auth-failures.ts';
 import { Authenticator } from '../access/authenticator.ts';
 import { NodeAccess } from '../access/node-access.ts';
+import { encodeFirstRules } from '../authorization/first-rules.ts';
 import { ReconnectDelays } from '../clients/reconnect-delays.ts';
 import { serveWebSocket } from '../clients/websocket-adapter.ts';
 import { MemberChangeRequests } from '../cluster/member-change-requests.ts';
@@ -138,6 +139,7 @@ export class RunningNode {
     this.#inits = new InitRequests(host.clock, {
       identity: () => this.#directory?.identity ?? null,
       founding: () => this.#peers?.founding ?? null,
+      encodeFirstRules: (text) => encodeFirstRules(text, this.#access),
     });
     this.#etcd = new EtcdPort({
       connect: this.#connect,

@@ -59,7 +59,7 @@ export async function foundSuccessor(founding: Founding): Promise<void> {
     ({ machine } = await restoreState(
       directory.snapshots,
       log.baseIndex,
-      stateOptions(settings, host),
+      { ...stateOptions(settings, host), genesis: predecessor },
       warn,
     ));
     await applyLogThrough(log.recovered.last.index, log, machine, founding.interrupt);

@@ -9,7 +9,7 @@ import type { LogIndex, LogPosition } from '../../raft/contract/types.ts';
 import type { SnapshotStore } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { decodeEnvelope } from '../../wire/log/envelope.ts';
-import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
+import type { Genesis, SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 import type { NodeHost } from '../host/node-host.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { SnapshotDecoder } from './chunks.ts';
@@ -35,7 +35,7 @@ const LOG_START: LogPosition = { index: 0, term: 0 };
 export async function restoreState(
   store: SnapshotStore,
   logBase: LogIndex,
-  options: StateOptions,
+  options: StateOptions & { readonly genesis: Genesis | null },
   warn: (message: string) => void,
 ): Promise<RestoredState> {
   for (const manifest of store.manifests) {
@@ -49,7 +49,12 @@ export async function restoreState(
     }
   }
   if (logBase === 0) {
-    return { machine: createStateMachine(options.sessionLimits, options.newMemory()), last: LOG_START };
+    const encoded = options.genesis?.firstRules;
+    const firstRules = encoded === undefined ? undefined : Buffer.from(encoded, 'base64');
+    return {
+      machine: createStateMachine(options.sessionLimits, options.newMemory(), firstRules),
+      last: LOG_START,
+    };
   }
   throw new QuorateError(
     'RECOVERING',

@@ -191,7 +191,8 @@ function isReplacedDirectory(value: unknown): value is ReplacedDirectory {
 
 function isGenesis(value: unknown): value is Genesis {
   if (!isObject(value)) return false;
-  const { clusterId, clusterName, voters, succession } = value;
+  const { clusterId, clusterName, voters, succession, firstRules } = value;
+  if (firstRules !== undefined && typeof firstRules !== 'string') return false;
   if (!isHexId(clusterId) || typeof clusterName !== 'string' || !Array.isArray(voters)) return false;
   return voters.every(isVoter) && (succession === undefined || isSuccession(succession));
 }
@@ -205,9 +206,21 @@ function isSuccession(value: unknown): value is Succession {
 }
 
 /** Copies the cluster's founding record with its fields in a fixed order, so that records can be compared as JSON. */
-export function normalizeGenesis({ clusterId, clusterName, voters, succession }: Genesis): Genesis {
+export function normalizeGenesis({
+  clusterId,
+  clusterName,
+  voters,
+  succession,
+  firstRules,
+}: Genesis): Genesis {
   const founders = voters.map(({ id, incarnation }) => ({ id, incarnation }));
-  return { clusterId, clusterName, voters: founders, ...(succession === undefined ? {} : { succession }) };
+  return {
+    clusterId,
+    clusterName,
+    voters: founders,
+    ...(succession === undefined ? {} : { succession }),
+    ...(firstRules === undefined ? {} : { firstRules }),
+  };
 }
 
 function isVoter(value: unknown): value is FoundingVoter {

@@ -116,13 +116,16 @@ export function estimatedBytes(message: PeerMessage): number {
       return HEAD_BYTES + (message.membership.roster?.length ?? 0) * RESULT_BYTES;
     case 'genesis':
     case 'successor':
-      return HEAD_BYTES + message.genesis.voters.length * RESULT_BYTES;
+      return (
+        HEAD_BYTES + message.genesis.voters.length * RESULT_BYTES + (message.genesis.firstRules?.length ?? 0)
+      );
+    case 'initAgreed':
+      return HEAD_BYTES + (message.firstRules?.length ?? 0);
     case 'outline':
       return HEAD_BYTES + message.outline.terms.length * TERM_RUN_BYTES;
     case 'forked':
     case 'initPoll':
     case 'initResponse':
-    case 'initAgreed':
     case 'hello':
     case 'reject':
     case 'readIndex':

@@ -13,6 +13,7 @@ import type {
   LogPosition,
   TermRun,
 } from '../../raft/contract/types.ts';
+import { MAX_FIRST_RULES_BYTES } from '../defaults.ts';
 import { isPrincipal } from '../names/principals.ts';
 import type { EncodedRequest } from '../log/envelope.ts';
 import { decodeEntries, encodeEntries } from '../log/entry-codec.ts';
@@ -37,6 +38,7 @@ import {
   isAscending,
   list,
   SchemaMismatchError,
+  text,
   throwMismatch,
   nullable,
   enumShape,
@@ -147,24 +149,35 @@ const succession = record<Succession>({
   survivors: list(name),
 });
 
-/** The schema of a genesis record: [cluster id, name, voters], followed by the succession if there is one. */
+const firstRules = text(Math.ceil(MAX_FIRST_RULES_BYTES / 3) * 4);
+
+/**
+ * The schema of a genesis record: [cluster id, name, voters], followed by the succession if there is one, or by nil and
+ * the first rules.
+ */
 const genesis: Shape<Genesis> = {
   toWire: (value) => [
     value.clusterId,
     value.clusterName,
     founders.toWire(value.voters),
     ...(value.succession === undefined ? [] : [succession.toWire(value.succession)]),
+    ...(value.firstRules === undefined ? [] : [null, firstRules.toWire(value.firstRules)]),
   ],
   read: (from) => {
     const length = from.enterList();
-    if (length !== 3 && length !== 4)
-      throw new SchemaMismatchError('a genesis record must have 3 or 4 fields');
+    if (length < 3 || length > 5) throw new SchemaMismatchError('a genesis record must have 3 to 5 fields');
     const founding = {
       clusterId: hexId.read(from),
       clusterName: name.read(from),
       voters: founders.read(from),
     };
-    const value = length === 3 ? founding : { ...founding, succession: succession.read(from) };
+    if (length === 5 && nullable(succession).read(from) !== null)
+      throw new SchemaMismatchError('a successor has no first rules');
+    const value = {
+      ...founding,
+      ...(length === 4 ? { succession: succession.read(from) } : {}),
+      ...(length === 5 ? { firstRules: firstRules.read(from) } : {}),
+    };
     from.leaveList();
     return value;
   },
@@ -422,7 +435,7 @@ const peerMessage: Shape<PeerMessage> = unionByTypeShape<PeerMessage>({
   reject: { tag: 11, fields: { code: errorCode, message: freeText } },
   initPoll: { tag: 40, fields: { round: count, minUptimeMs: count } },
   initResponse: { tag: 41, fields: { round: count, objection: nullable(initObjection) } },
-  initAgreed: { tag: 42, fields: { voters: founders } },
+  initAgreed: { tag: 42, fields: { voters: founders, firstRules: nullable(firstRules) } },
   genesis: { tag: 12, fields: { genesis } },
   raft: { tag: 13, fields: { message: raftMessage } },
   forward: { tag: 14, fields: { batch, requests: forwardedRequests } },

@@ -116,7 +116,11 @@ export type ClusterInitMessage =
   | { readonly type: 'initPoll'; readonly round: number; readonly minUptimeMs: number }
   | { readonly type: 'initResponse'; readonly round: number; readonly objection: ClusterInitObjection | null }
   /** Tells the node with the smallest id that none of these data directories has objected. */
-  | { readonly type: 'initAgreed'; readonly voters: readonly FoundingVoter[] };
+  | {
+      readonly type: 'initAgreed';
+      readonly voters: readonly FoundingVoter[];
+      readonly firstRules: string | null;
+    };
 
 /**
  * Why a node does not agree to a new cluster:
@@ -196,6 +200,11 @@ export interface Genesis {
   readonly voters: readonly FoundingVoter[];
   /** Absent unless `quorate recover` has founded the cluster. */
   readonly succession?: Succession;
+  /**
+   * The rules of `quorate init --access`: encoded access changes, in base64. They are part of the state before the
+   * first log entry, so the cluster never exists without them.
+   */
+  readonly firstRules?: string;
 }
 
 /** What a successor cluster has taken over from the cluster that it replaces. */

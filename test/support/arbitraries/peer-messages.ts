@@ -187,11 +187,15 @@ export const peerMessage: Arbitrary<PeerMessage> = fc.oneof(
   }),
   fc.record({
     type: fc.constant('genesis' as const),
-    genesis: fc.record({
-      clusterId: hexId,
-      clusterName: name,
-      voters: fc.array(fc.record({ id: name, incarnation: hexId }), { maxLength: 3 }),
-    }),
+    genesis: fc.record(
+      {
+        clusterId: hexId,
+        clusterName: name,
+        voters: fc.array(fc.record({ id: name, incarnation: hexId }), { maxLength: 3 }),
+        firstRules: fc.base64String(),
+      },
+      { requiredKeys: ['clusterId', 'clusterName', 'voters'] },
+    ),
   }),
   fc.record({ type: fc.constant('raft' as const), message: raftMessage }),
   fc.record({

@@ -51,7 +51,7 @@ describe('the bootstrap of a node', () => {
   const start: BootstrapInput = { type: 'start', stored: null };
 
   const init: BootstrapInput = { type: 'init', minUptimeMs: 0, uptimeMs: 0 };
-  const agreed: ClusterInitMessage = { type: 'initAgreed', voters: genesis.voters };
+  const agreed: ClusterInitMessage = { type: 'initAgreed', voters: genesis.voters, firstRules: null };
   const poll: ClusterInitMessage = { type: 'initPoll', round: 1, minUptimeMs: 0 };
 
   test('stores a new genesis record when all have answered init, and sends it and starts voting only when it is durable', () => {

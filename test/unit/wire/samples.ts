@@ -314,7 +314,7 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
   space: { type: 'space', of: 'disk', isShort: true },
   initPoll: { type: 'initPoll', round: 7, minUptimeMs: 3_000 },
   initResponse: { type: 'initResponse', round: 7, objection: { reason: 'unlinked', nodes: ['n3'] } },
-  initAgreed: { type: 'initAgreed', voters: [{ id: 'n1', incarnation: 'a'.repeat(32) }] },
+  initAgreed: { type: 'initAgreed', firstRules: 'kA==', voters: [{ id: 'n1', incarnation: 'a'.repeat(32) }] },
   outline: { type: 'outline', outline },
   forked: { type: 'forked', index: 11 },
   logRegression: { type: 'logRegression' },

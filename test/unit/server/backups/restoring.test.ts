@@ -60,7 +60,7 @@ test('a restore creates a data directory for each member of one new cluster, all
     const { machine } = await restoreState(
       directory.snapshots,
       log.baseIndex,
-      offlineStateOptions(folder),
+      { ...offlineStateOptions(folder), genesis: null },
       expect.unreachable,
     );
     expect(machine.digest()).toBe(start.digest);
