@@ -225,7 +225,7 @@ export class StoreCluster {
 
   #apply({ session, sequence, operation }: Write, own?: Operation): OperationResponse {
     const before = this.#machine.revision;
-    const encoded = { session, sequence, principal: 'node' as const, isConfined: false, operation };
+    const encoded = { session, sequence, principal: 'node' as const, credential: '', operation };
     const { requests } =
       own === undefined
         ? decodeEnvelope(encodeEnvelope(0, [encoded]))
@@ -236,7 +236,7 @@ export class StoreCluster {
                 sequence,
                 acknowledgedThrough: 0,
                 principal: 'node' as const,
-                isConfined: false,
+                credential: '',
                 operation: own,
               },
             ],

@@ -25,8 +25,8 @@ export type Step = { readonly principal: Principal } & (
 
 /** Principals with the same name are the most frequent. */
 const anyPrincipal = fc.constantFrom<Principal[]>(
-  ...Array.from({ length: 8 }, () => 'token:a' as const),
-  'token:b',
+  ...Array.from({ length: 8 }, () => 'user:a' as const),
+  'user:b',
   'address:10.0.0.7',
   'address:10.0.0.8',
   'node',

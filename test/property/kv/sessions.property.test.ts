@@ -79,7 +79,7 @@ test('requests that arrive repeatedly, late and out of order have the same effec
     fc.property(writes, fc.array(fc.nat(), { maxLength: 60 }), (amounts, again) => {
       const machine = createStateMachine();
       const [session] = machine.apply(1, 0, [
-        requestOf({ type: 'open', ttlMs: 100, secret: 0n, principal: 'token:a' }, []),
+        requestOf({ type: 'open', ttlMs: 100, secret: 0n, principal: 'user:a' }, []),
       ]);
       if (session?.type !== 'sessionOpen') throw new Error('no session');
       const requests = amounts.map((amount, place): CommittedRequest => {

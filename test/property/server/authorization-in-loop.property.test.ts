@@ -13,7 +13,6 @@ import type {
   Operation,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { keyToLatin1 } from '../../../src/kv/tables/key-text.ts';
-import { AccessRules } from '../../../src/server/authorization/access-rules.ts';
 import type { ClientMessage, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { waitQueuePrefix, toSequentialKey } from '../../../src/wire/keys/wait-queue-keys.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
@@ -21,7 +20,7 @@ import { Bench } from '../../unit/server/loop-bench.ts';
 import { anyKey, anyOperation, anyRange, anyReadTxn, anyScan, LEASES } from '../kv/arbitraries.ts';
 import { runs } from '../../support/runs.ts';
 
-/** The connections of `token:1` and `token:2`. The second may do everything. */
+/** The connections of `user:1` and `user:2`. The second may do everything. */
 const APP = 1;
 const OPS = 2;
 const NOW = 600;
@@ -134,9 +133,9 @@ class Node {
   #id = 0;
 
   constructor({ rights }: Form) {
-    const rules = AccessRules.parse(`token:${APP} ${rights}\ntoken:${OPS} all`, 'rules');
-    this.#bench = new Bench(['n1'], { rules, stepsPerTurn: 10_000 });
+    this.#bench = new Bench(['n1'], { stepsPerTurn: 10_000 });
     this.#bench.settle(NOW);
+    this.#bench.setRules(`user ${APP} ${rights}\nuser ${OPS} all`, NOW);
     this.#bench.connect(OPS);
     this.send(OPS, (id) => write(id, { type: 'leaseGrant', id: LEASE_OF_OPS, ttlMs: 10_000 }));
   }

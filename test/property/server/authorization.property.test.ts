@@ -5,22 +5,23 @@
  */
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import type { AccessState } from '../../../src/kv/access/access-state.ts';
 import type { Principal } from '../../../src/kv/contract/principal.ts';
 import { createStateMachine } from '../../../src/kv/index.ts';
 import { toLatin1Range } from '../../../src/kv/tables/key-text.ts';
 import type { Bytes, KvRecord, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
-import { AccessRules } from '../../../src/server/authorization/access-rules.ts';
 import {
   type AccessRight,
   requiredRights,
   requiredRightsForQuery,
 } from '../../../src/kv/access/required-rights.ts';
 import { anyKey, anyOperation, anyReadTxn, anyScan } from '../kv/arbitraries.ts';
+import { accessStateOf, applyRules } from '../../support/access-rules.ts';
 import { runs } from '../../support/runs.ts';
 
-const APP = 'cert:app';
-const OTHER = 'cert:other';
+const APP = 'user:app';
+const OTHER = 'user:other';
 const LEASE_OF_OTHER = 1n;
 
 /** `anyKey` makes keys of six bytes. Of those, 0x00 and 0xff are always hidden. */
@@ -33,7 +34,8 @@ const RULES = [
   MOST.map((keys) => `write ${keys}`).join(' '),
   MOST.map((keys) => `readwrite ${keys}`).join(' '),
   MOST.map((keys) => `readwrite ${keys}`).join(' '),
-].map((rights) => AccessRules.parse(`${APP} ${rights}`, 'rules'));
+].map((rights) => `user app ${rights}\nuser other all`);
+const ANY_RULES = fc.constantFrom(...RULES.map((text) => ({ change: applyRules(text), rules: accessStateOf(text) })));
 
 interface Put {
   readonly key: Bytes;
@@ -48,7 +50,7 @@ class Store {
 
   do(principal: Principal, operation: Operation): unknown {
     const head = { session: 0n, sequence: 0, acknowledgedThrough: 0 };
-    const request = { ...head, principal, isConfined: principal === APP, operation };
+    const request = { ...head, principal, operation };
     return this.machine.apply(this.machine.appliedIndex + 1, 0, [request])[0];
   }
 
@@ -80,17 +82,17 @@ const anyRequest: fc.Arbitrary<Asked> = fc.oneof(
   })),
 );
 
-function isAllowed(rules: AccessRules, needs: readonly AccessRight[]): boolean {
-  const rights = rules.rightsOf(APP);
+function isAllowed(rules: AccessState, needs: readonly AccessRight[]): boolean {
+  const rights = rules.rightsOf({ principal: APP });
   return rights === null || rights.check(needs) === null;
 }
 
-function may(rules: AccessRules, right: 'read' | 'write', key: Bytes): boolean {
+function may(rules: AccessState, right: 'read' | 'write', key: Bytes): boolean {
   return isAllowed(rules, [{ right, keys: toLatin1Range({ start: key, end: null }) }]);
 }
 
 /** If the principal may write a key but not read it, it learns whether the key exists. So only the values differ. */
-function putHidden(rules: AccessRules, [one, other]: readonly Store[], [a, b]: readonly [Put, Put]): void {
+function putHidden(rules: AccessState, [one, other]: readonly Store[], [a, b]: readonly [Put, Put]): void {
   if (may(rules, 'read', a.key) || may(rules, 'read', b.key)) return;
   const isKeyHidden = !may(rules, 'write', a.key) && !may(rules, 'write', b.key);
   one?.put(a.key, a.value, LEASE_OF_OTHER);
@@ -101,13 +103,14 @@ test('reads and writes affect only the ranges that the rules allow', () => {
   let allowed = 0;
   fc.assert(
     fc.property(
-      fc.constantFrom(...RULES),
+      ANY_RULES,
       fc.array(anyPut, { maxLength: 6 }),
       fc.array(fc.tuple(anyPut, anyPut), { minLength: 1, maxLength: 6 }),
       fc.array(anyRequest, { minLength: 15, maxLength: 30 }),
-      (rules, known, hidden, asked) => {
+      ({ change, rules }, known, hidden, asked) => {
         const stores = [new Store(), new Store()] as const;
         for (const store of stores) {
+          store.do('node', change);
           for (const { key, value } of known) store.put(key, value);
           // Grants a lease to another principal and one to this principal.
           store.do(OTHER, { type: 'leaseGrant', id: LEASE_OF_OTHER, ttlMs: 1_000 });

@@ -44,7 +44,7 @@ export class SimulatedClient {
     this.#incarnation = server.incarnation;
     this.#arrival = world.time.now;
     this.#departure = world.time.now;
-    server.post({ type: 'clientOpened', connection: this.connection, principal: 'token:simulated' });
+    server.post({ type: 'clientOpened', connection: this.connection, principal: 'user:simulated' });
     this.#say({ type: 'hello', minProtocol: 1, maxProtocol: 1, client: 'simulated', clusterId: null });
   }
 

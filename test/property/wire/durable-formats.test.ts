@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeEntries, encodeEntries } from '../../../src/wire/log/entry-codec.ts';
-import { certOrTokenPrincipal } from '../../../src/wire/names/principals.ts';
+import { userPrincipal } from '../../../src/wire/names/principals.ts';
 import {
   decodeEnvelope,
   encodeEnvelope,
@@ -71,9 +71,9 @@ describe('an envelope', () => {
     sequence: fc.maxSafeNat(),
     principal: fc.oneof(
       fc.constant('node' as const),
-      fc.string({ unit: 'binary', maxLength: 3 }).map((name) => certOrTokenPrincipal('cert', name)),
+      fc.string({ unit: 'binary', maxLength: 3 }).map((name) => userPrincipal(name)),
     ),
-    isConfined: fc.boolean(),
+    credential: fc.constantFrom('', 'token:0123456789abcdef', 'certificate:1F,A'),
   });
   const requests = fc.array(fc.tuple(head, operation), { maxLength: 5 });
 

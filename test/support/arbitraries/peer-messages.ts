@@ -152,7 +152,7 @@ const forwardResult: Arbitrary<ForwardResult> = fc.oneof(
   fc.record({ accepted: fc.constant(false as const), code: errorCode, message: name, outcome }),
 );
 
-const principal = fc.constantFrom<Principal>('node', 'cert:app', 'token:ci', 'address:10.0.0.7');
+const principal = fc.constantFrom<Principal>('node', 'user:app', 'user:ci', 'address:10.0.0.7');
 
 export const peerMessage: Arbitrary<PeerMessage> = fc.oneof(
   fc.record({
@@ -202,7 +202,7 @@ export const peerMessage: Arbitrary<PeerMessage> = fc.oneof(
     type: fc.constant('forward' as const),
     batch: count,
     requests: fc.array(
-      fc.record({ session: int64, sequence: count, principal, isConfined: fc.boolean(), operation: bytes }),
+      fc.record({ session: int64, sequence: count, principal, credential: fc.constantFrom('', 'token:0123456789abcdef', 'certificate:1F,A'), operation: bytes }),
       {
         maxLength: 3,
       },

@@ -15,7 +15,7 @@ const scalars: Arbitrary<StateRow> = fc.record({
   origin: fc.record({ revision: count, idOffset: int64 }),
 });
 
-const principal = fc.constantFrom<Principal[]>('node', 'cert:app', 'address:10.0.0.7');
+const principal = fc.constantFrom<Principal[]>('node', 'user:app', 'address:10.0.0.7');
 
 const otherRow: Arbitrary<StateRow> = fc.oneof(
   fc.record({

@@ -41,7 +41,7 @@ function healthy(ids: readonly string[]): Change {
   };
 }
 
-const UNUSED = { count: 1, max: 10_000, largest: { principal: 'cert:app', count: 1 } };
+const UNUSED = { count: 1, max: 10_000, largest: { principal: 'user:app', count: 1 } };
 
 /** The shared tables of the state, which are almost empty except for these. */
 export function tablesWith(tables: Change): Change {

@@ -16,7 +16,7 @@ test('the sessions of a principal can be listed and ended, and its clients conti
   const listed = await quorate('session list --principal node -o raw');
   expect(listed).toMatch(/^0 \d+\n$/);
   const id = listed.slice(2).trim();
-  expect(await quorate('session list --principal token:ci -o raw')).toBe('0 ');
+  expect(await quorate('session list --principal user:ci -o raw')).toBe('0 ');
   expect(await quorate(`session close ${id}`)).toBe(`0 ${id}\n`);
   expect(await quorate(`session close ${id}`)).toMatch(/^3 error\[NOT_FOUND\]/);
   await db.put('a', '2');

@@ -13,6 +13,7 @@ import { closestSpelling } from '../../../src/server/config/spelling.ts';
 import { toFlagName, toEnvName } from '../../../src/server/config/flag-and-env-names.ts';
 import { SETTINGS } from '../../../src/server/config/setting-definitions.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
+import { authenticatorWith } from '../../support/authenticator.ts';
 
 const PEERS = 'n2=127.0.0.1:7411,n1=127.0.0.1:7401,n3=127.0.0.1:7421';
 const ENOUGH = { id: 'n1', data: './n1', cluster: 'test', peers: PEERS };
@@ -50,8 +51,6 @@ test('a node with only the required settings has the documented defaults', () =>
     clientAdvertise: { host: '127.0.0.1', port: 7400 },
     insecure: false,
     tls: null,
-    accessTokens: null,
-    accessRules: null,
     auditFile: null,
     auditWrites: [],
     heartbeatMs: 50,
@@ -126,15 +125,15 @@ describe('the source of a setting', () => {
   });
 
   test.each([
-    [' token:fleet=10, address:2001:DB8::7=4,cert:a=b=2 '],
-    [{ 'token:fleet': 10, 'address:2001:db8:0:0::/64': 4, 'cert:a=b': 2 }],
+    [' user:fleet=10, address:2001:DB8::7=4,user:a=b=2 '],
+    [{ 'user:fleet': 10, 'address:2001:db8:0:0::/64': 4, 'user:a=b': 2 }],
   ])('principals and their weights are given as text or as an object: %j', (principalWeights) => {
     const content = { ...ENOUGH, principalWeights };
     const { settings } = resolveSettings({ file: { path: 'n1.json', content } });
     expect([...(settings.limits.principalWeights ?? [])]).toEqual([
-      ['token:fleet', 10],
+      ['user:fleet', 10],
       ['address:2001:db8:0:0::/64', 4],
-      ['cert:a=b', 2],
+      ['user:a=b', 2],
     ]);
   });
 
@@ -223,8 +222,8 @@ describe('an invalid value is reported with its key, its source and the allowed 
       { principalWeights: 'fleet=10' },
       'principalWeights is "fleet=10" (from --principal-weights); allowed: principals as',
     ],
-    [{ principalWeights: 'token:fleet=1.5' }, 'each with a number from 1 to 1000'],
-    [{ principalWeights: 'token:fleet' }, 'each with a number from 1 to 1000'],
+    [{ principalWeights: 'user:fleet=1.5' }, 'each with a number from 1 to 1000'],
+    [{ principalWeights: 'user:fleet' }, 'each with a number from 1 to 1000'],
     [{ principalWeights: 'address:10.0.0.0/8=2' }, 'allowed: principals as'],
     [{ logLevel: 'loud' }, 'allowed: one of silent, error, warn, info, debug, trace'],
     [{ client: '127.0.0.1' }, 'allowed: HOST:PORT'],
@@ -321,7 +320,7 @@ describe('without TLS, only loopback addresses are allowed, unless insecure is s
     const { settings } = resolveSettings({ flags: ENOUGH });
     const open = { ...settings, clientListen: { host: '0.0.0.0', port: 0 } };
     const nobody = { onClient: () => {}, onPeer: () => {}, onHttp: () => {}, isOriginAllowed: () => false };
-    await expect(bindPorts(open, nobody)).rejects.toMatchObject({ code: 'CONFIG_INVALID' });
+    await expect(bindPorts(open, nobody, authenticatorWith(''))).rejects.toMatchObject({ code: 'CONFIG_INVALID' });
   });
 
   test.each(['0.0.0.0:7400', '[::]:7400', '10.0.0.1:7400', 'node.example:7400', '128.0.0.1:7400'])(

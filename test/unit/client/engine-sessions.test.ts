@@ -146,7 +146,7 @@ describe('a session', () => {
 });
 
 describe('a client that is refused a session because its principal has too many', () => {
-  const quota = { principal: 'token:ci', own: 5_000, free: 5_000, limit: 10_000 } as const;
+  const quota = { principal: 'user:ci', own: 5_000, free: 5_000, limit: 10_000 } as const;
   const rejected = (id: number): ServerMessage =>
     written(id, { type: 'failure', revision: 2, failure: { code: 'TOO_MANY_SESSIONS', ...quota } });
 
@@ -178,7 +178,7 @@ describe('a client that is refused a session because its principal has too many'
     const { bench, first } = withoutSession();
     bench.cut('a:1');
     expect(bench.result(first)).toBe('UNAVAILABLE unknown');
-    expect(bench.error(first).message).toContain('without a session: token:ci has 5000 sessions');
+    expect(bench.error(first).message).toContain('without a session: user:ci has 5000 sessions');
     expect(bench.error(first).details.operation).toBeUndefined();
   });
 

@@ -102,7 +102,7 @@ test('resolving a write of an expired session fails with an explanation and the 
 test('resolve rethrows a SESSION_NOT_OWNED error that it is given', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
-  const doubtful = errorFromFailure({ code: 'SESSION_NOT_OWNED', owner: 'token:before' });
+  const doubtful = errorFromFailure({ code: 'SESSION_NOT_OWNED', owner: 'user:before' });
   expect(await failureOf(db.resolve(doubtful))).toBe(doubtful);
 });
 

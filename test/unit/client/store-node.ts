@@ -77,7 +77,7 @@ export class StoreNode implements AsyncDisposable {
         if (rejection !== null) return to.say(failed(id, rejection.code));
         if (!decoded.value.operation.type.startsWith('session')) store.beforeWrite(decoded.value.operation);
         const response = store.#applied(
-          { session, sequence, principal: 'node', isConfined: false, operation },
+          { session, sequence, principal: 'node', credential: '', operation },
           id,
         );
         if (store.responds(decoded.value.operation)) to.say(response);

@@ -17,10 +17,10 @@ test('when a proxy sends calls of many principals, only the links of the 256 mos
       principal,
       connect: (adapter) => port.open({ principal, protocol: 'etcd' }, adapter),
     });
-  const first = linkOf('token:first');
+  const first = linkOf('user:first');
   for (let number = 0; number < 1_000; number += 1) {
     linkOf(`address:${number}`);
-    linkOf('token:first');
+    linkOf('user:first');
   }
   expect(port.count).toBe(256);
   expect(first.isClosed).toBe(false);

@@ -115,7 +115,7 @@ test('when the time budget of an event loop turn is used up, waiting principals 
   const { wait } = new AsyncWorkMeter(io, { now: () => now });
   const done: string[] = [];
   const work = async (principal: string): Promise<void> => {
-    await wait(`token:${principal}`);
+    await wait(`user:${principal}`);
     now += 4;
     done.push(`${principal} in turn ${turn}`);
   };
@@ -144,21 +144,21 @@ test('a principal with a lasting backlog is paused while another principal is se
   });
   const { pauses } = io;
   const { wait } = new AsyncWorkMeter(io, clock);
-  io.recordArrival('token:bulk');
-  io.recordArrival('token:other');
+  io.recordArrival('user:bulk');
+  io.recordArrival('user:other');
   io.onFlushed();
   let done = 0;
   const work = async (): Promise<void> => {
-    await wait('token:bulk');
+    await wait('user:bulk');
     clock.advance(2);
     done += 1;
-    io.recordArrival('token:other');
+    io.recordArrival('user:other');
   };
   await work();
   const bulk = Promise.all(Array.from({ length: 39 }, work));
-  await expect.poll(() => pauses.isPaused('token:bulk'), { timeout: 20_000 }).toBe(true);
+  await expect.poll(() => pauses.isPaused('user:bulk'), { timeout: 20_000 }).toBe(true);
   const before = done;
-  for (let piece = 0; piece < 10; piece += 1) await wait('token:other');
+  for (let piece = 0; piece < 10; piece += 1) await wait('user:other');
   // Let the scheduled turn pass, so that only the end of the pause can resume the work.
   await new Promise(setImmediate);
   expect(done).toBe(before);

@@ -51,7 +51,7 @@ function log(...puts: readonly number[]): CommittedLog {
         sequence: 0,
         acknowledgedThrough: 0,
         principal: 'node' as const,
-        isConfined: false,
+        credential: '',
         operation: operation(n),
       },
     ],
@@ -113,7 +113,7 @@ function command(index: number, term: number): Entry {
     session: 0n,
     sequence: 0,
     principal: 'node' as const,
-    isConfined: false,
+    credential: '',
     operation: encodeOperation(operation(1)),
   };
   return { kind: 'command', index, term, data: encodeEnvelope(0, [request]) };

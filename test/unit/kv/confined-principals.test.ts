@@ -1,17 +1,24 @@
 import { expect, test } from 'vitest';
 import type { Principal } from '../../../src/kv/index.ts';
 import type { Operation, OperationResponse } from '../../../src/kv/contract/operation-and-query-types.ts';
+import { applyRules } from '../../support/access-rules.ts';
 import { bytes, request, Store } from './store.ts';
 
-const OWNER = 'address:10.0.0.7';
-const OTHER = 'address:10.0.0.8';
+const OWNER = 'user:app';
+const OTHER = 'user:other';
 const LEASE = 7n;
 
-/** Performs an operation of a principal with restricted rights. */
+function storeWithRules(): Store {
+  const store = new Store();
+  as(store, 'node', applyRules('user app readwrite *\nuser other readwrite *'));
+  return store;
+}
+
+/** Performs an operation of a principal. */
 function as(store: Store, principal: Principal, operation: Operation): OperationResponse | undefined {
   const { appliedIndex } = store.machine;
   return store.machine.apply(appliedIndex + 1, 0, [
-    { ...request(operation), principal, isConfined: true },
+    { ...request(operation), principal },
   ])[0];
 }
 
@@ -20,7 +27,7 @@ function put(key: string, lease: bigint | 'keep'): Operation {
 }
 
 test('a principal with restricted rights cannot revoke, renew or use the lease of another principal', () => {
-  const store = new Store();
+  const store = storeWithRules();
   as(store, OWNER, { type: 'leaseGrant', id: LEASE, ttlMs: 1_000 });
   as(store, OWNER, put('a', LEASE));
   const notFound = { type: 'failure', failure: { code: 'LEASE_NOT_FOUND', lease: LEASE } };
@@ -32,7 +39,7 @@ test('a principal with restricted rights cannot revoke, renew or use the lease o
 });
 
 test('a principal with restricted rights can overwrite a key and keep the lease that another principal attached', () => {
-  const store = new Store();
+  const store = storeWithRules();
   as(store, OWNER, { type: 'leaseGrant', id: LEASE, ttlMs: 1_000 });
   as(store, OWNER, put('a', LEASE));
   expect(as(store, OTHER, put('a', 'keep'))).toMatchObject({ type: 'put' });
@@ -40,12 +47,12 @@ test('a principal with restricted rights can overwrite a key and keep the lease 
 });
 
 test('a principal with restricted rights is answered as if the session of another principal did not exist', () => {
-  const store = new Store();
-  const opened = as(store, 'cert:app', { type: 'sessionOpen', ttlMs: 1_000 });
+  const store = storeWithRules();
+  const opened = as(store, 'user:app', { type: 'sessionOpen', ttlMs: 1_000 });
   const id = opened?.type === 'sessionOpen' ? opened.session : 0n;
-  expect(as(store, 'cert:other', { type: 'sessionClose', id })).toMatchObject({ closed: false });
-  expect(as(store, 'cert:other', { type: 'resolve', session: id, sequence: 1 })).toMatchObject({
+  expect(as(store, 'user:other', { type: 'sessionClose', id })).toMatchObject({ closed: false });
+  expect(as(store, 'user:other', { type: 'resolve', session: id, sequence: 1 })).toMatchObject({
     failure: { code: 'SESSION_EXPIRED' },
   });
-  expect(as(store, 'cert:app', { type: 'sessionClose', id })).toMatchObject({ closed: true });
+  expect(as(store, 'user:app', { type: 'sessionClose', id })).toMatchObject({ closed: true });
 });

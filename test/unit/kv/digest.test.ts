@@ -159,6 +159,7 @@ const TOUCHED: Readonly<Record<keyof KvTables, (tables: KvTables) => void>> = {
   leases: ({ leases }) => leases.digest.add(LANES),
   sessions: ({ sessions }) => sessions.digest.add(LANES),
   fences: ({ fences }) => fences.digest.add(LANES),
+  access: ({ access }) => access.digest.add(LANES),
 };
 const LANES = { a: 1, b: 2, c: 3, d: 4 };
 

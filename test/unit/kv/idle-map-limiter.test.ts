@@ -26,7 +26,7 @@ it('idle connections release almost all memory of their former requests', () => 
     table.openConnection(connection);
     const requests = Array.from({ length: AT_ONCE }, (_, id) =>
       toReadRequest(
-        { connection, principal: 'token:ci' },
+        { connection, principal: 'user:ci' },
         { type: 'read', id, timeoutMs: 1, level: 'local', minRevision: 0, query: { type: 'get', keys: [] } },
         0,
       ),
@@ -42,7 +42,7 @@ it('idle sessions release almost all memory of their acknowledged responses, and
   const table = new SessionTable(SESSION_LIMITS);
   const before = heapBytes();
   for (let id = 1n; id <= MAPS; id += 1n) {
-    table.open({ id, number: id, ttlMs: 1, deadlineMs: 1, principal: 'token:ci' });
+    table.open({ id, number: id, ttlMs: 1, deadlineMs: 1, principal: 'user:ci' });
     for (let sequence = 1; sequence <= AT_ONCE; sequence += 1) table.storeResponse(id, sequence, null);
     table.acknowledge(id, AT_ONCE - 1);
   }

@@ -12,8 +12,8 @@ import { codeOf } from './session-store.ts';
 import { bytes, PAGE, request, Store } from './store.ts';
 
 const ATTACKER = 'address:127.0.0.2';
-const SECOND = 'token:ci';
-const THIRD = 'cert:app';
+const SECOND = 'user:ci';
+const THIRD = 'user:app';
 
 /** A table with room for `max` rows, and the operation that adds one. */
 interface Table {

@@ -6,7 +6,7 @@ import { hashPrincipal } from '../../../src/kv/digest/state-hash.ts';
 
 const RESPONSES = 5_000;
 const NEW = { hash: null, isDirty: false };
-const owner = { hash: hashPrincipal('token:ci') };
+const owner = { hash: hashPrincipal('user:ci') };
 
 test('the session digest is the same whether it is computed after each response or once after thousands', () => {
   const often = new SessionDigest();

@@ -24,7 +24,7 @@ describe('the responses that a session keeps for retries', () => {
       return sequence - 1;
     };
     // Each response counts as 256 bytes, plus 93 for the content of the response to a put: 349.
-    const opened = [sessions.open(0), sessions.open(0, 'token:other'), sessions.open(0)];
+    const opened = [sessions.open(0), sessions.open(0, 'user:other'), sessions.open(0)];
     expect([sessions.id, ...opened].map(kept)).toEqual([12, 9, 11, 6]);
     expect(codeOf(sessions.write(13, put('a', ''), { acknowledgedThrough: 12 }))).toBe('put');
   });
@@ -49,7 +49,7 @@ describe('the responses that a session keeps for retries', () => {
     looks = 0;
     const hasRoomIn = (maxSessionBytes: number): boolean => {
       const table = new SessionTable({ ...SESSION_LIMITS, maxSessionBytes });
-      table.open({ id: 1n, number: 1n, ttlMs: 1_000, deadlineMs: 1_000, principal: 'token:ci' });
+      table.open({ id: 1n, number: 1n, ttlMs: 1_000, deadlineMs: 1_000, principal: 'user:ci' });
       table.storeResponse(1n, 2, response);
       return table.canStoreResponse(1n, 3, 1);
     };

@@ -16,7 +16,7 @@ interface Place {
 
 export const TERM = 4;
 export const TTL_MS = 1_000;
-export const PRINCIPAL: Principal = 'token:ci';
+export const PRINCIPAL: Principal = 'user:ci';
 export const open = { type: 'sessionOpen', ttlMs: TTL_MS } as const satisfies Operation;
 
 /** A store with one session at cluster time 0. */

@@ -1,7 +1,7 @@
-/** Changes the files of a running node, and checks which connections stay open and which are refused. */
+/** Changes the files and the rules of a running node, and checks which connections stay open and which are refused. */
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { chmod, mkdtemp, rm } from 'node:fs/promises';
 import { request } from 'node:https';
 import { connect as connectPlain } from 'node:net';
 import type { Socket } from 'node:net';
@@ -11,8 +11,9 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 
-import { Authenticator } from '../../../src/server/access/authenticator.ts';
-import { formatTokenLine, newToken } from '../../../src/server/access/tokens.ts';
+import type { Authenticator } from '../../../src/server/access/authenticator.ts';
+import { NodeCertificates } from '../../../src/server/access/node-certificates.ts';
+import { newToken } from '../../../src/server/access/tokens.ts';
 import { bindPorts } from '../../../src/server/node/listeners.ts';
 import type { Logger } from '../../../src/server/host/logger.ts';
 import { resolveSettings } from '../../../src/server/config/resolve.ts';
@@ -20,6 +21,8 @@ import { type TlsKeys, createPeerTlsContext } from '../../../src/transport/socke
 import { TlsDialler } from '../../../src/transport/sockets/tls-dialler.ts';
 import type { Endpoint } from '../../../src/wire/names/endpoints.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL, TOKEN_SUBPROTOCOL } from '../../../src/wire/versions.ts';
+import { accessStateOf } from '../../support/access-rules.ts';
+import { authenticatorWith, tokenLines } from '../../support/authenticator.ts';
 import { TestAuthority, writeKeys } from '../../support/test-authority.ts';
 import { ManualClock } from '../transport/manual-clock.ts';
 import { until } from '../transport/test-node.ts';
@@ -47,16 +50,15 @@ async function rejection({ host, port }: Endpoint, subprotocol: string, shown: o
   return `${statusCode} ${statusMessage}`;
 }
 
-/** A node with its own TLS and token files, which the test changes. */
+/** A node with its own TLS files and rules, which the test changes. */
 async function openPorts(name: string, log: Logger = SILENT): Promise<Ports> {
   const tls = await writeKeys(path.join(folder, name), ours.keys('n1'));
-  const tokens = path.join(folder, `${name}-tokens`);
-  await writeFile(tokens, formatTokenLine('ci', token));
   const { settings } = resolveSettings({
     flags: { id: 'n1', data: folder, cluster: 'test', peers: 'n1=127.0.0.1:2', client: '127.0.0.1:1', tls },
   });
   const free = { ...settings.clientListen, port: 0 };
-  const access = await Authenticator.open({ id: 'n1', tls, accessTokens: tokens }, log);
+  const certificates = await NodeCertificates.open({ id: 'n1', tls }, log);
+  const authenticator = authenticatorWith(tokenLines('ci', token), { log });
   const received: string[] = [];
   const bound = await bindPorts(
     { ...settings, clientListen: free, peerListen: free },
@@ -66,13 +68,14 @@ async function openPorts(name: string, log: Logger = SILENT): Promise<Ports> {
       onHttp: (_request, response) => void response.write('a part'),
       isOriginAllowed: () => false,
     },
-    access,
+    authenticator,
+    certificates,
     clock,
   );
   return {
     tls,
-    tokens,
-    access,
+    certificates,
+    authenticator,
     received,
     client: bound.client.address,
     peer: bound.peer.address,
@@ -84,8 +87,8 @@ async function openPorts(name: string, log: Logger = SILENT): Promise<Ports> {
 
 interface Ports extends AsyncDisposable {
   readonly tls: string;
-  readonly tokens: string;
-  readonly access: Authenticator;
+  readonly certificates: NodeCertificates;
+  readonly authenticator: Authenticator;
   /** The frames that clients have sent. */
   readonly received: readonly string[];
   readonly client: Endpoint;
@@ -138,7 +141,7 @@ test('revoking a client or node certificate closes its WebSockets and unfinished
   const download = request({ ...node.client, path: '/v1/snapshot', ...app, agent: false }).end();
   const [response] = await once(download, 'response');
   const cut = once(response, 'error');
-  await writeFile(path.join(node.tls, 'revoked.txt'), `${serialOf(app)} app\n${serialOf(n2)} n2, gone\n`);
+  node.authenticator.access.update(accessStateOf(`revoked ${serialOf(app)}\nrevoked ${serialOf(n2)}`));
   await afterNextLook(
     'they end',
     () => sockets.filter((each) => each.readyState !== WebSocket.OPEN).length > 1,
@@ -174,40 +177,12 @@ test("after its token is revoked, a client's messages are ignored, also if it ne
   tcp.on('data', (bytes: Buffer) => {
     said += bytes.length;
   });
-  await writeFile(node.tokens, '');
+  node.authenticator.access.update(accessStateOf(''));
   await afterNextLook('it is told', () => said > 0);
   socket.send('after');
   await afterNextLook('it is cut off', () => tcp.destroyed);
   await isClosed;
   expect(node.received).toEqual(['before']);
-});
-
-test('token and revocation files that are briefly empty during a rewrite do not change who has access', async () => {
-  await using node = await openPorts('rewriting');
-  // Triggers the next check of the files.
-  const { pending } = clock;
-  const looked = async (): Promise<void> => await until('a look', () => clock.pending === pending);
-  const offer = [CLIENT_SUBPROTOCOL, `${TOKEN_SUBPROTOCOL}${token}`];
-  const revoked = ours.keys('revoked', 'client');
-  const revokedFile = path.join(node.tls, 'revoked.txt');
-  await writeFile(revokedFile, `${serialOf(revoked)}\n`);
-  const old = await opened(node.client, revoked);
-  await afterNextLook('it is revoked', () => old.readyState !== WebSocket.OPEN);
-  const socket = await opened(node.client, {}, offer);
-  socket.send('before');
-  await until('it is heard', () => node.received.length === 1);
-  const texts = [formatTokenLine('ci', token), `${serialOf(revoked)}\n`];
-  for (const [tokens = '', serials = ''] of [[], texts]) {
-    await looked();
-    await writeFile(node.tokens, tokens);
-    await writeFile(revokedFile, serials);
-    clock.advance(1_000);
-    await looked();
-  }
-  socket.send('after');
-  await until('it is heard', () => node.received.length === 2);
-  expect(await rejection(node.client, CLIENT_SUBPROTOCOL, revoked)).toMatch(/^401 .*has been revoked/u);
-  socket.terminate();
 });
 
 test('a connection closes when its client certificate expires, but not when its node certificate expires', async () => {
@@ -240,7 +215,7 @@ test('an outgoing connection closes when the certificate of the other node is re
   await new Promise<void>((resolve) => socket.on('open', resolve));
   const closed = new Promise<void>((resolve) => socket.on('close', resolve));
   dials.recheckCertificates();
-  revoked.add(new X509Certificate(node.access.keys.cert).serialNumber);
+  revoked.add(new X509Certificate(node.certificates.keys.cert).serialNumber);
   dials.recheckCertificates();
   await closed;
   const again = dials.dial(node.peer, 1_024, 'n1');
@@ -275,7 +250,7 @@ test('wrong credentials are counted, and many of them cause one log line', async
   expect(said).toEqual([
     { rejected: 21, last: expect.stringMatching(/^127\.0\.0\.1: .*not signed by the trusted CA/u) },
   ]);
-  expect(Object.fromEntries(node.access.unauthenticated())).toEqual({ token: 20, certificate: 1, none: 1 });
+  expect(Object.fromEntries(node.authenticator.failures.counts)).toEqual({ token: 20, certificate: 1, none: 1 });
 });
 
 test('300 idle connections to a node with TLS do not block health checks', { tags: ['linux'] }, async () => {
@@ -296,14 +271,11 @@ test('300 idle connections to a node with TLS do not block health checks', { tag
   for (const socket of idle) socket.destroy();
 });
 
-test('a world-writable token or CA file is refused, and a world-readable private key causes a warning', async () => {
+test('a world-writable CA file is refused, and a world-readable private key causes a warning', async () => {
   const tls = await writeKeys(path.join(folder, 'modes'), ours.keys('n1'));
-  const tokens = path.join(folder, 'modes-tokens');
-  await writeFile(tokens, formatTokenLine('ci', token));
   const said: string[] = [];
   const log: Logger = { ...SILENT, warn: (_data, message) => said.push(message) };
-  const open = async (): Promise<Authenticator> =>
-    await Authenticator.open({ id: 'n1', tls, accessTokens: tokens }, log);
+  const open = (): Promise<NodeCertificates> => NodeCertificates.open({ id: 'n1', tls }, log);
   await chmod(path.join(tls, 'tls.key'), 0o640);
   await open();
   expect(said).toEqual([]);
@@ -312,12 +284,6 @@ test('a world-writable token or CA file is refused, and a world-readable private
   expect(said).toEqual([
     expect.stringContaining('every user of this machine can read the private key of this node'),
   ]);
-  await chmod(tokens, 0o666);
-  await expect(open()).rejects.toMatchObject({
-    code: 'CONFIG_INVALID',
-    message: expect.stringContaining('modes-tokens can be written by every user of this machine (mode 666)'),
-  });
-  await chmod(tokens, 0o600);
   await chmod(path.join(tls, 'ca.crt'), 0o646);
   await expect(open()).rejects.toMatchObject({ message: expect.stringContaining('ca.crt can be written') });
 });
@@ -325,7 +291,7 @@ test('a world-writable token or CA file is refused, and a world-readable private
 test('host names in the certificate of a node are accepted as its own, and other host names are not', async () => {
   const named = new TestAuthority(['127.0.0.1', 'quorate.internal', '*.nodes.internal']);
   const tls = await writeKeys(path.join(folder, 'named'), named.keys('n1'));
-  const access = await Authenticator.open({ id: 'n1', tls, accessTokens: null }, SILENT);
+  const access = await NodeCertificates.open({ id: 'n1', tls }, SILENT);
   const hosts = ['quorate.internal', 'n1.nodes.internal', 'evil.example.org', 'n1'];
   expect(hosts.map((host) => access.isOwnHost(host))).toEqual([true, true, false, false]);
 });

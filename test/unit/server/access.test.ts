@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { Agent, request } from 'node:https';
 import type { RequestOptions } from 'node:https';
 import { get } from 'node:http';
@@ -13,9 +13,10 @@ import { WebSocket } from 'ws';
 
 import { connect } from '../../../src/client/index.ts';
 import type { AuditRecord } from '../../../src/server/host/audit.ts';
-import { Authenticator } from '../../../src/server/access/authenticator.ts';
+import { ClientGate } from '../../../src/server/access/client-gate.ts';
+import { NodeCertificates } from '../../../src/server/access/node-certificates.ts';
 import { ExpiryWarnings } from '../../../src/server/access/expiry-warnings.ts';
-import { formatTokenLine, newToken } from '../../../src/server/access/tokens.ts';
+import { newToken } from '../../../src/server/access/tokens.ts';
 import { bindPorts } from '../../../src/server/node/listeners.ts';
 import { resolveSettings } from '../../../src/server/config/resolve.ts';
 import { type TlsKeys, createPeerTlsContext } from '../../../src/transport/sockets/tls-keys.ts';
@@ -23,6 +24,8 @@ import { TlsDialler } from '../../../src/transport/sockets/tls-dialler.ts';
 import type { Endpoint } from '../../../src/wire/names/endpoints.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL, TOKEN_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { freeAddresses } from '../../../scripts/support/free-ports.mjs';
+import { accessStateOf } from '../../support/access-rules.ts';
+import { authenticatorWith, tokenLines } from '../../support/authenticator.ts';
 import { TestAuthority, writeKeys } from '../../support/test-authority.ts';
 import { ScriptedNode } from '../client/scripted-node.ts';
 import { ManualClock } from '../transport/manual-clock.ts';
@@ -38,8 +41,8 @@ const { ca } = ours.keys('n1');
 /** The names in the certificates of connected peers. */
 const peers: (string | undefined)[] = [];
 let folder = '';
-let accessTokens = '';
 const token = newToken();
+const authenticator = authenticatorWith(tokenLines('other', newToken()) + tokenLines('ci', token));
 const clock = new ManualClock();
 let ports: BoundListeners;
 
@@ -57,19 +60,14 @@ beforeAll(async () => {
       allowedOrigins: 'https://a.test',
     },
   });
-  accessTokens = path.join(folder, 'access-tokens');
-  await writeFile(
-    accessTokens,
-    `# made by the test\n\n${formatTokenLine('other', newToken())}${formatTokenLine('ci', token)}`,
-  );
-  const access = await Authenticator.open({ id: 'n1', tls, accessTokens }, SILENT);
+  const certificates = await NodeCertificates.open({ id: 'n1', tls }, SILENT);
   const handlers = {
     onClient: () => {},
     onPeer: (_socket: unknown, certified?: string) => void peers.push(certified),
     onHttp: (_request: unknown, response: { end(said: string): void }) => response.end('served'),
     isOriginAllowed: () => false,
   };
-  ports = await bindPorts(settings, handlers, access, clock);
+  ports = await bindPorts(settings, handlers, authenticator, certificates, clock);
 });
 
 afterAll(async () => {
@@ -158,25 +156,21 @@ test('without credentials, only health checks and the dashboard files are served
 
 test('a browser WebSocket without credentials gets the reason for its rejection as a close code', async () => {
   const said = await dialClient({ headers: { origin: 'https://a.test' } });
-  expect(said).toMatch(/^3000 UNAUTHENTICATED: this node needs/);
+  expect(said).toMatch(/^3000 UNAUTHENTICATED: this cluster needs/);
 });
 
 test('a client can connect with a token, in a header or as a subprotocol, until the token is removed', async () => {
   const headers = { authorization: `Bearer ${token}` };
   expect(await asked('/v1/kv/a', { headers })).toBe('200 served, and stays');
   const wrong = await asked('/v1/kv/a', { headers: { authorization: `Bearer ${newToken()}` } });
-  expect(wrong).toMatch(/^401 .*the access token is unknown/);
+  expect(wrong).toMatch(/^401 .*the token is unknown/);
   const { host, port } = ports.client.address;
   const offer = [CLIENT_SUBPROTOCOL, `${TOKEN_SUBPROTOCOL}${token}`];
   const socket = new WebSocket(`wss://${host}:${port}`, offer, { ca });
   await once(socket, 'open');
   expect(socket.protocol).toBe(CLIENT_SUBPROTOCOL);
-  await writeFile(accessTokens, formatTokenLine('other', newToken()));
   const closed = once(socket, 'close');
-  await until('the file is read again', () => {
-    clock.advance(1_000);
-    return socket.readyState !== WebSocket.OPEN;
-  });
+  authenticator.access.update(accessStateOf(tokenLines('other', newToken())));
   expect(await closed).toEqual([3000, expect.anything()]);
   expect(await asked('/v1/kv/a', { headers })).toMatch(/^401 /);
 });
@@ -245,7 +239,7 @@ test('a certificate that expires within 30 days is logged', async () => {
   const log = { ...SILENT, warn: (_data: object, message: string) => void said.push(message) };
   for (const agoDays of [9, 11]) {
     await writeKeys(tls, ours.keys('n1', 'node', agoDays));
-    const access = await Authenticator.open({ id: 'n1', tls, accessTokens: null }, log);
+    const access = await NodeCertificates.open({ id: 'n1', tls }, log);
     access.watch(clock, () => {});
     access.stop();
   }
@@ -266,13 +260,8 @@ test('an expiring certificate is logged once a day: as a warning before it expir
 test('a renewed certificate is used without a restart, and an invalid one is not', async () => {
   const renewing = await writeKeys(path.join(folder, 'renewing'), ours.keys('n1'));
   const warned: object[] = [];
-  accessTokens = path.join(folder, 'access-tokens');
-  await writeFile(
-    accessTokens,
-    `# made by the test\n\n${formatTokenLine('other', newToken())}${formatTokenLine('ci', token)}`,
-  );
-  const access = await Authenticator.open(
-    { id: 'n1', tls: renewing, accessTokens },
+  const access = await NodeCertificates.open(
+    { id: 'n1', tls: renewing },
     { ...SILENT, warn: (data) => warned.push(data) },
   );
   const told: TlsKeys[] = [];
@@ -306,25 +295,17 @@ test('a renewed certificate is used without a restart, and an invalid one is not
     { reason: expect.stringContaining('has no certificate') },
   ]);
   expect([access.keys.cert, told.length]).toEqual([next.cert, 1]);
-  await writeFile(accessTokens, formatTokenLine('new', newToken()));
-  await until('the tokens are read, although the certificate is bad', () => {
-    if (told.length === 2) return true;
-    clock.advance(5_000);
-    return false;
-  });
   access.stop();
 });
 
-test('a failed login behind a trusted proxy is audited with the address of the client', async () => {
-  const tls = await writeKeys(path.join(folder, 'proxied'), ours.keys('n1'));
+test('a failed login behind a trusted proxy is audited with the address of the client', () => {
   const recorded: AuditRecord[] = [];
   const audit = { record: (record: AuditRecord): void => void recorded.push(record) };
-  const settings = { id: 'n1', tls, accessTokens: null, trustedProxies: ['10.0.0.1'] };
-  const access = await Authenticator.open(settings, SILENT, audit);
+  const gate = new ClientGate(authenticatorWith('', { audit }), null, ['10.0.0.1']);
   const headers = { 'x-forwarded-for': '203.0.113.7', authorization: `Bearer ${newToken()}` };
   for (const from of ['10.0.0.1', '10.0.0.2']) {
     const socket = Object.defineProperty(new Socket(), 'remoteAddress', { value: from });
-    const rejection = access.checkClient({ headers, socket, url: '/', method: 'GET' }, 'webSocket');
+    const rejection = gate.admit({ headers, socket, url: '/', method: 'GET' }, 'webSocket');
     expect(rejection).toMatchObject({ status: 401 });
   }
   expect(recorded).toMatchObject([

@@ -61,7 +61,7 @@ class BusyNode {
     const body = {
       session: 0n,
       sequence: 0,
-      isConfined: false,
+      credential: '',
       operation,
       mayApply: false,
       settled: false,

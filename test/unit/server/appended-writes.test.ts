@@ -6,7 +6,7 @@ import { RequestQueue } from '../../../src/server/requests/request-queue.ts';
 import { from } from './sender.ts';
 
 function write(id: number): WriteRequest {
-  const head = { ...from(1), isConfined: false, id, receivedAt: 0, deadline: 1_000, settled: false };
+  const head = { ...from(1), credential: '', id, receivedAt: 0, deadline: 1_000, settled: false };
   return { kind: 'write', ...head, session: 0n, sequence: 0, operation: new Uint8Array(0), mayApply: true };
 }
 

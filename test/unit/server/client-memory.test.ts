@@ -18,7 +18,7 @@ class MemoryBench {
   });
 
   client(name: string, sentBytes: number, use: 'responses' | 'requests' = 'responses'): Reservation {
-    const held = this.memory.open(`token:${name}`, () => void this.disconnected.push(name), use);
+    const held = this.memory.open(`user:${name}`, () => void this.disconnected.push(name), use);
     this.memory.setUsage(held, sentBytes, 0);
     return held;
   }
@@ -27,33 +27,33 @@ class MemoryBench {
 test('reads of a principal wait while its connections hold too much memory, and continue when some is released', () => {
   const bench = new MemoryBench();
   const greedy = bench.client('greedy', 30);
-  expect([bench.memory.hasBudgetFor('token:greedy'), bench.memory.hasBudgetFor('token:modest')]).toEqual([
+  expect([bench.memory.hasBudgetFor('user:greedy'), bench.memory.hasBudgetFor('user:modest')]).toEqual([
     false,
     true,
   ]);
   expect(bench.wakes).toBe(0);
   bench.memory.setUsage(greedy, 20);
-  expect([bench.wakes, bench.memory.hasBudgetFor('token:greedy')]).toEqual([1, true]);
+  expect([bench.wakes, bench.memory.hasBudgetFor('user:greedy')]).toEqual([1, true]);
 });
 
 test('answers count towards the memory limit before they are sent', () => {
   const bench = new MemoryBench();
   bench.memory.reserve(60);
-  expect(bench.memory.hasBudgetFor('token:modest')).toBe(false);
+  expect(bench.memory.hasBudgetFor('user:modest')).toBe(false);
   bench.memory.releasePendingResponses();
-  expect([bench.wakes, bench.memory.hasBudgetFor('token:modest')]).toEqual([1, true]);
+  expect([bench.wakes, bench.memory.hasBudgetFor('user:modest')]).toEqual([1, true]);
 });
 
 test('while a read waits for memory, a stalled client is disconnected and a slow client is not', () => {
   const bench = new MemoryBench();
   bench.client('stalled', 30);
   const slow = bench.client('slow', 30);
-  expect(bench.memory.hasBudgetFor('token:slow')).toBe(false);
+  expect(bench.memory.hasBudgetFor('user:slow')).toBe(false);
   for (let bytes = 30; bench.disconnected.length === 0; bytes -= 0.25) {
     bench.clock.advance(1_000);
     bench.memory.setUsage(slow, bytes - 0.25);
     expect(bench.clock.now()).toBeLessThanOrEqual(STALLED_MS + 2_000);
-    bench.memory.hasBudgetFor('token:slow');
+    bench.memory.hasBudgetFor('user:slow');
   }
   expect(bench.disconnected).toEqual(['stalled']);
 });
@@ -72,7 +72,7 @@ test('unfinished uploads do not delay reads, and the largest is disconnected whe
     // A single byte now and then does not count as progress.
     bench.clock.advance(4_000);
     bench.memory.setRequestBytes(first.held, bytes);
-    expect(bench.memory.hasBudgetFor('token:reader')).toBe(true);
+    expect(bench.memory.hasBudgetFor('user:reader')).toBe(true);
   }
   expect(bench.disconnected).toEqual([]);
   bench.memory.setRequestBytes(second.held, 25);
@@ -84,7 +84,7 @@ test('when memory for requests is short, the principal that holds most loses its
   bench.client('honest', 18, 'requests');
   bench.clock.advance(1_000);
   for (const bytes of [6, 9, 6, 6, 6]) {
-    const held = bench.memory.open('token:many', () => void bench.disconnected.push(`${bytes}`), 'requests');
+    const held = bench.memory.open('user:many', () => void bench.disconnected.push(`${bytes}`), 'requests');
     bench.memory.setRequestBytes(held, bytes);
   }
   expect(bench.disconnected).toEqual(['9']);

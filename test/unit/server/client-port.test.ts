@@ -117,7 +117,7 @@ test('a small waiting request does not keep its large frame in memory, and a lar
     memory: clientMemory(),
   });
   const socket = new FullSocket();
-  port.accept(socket, 'token:ci');
+  port.accept(socket, 'user:ci');
   const wait = { timeoutMs: 60_000, level: 'local', minRevision: 2 ** 50 } as const;
   const write = { timeoutMs: 60_000, session: 1n, sequence: 7 };
   const messages: readonly ClientMessage[] = [
@@ -139,7 +139,7 @@ test('a small waiting request does not keep its large frame in memory, and a lar
 test('small unread responses use little memory, whatever other clients get in the same turn', () => {
   const port = portAlone();
   const [slow, busy] = [new FullSocket(), new FullSocket()];
-  for (const socket of [slow, busy]) port.accept(socket, 'token:ci');
+  for (const socket of [slow, busy]) port.accept(socket, 'user:ci');
   const message = 'x'.repeat(100_000);
   for (let turn = 0; turn < 100; turn += 1) {
     port.send(1, { type: 'pong', nonce: turn, revision: 0 });
@@ -155,7 +155,7 @@ test('small unread responses use little memory, whatever other clients get in th
 test('conflict answers that contain large records are split over frames that fit the frame limit of clients', () => {
   const port = portAlone();
   const socket = new FullSocket();
-  port.accept(socket, 'token:ci');
+  port.accept(socket, 'user:ci');
   const value = new Uint8Array(1024 * 1024);
   const numbers = { createRevision: 2, modRevision: 2, version: 1, lease: 0n };
   const cause = { code: 'CONFLICT', current: { key: Uint8Array.of(1), value, ...numbers } } as const;
@@ -177,7 +177,7 @@ test('conflict answers that contain large records are split over frames that fit
 test('a client that does not read the results of its writes is disconnected before they use too much memory', () => {
   const port = portAlone();
   const socket = new StuckSocket();
-  port.accept(socket, 'token:ci');
+  port.accept(socket, 'user:ci');
   const value = new Uint8Array(8 * 1024 * 1024);
   const numbers = { createRevision: 2, modRevision: 2, version: 1, lease: 0n };
   const previous = { key: Uint8Array.of(1), value, ...numbers };
@@ -194,7 +194,7 @@ test('of many clients that do not read, those that stopped reading first are dis
   const port = portAlone();
   const [reader, idle] = [new CountingSocket(), new CountingSocket()];
   const deaf = Array.from({ length: 80 }, () => new CountingSocket());
-  for (const socket of [reader, idle, ...deaf]) port.accept(socket, 'token:ci');
+  for (const socket of [reader, idle, ...deaf]) port.accept(socket, 'user:ci');
   let most = 0;
   for (const [at] of deaf.entries()) {
     for (const connection of [1, at + 3]) port.send(connection, { type: 'pong', nonce: at, revision: 0 });
@@ -221,7 +221,7 @@ test('the port tells the loop when a client stops reading, and when it has caugh
     memory: clientMemory(),
   });
   const socket = new CountingSocket();
-  port.accept(socket, 'token:ci');
+  port.accept(socket, 'user:ci');
   for (const nonce of [1, 2, 3]) {
     port.send(1, { type: 'pong', nonce, revision: 0 });
     port.flush();
@@ -239,7 +239,7 @@ test('clients that connect before the node is ready get staggered retry-after ti
     const connect = (): never => {
       throw delays.notServingError(null, 'opening the data directory', now);
     };
-    serveWebSocket(socket, { principal: 'token:ci', protocol: 'websocket' }, connect, intake);
+    serveWebSocket(socket, { principal: 'user:ci', protocol: 'websocket' }, connect, intake);
     const told = decodeServerFrame(socket.frames[0] ?? new Uint8Array(), { maxFrameBytes: 1_000 });
     return told.ok && told.value[0]?.type === 'failed' ? told.value[0].details.retryAfterMs : told;
   };
@@ -266,7 +266,7 @@ class Crowds {
   told(count: number): readonly FullSocket[] {
     return Array.from({ length: count }, () => {
       const socket = new FullSocket();
-      this.port.accept(socket, 'token:ci');
+      this.port.accept(socket, 'user:ci');
       this.last += 1;
       this.port.send(this.last, { type: 'goodbye' });
       return socket;
@@ -343,7 +343,7 @@ test('incomplete requests and waiting frames of a client count together towards 
     memory: clientMemory(16 * MIB),
   });
   const socket = new StuckSocket();
-  port.accept(socket, 'token:ci');
+  port.accept(socket, 'user:ci');
   socket.emit('unfinished', 7 * MIB);
   const write = { type: 'write', id: 1, timeoutMs: 5_000, session: 0n, sequence: 0 } as const;
   const frame = encodeClientMessages([{ ...write, operation: new Uint8Array(MIB) }]);

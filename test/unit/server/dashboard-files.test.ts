@@ -33,7 +33,7 @@ const node: HttpNode = {
   recover: nobody,
   catchUp: nobody,
   changeMembers: nobody,
-  principal: 'token:ci',
+  principal: 'user:ci',
   recordBackupTime: nobody,
   takeSnapshot: nobody,
   readLog: nobody,

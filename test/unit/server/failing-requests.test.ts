@@ -2,7 +2,6 @@
 import { expect, test } from 'vitest';
 
 import type { AnyQuery } from '../../../src/kv/contract/operation-and-query-types.ts';
-import { AccessRules } from '../../../src/server/authorization/access-rules.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { Bench, get, increment, write } from './loop-bench.ts';
@@ -11,9 +10,10 @@ import { from } from './sender.ts';
 const NOW = 1_000;
 const BUG = { type: 'failed', code: 'INTERNAL', outcome: 'not-applied' };
 
-function leader(rules?: AccessRules): Bench {
-  const bench = new Bench(['n1'], rules === undefined ? {} : { rules });
+function leader(rules?: string): Bench {
+  const bench = new Bench(['n1']);
   bench.settle(NOW);
+  if (rules !== undefined) bench.setRules(rules, NOW);
   return bench;
 }
 
@@ -55,17 +55,12 @@ test.for([
 });
 
 test('a check that throws refuses its read, write or watch, and nothing enters the log', () => {
-  const rules = AccessRules.parse('* readwrite *', 'rules');
-  const bench = leader(rules);
-  Object.assign(rules.rightsOf(from(1).principal) ?? expect.unreachable(), { check: breaks });
+  const bench = leader('user 1 readwrite *');
+  Object.assign(bench.machine.access.rightsOf(from(1)) ?? expect.unreachable(), { check: breaks });
   const range = { start: Uint8Array.of(1), end: null };
   const watch = { range, from: 1, filter: 'all', previous: false, progressMs: 0, creditBytes: 1 } as const;
   const { appliedIndex } = bench.machine;
-  expect(responsesTo(bench, get(1), increment(2), { type: 'watch', id: 3, ...watch })).toMatchObject([
-    BUG,
-    BUG,
-    BUG,
-  ]);
+  expect(responsesTo(bench, get(1), increment(2), { type: 'watch', id: 3, ...watch })).toMatchObject([BUG, BUG, BUG]);
   expect(bench.machine.appliedIndex).toBe(appliedIndex);
 });
 
@@ -89,7 +84,7 @@ test.for([
   ['all', 'granted'],
 ] as const)('with the rule "%s", a new lease or session is %s', ([rights, outcome]) => {
   const responses = responsesTo(
-    leader(AccessRules.parse(`* ${rights}`, 'rules')),
+    leader(`user 1 ${rights}`),
     write(1, { type: 'leaseGrant', id: 0n, ttlMs: 1_000 }),
     write(2, { type: 'leaseGrant', id: 7n, ttlMs: 1_000 }),
     write(3, { type: 'sessionOpen', ttlMs: 1_000 }),

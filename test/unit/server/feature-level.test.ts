@@ -30,7 +30,7 @@ test('a node rejects an operation until the cluster has its feature level', () =
 test('a leader rejects a forwarded operation of a feature level that the cluster does not have', () => {
   const bench = leaderBelowTheLevel();
   const operation = encodeOperation({ type: 'compact', revision: 1 });
-  const request = { session: 0n, sequence: 0, principal: 'token:ci', isConfined: false, operation } as const;
+  const request = { session: 0n, sequence: 0, principal: 'user:ci', credential: '', operation } as const;
   bench.hear({ type: 'forward', batch: 1, requests: [request] }, 1_000);
   bench.settle(1_000);
   expect(bench.sent('forwarded')).toMatchObject([{ results: [{ accepted: false, ...REJECTED }] }]);

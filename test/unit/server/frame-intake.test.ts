@@ -192,7 +192,7 @@ test('a principal with weight 3 gets three shares of a turn', () => {
  */
 function servedMsBeside(everyMs: number, weights?: PrincipalWeights): number {
   const intake = new Intake(weights);
-  const [bulk, other] = [new Client('token:bulk'), new Client('token:other')];
+  const [bulk, other] = [new Client('user:bulk'), new Client('user:other')];
   const frame = writes(8, 200_000);
   let [servedMs, pings] = [0, 0];
   for (let ms = 1; ms <= 1_000; ms += 1) {
@@ -223,7 +223,7 @@ test.each([
 });
 
 test('a principal with weight 4 and a lasting backlog is paused for a fifth of the time', () => {
-  expect(servedMsBeside(2, new Map([['token:bulk', 4]])) / 1_000).toBeCloseTo(0.8, 1);
+  expect(servedMsBeside(2, new Map([['user:bulk', 4]])) / 1_000).toBeCloseTo(0.8, 1);
 });
 
 test('a connection is told how many of its bytes wait to be decoded, until none are left', () => {
@@ -239,18 +239,18 @@ test('a connection is told how many of its bytes wait to be decoded, until none 
 
 test('closing the frame intake ends the pause of a principal and runs the callbacks that waited for it', () => {
   const { frames, lane, clock } = new Intake();
-  lane.pauses.recordBacklog('token:bulk', 50);
+  lane.pauses.recordBacklog('user:bulk', 50);
   clock.advance(50);
-  lane.pauses.recordFrame('token:other');
-  const seen = [lane.pauses.isPaused('token:bulk')];
-  lane.pauses.afterPause(() => seen.push(lane.pauses.isPaused('token:bulk')));
+  lane.pauses.recordFrame('user:other');
+  const seen = [lane.pauses.isPaused('user:bulk')];
+  lane.pauses.afterPause(() => seen.push(lane.pauses.isPaused('user:bulk')));
   frames.close();
   expect([seen, clock.pending]).toEqual([[true, false], 0]);
 });
 
 test('a short burst does not pause its principal', () => {
   const intake = new Intake();
-  const [burst, other] = [new Client('token:burst'), new Client('token:other')];
+  const [burst, other] = [new Client('user:burst'), new Client('user:other')];
   const frame = writes(8, 200_000);
   for (let ms = 0; ms < 1_000; ms += 1) {
     intake.frames.receive(other, cheap);

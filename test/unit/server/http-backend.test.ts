@@ -1,12 +1,13 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
 import { createStateMachine } from '../../../src/kv/index.ts';
-import { AccessRules } from '../../../src/server/authorization/access-rules.ts';
+import { NodeAccess } from '../../../src/server/access/node-access.ts';
 import { HttpBackend } from '../../../src/server/http/backend.ts';
 import type { LoopEvent } from '../../../src/server/loop/loop-types.ts';
 import { NodeMetrics } from '../../../src/server/metrics/node-metrics.ts';
 import type { NodeStatus } from '../../../src/server/status/node-status.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
+import { accessStateOf } from '../../support/access-rules.ts';
 import { httpBodies } from '../../support/http-bodies.ts';
 import { put } from '../kv/store.ts';
 import { interruptionError } from '../../../src/server/node/node-errors.ts';
@@ -24,10 +25,12 @@ const WRITE = { timeoutMs: 1_000, operation: put('a', '1') };
 function requests(
   phase: NodeStatus['phase'],
   post: (event: LoopEvent) => void = () => {},
-  rules?: AccessRules,
+  rules = 'auth off',
 ): { readonly http: HttpBackend; readonly closeAll: (why: 'behind' | 'stopping') => void } {
   const port = clientPort({ post });
   const status = { phase, waitingFor: 'opening the log' };
+  const access = new NodeAccess({ hasTls: false });
+  access.update(accessStateOf(rules));
   const http = new HttpBackend(
     {
       core: () => ({
@@ -39,7 +42,7 @@ function requests(
         machine: createStateMachine(),
       }),
       faults: undefined,
-      rules: rules && { rules },
+      access,
       init: () => expect.unreachable(),
       recover: () => expect.unreachable(),
       changeMembers: () => Promise.resolve(false),
@@ -105,7 +108,7 @@ test('the loop cancels requests of clients that have disconnected', async () => 
   const { http } = requests('serving', ({ type }) => void heard.push(type));
   const response = new EventEmitter();
   const open = http
-    .forPrincipal('token:ci')
+    .forCaller({ principal: 'user:ci', credential: '', address: '' })
     .client(response)
     .write(WRITE)
     .catch((error: unknown) => error);
@@ -118,10 +121,10 @@ test('a route that needs a right refuses a principal without it', () => {
   const { http } = requests(
     'serving',
     undefined,
-    AccessRules.parse('token:app readwrite *\ntoken:ops all', 'rules'),
+    'user app readwrite *\nuser ops all',
   );
-  const transferBy = (principal: `token:${string}`) => () =>
-    http.forPrincipal(principal).require({ right: 'all' }, 'transfer');
-  expect(transferBy('token:app')).toThrow(expect.objectContaining({ code: 'PERMISSION_DENIED' }));
-  expect(transferBy('token:ops')).not.toThrow();
+  const transferBy = (principal: `user:${string}`) => () =>
+    http.forCaller({ principal, credential: '', address: '' }).require({ right: 'all' }, 'transfer');
+  expect(transferBy('user:app')).toThrow(expect.objectContaining({ code: 'PERMISSION_DENIED' }));
+  expect(transferBy('user:ops')).not.toThrow();
 });

@@ -132,11 +132,11 @@ test('principals take turns, however many responses one of them has requested', 
   const responses = Array.from({ length: 6 }, () => once(get({ port, agent: false }), 'response'));
   while (requests.length < responses.length) await turn();
   for (const [place, to] of requests.entries()) {
-    const principal = place === 5 ? 'token:modest' : 'token:greedy';
+    const principal = place === 5 ? 'user:modest' : 'user:greedy';
     sendBody(to, 'text/plain', { bytes: MIB, pieces: pieces(principal) }, { bodies, principal });
   }
   await Promise.all(responses.map(async (each) => text((await each)[0])));
   expect(made).toHaveLength(60);
   // The modest principal gets every second part, so its last part is not near the end of the sixty.
-  expect(made.lastIndexOf('token:modest')).toBeLessThan(30);
+  expect(made.lastIndexOf('user:modest')).toBeLessThan(30);
 });

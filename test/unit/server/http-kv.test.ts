@@ -57,7 +57,7 @@ const node: HttpNode = {
   transfer: unasked,
   takeSnapshot: unasked,
   readLog: unasked,
-  principal: 'token:ci',
+  principal: 'user:ci',
   recordBackupTime: () => Promise.resolve(),
 };
 

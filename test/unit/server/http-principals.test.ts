@@ -11,7 +11,7 @@
  *            any other page              no                  no      no       whatever credentials the reader's browser has
  */
 import { once } from 'node:events';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { type IncomingMessage, request, type ServerResponse } from 'node:http';
 import { request as requestSecurely } from 'node:https';
 import { tmpdir } from 'node:os';
@@ -20,8 +20,8 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
 import { freeAddresses } from '../../../scripts/support/free-ports.mjs';
-import { Authenticator } from '../../../src/server/access/authenticator.ts';
-import { formatTokenLine, newToken } from '../../../src/server/access/tokens.ts';
+import { NodeCertificates } from '../../../src/server/access/node-certificates.ts';
+import { newToken } from '../../../src/server/access/tokens.ts';
 import { Drills } from '../../../src/server/drills/drills.ts';
 import { serveHttp } from '../../../src/server/http/routes.ts';
 import { bindPorts } from '../../../src/server/node/listeners.ts';
@@ -30,6 +30,7 @@ import type { NodeStatus } from '../../../src/server/status/node-status.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { httpBodies } from '../../support/http-bodies.ts';
+import { authenticatorWith, tokenLines } from '../../support/authenticator.ts';
 import { TestAuthority, writeKeys } from '../../support/test-authority.ts';
 import type { BoundListeners } from '../../../src/server/host/listening.ts';
 import type { HttpNode } from '../../../src/server/http/http-node.ts';
@@ -58,6 +59,7 @@ const GUARDED: Readonly<Record<string, readonly string[]>> = {
   '/v1/log': ['GET'],
   '/v1/kv/': KEYS,
   '/v1/kv/a': KEYS,
+  '/v1/access': ['GET', 'POST'],
   '/v1/compact': ['POST'],
   '/v1/drill': ['POST'],
   '/v1/init': ['POST'],
@@ -76,6 +78,7 @@ const ASKED = ALL.filter(([where, method]) => ROUTES[where]?.includes(method));
 const ORDERS = [
   'GET /v1/snapshot',
   'GET /v1/log',
+  'POST /v1/access',
   'POST /v1/compact',
   'POST /v1/drill',
   'POST /v1/init',
@@ -164,7 +167,7 @@ const node: HttpNode = {
   takeSnapshot: unavailable,
   readLog: unavailable,
   // test/cli/init.test.ts shows that the route of `init` itself refuses a token.
-  principal: 'cert:app',
+  principal: 'user:app',
   recordBackupTime: () => Promise.resolve(),
 };
 
@@ -179,12 +182,10 @@ let secure: BoundListeners;
 beforeAll(async () => {
   folder = await mkdtemp(path.join(tmpdir(), 'quorate-callers-'));
   const tls = await writeKeys(path.join(folder, 'n1'), authority.keys('n1'));
-  const accessTokens = path.join(folder, 'access-tokens');
-  await writeFile(accessTokens, formatTokenLine('reader', token));
-  const access = await Authenticator.open({ id: 'n1', tls, accessTokens }, SILENT);
+  const certificates = await NodeCertificates.open({ id: 'n1', tls }, SILENT);
   const [one = '', two = '', three = '', four = ''] = addresses;
   plain = await listening(one, two, null);
-  secure = await listening(three, four, access);
+  secure = await listening(three, four, certificates);
 });
 
 afterAll(async () => {
@@ -195,7 +196,7 @@ afterAll(async () => {
 async function listening(
   clientPort: string,
   peer: string,
-  access: Authenticator | null,
+  certificates: NodeCertificates | null,
 ): Promise<BoundListeners> {
   const { settings } = resolveSettings({
     flags: { id: 'n1', data: folder, cluster: 'test', peers: `n1=${peer}`, client: clientPort },
@@ -206,7 +207,9 @@ async function listening(
     onHttp: (asked: IncomingMessage, response: ServerResponse) => void serveHttp(asked, response, node),
     isOriginAllowed: (origin: string) => origin === MEMBER,
   };
-  return await bindPorts(settings, handlers, access);
+  const rules = `auth off\n${tokenLines('reader', token)}`;
+  const authenticator = authenticatorWith(rules, { hasTls: certificates !== null });
+  return await bindPorts(settings, handlers, authenticator, certificates);
 }
 
 /** Returns the requests that were not refused because of the client's identity or because of the method. */

@@ -4,9 +4,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { Authenticator } from '../../../src/server/access/authenticator.ts';
-import { RulesFile } from '../../../src/server/access/rules-file.ts';
-import { formatTokenLine } from '../../../src/server/access/tokens.ts';
+import { NodeCertificates } from '../../../src/server/access/node-certificates.ts';
 import { openAuditTrail } from '../../../src/server/audit/trail.ts';
 import { readSettingsFile, resolveSettings } from '../../../src/server/config/resolve.ts';
 import { machineHost } from '../../../src/server/node/machine-host.ts';
@@ -20,9 +18,6 @@ const TEXTS = {
   'tls.crt': KEYS.cert,
   'tls.key': KEYS.key,
   'ca.crt': `${KEYS.ca}${new TestAuthority().authority.cert}`,
-  'revoked.txt': '0A1B2C # old\n',
-  tokens: formatTokenLine('app', 'secret'),
-  rules: 'token:app read a\n',
 };
 
 let folder = '';
@@ -39,12 +34,10 @@ async function writeAll(encode: (text: string) => string | Buffer): Promise<void
 }
 
 async function readAll(): Promise<object> {
-  const access = await Authenticator.open({ id: 'n1', tls: folder, accessTokens: at('tokens') }, LOG);
+  const { keys } = await NodeCertificates.open({ id: 'n1', tls: folder }, LOG);
   return {
     settings: (await readSettingsFile(at('node.json'))).content,
-    keys: [access.keys.cert, access.keys.key, access.keys.ca],
-    holder: access.tokenPrincipalOf({ headers: { authorization: 'Bearer secret' } }),
-    rules: (await RulesFile.open(at('rules'), LOG)).rules.digest,
+    keys: [keys.cert, keys.key, keys.ca],
   };
 }
 
@@ -52,7 +45,7 @@ test.for([
   ['a byte order mark', (text: string) => `\uFEFF${text}`],
   ['CRLF', (text: string) => text.replaceAll('\n', '\r\n')],
   ['UTF-16', (text: string) => Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, 'utf16le')],
-] as const)('settings, certificates, tokens and rules mean the same with %s', async ([, encode]) => {
+] as const)('settings and certificates mean the same with %s', async ([, encode]) => {
   const plain = await readAll();
   await writeAll(encode);
   expect(await readAll()).toEqual(plain);
@@ -67,23 +60,16 @@ test.for([
   ['tls.key', 100],
   ['ca.crt', 0],
   ['ca.crt', KEYS.ca.length + 100],
-  ['revoked.txt', 3],
-  ['tokens', 30],
-  ['rules', 12],
 ] as const)('an empty or half-written file is a reason to start again later: %s', async ([name, length]) => {
   await writeFile(at(name), TEXTS[name].slice(0, length));
   await expect(readAll()).rejects.toMatchObject({ code: 'RESOURCE_UNAVAILABLE' });
 });
 
-test('empty files of tokens and rules are valid, and allow nothing', async () => {
-  for (const name of ['tokens', 'rules']) await writeFile(at(name), '');
-  expect(await readAll()).toMatchObject({ holder: null });
-  expect((await RulesFile.open(at('rules'), LOG)).rules.rulesFor('token:app')).toEqual([]);
-});
-
 test('a named pipe in place of a file is refused without blocking', async () => {
   execFileSync('mkfifo', ['-m', '600', at('pipe')]);
-  await expect(RulesFile.open(at('pipe'), LOG)).rejects.toThrow('is not a regular file');
+  await rm(at('ca.crt'));
+  execFileSync('mkfifo', ['-m', '600', at('ca.crt')]);
+  await expect(readAll()).rejects.toThrow('is not a regular file');
   const audit = openAuditTrail({ id: 'n1', auditFile: at('pipe') }, machineHost, LOG);
   await expect(audit).rejects.toThrow('the audit trail cannot be written');
 });

@@ -22,7 +22,7 @@ function connected(): { client: LocalClient; port: ClientPort; received: readonl
     post: (event) => event.type === 'clientMessages' && received.push(...event.messages),
   });
   const client = new LocalClient((adapter) =>
-    port.open({ principal: 'token:ci', protocol: 'etcd' }, adapter),
+    port.open({ principal: 'user:ci', protocol: 'etcd' }, adapter),
   );
   return { client, port, received };
 }

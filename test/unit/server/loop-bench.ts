@@ -7,7 +7,6 @@ import { Raft } from '../../../src/raft/raft.ts';
 import type { LogWrite } from '../../../src/raft/contract/io.ts';
 import type { Message } from '../../../src/raft/contract/message.ts';
 import type { MemberId } from '../../../src/raft/contract/types.ts';
-import type { AccessRules } from '../../../src/server/authorization/access-rules.ts';
 import type { KeyRangeSet } from '../../../src/kv/access/key-ranges.ts';
 import type { AuditRecord } from '../../../src/server/host/audit.ts';
 import { CORE_LIMITS } from '../../../src/server/config/core-tuning.ts';
@@ -20,6 +19,7 @@ import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import type { PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../src/wire/versions.ts';
+import { applyRules } from '../../support/access-rules.ts';
 import { from } from './sender.ts';
 import { NEVER_FULL } from '../../support/client-memory.ts';
 import { newScheduler, stepBudgets } from '../../support/scheduler.ts';
@@ -31,6 +31,9 @@ export const N2: MemberId = asMemberId('n2');
 export const HEARTBEAT_MS = 50;
 export const STEPS_PER_TURN = 10;
 export const DEFAULT_STEPS_PER_TURN = TURN.apply.maxUs / STEP_US;
+
+/** The connection of the certificate root. */
+const ROOT_CONNECTION = 9_999;
 
 /** A write without a session. */
 export function write(id: number, operation: Operation): ClientMessage {
@@ -51,7 +54,6 @@ interface BenchOptions {
   readonly reads?: LaneBudget;
   readonly memory?: MemoryOptions;
   readonly principalWeights?: PrincipalWeights;
-  readonly rules?: AccessRules;
   readonly auditedWrites?: KeyRangeSet;
 }
 
@@ -163,6 +165,19 @@ export class Bench {
       0,
       connection,
     );
+  }
+
+  /** Commits the rules of this text. The node must lead. Leaves no response and no audit record. */
+  setRules(text: string, now: number): void {
+    const [connection, id, audited] = [ROOT_CONNECTION, ROOT_CONNECTION, this.audited.length];
+    this.loop.step({ type: 'clientOpened', connection, principal: 'user:root', credential: 'root:1', isLocal: true }, now);
+    this.say(write(id, applyRules(text, this.machine.access.rules)), now, connection);
+    this.settle(now);
+    if (this.raft.membership.voters.length > 1) this.acknowledge(this.lastSent, now);
+    const at = this.toClient.findIndex((message) => 'id' in message && message.id === id);
+    expect(this.toClient.splice(at, 1)).toMatchObject([{ response: { type: 'accessChange' } }]);
+    this.loop.step({ type: 'clientClosed', connection }, now);
+    this.audited.length = audited;
   }
 
   say(message: ClientMessage, now: number, connection = 1): void {

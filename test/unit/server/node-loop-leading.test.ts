@@ -13,7 +13,7 @@ function forward(batch: number): PeerMessage {
   return {
     type: 'forward',
     batch,
-    requests: [{ session: 0n, sequence: 0, principal: 'token:ci', isConfined: false, operation }],
+    requests: [{ session: 0n, sequence: 0, principal: 'user:ci', credential: '', operation }],
   };
 }
 
@@ -46,13 +46,13 @@ describe('a leader', () => {
   });
 
   it('applies the configured weight of a principal to writes that a follower forwards', () => {
-    const bench = new Bench(VOTERS, { principalWeights: new Map([['token:ci', 3]]) });
+    const bench = new Bench(VOTERS, { principalWeights: new Map([['user:ci', 3]]) });
     bench.lead(600);
     const requests = Array.from({ length: 1_000 }, (_, number) => ({
       session: 0n,
       sequence: 0,
-      principal: 'token:ci' as const,
-      isConfined: false,
+      principal: 'user:ci' as const,
+      credential: '',
       operation: encodeOperation({
         type: 'fenceSet',
         prefix: bytes(`p${number}/`),
@@ -186,8 +186,8 @@ describe('a leader', () => {
     const requests = [1, 2, 3].map(() => ({
       session: 0n,
       sequence: 0,
-      principal: 'token:ci' as const,
-      isConfined: false,
+      principal: 'user:ci' as const,
+      credential: '',
       operation: valueOf(20 * KIB),
     }));
     bench.hear({ type: 'forward', batch: 7, requests }, 620);

@@ -1,7 +1,8 @@
 import { Socket } from 'node:net';
 
 import { expect, test } from 'vitest';
-import { PrincipalResolver } from '../../../src/server/access/principals.ts';
+import { ClientGate } from '../../../src/server/access/client-gate.ts';
+import { authenticatorWith, tokenLines } from '../../support/authenticator.ts';
 
 function socketFrom(remoteAddress: string): Socket {
   return Object.defineProperty(new Socket(), 'remoteAddress', { value: remoteAddress });
@@ -11,7 +12,8 @@ const PROXIES = ['10.0.0.1', '192.168.0.0/16', 'fd00::/8'];
 
 function principalOf(remoteAddress: string, forwardedFor?: string, proxies = PROXIES): string {
   const headers = forwardedFor === undefined ? {} : { 'x-forwarded-for': forwardedFor };
-  return new PrincipalResolver(null, proxies).resolve({ headers, socket: socketFrom(remoteAddress) });
+  const gate = new ClientGate(authenticatorWith('auth off', { hasTls: false }), null, proxies);
+  return gate.callerOf({ headers, socket: socketFrom(remoteAddress) }).principal;
 }
 
 test.each([
@@ -41,32 +43,21 @@ test('without a list of trusted proxies, X-Forwarded-For is ignored', () => {
   expect(principalOf('10.0.0.1', '203.0.113.7', [])).toBe('address:10.0.0.1');
 });
 
+/** Returns the principal of a request that comes with the certificate of a proxy, or the status of its refusal. */
+function principalBehindProxy(headers: Record<string, string>, proxies = PROXIES): string | number {
+  const certificate = { kind: 'valid', name: 'haproxy', node: null, serials: ['1F'], isFromPeerCa: true, endsAt: Infinity } as const;
+  const gate = new ClientGate(authenticatorWith(tokenLines('ci', 'secret')), { clientCertificateOf: () => certificate }, proxies);
+  const request = { headers, socket: socketFrom('10.0.0.1'), url: '/v1/kv/a', method: 'GET' };
+  return gate.admit(request, 'response')?.status ?? gate.callerOf(request).principal;
+}
+
 test('behind a trusted proxy, the token identifies the principal and the certificate of the proxy does not', () => {
-  const access = { principalOf: () => 'cert:haproxy' as const, tokenPrincipalOf: () => null };
-  const request = {
-    headers: { 'x-forwarded-for': '203.0.113.7' },
-    socket: socketFrom('10.0.0.1'),
-  };
-  expect(new PrincipalResolver(access, PROXIES).resolve(request)).toBe('address:203.0.113.7');
-  expect(new PrincipalResolver(access, []).resolve(request)).toBe('cert:haproxy');
-  const withToken = { ...access, tokenPrincipalOf: () => 'token:ci' as const };
-  expect(new PrincipalResolver(withToken, PROXIES).resolve(request)).toBe('token:ci');
+  const headers = { 'x-forwarded-for': '203.0.113.7' };
+  expect(principalBehindProxy(headers)).toBe(401);
+  expect(principalBehindProxy(headers, [])).toBe('user:haproxy');
+  expect(principalBehindProxy({ ...headers, authorization: 'Bearer secret' })).toBe('user:ci');
 });
 
 test('a header without an address does not give a client the rights of the proxy', () => {
-  const access = { principalOf: () => 'cert:haproxy' as const, tokenPrincipalOf: () => null };
-  const request = { headers: { 'x-forwarded-for': 'unknown' }, socket: socketFrom('10.0.0.1') };
-  expect(new PrincipalResolver(access, PROXIES).resolve(request)).toBe('address:10.0.0.1');
-});
-
-test('a connection keeps the identity of the credential with which it was opened', () => {
-  let certificate: 'cert:ops' | null = 'cert:ops';
-  const access = { principalOf: () => certificate ?? ('token:ci' as const), tokenPrincipalOf: () => null };
-  const principals = new PrincipalResolver(access, []);
-  const request = { headers: {}, socket: socketFrom('10.0.0.1') };
-  expect(principals.hasChanged(request)).toBe(false);
-  expect(principals.resolve(request)).toBe('cert:ops');
-  expect(principals.hasChanged(request)).toBe(false);
-  certificate = null;
-  expect(principals.hasChanged(request)).toBe(true);
+  expect(principalBehindProxy({ 'x-forwarded-for': 'unknown' })).toBe(401);
 });

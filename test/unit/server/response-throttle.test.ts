@@ -80,7 +80,7 @@ describe('a principal with many requests', () => {
     const bench = new RoomBench();
     for (let id = 1; id <= 5; id += 1) {
       for (let connection = 2; connection <= 40; connection += 1) {
-        bench.ask(connection, id, { connection, principal: 'token:greedy' });
+        bench.ask(connection, id, { connection, principal: 'user:greedy' });
       }
     }
     for (let id = 1; id <= 5; id += 1) bench.ask(1, id);

@@ -13,7 +13,7 @@ class LaneBench {
   }
 
   task(name: string, costUs: number, result: ReturnType<LaneTask['run']> = 'more'): LaneTask {
-    const principal: Principal = `token:${name.slice(0, 1)}`;
+    const principal: Principal = `user:${name.slice(0, 1)}`;
     const run = (): typeof result => {
       this.spentUs[name] = (this.spentUs[name] ?? 0) + costUs;
       this.lane.charge(principal, costUs);
@@ -36,7 +36,7 @@ class LaneBench {
 
 describe('a lane', () => {
   it('gives principals time by their weights, whatever the number and the size of their tasks', () => {
-    const bench = new LaneBench({ weights: new Map([['token:c', 3]]) });
+    const bench = new LaneBench({ weights: new Map([['user:c', 3]]) });
     for (let count = 0; count < 100; count += 1) bench.lane.add(bench.task('a', 200));
     bench.lane.add(bench.task('b', 20_000));
     bench.lane.add(bench.task('c', 200));
@@ -49,7 +49,7 @@ describe('a lane', () => {
     const bench = new LaneBench();
     bench.lane.add(bench.task('a', 200));
     for (let turn = 0; turn < 1_000; turn += 1) {
-      if (!bench.lane.hasTasksOf('token:b')) bench.lane.add(bench.task('b', 20_000, 'done'));
+      if (!bench.lane.hasTasksOf('user:b')) bench.lane.add(bench.task('b', 20_000, 'done'));
       bench.turns(1);
     }
     expect(bench.ratio('a', 'b')).toBeCloseTo(1, 1);
@@ -60,7 +60,7 @@ describe('a lane', () => {
     bench.lane.add(bench.task('a', 500));
     bench.turns(1);
     expect(bench.spentUs).toEqual({ a: 1_000 });
-    expect([bench.lane.mayRun('token:a'), bench.lane.mayRun('token:b')]).toEqual([false, true]);
+    expect([bench.lane.mayRun('user:a'), bench.lane.mayRun('user:b')]).toEqual([false, true]);
   });
 
   it('runs urgent tasks first, but gives them only half of the time of their principal', () => {
@@ -105,14 +105,14 @@ describe('a lane', () => {
 
 describe('a memory budget', () => {
   it.each([
-    [1, ['token:a'], [500]],
-    [3, ['token:a'], [750]],
-    [1, ['token:a', 'token:b'], [333, 333]],
-    [1, ['token:a', 'token:double'], [250, 500]],
+    [1, ['user:a'], [500]],
+    [3, ['user:a'], [750]],
+    [1, ['user:a', 'user:b'], [333, 333]],
+    [1, ['user:a', 'user:double'], [250, 500]],
   ] as const)(
     'with %d times the free memory gives %j the bytes %j of 1,000',
     (timesFree, principals, bytes) => {
-      const budget = new MemoryBudget(timesFree, new Map([['token:double', 2]]));
+      const budget = new MemoryBudget(timesFree, new Map([['user:double', 2]]));
       const accounts = principals.map((principal) => ({ principal, account: budget.open(principal) }));
       for (let round = 0; round < 1_000; round += 1) {
         for (const { principal, account } of accounts) {

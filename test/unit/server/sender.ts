@@ -2,5 +2,5 @@ import type { RequestOrigin } from '../../../src/server/requests/request-table.t
 
 /** Each connection has a different principal. */
 export function from(connection: number): RequestOrigin {
-  return { connection, principal: `token:${connection}` };
+  return { connection, principal: `user:${connection}` };
 }

@@ -31,7 +31,7 @@ class ForwardingBench {
 
   write(id: number, operation: Uint8Array): WriteRequest {
     const head = { type: 'write', id, timeoutMs: 1_000, session: 0n, sequence: 0 } as const;
-    const request = toWriteRequest({ ...from(1), isConfined: false }, { ...head, operation }, 0);
+    const request = toWriteRequest({ ...from(1), credential: '' }, { ...head, operation }, 0);
     this.forwarding.push(request);
     return request;
   }
@@ -87,7 +87,7 @@ it('after the Raft core restarts, answers to writes that the previous core forwa
 it('a node whose Raft core is not running refuses forwarded writes at once with NO_QUORUM', () => {
   const heard: PeerMessage[] = [];
   const operation = encodeOperation(put('k', 'v'));
-  const request = { session: 0n, sequence: 0, principal: 'token:ci' as const, isConfined: false, operation };
+  const request = { session: 0n, sequence: 0, principal: 'user:ci' as const, credential: '', operation };
   rejectForwardedWrites([{ type: 'forward', batch: 7, requests: [request, request] }], (message) => {
     heard.push(message);
   });

@@ -31,8 +31,8 @@ export function forward(batch: number, operationBytes: number): PeerMessage {
     {
       session: 0n,
       sequence: 0,
-      principal: 'token:ci' as const,
-      isConfined: false,
+      principal: 'user:ci' as const,
+      credential: '',
       operation: new Uint8Array(operationBytes).fill(7),
     },
   ];

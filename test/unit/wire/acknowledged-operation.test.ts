@@ -72,7 +72,7 @@ describe('an operation with acknowledged responses', () => {
       session: 5n,
       sequence: 8,
       principal: 'node' as const,
-      isConfined: false,
+      credential: '',
       operation: prependSessionAck(back, encoded),
     }));
     const through = decodeEnvelope(encodeEnvelope(1, requests)).requests.map(

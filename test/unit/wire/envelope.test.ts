@@ -12,8 +12,8 @@ import { OPERATIONS } from './samples.ts';
 const request: EncodedRequest = {
   session: 3n,
   sequence: 4,
-  principal: 'cert:ann',
-  isConfined: false,
+  principal: 'user:ann',
+  credential: '',
   operation: encodeOperation(OPERATIONS.put),
 };
 
@@ -41,21 +41,21 @@ describe('an envelope', () => {
   });
 
   it('contains the name of a principal once, however many requests it has', () => {
-    const other = { ...request, principal: 'token:ci' as const };
+    const other = { ...request, principal: 'user:ci' as const };
     const requests = [request, other, request, other];
     const data = encodeEnvelope(1, requests);
     expect(decodeEnvelope(data).requests.map(({ principal }) => principal)).toEqual(
       requests.map(({ principal }) => principal),
     );
-    expect(Buffer.from(data).toString('latin1').split('token:ci')).toHaveLength(2);
+    expect(Buffer.from(data).toString('latin1').split('user:ci')).toHaveLength(2);
     expect(data.length - encodeEnvelope(1, [request, other]).length).toBe(
       2 * (24 + request.operation.length),
     );
   });
 
   it('contains the weight of each principal', () => {
-    const weights = new Map([['cert:ann' as const, 700]]);
-    const data = encodeEnvelope(1, [request, { ...request, principal: 'token:ci' }], weights);
+    const weights = new Map([['user:ann' as const, 700]]);
+    const data = encodeEnvelope(1, [request, { ...request, principal: 'user:ci' }], weights);
     expect(decodeEnvelope(data).requests.map(({ weight }) => weight)).toEqual([700, 1]);
   });
 

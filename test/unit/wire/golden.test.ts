@@ -27,7 +27,7 @@ describe('the bytes of version 1', () => {
   });
 
   it('are unchanged for an envelope', () => {
-    const head = { session: -1n, sequence: 2, principal: 'token:ci' as const, isConfined: false };
+    const head = { session: -1n, sequence: 2, principal: 'user:ci' as const, credential: 'certificate:1F' };
     const operation = OPERATIONS.increment;
     const data = encodeEnvelope(2 ** 41, [{ ...head, operation: encodeOperation(operation) }]);
     expect(Buffer.from(data).toString('hex')).toBe(GOLDEN['envelope']);

@@ -5,7 +5,7 @@ import {
   encodeClientMessages,
   encodeServerMessages,
 } from '../../../src/wire/messages/client-codec.ts';
-import { certOrTokenPrincipal } from '../../../src/wire/names/principals.ts';
+import { userPrincipal } from '../../../src/wire/names/principals.ts';
 import {
   MAX_CLIENT_FRAME_ELEMENTS,
   maxClientFrameBytes,
@@ -43,12 +43,12 @@ describe.each([
 
   it('can be forwarded from a follower to the leader, and replicated from there in one entry', () => {
     const limits = { maxFrameBytes: maxPeerFrameBytes(maxRequestBytes) };
-    const principal = certOrTokenPrincipal('cert', '\u{1f512}'.repeat(64));
+    const principal = userPrincipal('\u{1f512}'.repeat(64));
     const request = {
       session: -(2n ** 63n),
       sequence: Number.MAX_SAFE_INTEGER,
       principal,
-      isConfined: true,
+      credential: '',
       operation,
     };
     const forward = encodePeerMessages([{ type: 'forward', batch: 1, requests: [request] }]);

@@ -1,11 +1,8 @@
 import { expect, test } from 'vitest';
-import { addressPrincipal, certOrTokenPrincipal, isPrincipal } from '../../../src/wire/names/principals.ts';
+import { addressPrincipal, userPrincipal, isPrincipal } from '../../../src/wire/names/principals.ts';
 
-test('the identity of a principal contains its kind, so a token named n1 is not the node n1', () => {
-  expect([certOrTokenPrincipal('cert', 'n1'), certOrTokenPrincipal('token', 'n1')]).toEqual([
-    'cert:n1',
-    'token:n1',
-  ]);
+test('the identity of a principal contains its kind, so a user named node is not a node', () => {
+  expect(userPrincipal('node')).toBe('user:node');
 });
 
 test.each([
@@ -24,24 +21,24 @@ test.each([
 });
 
 test.each([
-  ['Acme App', 'cert:Acme%20App'],
-  ['zo\u00eb', 'cert:zo%C3%AB'],
-  ['a%20b', 'cert:a%2520b'],
-  ['\u001b[2J\n', 'cert:%1B[2J%0A'],
-  ['\ud800', 'cert:%EF%BF%BD'],
+  ['Acme App', 'user:Acme%20App'],
+  ['zo\u00eb', 'user:zo%C3%AB'],
+  ['a%20b', 'user:a%2520b'],
+  ['\u001b[2J\n', 'user:%1B[2J%0A'],
+  ['\ud800', 'user:%EF%BF%BD'],
 ])('the name %j is written in printable ASCII characters without spaces', (name, principal) => {
-  expect(certOrTokenPrincipal('cert', name)).toBe(principal);
+  expect(userPrincipal(name)).toBe(principal);
   expect(isPrincipal(principal)).toBe(true);
 });
 
 test('the identity of a principal has a limited length, however long its name is', () => {
-  const principal = certOrTokenPrincipal('cert', '\u{1f512}'.repeat(10_000));
+  const principal = userPrincipal('\u{1f512}'.repeat(10_000));
   expect(principal.length).toBeLessThanOrEqual(800);
   expect(isPrincipal(principal)).toBe(true);
-  expect(isPrincipal(`cert:${'a'.repeat(800)}`)).toBe(false);
+  expect(isPrincipal(`user:${'a'.repeat(800)}`)).toBe(false);
 });
 
-test.each(['', 'ci', 'user:ci', 'token:a b', 'token:a\n', 'Token:ci', 'node:n1'])(
+test.each(['', 'ci', 'cert:ci', 'user:a b', 'user:a\n', 'Token:ci', 'node:n1'])(
   '%j is not a valid principal',
   (text) => {
     expect(isPrincipal(text)).toBe(false);

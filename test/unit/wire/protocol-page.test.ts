@@ -43,6 +43,7 @@ const PLACES: Required<Omit<ErrorDetails, 'operation'>> = {
   at: '8',
   ageMs: 9,
   current: 10,
+  reason: '11',
 };
 
 describe('docs/protocol.md', () => {

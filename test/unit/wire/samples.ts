@@ -77,6 +77,7 @@ export const OPERATIONS: OneOfEach<Operation> = {
   leaseExpire: { type: 'leaseExpire', ids: [-5n], term: 7 },
   fenceSet: { type: 'fenceSet', prefix: key, waitQueue: text.encode('~lock/a#') },
   fenceRemove: { type: 'fenceRemove', prefix: key },
+  accessChange: { type: 'accessChange', ifRevision: 5, changes: text.encode('[{"type":"addRole","role":"app"}]') },
   resolve: { type: 'resolve', session: 2n ** 40n, sequence: 2 ** 33 },
 };
 
@@ -271,12 +272,12 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
       {
         session: 1n,
         sequence: 2,
-        principal: 'token:ci',
-        isConfined: false,
+        principal: 'user:ci',
+        credential: '',
         operation: Uint8Array.of(1, 2, 3),
       },
-      { session: 0n, sequence: 0, principal: 'cert:app', isConfined: false, operation: Uint8Array.of(4) },
-      { session: 1n, sequence: 3, principal: 'token:ci', isConfined: false, operation: Uint8Array.of(5) },
+      { session: 0n, sequence: 0, principal: 'user:app', credential: 'certificate:1F', operation: Uint8Array.of(4) },
+      { session: 1n, sequence: 3, principal: 'user:ci', credential: '', operation: Uint8Array.of(5) },
     ],
   },
   forwarded: {

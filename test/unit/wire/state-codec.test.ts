@@ -8,7 +8,7 @@ import { stateStream } from '../../support/state-stream.ts';
 const text = new TextEncoder();
 const [key, value] = [text.encode('a'), text.encode('one')];
 const session = 2n ** 40n;
-const principal = 'token:ci';
+const principal = 'user:ci';
 
 /** One row of each kind. The type ensures that the list is complete. */
 const ROWS: { readonly [K in StateRow['type']]: Extract<StateRow, { type: K }> } = {

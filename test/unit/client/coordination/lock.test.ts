@@ -231,7 +231,7 @@ test('a lock request that is refused with SESSION_NOT_OWNED is repeated, and get
       const isSequential = decoded.ok && hasSequentialPut(decoded.value.operation);
       if (isSequential) attempts += 1;
       if (!isSequential || attempts > 1) return write?.(message, to);
-      const failure = { code: 'SESSION_NOT_OWNED', owner: 'token:before' } as const;
+      const failure = { code: 'SESSION_NOT_OWNED', owner: 'user:before' } as const;
       to.say({
         type: 'writeResponse',
         id: message.id,

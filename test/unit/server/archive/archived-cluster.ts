@@ -32,7 +32,7 @@ export class LogOfCluster {
   commit(clusterTimeMs: number, ...operations: readonly Operation[]): number {
     const requests = operations.map((each) => ({
       ...request(each),
-      isConfined: false,
+      credential: '',
       operation: encodeOperation(each),
     }));
     const data = encodeEnvelope(clusterTimeMs, requests);

@@ -84,15 +84,15 @@ test('a principal that floods the trail loses only its own writes, and the trail
   const trail = await openAt(file);
   const keys = ['x'.repeat(8_000)];
   for (let count = 0; count < 2_000; count += 1)
-    trail.write({ audit: 'write', principal: 'token:flood', keys });
+    trail.write({ audit: 'write', principal: 'user:flood', keys });
   const { dropped } = trail;
-  trail.write({ audit: 'admin', principal: 'token:flood', keys });
-  trail.write({ audit: 'write', principal: 'token:other', keys });
+  trail.write({ audit: 'admin', principal: 'user:flood', keys });
+  trail.write({ audit: 'write', principal: 'user:other', keys });
   await trail.stop();
   expect((await recordsIn(file)).slice(-3)).toMatchObject([
-    { audit: 'admin', principal: 'token:flood' },
-    { audit: 'write', principal: 'token:other' },
-    { audit: 'dropped', principal: 'token:flood', count: dropped },
+    { audit: 'admin', principal: 'user:flood' },
+    { audit: 'write', principal: 'user:other' },
+    { audit: 'dropped', principal: 'user:flood', count: dropped },
   ]);
   expect(trail.adminWaitingBytes).toBe(0);
 });

@@ -16,16 +16,16 @@ test('repeated rejections of one principal produce a few audit records and one s
   const records: AuditRecord[] = [];
   const clock = new ManualClock();
   const limit = new RejectionRateLimiter(clock, (record) => records.push(record));
-  for (let count = 0; count < 1_000; count += 1) limit.add(rejection('cert:app'));
-  limit.add(rejection('cert:other'));
+  for (let count = 0; count < 1_000; count += 1) limit.add(rejection('user:app'));
+  limit.add(rejection('user:other'));
   expect(records).toHaveLength(MAX_RECORDED + 1);
   clock.advance(INTERVAL_MS);
   expect(records.slice(MAX_RECORDED + 1)).toEqual([
-    { ...rejection('cert:app'), count: 1_000 - MAX_RECORDED },
+    { ...rejection('user:app'), count: 1_000 - MAX_RECORDED },
   ]);
   expect(clock.pending).toBe(0);
-  limit.add(rejection('cert:app', 'delete'));
-  expect(records.at(-1)).toEqual(rejection('cert:app', 'delete'));
+  limit.add(rejection('user:app', 'delete'));
+  expect(records.at(-1)).toEqual(rejection('user:app', 'delete'));
 });
 
 test('rejections of ten thousand principals produce a limited number of audit records', () => {
@@ -34,13 +34,13 @@ test('rejections of ten thousand principals produce a limited number of audit re
   for (let count = 0; count < 10_000; count += 1) limit.add(rejection(`address:${count}`));
   expect(records).toHaveLength(1_000 + MAX_RECORDED);
   limit.endInterval();
-  expect(records.at(-1)).toEqual({ ...rejection('cert:app'), principal: '*', count: 9_000 - MAX_RECORDED });
+  expect(records.at(-1)).toEqual({ ...rejection('user:app'), principal: '*', count: 9_000 - MAX_RECORDED });
 });
 
 test('a principal with a certificate cannot hide its rejections among thousands of addresses', () => {
   const records: AuditRecord[] = [];
   const limit = new RejectionRateLimiter(new ManualClock(), (record) => records.push(record));
   for (let count = 0; count < 2_000; count += 1) limit.add(rejection(`address:${count}`));
-  limit.add(rejection('cert:app'));
-  expect(records.at(-1)).toEqual(rejection('cert:app'));
+  limit.add(rejection('user:app'));
+  expect(records.at(-1)).toEqual(rejection('user:app'));
 });

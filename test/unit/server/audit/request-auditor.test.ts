@@ -2,7 +2,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ClientPrincipal } from '../../../../src/kv/contract/principal.ts';
 import type { Operation, TxnStep } from '../../../../src/kv/contract/operation-and-query-types.ts';
-import { AccessRules } from '../../../../src/server/authorization/access-rules.ts';
 import { KeyRangeSet } from '../../../../src/kv/access/key-ranges.ts';
 import { parseKeyRange } from '../../../../src/server/config/key-patterns.ts';
 import type { AuditRecord } from '../../../../src/server/host/audit.ts';
@@ -10,9 +9,9 @@ import type { ClientMessage } from '../../../../src/wire/messages/client-protoco
 import { between, bytes, compact, put } from '../../kv/store.ts';
 import { Bench, write } from '../loop-bench.ts';
 
-const RULES = AccessRules.parse('cert:ops all\ncert:app readwrite builds/*\n', 'rules');
-const OPS = { principal: 'cert:ops', address: '10.0.0.7' };
-const APP = { principal: 'cert:app', address: '10.0.0.8' };
+const RULES = 'user ops all\nuser app readwrite builds/*';
+const OPS = { principal: 'user:ops', address: '10.0.0.7' };
+const APP = { principal: 'user:app', address: '10.0.0.8' };
 const HELLO: ClientMessage = {
   type: 'hello',
   minProtocol: 1,
@@ -31,10 +30,11 @@ class Node {
   constructor(audited: readonly string[] = []) {
     const auditedWrites =
       audited.length === 0 ? {} : { auditedWrites: new KeyRangeSet(audited.map(rangeOf)) };
-    this.bench = new Bench(['n1'], { rules: RULES, ...auditedWrites });
+    this.bench = new Bench(['n1'], auditedWrites);
     this.bench.settle(600);
-    this.#connect(2, 'cert:ops', OPS.address);
-    this.#connect(3, 'cert:app', APP.address);
+    this.bench.setRules(RULES, 600);
+    this.#connect(2, 'user:ops', OPS.address);
+    this.#connect(3, 'user:app', APP.address);
   }
 
   #connect(connection: number, principal: ClientPrincipal, address: string): void {
@@ -74,7 +74,7 @@ describe('in the audit trail, administrative actions', () => {
     for (const id of [1n, 2n]) node.do(APP, { type: 'leaseGrant', id, ttlMs: 10_000 });
     expect(node.do(APP, { type: 'leaseRevoke', id: 1n })).toEqual([]);
     expect(node.do(OPS, { type: 'leaseRevoke', id: 2n })).toMatchObject([
-      { audit: 'admin', operation: 'leaseRevoke', target: 'lease 2 of cert:app', outcome: 'applied' },
+      { audit: 'admin', operation: 'leaseRevoke', target: 'lease 2 of user:app', outcome: 'applied' },
     ]);
     expect(node.do(APP, { type: 'leaseRevoke', id: 3n })).toEqual([]);
   });
@@ -122,6 +122,7 @@ describe('rejections', () => {
     node.say(APP, { type: 'read', id: 90, ...at, query: { type: 'get', keys: [bytes('config/db')] } });
     const range = between('config/', 'config0');
     const told = { from: 1, filter: 'all', previous: false, progressMs: 0, creditBytes: 1 } as const;
+    node.bench.settle(600);
     node.say(APP, { type: 'watch', id: 91, range, ...told });
     expect(node.bench.audited.slice(2)).toEqual([
       { ...rejected, operation: 'get', keys: ['config/db'] },
@@ -133,7 +134,7 @@ describe('rejections', () => {
     const node = new Node();
     node.do(OPS, { type: 'leaseGrant', id: 1n, ttlMs: 10_000 });
     expect(node.do(APP, { type: 'leaseRevoke', id: 1n })).toMatchObject([
-      { audit: 'rejected', ...APP, target: 'lease 1 of cert:ops', code: 'LEASE_NOT_FOUND' },
+      { audit: 'rejected', ...APP, target: 'lease 1 of user:ops', code: 'LEASE_NOT_FOUND' },
     ]);
   });
 });

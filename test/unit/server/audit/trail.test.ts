@@ -6,12 +6,12 @@ import { ManualClock } from '../../transport/manual-clock.ts';
 
 const REJECTED: AuditRecord = {
   audit: 'rejected',
-  principal: 'cert:app',
+  principal: 'user:app',
   operation: 'put',
   outcome: 'not-applied',
   code: 'PERMISSION_DENIED',
 };
-const WRITE: AuditRecord = { audit: 'write', principal: 'cert:app', operation: 'put', outcome: 'applied' };
+const WRITE: AuditRecord = { audit: 'write', principal: 'user:app', operation: 'put', outcome: 'applied' };
 
 function unused(): void {
   expect.unreachable('records are logged at info');

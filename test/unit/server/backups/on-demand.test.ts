@@ -5,7 +5,7 @@ import type { SnapshotManifest, SnapshotStore } from '../../../../src/storage/in
 import { factsAt, idAt } from '../../storage/snapshot-calls.ts';
 import { SnapshotNodes } from '../snapshots/snapshot-nodes.ts';
 
-const PRINCIPALS = ['cert:backup', 'token:ci', 'address:10.0.0.1', 'address:10.0.0.2'] as const;
+const PRINCIPALS = ['user:backup', 'user:ci', 'address:10.0.0.1', 'address:10.0.0.2'] as const;
 
 function manifestAt(index: number): SnapshotManifest {
   return { ...factsAt({ index, term: 1 }), id: idAt(index), bytes: 1, chunks: [0] };

@@ -20,7 +20,7 @@ export function putOf(index: number, operation: Operation): Entry {
     session: 0n,
     sequence: 0,
     principal: 'node' as const,
-    isConfined: false,
+    credential: '',
     operation: encodeOperation(operation),
   };
   return { kind: 'command', index, term: 1, data: encodeEnvelope(index, [request]) };

@@ -161,7 +161,7 @@ export class LoneNode {
     const id = this.#requests;
     const connection = id;
     const operation = encodeOperation(put('key', value));
-    core.post({ type: 'clientOpened', connection, principal: 'token:ci' });
+    core.post({ type: 'clientOpened', connection, principal: 'user:ci' });
     const hello = { type: 'hello', minProtocol: 1, maxProtocol: 1, client: 'test', clusterId: null } as const;
     const write = { type: 'write', id, session: 0n, sequence: 0, timeoutMs: 5_000, operation } as const;
     core.post({ type: 'clientMessages', connection, messages: [hello, write] });

@@ -106,7 +106,7 @@ describe('while no majority has disk space, a leader', () => {
       {
         type: 'forward',
         batch: 7,
-        requests: [{ session: 0n, sequence: 0, principal: 'token:ci', isConfined: false, operation }],
+        requests: [{ session: 0n, sequence: 0, principal: 'user:ci', credential: '', operation }],
       },
       620,
     );

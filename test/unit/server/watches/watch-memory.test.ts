@@ -18,10 +18,10 @@ test('one principal leaves room for the watches of others, however many connecti
   const greedy = watched('address:10.0.0.1', 1);
   expect(greedy).toBeGreaterThan(50);
   // Each principal gets three quarters of what the earlier ones have left.
-  expect(watched('token:ci', 1_000) / greedy).toBeCloseTo(1 / 4, 1);
-  expect(watched('cert:app', 2_000) / greedy).toBeCloseTo(1 / 16, 1);
+  expect(watched('user:ci', 1_000) / greedy).toBeCloseTo(1 / 4, 1);
+  expect(watched('user:app', 2_000) / greedy).toBeCloseTo(1 / 16, 1);
   for (let connection = 1; connection < 3_000; connection += 1) {
     memory.remove(connection, rangeBytesOf(range));
   }
-  expect(watched('cert:app', 3_000)).toBe(greedy);
+  expect(watched('user:app', 3_000)).toBe(greedy);
 });

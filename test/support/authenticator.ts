@@ -1,0 +1,36 @@
+/** The real authenticator, without a node around it. The test sets the rules. */
+import { AuthFailureLog } from '../../src/server/access/auth-failures.ts';
+import { Authenticator } from '../../src/server/access/authenticator.ts';
+import { NodeAccess } from '../../src/server/access/node-access.ts';
+import { hashToken } from '../../src/server/access/tokens.ts';
+import type { NodeHost } from '../../src/server/host/node-host.ts';
+import type { Logger } from '../../src/server/host/logger.ts';
+import { systemClock } from '../../src/transport/index.ts';
+import { accessStateOf } from './access-rules.ts';
+
+const SILENT: Logger = { error: () => {}, warn: () => {}, info: () => {}, debug: () => {} };
+
+interface Options extends Pick<NodeHost, 'audit'> {
+  readonly hasTls?: boolean;
+  readonly log?: Logger;
+}
+
+/** `rules` is the text of a rules file. */
+export function authenticatorWith(rules: string, { hasTls = true, log = SILENT, ...host }: Options = {}): Authenticator {
+  const access = new NodeAccess({ hasTls });
+  access.update(accessStateOf(rules));
+  return new Authenticator({
+    ...host,
+    access,
+    clock: systemClock,
+    wallNow: () => Date.now(),
+    failures: new AuthFailureLog(log, host.audit),
+    catchUp: () => Promise.resolve(),
+    change: () => Promise.reject(new Error('there is no cluster')),
+  });
+}
+
+/** Returns the lines of a rules file that give a user a token. */
+export function tokenLines(user: string, token: string): string {
+  return `user ${user}\ntoken ${user} ${hashToken(token)}\n`;
+}
