@@ -23,6 +23,7 @@ export class ActiveCall implements CallContext {
   readonly node: EtcdNode;
   readonly link: NodeLink;
   readonly actions: () => ClusterActions;
+  readonly isAnonymous: boolean;
   readonly requiresLeader: boolean;
   readonly timeoutMs: number;
   readonly #response: Writable;
@@ -32,6 +33,7 @@ export class ActiveCall implements CallContext {
     this.node = node;
     this.link = link;
     this.actions = sender.actions;
+    this.isAnonymous = sender.credential === '' && node.needsCredentials;
     // gRPC clients send the `hasleader` metadata as a plain header. JSON clients prefix it with `grpc-metadata-`.
     this.requiresLeader = (headers['hasleader'] ?? headers['grpc-metadata-hasleader']) === 'true';
     this.timeoutMs = Math.min(parseGrpcTimeout(headers) ?? MAX_TIMEOUT_MS, MAX_TIMEOUT_MS);

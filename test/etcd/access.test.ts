@@ -7,17 +7,17 @@ import { constants } from 'node:http2';
 
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 
-import { type Fields, SecuredNode, tokenOf, TOKENS } from './support/secured-node.ts';
+import { type Fields, SecuredNode, tokenOf } from './support/secured-node.ts';
 
-/** The harness founds the cluster as `cert:client`. */
+/** The harness has the certificate `client`. */
 const RULES = `
-cert:client    all
-token:ops      all
-token:app      readwrite app/*
-token:reader   read app/*
-token:watcher  read app/watched
-token:writer   readwrite *
-token:former   readwrite app/*
+user client    all
+user ops      all
+user app      readwrite app/*
+user reader   read app/*
+user watcher  read app/watched
+user writer   readwrite *
+user former   readwrite app/*
 `;
 
 const DENIED = 'etcdserver: permission denied';
@@ -82,16 +82,16 @@ test('a principal uses only its own keys and leases, and the trail has each writ
   expect(await node.http('reader', '/v3/kv/put', { key: base64('app/a') })).toMatchObject({ status: 403 });
   expect(await node.call('stranger', 'Lease/LeaseGrant', { 1: 120 })).toBe(DENIED);
 
-  const trail = await node.trailUntil('token:stranger');
+  const trail = await node.trailUntil('user:stranger');
   const rejected = { audit: 'rejected', address: '127.0.0.1', outcome: 'not-applied' };
   expect(trail).toMatchObject([
-    { audit: 'write', principal: 'token:ops', keys: ['other/a'] },
-    { audit: 'write', principal: 'token:app', address: '127.0.0.1', keys: ['app/a'], outcome: 'applied' },
-    ...ON_OTHER_KEYS.map(([, , operation]) => ({ ...rejected, principal: 'token:app', operation })),
-    { ...rejected, principal: 'token:reader', operation: 'leaseRevoke', target: 'lease 7 of token:ops' },
-    { ...rejected, principal: 'token:reader', operation: 'watch', keys: ['other/a'] },
-    { ...rejected, principal: 'token:reader', operation: 'put', keys: ['app/a'] },
-    { ...rejected, principal: 'token:stranger', operation: 'leaseGrant' },
+    { audit: 'write', principal: 'user:ops', keys: ['other/a'] },
+    { audit: 'write', principal: 'user:app', address: '127.0.0.1', keys: ['app/a'], outcome: 'applied' },
+    ...ON_OTHER_KEYS.map(([, , operation]) => ({ ...rejected, principal: 'user:app', operation })),
+    { ...rejected, principal: 'user:reader', operation: 'leaseRevoke', target: 'lease 7 of user:ops' },
+    { ...rejected, principal: 'user:reader', operation: 'watch', keys: ['other/a'] },
+    { ...rejected, principal: 'user:reader', operation: 'put', keys: ['app/a'] },
+    { ...rejected, principal: 'user:stranger', operation: 'leaseGrant' },
   ]);
   expect(JSON.stringify(trail)).not.toContain('secret');
 });
@@ -102,9 +102,10 @@ test('an open watch ends when the rules no longer allow it', async () => {
   await watch.receives('first');
   await node.setRules(RULES.replace('read app/watched', 'read app/b'));
   await watch.receives(DENIED);
-  expect(await node.trailUntil('token:watcher')).toMatchObject([
+  expect(await node.trailUntil('user:watcher')).toMatchObject([
     { audit: 'write' },
-    { audit: 'rejected', principal: 'token:watcher', operation: 'watch', keys: ['app/watched'] },
+    { audit: 'admin', operation: 'accessChange' },
+    { audit: 'rejected', principal: 'user:watcher', operation: 'watch', keys: ['app/watched'] },
   ]);
 });
 
@@ -114,9 +115,9 @@ test('actions on the cluster need their right, and are in the trail', async () =
   expect(await node.call('ops', 'KV/Compact', { 1: 1 })).toBe('OK');
   expect(await node.call('ops', 'Maintenance/Snapshot')).toBe('OK');
   expect(await node.call('ops', 'Cluster/MemberAdd', { 1: 'https://n9@10.0.0.9:7401' })).toBe('OK');
-  const done = { audit: 'admin', principal: 'token:ops', address: '127.0.0.1' };
+  const done = { audit: 'admin', principal: 'user:ops', address: '127.0.0.1' };
   expect(await node.trailUntil('add n9')).toMatchObject([
-    ...ON_THE_CLUSTER.map(([, , operation]) => ({ audit: 'rejected', principal: 'token:writer', operation })),
+    ...ON_THE_CLUSTER.map(([, , operation]) => ({ audit: 'rejected', principal: 'user:writer', operation })),
     { ...done, operation: 'compact', outcome: 'applied' },
     { ...done, operation: 'snapshot', outcome: 'applied' },
     { ...done, operation: 'members', target: 'add n9', outcome: 'applied' },
@@ -126,8 +127,8 @@ test('actions on the cluster need their right, and are in the trail', async () =
 test('calls without a token and failed logins are refused, counted and in the trail', async () => {
   expect(await node.call(null, 'grpc.health.v1.Health/Check')).toBe('OK');
   expect(await node.call(null, 'Auth/Authenticate', { 1: 'app', 2: tokenOf('app') })).toBe('OK');
-  expect(await node.call(null, 'Cluster/MemberList')).toMatch(/needs a client certificate/u);
-  expect(await node.http(null, '/v3/kv/range', { key: base64('app/a') })).toMatchObject({ status: 401 });
+  expect(await node.call(null, 'Cluster/MemberList')).toBe('etcdserver: user name is empty');
+  expect(await node.http(null, '/v3/kv/range', { key: base64('app/a') })).toMatchObject({ status: 400 });
   expect(await node.call(null, 'Auth/Authenticate', { 1: 'ops', 2: tokenOf('app') })).toMatch(/failed/u);
   const guess = { name: 'secret', password: 'secret' };
   expect(await node.http(null, '/v3/auth/authenticate', guess)).toMatchObject({ status: 400 });
@@ -135,10 +136,10 @@ test('calls without a token and failed logins are refused, counted and in the tr
 
   const trail = await node.trailUntil('app/last');
   const rejected = { audit: 'rejected', principal: 'address:127.0.0.1', code: 'UNAUTHENTICATED' };
-  expect(trail).toMatchObject([rejected, rejected, rejected, rejected, { audit: 'write' }]);
+  expect(trail).toMatchObject([{ audit: 'login', principal: 'user:app' }, rejected, rejected, rejected, rejected, { audit: 'write' }]);
   expect(JSON.stringify(trail)).not.toContain('secret');
   const status = await node.http('ops', '/v1/status');
-  expect(JSON.parse(status.text)).toMatchObject({ unauthenticated: { none: 2, token: 2 } });
+  expect(JSON.parse(status.text)).toMatchObject({ unauthenticated: { none: 2, user: 2 } });
 });
 
 test('calls that began before their token was revoked have no effect afterwards', async () => {
@@ -151,14 +152,14 @@ test('calls that began before their token was revoked have no effect afterwards'
   const lock = node.open('former', 'v3lockpb.Lock/Lock').send({ 1: 'app/lock', 2: 2 });
   await node.trailUntil('app/lock/2');
 
-  await node.setTokens(TOKENS.filter((each) => each !== 'former'));
+  await node.revokeToken('former');
   expect(await renewals.status).toBe(REVOKED);
   expect(await put.end({ 1: 'app/late' })).toBe(REVOKED);
   expect(await lock.status).toBe(REVOKED);
   await Promise.all([put.closed, renewals.closed, lock.closed]);
   // The node removes the waiting client from the wait queue of the lock.
   expect(await node.trailUntil('app/lock/2')).toContainEqual(
-    expect.objectContaining({ audit: 'write', principal: 'token:former', outcome: 'applied' }),
+    expect.objectContaining({ audit: 'write', principal: 'user:former', outcome: 'applied' }),
   );
   const late = await node.http('ops', '/v3/kv/range', { key: base64('app/late') });
   expect(JSON.parse(late.text)).not.toHaveProperty('kvs');
@@ -184,6 +185,6 @@ test('behind a proxy, the trail has the address of each client that uses a token
   for (const address of addresses)
     await node.http('app', '/v3/kv/put', { key: base64(`app/${address}`) }, address);
   expect(await node.trailUntil('app/10.0.0.8')).toMatchObject(
-    addresses.map((address) => ({ principal: 'token:app', address })),
+    addresses.map((address) => ({ principal: 'user:app', address })),
   );
 });

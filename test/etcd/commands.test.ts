@@ -19,7 +19,6 @@ import { RunningEtcdctl } from './support/etcdctl.ts';
 /** The groups of commands that the tests below run. */
 const TESTED = [
   'alarm',
-  'auth',
   'compaction',
   'defrag',
   'del',
@@ -32,17 +31,18 @@ const TESTED = [
   'member',
   'move-leader',
   'put',
-  'role',
   'snapshot',
   'txn',
-  'user',
   'watch',
 ];
 const OTHERS: Readonly<Record<string, string>> = {
+  auth: 'auth-programs.test.ts runs it',
   check: 'writes for a minute',
   completion: 'needs no server',
   help: 'needs no server',
   migrate: 'reads the directory of a node of etcd 2',
+  role: 'auth-programs.test.ts runs it',
+  user: 'auth-programs.test.ts runs it',
   version: 'needs no server',
 };
 
@@ -203,18 +203,5 @@ test.each([{ tls: false }, { tls: true }])('status, backups and a new leader, TL
     expect(await quorate(['snapshot', 'verify', file])).toMatchObject({ code: 0 });
   } finally {
     await rm(folder, { recursive: true });
-  }
-});
-
-test('users and roles cannot be changed, and nothing pretends that they were', async () => {
-  await using cluster = await startCluster({ nodes: 1 });
-  for (const args of [
-    ['auth', 'enable'],
-    ['role', 'add', 'r'],
-    ['user', 'add', 'u:p'],
-    ['user', 'list'],
-  ]) {
-    const reason = expect.stringContaining('invalid auth management');
-    expect(await etcdctl(cluster, args)).toMatchObject({ code: 1, output: reason });
   }
 });

@@ -1,15 +1,13 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { readFile, rename, writeFile } from 'node:fs/promises';
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
-import path from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 
 import { expect, test } from 'vitest';
 
-import { formatTokenLine, newToken } from '../../src/server/access/tokens.ts';
-import { planCluster, startCluster } from '../support/cluster.ts';
+import { startCluster } from '../support/cluster.ts';
+import { SecuredNode, tokenOf } from './support/secured-node.ts';
 
 const ENVIRONMENT = { ...process.env, ETCDCTL_API: '3' };
 
@@ -31,30 +29,19 @@ async function watching(session: ClientHttp2Session, headers = {}): Promise<Clie
 }
 
 test('a watch ends when the access token of its client is revoked', { tags: ['etcd'] }, async () => {
-  await using cluster = await planCluster({ nodes: 1, tls: true });
-  const [node = expect.unreachable('one node')] = cluster.nodes;
-  const tokens = path.join(cluster.backend.folder, 'access-tokens');
-  const [token, other] = [newToken(), newToken()];
-  await writeFile(tokens, `${formatTokenLine('ci', token)}\n${formatTokenLine('other', other)}\n`, {
-    mode: 0o600,
-  });
-  await node.start([...node.args, '--access-tokens', tokens]);
-  const authority = path.join(cluster.backend.clientKeys ?? '', 'ca.crt');
-  const session = connect(`https://${node.client}`, { ca: await readFile(authority) });
-  const [revoked, kept] = [await watching(session, { token }), await watching(session, { token: other })];
+  await using node = await SecuredNode.start('user client all\nuser ops all\nuser former all\n');
+  const session = node.connect();
+  const revoked = await watching(session, { token: tokenOf('former') });
+  const kept = await watching(session, { token: tokenOf('ops') });
   const ended = once(revoked, 'trailers');
-  // A file that is written in place is empty for a moment, which could revoke both tokens.
-  await writeFile(`${tokens}.new`, `${formatTokenLine('other', other)}\n`, { mode: 0o600 });
-  await rename(`${tokens}.new`, tokens);
+  await node.revokeToken('former');
   const [status] = await ended;
   expect(status).toMatchObject({ 'grpc-message': 'etcdserver: invalid auth token' });
   const changed = once(kept, 'data');
   // `etcdctl` gets the token as the response to its name and password.
-  const user = ['--user', `other:${other}`];
-  const server = [`--endpoints=https://${node.client}`, `--cacert=${authority}`];
-  await promisify(execFile)('etcdctl', [...server, ...user, 'put', 'w', '1'], { env: ENVIRONMENT });
+  const user = `--user=ops:${tokenOf('ops')}`;
+  await promisify(execFile)('etcdctl', [...node.etcdctlFlags, user, 'put', 'w', '1'], { env: ENVIRONMENT });
   await changed;
-  session.destroy();
 });
 
 test('a connection takes further calls while a response of 12 MB waits for its client', async () => {

@@ -31,7 +31,7 @@ async function closed(emitter: NodeJS.EventEmitter): Promise<void> {
 describe('on a node with TLS', () => {
   let node: SecuredNode;
   beforeAll(async () => {
-    node = await SecuredNode.start('token:ops all\ncert:client all\n');
+    node = await SecuredNode.start('user ops all\nuser client all\n');
   });
   afterAll(() => node[Symbol.asyncDispose]());
 

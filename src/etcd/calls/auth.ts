@@ -1,31 +1,253 @@
 /**
- * Implements etcd's `Auth` service. Quorate has no users or roles; it reads access tokens and access rules from files.
- * A client therefore logs in with a token's name as the user and the token as the password. All methods that manage
- * users and roles are refused.
+ * Implements etcd's `Auth` service over the replicated access rules (kv/access). etcd's permissions are the grants that
+ * have keys, so these methods neither show nor change the rights `observe`, `snapshot` and `all` of a role.
  */
+import { unescape } from 'node:querystring';
+import type { AccessChange, ChangeRejectionReason } from '../../kv/access/changes.ts';
+import type { KeyGrant } from '../../kv/access/rules.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { percentEncode } from '../../wire/names/principals.ts';
 import { type CallContext, responseHeader } from '../contract/call-context.ts';
-import { etcdError } from '../contract/etcd-errors.ts';
+import { type ETCD_ERRORS, EtcdError, etcdError, GRPC } from '../contract/etcd-errors.ts';
+import type { ClusterActions } from '../contract/node.ts';
 import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
+import { UNKNOWN_VALUE } from '../protobuf/types.ts';
 import type * as schema from '../schema/auth.ts';
+import type { HeaderResponse } from '../schema/cluster.ts';
+
+type AsyncResponse<Type> = Promise<PartialMessage<MessageOf<Type>>>;
+type Changed = AsyncResponse<typeof HeaderResponse>;
+type ErrorName = keyof typeof ETCD_ERRORS;
+type Header = ReturnType<typeof responseHeader>;
+
+const RIGHTS = { READ: 'read', WRITE: 'write', READWRITE: 'readwrite' } as const;
+const PERMISSION_TYPES = { read: 'READ', write: 'WRITE', readwrite: 'READWRITE' } as const;
+
+/** Stands for the empty name, which a change may not contain. `percentEncode` never returns it. */
+const UNUSED_NAME = '%';
+
+/** A reason without a row has no equivalent in etcd. */
+const ERRORS_BY_REASON: ReadonlyMap<unknown, ErrorName> = new Map<ChangeRejectionReason, ErrorName>([
+  ['the user exists', 'userExists'],
+  ['no such user', 'userNotFound'],
+  ['the role exists', 'roleExists'],
+  ['no such role', 'roleNotFound'],
+  ['the user does not have the role', 'roleNotGranted'],
+  ['the role does not have the right', 'permissionNotGranted'],
+  ['the user root does not exist', 'noRootUser'],
+  ['the user root does not have the role root', 'noRootRole'],
+  ['root is needed while the rules are enforced', 'invalidAuthManagement'],
+]);
 
 export async function authenticate(
   { name, password }: MessageOf<typeof schema.AuthenticateRequest>,
   call: CallContext,
-): Promise<PartialMessage<MessageOf<typeof schema.AuthenticateResponse>>> {
+): AsyncResponse<typeof schema.AuthenticateResponse> {
   if (!call.node.needsCredentials) throw etcdError('authNotEnabled');
   const token = await call.actions().logIn(name, password);
   if (token === null) throw etcdError('authFailed');
-  return { header: responseHeader(call, call.node.cluster()), token };
+  return { header: headerOf(call), token };
 }
 
 export async function authStatus(
   _: unknown,
   call: CallContext,
-): Promise<PartialMessage<MessageOf<typeof schema.AuthStatusResponse>>> {
-  const enabled = call.node.needsCredentials;
-  return { header: responseHeader(call, call.node.cluster()), enabled, authRevision: 1 };
+): AsyncResponse<typeof schema.AuthStatusResponse> {
+  const { header, state } = await readAccess(call);
+  requireAdmin(call);
+  return { header, enabled: state.rules.isEnabled, authRevision: state.revision };
 }
 
-export async function rejectAuthManagement(): Promise<never> {
-  throw etcdError('invalidAuthManagement');
+export async function enable(_: unknown, call: CallContext): Changed {
+  return await change(call, { type: 'setEnabled', isOn: true });
+}
+
+export async function disable(_: unknown, call: CallContext): Changed {
+  return await change(call, { type: 'setEnabled', isOn: false });
+}
+
+export async function addUser(request: MessageOf<typeof schema.UserAddRequest>, call: CallContext): Changed {
+  requireAdmin(call);
+  const user = newName(request.name, 'userEmpty');
+  const passwordHash = request.options?.no_password === true ? null : await passwordHashOf(request, call);
+  return await change(call, { type: 'addUser', user, passwordHash });
+}
+
+export async function changePassword(
+  request: MessageOf<typeof schema.UserChangePasswordRequest>,
+  call: CallContext,
+): Changed {
+  requireAdmin(call);
+  const passwordHash = await passwordHashOf(request, call);
+  return await change(call, { type: 'setPassword', user: oldName(request.name), passwordHash });
+}
+
+/** An empty password is no password. etcd would let every client log in as that user. */
+async function passwordHashOf(
+  { password, hashedPassword }: MessageOf<typeof schema.UserChangePasswordRequest>,
+  call: CallContext,
+): Promise<string | null> {
+  if (password !== '') return await call.actions().hashPassword(password);
+  if (hashedPassword === '') return null;
+  const hash = Buffer.from(hashedPassword, 'base64').toString('latin1');
+  if (!call.actions().isBcryptHash(hash)) throw etcdError('noPasswordUser');
+  return hash;
+}
+
+export async function deleteUser({ name }: MessageOf<typeof schema.NameRequest>, call: CallContext): Changed {
+  return await change(call, { type: 'deleteUser', user: oldName(name) });
+}
+
+export async function grantRole(
+  { user, role }: MessageOf<typeof schema.UserGrantRoleRequest>,
+  call: CallContext,
+): Changed {
+  return await change(call, { type: 'grantRole', user: oldName(user), role: oldName(role) });
+}
+
+export async function revokeRole(
+  { name, role }: MessageOf<typeof schema.UserRevokeRoleRequest>,
+  call: CallContext,
+): Changed {
+  return await change(call, { type: 'revokeRole', user: oldName(name), role: oldName(role) });
+}
+
+/** Every user may ask for its own roles. */
+export async function getUser(
+  { name }: MessageOf<typeof schema.NameRequest>,
+  call: CallContext,
+): AsyncResponse<typeof schema.RolesResponse> {
+  const { header, state, user } = await readAccess(call);
+  if (percentEncode(name) !== user) requireAdmin(call);
+  const found = state.rules.users.get(percentEncode(name));
+  if (found === undefined) throw etcdError('userNotFound');
+  return { header, roles: sortedNames(found.roles) };
+}
+
+export async function listUsers(
+  _: unknown,
+  call: CallContext,
+): AsyncResponse<typeof schema.UserListResponse> {
+  const { header, state } = await readAccess(call);
+  requireAdmin(call);
+  return { header, users: sortedNames(state.rules.users.keys()) };
+}
+
+export async function addRole({ name }: MessageOf<typeof schema.NameRequest>, call: CallContext): Changed {
+  requireAdmin(call);
+  return await change(call, { type: 'addRole', role: newName(name, 'roleEmpty') });
+}
+
+export async function deleteRole({ role }: MessageOf<typeof schema.RoleRequest>, call: CallContext): Changed {
+  return await change(call, { type: 'deleteRole', role: oldName(role) });
+}
+
+/** Every user may ask for the permissions of its own roles. */
+export async function getRole(
+  { role }: MessageOf<typeof schema.RoleRequest>,
+  call: CallContext,
+): AsyncResponse<typeof schema.RoleGetResponse> {
+  const { header, state, user } = await readAccess(call);
+  const ownRoles = user === null ? [] : (state.rules.users.get(user)?.roles ?? []);
+  if (!ownRoles.includes(percentEncode(role))) requireAdmin(call);
+  const grants = state.rules.roles.get(percentEncode(role));
+  if (grants === undefined) throw etcdError('roleNotFound');
+  const perm = [...grants.values()].filter((grant) => 'keys' in grant).map(toPermission);
+  return { header, perm: perm.toSorted((one, other) => Buffer.compare(one.key, other.key)) };
+}
+
+export async function listRoles(_: unknown, call: CallContext): AsyncResponse<typeof schema.RolesResponse> {
+  const { header, state } = await readAccess(call);
+  requireAdmin(call);
+  return { header, roles: sortedNames(state.rules.roles.keys()) };
+}
+
+export async function grantPermission(
+  { name, perm }: MessageOf<typeof schema.RoleGrantPermissionRequest>,
+  call: CallContext,
+): Changed {
+  requireAdmin(call);
+  if (perm === undefined) throw etcdError('permissionNotGiven');
+  const keys = toKeys(perm);
+  if (keys === null || perm.permType === UNKNOWN_VALUE) throw etcdError('invalidAuthManagement');
+  return await change(call, {
+    type: 'grant',
+    role: oldName(name),
+    grant: { right: RIGHTS[perm.permType], keys },
+  });
+}
+
+export async function revokePermission(
+  request: MessageOf<typeof schema.RoleRevokePermissionRequest>,
+  call: CallContext,
+): Changed {
+  const [role, keys] = [oldName(request.role), toKeys(request)];
+  if (keys !== null) return await change(call, { type: 'revoke', role, grant: { right: 'read', keys } });
+  const { state } = await readAccess(call);
+  requireAdmin(call);
+  throw etcdError(state.rules.roles.has(role) ? 'permissionNotGranted' : 'roleNotFound');
+}
+
+/** Returns null if etcd does not accept the range. etcd writes all keys as those from the byte 0 on. */
+function toKeys({ key, range_end }: Omit<schema.Permission, 'permType'>): KeyGrant['keys'] | null {
+  const [start, end] = [Buffer.from(key).toString('latin1'), Buffer.from(range_end).toString('latin1')];
+  if (start === '') return null;
+  if (end === '') return { start, end: `${start}\0` };
+  if (end === '\0') return { start: start === '\0' ? '' : start, end: null };
+  return start < end ? { start, end } : null;
+}
+
+function toPermission({ right, keys: { start, end } }: KeyGrant): schema.Permission {
+  return {
+    permType: PERMISSION_TYPES[right],
+    key: Buffer.from(start === '' ? '\0' : start, 'latin1'),
+    range_end: Buffer.from(end === `${start}\0` ? '' : (end ?? '\0'), 'latin1'),
+  };
+}
+
+/** Returns the name as the rules hold it. Refuses one that would be truncated, and so be confused with another. */
+function newName(name: string, ifEmpty: 'userEmpty' | 'roleEmpty'): string {
+  if (name === '') throw etcdError(ifEmpty);
+  const encoded = percentEncode(name);
+  if (percentEncode(`${name}.`) === encoded) throw etcdError('requestTooLarge');
+  return encoded;
+}
+
+/** Returns the name of an existing user or role as the rules hold it. */
+function oldName(name: string): string {
+  return name === '' ? UNUSED_NAME : percentEncode(name);
+}
+
+function sortedNames(encoded: Iterable<string>): readonly string[] {
+  const names = Array.from(encoded, (name) => Buffer.from(unescape(name)));
+  return names.toSorted((one, other) => Buffer.compare(one, other)).map(String);
+}
+
+function requireAdmin(call: CallContext): void {
+  call.actions().requireAdminRight('access');
+}
+
+/** Returns the rules with every change that was acknowledged before the call. */
+async function readAccess(
+  call: CallContext,
+): Promise<Awaited<ReturnType<ClusterActions['readAccess']>> & { readonly header: Header }> {
+  const access = await call.actions().readAccess(call.timeoutMs);
+  return { ...access, header: headerOf(call) };
+}
+
+async function change(call: CallContext, wanted: AccessChange): Changed {
+  try {
+    await call.actions().changeAccess(wanted, call.timeoutMs);
+  } catch (error) {
+    if (!QuorateError.is(error) || error.code !== 'ACCESS_CHANGE_REJECTED') throw error;
+    const known = ERRORS_BY_REASON.get(error.details.reason);
+    throw known === undefined
+      ? new EtcdError(GRPC.FAILED_PRECONDITION, `etcdserver: ${error.message}`)
+      : etcdError(known);
+  }
+  return { header: headerOf(call) };
+}
+
+function headerOf(call: CallContext): Header {
+  return responseHeader(call, call.node.cluster());
 }

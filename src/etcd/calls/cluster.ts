@@ -21,6 +21,7 @@ export async function listMembers(
   { linearizable }: MessageOf<typeof schema.MemberListRequest>,
   call: CallContext,
 ): Promise<MembersResponseDraft> {
+  if (call.isAnonymous) return listClientUrls(call);
   const timeoutMs = linearizable ? call.timeoutMs : Math.min(Math.ceil(call.timeoutMs / 2), LEADER_WAIT_MS);
   try {
     await currentRevision({ link: call.link, timeoutMs });
@@ -87,6 +88,12 @@ export async function promoteMember(
 ): Promise<MembersResponseDraft> {
   call.actions().requireAdminRight('members');
   throw etcdError(requireMember(call, id).isLearner ? 'learnerNotReady' : 'notLearner');
+}
+
+/** A client without a login learns only where it can log in. */
+function listClientUrls({ node }: CallContext): MembersResponseDraft {
+  const urls = node.cluster().members.map(({ clientUrl }) => clientUrl);
+  return { members: urls.filter((url) => url !== '').map((url) => ({ clientURLs: [url] })) };
 }
 
 function buildMembersResponse(call: CallContext): MembersResponseDraft {

@@ -4,8 +4,9 @@ export const ANONYMOUS_GRPC_PATHS: readonly string[] = [
   '/grpc.health.v1.Health/Check',
 ];
 
-/** The paths of the JSON gateway that need no credentials. */
+/** The paths of the JSON gateway that need no credentials. Patroni 3 asks for the members before it logs in. */
 export const ANONYMOUS_GATEWAY_PATHS: readonly string[] = [
+  '/v3/cluster/member/list',
   '/v3/auth/authenticate',
   '/v3beta/auth/authenticate',
 ];

@@ -9,6 +9,8 @@ export interface CallContext {
   /** The in-process connection over which this client's reads, writes and watches are sent to the node. */
   readonly link: NodeLink;
   readonly actions: () => ClusterActions;
+  /** True if the cluster needs a login and the client has none; see anonymous-paths.ts. */
+  readonly isAnonymous: boolean;
   /** True if the client wants the call to fail as soon as the node has no leader (etcd's `hasleader` metadata). */
   readonly requiresLeader: boolean;
   /** The timeout, in milliseconds, of each request that this call sends to the node. */

@@ -1,6 +1,8 @@
 /** The interfaces that a Quorate node provides to the etcd adapter. */
 import type { IncomingHttpHeaders } from 'node:http2';
 import type { ConnectionOpener } from '../../api/connection.ts';
+import type { AccessState } from '../../kv/access/access-state.ts';
+import type { AccessChange } from '../../kv/access/changes.ts';
 import type { Principal } from '../../kv/contract/principal.ts';
 import type { EtcdError } from './etcd-errors.ts';
 
@@ -50,18 +52,28 @@ export interface EtcdMember {
 
 /**
  * Administrative actions on the node or the cluster. Changes and denied attempts are recorded in the audit trail. Every
- * method except `logIn` checks the client's permissions, and reports failure with a `QuorateError`.
+ * method that changes or saves something checks the client's permissions. All report failure with a `QuorateError`.
  */
 export interface ClusterActions {
-  /** Resolves with a token for further calls, or with null if the user or the password is wrong. */
+  /** Returns a login token, or null if the name or the password is wrong. */
   logIn(name: string, password: string): Promise<string | null>;
+  /**
+   * Resolves with rules that include every acknowledged change, and the client's user. The caller checks the client's
+   * rights.
+   */
+  readAccess(timeoutMs: number): Promise<{ readonly state: AccessState; readonly user: string | null }>;
+  hashPassword(password: string): Promise<string>;
+  /** Returns whether the text is a hash of bcrypt that the rules accept. */
+  isBcryptHash(text: string): boolean;
+  /** Resolves when the change has taken effect. Rejects with ACCESS_CHANGE_REJECTED if it is not possible. */
+  changeAccess(change: AccessChange, timeoutMs: number): Promise<void>;
   /** Throws unless the client has permission to read the node's status. */
   requireObserveRight(method: string): void;
   /**
    * Throws unless the client has the administrator permission, `all`. Handlers call this before any other check, so
    * that an unauthorized client always gets a permission error.
    */
-  requireAdminRight(operation: 'compact' | 'members' | 'transfer'): void;
+  requireAdminRight(operation: 'access' | 'compact' | 'members' | 'transfer'): void;
   /** `transfer`, `addMember` and `removeMember` work only on the leader. */
   transfer(to: string): Promise<void>;
   /** `addMember` and `removeMember` resolve when the change is committed. */

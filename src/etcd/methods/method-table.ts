@@ -166,24 +166,7 @@ const MAINTENANCE: readonly MethodEntry[] = [
   ],
 ];
 
-/** The `Auth` methods that manage users and roles. They are all refused, because Quorate has neither. */
-const REJECTED_AUTH_METHODS: readonly (readonly [name: string, gateway: string])[] = [
-  ['AuthEnable', '/enable'],
-  ['AuthDisable', '/disable'],
-  ['UserAdd', '/user/add'],
-  ['UserGet', '/user/get'],
-  ['UserList', '/user/list'],
-  ['UserDelete', '/user/delete'],
-  ['UserChangePassword', '/user/changepw'],
-  ['UserGrantRole', '/user/grant'],
-  ['UserRevokeRole', '/user/revoke'],
-  ['RoleAdd', '/role/add'],
-  ['RoleGet', '/role/get'],
-  ['RoleList', '/role/list'],
-  ['RoleDelete', '/role/delete'],
-  ['RoleGrantPermission', '/role/grant'],
-  ['RoleRevokePermission', '/role/revoke'],
-];
+const { EmptyMessage, HeaderResponse } = members;
 
 const AUTH: readonly MethodEntry[] = [
   [
@@ -196,13 +179,41 @@ const AUTH: readonly MethodEntry[] = [
     '/auth/status',
     unaryMethod(members.EmptyMessage, access.AuthStatusResponse, auth.authStatus),
   ],
-  ...REJECTED_AUTH_METHODS.map(
-    ([name, gateway]): MethodEntry => [
-      `Auth/${name}`,
-      `/auth${gateway}`,
-      unaryMethod(members.EmptyMessage, members.EmptyMessage, auth.rejectAuthManagement),
-    ],
-  ),
+  ['Auth/AuthEnable', '/auth/enable', unaryMethod(EmptyMessage, HeaderResponse, auth.enable)],
+  ['Auth/AuthDisable', '/auth/disable', unaryMethod(EmptyMessage, HeaderResponse, auth.disable)],
+  ['Auth/UserAdd', '/auth/user/add', unaryMethod(access.UserAddRequest, HeaderResponse, auth.addUser)],
+  ['Auth/UserGet', '/auth/user/get', unaryMethod(access.NameRequest, access.RolesResponse, auth.getUser)],
+  ['Auth/UserList', '/auth/user/list', unaryMethod(EmptyMessage, access.UserListResponse, auth.listUsers)],
+  ['Auth/UserDelete', '/auth/user/delete', unaryMethod(access.NameRequest, HeaderResponse, auth.deleteUser)],
+  [
+    'Auth/UserChangePassword',
+    '/auth/user/changepw',
+    unaryMethod(access.UserChangePasswordRequest, HeaderResponse, auth.changePassword),
+  ],
+  [
+    'Auth/UserGrantRole',
+    '/auth/user/grant',
+    unaryMethod(access.UserGrantRoleRequest, HeaderResponse, auth.grantRole),
+  ],
+  [
+    'Auth/UserRevokeRole',
+    '/auth/user/revoke',
+    unaryMethod(access.UserRevokeRoleRequest, HeaderResponse, auth.revokeRole),
+  ],
+  ['Auth/RoleAdd', '/auth/role/add', unaryMethod(access.NameRequest, HeaderResponse, auth.addRole)],
+  ['Auth/RoleGet', '/auth/role/get', unaryMethod(access.RoleRequest, access.RoleGetResponse, auth.getRole)],
+  ['Auth/RoleList', '/auth/role/list', unaryMethod(EmptyMessage, access.RolesResponse, auth.listRoles)],
+  ['Auth/RoleDelete', '/auth/role/delete', unaryMethod(access.RoleRequest, HeaderResponse, auth.deleteRole)],
+  [
+    'Auth/RoleGrantPermission',
+    '/auth/role/grant',
+    unaryMethod(access.RoleGrantPermissionRequest, HeaderResponse, auth.grantPermission),
+  ],
+  [
+    'Auth/RoleRevokePermission',
+    '/auth/role/revoke',
+    unaryMethod(access.RoleRevokePermissionRequest, HeaderResponse, auth.revokePermission),
+  ],
 ];
 
 const HEALTH: readonly MethodEntry[] = [

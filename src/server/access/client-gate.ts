@@ -14,6 +14,7 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { ANONYMOUS_GATEWAY_PATHS, ANONYMOUS_GRPC_PATHS } from '../../etcd/contract/anonymous-paths.ts';
+import { ETCD_ERRORS } from '../../etcd/contract/etcd-errors.ts';
 import { isCertificate } from '../../kv/access/credentials.ts';
 import type { AnyRequest, CertificateCheckResult, HttpRejection } from '../../transport/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -36,6 +37,10 @@ const OPEN_PATHS: ReadonlySet<string> = new Set([
   ...ANONYMOUS_GRPC_PATHS,
   ...DASHBOARD_PATHS,
 ]);
+
+/** etcd's clients log in, or log in again, when they get exactly these errors. */
+const NO_ETCD_USER = etcdRejection(400, ETCD_ERRORS.userEmpty);
+const INVALID_ETCD_TOKEN = etcdRejection(401, ETCD_ERRORS.invalidToken);
 
 const NO_CERTIFICATE: CertificateCheckResult = { kind: 'none' };
 
@@ -109,7 +114,9 @@ export class ClientGate {
       this.#proxies.addressOf(request),
       message,
     );
-    return unauthenticated(message);
+    // etcd has no words for a faulty certificate, because it refuses one in the handshake.
+    if (!isForEtcd(request) || (hasCertificate && !hasToken)) return unauthenticated(message);
+    return hasToken ? INVALID_ETCD_TOKEN : NO_ETCD_USER;
   };
 
   #describeMissingLogin(problem: string): string {
@@ -182,4 +189,13 @@ function isOpen({ method, url = '/' }: AnyRequest, wants: Wants): boolean {
 
 function unauthenticated(message: string): HttpRejection {
   return { status: 401, code: 'UNAUTHENTICATED', message };
+}
+
+/** Whether the path belongs to etcd's gRPC services or to its JSON gateway. */
+function isForEtcd({ url = '/' }: AnyRequest): boolean {
+  return url.startsWith('/v3') || url.startsWith('/etcdserverpb.');
+}
+
+function etcdRejection(status: number, [code, message]: readonly [number, string]): HttpRejection {
+  return { ...unauthenticated(message), status, body: { error: message, message, code } };
 }

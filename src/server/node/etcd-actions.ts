@@ -1,20 +1,24 @@
 /**
- * The administrative operations of the etcd API: member changes, leadership transfer and snapshots. They need the same
+ * The administrative operations of the etcd API: access, members, leadership transfer and snapshots. They need the same
  * rights, and write the same audit records, as the HTTP routes.
  */
+import { EventEmitter } from 'node:events';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { ClusterActions } from '../../etcd/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { isPasswordHash } from '../../kv/access/change-codec.ts';
 import type { AccessRight } from '../../kv/access/required-rights.ts';
+import { userNameOf } from '../../kv/contract/principal.ts';
 import { describeMemberChange, type MemberChange } from '../cluster/membership-plans.ts';
 import { runAudited } from '../http/run-audited.ts';
 import type { HttpNode } from '../http/http-node.ts';
+import { changeAccess } from '../http/serve-access.ts';
 import { enforceMinDownloadRate, saveBackup } from '../http/serve-backup.ts';
 
 const NEEDS_ALL_RIGHTS: AccessRight = { right: 'all' };
 
-export function createClusterActions(node: HttpNode): Omit<ClusterActions, 'logIn'> {
+export function createClusterActions(node: HttpNode): Omit<ClusterActions, 'logIn' | 'hashPassword'> {
   const change = async (wish: MemberChange, timeoutMs: number): Promise<void> => {
     node.require(NEEDS_ALL_RIGHTS, 'members');
     await runAudited(node, 'members', describeMemberChange(wish), async () => {
@@ -22,6 +26,15 @@ export function createClusterActions(node: HttpNode): Omit<ClusterActions, 'logI
     });
   };
   return {
+    readAccess: async (timeoutMs) => ({
+      state: await node.readAccess(timeoutMs),
+      user: userNameOf(node.principal),
+    }),
+    isBcryptHash: (text) => text.startsWith('$2') && isPasswordHash(text),
+    changeAccess: async (wanted, timeoutMs) => {
+      // As in etcd, the change goes on if its client leaves.
+      await changeAccess(node.client(new EventEmitter()), [wanted], { ifRevision: 0, timeoutMs });
+    },
     requireObserveRight: (method) => node.require({ right: 'observe' }, method),
     requireAdminRight: (operation) => node.require(NEEDS_ALL_RIGHTS, operation),
     transfer: async (to) => {

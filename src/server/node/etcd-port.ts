@@ -41,6 +41,12 @@ export interface EtcdPortDeps {
 /** How long `close` waits for open etcd calls to finish before it destroys their connections. */
 const CLOSE_TIMEOUT_MS = 1_000;
 
+/** The codes of the calls that the client port refuses, where they are not UNAUTHENTICATED. */
+const GRPC_CODES_BY_STATUS: ReadonlyMap<number, EtcdError['code']> = new Map([
+  [400, GRPC.INVALID_ARGUMENT],
+  [503, GRPC.UNAVAILABLE],
+]);
+
 export class EtcdPort implements EtcdNode {
   readonly #deps: EtcdPortDeps;
   /** null until the first etcd client connects. */
@@ -61,7 +67,7 @@ export class EtcdPort implements EtcdNode {
     const admit: IdentifySender = (headers) => {
       const sender = authenticate(headers);
       if ('code' in sender)
-        return new EtcdError(sender.status === 503 ? GRPC.UNAVAILABLE : GRPC.UNAUTHENTICATED, sender.message);
+        return new EtcdError(GRPC_CODES_BY_STATUS.get(sender.status) ?? GRPC.UNAUTHENTICATED, sender.message);
       return this.#createSender(sender.caller, sender.follow);
     };
     this.#ensureAdapter().serveGrpcConnection(socket, admit, owner);
@@ -84,6 +90,7 @@ export class EtcdPort implements EtcdNode {
       actions: () => ({
         ...createClusterActions(this.#deps.askedBy(caller)),
         logIn: (name, password) => this.#deps.authenticator.logIn(name, password, address),
+        hashPassword: (password) => this.#deps.authenticator.hashPassword(password, address),
       }),
     };
   }

@@ -29,6 +29,8 @@ export interface HttpRejection {
   readonly status: number;
   readonly code: ErrorCode;
   readonly message: string;
+  /** The JSON body of the response, for a client that does not understand `{ code, message }`. */
+  readonly body?: object;
 }
 
 /** Checks the headers of a plain HTTP request. Returns the rejection, or null if the request is accepted. */

@@ -33,6 +33,6 @@ export function sendUnauthorizedClose(socket: FrameSocket, { code, message }: Ht
   closeWith(socket, CLOSE_UNAUTHORIZED, `${code}: ${message}`);
 }
 
-function rejectionBody({ code, message }: HttpRejection): string {
-  return `${JSON.stringify({ code, message })}\n`;
+function rejectionBody({ code, message, body = { code, message } }: HttpRejection): string {
+  return `${JSON.stringify(body)}\n`;
 }

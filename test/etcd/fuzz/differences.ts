@@ -91,11 +91,6 @@ export const REJECTIONS: readonly Rejection[] = [
     message: /cannot be activated by a client/u,
     applies: ({ rpc, request }) => rpc === rpcs.ALARM && request['action'] === 1,
   },
-  {
-    row: 'users and roles',
-    message: /invalid auth management/u,
-    applies: ({ rpc }) => rpc.path.includes('Auth/'),
-  },
 ];
 
 /** Whether etcd must not get the request before Quorate has accepted it. */

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
-import { readFile, rename, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, type Settings } from 'node:http2';
-import { Agent, request } from 'node:https';
+import { Agent, request, type RequestOptions } from 'node:https';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 
@@ -10,7 +10,13 @@ import { expect } from 'vitest';
 
 import { Cluster } from '../../../scripts/harness/cluster.mjs';
 import { waitFor } from '../../../scripts/support/wait-for.mjs';
-import { formatTokenLine } from '../../../src/server/access/tokens.ts';
+import type { AccessChange } from '../../../src/kv/access/changes.ts';
+import { tokenIdOf } from '../../../src/kv/access/credentials.ts';
+import { differenceOf } from '../../../src/kv/access/difference.ts';
+import { type AccessRules, NO_RULES } from '../../../src/kv/access/rules.ts';
+import { hashToken } from '../../../src/server/access/tokens.ts';
+import { parseRulesFile, rulesOfFile } from '../../../src/server/authorization/rules-parser.ts';
+import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
 
 /** The fields of a message by their numbers. Numbers and lengths are below 128, so each takes one byte. */
 export interface Fields {
@@ -70,7 +76,12 @@ export class OpenCall {
   }
 }
 
-export const TOKENS = ['ops', 'app', 'reader', 'watcher', 'writer', 'former', 'stranger'] as const;
+interface HttpAnswer {
+  readonly status: number | undefined;
+  readonly text: string;
+}
+
+const TOKENS = ['ops', 'app', 'reader', 'watcher', 'writer', 'former', 'stranger'] as const;
 export type Holder = (typeof TOKENS)[number];
 
 export function tokenOf(holder: Holder): string {
@@ -89,6 +100,7 @@ export class SecuredNode implements AsyncDisposable {
   readonly #proxy = new Agent({ keepAlive: true, maxSockets: 1 });
   /** The number of records that `trailUntil` has returned. */
   #seen = 0;
+  #rules: AccessRules = NO_RULES;
 
   private constructor(cluster: Cluster, ca: Buffer) {
     this.#cluster = cluster;
@@ -110,36 +122,62 @@ export class SecuredNode implements AsyncDisposable {
   }
 
   async #start(rules: string): Promise<void> {
-    await Promise.all([this.setRules(rules), this.setTokens(TOKENS)]);
-    const names = ['access-tokens', 'access-rules', 'audit-file'];
-    const files = names.flatMap((name) => [`--${name}`, this.#fileOf(name)]);
     const [node = expect.unreachable('one node')] = this.#cluster.nodes;
-    await node.start([...node.args, ...files, '--audit-writes', '*', '--trusted-proxies', '127.0.0.1']);
+    const audit = ['--audit-file', this.#auditFile, '--audit-writes', '*'];
+    await node.start([...node.args, ...audit, '--trusted-proxies', '127.0.0.1']);
     await this.trailUntil('"operation":"init"');
+    await this.setRules(rules);
+    await this.trailUntil('"operation":"access');
   }
 
-  #fileOf(name: string): string {
-    return path.join(this.#cluster.backend.folder, name);
+  get #auditFile(): string {
+    return path.join(this.#cluster.backend.folder, 'audit-file');
   }
 
-  async #replace(name: string, content: string): Promise<void> {
-    await writeFile(this.#fileOf(`${name}.new`), content, { mode: 0o600 });
-    await rename(this.#fileOf(`${name}.new`), this.#fileOf(name));
+  /** Each `Holder` is a user, also if the rules do not mention it. */
+  async setRules(file: string): Promise<void> {
+    const holders = TOKENS.map((each) => `user ${each}\ntoken ${each} ${hashToken(tokenOf(each))}\n`);
+    const rules = rulesOfFile(parseRulesFile(`${holders.join('')}${file}`, 'rules'), this.#rules);
+    await this.#change(differenceOf(this.#rules, rules));
+    this.#rules = rules;
   }
 
-  async setRules(rules: string): Promise<void> {
-    await this.#replace('access-rules', rules);
+  async revokeToken(holder: Holder): Promise<void> {
+    await this.#change([{ type: 'revokeToken', id: tokenIdOf(hashToken(tokenOf(holder))) }]);
   }
 
-  async setTokens(holders: readonly Holder[]): Promise<void> {
-    await this.#replace(
-      'access-tokens',
-      holders.map((each) => formatTokenLine(each, tokenOf(each))).join(''),
-    );
+  async #change(changes: readonly AccessChange[]): Promise<void> {
+    const keyOf = async (name: string): Promise<Buffer> =>
+      await readFile(path.join(this.#cluster.backend.clientKeys ?? '', name));
+    const options = {
+      method: 'POST',
+      ca: this.#ca,
+      cert: await keyOf('tls.crt'),
+      key: await keyOf('tls.key'),
+      agent: false,
+      headers: { [ADMIN_REQUEST_HEADER]: '1' },
+    };
+    const { status, text: answer } = await this.#send('/v1/access', options, changes);
+    expect(status, answer).toBe(200);
+  }
+
+  async #send(where: string, options: RequestOptions, body?: object): Promise<HttpAnswer> {
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      request(`${this.#url}${where}`, options, resolve).on('error', reject).end(JSON.stringify(body));
+    });
+    return { status: response.statusCode, text: await text(response) };
   }
 
   get #url(): string {
     return `https://${this.#cluster.nodes[0]?.client}`;
+  }
+
+  /** Connects without a client certificate. */
+  get etcdctlFlags(): readonly string[] {
+    return [
+      `--endpoints=${this.#url}`,
+      `--cacert=${path.join(this.#cluster.backend.clientKeys ?? '', 'ca.crt')}`,
+    ];
   }
 
   /** Makes a connection for gRPC calls. */
@@ -171,28 +209,20 @@ export class SecuredNode implements AsyncDisposable {
    * Sends a request over HTTP/1.1: a POST to the JSON gateway, or a GET if there is no body. With `client`, it is sent as
    * by a proxy for that address.
    */
-  async http(
-    holder: Holder | null,
-    where: string,
-    body?: object,
-    client?: string,
-  ): Promise<{ readonly status: number | undefined; readonly text: string }> {
+  async http(holder: Holder | null, where: string, body?: object, client?: string): Promise<HttpAnswer> {
     const headers = {
       ...(holder === null ? {} : { authorization: tokenOf(holder) }),
       ...(client === undefined ? {} : { 'x-forwarded-for': client }),
     };
     const agent = client === undefined ? false : this.#proxy;
     const options = { method: body === undefined ? 'GET' : 'POST', ca: this.#ca, agent, headers };
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      request(`${this.#url}${where}`, options, resolve).on('error', reject).end(JSON.stringify(body));
-    });
-    return { status: response.statusCode, text: await text(response) };
+    return await this.#send(where, options, body);
   }
 
   /** Returns the records of clients that were added to the audit trail, once one of them contains the text. */
   async trailUntil(last: string): Promise<readonly unknown[]> {
     const lines = await waitFor(`a record with ${last}`, async () => {
-      const complete = (await readFile(this.#fileOf('audit-file'), 'utf8')).split('\n').slice(0, -1);
+      const complete = (await readFile(this.#auditFile, 'utf8')).split('\n').slice(0, -1);
       const found = complete.filter((line) => !line.includes('"principal":"node"')).slice(this.#seen);
       return found.some((line) => line.includes(last)) ? found : undefined;
     });

@@ -174,6 +174,47 @@ export const AUTHENTICATE = rpc(
   auth.AuthenticateResponse,
 );
 export const AUTH_STATUS = rpc('Auth/AuthStatus', '/auth/status', EmptyMessage, auth.AuthStatusResponse);
+export const AUTH_ENABLE = rpc('Auth/AuthEnable', '/auth/enable', EmptyMessage, HeaderResponse);
+export const AUTH_DISABLE = rpc('Auth/AuthDisable', '/auth/disable', EmptyMessage, HeaderResponse);
+export const USER_ADD = rpc('Auth/UserAdd', '/auth/user/add', auth.UserAddRequest, HeaderResponse);
+export const USER_GET = rpc('Auth/UserGet', '/auth/user/get', auth.NameRequest, auth.RolesResponse);
+export const USER_LIST = rpc('Auth/UserList', '/auth/user/list', EmptyMessage, auth.UserListResponse);
+export const USER_DELETE = rpc('Auth/UserDelete', '/auth/user/delete', auth.NameRequest, HeaderResponse);
+export const CHANGE_PASSWORD = rpc(
+  'Auth/UserChangePassword',
+  '/auth/user/changepw',
+  auth.UserChangePasswordRequest,
+  HeaderResponse,
+);
+export const GRANT_ROLE = rpc(
+  'Auth/UserGrantRole',
+  '/auth/user/grant',
+  auth.UserGrantRoleRequest,
+  HeaderResponse,
+);
+export const REVOKE_ROLE = rpc(
+  'Auth/UserRevokeRole',
+  '/auth/user/revoke',
+  auth.UserRevokeRoleRequest,
+  HeaderResponse,
+);
+export const ROLE_ADD = rpc('Auth/RoleAdd', '/auth/role/add', auth.NameRequest, HeaderResponse);
+export const ROLE_GET = rpc('Auth/RoleGet', '/auth/role/get', auth.RoleRequest, auth.RoleGetResponse);
+export const ROLE_LIST = rpc('Auth/RoleList', '/auth/role/list', EmptyMessage, auth.RolesResponse);
+export const ROLE_DELETE = rpc('Auth/RoleDelete', '/auth/role/delete', auth.RoleRequest, HeaderResponse);
+export const GRANT_PERMISSION = rpc(
+  'Auth/RoleGrantPermission',
+  '/auth/role/grant',
+  auth.RoleGrantPermissionRequest,
+  HeaderResponse,
+);
+export const REVOKE_PERMISSION = rpc(
+  'Auth/RoleRevokePermission',
+  '/auth/role/revoke',
+  auth.RoleRevokePermissionRequest,
+  HeaderResponse,
+);
+
 export const HEALTH = coordination(
   '/grpc.health.v1.Health/Check',
   '',

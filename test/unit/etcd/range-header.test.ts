@@ -47,6 +47,7 @@ test('the header of a range has the revision of its records, although keys chang
     signal,
     actions: unused,
     requiresLeader: false,
+    isAnonymous: false,
     timeoutMs: 1_000,
   });
   expect(kvs?.map(({ value }) => Buffer.from(value ?? []).toString())).toEqual(['old', 'old', 'old']);

@@ -55,6 +55,7 @@ function callOver(link: NodeLink): CallContext {
     node,
     actions: unused,
     requiresLeader: false,
+    isAnonymous: false,
     timeoutMs: 1_000,
     signal: new AbortController().signal,
   };

@@ -250,6 +250,7 @@ function createCallContext({
     timeoutMs,
     signal,
     requiresLeader: false,
+    isAnonymous: false,
     actions: throwUnsupported,
     node: {
       identity: () => identity,
