@@ -22,7 +22,10 @@ export function checkSettingsMatch({ responding, unreachable }: ClusterFacts): r
     const by = groupNodesBy(responding, ({ status }) => status.settings[name]);
     if (by.size < 2) return [];
     const [fewest = []] = [...by.values()].toSorted((a, b) => a.length - b.length);
-    const command = withMachineComment(fewest.join(', '), 'quorate config print');
+    const show = name.endsWith('.crt')
+      ? `openssl storeutl -noout -text TLS_DIR/${name}`
+      : 'quorate config print';
+    const command = withMachineComment(fewest.join(', '), show);
     return [
       { cause: 'settings-differ', nodes: fewest, what: `${name} differs: ${formatGroups(by)}`, command },
     ];

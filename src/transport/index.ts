@@ -11,8 +11,13 @@ export type {
   HandshakeRejected,
   HandshakeResult,
 } from './peers/handshake.ts';
-export type { LinkCounters, LinkCloseReason } from './peers/link-owner.ts';
-export { certificateOf, nodeIdOfCertificate, createPeerTlsContext } from './sockets/tls-keys.ts';
+export type { ExpectedPeerIds, LinkCounters, LinkCloseReason } from './peers/link-owner.ts';
+export {
+  allowsClientAuth,
+  certificateOf,
+  nodeIdOfCertificate,
+  createPeerTlsContext,
+} from './sockets/tls-keys.ts';
 export type { TlsKeys, CertificateCheckResult } from './sockets/tls-keys.ts';
 export { listen } from './listener/listener.ts';
 export type { Listener } from './listener/listener.ts';

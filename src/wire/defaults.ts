@@ -92,6 +92,8 @@ export const DEFAULT_TIMEOUT_MS = 5_000;
 /** The file names in a TLS certificate directory. They follow cert-manager in Kubernetes. */
 export const TLS_FILES = {
   ca: 'ca.crt',
+  /** Optional, and only for nodes: further CAs that are trusted for clients, but not for peers. */
+  clientCa: 'client-ca.crt',
   cert: 'tls.crt',
   key: 'tls.key',
 } as const;

@@ -11,6 +11,8 @@ const CERTIFICATE_FAULTS: readonly (readonly [RegExp, string])[] = [
   [/^CERT_NOT_YET_VALID$/u, 'is not valid yet'],
   [UNKNOWN_ISSUER, 'is not signed by the trusted CA'],
   [/^CERT_REVOKED$/u, 'has been revoked'],
+  [/^INVALID_PURPOSE$/u, 'has a key usage that does not allow this; a client needs client auth'],
+  [/^CLIENT_CA_ONLY$/u, 'is from a CA that is trusted only for clients'],
   [/^(?:CERT_|INVALID_|PATH_LENGTH_)/u, 'is not accepted'],
 ];
 

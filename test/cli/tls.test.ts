@@ -33,17 +33,14 @@ async function filesIn(folder: string): Promise<readonly string[]> {
 test('two commands create all certificates for a cluster and its clients, and without them no request is served', async () => {
   await using there = await place();
   const certs = path.join(there.folder, 'certs');
-  const tokens = path.join(there.folder, 'access-tokens');
   const host = there.client.replace(/:.*/u, '');
   const made = await quorate(['certs', '--output', certs, '--peers', there.peers, '--names', host]);
   expect(made).toMatchObject({ code: 0, out: `${certs}/n1\n${certs}/client\n${certs}/root\n` });
-  const token = (await quorate(['access-token', 'ci', '--file', tokens])).out.trim();
-  for (const file of [...(await filesIn(certs)), tokens]) expect((await stat(file)).mode & 0o777).toBe(0o600);
-  expect(await readFile(tokens, 'utf8')).not.toContain(token);
+  for (const file of await filesIn(certs)) expect((await stat(file)).mode & 0o777).toBe(0o600);
 
   const data = path.join(there.folder, 'data');
   const args = ['start', '--id', 'n1', '--data', data, '--cluster', 'one', '--peers', there.peers];
-  const secured = ['--client', there.client, '--tls', path.join(certs, 'n1'), '--access-tokens', tokens];
+  const secured = ['--client', there.client, '--tls', path.join(certs, 'n1')];
   await using node = new Running([...args, ...secured]);
   await initWhile({ client: there.client, tls: path.join(certs, 'client') }, node.prints(/"event":"ready"/));
   const endpoints = ['--endpoints', there.client];
@@ -56,6 +53,19 @@ test('two commands create all certificates for a cluster and its clients, and wi
     code: 0,
   });
 
+  const restore = [
+    '--peers',
+    there.peers,
+    '--cluster',
+    'one',
+    '--output',
+    path.join(there.folder, 'restored'),
+  ];
+  expect((await quorate(['snapshot', 'restore', path.join(there.folder, 'saved'), ...restore])).err).toMatch(
+    /revoked or changed later are valid again.*\n.*need --tls/u,
+  );
+
+  const token = (await quorate(['access', 'token', 'add', 'ci', ...endpoints, ...tls])).out.trim();
   // With a token, a client needs only the CA's certificate.
   await rm(path.join(certs, 'client', 'tls.crt'));
   await rm(path.join(certs, 'client', 'tls.key'));
@@ -67,7 +77,7 @@ test('two commands create all certificates for a cluster and its clients, and wi
   for (const command of [['get', 'a'], ['status']]) {
     const rejected = await quorate(command, { env: { ...env, QUORATE_ACCESS_TOKEN: wrong } });
     expect(rejected).toMatchObject({ code: 1, err: expect.stringContaining('error[UNAUTHENTICATED]') });
-    expect(rejected.err).toContain('the access token is unknown');
+    expect(rejected.err).toContain('the token is unknown');
     expect(rejected.err).not.toContain(wrong);
   }
   for (const command of [['get', 'a'], ['status']]) {

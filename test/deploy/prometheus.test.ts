@@ -37,9 +37,9 @@ test('Prometheus reads a node behind TLS, and accepts every query of the alerts 
   const [node] = cluster.nodes;
   if (node === undefined) expect.unreachable('there is one');
   const { folder } = cluster.backend;
-  const tokens = path.join(folder, 'access-tokens');
-  const token = await run(process.execPath, [QUORATE, 'access-token', 'prometheus', '--file', tokens]);
-  await node.start([...node.args, '--access-tokens', tokens]);
+  await node.start();
+  const flags = ['--endpoints', node.client, '--tls', path.join(folder, 'certs/client')];
+  const token = await run(process.execPath, [QUORATE, 'access', 'token', 'add', 'prometheus', ...flags]);
 
   const etc = path.join(folder, 'prometheus');
   await cp(FOLDER, etc, { recursive: true });

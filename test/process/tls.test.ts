@@ -1,12 +1,10 @@
-import { X509Certificate } from 'node:crypto';
-import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
 import { expect, test } from 'vitest';
 
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { connect, QuorateError } from '../../src/client/index.ts';
-import { formatTokenLine, newToken } from '../../src/server/access/tokens.ts';
+import { quorate } from '../cli/cli-process.ts';
 import type { Cluster, LocalNode } from '../support/cluster.ts';
 import { planCluster } from '../support/cluster.ts';
 import { TestAuthority, writeKeys } from '../support/test-authority.ts';
@@ -65,13 +63,8 @@ test('a client and a node with revoked certificates are disconnected at once, an
   await revoked.put('a', 'before');
   const out =
     cluster.nodes.find(({ id }) => id !== other.status().leader) ?? expect.unreachable('there are three');
-  const list = await Promise.all(
-    [tls, folderOf(out.id)].map(
-      async (folder) => new X509Certificate(await readFile(path.join(folder, 'tls.crt'))).serialNumber,
-    ),
-  );
-  for (const { id } of cluster.nodes)
-    await writeFile(path.join(folderOf(id), 'revoked.txt'), list.join('\n'));
+  const asOther = ['--endpoints', url, '--tls', folderOf('other')];
+  expect(await quorate(['access', 'revoke', tls, folderOf(out.id), ...asOther])).toMatchObject({ code: 0 });
   await waitFor('the client is refused', async () => {
     const failure = await revoked.put('a', 'after').catch((error: unknown) => error);
     return failure instanceof QuorateError && failure.code === 'UNAUTHENTICATED' ? true : undefined;
@@ -89,15 +82,14 @@ test('open connections are closed when their token is revoked or the CA of their
   const { cluster, authority, tls, url, argsOf } = await secured();
   await using _ = cluster;
   const { folder } = cluster.backend;
-  const tokens = path.join(folder, 'access-tokens');
-  const accessToken = newToken();
-  await writeFile(tokens, formatTokenLine('ci', accessToken));
   const { ca } = authority.keys('ci', 'client');
-  await Promise.all(cluster.nodes.map((node) => node.start([...argsOf(node), '--access-tokens', tokens])));
+  await Promise.all(cluster.nodes.map((node) => node.start(argsOf(node))));
+  const flags = ['--endpoints', url, '--tls', tls];
+  const accessToken = (await quorate(['access', 'token', 'add', 'ci', ...flags])).out.trim();
   await using holder = await connect(url, { tls: { ca }, accessToken });
   await using app = await connect(url, { tls });
   await holder.put('a', 'by token');
-  await writeFile(tokens, '');
+  expect(await quorate(['access', 'token', 'revoke', 'ci', ...flags])).toMatchObject({ code: 0 });
   await waitFor('the token is refused', async () =>
     (await codeOf(holder.put('a', 'x'))) === 'UNAUTHENTICATED' ? true : undefined,
   );
@@ -139,7 +131,7 @@ test('the result of an unknown write is available only to the principal that sen
   });
   await expect(other.resolve(unknown)).rejects.toMatchObject({
     code: 'SESSION_NOT_OWNED',
-    message: 'the session belongs to cert:client',
+    message: 'the session belongs to user:client',
   });
   expect(['applied', 'not-applied']).toContain((await db.resolve(unknown)).outcome);
   await db.put('a', 'at last');

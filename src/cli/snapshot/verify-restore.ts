@@ -4,7 +4,12 @@ import type { RestoreTarget } from '../../server/archive/restore-point.ts';
 import type { Output, OutputFormat } from '../terminal/output.ts';
 import type { Io } from '../terminal/io.ts';
 import { restoreNewCluster, loadBackupState } from '../../server/backups/new-cluster.ts';
-import type { BackupSource, LoadedSnapshot, SnapshotManifest } from '../../server/backups/new-cluster.ts';
+import type {
+  BackupSource,
+  LoadedSnapshot,
+  NewCluster,
+  SnapshotManifest,
+} from '../../server/backups/new-cluster.ts';
 import { openBackup } from '../../server/backups/read-backup.ts';
 import { WITHOUT_VALUES } from '../../server/inspection/offline-state.ts';
 import { name, peers } from '../../server/config/setting-kinds.ts';
@@ -92,9 +97,20 @@ export async function restoreSnapshot(
       };
     }),
   );
+  io.stderr.write(describeRestoredAccess(made));
   io.stderr.write(
     `Copy each directory to its machine, and start it there: quorate start --id ${ids[0]} --data DIRECTORY ` +
       `--cluster ${clusterName} --peers ${members} …\n`,
+  );
+}
+
+function describeRestoredAccess({ access }: NewCluster): string {
+  const { users, tokens, revokedSerials, usesTls } = access;
+  if (!usesTls && users.size === 0 && revokedSerials.size === 0) return '';
+  return (
+    `The restore brings back the access of its state (users: ${users.size}, tokens: ${tokens.size}, revoked certificates: ${revokedSerials.size}). ` +
+    'Certificates, tokens and passwords that were revoked or changed later are valid again: repeat that with quorate access.\n' +
+    (usesTls ? 'The cluster used TLS, so its nodes need --tls.\n' : '')
   );
 }
 

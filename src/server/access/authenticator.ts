@@ -28,6 +28,8 @@ import { findToken } from './tokens.ts';
 interface AuthenticatorParts extends Pick<NodeHost, 'clock' | 'wallNow' | 'audit'> {
   readonly access: NodeAccess;
   readonly failures: AuthFailureLog;
+  /** Whether a present or former node has this name. Without it, only marked certificates count as a node's. */
+  readonly isNodeName?: (name: string) => boolean;
   /** Resolves when the node has applied every acknowledged write. Rejects if there is no leader. */
   readonly catchUp: (timeoutMs: number) => Promise<unknown>;
   /** Changes the rules in the name of the node. */
@@ -92,7 +94,8 @@ export class Authenticator implements Authentication {
   #identifyCertificate(certificate: CertificateCheckResult, address: string): Identity | string {
     if (certificate.kind !== 'valid') return describeCertificateProblem(certificate);
     const { name, node, serials, isFromPeerCa, endsAt } = certificate;
-    if (node !== null)
+    if (name === null) return 'the certificate has neither a common name nor a URI name, so it names no user';
+    if (node !== null && (certificate.isMarkedAsNode === true || this.#parts.isNodeName?.(node) === true))
       return `the certificate of node ${name} is only for connections between nodes: make one for clients with quorate certs --clients NAME`;
     const credential = certificateCredential(name === ROOT && isFromPeerCa ? 'root' : 'certificate', serials);
     const identity = { principal: userPrincipal(name), credential, address, endsAtMs: endsAt };

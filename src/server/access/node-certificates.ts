@@ -10,6 +10,7 @@ import type { SecureContext } from 'node:tls';
 import { createPeerTlsContext, TlsDialler } from '../../transport/index.ts';
 import type { Clock, DialPeer, TlsKeys, CertificateCheckResult } from '../../transport/index.ts';
 import { TLS_FILES } from '../../wire/defaults.ts';
+import type { CertifiedPeer } from '../host/listening.ts';
 import type { Logger } from '../host/logger.ts';
 import { describeCertificateProblem } from './authenticator.ts';
 import { ExpiryWarnings } from './expiry-warnings.ts';
@@ -54,7 +55,8 @@ export class NodeCertificates {
       {
         what: 'the certificates',
         read: async () => await readTlsFiles(tls),
-        textOf: ({ cert, key, ca }) => [cert, key, ca].join('\n'),
+        textOf: ({ cert, key, ca, clientCa }) =>
+          [cert, key, ca, ...(clientCa === null ? [] : [clientCa])].join('\n'),
         parse: (texts) => {
           const keys = parseNodeKeys(texts, tls, id, Date.now());
           return { ...keys, context: createPeerTlsContext(keys) };
@@ -69,9 +71,14 @@ export class NodeCertificates {
     return this.#keyFiles.value;
   }
 
-  get keys(): TlsKeys {
-    return this.#keys;
+  /** Returns the keys of a port. Only the client port trusts the CA for clients. */
+  keysOf(port: 'client' | 'peer'): TlsKeys {
+    const { cert, key, ca, clientCa } = this.#keys;
+    return { cert, key, ca: port === 'client' && clientCa !== null ? `${ca}\n${clientCa}` : ca };
   }
+
+  /** See `NodeKeys.fingerprints`. */
+  readonly fingerprints = (): Readonly<Record<string, string>> => this.#keys.fingerprints;
 
   get dialPeer(): DialPeer {
     return this.#dials.dial;
@@ -99,6 +106,7 @@ export class NodeCertificates {
   #faultOfPeerChain(chain: readonly X509Certificate[]): string | null {
     const checked: ChainCheck = this.#keys.trust.verifyChain(chain);
     if ('fault' in checked) return checked.fault;
+    if (!checked.isFromPeerCa) return 'CLIENT_CA_ONLY';
     return this.#isRevoked(checked) ? 'CERT_REVOKED' : null;
   }
 
@@ -106,20 +114,29 @@ export class NodeCertificates {
    * Returns the node that the sender's certificate names, or why the sender is no peer. An expired certificate stays
    * accepted until its connection closes, so that the cluster keeps working.
    */
-  identifyPeer(request: TlsRequest): { readonly node: string } | { readonly problem: string } {
-    const certificate = this.#keys.trust.certificateOf(request);
+  identifyPeer(request: TlsRequest): CertifiedPeer | { readonly problem: string } {
+    const certificate = this.#unrevokedCertificateOf(request);
     if (certificate.kind !== 'valid') return { problem: describeCertificateProblem(certificate) };
-    if (this.#isRevoked(certificate))
-      return { problem: describeCertificateProblem({ kind: 'rejected', fault: 'CERT_REVOKED' }) };
-    return certificate.node === null
-      ? { problem: 'a client certificate was sent' }
-      : { node: certificate.node };
+    if (certificate.node === null) return { problem: 'a client certificate was sent' };
+    return { name: certificate.node, isMarkedAsNode: certificate.isMarkedAsNode === true };
+  }
+
+  /** Returns why the sender has no certificate that counts for `requireClientCertificate`, or null. */
+  problemOfClient(request: TlsRequest): string | null {
+    const certificate = this.#unrevokedCertificateOf(request);
+    return certificate.kind === 'valid' ? null : describeCertificateProblem(certificate);
+  }
+
+  #unrevokedCertificateOf(request: TlsRequest): CertificateCheckResult {
+    const certificate = this.#keys.trust.certificateOf(request);
+    const isRevoked = certificate.kind === 'valid' && this.#isRevoked(certificate);
+    return isRevoked ? { kind: 'rejected', fault: 'CERT_REVOKED' } : certificate;
   }
 
   /** Returns the sender's certificate. The caller checks whether it has expired or been revoked since. */
   clientCertificateOf(request: TlsRequest): CertificateCheckResult {
     const certificate = this.#keys.trust.certificateOf(request);
-    if (certificate.kind === 'valid' && certificate.node === null)
+    if (certificate.kind === 'valid' && certificate.name !== null && certificate.isMarkedAsNode !== true)
       this.#expiryWarnings.warnIfExpiring(`the client ${certificate.name}`, certificate.endsAt, Date.now());
     return certificate;
   }

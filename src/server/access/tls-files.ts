@@ -2,9 +2,9 @@
  * Reads the node's certificate, its private key and the CA certificates. Refuses a
  * node certificate that the other nodes would refuse.
  */
-import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
 import path from 'node:path';
-import { type TlsKeys, nodeIdOfCertificate } from '../../transport/index.ts';
+import { allowsClientAuth, type TlsKeys, nodeIdOfCertificate } from '../../transport/index.ts';
 import { TLS_FILES } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { readProtectedFile } from './protected-file.ts';
@@ -12,6 +12,8 @@ import { buildChain, earliestExpiryOf, TrustStore } from './trust-store.ts';
 
 /** The text of the files in the TLS folder. */
 export interface TlsFileContents extends TlsKeys {
+  /** null if the folder has no CA for clients. */
+  readonly clientCa: string | null;
   readonly isKeyWorldReadable: boolean;
 }
 
@@ -19,6 +21,8 @@ export interface NodeKeys extends TlsFileContents {
   readonly own: X509Certificate;
   /** Checks the certificates of other nodes and of clients. */
   readonly trust: TrustStore;
+  /** For each of the two CA files, a digest of its certificates that does not depend on their order, or `none`. */
+  readonly fingerprints: Readonly<Record<string, string>>;
   /** When the node's certificate or its CA expires, whichever is first, in milliseconds since 1970. */
   readonly endsAt: number;
 }
@@ -38,12 +42,20 @@ export async function readTlsFiles(folder: string): Promise<TlsFileContents> {
   const cert = await read(TLS_FILES.cert);
   const key = await read(TLS_FILES.key);
   const ca = await read(TLS_FILES.ca);
+  const clientCa = await read(TLS_FILES.clientCa).catch(ignoreMissingFile);
   return {
+    clientCa: clientCa?.text ?? null,
     cert: cert.text,
     key: key.text,
     ca: ca.text,
     isKeyWorldReadable: key.isWorldReadable,
   };
+}
+
+function ignoreMissingFile(error: unknown): null {
+  const cause = error instanceof Error ? error.cause : null;
+  if (cause instanceof Error && 'code' in cause && cause.code === 'ENOENT') return null;
+  throw error;
 }
 
 /**
@@ -56,9 +68,13 @@ export function parseNodeKeys(texts: TlsFileContents, folder: string, id: string
     cert: path.join(folder, TLS_FILES.cert),
     key: path.join(folder, TLS_FILES.key),
     ca: path.join(folder, TLS_FILES.ca),
+    clientCa: path.join(folder, TLS_FILES.clientCa),
   };
   const [own, ...intermediates] = parseCertificates(texts.cert, files.cert);
   const authorities = parseCertificates(texts.ca, files.ca);
+  const clientAuthorities = texts.clientCa === null ? [] : parseCertificates(texts.clientCa, files.clientCa);
+  requireRoot(authorities, authorities, files.ca);
+  requireRoot(clientAuthorities, [...authorities, ...clientAuthorities], files.clientCa);
   if (own === undefined) throw unusableFileError(files.cert, 'has no certificate');
   if (!matchesPrivateKey(own, texts.key, files.key))
     throw unusableFileError(files.key, `is not the key of ${files.cert}`);
@@ -67,6 +83,11 @@ export function parseNodeKeys(texts: TlsFileContents, folder: string, id: string
     const message = `${files.cert} is the certificate of ${named ?? 'no node'}, not of ${id}`;
     throw new QuorateError('CONFIG_INVALID', message, { details: { hint: CERTS_HINT } });
   }
+  if (!allowsClientAuth(own.toLegacyObject())) {
+    const message = `${files.cert} does not allow client auth, which a node needs to connect to its peers`;
+    throw new QuorateError('CONFIG_INVALID', message, { details: { hint: CERTS_HINT } });
+  }
+  const trust = new TrustStore(authorities, clientAuthorities);
   const chain = buildChain(own, intermediates, authorities);
   if (chain === null) throw unusableFileError(files.cert, `is not signed by the CA in ${files.ca}`);
   const endsAt = earliestExpiryOf(chain);
@@ -74,8 +95,31 @@ export function parseNodeKeys(texts: TlsFileContents, folder: string, id: string
     throw unusableFileError(files.cert, `or its CA has expired, at ${new Date(endsAt).toISOString()}`);
   if (Date.parse(own.validFrom) > now)
     throw unusableFileError(files.cert, `is not valid before ${own.validFrom}`);
-  const trust = new TrustStore(authorities);
-  return { ...texts, own, trust, endsAt };
+  const checked = trust.verifyChain([own, ...intermediates]);
+  if ('isFromPeerCa' in checked && !checked.isFromPeerCa)
+    throw unusableFileError(files.cert, `is signed by a CA in ${files.clientCa}, which peers do not trust`);
+  const fingerprints = {
+    [TLS_FILES.ca]: fingerprintOf(authorities),
+    [TLS_FILES.clientCa]: fingerprintOf(clientAuthorities),
+  };
+  return { ...texts, own, trust, fingerprints, endsAt };
+}
+
+/** OpenSSL accepts a chain only if it ends at a root CA, so a file with nothing but orphaned intermediates is a mistake. */
+function requireRoot(
+  listed: readonly X509Certificate[],
+  trusted: readonly X509Certificate[],
+  file: string,
+): void {
+  const roots = trusted.filter(({ subject, issuer }) => subject === issuer);
+  if (listed.length > 0 && listed.every((each) => buildChain(each, trusted, roots) === null))
+    throw unusableFileError(file, 'has no root CA: append the certificate of the CA that has signed these');
+}
+
+function fingerprintOf(authorities: readonly X509Certificate[]): string {
+  if (authorities.length === 0) return 'none';
+  const distinct = [...new Set(authorities.map(({ fingerprint256 }) => fingerprint256))];
+  return createHash('sha256').update(distinct.toSorted().join()).digest('hex').slice(0, 16);
 }
 
 function parseCertificates(text: string, file: string): readonly X509Certificate[] {

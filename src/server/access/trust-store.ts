@@ -12,16 +12,23 @@ import type { CertificateCheckResult } from '../../transport/index.ts';
 /** The maximum number of certificates that are read from a peer's chain. Real chains are much shorter. */
 const MAX_CHAIN_LENGTH = 10;
 
-/** OpenSSL's error code, or the serial numbers whose revocation would concern the certificate. */
-export type ChainCheck = { readonly fault: string } | { readonly serials: readonly string[] };
+/** OpenSSL's error code, or the serial numbers whose revocation would concern the certificate, and its kind of CA. */
+export type ChainCheck =
+  | { readonly fault: string }
+  | { readonly serials: readonly string[]; readonly isFromPeerCa: boolean };
 
 export class TrustStore {
+  readonly #peerAuthorities: readonly X509Certificate[];
   readonly #authorities: readonly X509Certificate[];
   /** Caches the result of the check for each connection, because all its requests have the same certificate. */
   readonly #checked = new WeakMap<TLSSocket, CertificateCheckResult>();
 
-  constructor(authorities: readonly X509Certificate[]) {
-    this.#authorities = authorities;
+  constructor(
+    peerAuthorities: readonly X509Certificate[],
+    clientAuthorities: readonly X509Certificate[] = [],
+  ) {
+    this.#peerAuthorities = peerAuthorities;
+    this.#authorities = [...peerAuthorities, ...clientAuthorities];
   }
 
   /** Returns the sender's certificate and whether it is accepted now. */
@@ -39,25 +46,36 @@ export class TrustStore {
     const presented = certificateOf({ socket });
     if (presented.kind !== 'valid') return presented;
     const chain = this.verifyChain(peerChainOf(socket));
-    return 'fault' in chain ? { kind: 'rejected', ...chain } : { ...presented, ...chain };
+    if ('fault' in chain) return { kind: 'rejected', ...chain };
+    return { ...presented, ...chain, node: chain.isFromPeerCa ? presented.node : null };
   }
 
-  /** Checks a certificate chain: the peer's own certificate, followed by intermediate CAs. */
+  /**
+   * Checks a certificate chain: the peer's own certificate, followed by intermediate CAs. The nearest listed CA decides
+   * whether it is from the CA for peers, so the CAs for peers and for clients may be intermediates of one root.
+   */
   verifyChain([own, ...between]: readonly X509Certificate[]): ChainCheck {
     const chain = own === undefined ? null : buildChain(own, between, this.#authorities);
     if (chain === null) return { fault: 'UNABLE_TO_VERIFY_LEAF_SIGNATURE' };
     if (earliestExpiryOf(chain) <= Date.now()) return { fault: 'CERT_HAS_EXPIRED' };
     // The CA itself cannot be revoked, because no certificate could then get in to repair the cluster.
-    return { serials: chain.slice(0, -1).map(({ serialNumber }) => normalizeSerial(serialNumber)) };
+    const serials = chain.slice(0, -1).map(({ serialNumber }) => normalizeSerial(serialNumber));
+    return { serials, isFromPeerCa: this.#peerAuthorities.some((each) => each === chain.at(-1)) };
   }
 }
 
+/** Node.js returns the intermediate CAs of a connection only once, and a renewed `TrustStore` needs them again. */
+const presentedChains = new WeakMap<TLSSocket, readonly X509Certificate[]>();
+
 function peerChainOf(socket: TLSSocket): readonly X509Certificate[] {
+  const known = presentedChains.get(socket);
+  if (known !== undefined) return known;
   const chain: X509Certificate[] = [];
   for (let each = socket.getPeerX509Certificate(); each !== undefined; each = each.issuerCertificate) {
     if (chain.length === MAX_CHAIN_LENGTH) break;
     chain.push(each);
   }
+  presentedChains.set(socket, chain);
   return chain;
 }
 
@@ -81,7 +99,7 @@ export function buildChain(
       last.checkIssued(each) && last.verify(each.publicKey);
     const authority = authorities.find(isIssuer);
     if (authority !== undefined) return [...chain, authority];
-    const next = intermediates.find(isIssuer);
+    const next = intermediates.find((each) => each.ca && isIssuer(each));
     if (next === undefined) return null;
     chain.push(next);
     last = next;

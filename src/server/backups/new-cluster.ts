@@ -8,6 +8,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
+import type { AccessRules } from '../../kv/access/rules.ts';
 import { type DataDirectory, openDataDirectory, type SnapshotManifest } from '../../storage/index.ts';
 import { type PeerEndpoint, systemClock } from '../../transport/index.ts';
 import { SnapshotDecoder } from '../snapshots/chunks.ts';
@@ -49,6 +50,8 @@ export interface NewClusterOptions {
 export interface NewCluster extends RestoredCluster {
   /** The paths of the new data directories, in the order of `members`. */
   readonly directories: readonly string[];
+  /** The access rules of the restored state. */
+  readonly access: AccessRules;
 }
 
 /**
@@ -74,7 +77,11 @@ async function restoreWithStateOptions(options: NewClusterOptions, state: StateO
     interrupt?.throwIfAborted();
     const ids = members.map(({ id }) => id);
     await staging.publish(ids);
-    return { ...made, directories: ids.map((id) => path.join(output, id)) };
+    return {
+      ...made,
+      access: loaded.machine.access.rules,
+      directories: ids.map((id) => path.join(output, id)),
+    };
   } finally {
     loaded.machine.close();
   }

@@ -208,6 +208,16 @@ export class ClusterMembers {
     );
   }
 
+  /** Whether the log, the data directory or the settings name `name` as a present or a former node. */
+  hasHeardOf(name: string): boolean {
+    const listed = [...this.#settings.peers, ...(this.#genesis?.voters ?? [])];
+    return (
+      this.hasName(name) ||
+      listed.some(({ id }) => id === name) ||
+      this.#memberRecords.some(({ id }) => nodeNameOf(id) === name)
+    );
+  }
+
   /** The uncommitted membership, if there is one, followed by the committed membership. */
   get #memberships(): readonly Membership[] {
     return [this.#uncommitted, this.#committedMembership].flatMap((each) => each?.membership ?? []);

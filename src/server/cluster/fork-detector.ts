@@ -168,6 +168,13 @@ export class ForkDetector {
     return isFenced && report.outline.committed < outline.committed ? UNDECIDED : response;
   }
 
+  /** Whether this node has the same history as `other`, and has committed at least as much. Raises no alarm. */
+  covers(other: LogOutline): boolean {
+    const report = this.#historyReport;
+    if (report?.type !== 'outline' || report.outline.committed < other.committed) return false;
+    return findForkPoint(report.outline, other) === null;
+  }
+
   /** Judges the report with which a peer has answered this node's join request. */
   onJoinResponse(name: string, report: LogHistoryMessage): void {
     this.#detectFork(name, report, true);

@@ -5,17 +5,19 @@ import type { LogOutline, MemberId, Millis } from '../../raft/contract/types.ts'
 import type { Raft } from '../../raft/raft.ts';
 import type { ForkPoint, IdentityRecord } from '../../storage/index.ts';
 import { type LinkWarning, PeerLinks, type RejectedPeer } from '../../transport/index.ts';
-import type { FrameSocket, PeerEndpoint } from '../../transport/index.ts';
+import type { ExpectedPeerIds, FrameSocket, PeerEndpoint } from '../../transport/index.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { memberId, nodeNameOf } from '../../wire/names/member-id.ts';
 import type { Genesis, PeerHello, PeerMessage, JoinRequest } from '../../wire/messages/peer-protocol.ts';
 import { FEATURE_LEVELS, type VersionRange } from '../../wire/versions.ts';
 import { ForkDetector } from './fork-detector.ts';
 import { BootstrapRunner } from './bootstrap-runner.ts';
+import type { CertifiedPeer } from '../host/listening.ts';
 import type { HostClock, NodeDirectory, NodeHost } from '../host/node-host.ts';
 import { createDecisionLogger } from '../host/logger.ts';
 import type { LoopEvent } from '../loop/loop-types.ts';
 import { ClusterMembers } from './cluster-members.ts';
+import { notAMemberMessage } from './membership-plans.ts';
 import { JoinScheduler } from './join-scheduler.ts';
 import { SupportedLevels } from './supported-levels.ts';
 import type { RunningCore } from '../loop/running-core.ts';
@@ -109,7 +111,10 @@ export class Peers {
         onUp: (peer, hello) => this.#onLinkUp(peer, hello),
         onDown: (peer, reason) => this.#onLinkDown(peer, reason),
         onMessages: (peer, messages) => this.#onMessages(peer, messages),
-        onJoinRequest: (request, certified) => this.#onJoinRequest(request, certified),
+        onJoinRequest: (request, sender) =>
+          sender.isStranger === true
+            ? this.#respondToStranger(request)
+            : this.#onJoinRequest(request, sender),
         onWarning: (warning) => this.#onLinkWarning(warning),
       },
     );
@@ -201,9 +206,19 @@ export class Peers {
     this.#joinScheduler.start();
   }
 
-  /** Accepts an incoming peer connection. `certified` is the node that the peer's certificate names, if TLS is used. */
-  accept(socket: FrameSocket, certified?: string): void {
-    this.#links.accept(socket, certified);
+  /**
+   * Accepts an incoming peer connection. `certified` is missing without TLS. A client's certificate may also allow
+   * `server auth`, so what the sender can do depends on its name:
+   *
+   *   a member, or invited                      everything
+   *   a former node, or marked as a node's      its join requests are answered, but cannot stop this node and are not
+   *                                             forwarded. An empty node follows its greeting
+   *   any other: a stranger                     changes nothing, and is only told that it is not a member
+   */
+  accept(socket: FrameSocket, certified?: CertifiedPeer): void {
+    if (certified === undefined || certified.isMarkedAsNode || this.members.hasHeardOf(certified.name))
+      this.#links.accept(socket, certified?.name);
+    else this.#links.acceptStranger(socket, certified.name);
   }
 
   /**
@@ -315,7 +330,7 @@ export class Peers {
    * new address. That request is forwarded later (`#forwardAddressChanges`), once this node has connected to the new
    * address.
    */
-  #onJoinRequest(request: JoinRequest, certified: string | null): PeerMessage {
+  #onJoinRequest(request: JoinRequest, { certified }: ExpectedPeerIds): PeerMessage {
     const { nodeId, retired } = this.#identity;
     const newest = newestGenesisOf(this.#directory.identity);
     if (newest !== null && isSuccessorOf(newest, request.clusterId))
@@ -326,8 +341,7 @@ export class Peers {
       this.members.respondToJoin(request, this.#effects.core(), this.#links);
     const own = this.#directory.identity.genesis?.clusterId;
     const isOwnCluster = own !== undefined && (request.clusterId ?? own) === own && isName(request.nodeId);
-    // A client's certificate may also allow `server auth`, so only a member's name is trusted. Without TLS a sender can
-    // claim any name.
+    // Without TLS a sender can claim any name, so there is no reason to trust some names less.
     const sender = certified === null || this.members.hasName(certified) ? 'member' : 'outsider';
     const response = isOwnCluster ? this.forks.respondToJoin(request, sender, ordinary) : ordinary();
     if (sender === 'member' && response.type !== 'admitted' && request.memberSince === null)
@@ -337,6 +351,26 @@ export class Peers {
       this.#joinScheduler.requestNow();
     }
     return response;
+  }
+
+  /** A removed node must give up its data, so a stranger that has this cluster's id and history is told so. */
+  #respondToStranger(request: JoinRequest): PeerMessage {
+    const { nodeId: name, clusterId, memberSince, outline } = request;
+    const { nodeId: self, genesis } = this.#directory.identity;
+    if (genesis === null) {
+      const message = `${self} is empty, and does not know ${name}; if that is a node of its cluster, add it to --peers of ${self}`;
+      if (clusterId !== null) this.#links.warn({ kind: 'rejected', peer: name, code: 'WRONG_NODE', message });
+      return { type: 'reject', code: 'NOT_FOUNDED', message };
+    }
+    if (memberSince === null) return { type: 'reject', code: 'WRONG_NODE', message: notAMemberMessage(name) };
+    const isOwnHistory = clusterId === genesis.clusterId && outline !== null && this.forks.covers(outline);
+    return isOwnHistory && this.members.index > memberSince
+      ? {
+          type: 'reject',
+          code: 'EPOCH_FENCED',
+          message: 'this data directory is no longer a member of its cluster',
+        }
+      : { type: 'reject', code: 'NO_QUORUM', message: `${self} does not know ${name}` };
   }
 
   #onExistingClusterFound(member: string): void {

@@ -13,7 +13,7 @@ import { divideMemory } from './memory-shares.ts';
 import * as memory from './memory-limits.ts';
 import * as table from './setting-definitions.ts';
 import { AUDIT_FILE, AUDIT_READS, AUDIT_WRITES } from './audit-settings.ts';
-import { TLS } from './tls-settings.ts';
+import { REQUIRE_CLIENT_CERTIFICATE, TLS } from './tls-settings.ts';
 
 export interface ResolvedSettings {
   readonly settings: NodeSettings;
@@ -45,6 +45,7 @@ export function resolveSettings(input: SettingsInput): ResolvedSettings {
     clientAdvertise: given.get(table.ADVERTISE) ?? advertisedAddress(clientListen, own),
     insecure: given.require(table.INSECURE),
     tls: given.get(TLS) ?? null,
+    requireClientCertificate: given.require(REQUIRE_CLIENT_CERTIFICATE),
     auditFile: given.get(AUDIT_FILE) ?? null,
     auditWrites: given.require(AUDIT_WRITES),
     auditReads: given.require(AUDIT_READS),
@@ -160,6 +161,10 @@ function checkConsistency(settings: NodeSettings): void {
       hint: 'leave one of them out',
     });
   }
+  if (tls === null && settings.requireClientCertificate === true)
+    throw configError('requireClientCertificate needs tls', {
+      hint: 'add --tls DIR; quorate certs makes the certificates',
+    });
   if (tls === null) rejectExposedPorts(settings);
   if (formatEndpoint(clientListen) === formatEndpoint(peerListen)) {
     throw configError(

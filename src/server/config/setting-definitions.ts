@@ -19,7 +19,7 @@ import * as kinds from './setting-kinds.ts';
 import { toSettingRow } from './setting-types.ts';
 import type { Setting, SettingRow } from './setting-types.ts';
 import { CLIENT_MEMORY_BYTES, MEMORY_BUDGET_BYTES } from './memory-limits.ts';
-import { TLS } from './tls-settings.ts';
+import { REQUIRE_CLIENT_CERTIFICATE, TLS } from './tls-settings.ts';
 import type { HostPort, LogLevel, PeerAddress } from './settings.ts';
 
 const MIB = 1_024 * 1_024;
@@ -316,6 +316,7 @@ export const SETTINGS: readonly SettingRow[] = [
   toSettingRow(ALLOWED_HOSTS),
   toSettingRow(TRUSTED_PROXIES),
   toSettingRow(TLS),
+  toSettingRow(REQUIRE_CLIENT_CERTIFICATE),
   toSettingRow(AUDIT_FILE),
   toSettingRow(AUDIT_WRITES),
   toSettingRow(AUDIT_READS),

@@ -24,6 +24,8 @@ export interface NodeSettings {
    * @default null: no encryption and no authentication
    */
   readonly tls?: string | null;
+  /** Whether the client port demands a certificate in the TLS handshake. It needs `tls`. @default false */
+  readonly requireClientCertificate?: boolean;
   /**
    * The file for the audit trail.
    * @default null: audit records go to the node's logger

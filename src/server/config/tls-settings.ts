@@ -11,6 +11,17 @@ export const TLS: Setting<string> = {
     'Use TLS on the client and peer ports, with the files in this folder (quorate certs creates them): ' +
     `${TLS_FILES.cert}, ${TLS_FILES.key} and ${TLS_FILES.ca}. The common name in ${TLS_FILES.cert} must equal --id. ` +
     `The node accepts certificates signed by ${TLS_FILES.ca}, unless quorate access revoke has named them. ` +
+    `CAs in an optional ${TLS_FILES.clientCa} are trusted for clients only. ` +
     'Changed files are reloaded.',
   fallback: { type: 'derived', from: 'none: no encryption' },
+};
+
+export const REQUIRE_CLIENT_CERTIFICATE: Setting<boolean> = {
+  key: 'requireClientCertificate',
+  kind: kinds.toggle,
+  group: 'security',
+  about:
+    'End the TLS handshake of every client without a valid certificate, even if it has a token or a password. ' +
+    'Health checks and browsers then need a certificate too.',
+  fallback: { type: 'value', value: false },
 };

@@ -67,13 +67,20 @@ export interface AuthenticatedCall {
   readonly follow: ((end: () => void) => () => void) | undefined;
 }
 
+/** The sender of a peer connection, whose certificate is from the CA for peers and allows `server auth`. */
+export interface CertifiedPeer {
+  readonly name: string;
+  /** Whether `quorate certs` has made the certificate for a node. */
+  readonly isMarkedAsNode: boolean;
+}
+
 /** Callbacks for accepted connections and requests. */
 export interface ListenerHandlers {
   onClient(socket: FrameSocket, caller: Caller): void;
   /**
    * Called for a new peer connection. `certified` is the node that the peer's certificate names; missing without TLS.
    */
-  onPeer(socket: FrameSocket, certified?: string): void;
+  onPeer(socket: FrameSocket, certified?: CertifiedPeer): void;
   onHttp(request: IncomingMessage, response: ServerResponse, caller: Caller): void;
   /**
    * Called for a connection that speaks HTTP/2, which only etcd's gRPC clients do. `owner` is the principal that the

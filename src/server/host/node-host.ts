@@ -55,6 +55,8 @@ export interface NodeHost {
   readonly dialPeer: DialPeer;
   /** Returns the milliseconds until the node's certificate or its CA expires. Missing without TLS. */
   readonly certificateValidMs?: () => Millis;
+  /** Returns a digest for the name of each CA file. Missing without TLS. */
+  readonly caFingerprints?: () => Readonly<Record<string, string>>;
   /** The audit trail. If it is missing, no audit records are written. */
   readonly audit?: AuditSink;
   /** Injects the faults of drills. Present only if drills are allowed. */

@@ -44,6 +44,7 @@ export interface StatusSources {
   readonly freeBytes: number | null;
   readonly heap: HeapStatus | null;
   readonly access: Pick<NodeAccess, 'state' | 'needsLogin'>;
+  readonly caFingerprints: Readonly<Record<string, string>> | null;
   readonly certificateValidMs: number | null;
   readonly unauthenticated: NodeStatus['unauthenticated'];
   /** When a client last fetched a backup, in milliseconds since 1970; 0 for never. */
@@ -107,7 +108,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
     recent: { syncs: syncs.status(now), timerDelays: wakes.status(now) },
     busyShare: core?.load.busyShare(now) ?? null,
     leaderChanges: sources.recentEvents.leaders.changes(now),
-    settings: sharedSettings(settings),
+    settings: { ...sharedSettings(settings), ...trustSettings(sources) },
     settingMismatches: sources.peers?.settingMismatches ?? [],
     rejectedPeers: sources.peers?.rejectedPeers ?? [],
     duplicateIds: sources.recentEvents.links.duplicateIds(now),
@@ -265,4 +266,10 @@ export function isCoreReady(core: Pick<NodeCore, 'isBehind' | 'raft'> | null): b
     digest: '',
   } as const;
   return notReadyReason({ ...rest, ...replicationProgressOf(core) }, null) === null;
+}
+
+/** Returns the part of access that is local to a node with TLS, so that `quorate doctor` can compare it. */
+function trustSettings({ settings, caFingerprints }: StatusSources): Readonly<Record<string, string>> {
+  if (caFingerprints === null) return {};
+  return { ...caFingerprints, requireClientCertificate: String(settings.requireClientCertificate === true) };
 }

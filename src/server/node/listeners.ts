@@ -41,12 +41,23 @@ export async function bindPorts(
   // settings since they were validated.
   if (certificates === null) rejectExposedPorts(settings);
   const gate = new ClientGate(authentication, certificates, settings.trustedProxies ?? []);
+  // The handshake knows nothing of revocations, and is not repeated when a CA is removed.
+  const demandCertificate = (request: AnyRequest): HttpRejection | null => {
+    const problem =
+      settings.requireClientCertificate === true ? (certificates?.problemOfClient(request) ?? null) : null;
+    if (problem === null) return null;
+    return {
+      status: 401,
+      code: 'UNAUTHENTICATED',
+      message: `this node needs a client certificate; ${problem}`,
+    };
+  };
   const client = await listen({
     ...clientPortOptions(settings, handlers),
-    ...tlsOptions(certificates, 'client'),
+    ...tlsOptions(settings, certificates, 'client'),
     prepare: gate.checkPassword,
-    reject: gate.admit,
-    recheck: gate.recheck,
+    reject: (request, wants) => demandCertificate(request) ?? gate.admit(request, wants),
+    recheck: (request, wants) => demandCertificate(request) ?? gate.recheck(request, wants),
     isAnonymous: gate.isAnonymous,
     onConnection: (socket, request) => handlers.onClient(socket, gate.callerOf(request)),
     onRequest: (request, response) => handlers.onHttp(request, response, gate.callerOf(request)),
@@ -65,13 +76,14 @@ export async function bindPorts(
   try {
     const peer = await listen({
       ...peerPortOptions(settings),
-      ...tlsOptions(certificates, 'peer'),
+      ...tlsOptions(settings, certificates, 'peer'),
       ...(certificates !== null && {
         reject: (request) => rejectNonPeer(request, certificates, authentication),
       }),
       onConnection: (socket, request) => {
         const identified = certificates?.identifyPeer(request);
-        handlers.onPeer(socket, identified && ('node' in identified ? identified.node : ''));
+        if (identified !== undefined && 'problem' in identified) socket.terminate();
+        else handlers.onPeer(socket, identified);
       },
     });
     const stop = followCredentials({ client, peer, gate, authentication, certificates, clock });
@@ -111,8 +123,8 @@ function followCredentials({
     peer.recheckCredentials();
   });
   certificates?.watch(clock, () => {
-    client.updateTlsKeys(certificates.keys);
-    peer.updateTlsKeys(certificates.keys);
+    client.updateTlsKeys(certificates.keysOf('client'));
+    peer.updateTlsKeys(certificates.keysOf('peer'));
   });
   const check = (): void => {
     if (gate.takeExpiry(Date.now())) client.recheckCredentials();
@@ -133,7 +145,7 @@ function rejectNonPeer(
   { failures }: Authentication,
 ): HttpRejection | null {
   const identified = certificates.identifyPeer(request);
-  if ('node' in identified) return null;
+  if ('name' in identified) return null;
   const message = `a peer needs the certificate of its node; ${identified.problem}`;
   const credential = certificates.clientCertificateOf(request).kind === 'none' ? 'none' : 'certificate';
   failures.record(credential, request.socket.remoteAddress ?? '', message);
@@ -187,16 +199,17 @@ function allowedHosts(settings: NodeSettings): readonly string[] {
 }
 
 function tlsOptions(
+  { requireClientCertificate }: NodeSettings,
   certificates: NodeCertificates | null,
   port: 'client' | 'peer',
 ): Pick<ListenerOptions, 'tls' | 'limits' | 'isOwnHost'> {
   if (certificates === null) return {};
-  const { keys } = certificates;
+  const keys = certificates.keysOf(port);
   const isOwnHost = (host: string): boolean => certificates.isOwnHost(host);
   if (port === 'peer') return { isOwnHost, tls: { keys, minVersion: 'TLSv1.3' } };
   return {
     isOwnHost,
-    tls: { keys, minVersion: 'TLSv1.2' },
+    tls: { keys, minVersion: 'TLSv1.2', demandsCertificate: requireClientCertificate === true },
     limits: { maxPendingConnections: MAX_TLS_CLIENT_HANDSHAKES },
   };
 }

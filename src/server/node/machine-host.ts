@@ -83,6 +83,7 @@ export function createTlsHost(certificates: NodeCertificates): NodeHost {
     ...machineHost,
     bind: (...ports) => bindPorts(...ports, certificates),
     dialPeer: certificates.dialPeer,
+    caFingerprints: certificates.fingerprints,
     certificateValidMs: certificates.validMs,
   };
 }

@@ -131,6 +131,8 @@ export class RunningNode {
     this.#authenticator = new Authenticator({
       ...host,
       access: this.#access,
+      isNodeName: (name) =>
+        this.#peers?.members.hasHeardOf(name) ?? settings.peers.some(({ id }) => id === name),
       failures: new AuthFailureLog(this.#log, host.audit),
       catchUp: (timeoutMs) => this.#http.catchUp(timeoutMs),
       change: (changes, ifRevision) =>
@@ -476,6 +478,7 @@ export class RunningNode {
       freeBytes: this.#disk.freeBytes,
       heap: this.#heap?.status ?? null,
       access: this.#access,
+      caFingerprints: this.#host.caFingerprints?.() ?? null,
       certificateValidMs: this.#host.certificateValidMs?.() ?? null,
       unauthenticated: Object.fromEntries(this.#authenticator.failures.counts),
       lastBackupAt: this.#http.lastBackupAt,

@@ -66,6 +66,8 @@ export type AnyRequest = Pick<IncomingMessage, 'headers' | 'socket' | 'url' | 'm
 export interface ListenerTls {
   readonly keys: TlsKeys;
   readonly minVersion: SecureVersion;
+  /** Whether the handshake fails without a certificate of the CA. @default false */
+  readonly demandsCertificate?: boolean;
 }
 
 export interface ListenerLimits {

@@ -137,6 +137,7 @@ export class Listener {
             {
               ...options,
               ...serverTlsOptions(tls.keys, tls.minVersion),
+              rejectUnauthorized: tls.demandsCertificate === true,
               ...(this.#options.onHttp2 === undefined ? {} : { ALPNCallback: selectAlpnProtocol }),
             },
             { clock: this.#clock, handshakeTimeoutMs: headersTimeoutMs },

@@ -24,8 +24,8 @@ export interface SecureServerEvents {
 }
 
 /**
- * Creates an HTTPS server that asks every client for a certificate, but also accepts clients without a valid one. Use
- * `certificateOf` to see what a client presented.
+ * Creates an HTTPS server that asks every client for a certificate, but without `rejectUnauthorized` also accepts
+ * clients without a valid one. Use `certificateOf` to see what a client presented.
  */
 export function createSecureServer(
   options: ServerOptions,
@@ -33,7 +33,7 @@ export function createSecureServer(
   events: SecureServerEvents,
 ): Server {
   const handshakes = new Map<string, PendingTlsHandshake>();
-  const server = createServer({ ...options, requestCert: true, rejectUnauthorized: false });
+  const server = createServer({ rejectUnauthorized: false, ...options, requestCert: true });
   const speakHttp = server.listeners('secureConnection');
   server.removeAllListeners('secureConnection');
   const ended = (socket: Socket): Socket | null => {

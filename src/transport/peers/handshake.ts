@@ -4,6 +4,7 @@
  *
  *   | condition                                                             | decision           |
  *   |-----------------------------------------------------------------------|--------------------|
+ *   | nothing shows that the peer's certificate is a node's                 | INCARNATION_FENCED |
  *   | the nodes support no common feature level (protocol version)          | PROTOCOL_MISMATCH  |
  *   | the cluster names differ, or both have a cluster id and these differ  | WRONG_CLUSTER      |
  *   | the peer's node id differs from the id in its certificate             | WRONG_NODE         |
@@ -58,6 +59,8 @@ export interface HandshakeContext {
    * their certificate was already checked while connecting (tls-dialler.ts).
    */
   readonly certified?: string | null;
+  /** True if nothing shows that the peer's certificate is a node's. The rejection then reveals nothing. */
+  readonly isStranger?: true;
 }
 
 /**
@@ -91,6 +94,13 @@ export interface HandshakeRejected {
  */
 export const SETTINGS_MUST_BE_EQUAL: readonly string[] = ['heartbeatMs', 'maxRequestBytes'];
 
+/** A member gets this from a node that has missed its joining. The code makes both ask for the membership. */
+const STRANGER_REJECTION: HandshakeRejected = {
+  accept: false,
+  code: 'INCARNATION_FENCED',
+  message: 'the name in the certificate is not that of a known member',
+};
+
 /** Whether node `from` dials node `to`. Two nodes share one connection, which the node with the smaller id opens. */
 export function shouldDial(from: string, to: string): boolean {
   return from < to;
@@ -116,6 +126,7 @@ function membersOf({ genesis, members }: HandshakeContext): MemberIncarnations |
 
 export function checkHello(own: HandshakeContext, other: PeerHello): HandshakeResult {
   const { self } = own;
+  if (own.isStranger === true) return STRANGER_REJECTION;
   const rejected =
     checkCommonFeatureLevel(self, other) ??
     checkSameCluster(own, other) ??

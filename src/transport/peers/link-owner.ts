@@ -43,6 +43,8 @@ export interface ExpectedPeerIds {
    * their certificate was already checked while connecting.
    */
   readonly certified: string | null;
+  /** True if nothing shows that the certificate is a node's. Such a connection never becomes a link. */
+  readonly isStranger?: true;
 }
 
 /** The limits and callbacks that `PeerLinks` gives to each connection. `Link` is the type of the connection. */
@@ -61,7 +63,7 @@ export interface LinkOwner<Link> {
   onSettingsMismatch(hello: PeerHello, sentences: readonly string[]): void;
   handleJoinRequest(link: Link, request: JoinRequest): PeerMessage;
   /** Called when this node has refused the peer. */
-  onPeerRejected(hello: PeerHello, rejection: HandshakeRejected): void;
+  onPeerRejected(link: Link, hello: PeerHello, rejection: HandshakeRejected): void;
   /** Called when the peer has refused this node. */
   onRejectedByPeer(link: Link, rejection: RejectMessage): void;
   onInvalidFrame(link: Link, reason: string): void;

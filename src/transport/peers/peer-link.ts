@@ -179,7 +179,7 @@ export class PeerLink {
     const { code, message } = rejection;
     this.#sendFrame([{ type: 'reject', code, message }]);
     closeWith(this.#socket, CLOSE_POLICY, code);
-    this.#owner.onPeerRejected(hello, rejection);
+    this.#owner.onPeerRejected(this, hello, rejection);
     this.#markClosed('rejected');
   }
 

@@ -6,7 +6,7 @@ import type { Clock } from '../sockets/clock.ts';
 import type { DialPeer } from '../sockets/frame-socket.ts';
 import type { MemberIncarnations, PeerIdentity } from './handshake.ts';
 import type { LinkTuning } from './link-tuning.ts';
-import type { LinkCounters, LinkCloseReason } from './link-owner.ts';
+import type { ExpectedPeerIds, LinkCounters, LinkCloseReason } from './link-owner.ts';
 
 /**
  * One address of a peer. A peer that has moved is listed several times: with the new address that it reported, and with
@@ -64,8 +64,8 @@ export interface PeerLinksHandlers {
   onDown(peer: string, reason: LinkCloseReason): void;
   /** Delivers a peer's messages in the order in which they were sent. Hello, reject and ping are not delivered. */
   onMessages(peer: string, messages: readonly PeerMessage[]): void;
-  /** Answers a node that asks to join, with `admitted` or `reject`. `certified` is null without TLS. */
-  onJoinRequest(request: JoinRequest, certified: string | null): PeerMessage;
+  /** Answers a node that asks to join, with `admitted` or `reject`. */
+  onJoinRequest(request: JoinRequest, sender: ExpectedPeerIds): PeerMessage;
   /** Reports a problem with a connection. The same warning is reported at most every 30 s. */
   onWarning(warning: LinkWarning): void;
 }

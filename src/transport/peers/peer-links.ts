@@ -55,6 +55,8 @@ interface PeerState {
  */
 const MAX_REPLACEMENTS = 2;
 const REPLACEMENT_WINDOW_HEARTBEATS = 40;
+/** Leaves most connections of the peer port to the members. */
+const MAX_STRANGER_CONNECTIONS = 8;
 const CLOSE_TIMEOUT_MS = 1_000;
 const REMOVAL_DELAY_HEARTBEATS = 20;
 /** How long a rejected handshake is reported. A peer that still runs is rejected again several times a second. */
@@ -113,6 +115,14 @@ export class PeerLinks {
     if (this.#state === 'closed') socket.terminate();
     else this.#createLink(socket, { dialled: null, certified }, this.#tuning.maxHelloWaitHeartbeats);
   };
+
+  /** Takes over an incoming connection whose certificate may be a client's. It can only send one join request. */
+  acceptStranger(socket: FrameSocket, certified: string): void {
+    const open = [...this.#connections.values()].filter(({ remote }) => remote.isStranger === true);
+    const remote = { dialled: null, certified, isStranger: true } as const;
+    if (this.#state === 'closed' || open.length >= MAX_STRANGER_CONNECTIONS) socket.terminate();
+    else this.#createLink(socket, remote, this.#tuning.maxHelloWaitHeartbeats);
+  }
 
   isUp(peer: string): boolean {
     return this.#slots.get(peer)?.link?.isUp ?? false;
@@ -255,7 +265,7 @@ export class PeerLinks {
         slot.link = this.#createLink(socket, other, maxResponseHeartbeats);
       },
       onWrongServer: (address: Endpoint, reason: string) =>
-        this.#warn(wrongServerWarning(id, address, reason)),
+        this.warn(wrongServerWarning(id, address, reason)),
     };
     const dialler = shouldDial(self.nodeId, id) ? new Dialler(options, addresses, handlers) : null;
     const slot: PeerState = {
@@ -318,23 +328,25 @@ export class PeerLinks {
       onMessages: (link, messages) => this.#handlers.onMessages(peerOf(link) ?? '', messages),
       onSettingsMismatch: (hello, sentences) => {
         for (const message of sentences) {
-          this.#warn({ kind: 'settings', peer: hello.nodeId, code: 'CONFIG_INVALID', message });
+          this.warn({ kind: 'settings', peer: hello.nodeId, code: 'CONFIG_INVALID', message });
         }
       },
       handleJoinRequest: ({ remote }, question) => {
         const impostor = checkCertifiedNodeId(remote.certified, question.nodeId);
         if (impostor !== null) return { type: 'reject', code: impostor.code, message: impostor.message };
-        return this.#handlers.onJoinRequest(question, remote.certified);
+        return this.#handlers.onJoinRequest(question, remote);
       },
-      onPeerRejected: (hello, { code, message }) => {
+      onPeerRejected: ({ remote }, hello, { code, message }) => {
         this.#rejected += 1;
-        this.#warn({ kind: 'rejected', peer: hello.nodeId, code, message });
+        // A stranger must not be able to make the status blame the member that its hello names.
+        const peer = remote.isStranger === true ? remote.certified : hello.nodeId;
+        this.warn({ kind: 'rejected', peer, code, message });
       },
       onRejectedByPeer: (link, { code, message }) =>
-        this.#warn({ kind: 'rejectedByPeer', peer: peerOf(link), code, message }),
+        this.warn({ kind: 'rejectedByPeer', peer: peerOf(link), code, message }),
       onInvalidFrame: (link, reason) => {
         this.#invalidFrames += 1;
-        this.#warn({ kind: 'invalidFrame', peer: peerOf(link), code: 'FRAME_INVALID', message: reason });
+        this.warn({ kind: 'invalidFrame', peer: peerOf(link), code: 'FRAME_INVALID', message: reason });
       },
       onClosed: (link, reason, wasUp) => this.#onLinkClosed(link, reason, wasUp),
     };
@@ -346,7 +358,7 @@ export class PeerLinks {
     if (old === null) return;
     if (old.isRecentlyActive) slot.replacements += 1;
     old.terminate('replaced');
-    if (slot.replacements > MAX_REPLACEMENTS) this.#warn(duplicateNodeWarning(slot.id));
+    if (slot.replacements > MAX_REPLACEMENTS) this.warn(duplicateNodeWarning(slot.id));
   }
 
   #onLinkClosed(link: PeerLink, reason: LinkCloseReason, wasUp: boolean): void {
@@ -371,7 +383,8 @@ export class PeerLinks {
     return slot;
   }
 
-  #warn(raw: LinkWarning): void {
+  /** Passes a warning to `onWarning`, unless it was just reported. */
+  warn(raw: LinkWarning): void {
     const warning = sanitizeWarning(raw);
     const slot = raw.peer === null ? undefined : this.#slots.get(raw.peer);
     if (slot !== undefined && (raw.kind === 'rejected' || raw.kind === 'rejectedByPeer'))

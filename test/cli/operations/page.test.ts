@@ -149,11 +149,11 @@ async function install(operator: Operator): Promise<void> {
   await operator.follow('Install', { step: 2 });
 }
 
-/** The new settings need a restart of each node. Meanwhile a client writes that knows only the DNS name of the cluster. */
+/** The audit file needs a restart of each node. Meanwhile a client writes that knows only the DNS name of the cluster. */
 async function secure(operator: Operator): Promise<void> {
   const { site } = operator;
   await operator.follow('Give a cluster access rules');
-  for (const address of ADDRESSES) await operator.addSettings(address, accessSettings());
+  for (const address of ADDRESSES) await operator.addSettings(address, auditSettings());
 
   resolveEveryNameTo(ADDRESSES.map((address) => site.localize(address)));
   const tls = path.join(site.home, 'certs/ops');
@@ -172,7 +172,7 @@ async function secure(operator: Operator): Promise<void> {
   const rejected = `curl --silent ${certificateOf('app')} https://${N1}:7400/v1/kv/secret`;
   expect(await site.type(rejected)).toContain('PERMISSION_DENIED');
   await waitFor('the rejection in the audit trail', async () =>
-    (await operator.follow('Who did what')).includes('"principal":"cert:app"') ? true : undefined,
+    (await operator.follow('Who did what')).includes('"principal":"user:app"') ? true : undefined,
   );
 }
 
@@ -278,11 +278,11 @@ async function replaceNode(operator: Operator): Promise<void> {
 /** Does step 3 of "Replace a node". */
 async function prepareMachine(operator: Operator, id: string, address: string): Promise<void> {
   await operator.site.type(`ssh root@${address} mkdir -p certs/${id}
-    scp certs/${id}/* access-rules access-tokens root@${address}:certs/${id}/`);
-  await operator.installService(id, address, accessSettings());
+    scp certs/${id}/* root@${address}:certs/${id}/`);
+  await operator.installService(id, address, auditSettings());
 }
 
-function accessSettings(): object {
+function auditSettings(): object {
   return JSON.parse(codeBelow(PAGE, 'Give a cluster access rules', 'json').join(''));
 }
 

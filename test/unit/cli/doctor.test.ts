@@ -38,8 +38,8 @@ function recent(syncMs: number, lateMs: number, count = 100): Change {
   return { recent: { syncs: times(syncMs), timerDelays: times(lateMs) } };
 }
 
-function rules(digest: string, fault: string | null = null): Change {
-  return { accessRules: { digest, fault } };
+function trusting(ca: string): Change {
+  return { settings: { 'ca.crt': ca } };
 }
 
 function onHosts(...hosts: readonly string[]): Case {
@@ -280,15 +280,15 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     ],
     [
       'a principal with all that it may have',
-      all({ tables: tablesWith({ sessions: usedBy('token:ci', 5_000) }) }),
+      all({ tables: tablesWith({ sessions: usedBy('user:ci', 5_000) }) }),
       ['quota-reached'],
-      all({ tables: tablesWith({ sessions: usedBy('token:ci', 4_999) }) }),
+      all({ tables: tablesWith({ sessions: usedBy('user:ci', 4_999) }) }),
     ],
     [
       'a table that many principals fill',
-      all({ tables: tablesWith({ leases: { ...usedBy('token:ci', 3), count: 9_001 } }) }),
+      all({ tables: tablesWith({ leases: { ...usedBy('user:ci', 3), count: 9_001 } }) }),
       ['quota-reached'],
-      all({ tables: tablesWith({ leases: { ...usedBy('token:ci', 3), count: 9_000 } }) }),
+      all({ tables: tablesWith({ leases: { ...usedBy('user:ci', 3), count: 9_000 } }) }),
     ],
     [
       'writes that a fence keeps out',
@@ -316,16 +316,10 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
       { n3: { settings: { heartbeatMs: '50' } } },
     ],
     [
-      'access rules that differ',
-      { n1: rules('a'), n2: rules('a'), n3: rules('b') },
-      ['rules-differ n3'],
-      { n1: rules('a'), n2: rules('a'), n3: rules('a') },
-    ],
-    [
-      'access rules with a mistake',
-      { n1: rules('a'), n2: rules('a', 'rules:3:1: "x" is no principal'), n3: rules('a') },
-      ['rules-invalid n2'],
-      {},
+      'CA files that differ',
+      { n1: trusting('a'), n2: trusting('a'), n3: trusting('b') },
+      ['settings-differ n3'],
+      all(trusting('a')),
     ],
     ['an unfinished upgrade', { n3: { version: '1.10.0' } }, ['versions-differ n1 n2'], {}],
     [
@@ -452,11 +446,11 @@ function remedyFor(principal: string): string | undefined {
 }
 
 test('the suggested command that closes the sessions of a principal quotes the name of the principal for the shell', () => {
-  expect(remedyFor('token:ci')).toBe(
-    'quorate session close --principal token:ci   # as this principal, ends all of them',
+  expect(remedyFor('user:ci')).toBe(
+    'quorate session close --principal user:ci   # as this principal, ends all of them',
   );
-  expect(remedyFor("cert:$(x)'")).toBe(
-    String.raw`quorate session close --principal 'cert:$(x)'\'''   # as this principal, ends all of them`,
+  expect(remedyFor("user:$(x)'")).toBe(
+    String.raw`quorate session close --principal 'user:$(x)'\'''   # as this principal, ends all of them`,
   );
 });
 

@@ -29,12 +29,12 @@ test('a node with fault injection still knows the certificate of each peer', asy
   const shown: (string | undefined)[] = [];
   await withFaults({ ...machineHost, bind }, settings, SILENT).bind(settings, {
     onClient: () => {},
-    onPeer: (_socket, certified) => void shown.push(certified),
+    onPeer: (_socket, certified) => void shown.push(certified?.name),
     onHttp: () => {},
     isOriginAllowed: () => false,
     connect: () => expect.unreachable(),
     httpClient: () => expect.unreachable(),
   });
-  bound[0]?.onPeer(SOCKET, 'n2');
+  bound[0]?.onPeer(SOCKET, { name: 'n2', isMarkedAsNode: true });
   expect(shown).toEqual(['n2']);
 });
