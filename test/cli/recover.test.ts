@@ -118,10 +118,13 @@ test('with TLS and access rules, nodes that have lost their disks join the succe
   tags: ['long'],
 }, async () => {
   await using cluster = await planCluster({ tls: true });
+  await cluster.startAll();
+  const certs = path.join(cluster.backend.folder, 'certs');
+  const tls = ['--tls', path.join(certs, 'client')];
   const rules = path.join(cluster.backend.folder, 'rules');
-  await writeFile(rules, 'cert:client all\n');
-  const argsOf = (node: LocalNode): readonly string[] => [...node.args, '--access-rules', rules];
-  await Promise.all(cluster.nodes.map((node) => node.start(argsOf(node))));
+  await writeFile(rules, 'user client all\nuser board observe\n');
+  expect(await run(cluster.nodes, 'access', 'apply', rules, ...tls)).toMatchObject({ code: 0 });
+  const token = (await run(cluster.nodes, 'access', 'token', 'add', 'board', ...tls)).out.trim();
   const db = await cluster.connect();
   const load = new PutLoad(db);
   await waitFor('some load', () => (load.acknowledged.size > 100 ? true : undefined));
@@ -131,20 +134,12 @@ test('with TLS and access rules, nodes that have lost their disks join the succe
   await killAll(wiped);
   for (const node of wiped) {
     await rm(node.dataDir, { recursive: true });
-    node.launch(argsOf(node));
+    node.launch();
     await reachesPhase(node, 'starting');
   }
 
-  const tls = ['--tls', cluster.backend.clientKeys ?? ''];
-  await writeFile(rules, 'cert:client observe\n');
-  await waitFor('the denial', async () => {
-    const { err } = await run(cluster.nodes, 'recover', '--dry-run', ...tls);
-    return err.includes('PERMISSION_DENIED') ? true : undefined;
-  });
-  await writeFile(rules, 'cert:client all\n');
-  await waitFor('the permission', async () =>
-    (await run(cluster.nodes, 'recover', '--dry-run', ...tls)).code === 0 ? true : undefined,
-  );
+  const denied = await run(nodesOf(cluster, 'n3'), 'recover', '--dry-run', ...tls, '--access-token', token);
+  expect(denied.err).toContain('PERMISSION_DENIED');
   const recovered = await run(cluster.nodes, 'recover', '--accept-loss', '-o', 'json', ...tls);
   expect(JSON.parse(recovered.out)).toMatchObject({ members: ['n1', 'n2', 'n3'] });
   await cluster.node('n3').kill9();

@@ -7,7 +7,6 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Cluster } from '../../scripts/harness/cluster.mjs';
 import { connect } from '../../src/client/index.ts';
-import { formatTokenLine, newToken } from '../../src/server/access/tokens.ts';
 import { quorate } from '../cli/cli-process.ts';
 import { planCluster } from '../support/cluster.ts';
 import { TestAuthority, writeKeys } from '../support/test-authority.ts';
@@ -128,17 +127,21 @@ test('with TLS, the page asks for a token, sends it to every node, and continues
   const { nodes, backend } = secured;
   const hosts = nodes.flatMap(({ client, peer }) => [client, peer]).map((each) => each.replace(/:.*/u, ''));
   const authority = new TestAuthority(hosts);
-  const token = newToken();
-  const tokens = path.join(backend.folder, 'access-tokens');
-  await writeFile(tokens, formatTokenLine('reader', token));
   // The harness needs this certificate for `init`.
   await writeKeys(path.join(backend.folder, 'certs', 'client'), authority.keys('client', 'client'));
   await Promise.all(
     nodes.map(async (node) => {
       const tls = await writeKeys(path.join(backend.folder, 'certs', node.id), authority.keys(node.id));
-      await node.start([...node.args, '--tls', tls, '--access-tokens', tokens]);
+      await node.start([...node.args, '--tls', tls]);
     }),
   );
+  const asClient = [
+    '--endpoints',
+    nodes[0]?.client ?? '',
+    '--tls',
+    path.join(backend.folder, 'certs', 'client'),
+  ];
+  const token = (await quorate(['access', 'token', 'add', 'reader', ...asClient])).out.trim();
   const page = await browser.newPage({ ignoreHTTPSErrors: true });
   await page.goto(`https://${nodes[0]?.client}/`);
   await reads(page, 'This page needs an access token', '.headline');

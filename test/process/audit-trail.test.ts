@@ -1,5 +1,5 @@
-/** Tests the audit trail of a real node with TLS, access tokens and access rules. */
-import { readFile, stat, writeFile } from 'node:fs/promises';
+/** Tests the audit trail of a real node with TLS and access rules. */
+import { readFile, stat } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import path from 'node:path';
@@ -8,30 +8,40 @@ import { expect, test } from 'vitest';
 
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { connect } from '../../src/client/index.ts';
-import { formatTokenLine, newToken } from '../../src/server/access/tokens.ts';
+import { derivePasswordKey } from '../../src/server/logins/passwords.ts';
 import { ADMIN_REQUEST_HEADER } from '../../src/wire/versions.ts';
+import { quorate } from '../cli/cli-process.ts';
 import { planCluster } from '../support/cluster.ts';
 
-test('the trail names the principals that wrote, were refused or changed the members, and contains no values', async () => {
+test('the trail names the principals that logged in, wrote, read, were refused or administered, and contains no values', async () => {
   await using cluster = await planCluster({ nodes: 1, tls: true });
   const [node] = cluster.nodes;
   const { folder, clientKeys } = cluster.backend;
   if (node === undefined || clientKeys === null) expect.unreachable('there is a node with TLS');
   const fileAt = (name: string): string => path.join(folder, name);
-  const token = newToken();
-  await writeFile(fileAt('tokens'), formatTokenLine('app', token), { mode: 0o600 });
-  await writeFile(fileAt('rules'), 'cert:client all\ntoken:app readwrite builds/*\n', { mode: 0o600 });
-  const access = ['--access-tokens', fileAt('tokens'), '--access-rules', fileAt('rules')];
   const trail = fileAt('audit.log');
-  await node.start([...node.args, ...access, '--audit-file', trail, '--audit-writes', 'builds/*']);
+  await node.start([
+    ...node.args,
+    '--audit-file',
+    trail,
+    '--audit-writes',
+    'builds/*',
+    '--audit-reads',
+    'builds/1',
+  ]);
+  const hash = (await derivePasswordKey('a password')).hash;
+  const input = `user client all\nuser app readwrite builds/* password ${hash}`;
+  await quorate(['access', 'apply', '-', '--endpoints', node.client, '--tls', clientKeys], { input });
 
   const readKey = (name: string): Promise<string> => readFile(path.join(clientKeys, name), 'utf8');
   const [ca, cert, key] = await Promise.all(['ca.crt', 'tls.crt', 'tls.key'].map(readKey));
   const url = `quorates://${node.client}`;
-  await using app = await connect(url, { tls: { ca }, accessToken: token });
+  await using app = await connect(url, { tls: { ca }, user: 'app', password: 'a password' });
   await using ops = await connect(url, { tls: clientKeys });
   const { revision } = await app.put('builds/1', 'a secret');
   await expect(app.put('config/db', 'a secret')).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });
+  await app.get('builds/1');
+  await app.get('builds/2');
   await ops.compact(revision);
   const post = async (where: string, credentials: object): Promise<number | undefined> => {
     const headers = { [ADMIN_REQUEST_HEADER]: '1' };
@@ -55,18 +65,25 @@ test('the trail names the principals that wrote, were refused or changed the mem
     .map((line) => JSON.parse(line));
   const address = '127.0.0.1';
   const [byApp, byOps] = [
-    { principal: 'token:app', address },
-    { principal: 'cert:client', address },
+    { principal: 'user:app', address },
+    { principal: 'user:client', address },
   ];
   expect(records).toMatchObject([
-    { node: 'n1', audit: 'admin', principal: 'node', operation: 'accessRules' },
-    { audit: 'admin', ...byOps, operation: 'init', target: 'test', outcome: 'applied' },
+    { node: 'n1', audit: 'admin', ...byOps, operation: 'init', target: 'test', outcome: 'applied' },
+    {
+      audit: 'admin',
+      ...byOps,
+      operation: 'accessChange',
+      changes: expect.arrayContaining(['+ role app  readwrite builds/*']),
+    },
+    { audit: 'login', ...byApp, outcome: 'applied' },
     { audit: 'write', ...byApp, operation: 'put', keys: ['builds/1'], outcome: 'applied', revision },
     { audit: 'rejected', ...byApp, operation: 'put', keys: ['config/db'], code: 'PERMISSION_DENIED' },
+    { audit: 'read', ...byApp, operation: 'get', keys: ['builds/1'] },
     { audit: 'admin', ...byOps, operation: 'compact', target: `revision ${revision}`, outcome: 'applied' },
     { audit: 'admin', ...byOps, operation: 'members', target: 'add n9', outcome: 'applied' },
     { audit: 'rejected', principal: `address:${address}`, operation: 'connect', code: 'UNAUTHENTICATED' },
   ]);
-  for (const secret of ['a secret', token]) expect(text).not.toContain(secret);
+  for (const secret of ['a secret', 'a password', hash]) expect(text).not.toContain(secret);
   expect((await stat(trail)).mode & 0o777).toBe(0o600);
 });

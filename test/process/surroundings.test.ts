@@ -302,19 +302,12 @@ test('a running node needs none of its program files', async () => {
   expect(await node.ended).toMatchObject({ code: 0 });
 });
 
-test('a node waits for its certificates, tokens, rules and the folder of its audit file', {
+test('a node waits for its certificates and the folder of its audit file', {
   tags: ['long'],
 }, async () => {
   const there = await place();
   const at = (name: string): string => path.join(there.folder, name);
-  const files = [
-    '--access-tokens',
-    at('tokens'),
-    '--access-rules',
-    at('rules'),
-    '--audit-file',
-    at('logs/audit'),
-  ];
+  const files = ['--audit-file', at('logs/audit')];
   await using node = new Running([...there.args, '--tls', at('tls'), ...files]);
   const authority = new TestAuthority();
   await node.logs(/RESOURCE_UNAVAILABLE.*waiting to start: the audit trail cannot be written/u);
@@ -324,10 +317,6 @@ test('a node waits for its certificates, tokens, rules and the folder of its aud
   await writeKeys(at('tls'), authority.keys('n1', 'node', -2));
   await node.logs(/waiting to start: .*is not valid before/u);
   await writeKeys(at('tls'), authority.keys('n1'));
-  await node.logs(/waiting to start: the access tokens cannot be read/u);
-  await writeFile(at('tokens'), '');
-  await node.logs(/waiting to start: the access rules cannot be read/u);
-  await writeFile(at('rules'), '* all\n');
   await node.logs(/"msg":"listening"/u);
 });
 

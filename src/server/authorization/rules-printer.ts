@@ -13,7 +13,7 @@ export function formatRules(
   const rightsOf = (role: string): readonly string[] =>
     formatGrants([...(rules.roles.get(role)?.values() ?? [])]);
   const wordsOf = (name: string, { roles, passwordHash }: User): readonly string[] => [
-    ...roles.toSorted().flatMap((role) => (personal.has(role) ? [] : `role ${formatName(role)}`)),
+    ...roles.toSorted().flatMap((role) => (personal.has(role) ? [] : `role ${role}`)),
     ...(personal.has(name) ? rightsOf(name) : []),
     ...(withCredentials && passwordHash !== null ? [`password ${passwordHash}`] : []),
   ];
@@ -39,12 +39,7 @@ function personalRoles({ users, roles }: AccessRules): ReadonlySet<string> {
 }
 
 function line(kind: string, name: string, words: readonly string[]): string {
-  return [`${kind} ${formatName(name)}`, ...words].join('  ');
-}
-
-/** The parser refuses a star in a name, which would look like a pattern. */
-function formatName(name: string): string {
-  return name.replaceAll('*', '%2A');
+  return [`${kind} ${name}`, ...words].join('  ');
 }
 
 function sorted<V>(map: ReadonlyMap<string, V>): readonly (readonly [string, V])[] {

@@ -25,6 +25,11 @@ import type {
 
 /** How often the ports look for credentials that have expired. */
 const EXPIRY_CHECK_MS = 1_000;
+/**
+ * How long the connections of a revoked credential stay open, so that the request that has revoked it gets its response.
+ * The event loop refuses all their further requests meanwhile.
+ */
+const CLOSE_DELAY_MS = 200;
 
 /**
  * Opens the client port and the peer port. `certificates` is null without TLS; then every process that reaches the peer
@@ -117,10 +122,14 @@ function followCredentials({
   clock,
 }: GuardedPorts): Cancel {
   const { access, failures } = authentication;
+  let cancelRecheck: Cancel | null = null;
   const unsubscribe = access.subscribe(() => {
     certificates?.setRevokedSerials(access.state?.rules.revokedSerials ?? new Set());
-    client.recheckCredentials();
     peer.recheckCredentials();
+    cancelRecheck ??= clock.schedule(CLOSE_DELAY_MS, () => {
+      cancelRecheck = null;
+      client.recheckCredentials();
+    });
   });
   certificates?.watch(clock, () => {
     client.updateTlsKeys(certificates.keysOf('client'));
@@ -134,6 +143,7 @@ function followCredentials({
   let cancelCheck = clock.schedule(EXPIRY_CHECK_MS, check);
   return () => {
     cancelCheck();
+    cancelRecheck?.();
     unsubscribe();
     certificates?.stop();
   };

@@ -29,11 +29,11 @@ export function isPrincipal(text: string): text is Principal {
 }
 
 /**
- * Percent-encodes `%`, `"`, `#` and everything except visible ASCII, as in a URL, and truncates the result. The access
+ * Percent-encodes `%`, `"`, `#`, `*` and everything except visible ASCII, as in a URL, and truncates the result. The access
  * rules hold the names of users and roles in this form.
  */
 export function percentEncode(name: string): string {
-  const text = name.replace(/[^!$&-~]/gu, (character) =>
+  const text = name.replace(/[^!$&-)+-~]/gu, (character) =>
     Array.from(encoder.encode(character), percentHex).join(''),
   );
   return text.slice(0, MAX_PRINCIPAL_LENGTH - 'address:'.length);

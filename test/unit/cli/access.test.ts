@@ -1,71 +1,49 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { runCli } from '../../../src/cli/program.ts';
 import { fakeIo } from './fake-io.ts';
 
-let folder = '';
-let file = '';
+const RULES = '# CI\nuser ci  readwrite builds/*   lock nightly  read "my keys/"*\nuser ops all\n';
 
-beforeAll(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'quorate-access-'));
-  file = path.join(folder, 'access-rules');
-  await writeFile(file, '# CI\ntoken:ci  readwrite builds/*   lock nightly\ncert:ops all\n');
-});
-
-afterAll(async () => await rm(folder, { recursive: true }));
-
-async function runAccess(...words: readonly string[]): Promise<readonly [number, string]> {
-  const io = fakeIo();
+async function runAccess(input: string, ...words: readonly string[]): Promise<readonly [number, string]> {
+  const io = fakeIo({ input });
   const code = await runCli(['access', ...words], io);
   return [code, code <= 1 ? io.said.out() : io.said.err()];
 }
 
-test('access check prints what each principal may do', async () => {
-  expect(await runAccess('check', file)).toEqual([
+test('access check prints the rules as export would', async () => {
+  expect(await runAccess(RULES, 'check', '-')).toEqual([
     0,
-    'token:ci readwrite builds/* lock nightly\ncert:ops all\n',
-  ]);
-});
-
-test('access check reports a mistake in the rules with its file, line and column', async () => {
-  const wrong = path.join(folder, 'wrong');
-  await writeFile(wrong, 'cert:app read x\ncert:app raed y\n');
-  const [code, said] = await runAccess('check', wrong);
-  expect([code, said]).toEqual([
-    2,
-    expect.stringContaining(`${wrong}:2:10: "raed" is not a right; did you mean read?`),
+    'auth on\nuser ci  readwrite builds/*  lock nightly  read "my keys/"*\nuser ops  all\nuser root  role root\n',
   ]);
 });
 
 test.each([
-  ['token:ci read builds/7', 0, 'yes\n'],
-  ['token:ci lock nightly', 0, 'yes\n'],
-  ['token:ci write config/x', 1, 'no\n'],
-  ['cert:ci read builds/7', 1, 'no\n'],
-  ['cert:ops snapshot', 0, 'yes\n'],
-])('"access can %s" answers yes or no as the rules say', async (question, code, said) => {
-  expect(await runAccess('can', ...question.split(' '), '--access-rules', file)).toEqual([code, said]);
+  ['user ci raed a', '-:1:9: "raed" is not a right; did you mean read?'],
+  ['\n', 'is empty'],
+])('access check refuses %j', async (text, problem) => {
+  expect(await runAccess(text, 'check', '-')).toEqual([2, expect.stringContaining(problem)]);
 });
 
-test('"access can" with JSON output gives the reason for its answer and the lines of the rules', async () => {
-  const asked = ['can', 'token:ci', 'write', 'my key', '--access-rules', file, '--output', 'json'];
-  const [, said] = await runAccess(...asked);
-  expect(JSON.parse(said)).toEqual({
-    answer: 'no',
-    reason: 'the access rules do not allow token:ci to write "my key"',
-    lines: [2],
-  });
+test.each([
+  [['ci', 'write', 'builds/7'], 0],
+  [['ci', 'lock', 'nightly'], 0],
+  [['ci', 'read', 'my keys/1'], 0],
+  [['ci', 'read', '*'], 1],
+  [['ops', 'snapshot'], 0],
+  [['stranger', 'observe'], 1],
+])('access can %j exits with %i', async (question, code) => {
+  expect(await runAccess(RULES, 'can', ...question, '--file', '-')).toEqual([
+    code,
+    code === 0 ? 'yes\n' : 'no\n',
+  ]);
 });
 
-test('"access can" is a usage error without a valid principal or without --access-rules', async () => {
-  expect(await runAccess('can', 'ci', 'observe', '--access-rules', file)).toEqual([
-    2,
-    expect.stringContaining('"ci"'),
-  ]);
-  expect(await runAccess('can', 'cert:ci', 'observe')).toEqual([
-    2,
-    expect.stringContaining('--access-rules FILE'),
-  ]);
+test('access password --print gives a line that the rules accept, without the password', async () => {
+  const [, line] = await runAccess('hunter2\n', 'password', 'ci', '--print');
+  expect(line).toMatch(/^user ci {2}password scrypt1\$/u);
+  expect((await runAccess(line, 'check', '-'))[0]).toBe(0);
+});
+
+test('access revoke does not take a name that looks hexadecimal for a serial number', async () => {
+  expect(await runAccess('', 'revoke', 'db')).toEqual([2, expect.stringContaining('db is not a file')]);
 });
