@@ -279,4 +279,12 @@ export const REGRESSIONS: readonly Regression[] = [
       found: 'the simulator gave a distant zone a replication window that was smaller than the load',
     }),
   ),
+  ...[248_238_309, 248_238_317].map(
+    (seed): Regression => ({
+      seed,
+      minutes: 3,
+      load: 'light',
+      found: 'the simulated network sent a client its own frame in place of the reset of a dead connection',
+    }),
+  ),
 ];

@@ -315,16 +315,15 @@ export class Network implements SocketNetwork {
   }
 
   #resetIfPeerRestarted(pipe: Pipe): void {
-    const { from: to, to: from, isFromServer } = pipe;
-    const turned = {
-      from,
-      to,
-      isBack: !isFromServer,
-      underWay: [],
+    const back: Pipe = {
+      ...pipe,
+      from: pipe.to,
+      to: pipe.from,
+      isFromServer: !pipe.isFromServer,
+      inFlight: [],
       held: 0,
       lastArrivalMs: this.#kernel.now(),
     };
-    const back: Pipe = { ...pipe, ...turned };
     const isHostUp = [...this.#ports.values()].some(
       ({ owner }) => owner.host === pipe.to.owner.host && owner.isAlive,
     );
