@@ -13,11 +13,12 @@ import { promisify } from 'node:util';
 
 import { expect, test } from 'vitest';
 
+import { freeAddresses } from '../../scripts/support/free-ports.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { connect } from '../../src/client/index.ts';
 import { readTlsFolder } from '../../src/client/tls-folder.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../src/wire/versions.ts';
-import { type Ended, quorate } from '../cli/cli-process.ts';
+import { type Ended, quorate, Running } from '../cli/cli-process.ts';
 import { type LocalNode, planCluster } from '../support/cluster.ts';
 
 const CA = ['basicConstraints=critical,CA:TRUE'];
@@ -124,6 +125,16 @@ test('usual certificates work for clients and nodes, and each CA gives only what
   expect((await as('false-n1', 'get', 'app/1')).err).toContain('PERMISSION_DENIED');
   expect(await refusalOf(n2.peer, folder('false-n1'))).toContain('a client certificate was sent');
   expect(await refusalOf(n2.peer, folder('foreign-n1'))).toContain('not signed by the trusted CA');
+
+  // `both` gets through the handshake of the peer port. It is a node only after `member add`.
+  const [client = '', peer = ''] = await freeAddresses(2);
+  const peers = `${cluster.backend.peers},both=${peer}`;
+  const start = ['start', '--id', 'both', '--cluster', 'test', '--data', folder('data'), '--peers', peers];
+  {
+    await using stranger = new Running([...start, '--client', client, '--tls', folder('both')]);
+    await stranger.logs(/member add both/u);
+    expect((await as('root', 'member', 'list')).out).not.toContain('both');
+  }
 
   // Only n3 ends the handshake of a client without a certificate.
   await mkdir(folder('none'));

@@ -8,7 +8,7 @@ import { allowsClientAuth, type TlsKeys, nodeIdOfCertificate } from '../../trans
 import { TLS_FILES } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { readProtectedFile } from './protected-file.ts';
-import { buildChain, earliestExpiryOf, TrustStore } from './trust-store.ts';
+import { buildChain, earliestExpiryOf, isRootCa, TrustStore } from './trust-store.ts';
 
 /** The text of the files in the TLS folder. */
 export interface TlsFileContents extends TlsKeys {
@@ -111,7 +111,7 @@ function requireRoot(
   trusted: readonly X509Certificate[],
   file: string,
 ): void {
-  const roots = trusted.filter(({ subject, issuer }) => subject === issuer);
+  const roots = trusted.filter(isRootCa);
   if (listed.length > 0 && listed.every((each) => buildChain(each, trusted, roots) === null))
     throw unusableFileError(file, 'has no root CA: append the certificate of the CA that has signed these');
 }

@@ -58,9 +58,12 @@ export class TrustStore {
     const chain = own === undefined ? null : buildChain(own, between, this.#authorities);
     if (chain === null) return { fault: 'UNABLE_TO_VERIFY_LEAF_SIGNATURE' };
     if (earliestExpiryOf(chain) <= Date.now()) return { fault: 'CERT_HAS_EXPIRED' };
-    // The CA itself cannot be revoked, because no certificate could then get in to repair the cluster.
-    const serials = chain.slice(0, -1).map(({ serialNumber }) => normalizeSerial(serialNumber));
-    return { serials, isFromPeerCa: this.#peerAuthorities.some((each) => each === chain.at(-1)) };
+    const isFromPeerCa = this.#peerAuthorities.some((each) => each === chain.at(-1));
+    // A listed CA for peers cannot be revoked, because no certificate could then get in to repair the cluster.
+    const revocable = isFromPeerCa
+      ? chain.slice(0, -1)
+      : chain.filter((each) => each === own || !isRootCa(each));
+    return { serials: revocable.map(({ serialNumber }) => normalizeSerial(serialNumber)), isFromPeerCa };
   }
 }
 
@@ -105,4 +108,8 @@ export function buildChain(
     last = next;
   }
   return null;
+}
+
+export function isRootCa({ subject, issuer }: X509Certificate): boolean {
+  return subject === issuer;
 }

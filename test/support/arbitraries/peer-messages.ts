@@ -202,7 +202,13 @@ export const peerMessage: Arbitrary<PeerMessage> = fc.oneof(
     type: fc.constant('forward' as const),
     batch: count,
     requests: fc.array(
-      fc.record({ session: int64, sequence: count, principal, credential: fc.constantFrom('', 'token:0123456789abcdef', 'certificate:1F,A'), operation: bytes }),
+      fc.record({
+        session: int64,
+        sequence: count,
+        principal,
+        credential: fc.constantFrom('', 'token:0123456789abcdef', 'certificate:1F,A'),
+        operation: bytes,
+      }),
       {
         maxLength: 3,
       },

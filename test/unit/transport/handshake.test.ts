@@ -58,6 +58,12 @@ const ROWS: readonly Row[] = [
   },
   { other: 'has the certificate of its id', own: { certified: 'n1' }, decision: 'accept' },
   { other: 'has the certificate of n3', own: { certified: 'n3' }, decision: 'WRONG_NODE' },
+  {
+    other: 'has a certificate that may be a client\'s, and learns nothing else',
+    own: { certified: 'n1', isStranger: true },
+    says: { clusterName: 'other' },
+    decision: 'INCARNATION_FENCED',
+  },
   { other: 'has the certificate of nobody', own: { certified: '' }, decision: 'WRONG_NODE' },
   { other: 'has our id and another directory', says: { nodeId: 'n2' }, decision: 'WRONG_NODE' },
   { other: 'takes us for n3', says: { expects: 'n3' }, decision: 'WRONG_NODE' },

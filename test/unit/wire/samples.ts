@@ -77,7 +77,11 @@ export const OPERATIONS: OneOfEach<Operation> = {
   leaseExpire: { type: 'leaseExpire', ids: [-5n], term: 7 },
   fenceSet: { type: 'fenceSet', prefix: key, waitQueue: text.encode('~lock/a#') },
   fenceRemove: { type: 'fenceRemove', prefix: key },
-  accessChange: { type: 'accessChange', ifRevision: 5, changes: text.encode('[{"type":"addRole","role":"app"}]') },
+  accessChange: {
+    type: 'accessChange',
+    ifRevision: 5,
+    changes: text.encode('[{"type":"addRole","role":"app"}]'),
+  },
   resolve: { type: 'resolve', session: 2n ** 40n, sequence: 2 ** 33 },
 };
 
@@ -276,7 +280,13 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
         credential: '',
         operation: Uint8Array.of(1, 2, 3),
       },
-      { session: 0n, sequence: 0, principal: 'user:app', credential: 'certificate:1F', operation: Uint8Array.of(4) },
+      {
+        session: 0n,
+        sequence: 0,
+        principal: 'user:app',
+        credential: 'certificate:1F',
+        operation: Uint8Array.of(4),
+      },
       { session: 1n, sequence: 3, principal: 'user:ci', credential: '', operation: Uint8Array.of(5) },
     ],
   },
