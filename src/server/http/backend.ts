@@ -224,6 +224,11 @@ export class HttpBackend
     }
     if (timeoutMs === 'local') this.#requireServingCore();
     else await this.catchUp(timeoutMs);
+    if (this.#owner.access.state === null)
+      throw new QuorateError(
+        'UNAVAILABLE',
+        `${id} is replaying its log or fetching its data; use another node`,
+      );
     // The node may have been behind when it first checked the right.
     this.#require(caller, { right: 'snapshot' }, 'snapshot');
     return await this.#requireCore().takeSnapshot(caller.principal);
