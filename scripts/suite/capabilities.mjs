@@ -85,6 +85,7 @@ const TABLE = {
   compose: {
     offers: 'cluster/compose.yaml',
     programs: [{ program: 'docker-compose', packages: ['docker-compose'] }],
+    onlyFull: true,
   },
   systemd: {
     offers: 'the unit of a node',

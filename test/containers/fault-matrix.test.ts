@@ -9,8 +9,6 @@ import { startInContainers } from './support/cluster.ts';
  * matrix:containers` runs all rows.
  */
 const SAMPLE = new Set([6, 10, 13, 16, 18, 22, 29, 35]);
-/** The rows of `npm test`. */
-const SHORT = new Set([35]);
 
 const scenarios = ROWS.flatMap((row) =>
   row.type === 'scenario' && row.only?.on !== 'processes' ? [row.scenario] : [],
@@ -20,9 +18,6 @@ for (const scenario of scenarios.filter(
   ({ row, maxSeconds }) => SAMPLE.has(row) && maxSeconds === undefined,
 )) {
   testScenario(scenario, startInContainers, {
-    tags: [
-      ...(SHORT.has(scenario.row) ? [] : ['long']),
-      ...(scenario.needs.includes('powerCut') ? ['cc'] : []),
-    ],
+    tags: ['long', ...(scenario.needs.includes('powerCut') ? ['cc'] : [])],
   });
 }

@@ -1,6 +1,7 @@
 /**
  * @module-tag docker
  * @module-tag compose
+ * @module-tag long
  */
 import { randomBytes } from 'node:crypto';
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';

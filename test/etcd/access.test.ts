@@ -136,7 +136,14 @@ test('calls without a token and failed logins are refused, counted and in the tr
 
   const trail = await node.trailUntil('app/last');
   const rejected = { audit: 'rejected', principal: 'address:127.0.0.1', code: 'UNAUTHENTICATED' };
-  expect(trail).toMatchObject([{ audit: 'login', principal: 'user:app' }, rejected, rejected, rejected, rejected, { audit: 'write' }]);
+  expect(trail).toMatchObject([
+    { audit: 'login', principal: 'user:app' },
+    rejected,
+    rejected,
+    rejected,
+    rejected,
+    { audit: 'write' },
+  ]);
   expect(JSON.stringify(trail)).not.toContain('secret');
   const status = await node.http('ops', '/v1/status');
   expect(JSON.parse(status.text)).toMatchObject({ unauthenticated: { none: 2, user: 2 } });

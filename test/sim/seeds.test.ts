@@ -91,7 +91,7 @@ test.concurrent.for(REGRESSIONS)('seed $seed passes for $minutes min: $found', L
   await pass(job);
 });
 
-test('seeds have the same histories in another process and in the opposite order', async () => {
+test('seeds have the same histories in another process and in the opposite order', LONG, async () => {
   const [there, back] = await Promise.all([pass(...REPEATED), pass(...REPEATED.toReversed())]);
   expect(back.map(({ result }) => result).toReversed()).toEqual(there.map(({ result }) => result));
   // The histories must differ from each other, because a constant hash would also be equal.

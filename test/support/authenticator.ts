@@ -16,7 +16,10 @@ interface Options extends Pick<NodeHost, 'audit'> {
 }
 
 /** `rules` is the text of a rules file. */
-export function authenticatorWith(rules: string, { hasTls = true, log = SILENT, ...host }: Options = {}): Authenticator {
+export function authenticatorWith(
+  rules: string,
+  { hasTls = true, log = SILENT, ...host }: Options = {},
+): Authenticator {
   const access = new NodeAccess({ hasTls });
   access.update(accessStateOf(rules));
   return new Authenticator({

@@ -35,7 +35,9 @@ const RULES = [
   MOST.map((keys) => `readwrite ${keys}`).join(' '),
   MOST.map((keys) => `readwrite ${keys}`).join(' '),
 ].map((rights) => `user app ${rights}\nuser other all`);
-const ANY_RULES = fc.constantFrom(...RULES.map((text) => ({ change: applyRules(text), rules: accessStateOf(text) })));
+const ANY_RULES = fc.constantFrom(
+  ...RULES.map((text) => ({ change: applyRules(text), rules: accessStateOf(text) })),
+);
 
 interface Put {
   readonly key: Bytes;

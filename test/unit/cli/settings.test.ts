@@ -320,7 +320,9 @@ describe('without TLS, only loopback addresses are allowed, unless insecure is s
     const { settings } = resolveSettings({ flags: ENOUGH });
     const open = { ...settings, clientListen: { host: '0.0.0.0', port: 0 } };
     const nobody = { onClient: () => {}, onPeer: () => {}, onHttp: () => {}, isOriginAllowed: () => false };
-    await expect(bindPorts(open, nobody, authenticatorWith(''))).rejects.toMatchObject({ code: 'CONFIG_INVALID' });
+    await expect(bindPorts(open, nobody, authenticatorWith(''))).rejects.toMatchObject({
+      code: 'CONFIG_INVALID',
+    });
   });
 
   test.each(['0.0.0.0:7400', '[::]:7400', '10.0.0.1:7400', 'node.example:7400', '128.0.0.1:7400'])(

@@ -17,9 +17,7 @@ function storeWithRules(): Store {
 /** Performs an operation of a principal. */
 function as(store: Store, principal: Principal, operation: Operation): OperationResponse | undefined {
   const { appliedIndex } = store.machine;
-  return store.machine.apply(appliedIndex + 1, 0, [
-    { ...request(operation), principal },
-  ])[0];
+  return store.machine.apply(appliedIndex + 1, 0, [{ ...request(operation), principal }])[0];
 }
 
 function put(key: string, lease: bigint | 'keep'): Operation {

@@ -250,7 +250,11 @@ test('wrong credentials are counted, and many of them cause one log line', async
   expect(said).toEqual([
     { rejected: 21, last: expect.stringMatching(/^127\.0\.0\.1: .*not signed by the trusted CA/u) },
   ]);
-  expect(Object.fromEntries(node.authenticator.failures.counts)).toEqual({ token: 20, certificate: 1, none: 1 });
+  expect(Object.fromEntries(node.authenticator.failures.counts)).toEqual({
+    token: 20,
+    certificate: 1,
+    none: 1,
+  });
 });
 
 test('300 idle connections to a node with TLS do not block health checks', { tags: ['linux'] }, async () => {

@@ -60,7 +60,11 @@ test('a check that throws refuses its read, write or watch, and nothing enters t
   const range = { start: Uint8Array.of(1), end: null };
   const watch = { range, from: 1, filter: 'all', previous: false, progressMs: 0, creditBytes: 1 } as const;
   const { appliedIndex } = bench.machine;
-  expect(responsesTo(bench, get(1), increment(2), { type: 'watch', id: 3, ...watch })).toMatchObject([BUG, BUG, BUG]);
+  expect(responsesTo(bench, get(1), increment(2), { type: 'watch', id: 3, ...watch })).toMatchObject([
+    BUG,
+    BUG,
+    BUG,
+  ]);
   expect(bench.machine.appliedIndex).toBe(appliedIndex);
 });
 

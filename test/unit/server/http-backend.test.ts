@@ -118,11 +118,7 @@ test('the loop cancels requests of clients that have disconnected', async () => 
 });
 
 test('a route that needs a right refuses a principal without it', () => {
-  const { http } = requests(
-    'serving',
-    undefined,
-    'user app readwrite *\nuser ops all',
-  );
+  const { http } = requests('serving', undefined, 'user app readwrite *\nuser ops all');
   const transferBy = (principal: `user:${string}`) => () =>
     http.forCaller({ principal, credential: '', address: '' }).require({ right: 'all' }, 'transfer');
   expect(transferBy('user:app')).toThrow(expect.objectContaining({ code: 'PERMISSION_DENIED' }));

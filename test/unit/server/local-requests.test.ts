@@ -21,9 +21,7 @@ function connected(): { client: LocalClient; port: ClientPort; received: readonl
   const port = clientPort({
     post: (event) => event.type === 'clientMessages' && received.push(...event.messages),
   });
-  const client = new LocalClient((adapter) =>
-    port.open({ principal: 'user:ci', protocol: 'etcd' }, adapter),
-  );
+  const client = new LocalClient((adapter) => port.open({ principal: 'user:ci', protocol: 'etcd' }, adapter));
   return { client, port, received };
 }
 

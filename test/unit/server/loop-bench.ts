@@ -170,7 +170,10 @@ export class Bench {
   /** Commits the rules of this text. The node must lead. Leaves no response and no audit record. */
   setRules(text: string, now: number): void {
     const [connection, id, audited] = [ROOT_CONNECTION, ROOT_CONNECTION, this.audited.length];
-    this.loop.step({ type: 'clientOpened', connection, principal: 'user:root', credential: 'root:1', isLocal: true }, now);
+    this.loop.step(
+      { type: 'clientOpened', connection, principal: 'user:root', credential: 'root:1', isLocal: true },
+      now,
+    );
     this.say(write(id, applyRules(text, this.machine.access.rules)), now, connection);
     this.settle(now);
     if (this.raft.membership.voters.length > 1) this.acknowledge(this.lastSent, now);

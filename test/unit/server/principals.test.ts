@@ -45,8 +45,19 @@ test('without a list of trusted proxies, X-Forwarded-For is ignored', () => {
 
 /** Returns the principal of a request that comes with the certificate of a proxy, or the status of its refusal. */
 function principalBehindProxy(headers: Record<string, string>, proxies = PROXIES): string | number {
-  const certificate = { kind: 'valid', name: 'haproxy', node: null, serials: ['1F'], isFromPeerCa: true, endsAt: Infinity } as const;
-  const gate = new ClientGate(authenticatorWith(tokenLines('ci', 'secret')), { clientCertificateOf: () => certificate }, proxies);
+  const certificate = {
+    kind: 'valid',
+    name: 'haproxy',
+    node: null,
+    serials: ['1F'],
+    isFromPeerCa: true,
+    endsAt: Infinity,
+  } as const;
+  const gate = new ClientGate(
+    authenticatorWith(tokenLines('ci', 'secret')),
+    { clientCertificateOf: () => certificate },
+    proxies,
+  );
   const request = { headers, socket: socketFrom('10.0.0.1'), url: '/v1/kv/a', method: 'GET' };
   return gate.admit(request, 'response')?.status ?? gate.callerOf(request).principal;
 }
