@@ -215,7 +215,7 @@ test('an outgoing connection closes when the certificate of the other node is re
   await new Promise<void>((resolve) => socket.on('open', resolve));
   const closed = new Promise<void>((resolve) => socket.on('close', resolve));
   dials.recheckCertificates();
-  revoked.add(new X509Certificate(node.certificates.keys.cert).serialNumber);
+  revoked.add(new X509Certificate(node.certificates.keysOf('peer').cert).serialNumber);
   dials.recheckCertificates();
   await closed;
   const again = dials.dial(node.peer, 1_024, 'n1');

@@ -63,7 +63,7 @@ beforeAll(async () => {
   const certificates = await NodeCertificates.open({ id: 'n1', tls }, SILENT);
   const handlers = {
     onClient: () => {},
-    onPeer: (_socket: unknown, certified?: string) => void peers.push(certified),
+    onPeer: (_socket: unknown, certified?: { readonly name: string }) => void peers.push(certified?.name),
     onHttp: (_request: unknown, response: { end(said: string): void }) => response.end('served'),
     isOriginAllowed: () => false,
   };
