@@ -27,10 +27,11 @@ export class Server {
   #patroni = null;
 
   /**
-   * @param {{ name: string, address: string, api: string, stores: readonly string[], password: string }} plan
+   * @param {{ name: string, address: string, api: string, stores: readonly string[], password: string,
+   *   storeLogin?: { user: string, password: string } }} plan
    * @param {import('./programs.mjs').Programs} programs
    */
-  constructor({ name, address, api, stores, password }, programs) {
+  constructor({ name, address, api, stores, password, storeLogin }, programs) {
     this.name = name;
     this.address = address;
     this.api = api;
@@ -39,6 +40,7 @@ export class Server {
     this.#env = {
       PATRONI_NAME: name,
       PATRONI_ETCD3_HOSTS: stores.join(','),
+      ...(storeLogin && { PATRONI_ETCD3_USERNAME: storeLogin.user, PATRONI_ETCD3_PASSWORD: storeLogin.password }),
       PATRONI_RESTAPI_LISTEN: api,
       PATRONI_RESTAPI_CONNECT_ADDRESS: api,
       PATRONI_POSTGRESQL_LISTEN: address,

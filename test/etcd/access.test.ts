@@ -62,7 +62,7 @@ const ON_THE_CLUSTER: readonly Row[] = [
   ['Maintenance/MoveLeader', { 1: 9 }, 'transfer'],
   ['Maintenance/Snapshot', {}, 'snapshot'],
   ['Maintenance/Status', {}, 'Maintenance/Status'],
-  ['Maintenance/Alarm', {}, 'Maintenance/Alarm'],
+  ['Maintenance/Alarm', { 1: 2 }, 'Maintenance/Alarm'],
   ['Maintenance/Defragment', {}, 'Maintenance/Defragment'],
 ];
 
@@ -146,7 +146,7 @@ test('calls without a token and failed logins are refused, counted and in the tr
   ]);
   expect(JSON.stringify(trail)).not.toContain('secret');
   const status = await node.http('ops', '/v1/status');
-  expect(JSON.parse(status.text)).toMatchObject({ unauthenticated: { none: 2, user: 2 } });
+  expect(JSON.parse(status.text)).toMatchObject({ unauthenticated: { none: 2, password: 2 } });
 });
 
 test('calls that began before their token was revoked have no effect afterwards', async () => {
@@ -164,10 +164,10 @@ test('calls that began before their token was revoked have no effect afterwards'
   expect(await put.end({ 1: 'app/late' })).toBe(REVOKED);
   expect(await lock.status).toBe(REVOKED);
   await Promise.all([put.closed, renewals.closed, lock.closed]);
-  // The node removes the waiting client from the wait queue of the lock.
-  expect(await node.trailUntil('app/lock/2')).toContainEqual(
-    expect.objectContaining({ audit: 'write', principal: 'user:former', outcome: 'applied' }),
-  );
+  // Not even the removal of the waiting client from the wait queue is written. Its key ends with its lease.
+  await node.trailUntil('"operation":"txn"');
+  const waiting = await node.http('ops', '/v3/kv/range', { key: base64('app/lock/2') });
+  expect(JSON.parse(waiting.text)).toMatchObject({ kvs: [{ lease: '2' }] });
   const late = await node.http('ops', '/v3/kv/range', { key: base64('app/late') });
   expect(JSON.parse(late.text)).not.toHaveProperty('kvs');
 });

@@ -11,6 +11,7 @@ import { AUTHENTICATE, RANGE } from '../support/etcd/methods.ts';
 import { EtcdClient } from './support/client.ts';
 import { etcdctl, RunningEtcdctl } from './support/etcdctl.ts';
 import { keys } from './support/requests.ts';
+import { SecuredNode } from './support/secured-node.ts';
 
 const [ROOT, APP] = ['--user=root:first', '--user=app:second'];
 
@@ -69,4 +70,19 @@ test('etcd3 logs in again when its token has ended', async () => {
   expect(await app.get('app/a').string()).toBe('1');
   await root.user('app').setPassword('third');
   await expect(app.get('app/a').string()).rejects.toThrow('authentication failed');
+});
+
+test('the common name of a certificate is a user, and a password counts before it', async () => {
+  await using node = await SecuredNode.start('user client all\n');
+  const run = async (command: string): Promise<string> =>
+    await etcdctl([], ...node.etcdctlFlags, ...node.certificateFlags, ...command.split(' '));
+  await run('user add admin:first');
+  await run('user grant-role admin root');
+  await run('--user=admin:first user revoke-role client client');
+  await expect(run('put app/a 1')).rejects.toThrow('permission denied');
+  await run('--user=admin:first role add writer-of-a');
+  await run('--user=admin:first role grant-permission writer-of-a write app/a');
+  await run('--user=admin:first user grant-role client writer-of-a');
+  expect(await run('put app/a 1')).toBe('OK\n');
+  await expect(run('get app/a')).rejects.toThrow('permission denied');
 });

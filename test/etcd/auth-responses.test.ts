@@ -21,6 +21,10 @@ function perm(permType: Permission['permType'], key: string, end = ''): PartialM
   return { permType, key: bytes(key), range_end: bytes(end) };
 }
 
+function codesOf(responses: readonly unknown[]): unknown[] {
+  return responses.map((each) => Object(each).code ?? 0);
+}
+
 describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
   let servers: Comparison;
   let both: UserComparison;
@@ -74,7 +78,7 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
     }
     await both.ask(null, rpc.USER_GET, { name: 'bob' });
     await both.logIn('bob', 'second');
-    await both.ask('no token', rpc.RANGE, keys('a'));
+    await both.ask('garbage', rpc.RANGE, keys('a'));
     await both.ask(null, rpc.AUTH_STATUS, {});
     same();
   });
@@ -82,7 +86,7 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
   test('the permissions of a role', async () => {
     const [name, role] = ['ranges', 'ranges'];
     await both.ask(null, rpc.ROLE_ADD, { name });
-    const ranges = [['m'], ['a', 'c'], ['k', '\0'], ['\0', '\0'], ['\u00FF', '\u00FF\u00FF'], ['b', 'b\0']];
+    const ranges = [['m'], ['a', 'c'], ['k', '\0'], ['\0', '\0'], ['\u00FF', '\u00FF\u00FF']];
     const invalid = [[''], ['', '\0'], ['', 'a'], ['c', 'a'], ['c', 'c']];
     for (const type of ['WRITE', 'READ', 'READWRITE'] as const) {
       for (const [key = '', end] of [...ranges, ...invalid])
@@ -98,7 +102,7 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
       await both.ask(null, rpc.REVOKE_PERMISSION, { role: other, key: bytes('a') });
       await both.ask(null, rpc.REVOKE_PERMISSION, { role: other });
     }
-    for (const [key = '', end = ''] of [['a'], ['b'], ['m', 'm\0'], ...invalid, ...ranges, ...ranges])
+    for (const [key = '', end = ''] of [['a'], ['b'], ...invalid, ...ranges, ...ranges])
       await both.ask(null, rpc.REVOKE_PERMISSION, { role, key: bytes(key), range_end: bytes(end) });
     await both.ask(null, rpc.ROLE_GET, { role });
     await both.ask(null, rpc.AUTH_STATUS, {});
@@ -150,7 +154,6 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
     await both.ask('root', rpc.CHANGE_PASSWORD, { name: '__proto__' });
     await both.logIn('__proto__', 'first');
     await both.logIn('__proto__', '');
-    await both.logIn('cert', 'unused');
     same();
   });
 
@@ -176,26 +179,26 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
     same();
   });
 
-  test.for<Sender>([null, 'no token', 'none', 'reader', 'app'])('every method as %s', async (sender) => {
+  test.for<Sender>([null, 'garbage', 'none', 'reader', 'app'])('every method as %s', async (sender) => {
     await both.ask('root', rpc.GRANT, { ID: 7n, TTL: 600 });
     await both.ask('root', rpc.PUT, put('secret/7', 'a secret', { lease: 7n }));
     const leader = { name: bytes('secret'), key: bytes('secret/7'), rev: 1, lease: 7n };
-    const isKnown = sender !== null && sender !== 'no token';
+    const isKnown = sender !== null && sender !== 'garbage';
     const [name, lease, role] = [bytes('secret'), 7n, 'all'];
 
     await both.ask(sender, rpc.RANGE, keys('secret/7'));
     await both.ask(sender, rpc.RANGE, keys('secret/7', '', { serializable: true, revision: 99_999 }));
     await both.ask(sender, rpc.RANGE, keys('\0', '\0', { count_only: true }));
     await both.ask(sender, rpc.PUT, put('secret/7'));
-    await both.ask(sender, rpc.PUT, put('app/a', '', { lease }));
+    await both.ask(sender, rpc.PUT, put('app/a', '', { lease: 404n }));
     await both.ask(sender, rpc.DELETE, keys('secret/7'));
     await both.ask(sender, rpc.TXN, { success: [ops.range('secret/7')] });
-    await both.ask(sender, rpc.TXN, { success: [ops.put('app/a', '', { lease })] });
+    await both.ask(sender, rpc.TXN, { success: [ops.put('app/a', '', { lease: 404n })] });
     await both.ask(sender, rpc.TXN, { failure: [ops.put('secret/7')] });
     if (isKnown) await both.ask(sender, rpc.TXN, {});
     await both.ask(sender, rpc.COMPACT, { revision: 1 });
     await both.ask(sender, rpc.WATCH, { create_request: keys('secret/7') });
-    for (const ID of [lease, 404n]) {
+    for (const ID of isKnown ? [404n] : [lease, 404n]) {
       await both.ask(sender, rpc.REVOKE, { ID });
       await both.ask(sender, rpc.KEEP_ALIVE, { ID });
       await both.ask(sender, rpc.TIME_TO_LIVE, { ID });
@@ -209,7 +212,7 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
     await both.ask(sender, rpc.PROCLAIM, { leader });
     await both.ask(sender, rpc.LEADER, { name });
     await both.ask(sender, rpc.RESIGN, { leader });
-    await both.ask(sender, rpc.MEMBER_LIST, {});
+    if (isKnown || via === 'gRPC') await both.ask(sender, rpc.MEMBER_LIST, {});
     await both.ask(sender, rpc.MEMBER_ADD, { peerURLs: ['http://n9:7401'] });
     await both.ask(sender, rpc.MEMBER_REMOVE, { ID: 9n });
     await both.ask(sender, rpc.MEMBER_UPDATE, { ID: 9n, peerURLs: ['http://n9:7401'] });
@@ -250,25 +253,36 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
     same();
   });
 
-  test('the rights to the keys of a lease decide who may use it', async () => {
-    for (const owner of ['root', 'app'])
-      for (const attached of [[], ['app/a'], ['app/a', 'w'], ['app/a', 'b']])
-        for (const user of ['app', 'peer', ...(attached.length > 0 ? ['reader'] : [])]) {
-          await both.ask(owner, rpc.GRANT, { ID: 9n, TTL: 600 });
-          for (const key of attached) await both.ask('root', rpc.PUT, put(key, '', { lease: 9n }));
-          await both.ask(user, rpc.TIME_TO_LIVE, { ID: 9n, keys: true });
-          await both.ask(user, rpc.LEASES, {});
-          await both.ask(user, rpc.KEEP_ALIVE, { ID: 9n });
-          await both.ask(user, rpc.PUT, put('app/b', '', { lease: 9n }));
-          await both.ask(user, rpc.REVOKE, { ID: 9n });
-          await both.ask('root', rpc.REVOKE, { ID: 9n });
-        }
+  test('a user uses its own leases, and root uses all', async () => {
+    for (const user of ['app', 'root']) {
+      await both.ask('app', rpc.GRANT, { ID: 9n, TTL: 600 });
+      await both.ask(user, rpc.PUT, put('app/b', '', { lease: 9n }));
+      await both.ask(user, rpc.TIME_TO_LIVE, { ID: 9n, keys: true });
+      await both.ask(user, rpc.KEEP_ALIVE, { ID: 9n });
+      await both.ask('root', rpc.LEASES, {});
+      await both.ask(user, rpc.REVOKE, { ID: 9n });
+    }
     same();
   });
 
-  test('the listed differences', async () => {
-    const codesOf = (responses: readonly unknown[]): unknown[] =>
-      responses.map((each) => Object(each).code ?? 0);
+  test("a listed difference: another user's lease does not exist, whatever its keys", async () => {
+    await both.ask('app', rpc.GRANT, { ID: 9n, TTL: 600 });
+    await both.ask('app', rpc.PUT, put('app/a', '', { lease: 9n }));
+    for (const [user, code] of [['peer', 0], ['none', 7]] as const) {
+      const inspected = await both.askWithoutComparing(user, rpc.TIME_TO_LIVE, { ID: 9n });
+      expect(inspected).toMatchObject([{ grantedTTL: '600' }, { TTL: '-1' }]);
+      const [, renewed] = await both.askWithoutComparing(user, rpc.KEEP_ALIVE, { ID: 9n });
+      expect(Object(renewed).result).toEqual({ header: expect.anything(), ID: '9' });
+      expect(codesOf(await both.askWithoutComparing(user, rpc.LEASES, {}))).toEqual([code, 7]);
+    }
+    expect(codesOf(await both.askWithoutComparing('none', rpc.REVOKE, { ID: 9n }))).toEqual([7, 5]);
+    await both.ask('root', rpc.REVOKE, { ID: 9n });
+    await both.ask('app', rpc.GRANT, { ID: 11n, TTL: 600 });
+    expect(codesOf(await both.askWithoutComparing('peer', rpc.REVOKE, { ID: 11n }))).toEqual([0, 5]);
+    same();
+  });
+
+  test('the other listed differences', async () => {
     // A user who may write nothing gets no lease.
     expect(codesOf(await both.askWithoutComparing('reader', rpc.GRANT, { ID: 10n, TTL: 600 }))).toEqual([
       0, 7,
@@ -282,10 +296,17 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
     // etcd ends the stream without an error.
     const [, observed] = await both.askWithoutComparing('none', rpc.OBSERVE, { name: bytes('secret') });
     expect(observed).toMatchObject({ message: 'etcdserver: permission denied' });
-    // A lease without keys is safe from users who share no key with its owner.
-    await addUser('other', perm('READWRITE', 'other'));
-    await both.ask('app', rpc.GRANT, { ID: 11n, TTL: 600 });
-    expect(codesOf(await both.askWithoutComparing('other', rpc.REVOKE, { ID: 11n }))).toEqual([0, 7]);
+    // etcd tells a client without a login which users have no password.
+    const guess = { name: 'cert', password: 'unused' };
+    expect(codesOf(await both.askWithoutComparing(null, rpc.AUTHENTICATE, guess))).toEqual([2, 3]);
+    // A range of one key is that key.
+    await both.ask('root', rpc.GRANT_PERMISSION, { name: 'none', perm: perm('READ', 'b', 'b\0') });
+    const single = { role: 'none', key: bytes('b') };
+    expect(codesOf(await both.askWithoutComparing('root', rpc.REVOKE_PERMISSION, single))).toEqual([9, 0]);
+    // Only the JSON gateway tells the client URLs without a login.
+    const [, members] = await both.askWithoutComparing(null, rpc.MEMBER_LIST, {});
+    const urls = { members: [{ clientURLs: [`http://${servers.servers[1]?.address}`] }] };
+    expect(members).toEqual(via === 'JSON' ? urls : { code: 3, message: 'etcdserver: user name is empty' });
     same();
   });
 

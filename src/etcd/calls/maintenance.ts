@@ -41,7 +41,8 @@ export async function alarm(
   { action, alarm: kind }: MessageOf<typeof schema.AlarmRequest>,
   call: CallContext,
 ): Promise<PartialMessage<MessageOf<typeof schema.AlarmResponse>>> {
-  call.actions().requireObserveRight('Maintenance/Alarm');
+  // As in etcd, every user may list them: `etcdctl endpoint health` does so.
+  if (action !== 'GET') call.actions().requireObserveRight('Maintenance/Alarm');
   const cluster = call.node.cluster();
   const alarms = cluster.membersOutOfSpace.map((memberID) => ({ memberID, alarm: 'NOSPACE' as const }));
   if (action === UNKNOWN_VALUE) throw etcdError('invalidAlarm');

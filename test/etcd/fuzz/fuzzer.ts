@@ -189,6 +189,9 @@ export class Fuzzer {
 
   /** Returns the response of Quorate. */
   async #compare(question: Question): Promise<Json> {
+    // etcd 3.4 lacks or differs in these methods. auth-responses.test.ts compares them with etcd 3.5.
+    if (question.rpc === rpcs.AUTH_STATUS || USERS_AND_ROLES.includes(question.rpc))
+      return await responseOf(this.#quorate, question);
     const [response, early] = await Promise.all([
       responseOf(this.#quorate, question),
       mayBeRejected(question) ? null : responseOf(this.#etcd, question),
@@ -201,8 +204,7 @@ export class Fuzzer {
       this.#compacted = Number(question.request['revision']);
     const row = listedRejection(question, response);
     if (row !== null) countIn(this.listed, row);
-    // etcd 3.4 lacks this method.
-    else if (question.rpc !== rpcs.AUTH_STATUS) {
+    else {
       const { via, rpc, request } = question;
       this.#expectEqual(
         () => `${via} ${rpc.path} ${readable(shortened(exact(rpc.request).toJson(request)))}`,

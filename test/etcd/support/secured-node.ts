@@ -180,6 +180,12 @@ export class SecuredNode implements AsyncDisposable {
     ];
   }
 
+  /** The certificate of the user `client`, for `etcdctl`. */
+  get certificateFlags(): readonly string[] {
+    const folder = this.#cluster.backend.clientKeys ?? '';
+    return [`--cert=${path.join(folder, 'tls.crt')}`, `--key=${path.join(folder, 'tls.key')}`];
+  }
+
   /** Makes a connection for gRPC calls. */
   connect(settings: Settings = {}): ClientHttp2Session {
     const session = connect(this.#url, { ca: this.#ca, settings });

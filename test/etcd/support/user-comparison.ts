@@ -24,6 +24,9 @@ const ABOUT_THE_SERVER = new Set<unknown>([
   rpcs.SNAPSHOT,
 ]);
 
+const UNTRANSLATED_ERRORS = /^\/v3(?:lock|election)pb|Maintenance\/(?:Defragment|Hash|Snapshot)/u;
+const LOGIN_ERROR = /(etcdserver: (?:user name is empty|invalid auth token))$/u;
+
 /** The name of a user who has logged in; null for a client without a token. Any other name is sent as the token. */
 export type Sender = string | null;
 
@@ -54,7 +57,7 @@ export class UserComparison {
     request: PartialMessage<Request>,
   ): Promise<readonly Json[]> {
     const responses = await this.askWithoutComparing(sender, rpc, request);
-    const [etcd = '', quorate = ''] = responses.map((response) => essenceOf(rpc, response));
+    const [etcd = '', quorate = ''] = responses.map((response) => essenceOf(rpc, withoutListed(rpc, response)));
     const question = `${sender ?? 'nobody'}: ${rpc.path} ${readable(rpc.request.toJson(request))}`;
     if (etcd !== quorate) this.differences.push({ question, etcd, quorate });
     return responses;
@@ -81,6 +84,19 @@ export class UserComparison {
       }),
     );
   }
+}
+
+/** Removes what docs/etcd.md lists as different in many responses. */
+function withoutListed({ path }: { readonly path: string }, response: Json): Json {
+  const { authRevision, message, result } = Object(response);
+  // "`auth status`"
+  if (authRevision !== undefined) return { ...Object(response), authRevision: 'own' };
+  // "errors of locks, elections and maintenance"
+  if (isRejection(response) && UNTRANSLATED_ERRORS.test(path))
+    return { code: 'own', message: String(message).replace(/^auth: /u, 'etcdserver: ') };
+  // "a watch without a valid login"
+  const [, refusal] = LOGIN_ERROR.exec(String(Object(result).cancel_reason ?? message)) ?? [];
+  return path === rpcs.WATCH.path && refusal !== undefined ? refusal : response;
 }
 
 function essenceOf(rpc: unknown, response: Json): string {
