@@ -40,7 +40,10 @@ export class Server {
     this.#env = {
       PATRONI_NAME: name,
       PATRONI_ETCD3_HOSTS: stores.join(','),
-      ...(storeLogin && { PATRONI_ETCD3_USERNAME: storeLogin.user, PATRONI_ETCD3_PASSWORD: storeLogin.password }),
+      ...(storeLogin && {
+        PATRONI_ETCD3_USERNAME: storeLogin.user,
+        PATRONI_ETCD3_PASSWORD: storeLogin.password,
+      }),
       PATRONI_RESTAPI_LISTEN: api,
       PATRONI_RESTAPI_CONNECT_ADDRESS: api,
       PATRONI_POSTGRESQL_LISTEN: address,

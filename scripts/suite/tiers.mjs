@@ -50,7 +50,7 @@ export const TIERS = [
     timeoutMs: 120 * SECOND,
     group: 5,
     parallel: false,
-    needs: ['docker', 'compose', 'systemd', 'haproxy', 'prometheus', 'postgres', 'namespaces'],
+    needs: ['docker', 'compose', 'systemd', 'haproxy', 'prometheus', 'postgres', 'etcd', 'namespaces'],
   },
   { name: 'matrix', timeoutMs: 120 * SECOND, group: 4, parallel: false, campaign: true },
   { name: 'soak', timeoutMs: 120 * SECOND, group: 4, parallel: false, campaign: true },

@@ -154,6 +154,9 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
     await both.ask('root', rpc.CHANGE_PASSWORD, { name: '__proto__' });
     await both.logIn('__proto__', 'first');
     await both.logIn('__proto__', '');
+    // This call ends its own token.
+    await both.ask('root', rpc.CHANGE_PASSWORD, { name: 'root', password: 'new' });
+    await both.logIn('root', 'new');
     same();
   });
 
@@ -268,7 +271,10 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
   test("a listed difference: another user's lease does not exist, whatever its keys", async () => {
     await both.ask('app', rpc.GRANT, { ID: 9n, TTL: 600 });
     await both.ask('app', rpc.PUT, put('app/a', '', { lease: 9n }));
-    for (const [user, code] of [['peer', 0], ['none', 7]] as const) {
+    for (const [user, code] of [
+      ['peer', 0],
+      ['none', 7],
+    ] as const) {
       const inspected = await both.askWithoutComparing(user, rpc.TIME_TO_LIVE, { ID: 9n });
       expect(inspected).toMatchObject([{ grantedTTL: '600' }, { TTL: '-1' }]);
       const [, renewed] = await both.askWithoutComparing(user, rpc.KEEP_ALIVE, { ID: 9n });

@@ -38,6 +38,10 @@ const OPEN_PATHS: ReadonlySet<string> = new Set([
   ...DASHBOARD_PATHS,
 ]);
 
+/** `/v1/access`, and the methods of etcd's Auth service except those that only read. */
+const ACCESS_CHANGE_PATH =
+  /^\/(?:v1\/access$|(?:v3(?:beta)?\/auth|etcdserverpb\.Auth)\/(?!.*(?:get|list|status)$))/iu;
+
 /** etcd's clients log in, or log in again, when they get exactly these errors. */
 const NO_ETCD_USER = etcdRejection(400, ETCD_ERRORS.userEmpty);
 const INVALID_ETCD_TOKEN = etcdRejection(401, ETCD_ERRORS.invalidToken);
@@ -165,7 +169,8 @@ export class ClientGate {
   /** Returns why a request, stream or WebSocket that is still open must end, or null. */
   readonly recheck = (request: AnyRequest, wants: Wants): HttpRejection | null => {
     const identity = this.#users.get(request);
-    if (!this.#authenticator.access.needsLogin || isOpen(request, wants)) return null;
+    if (!this.#authenticator.access.needsLogin || isOpen(request, wants) || changesAccess(request, wants))
+      return null;
     if (identity === undefined) return unauthenticated('this cluster now needs a login');
     const isDistrusted = isCertificate(identity.credential) && this.#certificateOf(request).kind !== 'valid';
     if (isDistrusted || !this.#authenticator.isStillValid(identity))
@@ -185,6 +190,11 @@ export class ClientGate {
 /** An OPTIONS request is a browser's CORS preflight request, which never carries a token. */
 function isOpen({ method, url = '/' }: AnyRequest, wants: Wants): boolean {
   return wants === 'response' && (method === 'OPTIONS' || OPEN_PATHS.has(new HttpTarget(url).path));
+}
+
+/** Such a request may end its own credential, and must still get its answer. It is judged at its place in the log. */
+function changesAccess({ method, url = '/' }: AnyRequest, wants: Wants): boolean {
+  return wants === 'response' && method === 'POST' && ACCESS_CHANGE_PATH.test(new HttpTarget(url).path);
 }
 
 function unauthenticated(message: string): HttpRejection {

@@ -137,7 +137,7 @@ const OWN_RESPONSES = isOf(
 export function withoutListed(question: Question, response: Json): Json {
   const { rpc, request } = question;
   if (isRejection(response)) {
-    // "errors of locks and elections"
+    // "errors of locks, elections and maintenance"
     if (/^\/v3(?:lock|election)pb/u.test(rpc.path)) return Object(response).message;
     // "a transaction with several errors"
     return rpc === rpcs.TXN && hasFlaws(question) && SEVERAL.test(JSON.stringify(response))

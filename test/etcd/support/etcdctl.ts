@@ -11,9 +11,13 @@ export function endpointsFor(nodes: readonly LocalNode[]): string {
 
 /** Returns what `etcdctl` prints. Rejects if it fails. Without `nodes`, the arguments must name the endpoints. */
 export async function etcdctl(nodes: readonly LocalNode[], ...args: readonly string[]): Promise<string> {
-  const { stdout } = await promisify(execFile)('etcdctl', [...(nodes.length === 0 ? [] : [endpointsFor(nodes)]), ...args], {
-    env: ENVIRONMENT,
-  });
+  const { stdout } = await promisify(execFile)(
+    'etcdctl',
+    [...(nodes.length === 0 ? [] : [endpointsFor(nodes)]), ...args],
+    {
+      env: ENVIRONMENT,
+    },
+  );
   return stdout;
 }
 

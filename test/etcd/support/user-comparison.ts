@@ -57,7 +57,9 @@ export class UserComparison {
     request: PartialMessage<Request>,
   ): Promise<readonly Json[]> {
     const responses = await this.askWithoutComparing(sender, rpc, request);
-    const [etcd = '', quorate = ''] = responses.map((response) => essenceOf(rpc, withoutListed(rpc, response)));
+    const [etcd = '', quorate = ''] = responses.map((response) =>
+      essenceOf(rpc, withoutListed(rpc, response)),
+    );
     const question = `${sender ?? 'nobody'}: ${rpc.path} ${readable(rpc.request.toJson(request))}`;
     if (etcd !== quorate) this.differences.push({ question, etcd, quorate });
     return responses;
