@@ -2,7 +2,7 @@
 export { AccessState } from '../kv/access/access-state.ts';
 export { isChangeList } from '../kv/access/change-codec.ts';
 export { type AccessChange, applyChanges } from '../kv/access/changes.ts';
-export { tokenIdOf } from '../kv/access/credentials.ts';
+export { normalizeSerial, tokenIdOf } from '../kv/access/credentials.ts';
 export { differenceOf } from '../kv/access/difference.ts';
 export { rightsOfGrant } from '../kv/access/rights.ts';
 export { NO_RULES } from '../kv/access/rules.ts';

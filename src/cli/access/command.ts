@@ -137,7 +137,7 @@ function addCredentialCommands(access: Command, io: Io): void {
   addClientFlags(token.command('revoke'))
     .summary('revoke tokens')
     .description('Revoke tokens, and close the connections that use them.')
-    .argument('<TOKEN...>', 'the id of a token, or a user for all of its tokens')
+    .argument('<TOKEN...>', 'a token, its id, or a user for all of its tokens')
     .action((names: readonly string[], _flags: object, command: Command) =>
       run(command, io, (context, { revokeTokens }) => revokeTokens(context, names)),
     );
@@ -147,8 +147,9 @@ function addCredentialCommands(access: Command, io: Io): void {
       'Revoke certificates of clients, nodes or intermediate CAs for good, and close the connections that use them.',
     )
     .argument('<CERTIFICATE...>', 'a file, a folder of quorate certs, or a serial number')
-    .action((names: readonly string[], _flags: object, command: Command) =>
-      run(command, io, (context, { revokeCertificates }) => revokeCertificates(context, names)),
+    .addOption(flagWithoutEnv('--yes', 'do not ask'))
+    .action((names: readonly string[], flags: { readonly yes?: boolean }, command: Command) =>
+      run(command, io, (context, { revokeCertificates }) => revokeCertificates(context, names, flags)),
     );
 }
 

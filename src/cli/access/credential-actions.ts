@@ -4,12 +4,17 @@ import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { hashToken, newToken } from '../../server/access/tokens.ts';
 import { parseSerial } from '../../server/authorization/rules-parser.ts';
-import { type AccessChange, type AccessState, tokenIdOf } from '../../server/access-exports.ts';
+import {
+  type AccessChange,
+  type AccessState,
+  normalizeSerial,
+  tokenIdOf,
+} from '../../server/access-exports.ts';
 import { QuorateError, TLS_FILES } from '../../server/cli-exports.ts';
 import { derivePasswordKey } from '../../server/logins/passwords.ts';
 import { type Io, readAll } from '../terminal/io.ts';
 import { type AccessContext, fetchAccess, updateAccess } from './access-client.ts';
-import { ask } from './prompt.ts';
+import { ask, confirm } from './prompt.ts';
 import { printChanges, requireName } from './rule-actions.ts';
 
 export interface PasswordFlags {
@@ -93,16 +98,16 @@ function formatExpiry(expiresAtMs: number | null): string | null {
   return expiresAtMs === null ? null : new Date(expiresAtMs).toISOString();
 }
 
-/** Each of `names` is the id of a token, or a user whose tokens are all meant. */
+/** Each of `names` is a token, its id, or a user whose tokens are all meant. */
 export async function revokeTokens(context: AccessContext, names: readonly string[]): Promise<void> {
   const changes = await updateAccess(context, ({ rules }) => {
-    const ids = names.flatMap((name) => {
+    const ids = names.flatMap((name, at) => {
       const found = [...rules.tokens].flatMap(([id, { user }]) =>
-        id === name || user === requireName(name) ? id : [],
+        id === name || id === tokenIdOf(hashToken(name)) || user === requireName(name) ? id : [],
       );
       if (found.length > 0) return found;
       const details = { hint: 'quorate access token list shows the tokens' };
-      throw new QuorateError('NOT_FOUND', `no token has the id or user ${name}`, { details });
+      throw new QuorateError('NOT_FOUND', `no token matches argument ${at + 1}`, { details });
     });
     return [...new Set(ids)].map((id) => ({ type: 'revokeToken', id }));
   });
@@ -112,8 +117,12 @@ export async function revokeTokens(context: AccessContext, names: readonly strin
 export async function revokeCertificates(
   context: AccessContext,
   certificates: readonly string[],
+  { yes = false }: { readonly yes?: boolean },
 ): Promise<void> {
-  const serials = new Set(await Promise.all(certificates.map(serialOf)));
+  const named = await Promise.all(certificates.map(certificateOf));
+  const list = named.map(({ serial, about }) => `${serial}${about}\n`).join('');
+  if (!yes) await confirm(context.io, `${list}a revocation cannot be undone. Revoke?`);
+  const serials = new Set(named.map(({ serial }) => serial));
   const changes = await updateAccess(context, ({ rules }) =>
     [...serials].flatMap((serial) =>
       rules.revokedSerials.has(serial) ? [] : { type: 'revokeCertificate', serial },
@@ -126,24 +135,38 @@ export async function revokeCertificates(
 /** A shorter serial number needs `serial=` before it, because a name such as `db` is hexadecimal too. */
 const MIN_BARE_SERIAL_LENGTH = 8;
 
-async function serialOf(certificate: string): Promise<string> {
-  const found = await stat(certificate).catch(() => null);
-  const serial =
-    found === null ? parseSerial(certificate) : parseSerial(await readSerial(certificate, found));
-  if (serial !== null && (found !== null || certificate.length >= MIN_BARE_SERIAL_LENGTH)) return serial;
+interface NamedCertificate {
+  readonly serial: string;
+  /** The subject and the date of issue, if a file was given. */
+  readonly about: string;
+}
+
+async function certificateOf(argument: string): Promise<NamedCertificate> {
+  const found = await stat(argument).catch(() => null);
+  if (found !== null)
+    return await readCertificate(found.isDirectory() ? path.join(argument, TLS_FILES.cert) : argument);
+  const serial = argument.length >= MIN_BARE_SERIAL_LENGTH ? parseSerial(argument) : null;
+  if (serial !== null) return { serial, about: '' };
   const details = {
-    hint: 'quorate certs --serials NAME prints the serial numbers of a name; write a short one as serial=1F',
+    hint: 'quorate certs --output DIR --serials NAME prints the serial numbers of a name; write a short one as serial=1F',
   };
-  throw new QuorateError('INVALID_ARGUMENT', `${certificate} is not a file, a folder or a serial number`, {
+  throw new QuorateError('INVALID_ARGUMENT', `${argument} is not a file, a folder or a serial number`, {
     details,
   });
 }
 
-async function readSerial(name: string, found: { isDirectory(): boolean }): Promise<string> {
-  const file = found.isDirectory() ? path.join(name, TLS_FILES.cert) : name;
-  try {
-    return new X509Certificate(await readFile(file)).serialNumber.replace('-', '');
-  } catch (cause) {
-    throw new QuorateError('INVALID_ARGUMENT', `${file} cannot be read as a certificate`, { cause });
+async function readCertificate(file: string): Promise<NamedCertificate> {
+  const { serialNumber, subject, issuer, validFrom, ca } = await readFile(file)
+    .then((pem) => new X509Certificate(pem))
+    .catch((cause: unknown) => {
+      throw new QuorateError('INVALID_ARGUMENT', `${file} cannot be read as a certificate`, { cause });
+    });
+  if (ca && subject === issuer) {
+    const details = { hint: 'to distrust it, remove it from the CA files of the nodes' };
+    throw new QuorateError('INVALID_ARGUMENT', `${file} is a root CA, which cannot be revoked`, { details });
   }
+  return {
+    serial: normalizeSerial(serialNumber),
+    about: `  ${JSON.stringify(subject)}, valid from ${validFrom}`,
+  };
 }

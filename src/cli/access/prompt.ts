@@ -16,6 +16,17 @@ export async function ask(
   const { done, value } = await lines[Symbol.asyncIterator]().next();
   lines.close();
   if (isSecret || done === true) stderr.write('\n');
-  if (done === true) throw new QuorateError('ABORTED', 'nothing was changed', { outcome: 'not-applied' });
+  if (done === true) throw nothingChangedError();
   return value;
+}
+
+/** Rejects with ABORTED unless the user agrees. Without a terminal it asks nothing. */
+export async function confirm(io: Io, question: string): Promise<void> {
+  if (io.stdin.isTTY !== true) return;
+  const answer = await ask(io, `${question} [y/N] `, { isSecret: false });
+  if (!/^y(?:es)?$/iu.test(answer)) throw nothingChangedError();
+}
+
+function nothingChangedError(): QuorateError {
+  return new QuorateError('ABORTED', 'nothing was changed', { outcome: 'not-applied' });
 }

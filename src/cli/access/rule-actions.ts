@@ -23,7 +23,7 @@ import { EXIT, type ExitCode } from '../terminal/exit-codes.ts';
 import { type Io, readAll } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
 import { type AccessContext, fetchAccess, sendChanges, updateAccess } from './access-client.ts';
-import { ask } from './prompt.ts';
+import { confirm } from './prompt.ts';
 
 export interface ApplyFlags {
   readonly dryRun?: boolean;
@@ -45,12 +45,7 @@ export async function applyRules(
   await printChanges(out, changes);
   if (changes.length === 0) return void io.stderr.write('the cluster has these rules already\n');
   if (dryRun) return;
-  if (
-    !yes &&
-    io.stdin.isTTY === true &&
-    !/^y(?:es)?$/iu.test(await ask(io, 'apply these changes? [y/N] ', { isSecret: false }))
-  )
-    throw new QuorateError('ABORTED', 'nothing was changed', { outcome: 'not-applied' });
+  if (!yes) await confirm(io, 'apply these changes?');
   await sendChanges(context, access, changes);
   io.stderr.write('applied\n');
 }
@@ -130,7 +125,7 @@ async function printLines(out: Output, lines: readonly string[]): Promise<void> 
 }
 
 /** Reads a file of rules; `-` is standard input. Rejects with INVALID_ARGUMENT or CONFIG_INVALID. */
-export async function readRulesFile(file: string, { stdin }: Io): Promise<RulesFile> {
+export async function readRulesFile(file: string, { stdin, stderr }: Io): Promise<RulesFile> {
   const bytes = await (file === '-' ? readAll(stdin) : readFile(file)).catch((cause: unknown) => {
     const reason = cause instanceof Error ? cause.message : String(cause);
     throw new QuorateError('INVALID_ARGUMENT', `the rules cannot be read: ${reason}`, { cause });
@@ -139,7 +134,15 @@ export async function readRulesFile(file: string, { stdin }: Io): Promise<RulesF
   // An empty file would delete every user. It is more likely the result of a command that has failed.
   if (text.trim() === '')
     throw new QuorateError('INVALID_ARGUMENT', `${file} is empty; rules without users are "user root"`);
-  return parseRulesFile(text, file);
+  const rules = parseRulesFile(text, file);
+  for (const [role, grants] of rules.roles)
+    for (const grant of grants.values()) {
+      const isFolder =
+        'keys' in grant && grant.keys.start.endsWith('/') && grant.keys.end === `${grant.keys.start}\0`;
+      if (isFolder)
+        stderr.write(`warning: ${role} gets a single key that ends with /; a prefix ends with /*\n`);
+    }
+  return rules;
 }
 
 export function requireName(text: string): string {

@@ -24,7 +24,7 @@ const RIGHTS = { READ: 'read', WRITE: 'write', READWRITE: 'readwrite' } as const
 const PERMISSION_TYPES = { read: 'READ', write: 'WRITE', readwrite: 'READWRITE' } as const;
 
 /** Stands for the empty name, which a change may not contain. `percentEncode` never returns it. */
-const UNUSED_NAME = '%';
+const UNUSED_NAME = '%41';
 
 /** A reason without a row has no equivalent in etcd. */
 const ERRORS_BY_REASON: ReadonlyMap<unknown, ErrorName> = new Map<ChangeRejectionReason, ErrorName>([

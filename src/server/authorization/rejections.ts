@@ -13,7 +13,9 @@ export interface RequestRejection {
   readonly missing?: AccessRight;
 }
 
-export const DENIAL_DETAILS: ErrorDetails = { hint: 'quorate access export shows the rules' };
+export const DENIAL_DETAILS: ErrorDetails = {
+  hint: 'an administrator can change the rules with quorate access',
+};
 
 /** Returns null if `denial` is null. */
 export function describeDenial({ principal }: Sender, denial: Denial | null): RequestRejection | null {
