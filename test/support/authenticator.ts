@@ -3,31 +3,28 @@ import { AuthFailureLog } from '../../src/server/access/auth-failures.ts';
 import { Authenticator } from '../../src/server/access/authenticator.ts';
 import { NodeAccess } from '../../src/server/access/node-access.ts';
 import { hashToken } from '../../src/server/access/tokens.ts';
-import type { NodeHost } from '../../src/server/host/node-host.ts';
+import type { AuditSink } from '../../src/server/host/audit.ts';
 import type { Logger } from '../../src/server/host/logger.ts';
-import { systemClock } from '../../src/transport/index.ts';
+import { machineHost } from '../../src/server/node/machine-host.ts';
 import { accessStateOf } from './access-rules.ts';
 
 const SILENT: Logger = { error: () => {}, warn: () => {}, info: () => {}, debug: () => {} };
 
-interface Options extends Pick<NodeHost, 'audit'> {
+interface Options {
+  readonly audit?: Pick<AuditSink, 'record'>;
   readonly hasTls?: boolean;
   readonly log?: Logger;
 }
 
 /** `rules` is the text of a rules file. */
-export function authenticatorWith(
-  rules: string,
-  { hasTls = true, log = SILENT, ...host }: Options = {},
-): Authenticator {
+export function authenticatorWith(rules: string, { hasTls = true, log = SILENT, audit }: Options = {}): Authenticator {
   const access = new NodeAccess({ hasTls });
   access.update(accessStateOf(rules));
   return new Authenticator({
-    ...host,
     access,
-    clock: systemClock,
+    clock: machineHost.clock,
     wallNow: () => Date.now(),
-    failures: new AuthFailureLog(log, host.audit),
+    failures: new AuthFailureLog(log, audit),
     catchUp: () => Promise.resolve(),
     change: () => Promise.reject(new Error('there is no cluster')),
   });

@@ -107,6 +107,7 @@ const plainResponse: Arbitrary<OperationResponse> = fc.oneof(
   fc.record({ type: fc.constant('leaseGrant' as const), revision: count, lease: int64, ttlMs: count }),
   fc.record({ type: fc.constant('leaseRevoke' as const), revision: count, deleted: count }),
   fc.record({ type: fc.constant('leaseExpire' as const), revision: count, expired: ids, deleted: count }),
+  fc.record({ type: fc.constant('accessChange' as const), revision: count, accessRevision: count }),
   fc.record({ type: fc.constant('fenceSet' as const), revision: count }),
   fc.record({ type: fc.constant('fenceRemove' as const), revision: count, removed: fc.boolean() }),
   fc.record({ type: fc.constant('sessionOpen' as const), revision: count, session: int64 }),

@@ -11,7 +11,7 @@ function write(id: number): WriteRequest {
 }
 
 function read(id: number): ReadRequest {
-  const head = { ...from(1), id, receivedAt: 0, deadline: 1_000, settled: false };
+  const head = { ...from(1), credential: '', id, receivedAt: 0, deadline: 1_000, settled: false };
   return {
     kind: 'read',
     ...head,

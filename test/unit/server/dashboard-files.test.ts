@@ -34,6 +34,8 @@ const node: HttpNode = {
   catchUp: nobody,
   changeMembers: nobody,
   principal: 'user:ci',
+  credential: '',
+  readAccess: nobody,
   recordBackupTime: nobody,
   takeSnapshot: nobody,
   readLog: nobody,

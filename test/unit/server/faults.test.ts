@@ -4,6 +4,7 @@ import { resolveSettings } from '../../../src/server/config/resolve.ts';
 import type { FrameSocket } from '../../../src/transport/index.ts';
 import type { ListenerHandlers } from '../../../src/server/host/listening.ts';
 import { machineHost } from '../../../src/server/node/machine-host.ts';
+import { authenticatorWith } from '../../support/authenticator.ts';
 
 const { settings } = resolveSettings({
   flags: { id: 'n1', data: '/data', cluster: 'test', peers: 'n1=127.0.0.1:7401' },
@@ -34,7 +35,7 @@ test('a node with fault injection still knows the certificate of each peer', asy
     isOriginAllowed: () => false,
     connect: () => expect.unreachable(),
     httpClient: () => expect.unreachable(),
-  });
+  }, authenticatorWith(''));
   bound[0]?.onPeer(SOCKET, { name: 'n2', isMarkedAsNode: true });
   expect(shown).toEqual(['n2']);
 });

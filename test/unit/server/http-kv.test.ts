@@ -58,6 +58,8 @@ const node: HttpNode = {
   takeSnapshot: unasked,
   readLog: unasked,
   principal: 'user:ci',
+  credential: '',
+  readAccess: unasked,
   recordBackupTime: () => Promise.resolve(),
 };
 

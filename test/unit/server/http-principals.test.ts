@@ -168,6 +168,8 @@ const node: HttpNode = {
   readLog: unavailable,
   // test/cli/init.test.ts shows that the route of `init` itself refuses a token.
   principal: 'user:app',
+  credential: 'certificate:1F',
+  readAccess: unavailable,
   recordBackupTime: () => Promise.resolve(),
 };
 

@@ -31,7 +31,7 @@ function tupleOf(sample: unknown, bytes: Uint8Array): string {
 }
 
 /** Every detail, with its number as its value. */
-const PLACES: Required<Omit<ErrorDetails, 'operation'>> = {
+const PLACES: Required<Omit<ErrorDetails, 'operation' | 'reason'>> = {
   leader: '0',
   retryAfterMs: 1,
   currentRevision: 2,
@@ -43,7 +43,6 @@ const PLACES: Required<Omit<ErrorDetails, 'operation'>> = {
   at: '8',
   ageMs: 9,
   current: 10,
-  reason: '11',
 };
 
 describe('docs/protocol.md', () => {

@@ -37,6 +37,7 @@ const ROWS: { readonly [K in StateRow['type']]: Extract<StateRow, { type: K }> }
     response: { type: 'increment', revision: 300, value: 9n },
   },
   fence: { type: 'fence', prefix: key, waitQueue: value, principal },
+  access: { type: 'access', revision: 5, changes: value },
   record: {
     type: 'record',
     record: { key, value, createRevision: 1, modRevision: 2, version: 3, lease: -5n },
@@ -54,11 +55,11 @@ const GOLDEN: readonly (readonly [row: StateRow, hex: string])[] = [
   [ROWS.scalars, SCALARS],
   [
     ROWS.lease,
-    '0000002b 02 fffffffffffffffb 00000000000003e8 0000000200000000 0000000000000001 0008 746f6b656e3a6369',
+    '0000002a 02 fffffffffffffffb 00000000000003e8 0000000200000000 0000000000000001 0007 757365723a6369',
   ],
   [
     ROWS.session,
-    '00000033 03 0000010000000000 0000000000000007 00000000000003e8 0000000200000000 0000000000000003 0008 746f6b656e3a6369',
+    '00000032 03 0000010000000000 0000000000000007 00000000000003e8 0000000200000000 0000000000000003 0007 757365723a6369',
   ],
   [
     ROWS.storedResponse,
@@ -71,7 +72,8 @@ const GOLDEN: readonly (readonly [row: StateRow, hex: string])[] = [
   ],
   [ROWS.put, '0000001b 06 000000000000012c 0000000000000006 0001 61 00000003 6f6e65'],
   [ROWS.delete, '0000000c 07 000000000000012c 0001 61'],
-  [ROWS.fence, '00000015 08 0001 61 0008 746f6b656e3a6369 00000003 6f6e65'],
+  [ROWS.access, '00000010 09 0000000000000005 00000003 6f6e65'],
+  [ROWS.fence, '00000014 08 0001 61 0007 757365723a6369 00000003 6f6e65'],
 ];
 
 function bytesOf(hex: string): Uint8Array {
