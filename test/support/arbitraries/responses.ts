@@ -43,6 +43,8 @@ const failure: Arbitrary<Failure> = fc.oneof(
   stepFailure,
   fc.record({ code: fc.constant('TXN_FAILED' as const), at: name, cause: stepFailure }),
   fc.record({ code: fc.constant('LEASE_EXISTS' as const), lease: int64 }),
+  fc.constantFrom<Failure[]>({ code: 'PERMISSION_DENIED' }, { code: 'UNAUTHENTICATED' }),
+  fc.record({ code: fc.constant('ACCESS_CHANGE_REJECTED' as const), reason: name, subject: name }),
   fc.constant<SessionFailure>({ code: 'SESSION_EXPIRED' }),
   fc.constant<SessionFailure>({ code: 'RESOLVED_NEVER' }),
   fc.record({

@@ -78,6 +78,7 @@ const ASKED = ALL.filter(([where, method]) => ROUTES[where]?.includes(method));
 const ORDERS = [
   'GET /v1/snapshot',
   'GET /v1/log',
+  'GET /v1/access',
   'POST /v1/access',
   'POST /v1/compact',
   'POST /v1/drill',
