@@ -1,3 +1,6 @@
+/** @type {import('./bug.mjs').Finder} */
+const SIMULATED = { simulator: { load: 'light', kinds: ['other rules'] } };
+
 /** Planted bugs in the server's access rules. @type {readonly import('./bug.mjs').Bug[]} */
 export const ACCESS_RULES = [
   {
@@ -5,9 +8,9 @@ export const ACCESS_RULES = [
     effect:
       'Members, transfers, snapshots and the status need no right. Every named principal saves all keys.',
     file: 'src/server/http/backend.ts',
-    find: 'const denial = this.#owner.rules?.rules.rightsOf(sender.principal)?.check([right]) ?? null;',
+    find: 'const denial = this.#owner.access.check(sender, right, operation);',
     replace:
-      'const denial = this.#owner.rules?.rules.rightsOf(sender.principal)?.check([right].slice(1)) ?? null;',
+      "const denial = this.#owner.access.check({ principal: 'node' }, right, operation);",
     finder: { test: 'test/unit/server/http-backend.test.ts' },
   },
   {
@@ -41,7 +44,7 @@ export const ACCESS_RULES = [
     name: 'server-rules-lease-shows-keys',
     effect: 'A lease is shown to every principal, with the names of its keys.',
     file: 'src/server/clients/connections.ts',
-    find: 'return principal === found.lease.principal || this.#rightsOf(principal) === null;',
+    find: 'return sender.principal === found.lease.principal || this.#machine.access.rightsOf(sender) === null;',
     replace: 'return true;',
     finder: { test: 'test/property/server/authorization-in-loop.property.test.ts' },
   },
@@ -57,10 +60,10 @@ export const ACCESS_RULES = [
   {
     name: 'server-rules-reads-unchecked',
     effect: 'Reads need no rights. A principal reads every key.',
-    file: 'src/server/authorization/request-checks.ts',
-    find: 'return checkSizes(query, limits) ?? rights?.check(requiredRightsForQuery(query)) ?? null;',
-    replace: 'return checkSizes(query, limits) ?? rights?.check([]) ?? null;',
-    finder: { test: 'test/property/server/authorization-in-loop.property.test.ts' },
+    file: 'src/server/clients/connections.ts',
+    find: 'rights?.check(requiredRightsForQuery(request.query))',
+    replace: 'rights?.check([])',
+    finder: SIMULATED,
   },
   {
     name: 'server-rules-second-branch-free',
@@ -89,20 +92,20 @@ export const ACCESS_RULES = [
     finder: { test: 'test/property/server/authorization-in-loop.property.test.ts' },
   },
   {
-    name: 'server-rules-waiting-read-answered',
-    effect: 'A read that has waited is answered after the access rules have taken its right away.',
-    file: 'src/server/clients/connections.ts',
-    find: 'this.#rulesSince = now;',
-    replace: 'this.#rulesSince = Math.min(this.#rulesSince, now);',
-    finder: { test: 'test/unit/server/authorization/rules-in-loop.test.ts' },
+    name: 'server-rules-credential-not-logged',
+    effect: 'The log has no credentials. A write takes effect although its token was revoked before it.',
+    file: 'src/wire/log/envelope.ts',
+    find: 'credential: sender.credential,',
+    replace: "credential: '',",
+    finder: SIMULATED,
   },
   {
     name: 'server-rules-watch-goes-on',
     effect: 'A watch continues after the access rules have taken its right away.',
     file: 'src/server/clients/connections.ts',
     find: 'this.watches.recheckRights();',
-    replace: '',
-    finder: { test: 'test/unit/server/authorization/rules-in-loop.test.ts' },
+    replace: '{}',
+    finder: SIMULATED,
   },
   {
     name: 'server-rules-watch-of-any-range',
@@ -114,10 +117,10 @@ export const ACCESS_RULES = [
   },
   {
     name: 'server-rules-writes-unchecked',
-    effect: 'Writes need no rights. A principal changes every key.',
-    file: 'src/server/authorization/request-checks.ts',
-    find: 'return checkOperation(operation, level) ?? rights?.check(requiredRights(operation)) ?? null;',
-    replace: 'return checkOperation(operation, level) ?? rights?.check([]) ?? null;',
-    finder: { test: 'test/property/server/authorization-in-loop.property.test.ts' },
+    effect: 'Only the leader judges a write, before the log. A write takes effect after the loss of its right.',
+    file: 'src/kv/operations/execute-operations.ts',
+    find: 'rights?.check(requiredRights(operation))',
+    replace: 'rights?.check([])',
+    finder: SIMULATED,
   },
 ];

@@ -1,4 +1,5 @@
 import type { ClientPrincipal } from '../../kv/contract/principal.ts';
+import type { Authentication, Caller } from '../../server/host/listening.ts';
 import type { HostName } from './network-conditions.ts';
 
 /** A node or client process on a simulated host. Sockets and timers deliver their events to it through `run`. */
@@ -11,10 +12,12 @@ export interface HostProcess {
    */
   readonly followsStream?: boolean;
   /**
-   * Returns the identity (certificate name, token name or address) that nodes see for a connection from this process.
+   * Returns the identity (user or address) that nodes see for a connection from this process.
    * @default the address of the process's host
    */
   readonly principal?: () => ClientPrincipal;
+  /** Logs in at the node that accepts a connection, in place of `principal`. Returns null if the node refuses. */
+  readonly admit?: ((authentication: Authentication) => Caller | null) | undefined;
   /** Runs the task at once. A paused process queues its tasks and runs them in order later; a dead one drops them. */
   run(task: () => void): void;
 }

@@ -1,6 +1,5 @@
 /** Implements `NodeHost`, a node's interface to its clock, random numbers, disk and network, for the simulator. */
 import type { RaftOutput } from '../../raft/contract/io.ts';
-import type { ClientPrincipal } from '../../kv/contract/principal.ts';
 import type { SessionLimits } from '../../kv/sessions/session-table.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import { memberId } from '../../wire/names/member-id.ts';
@@ -18,7 +17,7 @@ import type { Network } from '../network/network.ts';
 import type { SimulatedSocket } from '../network/simulated-socket.ts';
 import type { SimulatedProcess } from './simulated-process.ts';
 import { observedLog, readRecoveredEntries } from './observed-log.ts';
-import type { BoundListeners, NodeHandlers } from '../../server/host/listening.ts';
+import type { Authentication, BoundListeners, Caller, NodeHandlers } from '../../server/host/listening.ts';
 
 /** Limits and settings that replace the production defaults in a simulated node. */
 export interface NodeTuning {
@@ -48,7 +47,7 @@ export interface HostEnvironment extends Omit<NodeTuning, 'freeBytes'> {
   incarnation(this: void): string;
   onOpened(this: void, member: MemberId): void;
   /** Called when the node has opened its ports. */
-  onListening(this: void, handlers: NodeHandlers): void;
+  onListening(this: void, handlers: NodeHandlers, authentication: Authentication): void;
   readonly tap: LoopObserver;
 }
 
@@ -69,9 +68,9 @@ export function simulatedHost(self: SimulatedProcess, env: HostEnvironment): Nod
       blockBytes: VALUE_BLOCK_BYTES,
       spill: { budgetBytes, cold: new MemoryBlocks() },
     }),
-    bind: (settings, handlers) => {
-      env.onListening(handlers);
-      return Promise.resolve(bindPorts(self, network, settings, handlers));
+    bind: (settings, handlers, authentication) => {
+      env.onListening(handlers, authentication);
+      return Promise.resolve(bindPorts(self, network, settings, { handlers, authentication }));
     },
     openDirectory: async (settings) => {
       const directory = await openDataDirectory({
@@ -96,7 +95,7 @@ function bindPorts(
   self: SimulatedProcess,
   network: Network,
   settings: NodeSettings,
-  handlers: NodeHandlers,
+  { handlers, authentication }: { readonly handlers: NodeHandlers; readonly authentication: Authentication },
 ): BoundListeners {
   const bind = (
     address: NodeSettings['clientListen'],
@@ -113,19 +112,19 @@ function bindPorts(
     };
   };
   return {
-    client: bind(settings.clientListen, 'client', (socket) =>
-      handlers.onClient(socket, {
-        principal: principalOf(socket.other),
-        credential: '',
-        address: socket.other?.owner.host ?? '',
-      }),
-    ),
+    client: bind(settings.clientListen, 'client', (socket) => {
+ const caller = callerOf(socket.other, authentication);
+ if (caller === null) socket.terminate();
+ else handlers.onClient(socket, caller);
+ }),
     peer: bind(settings.peerListen, 'peer', (socket) => handlers.onPeer(socket)),
   };
 }
 
-function principalOf(client: SimulatedSocket | null): ClientPrincipal {
-  return client?.owner.principal?.() ?? addressPrincipal(client?.owner.host ?? '');
+function callerOf(client: SimulatedSocket | null, authentication: Authentication): Caller | null {
+  const { host: address = '', principal, admit } = client?.owner ?? {};
+  if (admit !== undefined) return admit(authentication);
+  return { principal: principal?.() ?? addressPrincipal(address), credential: '', address };
 }
 
 /**

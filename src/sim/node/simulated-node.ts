@@ -21,7 +21,7 @@ import type { Network } from '../network/network.ts';
 import { SimulatedProcess } from './simulated-process.ts';
 import { incarnationAt, createLoopObserver, simulatedHost } from './simulated-host.ts';
 import type { NodeTuning } from './simulated-host.ts';
-import type { NodeHandlers } from '../../server/host/listening.ts';
+import type { Authentication, NodeHandlers } from '../../server/host/listening.ts';
 
 export interface SimulationContext {
   readonly kernel: Kernel;
@@ -51,6 +51,7 @@ interface NodeProcess {
 interface ListeningProcess {
   readonly self: SimulatedProcess;
   readonly handlers: NodeHandlers;
+  readonly authentication: Authentication;
 }
 
 export class SimulatedNode {
@@ -218,8 +219,8 @@ export class SimulatedNode {
         this.member = member;
         this.hasOpened = true;
       },
-      onListening: (handlers) => {
-        this.#listening = { self, handlers };
+      onListening: (handlers, authentication) => {
+        this.#listening = { self, handlers, authentication };
       },
       tap: createLoopObserver(() => this.member, observe, {
         digest: () => this.running?.core?.machine.digest() ?? null,

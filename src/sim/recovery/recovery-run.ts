@@ -25,32 +25,12 @@ import {
   type SimulatedClientSettings,
   simulatedDriver,
 } from '../workload/recording/simulated-client.ts';
-import type { NodeSettings } from '../../server/config/settings.ts';
-import type { NodeTuning } from '../node/simulated-host.ts';
-import type { LinkQuality } from '../network/network-conditions.ts';
+import type { ScenarioPlan, ScenarioStats } from '../node/scenario.ts';
 import { ClientRuntime, leaseGrantRequest } from '../workload/recording/client-runtime.ts';
 import { inheritedStateOf, RestoredClusterClient } from '../workload/restored-cluster-client.ts';
 import { OLD_NODES_STOP, RECOVERS, RecoveryLaws } from './recovery-laws.ts';
 import { OPERATOR, RecoveryOperator } from './recovery-operator.ts';
 import { RecoveryWriter } from './recovery-writer.ts';
-
-export interface RecoveryPlan {
-  readonly seed: number;
-  readonly tuning: NodeTuning;
-  readonly linkQuality: LinkQuality;
-  /** Returns the settings of a cluster of this size. */
-  readonly settingsOf: (size: number) => readonly NodeSettings[];
-  readonly note: ((line: string) => void) | undefined;
-}
-
-export interface RecoveryStats {
-  readonly hash: string;
-  readonly simulatedMs: number;
-  readonly operations: number;
-  readonly committed: number;
-  readonly successors: number;
-  readonly lossless: number;
-}
 
 /** Each letter of `zones` is the zone of one node. Zones count only if there is a placement, given as its voters. */
 const LAYOUTS: readonly { readonly zones: string; readonly voters?: Readonly<Record<string, number>> }[] = [
@@ -90,7 +70,7 @@ export class RecoveryRun implements SimulationContext {
   /** Counts the times that all faults were ended. A fault that was scheduled before then does nothing. */
   #healings = 0;
 
-  constructor({ seed, tuning, linkQuality, settingsOf, note }: RecoveryPlan) {
+  constructor({ seed, tuning, linkQuality, settingsOf, note }: ScenarioPlan) {
     this.random = new RandomSource(seed);
     this.#draws = this.random.stream('recovery');
     this.#printer = note === undefined ? null : new TracePrinter(note);
@@ -123,7 +103,7 @@ export class RecoveryRun implements SimulationContext {
     });
   }
 
-  async run(): Promise<RecoveryStats> {
+  async run(): Promise<ScenarioStats> {
     const script = { isDone: false };
     this.#play().then(() => (script.isDone = true), this.kernel.fail);
     while (!script.isDone) await this.kernel.run(this.kernel.now() + 1_000);
@@ -132,8 +112,9 @@ export class RecoveryRun implements SimulationContext {
       simulatedMs: this.kernel.now(),
       operations: this.#writers.reduce((sum, { sentCount }) => sum + sentCount, 0),
       committed: this.laws.committedCount,
-      successors: this.laws.clusterIds.length - 1,
-      lossless: this.laws.losslessCount,
+      situations: {
+'successors founded': this.laws.clusterIds.length - 1,
+'recoveries without a loss': this.laws.losslessCount,},
     };
   }
 

@@ -1,4 +1,5 @@
-/** Runs a plan: first its cluster with all ordinary faults, then the recoveries if it has the fault `recover`. */
+/** Runs a plan: first its cluster with all ordinary faults, then each scenario whose fault it has. */
+import { AccessRun } from '../access/access-run.ts';
 import { RecoveryRun } from '../recovery/recovery-run.ts';
 import { failOnUnhandledRejection } from './checks/unhandled-rejections.ts';
 import { NOT_HEAVY } from './plan/heavy-load.ts';
@@ -7,40 +8,44 @@ import type { RunPlan } from './plan/plan.ts';
 import type { RunResult } from './run-result.ts';
 import { type RunOptions, simulate } from './simulation.ts';
 
+/** The faults that have a run of their own. */
+const SCENARIOS = [
+['recover', RecoveryRun],
+['other rules', AccessRun],
+] as const;
+
 /** Rejects with `InvariantViolation` if an invariant is violated, or with any error that a node or the SDK throws. */
 export async function runPlan(plan: RunPlan, options: RunOptions = {}): Promise<RunResult> {
-  const faults = plan.faults.filter(({ spec }) => spec.kind !== 'recover');
+  const faults = plan.faults.filter(({ spec }) => !SCENARIOS.some(([kind]) => kind === spec.kind));
   if (faults.length === plan.faults.length) return await simulate(plan, options);
-  // If `recover` is the only fault, the first run would show nothing, so it only founds the cluster and ends.
-  const first = await simulate(
+  // Without other faults the first run would show nothing, so it only founds the cluster and ends.
+  let result = await simulate(
     { ...plan, faults, ...(faults.length === 0 ? { rounds: [SHORT_ROUND] } : {}) },
     options,
   );
-  const run = new RecoveryRun({
-    seed: plan.seed,
-    tuning: { ...plan, ...NOT_HEAVY },
-    linkQuality: plan.linkQuality,
-    settingsOf: (size) => nodeSettingsOf({ ...plan, size, spares: 0, zoning: null }),
-    note: options.note,
-  });
-  const { hash, simulatedMs, operations, committed, successors, lossless } = await failOnUnhandledRejection(
-    run.kernel,
-    () => run.run(),
-  );
-  return {
-    ...first,
-    hash: `${first.hash}+${hash}`,
-    simulatedMs: first.simulatedMs + simulatedMs,
-    events: first.events + run.kernel.events,
-    operations: first.operations + operations,
-    committed: first.committed + committed,
-    faults: { ...first.faults, recover: 1 },
-    situations: {
-      ...first.situations,
-      ...(successors === 0 ? {} : { 'successors founded': successors }),
-      ...(lossless === 0 ? {} : { 'recoveries without a loss': lossless }),
-    },
-  };
+  for (const [kind, Scenario] of SCENARIOS) {
+    if (!plan.faults.some(({ spec }) => spec.kind === kind)) continue;
+    const run = new Scenario({
+      seed: plan.seed,
+      tuning: { ...plan, ...NOT_HEAVY },
+      linkQuality: plan.linkQuality,
+      settingsOf: (size) => nodeSettingsOf({ ...plan, size, spares: 0, zoning: null }),
+      note: options.note,
+    });
+    const stats = await failOnUnhandledRejection(run.kernel, () => run.run());
+    const reached = Object.entries(stats.situations).filter(([, count]) => count > 0);
+    result = {
+      ...result,
+      hash: `${result.hash}+${stats.hash}`,
+      simulatedMs: result.simulatedMs + stats.simulatedMs,
+      events: result.events + run.kernel.events,
+      operations: result.operations + stats.operations,
+      committed: result.committed + stats.committed,
+      faults: { ...result.faults, [kind]: 1 },
+      situations: { ...result.situations, ...Object.fromEntries(reached) },
+    };
+  }
+  return result;
 }
 
 const SHORT_ROUND = { fromMs: 0, healAtMs: 0, untilMs: 1_000 };

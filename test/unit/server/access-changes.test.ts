@@ -159,7 +159,7 @@ test('connections close if the CA of their certificate is replaced', async () =>
   const closed = once(socket, 'close');
   await writeKeys(node.tls, theirs.keys('n1'));
   await afterNextLook('it ends', () => socket.readyState !== WebSocket.OPEN);
-  expect(String((await closed)[1])).toContain('is not signed by the');
+  expect(String((await closed)[1])).toContain('is no longer valid');
 });
 
 test("after its token is revoked, a client's messages are ignored, also if it never closes", async () => {

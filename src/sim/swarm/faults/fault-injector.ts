@@ -190,6 +190,7 @@ export class SimulatedFaultInjector {
       case 'zone cut':
       case 'other placement':
       case 'recover':
+      case 'other rules':
         return true;
     }
   }

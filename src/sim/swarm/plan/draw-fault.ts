@@ -121,6 +121,7 @@ export function drawFaultSpec(
     case 'older copies':
       return { kind, ...drawDirectoryRollback(draws, size) };
     case 'recover':
+    case 'other rules':
       return { kind };
     case 'restored backup':
       return { kind, ...drawRestoredNodes(draws, size), times: draws.between(1, 2) };

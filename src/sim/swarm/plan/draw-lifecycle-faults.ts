@@ -1,6 +1,6 @@
 /**
  * Generates the faults at the edges of a cluster's life: its founding and growth, the loss of any of its directories,
- * restores and recoveries. Like the kinds in draw-extra-faults.ts, each kind has its own random stream.
+ * restores, recoveries and access rules. Like the kinds in draw-extra-faults.ts, each kind has its own random stream.
  */
 import type { RandomSource, RandomStream } from '../../kernel/random.ts';
 import { drawFaultSpec } from './draw-fault.ts';
@@ -17,6 +17,7 @@ const PERCENT_OF = [
   ['older copies', 20],
   ['restored backup', 12],
   ['recover', 30],
+  ['other rules', 15],
 ] as const;
 
 export const LIFECYCLE_KINDS: readonly FaultKind[] = PERCENT_OF.map(([kind]) => kind);
@@ -60,7 +61,7 @@ export function drawLifecycleFaults(
   const faults = chosen.flatMap(({ kind, draws }): readonly ScheduledFault[] => {
     if (kind === 'growth')
       return rounds.flatMap((round) => drawMemberAdditions(round, draws, founders, grown));
-    if (kind === 'recover') return [{ atMs: 0, forMs: 0, spec: { kind } }];
+    if (kind === 'recover' || kind === 'other rules') return [{ atMs: 0, forMs: 0, spec: { kind } }];
     if (kind === 'second init') return [drawDuringBootstrap(kind, draws, founders)];
     const early =
       kind === 'emptied directories' && draws.chance(40) ? [drawDuringBootstrap(kind, draws, founders)] : [];

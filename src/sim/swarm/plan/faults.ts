@@ -15,6 +15,8 @@ export type FaultTarget = number | 'leader' | 'follower';
 export type FaultSpec =
   /** The loss of a majority, and `quorate recover`. It has a run of its own after the other faults (sim/recovery). */
   | { readonly kind: 'recover' }
+  /** Changes of the access rules. They have a run of their own, too (sim/access). */
+  | { readonly kind: 'other rules' }
   | { readonly kind: 'crash'; readonly target: FaultTarget; readonly crashKind: CrashKind }
   /**
    * Crashes the node after `steps` more disk steps. A disk step is one stage of a durable operation: before the write,
@@ -269,4 +271,5 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   'zone cut',
   'other placement',
   'recover',
+  'other rules',
 ];

@@ -96,6 +96,7 @@ export function blockedLinks(spec: FaultSpec, self: HostName, hosts: HostNames):
     case 'zone down':
     case 'other placement':
     case 'recover':
+    case 'other rules':
       return [];
   }
 }

@@ -43,6 +43,8 @@ const EXPECTED: readonly (readonly [keyof typeof ETCD_ERRORS, ErrorCode, Outcome
   ['stopped', 'UNAVAILABLE', 'not-applied'],
   ['tooManyRequests', 'OVERLOADED', 'not-applied'],
   ['noSpace', 'NO_SPACE', 'not-applied'],
+  ['permissionDenied', 'PERMISSION_DENIED', 'not-applied'],
+  ['invalidToken', 'UNAUTHENTICATED', 'not-applied'],
   ['duplicateKey', 'DUPLICATE_KEY', 'not-applied'],
   ['compacted', 'COMPACTED', 'not-applied'],
   ['futureRevision', 'FUTURE_REVISION', 'not-applied'],
@@ -234,13 +236,14 @@ async function callKvMethod<Request, Response>(
 function createCallContext({
   node,
   principal,
+  credential,
   address,
   timeoutMs,
   signal,
   nextTurn,
 }: IncomingRequest): CallContext {
   const link = new NodeLink({
-    connect: (adapter) => node.connect({ principal, address, protocol: 'etcd' }, adapter),
+    connect: (adapter) => node.connect({ principal, credential, address, protocol: 'etcd' }, adapter),
     turn: nextTurn,
   });
   signal.addEventListener('abort', () => link.disconnect());

@@ -149,13 +149,13 @@ async function send(
   [method, key, params, body = EMPTY]: KeyRequestParts,
   arrival: IncomingRequest,
 ): Promise<KeyResponse> {
-  const { node, principal, address, timeoutMs, signal } = arrival;
+  const { node, principal, credential, address, timeoutMs, signal } = arrival;
   const url = new HttpTarget(`/v1/kv/${textOf(key)}?${[`timeoutMs=${timeoutMs}`, ...params].join('&')}`);
   const response = new EventEmitter();
   signal.addEventListener('abort', () => response.emit('close'));
   return await handleKeyRequest(
     { method, url, body: async () => body },
-    node.httpClient({ principal, credential: '', address }, response),
+    node.httpClient({ principal, credential, address }, response),
   );
 }
 

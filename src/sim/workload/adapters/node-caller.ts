@@ -43,7 +43,7 @@ export class NodeCaller {
         const { listening } = node;
         if (listening === null)
           return reject(new QuorateError('UNAVAILABLE', 'connection refused', { outcome: 'not-applied' }));
-        const { self, handlers } = listening;
+        const { self, handlers, authentication } = listening;
         const connection = new AbortController();
         hangUp = () => self.run(() => connection.abort());
         const respond = (settle: () => void): void => {
@@ -56,6 +56,8 @@ export class NodeCaller {
         const arrival = {
           node: handlers,
           principal: addressPrincipal(host),
+          credential: '',
+ authentication,
           address: host,
           timeoutMs,
           nextTurn,

@@ -27,22 +27,24 @@ export interface SimulatedClientSettings {
   readonly cluster?: string;
 }
 
-type ClientMachineOptions = Required<Pick<HostProcess, 'followsStream' | 'principal'>>;
+type ClientMachineOptions = Required<Pick<HostProcess, 'followsStream' | 'principal' | 'admit'>>;
 
 export class ClientMachine implements HostProcess {
   readonly host: string;
   readonly followsStream: boolean;
   readonly principal: () => ClientPrincipal;
+  readonly admit: HostProcess['admit'];
   readonly #kernel: Kernel;
 
   constructor(
     host: string,
     kernel: Kernel,
-    { followsStream = false, principal = () => addressPrincipal(host) }: Partial<ClientMachineOptions> = {},
+    { followsStream = false, principal = () => addressPrincipal(host), admit }: Partial<ClientMachineOptions> = {},
   ) {
     this.host = host;
     this.followsStream = followsStream;
     this.principal = principal;
+    this.admit = admit;
     this.#kernel = kernel;
   }
 

@@ -1,0 +1,169 @@
+/**
+ * A user with tokens. It visits random nodes over WebSocket, HTTP and etcd's API. A real node also closes the
+ * connections of a revoked token. Here they stay open, so the event loop alone must refuse their requests.
+ */
+import type { ResponseMessage } from '../../client/engine/state/request.ts';
+import { tokenIdOf } from '../../kv/access/credentials.ts';
+import type { LogIndex } from '../../raft/index.ts';
+import { hashToken } from '../../server/access/tokens.ts';
+import type { Authentication, Caller } from '../../server/host/listening.ts';
+import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';
+import type { ClientMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
+import { encodeOperation } from '../../wire/operations/operation-codec.ts';
+import { CLIENT_PROTOCOL } from '../../wire/versions.ts';
+import type { RandomStream } from '../kernel/random.ts';
+import type { SimulatedNode } from '../node/simulated-node.ts';
+import { createEtcdTranslator } from '../workload/adapters/etcd.ts';
+import { overHttp } from '../workload/adapters/http.ts';
+import { NodeCaller } from '../workload/adapters/node-caller.ts';
+import type { ProtocolTranslator } from '../workload/adapters/protocol.ts';
+import { type ClientContext, ClientMachine } from '../workload/recording/simulated-client.ts';
+import { bytes, getQuery, singleKey } from '../workload/requests/keys.ts';
+import type { WorkloadRequest } from '../workload/requests/operations.ts';
+import { type AccessLaws, KEYS, type Login } from './access-laws.ts';
+
+export const PUT = { type: 'put', conditions: [], returnPrevious: false } as const;
+
+const TIMEOUT_MS = 1_000;
+const MAX_THINK_MS = 60;
+const WATCH_ID = 1;
+const TRANSLATORS = [overHttp, createEtcdTranslator('grpc'), createEtcdTranslator('json')];
+
+export interface AccessWorld extends ClientContext {
+  readonly nodes: readonly SimulatedNode[];
+  readonly laws: AccessLaws;
+  /** False during a fault and shortly after it. Then a deposed leader may refuse a write by outdated rules. */
+  readonly isCalm: boolean;
+  readonly isOver: boolean;
+  tokenOf(user: string): string;
+}
+
+/** One connection or call. `login` is null until the node has let it in. */
+interface Visit {
+  readonly node: SimulatedNode;
+  readonly token: string;
+  login: Login | null;
+}
+
+interface SentRequest {
+  readonly request: WorkloadRequest;
+  readonly key: string;
+  readonly since: LogIndex;
+}
+
+export class AccessClient {
+  sentCount = 0;
+  readonly #user: string;
+  readonly #world: AccessWorld;
+  readonly #draws: RandomStream;
+  readonly #caller: NodeCaller;
+  #seenRevision = 1;
+
+  constructor(user: string, world: AccessWorld, draws: RandomStream) {
+    this.#user = user;
+    this.#world = world;
+    this.#draws = draws;
+    this.#caller = new NodeCaller(user, world, draws);
+  }
+
+  async run(): Promise<void> {
+    const [world, draws] = [this.#world, this.#draws];
+    while (!world.isOver) {
+      const visit = { node: draws.pick(world.nodes), token: world.tokenOf(this.#user), login: null };
+      await (draws.chance(15) ? this.#useWebSocket(visit) : this.#call(visit, draws.pick(TRANSLATORS)));
+      await this.#caller.sleep(1 + draws.below(MAX_THINK_MS));
+    }
+  }
+
+  #admit(visit: Visit, authentication: Authentication): Caller | null {
+    const { node, token } = visit;
+    const caller = authentication.identify({ certificate: { kind: 'none' }, token, address: this.#user });
+    if (typeof caller === 'string') return null;
+    const tokenId = caller.principal.startsWith('user:') ? tokenIdOf(hashToken(token)) : null;
+    visit.login = { member: node.member, user: this.#user, tokenId };
+    return caller;
+  }
+
+  /** Draws a request. The value of a put is its sender's name and a number. */
+  #draw(): SentRequest & { readonly value: string } {
+    this.sentCount += 1;
+    const [key, value] = [this.#draws.pick(KEYS), `${this.#user}.${this.sentCount}`];
+    const level = this.#draws.pick(['linearizable', 'local'] as const);
+    const request: WorkloadRequest = this.#draws.chance(50)
+      ? { type: 'write', operation: { ...PUT, key: bytes(key), value: bytes(value) } }
+      : { type: 'read', query: getQuery(key), level, minRevision: 0 };
+    return { request, key, value, since: this.#world.laws.lastIndex };
+  }
+
+  async #call(visit: Visit, translate: ProtocolTranslator): Promise<void> {
+    const sent = this.#draw();
+    const translated = translate(sent.request);
+    if (translated === null) throw new Error('every protocol has a put and a get');
+    const answer = await this.#caller
+      .call(visit.node, TIMEOUT_MS, async (arrival) => {
+        const caller = this.#admit(visit, arrival.authentication);
+        if (caller === null || visit.login === null) return null;
+        this.#world.laws.onSent(sent.value, visit.login);
+        return await translated.serve({ ...arrival, ...caller });
+      })
+      .catch((error: unknown) => {
+        if (QuorateError.is(error)) return error.code;
+        throw error;
+      });
+    if (answer !== null && visit.login !== null) this.#check(visit.login, sent, answer);
+  }
+
+  /** Watches a key, and sends requests without waiting for their responses. */
+  async #useWebSocket(visit: Visit): Promise<void> {
+    const { kernel, network, laws } = this.#world;
+    const admit = (authentication: Authentication): Caller | null => this.#admit(visit, authentication);
+    const socket = network.dial(new ClientMachine(this.#user, kernel, { admit }), visit.node.settings.clientListen);
+    const send = (message: ClientMessage): void => socket.send(encodeClientMessages([message]));
+    const [watched, open] = [this.#draws.pick(KEYS), new Map<number, SentRequest>()];
+    socket.on('error', () => {});
+    socket.on('open', () => {
+      const { min: minProtocol, max: maxProtocol } = CLIENT_PROTOCOL;
+      send({ type: 'hello', minProtocol, maxProtocol, client: this.#user, clusterId: null });
+      const how = { filter: 'all', previous: false, progressMs: 0, creditBytes: 1 << 20 } as const;
+      send({ type: 'watch', id: WATCH_ID, range: singleKey(watched), from: this.#seenRevision, ...how });
+    });
+    socket.on('message', (data) => {
+      const frame = data instanceof Uint8Array && decodeServerFrame(data, { maxFrameBytes: MAX_SERVER_FRAME_BYTES });
+      if (frame === false || !frame.ok || visit.login === null) throw new Error('an unexpected frame');
+      for (const message of frame.value) this.#onMessage(visit.login, message, watched, open);
+    });
+    for (let left = this.#draws.between(5, 40); left > 0 && !socket.isClosed; left -= 1) {
+      await this.#caller.sleep(1 + this.#draws.below(MAX_THINK_MS));
+      if (!socket.isOpen || visit.login === null) continue;
+      const sent = this.#draw();
+      const head = { id: WATCH_ID + this.sentCount, timeoutMs: TIMEOUT_MS };
+      const { request } = sent;
+      open.set(head.id, sent);
+      laws.onSent(sent.value, visit.login);
+      if (request.type === 'read') send({ ...head, ...request });
+      else send({ type: 'write', ...head, session: 0n, sequence: 0, operation: encodeOperation(request.operation) });
+    }
+    socket.close();
+  }
+
+  #onMessage(login: Login, message: ServerMessage, watched: string, open: ReadonlyMap<number, SentRequest>): void {
+    if (message.type === 'events') return this.#world.laws.checkEvent(login, watched, message.revision);
+    if (message.type !== 'failed' && message.type !== 'readResponse' && message.type !== 'writeResponse') return;
+    const sent = open.get(message.id);
+    if (sent !== undefined) this.#check(login, sent, message.type === 'failed' ? message.code : message);
+  }
+
+  /** `answer` is the response, or the code of the error. */
+  #check(login: Login, { request, key, since }: SentRequest, answer: ResponseMessage | string): void {
+    const { laws, isCalm } = this.#world;
+    const isLinearizable = request.type === 'read' ? request.level === 'linearizable' : isCalm;
+    if (answer === 'PERMISSION_DENIED' || answer === 'UNAUTHENTICATED') {
+      if (isLinearizable) laws.checkRefusal(login, request.type, key, since);
+    } else if (typeof answer !== 'string' && answer.type === 'readResponse') {
+      this.#seenRevision = answer.revision;
+      laws.checkRead(login, key, answer.revision, isLinearizable ? since : 0);
+    }
+  }
+}
