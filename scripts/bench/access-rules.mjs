@@ -36,6 +36,7 @@ try {
 /** @param {import('./contenders/list.mjs').Instance} cluster @param {Partial<import('./load.mjs').Order>} order */
 async function perSecond(cluster, order) {
   const targets = [cluster.addressOf(await cluster.leader())];
-  const { result } = await (await generate(contenderNamed('quorate'), 'quorate', targets, order)).measured;
+  const name = cluster === clusters[0] ? 'rules' : 'quorate';
+  const { result } = await (await generate(contenderNamed(name), name, targets, order)).measured;
   return result.done / result.seconds;
 }

@@ -52,7 +52,7 @@ const DRIVERS = {
   level: () => import('./drivers/level.mjs'),
   quorate: () => import('./drivers/quorate.mjs'),
   redis: () => import('./drivers/redis.mjs'),
-  rules: () => import('./drivers/quorate.mjs'),
+  rules: () => import('./drivers/quorate-user.mjs'),
   zookeeper: () => import('./drivers/zookeeper.mjs'),
   nats: () => import('./drivers/nats.mjs'),
 };

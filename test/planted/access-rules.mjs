@@ -9,8 +9,7 @@ export const ACCESS_RULES = [
       'Members, transfers, snapshots and the status need no right. Every named principal saves all keys.',
     file: 'src/server/http/backend.ts',
     find: 'const denial = this.#owner.access.check(sender, right, operation);',
-    replace:
-      "const denial = this.#owner.access.check({ principal: 'node' }, right, operation);",
+    replace: "const denial = this.#owner.access.check({ principal: 'node' }, right, operation);",
     finder: { test: 'test/unit/server/http-backend.test.ts' },
   },
   {
@@ -117,7 +116,8 @@ export const ACCESS_RULES = [
   },
   {
     name: 'server-rules-writes-unchecked',
-    effect: 'Only the leader judges a write, before the log. A write takes effect after the loss of its right.',
+    effect:
+      'Only the leader judges a write, before the log. A write takes effect after the loss of its right.',
     file: 'src/kv/operations/execute-operations.ts',
     find: 'rights?.check(requiredRights(operation))',
     replace: 'rights?.check([])',

@@ -17,7 +17,10 @@ interface Options {
 }
 
 /** `rules` is the text of a rules file. */
-export function authenticatorWith(rules: string, { hasTls = true, log = SILENT, audit }: Options = {}): Authenticator {
+export function authenticatorWith(
+  rules: string,
+  { hasTls = true, log = SILENT, audit }: Options = {},
+): Authenticator {
   const access = new NodeAccess({ hasTls });
   access.update(accessStateOf(rules));
   return new Authenticator({

@@ -28,7 +28,6 @@
  *
  * @typedef {import('../../engine/system-packages.mjs').Requirement} Requirement
  */
-import path from 'node:path';
 import { GO } from '../../support/go-programs.mjs';
 import { THIS_CHECKOUT } from '../checkout.mjs';
 import { etcdGenerator, startEtcd } from './etcd.mjs';
@@ -38,8 +37,6 @@ import { startQuorate } from './quorate.mjs';
 import { startRedis } from './redis.mjs';
 import { startZookeeper } from './zookeeper.mjs';
 
-const RULES = path.join(import.meta.dirname, 'access-rules');
-
 /** The contenders that depend on no option. @type {Readonly<Record<string, Contender>>} */
 export const CONTENDERS = {
   quorate: quorateIn(THIS_CHECKOUT, 'this tree, with its SDK'),
@@ -47,7 +44,7 @@ export const CONTENDERS = {
     about: 'the same with access rules',
     requires: [],
     workloads: ['W3', 'R2'],
-    start: () => startQuorate({ accessRules: RULES }),
+    start: () => startQuorate({ hasRules: true }),
   },
   zookeeper: {
     about: 'three nodes, linearizable gets as `sync` and `getData`',

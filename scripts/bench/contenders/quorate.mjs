@@ -5,6 +5,7 @@
 import { initWhile, readStatus } from '../../harness/status.mjs';
 import { waitFor } from '../../support/wait-for.mjs';
 import { commandLineOf, sdkOf, THIS_CHECKOUT } from '../checkout.mjs';
+import { enableRules } from '../drivers/quorate-user.mjs';
 import { launchServers } from './servers.mjs';
 
 /**
@@ -19,7 +20,7 @@ import { launchServers } from './servers.mjs';
  * @property {string} [checkout] a built one; this tree by default
  * @property {string} [main] another program than the command line of the checkout
  * @property {Readonly<Record<string, string>>} [env] more variables
- * @property {string} [accessRules] the path of a file
+ * @property {boolean} [hasRules] whether clients need the token of drivers/quorate-user.mjs
  */
 
 const ANSWER_TIMEOUT_MS = 1_000;
@@ -30,7 +31,7 @@ export async function startQuorate({
   checkout = THIS_CHECKOUT,
   main = commandLineOf(checkout),
   env,
-  accessRules,
+  hasRules = false,
 } = {}) {
   const cluster = await launchServers({ servers: nodes, portsEach: 2 }, ({ id, dataDir, ports }, all) => {
     const flags = {
@@ -55,13 +56,8 @@ export async function startQuorate({
     });
   await cluster.whenReady(async () => {
     await initWhile({ client: addressOf({ id: 'n1' }) }, ready());
-    if (accessRules !== undefined) {
-      // The rules do not give the right to found a cluster, so the nodes get them afterwards.
-      await Promise.all(servers.map((server) => server.stop()));
-      for (const server of servers) server.launch('--access-rules', accessRules);
-      await ready();
-    }
-    await leader();
+    const address = addressOf(await leader());
+    if (hasRules) await enableRules(address);
   });
   return {
     servers,

@@ -1,9 +1,13 @@
 import { sdkOf, THIS_CHECKOUT } from '../checkout.mjs';
 
-/** Uses the public SDK, like any other program. @type {import('../load.mjs').OpenDriver} */
-export async function open(targets, checkout = THIS_CHECKOUT) {
+/**
+ * Uses the public SDK, like any other program.
+ * @param {readonly string[]} targets @param {{ readonly accessToken?: string }} [login]
+ * @returns {Promise<import('../load.mjs').Driver>}
+ */
+export async function open(targets, checkout = THIS_CHECKOUT, login = {}) {
   const { connect } = await sdkOf(checkout);
-  const db = await connect(`quorate://${targets.join(',')}`);
+  const db = await connect(`quorate://${targets.join(',')}`, login);
   /** @type {Promise<void>[]} */
   const watching = [];
   return {

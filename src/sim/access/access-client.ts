@@ -119,7 +119,10 @@ export class AccessClient {
   async #useWebSocket(visit: Visit): Promise<void> {
     const { kernel, network, laws } = this.#world;
     const admit = (authentication: Authentication): Caller | null => this.#admit(visit, authentication);
-    const socket = network.dial(new ClientMachine(this.#user, kernel, { admit }), visit.node.settings.clientListen);
+    const socket = network.dial(
+      new ClientMachine(this.#user, kernel, { admit }),
+      visit.node.settings.clientListen,
+    );
     const send = (message: ClientMessage): void => socket.send(encodeClientMessages([message]));
     const [watched, open] = [this.#draws.pick(KEYS), new Map<number, SentRequest>()];
     socket.on('error', () => {});
@@ -130,7 +133,8 @@ export class AccessClient {
       send({ type: 'watch', id: WATCH_ID, range: singleKey(watched), from: this.#seenRevision, ...how });
     });
     socket.on('message', (data) => {
-      const frame = data instanceof Uint8Array && decodeServerFrame(data, { maxFrameBytes: MAX_SERVER_FRAME_BYTES });
+      const frame =
+        data instanceof Uint8Array && decodeServerFrame(data, { maxFrameBytes: MAX_SERVER_FRAME_BYTES });
       if (frame === false || !frame.ok || visit.login === null) throw new Error('an unexpected frame');
       for (const message of frame.value) this.#onMessage(visit.login, message, watched, open);
     });
@@ -143,14 +147,27 @@ export class AccessClient {
       open.set(head.id, sent);
       laws.onSent(sent.value, visit.login);
       if (request.type === 'read') send({ ...head, ...request });
-      else send({ type: 'write', ...head, session: 0n, sequence: 0, operation: encodeOperation(request.operation) });
+      else
+        send({
+          type: 'write',
+          ...head,
+          session: 0n,
+          sequence: 0,
+          operation: encodeOperation(request.operation),
+        });
     }
     socket.close();
   }
 
-  #onMessage(login: Login, message: ServerMessage, watched: string, open: ReadonlyMap<number, SentRequest>): void {
+  #onMessage(
+    login: Login,
+    message: ServerMessage,
+    watched: string,
+    open: ReadonlyMap<number, SentRequest>,
+  ): void {
     if (message.type === 'events') return this.#world.laws.checkEvent(login, watched, message.revision);
-    if (message.type !== 'failed' && message.type !== 'readResponse' && message.type !== 'writeResponse') return;
+    if (message.type !== 'failed' && message.type !== 'readResponse' && message.type !== 'writeResponse')
+      return;
     const sent = open.get(message.id);
     if (sent !== undefined) this.#check(login, sent, message.type === 'failed' ? message.code : message);
   }

@@ -41,7 +41,10 @@ interface State {
   readonly revision: Revision;
 }
 
-const FIRST_STATE: State = { rules: { isEnabled: false, tokenIds: new Set(), rights: new Map() }, revision: 1 };
+const FIRST_STATE: State = {
+  rules: { isEnabled: false, tokenIds: new Set(), rights: new Map() },
+  revision: 1,
+};
 const PAGE = { maxPageRecords: KEYS.length, maxPageBytes: 1_024 };
 
 export class AccessLaws {
@@ -77,7 +80,8 @@ export class AccessLaws {
       for (const each of membersOf(entry.membership))
         this.#admittedAt.set(each, this.#admittedAt.get(each) ?? entry.index);
     if (entry.kind === 'command')
-      for (const { operation } of decodeEnvelope(entry.data).requests) rules = this.#execute(rules, operation);
+      for (const { operation } of decodeEnvelope(entry.data).requests)
+        rules = this.#execute(rules, operation);
     this.#states.push({ rules, revision: machine.revision });
     const result = machine.query(getQuery(...KEYS), PAGE);
     const found = result.type === 'get' ? result.records.map((each) => each && keyToLatin1(each.value)) : [];
@@ -87,7 +91,8 @@ export class AccessLaws {
   }
 
   #execute(rules: Rules, operation: Operation): Rules {
-    if (operation.type === 'accessChange') return (decodeChanges(operation.changes) ?? []).reduce(changed, rules);
+    if (operation.type === 'accessChange')
+      return (decodeChanges(operation.changes) ?? []).reduce(changed, rules);
     if (operation.type !== 'put' || operation.value === 'keep') return rules;
     const [key, value] = [keyToLatin1(operation.key), keyToLatin1(operation.value)];
     const login = this.#senders.get(value);
@@ -108,11 +113,21 @@ export class AccessLaws {
     this.#checkShown(login, key, 0, revision, (state) => state.revision >= revision);
   }
 
-  #checkShown(login: Login, key: string, since: LogIndex, revision: Revision, fits: (state: State) => boolean): void {
+  #checkShown(
+    login: Login,
+    key: string,
+    since: LogIndex,
+    revision: Revision,
+    fits: (state: State) => boolean,
+  ): void {
     const { member, user } = login;
     const admittedAt = this.#admittedAt.get(member) ?? Infinity;
     if (!this.#states.slice(admittedAt).some(fits))
-      this.#fail(ADMISSION, member, `it shows revision ${revision}, and became a member at index ${admittedAt}`);
+      this.#fail(
+        ADMISSION,
+        member,
+        `it shows revision ${revision}, and became a member at index ${admittedAt}`,
+      );
     const possible = this.#states.slice(Math.max(since, admittedAt)).filter(fits);
     if (!possible.some(({ rules }) => allows(rules, login, 'read', key)))
       this.#fail(READS, member, `${user} sees ${key} at revision ${revision}`);

@@ -62,7 +62,10 @@ export class AccessRun implements SimulationContext, AccessWorld {
     this.network = new Network({ kernel: this.kernel, conditions, trace: this.#trace });
     const own = { ...tuning, sessionLimits: SESSION_LIMITS };
     this.nodes = settingsOf(this.#draws.pick([3, 3, 5])).map((each) => new SimulatedNode(each, own, this));
-    this.laws = new AccessLaws(() => this.kernel.now(), this.nodes.map(({ member }) => member));
+    this.laws = new AccessLaws(
+      () => this.kernel.now(),
+      this.nodes.map(({ member }) => member),
+    );
     const seeds = this.nodes.map(({ settings }) => formatEndpoint(settings.clientListen));
     const machine = new ClientMachine('operator', this.kernel, { principal: () => userPrincipal(ROOT) });
     const reach = { seeds, discover: true, sessions: false, sessionTtlMs: 60_000 };
@@ -102,7 +105,9 @@ export class AccessRun implements SimulationContext, AccessWorld {
     for (let count = 0; count < FAULTS; count += 1) {
       await this.#operator.pause(this.#draws.pick([200, 500, 500, UNREST_MS + 1_000]));
       this.#calmFromMs = Infinity;
-      await this.#injectFault(count === emptiedAt ? 'empty' : this.#draws.pick(['crash', 'cut', 'sleep'] as const));
+      await this.#injectFault(
+        count === emptiedAt ? 'empty' : this.#draws.pick(['crash', 'cut', 'sleep'] as const),
+      );
       this.#calmFromMs = this.kernel.now() + UNREST_MS;
     }
     await this.#settle();
@@ -118,7 +123,8 @@ export class AccessRun implements SimulationContext, AccessWorld {
         { type: 'grantRole', user, role: user },
       ]),
     ];
-    const exist = (): boolean => this.nodes.some((node) => node.running?.core?.machine.access.rules.users.has(ROOT));
+    const exist = (): boolean =>
+      this.nodes.some((node) => node.running?.core?.machine.access.rules.users.has(ROOT));
     await this.#until(exist, () => this.#change(...changes));
     for (const user of USERS) await this.#replaceToken(user);
     await this.#change({ type: 'setEnabled', isOn: true });
@@ -172,7 +178,12 @@ export class AccessRun implements SimulationContext, AccessWorld {
   #cutOff({ id }: SimulatedNode): void {
     this.note(() => `the network separates ${id} from the other nodes and the operator`);
     const others = ['operator', ...this.nodes.map((node) => node.id)].filter((other) => other !== id);
-    this.network.conditions.setBlocked(others.flatMap((other) => [{ from: id, to: other }, { from: other, to: id }]));
+    this.network.conditions.setBlocked(
+      others.flatMap((other) => [
+        { from: id, to: other },
+        { from: other, to: id },
+      ]),
+    );
   }
 
   async #settle(): Promise<void> {
@@ -184,7 +195,12 @@ export class AccessRun implements SimulationContext, AccessWorld {
     const deadlineMs = this.kernel.now() + SETTLE_WITHIN_MS;
     while (!holds()) {
       if (this.kernel.now() > deadlineMs)
-        throw new InvariantViolation('a cluster with rules recovers', null, this.kernel.now(), 'it has not settled');
+        throw new InvariantViolation(
+          'a cluster with rules recovers',
+          null,
+          this.kernel.now(),
+          'it has not settled',
+        );
       await step();
     }
   }

@@ -113,10 +113,10 @@ function bindPorts(
   };
   return {
     client: bind(settings.clientListen, 'client', (socket) => {
- const caller = callerOf(socket.other, authentication);
- if (caller === null) socket.terminate();
- else handlers.onClient(socket, caller);
- }),
+      const caller = callerOf(socket.other, authentication);
+      if (caller === null) socket.terminate();
+      else handlers.onClient(socket, caller);
+    }),
     peer: bind(settings.peerListen, 'peer', (socket) => handlers.onPeer(socket)),
   };
 }

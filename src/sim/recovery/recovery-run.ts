@@ -113,8 +113,9 @@ export class RecoveryRun implements SimulationContext {
       operations: this.#writers.reduce((sum, { sentCount }) => sum + sentCount, 0),
       committed: this.laws.committedCount,
       situations: {
-'successors founded': this.laws.clusterIds.length - 1,
-'recoveries without a loss': this.laws.losslessCount,},
+        'successors founded': this.laws.clusterIds.length - 1,
+        'recoveries without a loss': this.laws.losslessCount,
+      },
     };
   }
 

@@ -10,8 +10,8 @@ import { type RunOptions, simulate } from './simulation.ts';
 
 /** The faults that have a run of their own. */
 const SCENARIOS = [
-['recover', RecoveryRun],
-['other rules', AccessRun],
+  ['recover', RecoveryRun],
+  ['other rules', AccessRun],
 ] as const;
 
 /** Rejects with `InvariantViolation` if an invariant is violated, or with any error that a node or the SDK throws. */

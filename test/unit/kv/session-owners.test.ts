@@ -4,7 +4,7 @@ import { PRINCIPAL, open, Sessions } from './session-store.ts';
 import { increment, PAGE } from './store.ts';
 
 describe('a session belongs to the principal that has opened it', () => {
-  const OTHERS = ['user:other', 'user:ci', 'address:10.0.0.7'] as const;
+  const OTHERS = ['user:other', 'user:ci2', 'address:10.0.0.7'] as const;
 
   it.each(OTHERS)(
     'another principal (%s) cannot use, renew or close the session, even with its id',

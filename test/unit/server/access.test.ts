@@ -171,6 +171,7 @@ test('a client can connect with a token, in a header or as a subprotocol, until 
   expect(socket.protocol).toBe(CLIENT_SUBPROTOCOL);
   const closed = once(socket, 'close');
   authenticator.access.update(accessStateOf(tokenLines('other', newToken())));
+  clock.advance(1_000);
   expect(await closed).toEqual([3000, expect.anything()]);
   expect(await asked('/v1/kv/a', { headers })).toMatch(/^401 /);
 });
@@ -265,7 +266,7 @@ test('a renewed certificate is used without a restart, and an invalid one is not
     { ...SILENT, warn: (data) => warned.push(data) },
   );
   const told: TlsKeys[] = [];
-  access.watch(clock, () => told.push(access.keys));
+  access.watch(clock, () => told.push(access.keysOf('peer')));
   const next = ours.keys('n1');
   await writeKeys(renewing, next);
   // A change counts when it is found twice in a row.
@@ -273,7 +274,7 @@ test('a renewed certificate is used without a restart, and an invalid one is not
     clock.advance(5_000);
     return told.length === 1;
   });
-  expect(access.keys.cert).toBe(next.cert);
+  expect(access.keysOf('peer').cert).toBe(next.cert);
   for (const bad of [
     ours.keys('n2'),
     theirs.keys('n1'),
@@ -294,7 +295,7 @@ test('a renewed certificate is used without a restart, and an invalid one is not
     { reason: expect.stringContaining('has expired') },
     { reason: expect.stringContaining('has no certificate') },
   ]);
-  expect([access.keys.cert, told.length]).toEqual([next.cert, 1]);
+  expect([access.keysOf('peer').cert, told.length]).toEqual([next.cert, 1]);
   access.stop();
 });
 

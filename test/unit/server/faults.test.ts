@@ -28,14 +28,18 @@ test('a node with fault injection still knows the certificate of each peer', asy
     return Promise.resolve({ client: port, peer: port });
   };
   const shown: (string | undefined)[] = [];
-  await withFaults({ ...machineHost, bind }, settings, SILENT).bind(settings, {
-    onClient: () => {},
-    onPeer: (_socket, certified) => void shown.push(certified?.name),
-    onHttp: () => {},
-    isOriginAllowed: () => false,
-    connect: () => expect.unreachable(),
-    httpClient: () => expect.unreachable(),
-  }, authenticatorWith(''));
+  await withFaults({ ...machineHost, bind }, settings, SILENT).bind(
+    settings,
+    {
+      onClient: () => {},
+      onPeer: (_socket, certified) => void shown.push(certified?.name),
+      onHttp: () => {},
+      isOriginAllowed: () => false,
+      connect: () => expect.unreachable(),
+      httpClient: () => expect.unreachable(),
+    },
+    authenticatorWith(''),
+  );
   bound[0]?.onPeer(SOCKET, { name: 'n2', isMarkedAsNode: true });
   expect(shown).toEqual(['n2']);
 });

@@ -34,7 +34,7 @@ async function writeAll(encode: (text: string) => string | Buffer): Promise<void
 }
 
 async function readAll(): Promise<object> {
-  const { keys } = await NodeCertificates.open({ id: 'n1', tls: folder }, LOG);
+  const keys = (await NodeCertificates.open({ id: 'n1', tls: folder }, LOG)).keysOf('peer');
   return {
     settings: (await readSettingsFile(at('node.json'))).content,
     keys: [keys.cert, keys.key, keys.ca],

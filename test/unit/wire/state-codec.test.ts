@@ -145,7 +145,7 @@ describe('a stream is refused', () => {
     ['with two of them', SCALARS + SCALARS.slice(3), 'CORRUPT', 'must be first and occur only once'],
     ['with an empty row', `${SCALARS} 00000000`, 'CORRUPT', 'invalid row length 0,'],
     ['with a row beyond all measure', `${SCALARS} 02000001`, 'CORRUPT', 'invalid row length 33554433,'],
-    ['with an unknown kind', `${SCALARS} 00000001 09`, 'CORRUPT', 'unknown row kind 9'],
+    ['with an unknown kind', `${SCALARS} 00000001 0a`, 'CORRUPT', 'unknown row kind 10'],
     ['with a row that is short', `${SCALARS} 00000003 07 0000`, 'CORRUPT', 'kind 7 is truncated'],
     [
       'with a row that is long',

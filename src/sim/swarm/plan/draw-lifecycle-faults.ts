@@ -17,7 +17,7 @@ const PERCENT_OF = [
   ['older copies', 20],
   ['restored backup', 12],
   ['recover', 30],
-  ['other rules', 15],
+  ['other rules', 10],
 ] as const;
 
 export const LIFECYCLE_KINDS: readonly FaultKind[] = PERCENT_OF.map(([kind]) => kind);

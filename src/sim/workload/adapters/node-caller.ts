@@ -57,7 +57,7 @@ export class NodeCaller {
           node: handlers,
           principal: addressPrincipal(host),
           credential: '',
- authentication,
+          authentication,
           address: host,
           timeoutMs,
           nextTurn,

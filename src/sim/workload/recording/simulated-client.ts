@@ -39,7 +39,11 @@ export class ClientMachine implements HostProcess {
   constructor(
     host: string,
     kernel: Kernel,
-    { followsStream = false, principal = () => addressPrincipal(host), admit }: Partial<ClientMachineOptions> = {},
+    {
+      followsStream = false,
+      principal = () => addressPrincipal(host),
+      admit,
+    }: Partial<ClientMachineOptions> = {},
   ) {
     this.host = host;
     this.followsStream = followsStream;

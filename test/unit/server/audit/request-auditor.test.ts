@@ -198,8 +198,8 @@ const puts = (keys: readonly string[]): readonly TxnStep[] =>
 
 describe('a line of the audit trail', () => {
   it('has a bounded size, and shows a short key among 188 long ones', () => {
-    const keys = Array.from({ length: 94 }, (_, place) => longKey(place));
-    const [first, second] = [puts([...keys, 'builds/short']), puts(keys)];
+    const keys = Array.from({ length: 188 }, (_, place) => longKey(place));
+    const [first, second] = [puts([...keys.slice(0, 94), 'builds/short']), puts(keys.slice(94))];
     const records = new Node(['*']).do(APP, { type: 'txn', when: [], do: first, otherwise: second });
     expect(bytesOf(records)).toBeLessThan(9 * 1_024);
     expect(records[0]?.keys).toHaveLength(189);
@@ -207,9 +207,20 @@ describe('a line of the audit trail', () => {
   });
 
   it('counts the keys of nested transactions for which it has no room', () => {
-    const steps = puts(Array.from({ length: 100 }, (_, place) => `builds/${place}${'é'.repeat(50)}`));
-    const inner = { type: 'txn', when: [], do: steps, otherwise: steps } as const;
-    const records = new Node(['*']).do(APP, { type: 'txn', when: [], do: [inner], otherwise: [inner] });
+    const steps = (at: number): readonly TxnStep[] =>
+      puts(Array.from({ length: 100 }, (_, place) => `builds/${at + place}${'é'.repeat(50)}`));
+    const inner = (at: number): TxnStep => ({
+      type: 'txn',
+      when: [],
+      do: steps(at),
+      otherwise: steps(at + 100),
+    });
+    const records = new Node(['*']).do(APP, {
+      type: 'txn',
+      when: [],
+      do: [inner(0)],
+      otherwise: [inner(200)],
+    });
     expect(bytesOf(records)).toBeLessThan(9 * 1_024);
     expect((records[0]?.keys?.length ?? 0) + (records[0]?.keysOmitted ?? Number.NaN)).toBe(400);
   });
