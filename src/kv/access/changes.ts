@@ -35,6 +35,7 @@ export type ChangeRejectionReason =
   | 'no such role'
   | 'the user does not have the role'
   | 'the role does not have the right'
+  | 'the user has too many roles'
   | 'the token exists'
   | 'no such token'
   | 'the user root does not exist'
@@ -74,6 +75,9 @@ function rejected(reason: ChangeRejectionReason, subject: string): ChangeRejecti
   return { reason, subject };
 }
 
+/** Each change of a user copies its list of roles. */
+const MAX_ROLES_PER_USER = 256;
+
 const ROOT_IS_NEEDED = rejected('root is needed while the rules are enforced', '');
 
 type ChangeOf<Type> = AccessChange & { readonly type: Type };
@@ -88,6 +92,9 @@ class Draft implements AccessRules {
   readonly revokedSerials: Set<string>;
   /** The roles that this draft has copied, and so may change. */
   readonly #ownRoles = new Map<string, Map<string, Grant>>();
+  /** The users of each role and the tokens of each user, so that a deletion need not search. They may list too many. */
+  readonly #usersOfRole = new Map<string, string[]>();
+  readonly #tokensOfUser = new Map<string, string[]>();
 
   constructor(rules: AccessRules) {
     this.isEnabled = rules.isEnabled;
@@ -97,6 +104,9 @@ class Draft implements AccessRules {
     this.roles = new Map(rules.roles);
     this.tokens = new Map(rules.tokens);
     this.revokedSerials = new Set(rules.revokedSerials);
+    for (const [name, { roles }] of rules.users)
+      for (const role of roles) append(this.#usersOfRole, role, name);
+    for (const [id, { user }] of rules.tokens) append(this.#tokensOfUser, user, id);
   }
 
   apply(change: AccessChange): ChangeRejection | null {
@@ -110,6 +120,7 @@ class Draft implements AccessRules {
       case 'deleteUser':
         return this.#deleteUser(change.user);
       case 'grantRole':
+        append(this.#usersOfRole, change.role, change.user);
         return this.#changeUser(change.user, (user) => this.#withRole(user, change.role));
       case 'revokeRole':
         if (this.isEnabled && change.user === ROOT && change.role === ROOT) return ROOT_IS_NEEDED;
@@ -153,13 +164,18 @@ class Draft implements AccessRules {
 
   #withRole(user: User, role: string): User | ChangeRejection {
     if (role !== ROOT && !this.roles.has(role)) return rejected('no such role', role);
-    return user.roles.includes(role) ? user : { ...user, roles: [...user.roles, role] };
+    if (user.roles.includes(role)) return user;
+    if (user.roles.length === MAX_ROLES_PER_USER)
+      return rejected('the user has too many roles', `the limit is ${MAX_ROLES_PER_USER}`);
+    return { ...user, roles: [...user.roles, role] };
   }
 
   #deleteUser(name: string): ChangeRejection | null {
     if (this.isEnabled && name === ROOT) return ROOT_IS_NEEDED;
     if (!this.users.delete(name)) return rejected('no such user', name);
-    for (const [id, { user }] of this.tokens) if (user === name) this.tokens.delete(id);
+    for (const id of this.#tokensOfUser.get(name) ?? [])
+      if (this.tokens.get(id)?.user === name) this.tokens.delete(id);
+    this.#tokensOfUser.delete(name);
     return null;
   }
 
@@ -167,8 +183,9 @@ class Draft implements AccessRules {
     if (this.isEnabled && role === ROOT) return ROOT_IS_NEEDED;
     if (!this.roles.delete(role)) return rejected('no such role', role);
     this.#ownRoles.delete(role);
-    for (const [name, { roles }] of this.users)
-      if (roles.includes(role)) this.#changeUser(name, (user) => withoutRole(user, role));
+    for (const name of this.#usersOfRole.get(role) ?? [])
+      this.#changeUser(name, (user) => withoutRole(user, role));
+    this.#usersOfRole.delete(role);
     return null;
   }
 
@@ -188,6 +205,7 @@ class Draft implements AccessRules {
     const id = tokenIdOf(hash);
     if (this.tokens.has(id)) return rejected('the token exists', id);
     this.tokens.set(id, { hash, user, expiresAtMs });
+    append(this.#tokensOfUser, user, id);
     return null;
   }
 
@@ -204,4 +222,10 @@ class Draft implements AccessRules {
 function withoutRole(user: User, role: string): User | ChangeRejection {
   if (!user.roles.includes(role)) return rejected('the user does not have the role', role);
   return { ...user, roles: user.roles.filter((each) => each !== role) };
+}
+
+function append(lists: Map<string, string[]>, key: string, value: string): void {
+  const list = lists.get(key);
+  if (list === undefined) lists.set(key, [value]);
+  else list.push(value);
 }

@@ -65,8 +65,8 @@ export function grantsOf({ roles }: Pick<AccessRules, 'roles'>, user: User): rea
   );
 }
 
-export function hasAllRights(rules: Pick<AccessRules, 'roles'>, user: User): boolean {
-  return grantsOf(rules, user).some(({ right }) => right === 'all');
+export function hasAllRights({ roles }: Pick<AccessRules, 'roles'>, user: User): boolean {
+  return user.roles.some((role) => role === ROOT || roles.get(role)?.has('all') === true);
 }
 
 /** Whether a client needs a certificate, a token or a password. `hasTls` is true if the node that asks uses TLS. */

@@ -40,6 +40,7 @@ interface AuthenticatorParts extends Pick<NodeHost, 'clock' | 'wallNow' | 'audit
 const CATCH_UP_MS = 1_000;
 /** How often a login tries to replace a hash of bcrypt while other changes of the rules come between. */
 const MAX_REHASH_ATTEMPTS = 5;
+const MAX_AUDITED_ADDRESSES = 256;
 
 export class Authenticator implements Authentication {
   readonly access: NodeAccess;
@@ -47,8 +48,8 @@ export class Authenticator implements Authentication {
   readonly #parts: AuthenticatorParts;
   readonly #passwords: PasswordChecks;
   readonly #logins = new LoginTokens();
-  /** The cached results of password checks whose login is in the audit trail already. */
-  readonly #audited = new WeakSet<PasswordKey>();
+  /** For each cached result of a password check, the addresses whose login is in the audit trail already. */
+  readonly #audited = new WeakMap<PasswordKey, Set<string>>();
 
   constructor(parts: AuthenticatorParts) {
     this.#parts = parts;
@@ -110,8 +111,10 @@ export class Authenticator implements Authentication {
     const user = percentEncode(name);
     const key = await this.#checkPassword(user, password, address);
     if (key === null) return null;
-    if (!this.#audited.has(key)) this.#recordLogin(user, address);
-    this.#audited.add(key);
+    const addresses = this.#audited.get(key) ?? new Set();
+    if (!addresses.has(address)) this.#recordLogin(user, address);
+    if (addresses.size === MAX_AUDITED_ADDRESSES) addresses.clear();
+    this.#audited.set(key, addresses.add(address));
     return identityOfPassword(user, key.hash, address);
   }
 
@@ -142,8 +145,11 @@ export class Authenticator implements Authentication {
     const network = addressPrincipal(address);
     for (let attempt = 0; attempt < MAX_REHASH_ATTEMPTS; attempt += 1) {
       const hash = this.#passwordHashOf(user);
-      const key = await this.#passwords.check({ user, password, hash, network });
-      if (key === null) return this.#recordWrongPassword(user, address);
+      const key = await this.#passwords.check({ user, password, hash, network }).catch((error: unknown) => {
+        this.#recordRefusal('a password that was not checked', user, address);
+        throw error;
+      });
+      if (key === null) return this.#recordRefusal('a wrong password', user, address);
       if (key.hash !== hash && hash === this.#passwordHashOf(user)) await this.#replaceHash(user, key.hash);
       if (key.hash === this.#passwordHashOf(user)) return key;
     }
@@ -171,10 +177,10 @@ export class Authenticator implements Authentication {
     this.#parts.audit?.record({ audit: 'login', principal, address, operation: 'login', outcome: 'applied' });
   }
 
-  #recordWrongPassword(user: string, address: string): null {
+  #recordRefusal(what: string, user: string, address: string): null {
     // An unknown name is not recorded: it may be a password that was typed into the wrong field.
     const target = this.#rules.users.has(user) ? `user ${user}` : 'an unknown user';
-    this.failures.record('password', address, `a wrong password for ${target}`, {
+    this.failures.record('password', address, `${what} for ${target}`, {
       operation: 'login',
       target,
     });

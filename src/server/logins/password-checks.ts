@@ -14,8 +14,8 @@ import { derivePasswordKey, NO_PASSWORD_HASH, type PasswordKey, verifyPassword }
 /** A pair has this many attempts at once, and gets one more after each `ATTEMPT_EVERY_MS`. */
 export const MAX_ATTEMPTS = 10;
 export const ATTEMPT_EVERY_MS: Millis = 2_000;
-/** The hashes that may wait. One address can delay the logins of others by about two seconds. */
-const MAX_WAITING = 256;
+/** The limits of the hashes that wait. Addresses take turns, so each delays the logins of others by one hash. */
+const MAX_WAITING_ADDRESSES = 256;
 const MAX_WAITING_PER_ADDRESS = 32;
 const MAX_REMEMBERED = 10_000;
 
@@ -40,9 +40,8 @@ export class PasswordChecks {
   readonly #cacheSalt = randomBytes(16);
   /** For each pair, the time at which it has all its attempts again. */
   readonly #restoredAt = new Map<string, Millis>();
-  readonly #waiting = new Map<string, number>();
-  #waitingCount = 0;
-  #last: Promise<unknown> = Promise.resolve();
+  /** The hashes of each address. The first one of the first address is running. */
+  readonly #waiting = new Map<string, (() => Promise<void>)[]>();
 
   constructor(now: () => Millis) {
     this.#now = now;
@@ -58,6 +57,8 @@ export class PasswordChecks {
     if (known?.isWrong === true) return null;
     const pair = `${network} ${user}`;
     this.#requireAttempt(pair);
+    // A refusal that depended on the cache would confirm guesses, too.
+    this.#requireRoom(network);
     if (known !== undefined) return await known.key;
     this.#charge(pair, ATTEMPT_EVERY_MS);
     const check = {
@@ -76,6 +77,7 @@ export class PasswordChecks {
 
   /** Returns the hash for a new password. Rejects with OVERLOADED if too many hashes wait. */
   async hash(password: string, network: string): Promise<string> {
+    this.#requireRoom(network);
     return (await this.#enqueue(network, () => derivePasswordKey(password))).hash;
   }
 
@@ -91,22 +93,31 @@ export class PasswordChecks {
     remember(this.#restoredAt, pair, Math.max(this.#restoredAt.get(pair) ?? 0, this.#now()) + ms);
   }
 
-  /** Runs one hash at a time, because LevelDB needs the other threads of the pool. Throws if too many wait. */
-  #enqueue<T>(network: string, hash: () => Promise<T>): Promise<T> {
-    if (this.#waitingCount === MAX_WAITING || this.#waiting.get(network) === MAX_WAITING_PER_ADDRESS)
-      throw new QuorateError('OVERLOADED', 'too many passwords wait to be checked; try again');
-    this.#count(network, 1);
-    const result = this.#last.then(hash).finally(() => this.#count(network, -1));
-    // The caller handles the error.
-    this.#last = result.catch(() => {});
-    return result;
+  #requireRoom(network: string): void {
+    const own = this.#waiting.get(network);
+    if (own === undefined ? this.#waiting.size < MAX_WAITING_ADDRESSES : own.length < MAX_WAITING_PER_ADDRESS)
+      return;
+    throw new QuorateError('OVERLOADED', 'too many passwords wait to be checked; try again');
   }
 
-  #count(network: string, change: 1 | -1): void {
-    const count = (this.#waiting.get(network) ?? 0) + change;
-    this.#waitingCount += change;
-    if (count === 0) this.#waiting.delete(network);
-    else this.#waiting.set(network, count);
+  #enqueue<T>(network: string, hash: () => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const isIdle = this.#waiting.size === 0;
+      const own = this.#waiting.get(network) ?? [];
+      own.push(() => hash().then(resolve, reject));
+      this.#waiting.set(network, own);
+      if (isIdle) void this.#runWaiting();
+    });
+  }
+
+  /** Runs one hash at a time, because LevelDB needs the other threads of the pool. Never rejects. */
+  async #runWaiting(): Promise<void> {
+    for (const [network, own] of this.#waiting) {
+      await own[0]?.();
+      own.shift();
+      this.#waiting.delete(network);
+      if (own.length > 0) this.#waiting.set(network, own);
+    }
   }
 }
 

@@ -143,3 +143,21 @@ test('a snapshot has the rules of its moment, and the digest covers them', () =>
   expect(restored.access).toMatchObject({ rules, revision });
   expect(restored.digest()).toBe(capture.digest);
 });
+
+test('a deletion reaches the roles and tokens that the same list has given, and no others', () => {
+  const store = secured();
+  const other = 'b'.repeat(64);
+  store.run(
+    change(
+      { type: 'grantRole', user: 'root', role: 'writer' },
+      { type: 'addToken', user: 'app', hash: other, expiresAtMs: null },
+      { type: 'revokeToken', id: TOKEN.slice(0, 16) },
+      { type: 'addToken', user: 'root', hash: TOKEN, expiresAtMs: null },
+      { type: 'deleteUser', user: 'app' },
+      { type: 'deleteRole', role: 'writer' },
+    ),
+  );
+  const { users, tokens } = store.machine.access.rules;
+  expect([...users]).toMatchObject([['root', { roles: ['root'] }]]);
+  expect([...tokens.values()]).toMatchObject([{ user: 'root', hash: TOKEN }]);
+});

@@ -43,3 +43,12 @@ test('after too many wrong passwords even the right one waits, but only for that
   nowMs += ATTEMPT_EVERY_MS;
   expect(await check('secret')).not.toBeNull();
 });
+
+test('addresses take turns at hashing', async () => {
+  const checks = new PasswordChecks(() => 0);
+  const done: string[] = [];
+  const hash = async (network: string): Promise<void> =>
+    void done.push(await checks.hash('x', network).then(() => network));
+  await Promise.all([hash('a'), hash('a'), hash('a'), hash('b')]);
+  expect(done).toEqual(['a', 'b', 'a', 'a']);
+});

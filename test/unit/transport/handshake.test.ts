@@ -59,7 +59,7 @@ const ROWS: readonly Row[] = [
   { other: 'has the certificate of its id', own: { certified: 'n1' }, decision: 'accept' },
   { other: 'has the certificate of n3', own: { certified: 'n3' }, decision: 'WRONG_NODE' },
   {
-    other: 'has a certificate that may be a client\'s, and learns nothing else',
+    other: "has a certificate that may be a client's, and learns nothing else",
     own: { certified: 'n1', isStranger: true },
     says: { clusterName: 'other' },
     decision: 'INCARNATION_FENCED',
