@@ -30,9 +30,10 @@ import { genesisMembership } from './genesis-members.ts';
 import type { NodeDirectory } from '../host/node-host.ts';
 import type { RunningCore } from '../loop/running-core.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
-import { address as addressKind, isName, MAX_MEMBERS } from '../config/setting-kinds.ts';
+import { isName, MAX_MEMBERS } from '../config/setting-kinds.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import {
+  isAddress,
   planJoin,
   type MemberChange,
   planMemberChange,
@@ -45,9 +46,6 @@ import {
 } from './membership-plans.ts';
 import type { SupportedLevels } from './supported-levels.ts';
 import { MovedMembers } from './moved-members.ts';
-
-/** The longest address that the log can store (membership-codec.ts). */
-const MAX_ADDRESS_BYTES = 255;
 
 export interface MemberInfo {
   /** The node's name. */
@@ -473,15 +471,6 @@ function isLeading(core: MembershipCore | null): core is MembershipCore {
 
 function proposeMembership(core: MembershipCore, membership: Membership | null): void {
   if (membership !== null) core.post({ type: 'reconfigure', membership });
-}
-
-/** Checks an address before it is written to the log, because any process that reaches the peer port can send one. */
-export function isAddress(text: string): boolean {
-  const parsed = addressKind.parse(text);
-  const isPlain = parsed.ok && addressKind.show(parsed.value) === text && text.length <= MAX_ADDRESS_BYTES;
-  // `node.1` looks like a host name, but is not valid in a URL, so opening a WebSocket to it throws. With that address
-  // in the log, every node that dials it would fail at each start.
-  return isPlain && URL.canParse(`ws://${text}`);
 }
 
 /** Returns the member list that is shown before the cluster is founded: the peers in the settings. */

@@ -3,7 +3,7 @@ import type { LogIndex, LogPosition } from '../../raft/contract/types.ts';
 import { isHexId, isObject, type JsonObject } from '../../storage/contract/checksummed-json.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Succession } from '../../wire/messages/peer-protocol.ts';
-import { isAddress } from '../cluster/cluster-members.ts';
+import { isAddress } from '../cluster/membership-plans.ts';
 import { isName, MAX_MEMBERS } from '../config/setting-kinds.ts';
 
 /**

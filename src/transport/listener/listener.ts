@@ -2,7 +2,7 @@
  * Serves HTTP requests and WebSocket connections on one TCP port. Each node has two listeners: one for clients and one
  * for other nodes. A listener limits the memory and file descriptors that unauthenticated clients can use.
  */
-import { createServer, STATUS_CODES } from 'node:http';
+import { createServer } from 'node:http';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Server as SecureServer } from 'node:https';
 import { Socket } from 'node:net';
@@ -16,20 +16,18 @@ import {
   checkUpgradeHeaders,
 } from './header-checks.ts';
 import type { HttpRejection } from './header-checks.ts';
-import { systemClock } from '../sockets/clock.ts';
-import type { Clock } from '../sockets/clock.ts';
+import { type Clock, systemClock } from '../sockets/clock.ts';
 import { bindError } from './bind-error.ts';
-import { serverTlsOptions } from '../sockets/tls-keys.ts';
-import type { TlsKeys } from '../sockets/tls-keys.ts';
+import { serverTlsOptions, type TlsKeys } from '../sockets/tls-keys.ts';
 import { selectAlpnProtocol, detachFromHttpServer, extractHttp2Preface } from './http2-preface.ts';
-import { isChunked, isParseError, stopParserAfterLastRequest } from './parser-stop.ts';
+import { hasBody, isChunked, isParseError, stopParserAfterLastRequest } from './parser-stop.ts';
 import { LISTENER_LIMITS } from './listener-options.ts';
 import type { AnyRequest, ListenerLimits, ListenerOptions, ListenerStats } from './listener-options.ts';
 import { resumeAsPlainHttp, isForWebSocket, afterResponse } from './non-websocket-upgrade.ts';
 import { OpenHttp2Requests } from './open-http2-requests.ts';
 import { OpenWebSockets } from './open-websockets.ts';
 import { ConnectionLimit } from './connection-limit.ts';
-import { formatRawRejection, sendRejection } from './rejections.ts';
+import { formatRawRejection, parserRejection, sendRejection, UNKNOWN_EXPECTATION } from './rejections.ts';
 import { createSecureServer } from './secure-server.ts';
 import { SmallChunkGuard } from './small-chunk-guard.ts';
 import { socketLimits } from '../sockets/websocket-options.ts';
@@ -497,24 +495,7 @@ export class Listener {
       socket.destroy();
       return;
     }
-    const status = 'code' in error ? (PARSER_STATUS[String(error.code)] ?? 400) : 400;
-    const message = STATUS_CODES[status] ?? 'Bad Request';
     socket.once('finish', () => socket.destroy());
-    socket.end(formatRawRejection({ status, code: status === 408 ? 'TIMEOUT' : 'FRAME_INVALID', message }));
+    socket.end(formatRawRejection(parserRejection(error)));
   }
 }
-
-function hasBody(request: IncomingMessage): boolean {
-  return isChunked(request) || Number(request.headers['content-length'] ?? 0) > 0;
-}
-
-const UNKNOWN_EXPECTATION: HttpRejection = {
-  status: 417,
-  code: 'INVALID_ARGUMENT',
-  message: 'the only known value of the Expect header is 100-continue',
-};
-
-const PARSER_STATUS: Readonly<Record<string, number>> = {
-  HPE_HEADER_OVERFLOW: 431,
-  ERR_HTTP_REQUEST_TIMEOUT: 408,
-};

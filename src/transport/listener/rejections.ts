@@ -1,5 +1,5 @@
 /** Builds and sends the error responses for refused requests. */
-import type { ServerResponse } from 'node:http';
+import { type ServerResponse, STATUS_CODES } from 'node:http';
 import type { HttpRejection } from './header-checks.ts';
 import type { FrameSocket } from '../sockets/frame-socket.ts';
 import { CLOSE_UNAUTHORIZED, closeWith } from '../sockets/websocket-options.ts';
@@ -35,4 +35,22 @@ export function sendUnauthorizedClose(socket: FrameSocket, { code, message }: Ht
 
 function rejectionBody({ code, message, body = { code, message } }: HttpRejection): string {
   return `${JSON.stringify(body)}\n`;
+}
+
+export const UNKNOWN_EXPECTATION: HttpRejection = {
+  status: 417,
+  code: 'INVALID_ARGUMENT',
+  message: 'the only known value of the Expect header is 100-continue',
+};
+
+const PARSER_STATUS: Readonly<Record<string, number>> = {
+  HPE_HEADER_OVERFLOW: 431,
+  ERR_HTTP_REQUEST_TIMEOUT: 408,
+};
+
+/** Returns the answer to a request that the HTTP parser of Node.js has refused. */
+export function parserRejection(error: Error): HttpRejection {
+  const status = 'code' in error ? (PARSER_STATUS[String(error.code)] ?? 400) : 400;
+  const message = STATUS_CODES[status] ?? 'Bad Request';
+  return { status, code: status === 408 ? 'TIMEOUT' : 'FRAME_INVALID', message };
 }
