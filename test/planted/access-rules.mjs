@@ -1,5 +1,5 @@
 /** @type {import('./bug.mjs').Finder} */
-const SIMULATED = { simulator: { load: 'light', kinds: ['other rules'] } };
+const SIMULATED = { simulator: { load: 'light', kinds: ['other-rules'] } };
 
 /** Planted bugs in the server's access rules. @type {readonly import('./bug.mjs').Bug[]} */
 export const ACCESS_RULES = [
