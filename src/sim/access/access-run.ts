@@ -187,8 +187,7 @@ export class AccessRun implements SimulationContext, AccessWorld {
   }
 
   async #settle(): Promise<void> {
-    const votes = ({ running }: SimulatedNode): boolean => running?.status().hasVote === true;
-    await this.#until(() => this.nodes.every(votes) && this.nodes.some(({ isLeader }) => isLeader));
+    await this.#until(() => this.nodes.every(hasVote) && this.nodes.some(({ isLeader }) => isLeader));
   }
 
   async #until(holds: () => boolean, step = (): Promise<void> => this.#operator.pause(250)): Promise<void> {
@@ -226,4 +225,8 @@ export class AccessRun implements SimulationContext, AccessWorld {
       new InvariantViolation('a node without faults keeps running', node.member, this.kernel.now(), detail),
     );
   }
+}
+
+function hasVote({ running }: SimulatedNode): boolean {
+  return running?.status().hasVote === true;
 }

@@ -196,6 +196,16 @@ const puts = (keys: readonly string[]): readonly TxnStep[] =>
     returnPrevious: false,
   }));
 
+const hundredPuts = (at: number): readonly TxnStep[] =>
+  puts(Array.from({ length: 100 }, (_, place) => `builds/${at + place}${'é'.repeat(50)}`));
+
+const nestedPuts = (at: number): TxnStep => ({
+  type: 'txn',
+  when: [],
+  do: hundredPuts(at),
+  otherwise: hundredPuts(at + 100),
+});
+
 describe('a line of the audit trail', () => {
   it('has a bounded size, and shows a short key among 188 long ones', () => {
     const keys = Array.from({ length: 188 }, (_, place) => longKey(place));
@@ -207,19 +217,11 @@ describe('a line of the audit trail', () => {
   });
 
   it('counts the keys of nested transactions for which it has no room', () => {
-    const steps = (at: number): readonly TxnStep[] =>
-      puts(Array.from({ length: 100 }, (_, place) => `builds/${at + place}${'é'.repeat(50)}`));
-    const inner = (at: number): TxnStep => ({
-      type: 'txn',
-      when: [],
-      do: steps(at),
-      otherwise: steps(at + 100),
-    });
     const records = new Node(['*']).do(APP, {
       type: 'txn',
       when: [],
-      do: [inner(0)],
-      otherwise: [inner(200)],
+      do: [nestedPuts(0)],
+      otherwise: [nestedPuts(200)],
     });
     expect(bytesOf(records)).toBeLessThan(9 * 1_024);
     expect((records[0]?.keys?.length ?? 0) + (records[0]?.keysOmitted ?? Number.NaN)).toBe(400);
