@@ -39,22 +39,19 @@ test('Patroni becomes the leader with a password, and logs in again when its tok
     expect(response.status).toBe(200);
     return await response.json();
   };
-  const untilLeader = async (): Promise<void> => {
-    const isLeader = async (): Promise<true> => {
-      expect(await asRoot('kv/range', LEADER_KEY), programs.printed).toMatchObject({
-        kvs: [{ value: btoa('pg1') }],
-      });
-      return true;
-    };
-    await waitFor('the key of the leader', isLeader, 50_000);
+  const isLeader = async (): Promise<true> => {
+    expect(await asRoot('kv/range', LEADER_KEY), programs.printed).toMatchObject({
+      kvs: [{ value: btoa('pg1') }],
+    });
+    return true;
   };
   try {
     server.start();
-    await untilLeader();
+    await waitFor('the key of the leader', isLeader, 50_000);
     // The same password gets a new salt, which ends the tokens.
     await asRoot('auth/user/changepw', { name: 'patroni', password: 'second' });
     expect(await asRoot('kv/deleterange', LEADER_KEY)).toMatchObject({ deleted: '1' });
-    await untilLeader();
+    await waitFor('the key of the leader', isLeader, 50_000);
   } finally {
     server.end();
     await programs.close();
