@@ -134,8 +134,7 @@ export class Listener {
         : createSecureServer(
             {
               ...options,
-              ...serverTlsOptions(tls.keys, tls.minVersion),
-              rejectUnauthorized: tls.demandsCertificate === true,
+              ...serverTlsOptions(tls),
               ...(this.#options.onHttp2 === undefined ? {} : { ALPNCallback: selectAlpnProtocol }),
             },
             { clock: this.#clock, handshakeTimeoutMs: headersTimeoutMs },
@@ -194,7 +193,7 @@ export class Listener {
   updateTlsKeys(keys: TlsKeys): void {
     const { tls } = this.#options;
     if (tls !== undefined && 'setSecureContext' in this.#server) {
-      this.#server.setSecureContext(serverTlsOptions(keys, tls.minVersion));
+      this.#server.setSecureContext(serverTlsOptions({ ...tls, keys }));
     }
     this.recheckCredentials();
   }

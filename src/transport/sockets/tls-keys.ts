@@ -2,7 +2,7 @@
 import { constants } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { createSecureContext, TLSSocket } from 'node:tls';
-import type { SecureContext, SecureContextOptions, SecureVersion } from 'node:tls';
+import type { SecureContext, SecureVersion, TlsOptions } from 'node:tls';
 import { NODE_CERTIFICATE_UNIT } from '../../wire/defaults.ts';
 
 /** A process's certificate, its private key and the CA's certificate, each as PEM text. */
@@ -17,8 +17,21 @@ export interface TlsKeys {
  * Returns the TLS options of a server. Session tickets are disabled, because a resumed session would skip the check
  * against the current certificates.
  */
-export function serverTlsOptions(keys: TlsKeys, minVersion: SecureVersion): SecureContextOptions {
-  return { ...keys, minVersion, secureOptions: constants.SSL_OP_NO_TICKET };
+export function serverTlsOptions({
+  keys,
+  minVersion,
+  demandsCertificate = false,
+}: {
+  readonly keys: TlsKeys;
+  readonly minVersion: SecureVersion;
+  readonly demandsCertificate?: boolean;
+}): TlsOptions {
+  return {
+    ...keys,
+    minVersion,
+    rejectUnauthorized: demandsCertificate,
+    secureOptions: constants.SSL_OP_NO_TICKET,
+  };
 }
 
 /** Returns the TLS context for outgoing connections to other nodes. */
