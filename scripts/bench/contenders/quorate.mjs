@@ -20,7 +20,7 @@ import { launchServers } from './servers.mjs';
  * @property {string} [checkout] a built one; this tree by default
  * @property {string} [main] another program than the command line of the checkout
  * @property {Readonly<Record<string, string>>} [env] more variables
- * @property {boolean} [hasRules] whether clients need the token of drivers/quorate-user.mjs
+ * @property {boolean} [hasRules] whether clients need the login of drivers/quorate-user.mjs
  */
 
 const ANSWER_TIMEOUT_MS = 1_000;

@@ -1,30 +1,25 @@
 /** The SDK as a user who has some rights but not all, so that each request is checked. */
-import { createHash } from 'node:crypto';
 import { open as openAs } from './quorate.mjs';
 
-const accessToken = 'benchmark';
+const password = 'benchmark';
 const [user, role] = ['bench', 'bench'];
-/** Without TLS, the rules need an administrator with a password. No password has this hash. */
-const ROOT_HASH = `scrypt1$${'A'.repeat(22)}$${'A'.repeat(43)}`;
 
 /** @type {import('../load.mjs').OpenDriver} */
-export const open = (targets, checkout) => openAs(targets, checkout, { accessToken });
+export const open = (targets, checkout) => openAs(targets, checkout, { user, password });
 
 /** Adds the user to the cluster of this node, and enforces the rules. @param {string} address */
 export async function enableRules(address) {
+  const { derivePasswordKey } = await import(
+    new URL('../../../dist/server/logins/passwords.js', import.meta.url).href
+  );
+  const { hash: passwordHash } = await derivePasswordKey(password);
   const changes = [
-    { type: 'addUser', user: 'root', passwordHash: ROOT_HASH },
+    { type: 'addUser', user: 'root', passwordHash },
     { type: 'grantRole', user: 'root', role: 'root' },
-    { type: 'addUser', user, passwordHash: null },
+    { type: 'addUser', user, passwordHash },
     { type: 'addRole', role },
     { type: 'grant', role, grant: { right: 'readwrite', keys: { start: '', end: null } } },
     { type: 'grantRole', user, role },
-    {
-      type: 'addToken',
-      user,
-      hash: createHash('sha256').update(accessToken).digest('hex'),
-      expiresAtMs: null,
-    },
     { type: 'setEnabled', isOn: true },
   ];
   const request = { method: 'POST', headers: { 'quorate-request': '1' }, body: JSON.stringify(changes) };

@@ -2,7 +2,7 @@ import { sdkOf, THIS_CHECKOUT } from '../checkout.mjs';
 
 /**
  * Uses the public SDK, like any other program.
- * @param {readonly string[]} targets @param {{ readonly accessToken?: string }} [login]
+ * @param {readonly string[]} targets @param {{ readonly user?: string, readonly password?: string }} [login]
  * @returns {Promise<import('../load.mjs').Driver>}
  */
 export async function open(targets, checkout = THIS_CHECKOUT, login = {}) {
