@@ -61,6 +61,7 @@ async function issueAll(base: string, nodes: readonly LocalNode[]): Promise<void
       ...BOTH,
       `subjectAltName=IP:${client.replace(/:.*/u, '')}`,
     ]);
+    await concatenate(base, `${id}/ca.crt`, ['top', 'peer-ca']);
     await concatenate(base, `${id}/client-ca.crt`, ['client-ca', 'other']);
   }
   await issue(base, 'root', '/CN=root', 'peer-ca', LEAF);

@@ -8,7 +8,8 @@ import {
   type RulesFile,
   rulesOfFile,
 } from '../../server/authorization/rules-parser.ts';
-import { describeChanges, formatRules } from '../../server/authorization/rules-printer.ts';
+import { describeChanges } from '../../server/authorization/change-descriptions.ts';
+import { formatRules } from '../../server/authorization/rules-printer.ts';
 import {
   type AccessChange,
   AccessState,

@@ -80,23 +80,23 @@ export class ClientGate {
   /** Checks the password of a request. Returns null if it has none; otherwise `admit` must wait for the promise. */
   readonly checkPassword = (request: IncomingRequest): Promise<void> | null => {
     const basic = parsePasswordToken(extractToken(request.headers));
-    if (basic === null) return null;
-    return this.#authenticator
-      .identifyPassword(basic.user, basic.password, this.#proxies.addressOf(request))
-      .then(
-        (identity) => {
-          if (identity === null)
-            this.#refused.set(request, unauthenticated('the user or the password is wrong'));
-          else this.#users.set(request, identity);
-        },
-        (error: unknown) => {
-          const { code, message } = QuorateError.is(error)
-            ? error
-            : new QuorateError('INTERNAL', String(error));
-          this.#refused.set(request, { status: code === 'OVERLOADED' ? 429 : 503, code, message });
-        },
-      );
+    return basic === null ? null : this.#verifyPassword(request, basic.user, basic.password);
   };
+
+  async #verifyPassword(request: IncomingRequest, user: string, password: string): Promise<void> {
+    try {
+      const identity = await this.#authenticator.identifyPassword(
+        user,
+        password,
+        this.#proxies.addressOf(request),
+      );
+      if (identity === null) this.#refused.set(request, unauthenticated('the user or the password is wrong'));
+      else this.#users.set(request, identity);
+    } catch (error) {
+      const { code, message } = QuorateError.is(error) ? error : new QuorateError('INTERNAL', String(error));
+      this.#refused.set(request, { status: code === 'OVERLOADED' ? 429 : 503, code, message });
+    }
+  }
 
   /** Returns why a new request is refused, or null. */
   readonly admit = (request: AnyRequest, wants: Wants): HttpRejection | null => {

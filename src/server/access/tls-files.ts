@@ -97,12 +97,30 @@ export function parseNodeKeys(texts: TlsFileContents, folder: string, id: string
     throw unusableFileError(files.cert, `is not valid before ${own.validFrom}`);
   const checked = trust.verifyChain([own, ...intermediates]);
   if ('isFromPeerCa' in checked && !checked.isFromPeerCa)
-    throw unusableFileError(files.cert, `is signed by a CA in ${files.clientCa}, which peers do not trust`);
+    throw unusableFileError(files.cert, `is not signed by the CA for peers: list its own CA in ${files.ca}`);
+  rejectClientCaBelowPeerCa(clientAuthorities, authorities, files);
   const fingerprints = {
     [TLS_FILES.ca]: fingerprintOf(authorities),
     [TLS_FILES.clientCa]: fingerprintOf(clientAuthorities),
   };
   return { ...texts, own, trust, fingerprints, endsAt };
+}
+
+/** A node that lacked the file would take such a CA for a CA for peers. */
+function rejectClientCaBelowPeerCa(
+  clientAuthorities: readonly X509Certificate[],
+  authorities: readonly X509Certificate[],
+  files: { readonly ca: string; readonly clientCa: string },
+): void {
+  const withoutFile = new TrustStore(authorities);
+  for (const each of clientAuthorities) {
+    const checked = isRootCa(each) ? null : withoutFile.verifyChain([each, ...clientAuthorities]);
+    if (checked !== null && 'isFromPeerCa' in checked && checked.isFromPeerCa)
+      throw unusableFileError(
+        files.clientCa,
+        `is signed by the CA for peers: add the intermediate CA for peers to ${files.ca}`,
+      );
+  }
 }
 
 /** OpenSSL accepts a chain only if it ends at a root CA, so a file with nothing but orphaned intermediates is a mistake. */

@@ -27,7 +27,10 @@ export class TrustStore {
     peerAuthorities: readonly X509Certificate[],
     clientAuthorities: readonly X509Certificate[] = [],
   ) {
-    this.#peerAuthorities = peerAuthorities;
+    // A root whose intermediate CA is listed too only completes that chain. Its other intermediates make no peers.
+    this.#peerAuthorities = peerAuthorities.filter(
+      (issuer) => !peerAuthorities.some((each) => !isRootCa(each) && each.checkIssued(issuer)),
+    );
     this.#authorities = [...peerAuthorities, ...clientAuthorities];
   }
 

@@ -22,7 +22,7 @@ import { nameOfOperation, peekOperationSpec } from '../../wire/operations/header
 import { prefixRange } from '../../wire/keys/ranges.ts';
 import type { KeyRangeSet } from '../../kv/access/key-ranges.ts';
 import { type AccessRight, requiredRights, requiredRightsForQuery } from '../../kv/access/required-rights.ts';
-import { describeChanges } from '../authorization/rules-printer.ts';
+import { describeChanges } from '../authorization/change-descriptions.ts';
 import { formatKeyRange } from '../config/key-patterns.ts';
 import type { AuditRecord, LoopAudit } from '../host/audit.ts';
 import type { ClientRequest, WriteRequest } from '../requests/request-table.ts';

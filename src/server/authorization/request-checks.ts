@@ -1,5 +1,6 @@
 import type {
   AnyQuery,
+  AnyQueryResult,
   Bytes,
   Compare,
   KeyRange,
@@ -199,4 +200,19 @@ function checkKey({ length }: Bytes, { maxKeyBytes }: NodeLimits): RequestReject
   if (length === 0) return invalidArgument('a key cannot be empty');
   if (length <= maxKeyBytes) return null;
   return { code: 'KEY_TOO_LARGE', message: `a key of ${length} bytes; the limit is ${maxKeyBytes}` };
+}
+
+/**
+ * Returns the result of a read, or "no such lease" if it describes a lease that the sender may not see. Only the lease's
+ * owner and principals with all rights may see a lease, because the result lists its keys. The check runs after the
+ * read, because only the read reveals the owner.
+ */
+export function withoutHiddenLease(
+  found: AnyQueryResult,
+  sender: Sender,
+  access: AccessState,
+): AnyQueryResult {
+  if (found.type !== 'leaseInspect' || found.lease === null) return found;
+  const maySee = sender.principal === found.lease.principal || access.rightsOf(sender) === null;
+  return maySee ? found : { type: 'leaseInspect', lease: null, keys: [] };
 }

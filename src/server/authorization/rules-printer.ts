@@ -1,7 +1,5 @@
-/** Writes rules in the format of rules-parser.ts, and changes in words. */
-import type { AccessChange } from '../../kv/access/changes.ts';
-import { tokenIdOf } from '../../kv/access/credentials.ts';
-import { type AccessRules, type AccessToken, type Grant, ROOT, type User } from '../../kv/access/rules.ts';
+/** Writes rules in the format of rules-parser.ts. */
+import { type AccessRules, type AccessToken, ROOT, type User } from '../../kv/access/rules.ts';
 import { formatGrants } from './grant-syntax.ts';
 
 /** Returns the lines of a file that `apply` would leave unchanged. Hashes are included only `withCredentials`. */
@@ -18,7 +16,7 @@ export function formatRules(
     ...(withCredentials && passwordHash !== null ? [`password ${passwordHash}`] : []),
   ];
   return [
-    `auth ${onOrOff(rules.isEnabled)}`,
+    rules.isEnabled ? 'auth on' : 'auth off',
     ...(rules.allowsAnonymous ? ['anonymous on'] : []),
     ...sorted(rules.roles).flatMap(([role]) =>
       personal.has(role) ? [] : line('role', role, rightsOf(role)),
@@ -48,54 +46,4 @@ function sorted<V>(map: ReadonlyMap<string, V>): readonly (readonly [string, V])
 
 function expiryOf({ expiresAtMs }: AccessToken): readonly string[] {
   return expiresAtMs === null ? [] : [`expires ${new Date(expiresAtMs).toISOString()}`];
-}
-
-function onOrOff(isOn: boolean): string {
-  return isOn ? 'on' : 'off';
-}
-
-/** Returns lines such as `+ role app  use app/*`, for people and the audit trail. They contain no hash. */
-export function describeChanges(changes: readonly AccessChange[]): readonly string[] {
-  const lines: string[] = [];
-  let grants: Grant[] = [];
-  for (const [at, change] of changes.entries()) {
-    if (!('grant' in change)) {
-      lines.push(describeChange(change));
-      continue;
-    }
-    grants.push(change.grant);
-    const next = changes[at + 1];
-    if (next?.type === change.type && next.role === change.role) continue;
-    lines.push(`${change.type === 'grant' ? '+' : '-'} ${line('role', change.role, formatGrants(grants))}`);
-    grants = [];
-  }
-  return lines;
-}
-
-function describeChange(change: Exclude<AccessChange, { readonly grant: Grant }>): string {
-  switch (change.type) {
-    case 'addUser':
-      return `+ user ${change.user}${change.passwordHash === null ? '' : '  password'}`;
-    case 'setPassword':
-      return `${change.passwordHash === null ? '-' : '~'} user ${change.user}  password`;
-    case 'deleteUser':
-      return `- user ${change.user}`;
-    case 'grantRole':
-    case 'revokeRole':
-      return `${change.type === 'grantRole' ? '+' : '-'} user ${change.user}  role ${change.role}`;
-    case 'addRole':
-    case 'deleteRole':
-      return `${change.type === 'addRole' ? '+' : '-'} role ${change.role}`;
-    case 'addToken':
-      return `+ ${line('token', change.user, [tokenIdOf(change.hash), ...expiryOf(change)])}`;
-    case 'revokeToken':
-      return `- token ${change.id}`;
-    case 'revokeCertificate':
-      return `+ revoked ${change.serial}`;
-    case 'setEnabled':
-    case 'setAnonymous':
-      return `~ ${change.type === 'setEnabled' ? 'auth' : 'anonymous'} ${onOrOff(change.isOn)}`;
-    case 'requireTls':
-      return '~ the cluster uses TLS';
-  }
 }

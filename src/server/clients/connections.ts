@@ -3,7 +3,6 @@
  * numeric id here, and may stand for a WebSocket, an etcd client or a single HTTP request.
  */
 import type { AccessState } from '../../kv/access/access-state.ts';
-import type { Sender } from '../../kv/contract/principal.ts';
 import type { AnyQueryResult, OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
 import type { TextRange } from '../../kv/tables/key-text.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
@@ -34,7 +33,7 @@ import type {
 import { countResultRecords, messageBytes } from './message-bytes.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import { DENIAL_DETAILS, describeDenial, type RequestRejection } from '../authorization/rejections.ts';
-import { checkQuery, checkWriteRequest } from '../authorization/request-checks.ts';
+import { checkQuery, checkWriteRequest, withoutHiddenLease } from '../authorization/request-checks.ts';
 import type { ReadPath } from '../reads/read-path.ts';
 import { toReadRequest, RequestTable, toWriteRequest } from '../requests/request-table.ts';
 import type {
@@ -71,8 +70,6 @@ interface ClientConnectionsOptions
 
 const AUDIT_BACKLOG_MESSAGE =
   'too many administrative actions wait for the audit file of this node; try again, and check its disk if this lasts';
-
-const NO_LEASE: AnyQueryResult = { type: 'leaseInspect', lease: null, keys: [] };
 
 interface ConnectedClient extends RequestOrigin {
   lastReceivedAt: Millis;
@@ -392,7 +389,7 @@ export class ClientConnections {
   /** Sends the result of a read to its client. Returns the cost of the response, or 0 if it was not sent. */
   respondToRead(request: ReadRequest, level: ReadLevel, ageMs: Millis, found: AnyQueryResult): Micros {
     if (!this.#settle(request)) return 0;
-    const result = this.#maySeeLease(request, found) ? found : NO_LEASE;
+    const result = withoutHiddenLease(found, request, this.#machine.access);
     if (result.type === 'failure') this.#meters.recordFailure(result.failure);
     this.#admission.recordLatency(request);
     const { connection, id } = request;
@@ -417,16 +414,6 @@ export class ClientConnections {
       this.fail(request, rejection.code, rejection.message, 'not-applied', rejection.details);
     }
     return rejection === null;
-  }
-
-  /**
-   * Returns false if the result describes a lease that the principal may not see. Only the lease's owner and principals
-   * with all rights may see a lease, because the result lists its keys. The check runs after the read, because only the
-   * read reveals the owner.
-   */
-  #maySeeLease(sender: Sender, found: AnyQueryResult): boolean {
-    if (found.type !== 'leaseInspect' || found.lease === null) return true;
-    return sender.principal === found.lease.principal || this.#machine.access.rightsOf(sender) === null;
   }
 
   respondToWrite(request: WriteRequest, term: Term, response: OperationResponse): void {

@@ -36,3 +36,11 @@ export function createBugLogger(logger: Logger): (error: unknown) => void {
     logger.error({ code: 'INTERNAL', err: error }, 'a bug in Quorate failed a request; the node continues');
   };
 }
+
+/** The error of a node without TLS in a cluster that uses it. Any process could ask its peer port for the data. */
+export function missingTlsError(): QuorateError {
+  const hint = 'start it with --tls DIR; --insecure starts it anyway, and clients still need a login';
+  return new QuorateError('CONFIG_INVALID', 'this cluster uses TLS, and this node does not', {
+    details: { hint },
+  });
+}

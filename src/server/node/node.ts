@@ -10,14 +10,11 @@
  */
 import type { OpenConnection } from '../../api/connection.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import type { QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
-import { AuthFailureLog } from '../access/auth-failures.ts';
-import { Authenticator } from '../access/authenticator.ts';
 import { NodeAccess } from '../access/node-access.ts';
 import { encodeFirstRules } from '../authorization/first-rules.ts';
 import { ReconnectDelays } from '../clients/reconnect-delays.ts';
-import { serveWebSocket } from '../clients/websocket-adapter.ts';
 import { MemberChangeRequests } from '../cluster/member-change-requests.ts';
 import type { MemberChange } from '../cluster/membership-plans.ts';
 import { type InitOptions, InitRequests, type InitResult } from '../cluster/init-requests.ts';
@@ -25,31 +22,27 @@ import { openNodeDirectory } from '../cluster/node-directory.ts';
 import { Peers } from '../cluster/peers.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { Deferred } from '../host/deferred.ts';
-import { asQuorateError, interruptionError } from './node-errors.ts';
+import { asQuorateError, interruptionError, missingTlsError } from './node-errors.ts';
 import type { NodeDirectory, NodeHost } from '../host/node-host.ts';
-import { type BoundListeners, closePorts, hasLimits } from '../host/listening.ts';
+import { type BoundListeners, closePorts, hasLimits, type NodeHandlers } from '../host/listening.ts';
 import type { Logger } from '../host/logger.ts';
 import type { LoopEvent } from '../loop/loop-types.ts';
 import { RecentEvents } from '../events/recent-events.ts';
 import { HttpBodies } from '../http/bodies.ts';
 import { HttpBackend } from '../http/backend.ts';
-import { changeAccess } from '../http/serve-access.ts';
-import { serveHttp } from '../http/routes.ts';
 import { FailoverRecorder } from '../leader/failover-recorder.ts';
 import { describeRetirement, Survivor } from '../recovery/survivor.ts';
 import { DescriptorMonitor } from '../space/descriptor-monitor.ts';
 import { DiskMonitor } from '../space/disk-monitor.ts';
 import { HeapMonitor } from '../space/heap-monitor.ts';
 import type { NodeCondition, NodeStatus } from '../status/node-status.ts';
+import { type ClientProtocols, createClientProtocols } from './client-protocols.ts';
 import { type ClientServices, createClientServices } from './client-services.ts';
 import { CoreLifecycle } from './core-lifecycle.ts';
 import { describeNode, isCoreReady, type StartTime, captureStartTime } from './describe-node.ts';
 import { conditionOf } from './node-condition.ts';
-import { EtcdPort, isGatewayRequest } from './etcd-port.ts';
 
 const WITHOUT_STATE = 'it is replaying its log, has just joined and is fetching its data, or was removed';
-/** How long the node waits for a change of the access rules that it makes itself. */
-const OWN_CHANGE_TIMEOUT_MS = 5_000;
 
 export class RunningNode {
   readonly id: string;
@@ -65,9 +58,8 @@ export class RunningNode {
   readonly #clients: ClientServices;
   readonly #reconnects = new ReconnectDelays();
   readonly #access: NodeAccess;
-  readonly #authenticator: Authenticator;
   readonly #http: HttpBackend;
-  readonly #etcd: EtcdPort;
+  readonly #protocols: ClientProtocols;
   readonly #inits: InitRequests;
   readonly #changes: MemberChangeRequests;
   readonly #failovers: FailoverRecorder;
@@ -128,32 +120,21 @@ export class RunningNode {
       settings.limits,
       new HttpBodies(memory, scheduler.io),
     );
-    this.#authenticator = new Authenticator({
-      ...host,
-      access: this.#access,
-      isNodeName: (name) =>
-        this.#peers?.members.hasHeardOf(name) ?? settings.peers.some(({ id }) => id === name),
-      failures: new AuthFailureLog(this.#log, host.audit),
-      catchUp: (timeoutMs) => this.#http.catchUp(timeoutMs),
-      change: (changes, ifRevision) =>
-        changeAccess(this.#http.ownClient, changes, { ifRevision, timeoutMs: OWN_CHANGE_TIMEOUT_MS }),
-    });
     this.#inits = new InitRequests(host.clock, {
       identity: () => this.#directory?.identity ?? null,
       founding: () => this.#peers?.founding ?? null,
       encodeFirstRules: (text) => encodeFirstRules(text, this.#access),
     });
-    this.#etcd = new EtcdPort({
+    this.#protocols = createClientProtocols({
+      settings,
+      host,
+      log: this.#log,
+      access: this.#access,
+      clients: this.#clients,
+      http: this.#http,
       connect: this.#connect,
       term: () => this.core?.loop.view.term ?? 0,
-      askedBy: (caller) => this.#http.forCaller(caller),
-      authenticator: this.#authenticator,
-      clock: host.clock,
-      io: scheduler.io,
-      memory,
-      isSecure: this.#access.hasTls,
-      maxRequestBytes: limits.maxRequestBytes,
-      status: () => this.status(),
+      isNodeName: (name) => this.#peers?.members.hasHeardOf(name),
     });
     this.#failovers = new FailoverRecorder({
       clock: host.clock,
@@ -215,23 +196,12 @@ export class RunningNode {
    * Starts the node. The ports are opened before the data directory, so that a port in use leaves the disk unchanged.
    */
   async open(): Promise<void> {
-    this.#listeners = await this.#host.bind(
-      this.#settings,
-      {
-        onClient: (socket, caller) =>
-          serveWebSocket(socket, { ...caller, protocol: 'websocket' }, this.#connect, this.#clients.intake),
-        onPeer: (socket, id) => (this.#peers === null ? socket.terminate() : this.#peers.accept(socket, id)),
-        onHttp: (request, response, caller) => {
-          if (isGatewayRequest(request)) this.#etcd.handleRequest(request, response, caller);
-          else void serveHttp(request, response, this.#http.forCaller(caller));
-        },
-        onHttp2: (...connection) => this.#etcd.serve(...connection),
-        connect: this.#connect,
-        httpClient: (caller, response) => this.#http.forCaller(caller).client(response),
-        isOriginAllowed: (origin) => this.#recentEvents.dashboardOrigins.isAllowed(origin),
-      },
-      this.#authenticator,
-    );
+    const handlers: NodeHandlers = {
+      ...this.#protocols.handlers,
+      onPeer: (socket, id) => (this.#peers === null ? socket.terminate() : this.#peers.accept(socket, id)),
+      isOriginAllowed: (origin) => this.#recentEvents.dashboardOrigins.isAllowed(origin),
+    };
+    this.#listeners = await this.#host.bind(this.#settings, handlers, this.#protocols.authenticator);
     this.#watchDescriptors(this.#listeners.client);
     try {
       const hasSpace = await this.#disk.checkSpaceToStart(
@@ -285,14 +255,7 @@ export class RunningNode {
     if (state === null) return false;
     this.#access.update(state);
     if (!state.rules.usesTls || this.#access.hasTls || this.#settings.insecure) return true;
-    // Without TLS, any process on this machine could ask the peer port for the data.
-    const details = {
-      hint: 'start it with --tls DIR; --insecure starts it anyway, and clients still need a login',
-    };
-    if (!this.#hasFailed)
-      this.#fail(
-        new QuorateError('CONFIG_INVALID', 'this cluster uses TLS, and this node does not', { details }),
-      );
+    if (!this.#hasFailed) this.#fail(missingTlsError());
     return false;
   }
 
@@ -480,7 +443,7 @@ export class RunningNode {
       access: this.#access,
       caFingerprints: this.#host.caFingerprints?.() ?? null,
       certificateValidMs: this.#host.certificateValidMs?.() ?? null,
-      unauthenticated: Object.fromEntries(this.#authenticator.failures.counts),
+      unauthenticated: Object.fromEntries(this.#protocols.authenticator.failures.counts),
       lastBackupAt: this.#http.lastBackupAt,
       started: this.#started,
     });
@@ -493,7 +456,7 @@ export class RunningNode {
   async stop(): Promise<void> {
     if (this.core !== null && this.#closing === null && this.#phase === 'serving') {
       this.#phase = 'stopping';
-      this.#etcd.sayGoodbye();
+      this.#protocols.etcd.sayGoodbye();
       this.core.post({ type: 'stop' });
       await Promise.race([this.#stopped.promise, this.#failed.promise]);
     }
@@ -513,7 +476,7 @@ export class RunningNode {
     this.#heap?.stop();
     this.#lifecycle?.halt();
     this.#disconnectAll(interruptionError('stopping'));
-    await this.#etcd.close();
+    await this.#protocols.etcd.close();
     await this.#peers?.close();
     if (this.#listeners !== null) await closePorts(this.#listeners);
     // Wait for a start in progress to finish. Ignore its error, which is reported through `startNode` or `failed`.

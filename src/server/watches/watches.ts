@@ -35,17 +35,14 @@ import { rangeBytesOf, WatchMemory } from './watch-memory.ts';
 import { groupByConnection, WatchTable } from './watch-table.ts';
 import type { TimerQueue } from '../scheduling/timer-queue.ts';
 
-/** Returns why the principal of a connection may not watch these keys, or null if it may. */
-type AuthorizeWatch = (connection: ConnectionId, keys: TextRange) => RequestRejection | null;
-
 interface WatchesParts {
   readonly view: LeaderView;
   readonly machine: StateMachine;
   readonly ports: Pick<LoopPorts, 'sendToClient' | 'responseMemory' | 'scheduler'>;
   readonly timers: TimerQueue;
   readonly limits: NodeLimits;
-  /** @default () => null */
-  readonly authorizeWatch?: AuthorizeWatch;
+  /** Returns why the principal of a connection may not watch these keys, or null if it may. @default () => null */
+  readonly authorizeWatch?: (connection: ConnectionId, keys: TextRange) => RequestRejection | null;
 }
 
 export class Watches {

@@ -1,0 +1,75 @@
+/** Connects the protocols of the client port (WebSocket, HTTP and etcd's) and their authentication to a node. */
+import type { OpenConnection } from '../../api/connection.ts';
+import { AuthFailureLog } from '../access/auth-failures.ts';
+import { Authenticator } from '../access/authenticator.ts';
+import type { NodeAccess } from '../access/node-access.ts';
+import { serveWebSocket } from '../clients/websocket-adapter.ts';
+import type { NodeSettings } from '../config/settings.ts';
+import type { NodeHandlers } from '../host/listening.ts';
+import type { Logger } from '../host/logger.ts';
+import type { NodeHost } from '../host/node-host.ts';
+import type { HttpBackend } from '../http/backend.ts';
+import { serveHttp } from '../http/routes.ts';
+import { changeAccess } from '../http/serve-access.ts';
+import type { ClientServices } from './client-services.ts';
+import { EtcdPort, isGatewayRequest } from './etcd-port.ts';
+
+/** How long the node waits for a change of the access rules that it makes itself. */
+const OWN_CHANGE_TIMEOUT_MS = 5_000;
+
+interface ClientProtocolParts {
+  readonly settings: NodeSettings;
+  readonly host: NodeHost;
+  readonly log: Logger;
+  readonly access: NodeAccess;
+  readonly clients: ClientServices;
+  readonly http: HttpBackend;
+  readonly connect: OpenConnection;
+  /** Returns the current Raft term; 0 while the node does not serve. */
+  readonly term: () => number;
+  /** Whether a present or former node has this name; undefined while the node does not know its members. */
+  readonly isNodeName: (name: string) => boolean | undefined;
+}
+
+export interface ClientProtocols {
+  readonly authenticator: Authenticator;
+  readonly etcd: EtcdPort;
+  readonly handlers: Omit<NodeHandlers, 'onPeer' | 'isOriginAllowed'>;
+}
+
+export function createClientProtocols(parts: ClientProtocolParts): ClientProtocols {
+  const { settings, host, access, clients, http, connect } = parts;
+  const authenticator = new Authenticator({
+    ...host,
+    access,
+    isNodeName: (name) => parts.isNodeName(name) ?? settings.peers.some(({ id }) => id === name),
+    failures: new AuthFailureLog(parts.log, host.audit),
+    catchUp: (timeoutMs) => http.catchUp(timeoutMs),
+    change: (changes, ifRevision) =>
+      changeAccess(http.ownClient, changes, { ifRevision, timeoutMs: OWN_CHANGE_TIMEOUT_MS }),
+  });
+  const etcd = new EtcdPort({
+    connect,
+    term: parts.term,
+    askedBy: (caller) => http.forCaller(caller),
+    authenticator,
+    clock: host.clock,
+    io: clients.scheduler.io,
+    memory: clients.memory,
+    isSecure: access.hasTls,
+    maxRequestBytes: settings.limits.maxRequestBytes,
+    status: () => http.status(),
+  });
+  const handlers: ClientProtocols['handlers'] = {
+    onClient: (socket, caller) =>
+      serveWebSocket(socket, { ...caller, protocol: 'websocket' }, connect, clients.intake),
+    onHttp: (request, response, caller) => {
+      if (isGatewayRequest(request)) etcd.handleRequest(request, response, caller);
+      else void serveHttp(request, response, http.forCaller(caller));
+    },
+    onHttp2: (...connection) => etcd.serve(...connection),
+    connect,
+    httpClient: (caller, response) => http.forCaller(caller).client(response),
+  };
+  return { authenticator, etcd, handlers };
+}
