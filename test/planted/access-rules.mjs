@@ -42,9 +42,9 @@ export const ACCESS_RULES = [
   {
     name: 'server-rules-lease-shows-keys',
     effect: 'A lease is shown to every principal, with the names of its keys.',
-    file: 'src/server/clients/connections.ts',
-    find: 'return sender.principal === found.lease.principal || this.#machine.access.rightsOf(sender) === null;',
-    replace: 'return true;',
+    file: 'src/server/authorization/request-checks.ts',
+    find: 'return maySee ? found :',
+    replace: 'return maySee || true ? found :',
     finder: { test: 'test/property/server/authorization-in-loop.property.test.ts' },
   },
   {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type AccessChange, applyChanges } from '../../../src/kv/access/changes.ts';
 import { differenceOf } from '../../../src/kv/access/difference.ts';
