@@ -12,7 +12,7 @@ const ABOUT = `# Metrics
 Every node provides metrics on its client port with \`GET /metrics\`, in the Prometheus format. Times are in seconds and sizes in bytes.
 
 [cluster/prometheus](../cluster/prometheus) has the configuration of Prometheus, alerts and a dashboard for Grafana. Nodes
-with TLS answer only over HTTPS, to a client with a certificate or an access token.
+with TLS answer only over HTTPS, to a client with a certificate, an access token or a password.
 
 Counters begin at 0 when a node starts, and when it continues from a fetched snapshot.
 
