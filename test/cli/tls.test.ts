@@ -30,7 +30,9 @@ async function filesIn(folder: string): Promise<readonly string[]> {
   return found.filter((each) => each.isFile()).map(({ parentPath, name }) => path.join(parentPath, name));
 }
 
-test('two commands create all certificates for a cluster and its clients, and without them no request is served', async () => {
+test('two commands create all certificates for a cluster and its clients, and without them no request is served', {
+  tags: ['long'],
+}, async () => {
   await using there = await place();
   const certs = path.join(there.folder, 'certs');
   const host = there.client.replace(/:.*/u, '');

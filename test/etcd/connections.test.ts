@@ -61,7 +61,7 @@ test('a connection takes further calls while a response of 12 MB waits for its c
   session.destroy();
 });
 
-test('a node that stops tells its clients to go on at another one', async () => {
+test('a node that stops tells its clients to go on at another one', { tags: ['long'] }, async () => {
   await using cluster = await startCluster();
   const node = await cluster.leader();
   const session = connect(`http://${node.client}`);

@@ -9,6 +9,7 @@ const TRACE_LINES = 200;
 describe.each([3, 5])('%i nodes that crash, pause, lose links and are stopped', (size) => {
   test('answer every request once, in time and correctly, and serve again after the faults are repaired', {
     timeout: 3_600_000,
+    tags: size === 3 ? [] : ['long'],
   }, () => {
     const summaries: Summary[] = [];
     for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1)
