@@ -5,6 +5,7 @@
  * @property {string} offers
  * @property {'linux' | 'root'} [requires] `root` means root on Linux
  * @property {readonly Requirement[]} [programs] they must be present, and root on Debian installs them
+ * @property {() => Promise<unknown>} [download] fills a cache folder, and rejects with the reason if that fails
  * @property {() => Promise<unknown>} [probe] uses the capability once, and rejects with the reason if that fails
  * @property {true} [onlyFull] only long tests need it, so `npm test` neither installs nor checks it
  * @typedef {keyof typeof TABLE} CapabilityName
@@ -26,6 +27,7 @@ import {
   POSTGRES_TOOLS,
 } from '../engine/system-packages.mjs';
 import { MachineRoom } from '../powercuts/disks.mjs';
+import { CLIENTS_OF_ETCD, provideFromConda } from '../support/conda-programs.mjs';
 import { GO } from '../support/go-programs.mjs';
 import { etcdToCompareAccess } from '../support/newest-etcd.mjs';
 
@@ -72,7 +74,12 @@ const TABLE = {
   'newest-etcd': {
     offers: 'etcd 3.5, unpacked into a cache folder, to compare users, roles and rights with',
     requires: 'linux',
-    probe: etcdToCompareAccess,
+    download: etcdToCompareAccess,
+    onlyFull: true,
+  },
+  'clients-of-etcd': {
+    offers: 'Vault, CoreDNS and Traefik, from conda-forge into a cache folder',
+    download: async () => await provideFromConda(CLIENTS_OF_ETCD),
     onlyFull: true,
   },
   go: { offers: "etcd's Go client", programs: GO, onlyFull: true },
@@ -116,17 +123,24 @@ export const CAPABILITIES = TABLE;
  * Returns why this machine lacks the capability and how to get it, or null if it has it. Installs no package.
  * @param {Capability} capability @returns {Promise<string | null>}
  */
-export async function lackOf({ requires, programs = [], probe }) {
+export async function lackOf({ requires, programs = [], download, probe }) {
   if (requires !== undefined && process.platform !== 'linux') return 'It needs Linux.';
   if (requires === 'root' && process.getuid?.() !== 0) return 'Run the tests as root.';
   const missing = missingOf(programs);
   if (missing.length > 0) return howToInstall(missing);
+  const notDownloaded = await failureOf(download);
+  if (notDownloaded !== null) return notDownloaded;
+  const refusal = await failureOf(probe);
+  return refusal === null ? null : `This machine refuses it (${refusal}). In a container, add --privileged.`;
+}
+
+/** Returns the error of the action on one line, or null. @param {(() => Promise<unknown>) | undefined} action */
+async function failureOf(action) {
   try {
-    await probe?.();
+    await action?.();
     return null;
   } catch (error) {
-    const said = error instanceof Error ? error.message : String(error);
-    return `This machine refuses it (${said.replaceAll(/\s+/gu, ' ')}). In a container, add --privileged.`;
+    return (error instanceof Error ? error.message : String(error)).replaceAll(/\s+/gu, ' ');
   }
 }
 

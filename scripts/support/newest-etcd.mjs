@@ -4,11 +4,11 @@
  */
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises';
-import { homedir } from 'node:os';
 import path from 'node:path';
 
 import { linesOf, run } from '../engine/command.mjs';
 import { findProgram } from '../engine/system-packages.mjs';
+import { CACHE } from './cache-folder.mjs';
 
 /**
  * @typedef {object} Etcd
@@ -17,7 +17,6 @@ import { findProgram } from '../engine/system-packages.mjs';
  * @property {string} [whyNotNewest] set if only the installed etcd could be had
  */
 
-const CACHE = path.join(process.env['XDG_CACHE_HOME'] ?? path.join(homedir(), '.cache'), 'quorate');
 const UNPACKED = path.join(CACHE, 'etcd');
 const KEYRING = '/usr/share/keyrings/debian-archive-keyring.gpg';
 const APT_TIMEOUT_MS = 120_000;
