@@ -18,13 +18,14 @@ import { CACHE } from './cache-folder.mjs';
  */
 
 const UNPACKED = path.join(CACHE, 'etcd');
+const UNPACKED_CLIENT = path.join(CACHE, 'etcd-client');
 const KEYRING = '/usr/share/keyrings/debian-archive-keyring.gpg';
 const APT_TIMEOUT_MS = 120_000;
 
 /** Falls back to the installed etcd, and rejects if there is none. @returns {Promise<Etcd>} */
 export async function newestEtcd() {
   try {
-    if (!existsSync(UNPACKED)) await download();
+    if (!existsSync(UNPACKED)) await download('etcd-server', UNPACKED);
     return await describeEtcd(path.join(UNPACKED, 'usr/bin/etcd'));
   } catch (cause) {
     const whyNotNewest = linesOf(String(cause)).at(-1) ?? '';
@@ -33,6 +34,12 @@ export async function newestEtcd() {
       throw new Error(`etcd is not installed, and the download failed: ${whyNotNewest}`, { cause });
     return { ...(await describeEtcd(installed)), whyNotNewest };
   }
+}
+
+/** Returns the path of the newest `etcdctl`. Rejects if it cannot be downloaded. */
+export async function newestEtcdctl() {
+  if (!existsSync(UNPACKED_CLIENT)) await download('etcd-client', UNPACKED_CLIENT);
+  return path.join(UNPACKED_CLIENT, 'usr/bin/etcdctl');
 }
 
 /** Returns the path of etcd 3.5 or later. etcd 3.4 checks far fewer rights. */
@@ -50,8 +57,12 @@ export async function describeEtcd(program) {
   return { program, version };
 }
 
-/** apt gets a list of sources and package lists of its own, so those of the machine stay as they are. */
-async function download() {
+/**
+ * Unpacks a package into `target`. apt gets a list of sources and package lists of its own, so those of the machine
+ * stay as they are.
+ * @param {string} debianPackage @param {string} target
+ */
+async function download(debianPackage, target) {
   await mkdir(CACHE, { recursive: true });
   const folder = await mkdtemp(path.join(CACHE, 'download-'));
   try {
@@ -69,12 +80,12 @@ async function download() {
     ].flatMap((setting) => ['-o', setting]);
     const options = { cwd: folder, timeoutMs: APT_TIMEOUT_MS };
     await run('apt-get', ['update', '-qq', ...settings], options);
-    await run('apt-get', ['download', 'etcd-server/sid', '-qq', ...settings], options);
+    await run('apt-get', ['download', `${debianPackage}/sid`, '-qq', ...settings], options);
     const [archive = ''] = (await readdir(folder)).filter((name) => name.endsWith('.deb'));
     await run('dpkg-deb', ['-x', archive, 'unpacked'], options);
-    await rename(path.join(folder, 'unpacked'), UNPACKED).catch((/** @type {unknown} */ error) => {
+    await rename(path.join(folder, 'unpacked'), target).catch((/** @type {unknown} */ error) => {
       // Another process may have downloaded it meanwhile.
-      if (!existsSync(UNPACKED)) throw error;
+      if (!existsSync(target)) throw error;
     });
   } finally {
     await rm(folder, { recursive: true, force: true });
