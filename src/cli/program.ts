@@ -41,7 +41,7 @@ export function addAllCommands(program: Command, { io, setExitCode, runWithSessi
   addDoctorCommand(program, io, setExitCode);
   addTopCommand(program, io, setExitCode);
   addTransferCommand(program, io);
-  addDrillCommands(program, runWithSession, (command) => readClientFlags(command, io).connection).forEach(
+  addDrillCommands(program, runWithSession, (command) => readClientFlags(command, io)).forEach(
     addClientFlags,
   );
   addMemberCommands(program, io);

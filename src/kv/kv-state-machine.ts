@@ -33,6 +33,7 @@ import { executeEntryRequests } from './operations/execute-operations.ts';
 import { isFenceQuery, isLeaseQuery, isSessionQuery } from './contract/query-kinds.ts';
 import type { PageLimits, CommittedRequest } from './contract/request.ts';
 import { SESSION_LIMITS, type SessionLimits } from './sessions/session-table.ts';
+import type { Logbook } from './logbook/logbook-table.ts';
 import { runSessionQuery } from './sessions/session-operations.ts';
 import type { StateMachine, TableOccupancies } from './state-machine.ts';
 import { KvState } from './state/state.ts';
@@ -100,6 +101,10 @@ class KvStateMachine implements StateMachine {
 
   get access(): AccessState {
     return this.#state.tables.access.current;
+  }
+
+  get logbook(): Logbook {
+    return this.#state.tables.logbook.current;
   }
 
   get keyCount(): number {

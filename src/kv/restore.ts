@@ -36,7 +36,7 @@ export class StateRestorer {
 
   /** Adds the next row of the snapshot. Throws if the row contradicts earlier rows. */
   add(row: StateRow): void {
-    const { leases, fences, access, records } = this.#state.tables;
+    const { leases, fences, access, logbook, records } = this.#state.tables;
     switch (row.type) {
       case 'scalars':
         this.#scalars = row;
@@ -53,6 +53,9 @@ export class StateRestorer {
         break;
       case 'access':
         access.restore(row);
+        break;
+      case 'logbook':
+        logbook.write(row);
         break;
       case 'record':
         this.#addPlaceholderLeaseIfMissing(row.record.lease);

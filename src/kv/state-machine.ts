@@ -1,4 +1,5 @@
 import type { AccessState } from './access/access-state.ts';
+import type { Logbook } from './logbook/logbook-table.ts';
 import type { Principal } from './contract/principal.ts';
 import type { TableOccupancy } from './tables/principal-quotas.ts';
 import type { NewClusterIdentity } from './state/new-cluster.ts';
@@ -38,6 +39,8 @@ export interface StateMachine {
   readonly clusterTimeMs: number;
   /** The users, roles, tokens and revocations. Every change replaces this object. */
   readonly access: AccessState;
+  /** The records of backups, drills and failovers. Every change replaces this object. */
+  readonly logbook: Logbook;
   readonly keyCount: number;
   readonly leaseCount: number;
   readonly sessionCount: number;

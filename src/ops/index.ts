@@ -6,6 +6,7 @@ import type { FailureResponse } from './failures.ts';
 import { fenceRemove, fenceSet } from './fences.ts';
 import { increment } from './increment.ts';
 import { leaseExpire, leaseGrant, leaseRenew, leaseRevoke } from './leases.ts';
+import { logbookWrite } from './logbook.ts';
 import { put } from './put.ts';
 import type { Read, ReadResult } from './reads.ts';
 import type { Revision } from './records.ts';
@@ -32,6 +33,7 @@ export const OPS = {
   fenceSet,
   fenceRemove,
   accessChange,
+  logbookWrite,
 };
 
 type Ops = typeof OPS;
@@ -85,7 +87,7 @@ export type SessionName = Extract<OpName, `session${string}` | 'resolve'>;
 export type LeaseOperation = OperationOf<LeaseName>;
 export type FenceOperation = OperationOf<FenceName>;
 export type SessionOperation = OperationOf<SessionName>;
-/** All operations except those on sessions: they change records, history, leases, fenced prefixes or access. */
+/** All operations except those on sessions: they change records, history, or one of the other tables. */
 export type DataOperation = Exclude<Operation, SessionOperation>;
 
 export type TxnOperation = Txn<TxnStep>;

@@ -14,12 +14,6 @@ export {
 export { DEFAULT_ENDPOINTS, formatEndpoint, hasTlsScheme, parseEndpoints } from '../wire/names/endpoints.ts';
 export { ERROR_CODES, QuorateError } from '../wire/errors.ts';
 export type { ErrorCode, ErrorDetails } from '../wire/errors.ts';
-export {
-  DRILLS_PREFIX,
-  FAILOVERS_PREFIX,
-  NODE_RECORD_PREFIXES,
-  MAX_NODE_RECORDS,
-} from '../wire/keys/system-key-prefixes.ts';
 export { nodeNameOf } from '../wire/names/member-id.ts';
 export {
   DEFAULT_REPLACE_AFTER_MS,

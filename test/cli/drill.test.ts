@@ -3,10 +3,10 @@ import { expect, test } from 'vitest';
 
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { startCluster, type Cluster } from '../support/cluster.ts';
+import { logbookOf } from '../support/logbook.ts';
 import { quorate, Running } from './cli-process.ts';
 
 const ALLOWED = { env: { QUORATE_DRILLS: 'true' } };
-const RECORDS = { prefix: '~drill/' };
 const PROBES = { prefix: '~drill-probe/' };
 
 async function drill(cluster: Cluster, ...flags: readonly string[]) {
@@ -66,7 +66,7 @@ test('a drill that would cost the cluster its majority is refused by the command
   expect(code).toBe(1);
   expect(err).toMatch(new RegExp(`${one.id} (?:is not reachable|does not answer)`, 'u'));
   one.resume();
-  expect(await countOf(cluster, RECORDS), 'nothing was done').toBe(0);
+  expect((await logbookOf(cluster)).drill, 'nothing was done').toEqual([]);
 });
 
 test('a cluster of one node has no drill, because it cannot lose a node', async () => {
@@ -126,7 +126,7 @@ test('a command that is killed during a drill leaves a cluster that recovers by 
   expect(second.err).toContain('DRILL_REJECTED');
 
   await cluster.wholeAgain();
-  expect(await countOf(cluster, RECORDS)).toBe(1);
+  expect((await logbookOf(cluster)).drill).toHaveLength(1);
   await waitFor('its keys gone', async () => ((await db.count(PROBES)) === 0 ? true : undefined), 40_000);
   const report = await quorate(['report', '-o', 'raw', '--endpoints', cluster.endpoints]);
   // Real failovers can follow on a busy machine, but the one that the drill caused must not be listed.

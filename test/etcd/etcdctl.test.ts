@@ -11,6 +11,5 @@ test('etcdctl and the SDK read what the other has written', async () => {
   expect((await db.get('a'))?.text()).toBe('1');
   await db.put('b', '2');
   const all = await etcdctl(cluster.nodes, 'get', '', '--from-key');
-  // An unplanned election adds the record of a failover.
-  expect(all.replaceAll(/^~failover\/.*\n.*\n/gmu, '')).toBe('a\n1\nb\n2\n');
+  expect(all).toBe('a\n1\nb\n2\n');
 });

@@ -2,7 +2,6 @@ import type { Lease } from 'etcd3';
 import { expect, test } from 'vitest';
 
 import { waitFor } from '../../scripts/support/wait-for.mjs';
-import { FAILOVERS_PREFIX } from '../../src/wire/keys/system-key-prefixes.ts';
 import { startCluster } from '../support/cluster.ts';
 import { EtcdClient } from './support/client.ts';
 
@@ -60,8 +59,7 @@ test('etcd3 has transactions, leases, locks and elections', async () => {
   };
   expect([await move(), await move()]).toEqual([true, false]);
   const all = Object.entries(await client.getAll().strings());
-  // An unplanned election adds the record of a failover.
-  expect(all.filter(([key]) => !key.startsWith(FAILOVERS_PREFIX))).toEqual([['b', '1']]);
+  expect(all).toEqual([['b', '1']]);
   await client.stm().transact(async (tx) => {
     await tx.put('c').value(`${await tx.get('b').string()}2`);
   });

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 
-import { FAILOVERS_PREFIX } from '../../src/wire/keys/system-key-prefixes.ts';
 import { caughtUp, stateOf } from '../support/agreement.ts';
 import { startCluster, type Cluster, type Database, type Status } from '../support/cluster.ts';
+import { logbookOf } from '../support/logbook.ts';
 import type { Milestone } from '../support/milestones.ts';
 import { differences, loadRecords, MIME_RECORDS, type LoadResult } from '../support/record-load.ts';
 import { milliseconds, report } from '../support/report.ts';
@@ -86,21 +86,18 @@ async function verify(
   await cluster.startAll();
   expect(await differences(db, load)).toEqual([]);
   const after = await commonState(cluster);
-  // On a busy machine a leader can be lost meanwhile. The next leader stores a record of that failover, which is the
-  // only change that is allowed.
-  let added = 0;
-  for await (const record of db.scan({ prefix: FAILOVERS_PREFIX })) {
-    if (record.modRevision <= before.revision || record.modRevision > after.revision) continue;
-    const { fromTerm }: { fromTerm: number } = JSON.parse(record.text());
-    expect(fromTerm, 'the restart of all nodes is not a failover').toBeGreaterThan(before.term);
-    added += 1;
-  }
   expect(after).toMatchObject({
     clusterId: before.clusterId,
-    revision: before.revision + added,
-    keyCount: before.keyCount + added,
-    digest: added === 0 ? before.digest : after.digest,
+    revision: before.revision,
+    keyCount: before.keyCount,
   });
+  // On a busy machine a leader can be lost meanwhile. The record of that failover is the only change that is allowed.
+  const { failover } = await logbookOf(cluster);
+  expect(
+    failover.map(({ fromTerm }) => fromTerm),
+    'the restart of all nodes is not a failover',
+  ).not.toContain(before.term);
+  if (failover.every(({ fromTerm }) => fromTerm < before.term)) expect(after.digest).toBe(before.digest);
 }
 
 /**

@@ -64,7 +64,10 @@ export function buildShellProgram(context: ShellContext): Command {
     });
   };
   addDataCommands(program, run).forEach(addOutputFlag);
-  addDrillCommands(program, run, () => ({ endpoints: context.cluster.url })).forEach(addOutputFlag);
+  addDrillCommands(program, run, () => ({
+    connection: { endpoints: context.cluster.url },
+    timeoutMs: DEFAULT_TIMEOUT_MS,
+  })).forEach(addOutputFlag);
   addStatusCommand(program, context);
   addDoctorCommand(program, context);
   addPlacementCommands(program, (command, use) =>

@@ -3,7 +3,7 @@ import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import { QuorateError } from '../../server/cli-exports.ts';
 import { flagWithoutEnv, parseDuration, choiceParser } from '../command/flags.ts';
-import type { ConnectionSettings } from '../cluster/http-request.ts';
+import type { RequestContext } from '../cluster/json-request.ts';
 import { FAULT_MS, FAULTS, type FaultName } from '../../server/host/faults.ts';
 import type { RunWithClient } from '../command/context.ts';
 
@@ -13,12 +13,12 @@ interface DrillFlags {
 }
 
 /**
- * Defines `drill` and `report`. `connectionOf` returns the endpoints and credentials that a command's flags specify.
+ * Defines `drill` and `report`. `contextOf` returns the endpoints, credentials and timeout that a command's flags specify.
  */
 export function addDrillCommands(
   parent: Command,
   run: RunWithClient,
-  connectionOf: (command: Command) => ConnectionSettings,
+  contextOf: (command: Command) => RequestContext,
 ): readonly Command[] {
   const drill = parent
     .command('drill')
@@ -45,7 +45,7 @@ export function addDrillCommands(
       await run(command, async (session) => {
         const { runDrill } = await import('./run-drill.ts');
         const faultRequest = { fault, forMs: flags.for ?? FAULT_MS.default };
-        await runDrill(session, connectionOf(command), faultRequest, flags.dryRun === true);
+        await runDrill(session, contextOf(command).connection, faultRequest, flags.dryRun === true);
       });
     });
   const report = parent
@@ -61,14 +61,12 @@ export function addDrillCommands(
       '\nExamples:\n  quorate report\n  quorate report -o json | jq .worstRtoMs\n  quorate report -o json | jq .reliability.availability',
     )
     .action(async (_flags: object, command: Command) => {
-      await run(command, async ({ db, out }) => {
-        const [{ readDrills }, { readFailovers }, { printFailureHistory }] = await Promise.all([
-          import('./drill-records.ts'),
-          import('./failovers.ts'),
+      await run(command, async ({ out }) => {
+        const [{ readLogbook }, { printFailureHistory }] = await Promise.all([
+          import('./logbook.ts'),
           import('./print-results.ts'),
         ]);
-        const drills = await readDrills(db);
-        await printFailureHistory(out, { drills, failovers: await readFailovers(db, drills) }, Date.now());
+        await printFailureHistory(out, await readLogbook(contextOf(command)), Date.now());
       });
     });
   return [drill, report];

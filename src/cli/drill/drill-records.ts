@@ -1,7 +1,5 @@
 /** The drills that are stored in the cluster, and statistics over them. */
 import * as v from 'valibot';
-import type { Db } from '../../client/index.ts';
-import { DRILLS_PREFIX } from '../../server/cli-exports.ts';
 import { sumCounts } from './client-impact.ts';
 
 const clientImpactSchema = v.object({
@@ -37,7 +35,8 @@ const measuredSchema = v.object({
   pausedMs: v.number(),
 });
 
-const recordSchema = v.object({
+export const drillSchema = v.object({
+  at: v.string(),
   fault: v.string(),
   node: v.string(),
   term: v.number(),
@@ -47,23 +46,7 @@ const recordSchema = v.object({
 });
 
 export type DrillMeasurements = v.InferOutput<typeof measuredSchema>;
-export type DrillRecord = v.InferOutput<typeof recordSchema> & { readonly at: string };
-
-/** Returns the recorded drills, oldest first. Records that cannot be parsed are skipped. */
-export async function readDrills(db: Db): Promise<readonly DrillRecord[]> {
-  const records: DrillRecord[] = [];
-  for await (const entry of db.scan({ prefix: DRILLS_PREFIX })) {
-    const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), recordSchema), entry.text());
-    const at = startTimeOfKey(entry.key);
-    if (parsed.success && !Number.isNaN(Date.parse(at))) records.push({ at, ...parsed.output });
-  }
-  return records;
-}
-
-/** Returns when the drill with this key began. */
-export function startTimeOfKey(key: string): string {
-  return key.slice(DRILLS_PREFIX.length);
-}
+export type DrillRecord = v.InferOutput<typeof drillSchema>;
 
 export interface DrillSummary {
   readonly count: number;

@@ -1,10 +1,8 @@
 /** The failovers that the cluster has on record, and what they say about its reliability. */
 import * as v from 'valibot';
-import type { Db } from '../../client/index.ts';
-import { FAILOVERS_PREFIX } from '../../server/cli-exports.ts';
-import type { DrillRecord } from './drill-records.ts';
 
-const recordSchema = v.object({
+export const failoverSchema = v.object({
+  at: v.string(),
   from: v.string(),
   fromTerm: v.number(),
   to: v.string(),
@@ -22,24 +20,7 @@ const recordSchema = v.object({
   ),
 });
 
-export type FailoverRecord = v.InferOutput<typeof recordSchema> & { readonly at: string };
-
-/** Returns the recorded failovers that no drill caused, oldest first. Records that cannot be parsed are skipped. */
-export async function readFailovers(
-  db: Db,
-  drills: readonly Pick<DrillRecord, 'node' | 'term'>[],
-): Promise<readonly FailoverRecord[]> {
-  const records: FailoverRecord[] = [];
-  for await (const entry of db.scan({ prefix: FAILOVERS_PREFIX })) {
-    const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), recordSchema), entry.text());
-    const at = entry.key.slice(FAILOVERS_PREFIX.length);
-    if (!parsed.success || Number.isNaN(Date.parse(at))) continue;
-    const { from, fromTerm } = parsed.output;
-    if (drills.some(({ node, term }) => node === from && term === fromTerm)) continue;
-    records.push({ at, ...parsed.output });
-  }
-  return records;
-}
+export type FailoverRecord = v.InferOutput<typeof failoverSchema>;
 
 export interface ReliabilityStats {
   readonly count: number;

@@ -23,8 +23,8 @@ const startedDrillSchema = v.object({
   node: v.string(),
   term: v.number(),
   forMs: v.number(),
-  /** The key under which the drill is stored. */
-  key: v.string(),
+  /** The time of the drill's record, in milliseconds since 1970. */
+  atMs: v.number(),
 });
 
 export type StartedDrill = v.InferOutput<typeof startedDrillSchema>;

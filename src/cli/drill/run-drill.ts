@@ -16,12 +16,13 @@ import { measureClientImpact, longestGapBefore } from './client-impact.ts';
 import { injectFault, checkDrillAllowed } from './fault-request.ts';
 import type { FaultRequest } from './fault-request.ts';
 import { ProbeClient } from './probe-client.ts';
-import { startTimeOfKey } from './drill-records.ts';
+import { storeMeasurements } from './logbook.ts';
 import type { DrillRecord, DrillMeasurements } from './drill-records.ts';
 import { describeFault, printDrill } from './print-results.ts';
 import type { CommandContext } from '../command/context.ts';
 
 const STATUS_TIMEOUT_MS = 2_000;
+const STORE_TIMEOUT_MS = 5_000;
 /** How long the test client runs before the fault, to measure normal response times for comparison. */
 const BASELINE_MS = 1_000;
 const AFTER_FAULT_MS = 500;
@@ -77,7 +78,7 @@ async function injectAndMeasure(
   const probe = await ProbeClient.start(db);
   try {
     await sleepUnlessInterrupted(BASELINE_MS, interrupt, 'not-applied');
-    const { key, ...facts } = await injectFault(connection, leader.client, faultRequest);
+    const { atMs, ...facts } = await injectFault(connection, leader.client, faultRequest);
     const faultAt = performance.now();
     const end = new AbortController();
     const watching = measureElection(connection, report, faultAt, end.signal);
@@ -93,8 +94,8 @@ async function injectAndMeasure(
       await watching;
     }
     const measured = await collectMeasurements(probe, faultAt, await watching);
-    await db.put(key, JSON.stringify({ ...facts, measured }), { ifPresent: true });
-    return { record: { at: startTimeOfKey(key), ...facts, measured }, problem };
+    await storeMeasurements({ connection, timeoutMs: STORE_TIMEOUT_MS }, atMs, measured);
+    return { record: { at: new Date(atMs).toISOString(), ...facts, measured }, problem };
   } finally {
     await probe.stopAndDeleteKeys();
   }

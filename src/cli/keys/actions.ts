@@ -9,12 +9,7 @@ import type {
   RevisionBounds,
   ScanOptions,
 } from '../../client/index.ts';
-import {
-  FAILOVERS_PREFIX,
-  NODE_RECORD_PREFIXES,
-  MAX_NODE_RECORDS,
-  QuorateError,
-} from '../../server/cli-exports.ts';
+import { QuorateError } from '../../server/cli-exports.ts';
 import { bytesToPrintableText, bytesToJson } from '../terminal/bytes-text.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 
@@ -92,39 +87,11 @@ export async function scanKeys(db: Db, out: Output, prefix: string, flags: ScanF
   const { count: countOnly = false, keysOnly = false } = flags;
   if (countOnly) {
     const options = { ...readOptions(flags), ...revisionBoundsOf(flags) };
-    const count = await (prefix === '' ? countUserKeys(db, flags) : db.count({ prefix }, options));
+    const count = await db.count({ prefix }, options);
     return await out.printOne({ json: { count }, raw: String(count), cells: [String(count)] });
   }
-  const found = prefix === '' ? scanUserKeys(db, flags) : db.scan({ prefix }, scanOptions(flags));
+  const found = db.scan({ prefix }, scanOptions(flags));
   await out.printMany(keysOnly ? KEY_COLUMNS : RECORD_COLUMNS, toEntryRows(found, keysOnly));
-}
-
-/** Counts the keys at one revision. Leaves out the records of drills, failovers and backups, which the nodes write. */
-async function countUserKeys(db: Db, flags: ScanFlags): Promise<number> {
-  const options = readOptions(flags);
-  const { revision } = await db.read(FAILOVERS_PREFIX, options);
-  const state = flags.revision === undefined ? { atRevision: revision, minRevision: revision } : {};
-  const counts = ['', ...NODE_RECORD_PREFIXES].map((prefix) =>
-    db.count({ prefix }, { ...options, ...revisionBoundsOf(flags), ...state }),
-  );
-  const [all = 0, ...ofNodes] = await Promise.all(counts);
-  return ofNodes.reduce((left, each) => left - each, all);
-}
-
-/** Returns all keys except the records that nodes write themselves. */
-async function* scanUserKeys(db: Db, flags: ScanFlags): AsyncGenerator<Entry> {
-  const { limit = Number.POSITIVE_INFINITY } = flags;
-  const options = scanOptions(
-    limit < Number.POSITIVE_INFINITY ? { ...flags, limit: limit + MAX_NODE_RECORDS } : flags,
-  );
-  let count = 0;
-  for await (const entry of db.scan({ prefix: '' }, options)) {
-    const key = Buffer.from(entry.keyBytes).toString('latin1');
-    if (NODE_RECORD_PREFIXES.some((prefix) => key.startsWith(prefix))) continue;
-    yield entry;
-    count += 1;
-    if (count === limit) return;
-  }
 }
 
 const KEY_COLUMNS = ['KEY', 'REVISION', 'VERSION'];

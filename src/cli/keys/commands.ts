@@ -131,8 +131,8 @@ export function addScanCommand(parent: Command, run: RunWithClient): Command {
   return addReadFlags(parent.command('scan'))
     .summary('list keys that begin with a prefix')
     .description(
-      'List keys that begin with PREFIX, in byte order. Without PREFIX, list all keys except those that the nodes ' +
-        'write themselves (~backup/, ~drill/, ~failover/). Keys are fetched in pages; --timeout applies to each page.',
+      'List keys that begin with PREFIX, in byte order. Without PREFIX, list all keys. ' +
+        'Keys are fetched in pages; --timeout applies to each page.',
     )
     .argument('[PREFIX]', '', utf8Parser('prefix'), '')
     .addOption(

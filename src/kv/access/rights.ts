@@ -1,6 +1,5 @@
 /** The rights of one principal. This is the only place that decides whether a request is allowed. */
-import { NODE_RECORD_PREFIXES } from '../../ops/node-records.ts';
-import { prefixTextRange, type TextRange } from '../tables/key-text.ts';
+import type { TextRange } from '../tables/key-text.ts';
 import { KeyRangeSet } from './key-ranges.ts';
 import type { AccessRight } from './required-rights.ts';
 import type { Grant } from './rules.ts';
@@ -23,12 +22,6 @@ export function codeOfDenial({ type }: Denial): 'UNAUTHENTICATED' | 'PERMISSION_
   return type === 'anonymous' || type === 'revoked' ? 'UNAUTHENTICATED' : 'PERMISSION_DENIED';
 }
 
-/** `quorate report` needs the records of drills, failovers and backups. */
-const OBSERVE: readonly AccessRight[] = [
-  { right: 'observe' },
-  ...NODE_RECORD_PREFIXES.map((prefix): AccessRight => ({ right: 'read', keys: prefixTextRange(prefix) })),
-];
-
 export function rightsOfGrant(grant: Grant): readonly AccessRight[] {
   switch (grant.right) {
     case 'read':
@@ -40,10 +33,10 @@ export function rightsOfGrant(grant: Grant): readonly AccessRight[] {
         { right: 'write', keys: grant.keys },
       ];
     case 'observe':
-      return OBSERVE;
+      return [{ right: 'observe' }];
     // A backup job needs the status of the nodes to choose one.
     case 'snapshot':
-      return [{ right: 'snapshot' }, ...OBSERVE];
+      return [{ right: 'snapshot' }, { right: 'observe' }];
     case 'all':
       return [{ right: 'all' }];
   }

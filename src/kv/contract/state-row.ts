@@ -49,6 +49,13 @@ export interface TableRows {
   readonly fences: { readonly type: 'fence' } & FencedPrefixWithCreator;
   /** The access rules, as the changes that build them (access/change-codec.ts). Missing if they were never changed. */
   readonly access: { readonly type: 'access'; readonly revision: number; readonly changes: Bytes };
+  /** The fields are those of `logbookWrite`. The rows of one kind are in the order in which they were written. */
+  readonly logbook: {
+    readonly type: 'logbook';
+    readonly kind: number;
+    readonly atMs: number;
+    readonly details: Bytes;
+  };
   /** The starting point for replaying `history`: the records as they were just before the oldest readable revision. */
   readonly records: { readonly type: 'record'; readonly record: KvRecord };
   /**

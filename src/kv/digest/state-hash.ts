@@ -7,7 +7,7 @@ import type { Principal } from '../contract/principal.ts';
 import { type Hash128, Murmur128, writeHash128 } from './murmur128.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
 import type { CanonicalEncoder } from './canonical-encoder.ts';
-import type { ClusterOrigin } from '../contract/state-row.ts';
+import type { ClusterOrigin, TableRows } from '../contract/state-row.ts';
 
 /**
  * The version of the state digest's format. Increase it with every change to what is hashed. Nodes compare their
@@ -26,6 +26,7 @@ const SEEDS = {
   principal: 7,
   inheritedLease: 8,
   access: 9,
+  logbook: 10,
 } as const;
 
 /** Size of a record's hashed numbers: createRevision, modRevision and version as float64, and lease as int64. */
@@ -106,13 +107,22 @@ export class FenceHasher {
 }
 
 /** Hashes the encoded access rules and their revision. */
-export function hashAccess(revision: number, { buffer, byteOffset, byteLength }: Bytes): Hash128 {
+export function hashAccess(revision: number, encoded: Bytes): Hash128 {
+  return hashNumbersAndBytes(SEEDS.access, [revision], encoded);
+}
+
+/** The position among the records of its kind counts, because it decides which record is dropped next. */
+export function hashLogbookRecord(position: number, { kind, atMs, details }: TableRows['logbook']): Hash128 {
+  return hashNumbersAndBytes(SEEDS.logbook, [position, kind, atMs], details);
+}
+
+function hashNumbersAndBytes(seed: number, numbers: readonly number[], bytes: Bytes): Hash128 {
   const murmur = new Murmur128();
-  const number = new DataView(new ArrayBuffer(8));
-  number.setFloat64(0, revision, true);
-  murmur.start(SEEDS.access);
-  murmur.absorb(number, 0, number.byteLength);
-  murmur.absorb(new DataView(buffer), byteOffset, byteLength);
+  const view = new DataView(new ArrayBuffer(8 * numbers.length));
+  numbers.forEach((number, place) => view.setFloat64(8 * place, number, true));
+  murmur.start(seed);
+  murmur.absorb(view, 0, view.byteLength);
+  murmur.absorb(new DataView(bytes.buffer), bytes.byteOffset, bytes.byteLength);
   return murmur;
 }
 

@@ -17,6 +17,7 @@ import { checkFence, FENCE_HANDLERS } from '../fences/fence-operations.ts';
 import { keyToLatin1, latin1ToBytes, toLatin1Range, type TextRange } from '../tables/key-text.ts';
 import { NO_LEASE } from '../../ops/records.ts';
 import { findRenewableLease, LEASE_HANDLERS } from '../leases/lease-operations.ts';
+import { executeLogbookWrite } from '../logbook/logbook-table.ts';
 import type {
   Bytes,
   CompactOperation,
@@ -103,6 +104,7 @@ const HANDLERS: OperationHandlers<KvState, OpName> = {
   compact: executeCompact,
   txn: (state, txn) => performTxn(state, txn, (step) => checkFenceAndWrite(state, step)),
   accessChange: executeAccessChange,
+  logbookWrite: executeLogbookWrite,
   ...SESSION_HANDLERS,
   ...LEASE_HANDLERS,
   ...FENCE_HANDLERS,

@@ -49,16 +49,18 @@ export class CopyOnWriteCapture implements StateCapture {
   /** A copy of all fenced prefixes, made when the snapshot begins. The table is small, so it needs no copy-on-write. */
   readonly #fences: readonly TableRows['fences'][];
   readonly #access: readonly TableRows['access'][];
+  readonly #logbook: readonly TableRows['logbook'][];
   #hasStarted = false;
   #isReleased = false;
 
   constructor(state: KvState) {
-    const { leases, sessions, fences, access, records, history } = state.tables;
+    const { leases, sessions, fences, access, logbook, records, history } = state.tables;
     this.#history = new CapturedHistory(records, history);
     leases.captured.beginSnapshot();
     sessions.captured.beginSnapshot();
     this.#fences = fences.rows();
     this.#access = access.rows();
+    this.#logbook = logbook.rows();
     this.appliedIndex = state.appliedIndex;
     this.clusterTimeMs = state.clusterTimeMs;
     this.revision = state.revision;
@@ -87,6 +89,7 @@ export class CopyOnWriteCapture implements StateCapture {
       sessions: this.#tables.sessions.captured.pages(maxCost),
       fences: [this.#fences],
       access: this.#access.map((row) => [row]),
+      logbook: [this.#logbook],
       records: this.#history.records(maxCost),
       history: this.#history.events(maxCost),
     };

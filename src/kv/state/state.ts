@@ -8,6 +8,7 @@ import { ALL_IN_MEMORY, type MemoryOptions } from '../rows/memory-options.ts';
 import { FenceTable } from '../fences/fence-table.ts';
 import { KeyHistory, type Savepoint } from '../history/history.ts';
 import { LeaseTable } from '../leases/lease-table.ts';
+import { LogbookTable } from '../logbook/logbook-table.ts';
 import type { ReadView } from '../records/historical-reads.ts';
 import { ApplyProgress } from '../entry/apply-progress.ts';
 import { RecordTable } from '../records/record-table.ts';
@@ -25,6 +26,7 @@ export interface KvTables {
   readonly sessions: SessionTable;
   readonly fences: FenceTable;
   readonly access: AccessTable;
+  readonly logbook: LogbookTable;
 }
 
 /** What every table provides: a hash of its content. */
@@ -98,5 +100,6 @@ function emptyTables(sessionLimits: SessionLimits, values: ValueBlocks, keySeed:
     sessions: new SessionTable(sessionLimits),
     fences: new FenceTable(),
     access: new AccessTable(),
+    logbook: new LogbookTable(),
   };
 }

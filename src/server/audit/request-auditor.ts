@@ -14,6 +14,7 @@ import type {
 } from '../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import { OPS } from '../../ops/index.ts';
+import { LOGBOOK_KINDS } from '../../ops/logbook.ts';
 import { decodeOperationWithAck } from '../../wire/operations/acknowledged-operation.ts';
 import { ANY_SIZE } from '../../wire/log/envelope.ts';
 import type { ErrorCode, Outcome } from '../../wire/errors.ts';
@@ -215,6 +216,7 @@ export class RequestAuditor {
   /** Returns the category and target of the operation's audit record, or null if the operation is not audited. */
   #subjectOf(operation: Operation, request: WriteRequest): AuditSubject | null {
     if (operation.type === 'leaseRevoke') return this.#revocationSubjectOf(operation.id, request);
+    if (operation.type === 'logbookWrite' && request.principal === 'node') return null;
     const { permission } = OPS[operation.type];
     if (permission === 'admin') return { audit: 'admin', ...adminTargetOf(operation) };
     return permission === 'keys' ? this.#writeSubjectOf(operation) : null;
@@ -286,6 +288,8 @@ function isAdminOrEndsLeases({ operation }: WriteRequest): boolean {
 function adminTargetOf(operation: Operation): Omit<AuditSubject, 'audit'> {
   if (operation.type === 'accessChange')
     return { changes: withinRecord(describeChanges(decodeChanges(operation.changes) ?? [])) };
+  if (operation.type === 'logbookWrite')
+    return { target: `${LOGBOOK_KINDS[operation.kind]} ${operation.atMs}` };
   if ('prefix' in operation) return formatRecordKeys([toLatin1Range(prefixRange(operation.prefix))]);
   const fields = Object.keys(OPS[operation.type].request);
   return { target: fields.map((name) => `${name} ${String(Reflect.get(operation, name))}`).join(', ') };

@@ -13,7 +13,6 @@ import { type FieldTypes, featureLevelOf, SPECS } from '../../ops/index.ts';
 import { decodeOperationWithAck } from '../../wire/operations/acknowledged-operation.ts';
 import { checkValueSize } from '../../wire/operations/decode-result.ts';
 import { MAX_KEYS_IN_READ } from '../../wire/defaults.ts';
-import { NODE_RECORD_PREFIXES } from '../../wire/keys/system-key-prefixes.ts';
 import { checkTxn, checkTxnSize } from '../../wire/operations/txn-check.ts';
 import { releaseOfLevel } from '../../wire/versions.ts';
 import type { AccessState } from '../../kv/access/access-state.ts';
@@ -109,7 +108,12 @@ const FIELD_LIMITS: { readonly [T in keyof FieldTypes]?: (value: FieldTypes[T]) 
       ttlMs <= MAX_SESSION_TTL_MS
         ? null
         : invalidArgument(`a session of ${ttlMs} ms; the limit is ${MAX_SESSION_TTL_MS} ms between renewals`),
-    fencedPrefix: (prefix) => checkFencedPrefix(Buffer.from(prefix).toString('latin1')),
+    fencedPrefix: ({ length }) =>
+      length >= MIN_FENCED_BYTES
+        ? null
+        : invalidArgument(
+            `a fenced prefix has at least ${MIN_FENCED_BYTES} bytes, since it binds every principal`,
+          ),
   };
 
 /** The fields of each operation that `FIELD_LIMITS` has a row for. Most operations, such as a put, have none. */
@@ -122,19 +126,6 @@ const LIMITED_FIELDS = new Map(
 
 function checkField<T extends keyof FieldTypes>(type: T, value: FieldTypes[T]): RequestRejection | null {
   return FIELD_LIMITS[type]?.(value) ?? null;
-}
-
-function checkFencedPrefix(prefix: string): RequestRejection | null {
-  if (prefix.length < MIN_FENCED_BYTES)
-    return invalidArgument(
-      `a fenced prefix has at least ${MIN_FENCED_BYTES} bytes, since it binds every principal`,
-    );
-  // The nodes store their own records, such as those of failovers, without a fencing token. So refuse to require
-  // fencing tokens under a prefix that overlaps those records: the nodes could no longer write them.
-  const records = NODE_RECORD_PREFIXES.find((each) => each.startsWith(prefix) || prefix.startsWith(each));
-  return records === undefined
-    ? null
-    : invalidArgument(`nodes keep records under ${records}; fence another prefix`);
 }
 
 function invalidArgument(message: string): RequestRejection {

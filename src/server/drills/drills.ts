@@ -3,7 +3,6 @@
  * stores a record of it, and injects the fault.
  */
 import type { KvClient } from '../../api/local-client.ts';
-import type { KvRecord, TxnOperation } from '../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { PeerStatus } from '../../raft/status.ts';
 import type { Millis } from '../../raft/contract/types.ts';
@@ -11,10 +10,7 @@ import type { ErrorDetails } from '../../wire/errors.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { NodeStatus } from '../status/node-status.ts';
-import { DRILLS_PREFIX } from '../../wire/keys/system-key-prefixes.ts';
-import { ALL_DRILLS, buildDrillRecordTxn } from './drill-record-txn.ts';
-import type { DrillDetails } from './drill-record-txn.ts';
-import { dateOf, datedKey, NewestRecordDate } from '../events/dated-records.ts';
+import { writeToLogbook } from '../events/logbook.ts';
 import type { FaultName, FaultInjector } from '../host/faults.ts';
 
 /**
@@ -35,19 +31,25 @@ export interface DrillTarget {
   status(): NodeStatus;
   core(): {
     readonly raft: { status(): { readonly peers: readonly PeerStatus[] } };
-    readonly machine: Pick<StateMachine, 'isUnfinished' | 'query'>;
+    readonly machine: Pick<StateMachine, 'logbook'>;
   } | null;
   readonly client: KvClient;
 }
 
+/** The part of a drill's record that the node writes before the fault. The client adds its measurements later. */
+export interface DrillDetails extends DrillRequest {
+  /** The name of the node into which the fault is injected. */
+  readonly node: string;
+  readonly term: number;
+}
+
 export interface StartedDrill extends DrillDetails {
-  /** The key under which the drill is recorded in the store. */
-  readonly key: string;
+  /** The time of the drill's record in the logbook, in milliseconds since 1970. */
+  readonly atMs: number;
 }
 
 export class Drills {
   readonly #node: DrillTarget;
-  readonly #newest: NewestRecordDate;
   /**
    * When the injected fault ends, on this node's monotonic clock. Further drills (failover tests) are refused until
    * then. Without this, a node that a drill has isolated could accept another drill, because it may still act as
@@ -57,18 +59,17 @@ export class Drills {
 
   constructor(node: DrillTarget) {
     this.#node = node;
-    this.#newest = new NewestRecordDate(DRILLS_PREFIX, () => node.core()?.machine);
   }
 
   /** When the last drill began, in milliseconds since 1970; 0 if there was no drill. */
   get lastAt(): number {
-    return this.#newest.date;
+    return this.#node.core()?.machine.logbook.drill.at(-1)?.atMs ?? 0;
   }
 
   /** Rejects with DRILL_REJECTED if a drill is not possible now. */
   async check(request: DrillRequest): Promise<DrillDetails> {
     const faults = this.#requireAllowed();
-    await this.#readRecordsIfNotTooSoon(faults);
+    await this.#requirePause(faults);
     return this.#drillDetails(request);
   }
 
@@ -78,16 +79,16 @@ export class Drills {
    */
   async begin(request: DrillRequest): Promise<StartedDrill> {
     const faults = this.#requireAllowed();
-    const { records, revision } = await this.#readRecordsIfNotTooSoon(faults);
-    const facts = this.#drillDetails(request);
-    const key = datedKey(DRILLS_PREFIX, faults.wallNow());
-    if (!(await this.#commitTxn(buildDrillRecordTxn(key, facts, records, revision)))) {
+    await this.#requirePause(faults);
+    const details = this.#drillDetails(request);
+    const atMs = faults.wallNow();
+    const record = { kind: 'drill', atMs, details, minGapMs: MIN_DRILL_INTERVAL_MS } as const;
+    if (!(await writeToLogbook(this.#node.client, record, TIMEOUT_MS)))
       throw drillRejectedError('another drill has just begun');
-    }
     // Check again that this node is the leader. The successful write of the drill's record does not prove that, because
     // the write may have been forwarded to a new leader.
     this.#requireAllowed();
-    return { ...facts, key };
+    return { ...details, atMs };
   }
 
   injectFault({ fault, forMs }: DrillRequest): void {
@@ -112,24 +113,18 @@ export class Drills {
     return faults;
   }
 
-  /** Reads the stored records of all drills. Rejects if the last drill is too recent to allow another. */
-  async #readRecordsIfNotTooSoon(faults: FaultInjector): Promise<{
-    readonly records: readonly KvRecord[];
-    readonly revision: number;
-  }> {
-    const response = await this.#node.client.read({
+  /** Rejects if the last drill is too recent to allow another. */
+  async #requirePause(faults: FaultInjector): Promise<void> {
+    await this.#node.client.read({
       timeoutMs: TIMEOUT_MS,
       level: 'linearizable',
       minRevision: 0,
-      query: ALL_DRILLS,
+      query: { type: 'get', keys: [] },
     });
-    if (response.result.type !== 'scan')
-      throw new QuorateError('INTERNAL', `a scan was answered with ${response.result.type}`);
-    const { records } = response.result;
     const date = faults.wallNow();
+    const times = (this.#node.core()?.machine.logbook.drill ?? []).map(({ atMs }) => atMs);
     // Ignore records with a future date: either they were written with a wrong clock, or this node's clock is wrong.
-    const last = records.findLast((record) => dateOf(DRILLS_PREFIX, record) <= date);
-    const agoMs = last === undefined ? Infinity : date - dateOf(DRILLS_PREFIX, last);
+    const agoMs = date - Math.max(...times.filter((atMs) => atMs <= date));
     if (agoMs < MIN_DRILL_INTERVAL_MS) {
       const retryAfterMs = MIN_DRILL_INTERVAL_MS - agoMs;
       const message = `the last drill began ${Math.ceil(agoMs / 1_000)} s ago, and there is a pause between drills`;
@@ -138,13 +133,6 @@ export class Drills {
         hint: `try again in ${Math.ceil(retryAfterMs / 1_000)} s`,
       });
     }
-    return { records, revision: response.revision };
-  }
-
-  /** Executes the transaction through the log. Returns true if its conditions held. */
-  async #commitTxn(txn: TxnOperation): Promise<boolean> {
-    const { response } = await this.#node.client.write({ operation: txn, timeoutMs: TIMEOUT_MS });
-    return response.type === 'txn' && response.succeeded;
   }
 
   #drillDetails({ fault, forMs }: DrillRequest): DrillDetails {

@@ -5,9 +5,8 @@ import type { AccessState } from '../../kv/access/access-state.ts';
 import type { Principal, Sender } from '../../kv/contract/principal.ts';
 import type { Revision } from '../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { BACKUPS_PREFIX } from '../../wire/keys/system-key-prefixes.ts';
-import { buildBackupTimeTxn } from '../backups/backup-time-txn.ts';
-import { NewestRecordDate } from '../events/dated-records.ts';
+import type { Logbook } from '../../kv/logbook/logbook-table.ts';
+import { writeToLogbook } from '../events/logbook.ts';
 import { Deferred } from '../host/deferred.ts';
 import { type DrillTarget, Drills } from '../drills/drills.ts';
 import type { HttpBodies } from './bodies.ts';
@@ -78,7 +77,6 @@ export class HttpBackend
   readonly drills: Drills;
   readonly bodies: HttpBodies;
   readonly #owner: HttpBackendDeps;
-  readonly #backups: NewestRecordDate;
   readonly #transfers = new Set<Deferred<TransferOutcome>>();
   /** Set once the node is stopping. The HTTP port stays open a moment longer, and new requests must be refused. */
   #stoppedBy: QuorateError | null = null;
@@ -87,7 +85,6 @@ export class HttpBackend
     this.bodies = bodies;
     this.#owner = owner;
     this.limits = limits;
-    this.#backups = new NewestRecordDate(BACKUPS_PREFIX, () => owner.core()?.machine);
     this.drills = new Drills({
       faults: owner.faults,
       status: () => owner.status(),
@@ -107,6 +104,7 @@ export class HttpBackend
       bodies: this.bodies,
       require: (right, operation) => this.#require(caller, right, operation),
       readAccess: (timeoutMs) => this.readAccess(timeoutMs),
+      readLogbook: (timeoutMs) => this.readLogbook(timeoutMs),
       audit: (action) => this.#owner.audit?.record({ audit: 'admin', principal, address, ...action }),
       status: () => this.status(),
       eventsSince: (sinceMs) => this.eventsSince(sinceMs),
@@ -241,6 +239,13 @@ export class HttpBackend
     return state;
   }
 
+  async readLogbook(timeoutMs: number): Promise<Logbook> {
+    await this.catchUp(timeoutMs);
+    const core = this.#owner.core();
+    if (core === null) throw new QuorateError('UNAVAILABLE', 'the node is stopping; use another node');
+    return core.machine.logbook;
+  }
+
   async catchUp(timeoutMs: number): Promise<Revision> {
     return (await this.ownClient.read({ ...BARRIER, timeoutMs })).revision;
   }
@@ -249,10 +254,8 @@ export class HttpBackend
     const { wallClock } = this.status();
     if (wallClock === null) return;
     try {
-      await this.ownClient.write({
-        operation: buildBackupTimeTxn(wallClock.nowMs),
-        timeoutMs: RECORD_TIMEOUT_MS,
-      });
+      const record = { kind: 'backup', atMs: wallClock.nowMs, details: {} } as const;
+      await writeToLogbook(this.ownClient, record, RECORD_TIMEOUT_MS);
     } catch (error) {
       this.#owner.events.log.warn({ err: error }, 'a backup was fetched, but its time could not be stored');
     }
@@ -260,7 +263,7 @@ export class HttpBackend
 
   /** When a client last fetched a backup from any node, in milliseconds since 1970; 0 if none has. */
   get lastBackupAt(): number {
-    return this.#backups.date;
+    return this.#owner.core()?.machine.logbook.backup.at(-1)?.atMs ?? 0;
   }
 
   async #changeMembers(

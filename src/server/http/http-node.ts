@@ -6,6 +6,7 @@ import type { Principal } from '../../kv/contract/principal.ts';
 import type { Revision } from '../../kv/contract/operation-and-query-types.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { LogPage } from '../archive/log-page.ts';
+import type { Logbook } from '../../kv/logbook/logbook-table.ts';
 import type { AccessRight } from '../../kv/access/required-rights.ts';
 import type { MemberChange } from '../cluster/membership-plans.ts';
 import type { InitOptions, InitResult } from '../cluster/init-requests.ts';
@@ -40,6 +41,8 @@ export interface HttpNode {
   require(right: AccessRight, operation: string): void;
   /** Resolves with rules that include every change that was answered before the call. It checks no right. */
   readAccess(timeoutMs: number): Promise<AccessState>;
+  /** Like `readAccess`, for the logbook. */
+  readLogbook(timeoutMs: number): Promise<Logbook>;
   /** Adds an administrative action of the principal to the audit trail. */
   audit(action: Pick<AuditRecord, 'operation' | 'target' | 'outcome' | 'code'>): void;
   status(): NodeStatus;

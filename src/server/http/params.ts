@@ -30,6 +30,7 @@ const NAMES = {
   clearPlacement: ['clear', 'timeoutMs'],
   access: ['ifRevision', 'timeoutMs'],
   memberList: ['timeoutMs'],
+  logbook: ['drill', 'timeoutMs'],
   ready: ['maxLagMs'],
   events: ['sinceMs'],
 } as const;

@@ -16,6 +16,7 @@ import { placementAuditTarget, servePlacement } from './serve-placement.ts';
 import { sendAccess, serveAccessChange } from './serve-access.ts';
 import { serveBackup } from './serve-backup.ts';
 import { serveLog } from './serve-log.ts';
+import { sendLogbook, serveDrillMeasurements } from './serve-logbook.ts';
 import { isDashboardRequest, serveDashboard } from './dashboard-files.ts';
 import { sendError, sendJson, sendPreflightResponse, sendNotAllowed, sendText } from './responses.ts';
 import { serveCompact, serveKey } from './kv.ts';
@@ -36,6 +37,7 @@ GET    /health, /version           the same for clients of etcd, whose JSON API 
 GET    /metrics                    for Prometheus; docs/metrics.md says what each means
 GET    /v1/status                  what this node knows, as JSON
 GET    /v1/events?sinceMs=N        recent events and load of this node; N: the uptimeMs of the previous answer
+GET    /v1/logbook                 the records of failovers, drills and the last backup, for quorate report
 GET    /v1/kv/KEY                  the value; ?level=local reads this node's own state, ?atRevision=N the past,
                                    ?level=bounded&maxStalenessMs=N a state of at most this age
 GET    /v1/kv/?prefix=P&limit=N    records as JSON; for the next page add ?after=RESUME (and ?atRevision=REVISION)
@@ -56,6 +58,7 @@ POST   /v1/compact?revision=N      removes the history before revision N
 POST   /v1/transfer?to=ID          makes another node the leader; only on the leader. Without ?to, the leader chooses
 POST   /v1/drill?fault=F&forMs=N   the leader fails for N ms, if drills are allowed: leader-pause or leader-isolate;
                                    ?dryRun only checks whether a drill is possible
+POST   /v1/logbook?drill=ATMS      adds the measurements in the body to the record of that drill
 GET    /v1/snapshot                a snapshot of all keys as a file, for quorate snapshot verify and restore;
                                    ?local takes this node's own state, which needs no majority
 GET    /v1/log?after=INDEX         the committed log entries after INDEX, for quorate snapshot save --log
@@ -83,6 +86,7 @@ async function dispatch(request: IncomingMessage, response: ServerResponse, node
     if (origin !== undefined && request.method === 'OPTIONS') return sendPreflightResponse(response);
     if (url.path.startsWith('/v1/kv/')) return await serveKey(request, response, url, node);
     if (url.path === '/v1/members' && request.method === 'GET') return await listMembers(response, url, node);
+    if (url.path === '/v1/logbook' && request.method === 'GET') return await sendLogbook(response, url, node);
     const isAccessRead = url.path === '/v1/access' && request.method === 'GET';
     const route = isAccessRead ? ACCESS_READ : ADMIN_ROUTES.get(url.path);
     if (route !== undefined) {
@@ -159,6 +163,16 @@ const ADMIN_ROUTES: ReadonlyMap<string, AdminRoute> = new Map<string, AdminRoute
       requiredRight: ALL,
       target: (url) => (booleanParam(url, 'dryRun') ? null : url.searchParams.get('fault')),
       serve: (response, url, { drills }) => serveDrill(response, url, drills),
+    },
+  ],
+  [
+    '/v1/logbook',
+    {
+      operation: 'drill',
+      method: 'POST',
+      requiredRight: ALL,
+      target: () => null,
+      serve: serveDrillMeasurements,
     },
   ],
   [

@@ -1,23 +1,14 @@
 /**
  * Stores a record of each failover, in which the cluster lost its leader and elected a new one. The new leader writes
- * the record. Its key contains the time of the last message from the old leader:
- *
- *   ~failover/2026-12-22T10:36:46.123Z    {"from":"n1","fromTerm":7,"to":"n2","term":8,"noticedMs":610, …}
- *
- * A leadership transfer does not count as a failover.
+ * the record to the logbook, under the time of the last message from the old leader. A leadership transfer does not count as a failover.
  */
 import type { KvClient } from '../../api/local-client.ts';
-import type { TxnOperation, TxnStep } from '../../kv/contract/operation-and-query-types.ts';
-import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Millis } from '../../raft/contract/types.ts';
-import { FAILOVERS_PREFIX } from '../../wire/keys/system-key-prefixes.ts';
-import { datedRecordsQuery, datedKey } from '../events/dated-records.ts';
+import { writeToLogbook } from '../events/logbook.ts';
 import type { HostClock } from '../host/node-host.ts';
 import type { Failover } from '../loop/leader-view.ts';
 import type { Logger } from '../host/logger.ts';
 
-/** The number of failover records that are kept. Older ones are deleted. */
-export const MAX_FAILOVER_RECORDS = 100;
 const TIMEOUT_MS = 10_000;
 
 export interface FailoverRecord extends Pick<Failover, 'from' | 'fromTerm' | 'to' | 'term'> {
@@ -43,8 +34,6 @@ export interface FailoverRecorderDeps {
   /** Returns milliseconds since 1970. If undefined, as in the simulator, no failover records are written. */
   readonly wallNow: (() => number) | undefined;
   readonly log: Logger;
-  machine(): Pick<StateMachine, 'isUnfinished' | 'query'> | undefined;
-  rejectsGrowth(): boolean;
   readonly client: KvClient;
 }
 
@@ -86,29 +75,12 @@ export class FailoverRecorder {
       query: { type: 'get', keys: [] },
     });
     const servedMs = clock.now() - since;
-    const machine = this.#node.machine();
-    if (machine === undefined || machine.isUnfinished || this.#node.rejectsGrowth()) return;
-    const facts = { ...change, noticedMs: lostAt - since, electedMs: electedAt - since, servedMs };
-    const operation = buildFailoverTxn(wallNow() - servedMs, facts, machine);
-    await client.write({ operation, timeoutMs: TIMEOUT_MS });
+    const details: FailoverRecord = {
+      ...change,
+      noticedMs: lostAt - since,
+      electedMs: electedAt - since,
+      servedMs,
+    };
+    await writeToLogbook(client, { kind: 'failover', atMs: wallNow() - servedMs, details }, TIMEOUT_MS);
   }
-}
-
-/** Returns the transaction that stores a failover record and deletes the oldest ones. `date` is in ms since 1970. */
-export function buildFailoverTxn(
-  date: number,
-  facts: FailoverRecord,
-  machine: Pick<StateMachine, 'query'>,
-): TxnOperation {
-  const key = Buffer.from(datedKey(FAILOVERS_PREFIX, date));
-  const plain = { conditions: [], returnPrevious: false };
-  const put: TxnStep = { type: 'put', key, value: Buffer.from(JSON.stringify(facts)), ...plain };
-  const page = { maxPageRecords: 2 * MAX_FAILOVER_RECORDS, maxPageBytes: 1024 * 1024 };
-  const found = machine.query(datedRecordsQuery(FAILOVERS_PREFIX), page);
-  const others = found.type === 'scan' ? found.records.filter((each) => !key.equals(each.key)) : [];
-  const surplus = others.slice(0, Math.max(0, others.length + 1 - MAX_FAILOVER_RECORDS));
-  const deletes = surplus.map(
-    ({ key: start }): TxnStep => ({ type: 'delete', target: { start, end: null }, ...plain }),
-  );
-  return { type: 'txn', when: [], do: [put, ...deletes], otherwise: [] };
 }

@@ -140,8 +140,6 @@ export class RunningNode {
       clock: host.clock,
       wallNow: host.wallNow,
       log: this.#log,
-      machine: () => this.core?.machine,
-      rejectsGrowth: () => this.status().rejectsGrowth,
       client: this.#http.ownClient,
     });
     this.#disk = new DiskMonitor({

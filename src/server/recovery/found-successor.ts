@@ -25,7 +25,8 @@ import { MAX_MEMBERS } from '../config/setting-kinds.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { Logger } from '../host/logger.ts';
 import type { NodeDirectory, NodeHost } from '../host/node-host.ts';
-import { buildFailoverTxn } from '../leader/failover-recorder.ts';
+import { logbookWriteOf } from '../events/logbook.ts';
+import type { FailoverRecord } from '../leader/failover-recorder.ts';
 import { applyEntry, restoreState, stateOptions } from '../snapshots/restore.ts';
 import type { FoundStep } from './steps.ts';
 
@@ -159,7 +160,7 @@ function recordRecovery(machine: StateMachine, founding: Founding, term: number)
   const { isLossless, completeUntilMs, leaderLostAtMs, clusterId } = founding.step;
   const now = founding.timeOfDayMs();
   const since = Math.min(now, leaderLostAtMs ?? now);
-  const record = {
+  const details: FailoverRecord = {
     from: clusterId,
     fromTerm: term,
     to: founding.settings.id,
@@ -169,7 +170,7 @@ function recordRecovery(machine: StateMachine, founding: Founding, term: number)
     servedMs: now - since,
     recovery: { isStartKnown: leaderLostAtMs !== null, isLossless, completeUntilMs },
   };
-  const operation = buildFailoverTxn(since, record, machine);
+  const operation = logbookWriteOf({ kind: 'failover', atMs: since, details });
   const request = { session: 0n, sequence: 0, acknowledgedThrough: 0, principal: 'node', operation } as const;
   machine.apply(machine.appliedIndex + 1, machine.clusterTimeMs, [request], term);
 }

@@ -49,6 +49,14 @@ const MODEL: OperationModels<OpName> = {
       response: { type: 'accessChange', revision: state.revision, accessRevision: 0 },
     }),
   },
+  // Only nodes write to the logbook, and no client reads it.
+  logbookWrite: {
+    workload: [],
+    step: (state) => ({
+      state,
+      response: { type: 'logbookWrite', revision: state.revision, isStored: true },
+    }),
+  },
   put: {
     step(before, { key, value: given, conditions, returnPrevious, lease: wanted = NO_LEASE }, context) {
       const current = findRecord(before.records, key);

@@ -1,10 +1,8 @@
 /** The laws of a recovery. They are checked against the nodes' logs and states, and against what clients were told. */
 import type { StateMachine } from '../../kv/index.ts';
 import type { DurableState, Entry, LogIndex, Term } from '../../raft/index.ts';
-import { datedRecordsQuery } from '../../server/events/dated-records.ts';
 import type { FailoverRecord, RecoveryRecord } from '../../server/leader/failover-recorder.ts';
 import type { IdentityRecord } from '../../storage/index.ts';
-import { FAILOVERS_PREFIX } from '../../wire/keys/system-key-prefixes.ts';
 import { decodeEnvelope } from '../../wire/log/envelope.ts';
 import type { Succession } from '../../wire/messages/peer-protocol.ts';
 import { RestoreInvariants } from '../invariants/histories/restored-clusters.ts';
@@ -196,9 +194,8 @@ function has(machine: StateMachine, key: string): boolean {
 
 /** Returns what `quorate report` shows about the recovery of this predecessor. */
 function recordOf(predecessor: string, machine: StateMachine): RecoveryRecord {
-  const found = machine.query({ ...datedRecordsQuery(FAILOVERS_PREFIX), keysOnly: false }, PAGE);
-  const records = (found.type === 'scan' ? found.records : []).map(
-    ({ value }): FailoverRecord => JSON.parse(Buffer.from(value).toString()),
+  const records = machine.logbook.failover.map(
+    ({ details }): FailoverRecord => JSON.parse(Buffer.from(details).toString()),
   );
   const recovery = records.find(({ from }) => from === predecessor)?.recovery;
   if (recovery === undefined)

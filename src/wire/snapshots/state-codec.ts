@@ -12,6 +12,7 @@
  *   7 delete     revision, key
  *   8 fence      fenced prefix (as a key), owner, the key prefix of the lock (as a value)
  *   9 access     revision of the access rules, the changes that build them (as a value)
+ *  10 logbook    kind of the record, its time, its details (as a value)
  *
  * Keys and owners (client identities) have a 2-byte length prefix, and values a 4-byte length prefix. All other fields
  * are 8-byte big-endian numbers; ids and leases are signed.
@@ -53,6 +54,7 @@ export const KIND = {
   delete: 7,
   fence: 8,
   access: 9,
+  logbook: 10,
 } as const satisfies Record<StateRow['type'], number>;
 
 export const storedResponse: Shape<OperationResponse | null> = nullable<OperationResponse>(response);
@@ -181,6 +183,8 @@ function decodeFields(reader: ByteReader, kind: number): StateRow {
       };
     case KIND.access:
       return { type: 'access', revision: readCount(reader), changes: reader.bytes32() };
+    case KIND.logbook:
+      return { type: 'logbook', kind: readCount(reader), atMs: readCount(reader), details: reader.bytes32() };
     case KIND.record:
       return { type: 'record', record: decodeRecord(reader) };
     case KIND.put:

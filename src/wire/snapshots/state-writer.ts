@@ -105,6 +105,10 @@ export class StateRowWriter {
       case 'access':
         this.#writeCount(row.revision);
         return this.#writeValueLength(row.changes);
+      case 'logbook':
+        this.#writeCount(row.kind);
+        this.#writeCount(row.atMs);
+        return this.#writeValueLength(row.details);
       case 'record':
         this.#writeCount(row.record.createRevision);
         this.#writeCount(row.record.modRevision);

@@ -111,6 +111,7 @@ const plainResponse: Arbitrary<OperationResponse> = fc.oneof(
   fc.record({ type: fc.constant('leaseExpire' as const), revision: count, expired: ids, deleted: count }),
   fc.record({ type: fc.constant('accessChange' as const), revision: count, accessRevision: count }),
   fc.record({ type: fc.constant('fenceSet' as const), revision: count }),
+  fc.record({ type: fc.constant('logbookWrite' as const), revision: count, isStored: fc.boolean() }),
   fc.record({ type: fc.constant('fenceRemove' as const), revision: count, removed: fc.boolean() }),
   fc.record({ type: fc.constant('sessionOpen' as const), revision: count, session: int64 }),
   fc.record({

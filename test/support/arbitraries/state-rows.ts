@@ -42,6 +42,7 @@ const otherRow: Arbitrary<StateRow> = fc.oneof(
     response: orNull(response),
   }),
   fc.record({ type: fc.constant('fence' as const), prefix: key, waitQueue: key, principal }),
+  fc.record({ type: fc.constant('logbook' as const), kind: count, atMs: count, details: bytes }),
   fc.record({ type: fc.constant('access' as const), revision: count, changes: bytes }),
   fc.record({ type: fc.constant('record' as const), record: kvRecord }),
   fc.record({ type: fc.constant('put' as const), revision: count, key, value: bytes, lease: int64 }),

@@ -4,7 +4,6 @@
 import type { Operation, TxnStep } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { checkLinearizability } from '../../../src/sim/linearizability/index.ts';
 import type { CommittedLog, History } from '../../../src/sim/linearizability/index.ts';
-import { isNodeWrite } from '../../../src/sim/linearizability/replay/match-writes.ts';
 import { stepRequest } from '../../../src/sim/model/requests.ts';
 import { DEFAULT_CONTEXT } from '../../../src/sim/model/operation-model.ts';
 import { advanceTime, EMPTY_STATE } from '../../../src/sim/model/state.ts';
@@ -60,7 +59,7 @@ function doneIn(log: CommittedLog): readonly Operation[] {
 
 /** lease-audit.ts checks operations on leases. */
 function isOfRecordedClients(operation: Operation): boolean {
-  return !operation.type.startsWith('lease') && !isNodeWrite(operation);
+  return !operation.type.startsWith('lease') && operation.type !== 'logbookWrite';
 }
 
 function tally(operations: readonly Operation[]): Map<string, number> {

@@ -5,7 +5,6 @@
  */
 import type { KvRecord } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { RevisionEvents } from '../../../src/sim/invariants/service/watches.ts';
-import { NODE_RECORD_PREFIXES } from '../../../src/wire/keys/system-key-prefixes.ts';
 import type { WireWatchEvent } from '../../../src/wire/messages/watch-events.ts';
 import type { Database } from '../cluster.ts';
 import { shortened } from './shortened.ts';
@@ -26,11 +25,9 @@ const PATIENCE_MS = 60_000;
 export class Writers {
   readonly #made: RevisionEvents[] = [];
   readonly #lanes: Promise<unknown>;
-  readonly #db: Database;
   #isOver = false;
 
   constructor(db: Database, { lanes, valueBytes, pauseMs = 0 }: Writing) {
-    this.#db = db;
     const writing = Array.from({ length: lanes }, async (_, lane) => {
       const writer = new Lane(`w/${lane}/`, valueBytes);
       while (!this.#isOver) {
@@ -52,23 +49,13 @@ export class Writers {
     this.#isOver = true;
     await this.#lanes;
     const made = this.#made.toSorted((a, b) => a.revision - b.revision);
-    const ofNodes = await revisionsOfNodes(this.#db);
     for (const [place, { revision }] of made.entries()) {
-      let before = made[place - 1]?.revision ?? revision - 1;
-      while (ofNodes.has(before + 1)) before += 1;
+      const before = made[place - 1]?.revision ?? revision - 1;
       if (revision !== before + 1)
         throw new Error(`nobody knows of a revision between ${before} and ${revision}`);
     }
     return made;
   }
-}
-
-/** A new leader records the failover. */
-async function revisionsOfNodes(db: Database): Promise<ReadonlySet<number>> {
-  const revisions = new Set<number>();
-  for (const prefix of NODE_RECORD_PREFIXES)
-    for await (const { modRevision } of db.scan({ prefix })) revisions.add(modRevision);
-  return revisions;
 }
 
 /** Writes sequentially to its own keys. */

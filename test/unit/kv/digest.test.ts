@@ -160,6 +160,7 @@ const TOUCHED: Readonly<Record<keyof KvTables, (tables: KvTables) => void>> = {
   sessions: ({ sessions }) => sessions.digest.add(LANES),
   fences: ({ fences }) => fences.digest.add(LANES),
   access: ({ access }) => access.digest.add(LANES),
+  logbook: ({ logbook }) => logbook.digest.add(LANES),
 };
 const LANES = { a: 1, b: 2, c: 3, d: 4 };
 

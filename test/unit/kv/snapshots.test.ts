@@ -44,6 +44,7 @@ function line(row: StateRow): string {
     case 'session':
     case 'storedResponse':
     case 'fence':
+    case 'logbook':
     case 'access':
       return row.type;
   }

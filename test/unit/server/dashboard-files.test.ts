@@ -36,6 +36,7 @@ const node: HttpNode = {
   principal: 'user:ci',
   credential: '',
   readAccess: nobody,
+  readLogbook: nobody,
   recordBackupTime: nobody,
   takeSnapshot: nobody,
   readLog: nobody,

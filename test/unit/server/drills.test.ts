@@ -6,7 +6,7 @@ import {
   Drills,
   checkDrillPreconditions,
 } from '../../../src/server/drills/drills.ts';
-import { ALL_DRILLS, MAX_DRILL_RECORDS } from '../../../src/server/drills/drill-record-txn.ts';
+import { MAX_LOGBOOK_RECORDS } from '../../../src/kv/logbook/logbook-table.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { PAGE, Store, text } from '../kv/store.ts';
 import type { FaultInjector } from '../../../src/server/host/faults.ts';
@@ -112,8 +112,9 @@ class Leader {
   }
 
   get records(): readonly string[] {
-    const found = this.store.machine.query({ ...ALL_DRILLS, keysOnly: false }, PAGE);
-    return found.type === 'scan' ? found.records.map(({ key, value }) => `${text(key)} ${text(value)}`) : [];
+    return this.store.machine.logbook.drill.map(
+      ({ atMs, details }) => `${new Date(atMs).toISOString()} ${text(details)}`,
+    );
   }
 }
 
@@ -128,9 +129,9 @@ test('a drill is recorded before it begins, and the next one has to wait, whiche
   expect(leader.records).toEqual([]);
   const begun = await drills.begin(ORDER);
   expect(leader.struck, 'who asked has not been told yet').toEqual([]);
-  expect(begun).toEqual({ ...ORDER, node: 'n1', term: 7, key: '~drill/2026-12-22T10:00:00.000Z' });
+  expect(begun).toEqual({ ...ORDER, node: 'n1', term: 7, atMs: leader.date });
   expect(leader.records).toEqual([
-    '~drill/2026-12-22T10:00:00.000Z {"fault":"leader-pause","node":"n1","term":7,"forMs":500}',
+    '2026-12-22T10:00:00.000Z {"fault":"leader-pause","node":"n1","term":7,"forMs":500}',
   ]);
   expect(drills.lastAt).toBe(leader.date);
 
@@ -184,10 +185,10 @@ test('drills are refused unless the node was started with --drills', async () =>
 test('the oldest drill records are deleted when their number exceeds the limit', async () => {
   const leader = new Leader();
   const drills = leader.drills();
-  for (let count = 0; count < MAX_DRILL_RECORDS + 2; count += 1) {
+  for (let count = 0; count < MAX_LOGBOOK_RECORDS.drill + 2; count += 1) {
     await drills.begin(ORDER);
     leader.date += MIN_DRILL_INTERVAL_MS;
   }
-  expect(leader.records).toHaveLength(MAX_DRILL_RECORDS);
+  expect(leader.records).toHaveLength(MAX_LOGBOOK_RECORDS.drill);
   expect(leader.records[0]).toContain('10:00:20.000Z');
 });

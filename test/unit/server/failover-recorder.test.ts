@@ -1,9 +1,8 @@
 import { expect, test } from 'vitest';
 import type { Failover } from '../../../src/server/loop/leader-view.ts';
-import { datedRecordsQuery } from '../../../src/server/events/dated-records.ts';
-import { MAX_FAILOVER_RECORDS, FailoverRecorder } from '../../../src/server/leader/failover-recorder.ts';
-import { FAILOVERS_PREFIX } from '../../../src/wire/keys/system-key-prefixes.ts';
-import { PAGE, Store, text } from '../kv/store.ts';
+import { MAX_LOGBOOK_RECORDS } from '../../../src/kv/logbook/logbook-table.ts';
+import { FailoverRecorder } from '../../../src/server/leader/failover-recorder.ts';
+import { Store, text } from '../kv/store.ts';
 import { machineClient } from '../../support/machine-client.ts';
 
 const LOSS: Failover = { from: 'n1', fromTerm: 7, to: 'n2', term: 8, lostAt: 5_600 };
@@ -15,7 +14,6 @@ class NewLeader {
   readonly #tasks: (() => void)[] = [];
   writes = 0;
   now = 5_700;
-  rejectsGrowth = false;
   isLost = false;
 
   /** Resolves when the record is stored or has been abandoned. */
@@ -32,8 +30,6 @@ class NewLeader {
       },
       wallNow: () => Date.parse('2026-12-22T10:00:00.000Z') + this.now,
       log: { error: say, warn: say, info: say, debug: say },
-      machine: () => this.store.machine,
-      rejectsGrowth: () => this.rejectsGrowth,
       client: machineClient({
         term: 8,
         revision: () => this.store.machine.revision,
@@ -55,9 +51,9 @@ class NewLeader {
   }
 
   get records(): readonly string[] {
-    const all = { ...datedRecordsQuery(FAILOVERS_PREFIX), keysOnly: false };
-    const found = this.store.machine.query(all, PAGE);
-    return found.type === 'scan' ? found.records.map(({ key, value }) => `${text(key)} ${text(value)}`) : [];
+    return this.store.machine.logbook.failover.map(
+      ({ atMs, details }) => `${new Date(atMs).toISOString()} ${text(details)}`,
+    );
   }
 }
 
@@ -66,9 +62,10 @@ test('a new leader records the failover once, with times measured from the last 
   await leader.elected(LOSS);
   const times = '"noticedMs":600,"electedMs":700,"servedMs":720';
   expect(leader.records).toEqual([
-    `~failover/2026-12-22T10:00:05.000Z {"from":"n1","fromTerm":7,"to":"n2","term":8,${times}}`,
+    `2026-12-22T10:00:05.000Z {"from":"n1","fromTerm":7,"to":"n2","term":8,${times}}`,
   ]);
   expect(leader.writes).toBe(1);
+  expect(leader.store.machine).toMatchObject({ revision: 1, keyCount: 0 });
 });
 
 test('for a reelected leader, failover times are measured from when it detected the loss of its majority', async () => {
@@ -77,11 +74,8 @@ test('for a reelected leader, failover times are measured from when it detected 
   expect(leader.records[0]).toContain('"noticedMs":0,"electedMs":100,"servedMs":120');
 });
 
-test('no failover is recorded while disks are short of space, and a failed write of the record is not retried', async () => {
+test('a leader that is lost before it has served records nothing, and warns', async () => {
   const leader = new NewLeader();
-  leader.rejectsGrowth = true;
-  await leader.elected(LOSS);
-  expect([leader.writes, leader.warnings]).toEqual([0, []]);
   leader.isLost = true;
   await leader.elected(LOSS);
   expect(leader.writes).toBe(0);
@@ -90,11 +84,11 @@ test('no failover is recorded while disks are short of space, and a failed write
 
 test('the oldest failover records are deleted when their number exceeds the limit', async () => {
   const leader = new NewLeader();
-  for (let count = 0; count < MAX_FAILOVER_RECORDS + 2; count += 1) {
+  for (let count = 0; count < MAX_LOGBOOK_RECORDS.failover + 2; count += 1) {
     const lostAt = count * 1_000;
     leader.now = lostAt + 100;
     await leader.elected({ ...LOSS, lostAt }, lostAt);
   }
-  expect(leader.records).toHaveLength(MAX_FAILOVER_RECORDS);
+  expect(leader.records).toHaveLength(MAX_LOGBOOK_RECORDS.failover);
   expect(leader.records[0]).toContain('10:00:02.000Z');
 });

@@ -60,6 +60,7 @@ const node: HttpNode = {
   principal: 'user:ci',
   credential: '',
   readAccess: unasked,
+  readLogbook: unasked,
   recordBackupTime: () => Promise.resolve(),
 };
 

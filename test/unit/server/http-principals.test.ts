@@ -60,6 +60,7 @@ const GUARDED: Readonly<Record<string, readonly string[]>> = {
   '/v1/kv/': KEYS,
   '/v1/kv/a': KEYS,
   '/v1/access': ['GET', 'POST'],
+  '/v1/logbook': ['GET', 'POST'],
   '/v1/compact': ['POST'],
   '/v1/drill': ['POST'],
   '/v1/init': ['POST'],
@@ -80,6 +81,7 @@ const ORDERS = [
   'GET /v1/log',
   'GET /v1/access',
   'POST /v1/access',
+  'POST /v1/logbook',
   'POST /v1/compact',
   'POST /v1/drill',
   'POST /v1/init',
@@ -171,6 +173,7 @@ const node: HttpNode = {
   principal: 'user:app',
   credential: 'certificate:1F',
   readAccess: unavailable,
+  readLogbook: unavailable,
   recordBackupTime: () => Promise.resolve(),
 };
 

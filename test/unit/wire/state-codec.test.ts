@@ -37,6 +37,7 @@ const ROWS: { readonly [K in StateRow['type']]: Extract<StateRow, { type: K }> }
     response: { type: 'increment', revision: 300, value: 9n },
   },
   fence: { type: 'fence', prefix: key, waitQueue: value, principal },
+  logbook: { type: 'logbook', kind: 2, atMs: 7, details: value },
   access: { type: 'access', revision: 5, changes: value },
   record: {
     type: 'record',
@@ -145,7 +146,7 @@ describe('a stream is refused', () => {
     ['with two of them', SCALARS + SCALARS.slice(3), 'CORRUPT', 'must be first and occur only once'],
     ['with an empty row', `${SCALARS} 00000000`, 'CORRUPT', 'invalid row length 0,'],
     ['with a row beyond all measure', `${SCALARS} 02000001`, 'CORRUPT', 'invalid row length 33554433,'],
-    ['with an unknown kind', `${SCALARS} 00000001 0a`, 'CORRUPT', 'unknown row kind 10'],
+    ['with an unknown kind', `${SCALARS} 00000001 63`, 'CORRUPT', 'unknown row kind 99'],
     ['with a row that is short', `${SCALARS} 00000003 07 0000`, 'CORRUPT', 'kind 7 is truncated'],
     [
       'with a row that is long',

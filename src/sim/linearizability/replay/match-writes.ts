@@ -2,18 +2,13 @@
  * Matches each request in the log with the client operation that sent it. An acknowledged write is matched by the
  * revision in its response. The remaining requests are matched with writes whose outcome is unknown.
  */
-import type {
-  Operation,
-  OperationResponse,
-  TxnStep,
-} from '../../../kv/contract/operation-and-query-types.ts';
+import type { Operation, OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
 import { responsesMatch, operationKey, sameOperation } from '../history/compare.ts';
 import { describeOperation, describeResponse, describeWrite } from '../history/describe.ts';
 import type { ClientOperation, History, RecordedWriteOperation } from '../history/history.ts';
 import type { CompletedOperations } from './completed-operations.ts';
 import type { ReplayedRequest } from './replayed-request.ts';
 import type { ViolationCollector } from './violation.ts';
-import { NODE_RECORD_PREFIXES } from '../../../wire/keys/system-key-prefixes.ts';
 
 export interface AckedWrite {
   readonly write: RecordedWriteOperation;
@@ -160,7 +155,7 @@ export function matchUnknown(
     if (first !== undefined && finished.before(first.callMs).position <= slot.position) {
       slot.owner = first;
       own?.shift();
-    } else if (slot.operation.type !== 'compact' && !isNodeWrite(slot.operation)) {
+    } else if (slot.operation.type !== 'compact' && slot.operation.type !== 'logbookWrite') {
       orphans.push(slot);
     }
   }
@@ -200,18 +195,4 @@ function pushTo<Item>(lists: Map<string, Item[]>, name: string, item: Item): voi
   const list = lists.get(name);
   if (list === undefined) lists.set(name, [item]);
   else list.push(item);
-}
-
-/**
- * Whether a node, rather than a client, issued this write. Nodes write transactions to reserved keys to record
- * failovers, failover drills and backups.
- */
-export function isNodeWrite(operation: Operation): boolean {
-  return operation.type === 'txn' && operation.do.length > 0 && operation.do.every(changesNodeRecord);
-}
-
-function changesNodeRecord(step: TxnStep): boolean {
-  if (step.type !== 'put' && step.type !== 'delete') return false;
-  const key = Buffer.from(step.type === 'put' ? step.key : step.target.start).toString('latin1');
-  return NODE_RECORD_PREFIXES.some((prefix) => key.startsWith(prefix));
 }

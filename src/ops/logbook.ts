@@ -1,0 +1,28 @@
+/** The operation that writes to the logbook: the cluster's records of backups, drills and failovers (kv/logbook). */
+import { defineOp } from './spec.ts';
+
+/** The field `kind` of the operation is a position in this list. */
+export const LOGBOOK_KINDS = ['backup', 'drill', 'failover'] as const;
+export type LogbookKind = (typeof LOGBOOK_KINDS)[number];
+
+export const MAX_LOGBOOK_DETAILS_BYTES = 4_096;
+/** The end of the range of a JavaScript `Date`. */
+const MAX_DATE_MS = 8.64e15;
+
+/**
+ * Stores a record, or replaces the one of the same kind and time. `atMs` is in milliseconds since 1970, and `details`
+ * is a JSON object. Nothing is stored if a record of that kind is less than `minGapMs` away from `atMs`. The operation
+ * creates no revision of the store.
+ */
+export const logbookWrite = defineOp({
+  tag: 18,
+  since: 2,
+  priority: 'normal',
+  permission: 'admin',
+  request: { kind: 'count', atMs: 'count', minGapMs: 'count', details: 'value' },
+  response: { isStored: 'bool' },
+  check: ({ kind, atMs, details }) =>
+    kind < LOGBOOK_KINDS.length && atMs <= MAX_DATE_MS && details.length <= MAX_LOGBOOK_DETAILS_BYTES
+      ? null
+      : 'a record of the logbook needs a known kind, a date, and at most 4 KiB of details',
+});

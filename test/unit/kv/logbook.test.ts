@@ -1,0 +1,56 @@
+import { expect, test } from 'vitest';
+import { MAX_LOGBOOK_RECORDS } from '../../../src/kv/logbook/logbook-table.ts';
+import { StateRestorer } from '../../../src/kv/restore.ts';
+import type { LogbookKind } from '../../../src/ops/logbook.ts';
+import { logbookWriteOf } from '../../../src/server/events/logbook.ts';
+import { Store, text } from './store.ts';
+
+function write(store: Store, kind: LogbookKind, atMs: number, more: object = {}): unknown {
+  return store.response(logbookWriteOf({ kind, atMs, details: {}, ...more }));
+}
+
+function timesOf({ machine }: Store, kind: LogbookKind): readonly number[] {
+  return machine.logbook[kind].map(({ atMs }) => atMs);
+}
+
+test('a record is no key and takes no revision, but changes the digest', () => {
+  const store = new Store();
+  const before = store.machine.digest();
+  expect(write(store, 'failover', 7)).toEqual({ type: 'logbookWrite', revision: 1, isStored: true });
+  expect(store.machine).toMatchObject({ revision: 1, keyCount: 0 });
+  expect(store.machine.digest()).not.toBe(before);
+});
+
+test('a record replaces the one of the same kind and time', () => {
+  const store = new Store();
+  for (const atMs of [1, 2]) write(store, 'drill', atMs);
+  write(store, 'failover', 1);
+  write(store, 'drill', 1, { details: { measured: 5 } });
+  expect(store.machine.logbook.drill.map(({ details }) => text(details))).toEqual(['{"measured":5}', '{}']);
+  expect(timesOf(store, 'failover')).toEqual([1]);
+});
+
+test('a record that is too close to another of its kind is refused', () => {
+  const store = new Store();
+  write(store, 'drill', 100);
+  for (const atMs of [91, 100, 109, 110, 90]) write(store, 'drill', atMs, { minGapMs: 10 });
+  expect(timesOf(store, 'drill')).toEqual([100, 110, 90]);
+});
+
+test('the record that was written first is dropped, so one from a wrong clock does not stay for ever', () => {
+  const store = new Store();
+  for (const atMs of [9e12, 5]) write(store, 'backup', atMs);
+  expect(timesOf(store, 'backup')).toEqual([5]);
+});
+
+test('a snapshot has the records in their order, and the same digest', () => {
+  const store = new Store();
+  for (let atMs = MAX_LOGBOOK_RECORDS.drill + 5; atMs > 0; atMs -= 1) write(store, 'drill', atMs);
+  write(store, 'backup', 3);
+  const restorer = new StateRestorer();
+  for (const page of store.machine.capture().pages()) for (const row of page) restorer.add(row);
+  const restored = restorer.finish();
+  expect(restored.logbook.drill).toHaveLength(MAX_LOGBOOK_RECORDS.drill);
+  expect(restored.logbook).toEqual(store.machine.logbook);
+  expect(restored.digest()).toBe(store.machine.digest());
+});
