@@ -10,19 +10,13 @@ import type { Operation } from '../../kv/contract/operation-and-query-types.ts';
 import { SESSION_LIMITS } from '../../kv/sessions/session-table.ts';
 import { toLatin1Range } from '../../kv/tables/key-text.ts';
 import { hashToken } from '../../server/access/tokens.ts';
-import type { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { userPrincipal } from '../../wire/names/principals.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { InvariantViolation, type Observation } from '../invariants/model/invariant.ts';
-import { Kernel } from '../kernel/kernel.ts';
-import { RandomSource, type RandomStream } from '../kernel/random.ts';
-import { TraceHash } from '../kernel/trace-hash.ts';
-import { TracePrinter } from '../narrate/trace-printer.ts';
-import { Network } from '../network/network.ts';
-import { NetworkConditions } from '../network/network-conditions.ts';
-import { SimulatedNode, type SimulationContext } from '../node/simulated-node.ts';
-import type { ScenarioPlan, ScenarioStats } from '../node/scenario.ts';
+import type { RandomStream } from '../kernel/random.ts';
+import { SimulatedNode } from '../node/simulated-node.ts';
+import { type ScenarioPlan, ScenarioRun } from '../node/scenario.ts';
 import { ClientRuntime } from '../workload/recording/client-runtime.ts';
 import { ClientMachine, simulatedDriver } from '../workload/recording/simulated-client.ts';
 import { bytes, singleKey } from '../workload/requests/keys.ts';
@@ -37,15 +31,9 @@ const FAULTS = 4;
 const UNREST_MS = 3_000;
 const SETTLE_WITHIN_MS = 90_000;
 
-export class AccessRun implements SimulationContext, AccessWorld {
-  readonly kernel = new Kernel();
-  readonly random: RandomSource;
-  readonly network: Network;
+export class AccessRun extends ScenarioRun implements AccessWorld {
   readonly nodes: readonly SimulatedNode[];
   readonly laws: AccessLaws;
-  isOver = false;
-  readonly #trace = new TraceHash();
-  readonly #printer: TracePrinter | null;
   readonly #draws: RandomStream;
   readonly #operator: ClientRuntime;
   readonly #clients: readonly AccessClient[];
@@ -53,13 +41,10 @@ export class AccessRun implements SimulationContext, AccessWorld {
   readonly #generations = new Map<string, number>();
   #calmFromMs = Infinity;
 
-  constructor({ seed, tuning, linkQuality, settingsOf, note }: ScenarioPlan) {
-    this.random = new RandomSource(seed);
+  constructor(plan: ScenarioPlan) {
+    super(plan);
+    const { tuning, settingsOf } = plan;
     this.#draws = this.random.stream('access');
-    this.#printer = note === undefined ? null : new TracePrinter(note);
-    const conditions = new NetworkConditions(this.random);
-    conditions.linkQuality = linkQuality;
-    this.network = new Network({ kernel: this.kernel, conditions, trace: this.#trace });
     const own = { ...tuning, sessionLimits: SESSION_LIMITS };
     this.nodes = settingsOf(this.#draws.pick([3, 3, 5])).map((each) => new SimulatedNode(each, own, this));
     this.laws = new AccessLaws(
@@ -82,19 +67,15 @@ export class AccessRun implements SimulationContext, AccessWorld {
     return `token ${this.#generations.get(user) ?? 0} of ${user}`;
   }
 
-  async run(): Promise<ScenarioStats> {
-    this.#play().then(() => (this.isOver = true), this.kernel.fail);
-    while (!this.isOver) await this.kernel.run(this.kernel.now() + 1_000);
+  protected override counts() {
     return {
-      hash: this.#trace.hex(),
-      simulatedMs: this.kernel.now(),
       operations: this.#clients.reduce((sum, { sentCount }) => sum + sentCount, 0),
       committed: this.laws.lastIndex,
       situations: Object.fromEntries(this.laws.counts),
     };
   }
 
-  async #play(): Promise<void> {
+  protected override async play(): Promise<void> {
     for (const node of this.nodes) node.start();
     this.nodes[0]?.init({ minUptimeMs: 0 });
     await this.#settle();
@@ -204,26 +185,10 @@ export class AccessRun implements SimulationContext, AccessWorld {
     }
   }
 
-  note(line: () => string): void {
-    this.#printer?.printEvent(line(), this.kernel.now());
-  }
-
-  observe(seen: Observation): void {
-    this.#printer?.observe(seen, this.kernel.now());
+  protected override check(seen: Observation): void {
     if (seen.type !== 'applied') return;
     const machine = this.nodes.find(({ member }) => member === seen.node)?.running?.core?.machine;
-    try {
-      if (machine !== undefined) this.laws.onApplied(seen.node, seen.entry, machine);
-    } catch (error) {
-      this.kernel.fail(error);
-    }
-  }
-
-  ended(node: SimulatedNode, error: QuorateError | null): void {
-    const detail = `${node.id} ended with ${error?.code}: ${error?.message}`;
-    this.kernel.fail(
-      new InvariantViolation('a node without faults keeps running', node.member, this.kernel.now(), detail),
-    );
+    if (machine !== undefined) this.laws.onApplied(seen.node, seen.entry, machine);
   }
 }
 

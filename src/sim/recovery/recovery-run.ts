@@ -9,23 +9,17 @@
 import { SESSION_LIMITS } from '../../kv/sessions/session-table.ts';
 import type { Placement } from '../../raft/contract/membership.ts';
 import type { IdentityRecord } from '../../storage/index.ts';
-import type { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
-import { InvariantViolation, type Observation } from '../invariants/model/invariant.ts';
-import { Kernel } from '../kernel/kernel.ts';
-import { RandomSource, type RandomStream } from '../kernel/random.ts';
-import { TraceHash } from '../kernel/trace-hash.ts';
-import { TracePrinter } from '../narrate/trace-printer.ts';
-import { Network } from '../network/network.ts';
-import { NetworkConditions } from '../network/network-conditions.ts';
-import { type CrashKind, SimulatedNode, type SimulationContext } from '../node/simulated-node.ts';
+import type { Observation } from '../invariants/model/invariant.ts';
+import type { RandomStream } from '../kernel/random.ts';
+import { type CrashKind, SimulatedNode } from '../node/simulated-node.ts';
 import {
   ClientMachine,
   type SimulatedClientSettings,
   simulatedDriver,
 } from '../workload/recording/simulated-client.ts';
-import type { ScenarioPlan, ScenarioStats } from '../node/scenario.ts';
+import { type ScenarioPlan, ScenarioRun } from '../node/scenario.ts';
 import { ClientRuntime, leaseGrantRequest } from '../workload/recording/client-runtime.ts';
 import { inheritedStateOf, RestoredClusterClient } from '../workload/restored-cluster-client.ts';
 import { OLD_NODES_STOP, RECOVERS, RecoveryLaws } from './recovery-laws.ts';
@@ -52,14 +46,9 @@ const POLL_MS = 250;
 const STOP_WITHIN_MS = 10_000;
 const SETTLE_WITHIN_MS = 90_000;
 
-export class RecoveryRun implements SimulationContext {
-  readonly kernel = new Kernel();
-  readonly random: RandomSource;
-  readonly network: Network;
+export class RecoveryRun extends ScenarioRun {
   readonly nodes: readonly SimulatedNode[];
   readonly laws = new RecoveryLaws(() => this.kernel.now());
-  readonly #trace = new TraceHash();
-  readonly #printer: TracePrinter | null;
   readonly #draws: RandomStream;
   readonly #placement: Placement | null;
   readonly #operator: RecoveryOperator;
@@ -70,13 +59,10 @@ export class RecoveryRun implements SimulationContext {
   /** Counts the times that all faults were ended. A fault that was scheduled before then does nothing. */
   #healings = 0;
 
-  constructor({ seed, tuning, linkQuality, settingsOf, note }: ScenarioPlan) {
-    this.random = new RandomSource(seed);
+  constructor(plan: ScenarioPlan) {
+    super(plan);
+    const { tuning, settingsOf } = plan;
     this.#draws = this.random.stream('recovery');
-    this.#printer = note === undefined ? null : new TracePrinter(note);
-    const conditions = new NetworkConditions(this.random);
-    conditions.linkQuality = linkQuality;
-    this.network = new Network({ kernel: this.kernel, conditions, trace: this.#trace });
     const { zones, voters } = this.#draws.pick(LAYOUTS);
     const counts = Object.entries(voters ?? {}).map(([zone, count]) => ({ zone, count }));
     this.#placement =
@@ -103,13 +89,8 @@ export class RecoveryRun implements SimulationContext {
     });
   }
 
-  async run(): Promise<ScenarioStats> {
-    const script = { isDone: false };
-    this.#play().then(() => (script.isDone = true), this.kernel.fail);
-    while (!script.isDone) await this.kernel.run(this.kernel.now() + 1_000);
+  protected override counts() {
     return {
-      hash: this.#trace.hex(),
-      simulatedMs: this.kernel.now(),
       operations: this.#writers.reduce((sum, { sentCount }) => sum + sentCount, 0),
       committed: this.laws.committedCount,
       situations: {
@@ -119,7 +100,7 @@ export class RecoveryRun implements SimulationContext {
     };
   }
 
-  async #play(): Promise<void> {
+  protected override async play(): Promise<void> {
     for (const node of this.nodes) node.start();
     this.nodes[0]?.init({ minUptimeMs: 0 });
     for (const writer of this.#writers) writer.run().catch(this.kernel.fail);
@@ -409,28 +390,12 @@ export class RecoveryRun implements SimulationContext {
     return BEGIN_MS + Math.floor(this.kernel.now());
   }
 
-  note(line: () => string): void {
-    this.#printer?.printEvent(line(), this.kernel.now());
-  }
-
-  observe(seen: Observation): void {
-    this.#printer?.observe(seen, this.kernel.now());
+  protected override check(seen: Observation): void {
     if (!['opened', 'started', 'restored', 'applied'].includes(seen.type)) return;
     const node = this.nodes.find(({ id }) => id === nodeNameOf(seen.node));
     if (seen.type !== 'applied') this.#identities.set(seen.node, node?.disk.identity ?? null);
     const identity = this.#identities.get(seen.node) ?? null;
-    try {
-      if (node !== undefined && identity !== null && this.laws.observe(seen, node, identity))
-        this.#probeSuccessor(node);
-    } catch (error) {
-      this.kernel.fail(error);
-    }
-  }
-
-  ended(node: SimulatedNode, error: QuorateError | null): void {
-    const detail = `${node.id} ended with ${error?.code}: ${error?.message}`;
-    this.kernel.fail(
-      new InvariantViolation('a node without faults keeps running', node.member, this.kernel.now(), detail),
-    );
+    if (node !== undefined && identity !== null && this.laws.observe(seen, node, identity))
+      this.#probeSuccessor(node);
   }
 }
