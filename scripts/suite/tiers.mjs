@@ -41,7 +41,7 @@ export const TIERS = [
     timeoutMs: 90 * SECOND,
     group: 3,
     parallel: false,
-    needs: ['linux', 'cc', 'mount', 'power-cuts'],
+    needs: ['go', 'linux', 'cc', 'mount', 'power-cuts'],
   },
   { name: 'audit', timeoutMs: 600 * SECOND, group: 3, parallel: false, needs: ['linux'] },
   { name: 'containers', timeoutMs: 90 * SECOND, group: 4, parallel: false, needs: ['docker', 'cc'] },

@@ -1,6 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http2';
 import type { Writable } from 'node:stream';
 import type { CallContext } from './contract/call-context.ts';
+import { CallWrites } from './contract/call-writes.ts';
 import type { ClusterActions, EtcdNode, CallSender } from './contract/node.ts';
 import { parseGrpcTimeout } from './grpc/server.ts';
 import type { NodeLink } from './link/node-link.ts';
@@ -25,6 +26,7 @@ export class ActiveCall implements CallContext {
   readonly actions: () => ClusterActions;
   readonly isAnonymous: boolean;
   readonly requiresLeader: boolean;
+  readonly writes = new CallWrites();
   readonly timeoutMs: number;
   readonly #response: Writable;
   #signal: AbortSignal | null = null;

@@ -208,7 +208,7 @@ export class EtcdAdapter {
     const ended = sender.watchCredentials?.(() => abortCall(stream, etcdError('invalidToken')));
     if (ended !== undefined) stream.on('close', ended);
     const maxRequestBytes = connection.isAnonymous ? MAX_ANONYMOUS_REQUEST_BYTES : this.#maxRequestBytes;
-    return serveGrpc(stream, method, call, { maxRequestBytes, meter });
+    return serveGrpc(stream, method, call, { maxRequestBytes, meter, schedule: this.#host.schedule });
   }
 
   #createCall(

@@ -3,3 +3,4 @@ export { EtcdAdapter } from './adapter.ts';
 export { EtcdError, GRPC } from './contract/etcd-errors.ts';
 export type { IdentifySender, ClusterActions, EtcdCluster, EtcdNode, CallSender } from './contract/node.ts';
 export type { OpenMemoryAccount } from './contract/call-meter.ts';
+export { LeaderPresence, type LeaderState } from './contract/leader-presence.ts';

@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 
+import { etcdToCompareAccess } from '../../scripts/support/newest-etcd.mjs';
 import { METHODS_BY_GRPC_PATH } from '../../src/etcd/methods/method-table.ts';
 import { REJECTIONS } from './fuzz/differences.ts';
 import { Fuzzer } from './fuzz/fuzzer.ts';
@@ -14,10 +15,10 @@ const CALLS = Number(process.env['FUZZ_CALLS'] ?? 700);
 const SEED = Number(process.env['FUZZ_SEED'] ?? 46);
 
 test('requests of every method with extreme values get the responses of etcd', {
-  tags: ['long'],
+  tags: ['long', 'newest-etcd'],
   timeout: 90_000 + 50 * CALLS,
 }, async () => {
-  await using both = await Comparison.start();
+  await using both = await Comparison.start(await etcdToCompareAccess());
   const fuzzer = new Fuzzer(both, SEED);
   const began = performance.now();
   try {

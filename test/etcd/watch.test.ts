@@ -75,11 +75,13 @@ test('all events of a large revision are in one response, unless the client acce
   const deleted = async (fragment: boolean): Promise<readonly number[]> => {
     for (const name of 'abcdefghijkl') await connection.call(PUT, { key: bytes(name), value });
     const stream = connection.open(WATCH);
-    stream.send({ create_request: { ...range, prev_kv: true, fragment } });
+    // The fragments of the first watch must not be mixed with those of the second.
+    for (const id of [1n, 2n])
+      stream.send({ create_request: { ...range, prev_kv: true, fragment, watch_id: id } });
     const counts: number[] = [];
     for await (const response of stream.responses) {
-      if (response.created) await connection.call(DELETE, range);
-      else counts.push(response.events.length);
+      if (!response.created) counts.push(response.events.length);
+      else if (response.watch_id === 2n) await connection.call(DELETE, range);
       if (!response.created && !response.fragment) break;
     }
     stream.cancel();
@@ -120,12 +122,57 @@ test('a watch begins in the past, but not before the compacted revision', async 
   using stream = await WatchStream.open(client);
   stream.ask({ create_request: { ...ALL, start_revision: base + 2 } });
   stream.ask({ create_request: { ...ALL, start_revision: base + 3 } });
-  const responses = (await stream.next(5)).map((response) => inWords(response, base));
+  const responses = (await stream.next(4)).map((response) => inWords(response, base));
   expect(responses).toEqual([
-    'watch 0 at 3, created',
-    'watch 0 at 3, canceled, compacted to 3, etcdserver: mvcc: required revision has been compacted',
+    'watch 0 at 1, created',
+    `watch 0 at ${-base}, canceled, compacted to 3`,
     'watch 1 at 2, created',
-    'watch 1 at 3, DELETE a= at 3',
-    'watch 1 at 4, PUT a=4 at 4',
+    'watch 1 at 4, DELETE a= at 3, PUT a=4 at 4',
+  ]);
+});
+
+test('past events come in batches, and a watch is told of progress only from its start on', async () => {
+  await using cluster = await startCluster({ nodes: 1, args: ['--watch-progress-ms', '100'] });
+  using client = new EtcdClient(cluster.nodes);
+  const base = await client.revision();
+  for (const key of 'aabz') await client.put(key).value('1');
+  using stream = await WatchStream.open(client);
+  const next = async (count: number): Promise<readonly string[]> =>
+    (await stream.next(count)).map((response) => inWords(response, base));
+
+  stream.ask({ create_request: { ...ALL, start_revision: base + 1 } });
+  expect(await next(2)).toEqual([
+    'watch 0 at 0, created',
+    'watch 0 at 4, PUT a=1 at 1, PUT a=1 at 2, PUT b=1 at 3',
+  ]);
+  stream.ask(
+    { create_request: { ...ALL, start_revision: base + 100, progress_notify: true } },
+    { progress_request: {} },
+    { create_request: { ...ALL, progress_notify: true } },
+  );
+  expect(await next(4)).toEqual([
+    'watch 1 at 4, created',
+    'watch 2 at 4, created',
+    'watch 2 at 4',
+    'watch 2 at 4',
+  ]);
+});
+
+test('a batch has at most 1,000 revisions, and its header is never ahead of its events', {
+  tags: ['long'],
+}, async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  using client = new EtcdClient(cluster.nodes);
+  const base = await client.revision();
+  for (let round = 0; round < 12; round += 1)
+    await Promise.all(Array.from({ length: 100 }, async () => await client.put('a').value('')));
+  for (let count = 0; count < 3; count += 1) await client.put('b').value(Buffer.alloc(700_000));
+  using stream = await WatchStream.open(client);
+  stream.ask({ create_request: { ...ALL, start_revision: base + 1 } });
+  const [, ...batches] = await stream.next(4);
+  expect(batches.map(({ header, events }) => [Number(header.revision) - base, events.length])).toEqual([
+    [1_000, 1_000],
+    [1_202, 202],
+    [1_203, 1],
   ]);
 });

@@ -15,8 +15,13 @@ import { toKeyValue, RECORD_BYTES } from './kv/key-ranges.ts';
 
 /** The flow-control window of a watch: how many bytes of events the node may send that the client has not read yet. */
 const WINDOW_BYTES = 512 * 1024;
-/** Interval between progress notifications for a watch that requests them: 10 minutes, as in etcd. */
-const PROGRESS_MS = 600_000;
+/** The most past revisions in one response, as in etcd. */
+const MAX_BATCH_REVISIONS = 1_000;
+/**
+ * Past events are collected only while all calls of the client hold less memory than this, which is also the size
+ * above which etcd divides a response into fragments.
+ */
+const MAX_BATCH_BYTES = 1_536 * 1024;
 /**
  * The `watch_id` of a response that refuses to create a watch, or that reports progress for all watches of a stream.
  */
@@ -36,6 +41,9 @@ export interface WatchResponseStream {
 /**
  * One watch in a `Watch.Watch` stream. After a reconnect, a client resumes from the revision in the last response
  * header that it received. A header's revision must therefore never be ahead of the events that were sent.
+ *
+ * A watch from a past revision gets its events in batches until it has caught up, and then one response for each
+ * revision.
  */
 export class ActiveWatch {
   readonly id: bigint;
@@ -48,6 +56,8 @@ export class ActiveWatch {
   #eventRevision = 0;
   /** The store's revision when the watch was requested. */
   #requestedAt = 0;
+  /** The number of whole revisions in `#parts`; null once the watch has caught up. */
+  #batchedRevisions: number | null = null;
   /**
    * Callbacks that resolve the pending `waitUntilCaughtUp` calls. They run when the node reports progress or the watch
    * ends.
@@ -57,8 +67,8 @@ export class ActiveWatch {
    * Bytes of consumed events that have not been reported to the node yet. A report lets the node send that much more.
    */
   #consumedBytes = 0;
-  /** Events that are buffered until the node has sent the remaining events of the same revision. */
-  #bufferedEvents: PartialMessage<MessageOf<typeof Event>>[] = [];
+  /** The events for the next response: a batch of past revisions, or the first events of a large revision. */
+  #parts: (readonly PartialMessage<MessageOf<typeof Event>>[])[] = [];
   #release: (() => void)[] = [];
 
   constructor(id: bigint, request: WatchCreateRequest, stream: WatchResponseStream) {
@@ -67,21 +77,17 @@ export class ActiveWatch {
     this.#stream = stream;
   }
 
-  /** The revision up to which all events have been sent to the client. */
+  /** The revision up to which the node has reported all events. */
   get revision(): number {
     return this.#revision;
   }
 
   /**
-   * The revision for the header of a response without events. Until a watch of the future has reached its start, the
-   * node reports the revision before that start, which the store may not have yet.
+   * Whether the watch starts after this revision. It must not be told of progress up to that revision, because its
+   * client would resume from there and get events from before the start.
    */
-  get headerRevision(): number {
-    return this.#hasReachedStartRevision ? this.#revision : this.#requestedAt;
-  }
-
-  get #hasReachedStartRevision(): boolean {
-    return this.#revision <= this.#requestedAt || this.#revision >= this.#request.start_revision;
+  startsAfter(revision: number): boolean {
+    return this.#request.start_revision > revision;
   }
 
   /** The revision of the most recent events that this watch has delivered. */
@@ -121,6 +127,7 @@ export class ActiveWatch {
     } = this.#request;
     const from = start === 0 ? now + 1 : start;
     this.#requestedAt = now;
+    if (from <= now) this.#batchedRevisions = 0;
     await new Promise<void>((resolve) => {
       this.#onCreated = resolve;
       this.#nodeWatchId = this.#stream.call.link.watch(
@@ -129,7 +136,7 @@ export class ActiveWatch {
           from,
           filter: toWatchFilter(filters),
           previous,
-          progressMs: wantsProgress ? PROGRESS_MS : 0,
+          progressMs: wantsProgress ? this.#stream.call.node.watchProgressMs : 0,
           creditBytes: WINDOW_BYTES,
         },
         (message) => this.#onMessage(message),
@@ -139,7 +146,7 @@ export class ActiveWatch {
 
   close(): void {
     this.#stream.call.link.cancel(this.#nodeWatchId);
-    this.#releaseBufferedEvents();
+    this.#releaseParts();
     this.#resolveProgressWaiters();
   }
 
@@ -157,9 +164,17 @@ export class ActiveWatch {
   /** Handles a progress message from the node. The first such message confirms that the watch was created. */
   #onProgress(revision: number): void {
     this.#revision = revision;
-    if (this.#onCreated !== null)
-      this.#sendCreateResponse(this.headerRevision, { watch_id: this.id, created: true });
-    else if (!this.#resolveProgressWaiters() && this.#hasReachedStartRevision)
+    if (this.#onCreated !== null) {
+      this.#sendCreateResponse(Math.min(revision, this.#requestedAt), { watch_id: this.id, created: true });
+      // The node answers this when the watch has caught up, which ends the last batch.
+      if (this.#batchedRevisions !== null) this.#stream.call.link.requestProgress(this.#nodeWatchId);
+      return;
+    }
+    const endsBatch = this.#batchedRevisions !== null;
+    if (endsBatch) this.#sendBatch();
+    this.#batchedRevisions = null;
+    const wasRequested = this.#resolveProgressWaiters() || endsBatch;
+    if (!wasRequested && this.#request.progress_notify && !this.startsAfter(revision))
       void this.#stream.send(revision, { watch_id: this.id });
   }
 
@@ -169,32 +184,53 @@ export class ActiveWatch {
     this.#onCreated = null;
   }
 
-  #onChanges({ revision, more, events: received, bytes }: DecodedWatchEvents): void {
-    if (more && !this.#request.fragment) return this.#bufferEvents(received, bytes);
-    const events = this.#bufferedEvents.concat(received.map(toEtcdEvent));
-    this.#releaseBufferedEvents();
-    if (!more) this.#revision = revision;
-    this.#eventRevision = revision;
+  #onChanges({ revision, more, events, bytes }: DecodedWatchEvents): void {
     const { filters } = this.#request;
+    const { link } = this.#stream.call;
     if (filters.includes('NOPUT') && filters.includes('NODELETE')) return this.#recordConsumedBytes(bytes);
-    const response = { watch_id: this.id, fragment: more, events };
-    void this.#stream.send(revision, response).then(() => this.#recordConsumedBytes(bytes));
-  }
-
-  /**
-   * Buffers some of a revision's events until the remaining events arrive. The buffered bytes count as consumed for
-   * flow control right away. Otherwise the flow-control window could fill up, and the node would never send the rest.
-   */
-  #bufferEvents(events: readonly WireWatchEvent[], bytes: number): void {
-    for (const event of events) this.#bufferedEvents.push(toEtcdEvent(event));
-    this.#release.push(this.#stream.call.link.reserveRequestBytes(bytes + RECORD_BYTES * events.length));
+    const heldBytes = bytes + RECORD_BYTES * events.length;
+    const fitsBatch = !more && link.requestBytes + heldBytes <= MAX_BATCH_BYTES;
+    if (!fitsBatch || this.#batchedRevisions === MAX_BATCH_REVISIONS) this.#sendBatch();
+    this.#parts.push(events.map(toEtcdEvent));
+    this.#eventRevision = revision;
+    if (!more) {
+      this.#revision = revision;
+      if (!fitsBatch || this.#batchedRevisions === null)
+        return void this.#sendParts(this.#request.fragment ? 'fragments' : 'one response').then(() =>
+          this.#recordConsumedBytes(bytes),
+        );
+      this.#batchedRevisions += 1;
+    }
+    // Events that are kept count as consumed at once. Otherwise the flow-control window could fill up, and the node
+    // would never send the rest.
+    this.#release.push(link.reserveRequestBytes(heldBytes));
     this.#recordConsumedBytes(bytes);
   }
 
-  #releaseBufferedEvents(): void {
+  /** Sends the past revisions that were collected, if there are any. */
+  #sendBatch(): void {
+    if (this.#batchedRevisions === null || this.#batchedRevisions === 0) return;
+    this.#batchedRevisions = 0;
+    void this.#sendParts('one response');
+  }
+
+  /**
+   * Sends the collected events, which end with a whole revision. Fragments are queued together, because etcd's Go
+   * client drops a response for another watch that arrives between them.
+   */
+  async #sendParts(as: 'fragments' | 'one response'): Promise<void> {
+    const parts = as === 'fragments' || this.#parts.length === 1 ? this.#parts : [this.#parts.flat()];
+    this.#releaseParts();
+    const sent = parts.map((events, at) =>
+      this.#stream.send(this.#revision, { watch_id: this.id, fragment: at < parts.length - 1, events }),
+    );
+    await sent.at(-1);
+  }
+
+  #releaseParts(): void {
     for (const release of this.#release) release();
     this.#release = [];
-    this.#bufferedEvents = [];
+    this.#parts = [];
   }
 
   /**
@@ -209,7 +245,8 @@ export class ActiveWatch {
   }
 
   #onFailure(error: QuorateError): void {
-    this.#releaseBufferedEvents();
+    this.#sendBatch();
+    this.#releaseParts();
     this.#resolveProgressWaiters();
     const { code, message: text } = toEtcdError(error);
     if (code === GRPC.UNAVAILABLE) return this.#stream.failure.fail(error);
@@ -220,16 +257,11 @@ export class ActiveWatch {
     const { compactRevision } = error.details;
     if (error.code === 'COMPACTED' && compactRevision !== undefined) {
       if (this.#onCreated !== null)
-        this.#sendCreateResponse(compactRevision, { watch_id: this.id, created: true });
-      const end = {
-        watch_id: this.id,
-        canceled: true,
-        compact_revision: compactRevision,
-        cancel_reason: message,
-      };
-      void this.#stream.send(compactRevision, end);
+        this.#sendCreateResponse(this.#request.start_revision - 1, { watch_id: this.id, created: true });
+      // As in etcd, this response has no revision and no reason.
+      void this.#stream.send(0, { watch_id: this.id, canceled: true, compact_revision: compactRevision });
     } else if (this.#onCreated === null) {
-      void this.#stream.send(this.headerRevision, {
+      void this.#stream.send(Math.min(this.#revision, this.#stream.call.node.revision()), {
         watch_id: this.id,
         canceled: true,
         cancel_reason: message,

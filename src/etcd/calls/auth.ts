@@ -237,7 +237,7 @@ async function readAccess(
 
 async function change(call: CallContext, wanted: AccessChange): Changed {
   try {
-    await call.actions().changeAccess(wanted, call.timeoutMs);
+    await call.writes.track(call.actions().changeAccess(wanted, call.timeoutMs));
   } catch (error) {
     if (!QuorateError.is(error) || error.code !== 'ACCESS_CHANGE_REJECTED') throw error;
     const known = ERRORS_BY_REASON.get(error.details.reason);

@@ -7,7 +7,7 @@ import { etcdError } from '../contract/etcd-errors.ts';
 import { type CallContext, responseHeader } from '../contract/call-context.ts';
 import { isReversedRange, toKeyRangeOrEmpty } from './kv/key-ranges.ts';
 import { PENDING_BYTES } from '../link/node-link.ts';
-import { currentRevision, localRevision } from './revision.ts';
+import { currentRevision } from './revision.ts';
 import { StreamFailure } from './stream-failure.ts';
 import { NO_WATCH, ActiveWatch, watchRejection, type WatchResponseStream } from './active-watch.ts';
 
@@ -72,8 +72,9 @@ class WatchMultiplexer implements WatchResponseStream {
   #createsDone: Promise<unknown> = Promise.resolve();
   /** Fails the whole stream when this node can no longer serve it. */
   readonly failure = new StreamFailure();
-  /** True while a progress request from the client is waiting for its response. */
-  #isProgressPending = false;
+  /** `repeat` means that a further progress request has arrived while one is being answered. */
+  #progressRequest: 'none' | 'pending' | 'repeat' = 'none';
+  /** The highest revision that the stream has sent in an event or in the response to a progress request. */
   #progress = 0;
 
   constructor(send: SendResponse, call: CallContext) {
@@ -149,31 +150,38 @@ class WatchMultiplexer implements WatchResponseStream {
     this.#createsDone = Promise.all([this.#createsDone, created.open(toKeyRangeOrEmpty(key, end), now)]);
   }
 
-  /** Handles a progress request. Requests that arrive while another is pending share a single response. */
+  /** Handles a progress request. Those that arrive while another is pending share one further response. */
   async #onProgressRequest(): Promise<void> {
     await this.#createsDone;
-    if (this.#isProgressPending) return;
-    this.#isProgressPending = true;
-    void this.#sendProgress()
-      .catch((error: unknown) => this.failure.fail(error))
-      .finally(() => {
-        this.#isProgressPending = false;
-      });
+    if (this.#open.size === 0) return;
+    if (this.#progressRequest !== 'none') this.#progressRequest = 'repeat';
+    else this.#answerProgressRequests().catch((error: unknown) => this.failure.fail(error));
+  }
+
+  async #answerProgressRequests(): Promise<void> {
+    do {
+      this.#progressRequest = 'pending';
+      // As in etcd, a request that cannot be answered now is dropped, and the watches continue.
+      const current = await currentRevision(this.call).catch(() => null);
+      if (current !== null) await this.#sendProgress(current);
+    } while (this.#progressRequest !== 'pending');
+    this.#progressRequest = 'none';
   }
 
   /**
-   * Sends a progress response. It tells the client that every watch in the stream has received all events up to the
-   * response's revision. The client must never see revisions go backwards. This method therefore polls the watches
-   * until all of them have reached the highest revision that the stream has sent in an event or progress response.
+   * Tells the client that every watch in the stream has received all events up to a revision. That revision is at least
+   * `current`, so it includes every write that was acknowledged before the request, on whichever node. The client must
+   * never see revisions go backwards, so this method polls the watches until all of them have also reached `#progress`.
+   * As in etcd, there is no response while a watch waits for its start revision.
    */
-  async #sendProgress(): Promise<void> {
-    while (!this.call.signal.aborted) {
-      const caughtUp = [...this.#open.values()].map(async (each) => await each.waitUntilCaughtUp());
-      const [current] = await Promise.all([localRevision(this.call), ...caughtUp]);
+  async #sendProgress(current: number): Promise<void> {
+    while (!this.#isClosed) {
+      await Promise.all([...this.#open.values()].map(async (each) => await each.waitUntilCaughtUp()));
       const created = [...this.#open.values()].filter(({ isCreated }) => isCreated);
-      const revision = Math.min(current, ...created.map((each) => each.revision));
-      this.#progress = Math.max(this.#progress, ...created.map(({ eventRevision }) => eventRevision));
-      if (revision < this.#progress) continue;
+      const revision = created.reduce((lowest, each) => Math.min(lowest, each.revision), Infinity);
+      if (created.length === 0 || created.some((each) => each.startsAfter(revision))) return;
+      for (const { eventRevision } of created) this.#progress = Math.max(this.#progress, eventRevision);
+      if (revision < Math.max(this.#progress, current)) continue;
       this.#progress = revision;
       return void this.send(revision, { watch_id: NO_WATCH });
     }
@@ -197,7 +205,7 @@ class WatchMultiplexer implements WatchResponseStream {
     if (found === undefined) return;
     found.close();
     this.removeWatch(found);
-    void this.send(found.headerRevision, { watch_id: id, canceled: true });
+    void this.send(this.call.node.revision(), { watch_id: id, canceled: true });
   }
 }
 

@@ -5,6 +5,7 @@ import type { AccessState } from '../../kv/access/access-state.ts';
 import type { AccessChange } from '../../kv/access/changes.ts';
 import type { Principal } from '../../kv/contract/principal.ts';
 import type { EtcdError } from './etcd-errors.ts';
+import type { LeaderPresence } from './leader-presence.ts';
 
 export interface EtcdNode {
   /** Returns the numeric cluster id and member id that etcd clients see. They never change and are never 0. */
@@ -12,6 +13,11 @@ export interface EtcdNode {
   cluster(): EtcdCluster;
   /** Returns the highest Raft term that this node has seen. It is cheaper than `cluster`. */
   term(): number;
+  /** Returns the newest revision that this node has applied. It is cheaper than `cluster`. */
+  revision(): number;
+  /** The interval of progress notifications to a quiet watch that asks for them. */
+  readonly watchProgressMs: number;
+  readonly leader: LeaderPresence;
   /** Returns the numeric etcd member id for a node name. The node does not have to be a member yet. */
   memberIdOf(name: string): bigint;
   /** Whether clients need a login. */

@@ -1,8 +1,9 @@
 /** Serves gRPC calls on HTTP/2 streams (see https://grpc.io/docs/guides). */
 import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2';
+import type { Clock } from '../../transport/index.ts';
 import type { CallContext } from '../contract/call-context.ts';
 import type { CallMeter } from '../contract/call-meter.ts';
-import { EtcdError, toEtcdError, GRPC } from '../contract/etcd-errors.ts';
+import { EtcdError, etcdError, NotApplied, toEtcdError, GRPC } from '../contract/etcd-errors.ts';
 import type { MessageFormat, EtcdMethod, EncodedParts } from '../methods/method.ts';
 import { encodeInSteps, totalLength } from '../protobuf/large-message.ts';
 import { MalformedMessage } from '../protobuf/wire.ts';
@@ -27,12 +28,24 @@ export const PROTOBUF_FORMAT: MessageFormat<Uint8Array> = {
   },
 };
 
+/**
+ * The delay of an answer that makes the client repeat a call. etcd's Go client tries 100 times, about 25 ms apart. With
+ * this delay it outlasts 7 s without a leader, which is how long a call waits in etcd.
+ */
+const RETRY_DELAY_MS = 60;
+
+interface GrpcCallOptions {
+  readonly maxRequestBytes: number;
+  readonly meter: CallMeter;
+  readonly schedule: Clock['schedule'];
+}
+
 /** Answers one call. Never throws. */
 export async function serveGrpc(
   stream: ServerHttp2Stream,
   method: EtcdMethod | undefined,
   call: CallContext,
-  { maxRequestBytes, meter }: { readonly maxRequestBytes: number; readonly meter: CallMeter },
+  { maxRequestBytes, meter, schedule }: GrpcCallOptions,
 ): Promise<void> {
   try {
     switch (method?.kind) {
@@ -56,7 +69,10 @@ export async function serveGrpc(
         return finishCall(stream, OK);
     }
   } catch (error) {
-    finishCall(stream, error instanceof MalformedMessage ? toMalformedError(error) : toEtcdError(error));
+    const status = error instanceof MalformedMessage ? toMalformedError(error) : toEtcdError(error);
+    if (method?.kind === 'unary' && status.code === GRPC.UNAVAILABLE && !call.requiresLeader)
+      await new Promise<void>((resolve) => void schedule(RETRY_DELAY_MS, resolve));
+    finishCall(stream, status instanceof NotApplied ? etcdError('retryOnNextNode') : status);
   }
 }
 

@@ -125,6 +125,11 @@ export class NodeLink extends LocalClient {
     };
   }
 
+  /** The memory that the calls of this client hold, apart from their unsent responses. */
+  get requestBytes(): number {
+    return this.#requestBytes;
+  }
+
   override get unsentBytes(): number {
     return this.#unsentBytes;
   }

@@ -16,24 +16,24 @@ import * as schema from '../schema/kv.ts';
 import * as lease from '../schema/lease.ts';
 import * as locks from '../schema/lock.ts';
 import { WatchRequest, WatchResponse } from '../schema/watch.ts';
-import { type EtcdMethod, streamingMethod, unaryMethod } from './method.ts';
+import { type EtcdMethod, streamingMethod, unaryMethod, writingMethod } from './method.ts';
 
 /** One etcd method: its `Service/Method` name, its JSON gateway path (null if it has none), and its handler. */
 type MethodEntry = readonly [name: string, gateway: string | null, method: EtcdMethod];
 
 const KV: readonly MethodEntry[] = [
   ['KV/Range', '/kv/range', unaryMethod(schema.RangeRequest, schema.RangeResponse, readRange)],
-  ['KV/Put', '/kv/put', unaryMethod(schema.PutRequest, schema.PutResponse, kv.put)],
+  ['KV/Put', '/kv/put', writingMethod(schema.PutRequest, schema.PutResponse, kv.put)],
   [
     'KV/DeleteRange',
     '/kv/deleterange',
-    unaryMethod(schema.DeleteRangeRequest, schema.DeleteRangeResponse, kv.deleteRange),
+    writingMethod(schema.DeleteRangeRequest, schema.DeleteRangeResponse, kv.deleteRange),
   ],
-  ['KV/Txn', '/kv/txn', unaryMethod(schema.TxnRequest, schema.TxnResponse, txn)],
+  ['KV/Txn', '/kv/txn', writingMethod(schema.TxnRequest, schema.TxnResponse, txn)],
   [
     'KV/Compact',
     '/kv/compaction',
-    unaryMethod(schema.CompactionRequest, schema.CompactionResponse, kv.compact),
+    writingMethod(schema.CompactionRequest, schema.CompactionResponse, kv.compact),
   ],
 ];
 
@@ -41,12 +41,12 @@ const LEASE: readonly MethodEntry[] = [
   [
     'Lease/LeaseGrant',
     '/lease/grant',
-    unaryMethod(lease.LeaseGrantRequest, lease.LeaseGrantResponse, leases.grantLease),
+    writingMethod(lease.LeaseGrantRequest, lease.LeaseGrantResponse, leases.grantLease),
   ],
   [
     'Lease/LeaseRevoke',
     '/lease/revoke',
-    unaryMethod(lease.LeaseRevokeRequest, lease.LeaseRevokeResponse, leases.revokeLease),
+    writingMethod(lease.LeaseRevokeRequest, lease.LeaseRevokeResponse, leases.revokeLease),
   ],
   [
     'Lease/LeaseKeepAlive',
@@ -98,20 +98,20 @@ const CLUSTER: readonly MethodEntry[] = [
 ];
 
 const LOCK: readonly MethodEntry[] = [
-  ['Lock/Lock', '/lock/lock', unaryMethod(locks.LockRequest, locks.LockResponse, lock.lock)],
-  ['Lock/Unlock', '/lock/unlock', unaryMethod(locks.UnlockRequest, locks.UnlockResponse, lock.unlock)],
+  ['Lock/Lock', '/lock/lock', writingMethod(locks.LockRequest, locks.LockResponse, lock.lock)],
+  ['Lock/Unlock', '/lock/unlock', writingMethod(locks.UnlockRequest, locks.UnlockResponse, lock.unlock)],
 ];
 
 const ELECTION: readonly MethodEntry[] = [
   [
     'Election/Campaign',
     '/election/campaign',
-    unaryMethod(locks.CampaignRequest, locks.CampaignResponse, election.campaign),
+    writingMethod(locks.CampaignRequest, locks.CampaignResponse, election.campaign),
   ],
   [
     'Election/Proclaim',
     '/election/proclaim',
-    unaryMethod(locks.ProclaimRequest, locks.ProclaimResponse, election.proclaim),
+    writingMethod(locks.ProclaimRequest, locks.ProclaimResponse, election.proclaim),
   ],
   [
     'Election/Leader',
@@ -126,7 +126,7 @@ const ELECTION: readonly MethodEntry[] = [
   [
     'Election/Resign',
     '/election/resign',
-    unaryMethod(locks.ResignRequest, locks.ResignResponse, election.resign),
+    writingMethod(locks.ResignRequest, locks.ResignResponse, election.resign),
   ],
 ];
 
@@ -179,40 +179,48 @@ const AUTH: readonly MethodEntry[] = [
     '/auth/status',
     unaryMethod(members.EmptyMessage, access.AuthStatusResponse, auth.authStatus),
   ],
-  ['Auth/AuthEnable', '/auth/enable', unaryMethod(EmptyMessage, HeaderResponse, auth.enable)],
-  ['Auth/AuthDisable', '/auth/disable', unaryMethod(EmptyMessage, HeaderResponse, auth.disable)],
-  ['Auth/UserAdd', '/auth/user/add', unaryMethod(access.UserAddRequest, HeaderResponse, auth.addUser)],
+  ['Auth/AuthEnable', '/auth/enable', writingMethod(EmptyMessage, HeaderResponse, auth.enable)],
+  ['Auth/AuthDisable', '/auth/disable', writingMethod(EmptyMessage, HeaderResponse, auth.disable)],
+  ['Auth/UserAdd', '/auth/user/add', writingMethod(access.UserAddRequest, HeaderResponse, auth.addUser)],
   ['Auth/UserGet', '/auth/user/get', unaryMethod(access.NameRequest, access.RolesResponse, auth.getUser)],
   ['Auth/UserList', '/auth/user/list', unaryMethod(EmptyMessage, access.UserListResponse, auth.listUsers)],
-  ['Auth/UserDelete', '/auth/user/delete', unaryMethod(access.NameRequest, HeaderResponse, auth.deleteUser)],
+  [
+    'Auth/UserDelete',
+    '/auth/user/delete',
+    writingMethod(access.NameRequest, HeaderResponse, auth.deleteUser),
+  ],
   [
     'Auth/UserChangePassword',
     '/auth/user/changepw',
-    unaryMethod(access.UserChangePasswordRequest, HeaderResponse, auth.changePassword),
+    writingMethod(access.UserChangePasswordRequest, HeaderResponse, auth.changePassword),
   ],
   [
     'Auth/UserGrantRole',
     '/auth/user/grant',
-    unaryMethod(access.UserGrantRoleRequest, HeaderResponse, auth.grantRole),
+    writingMethod(access.UserGrantRoleRequest, HeaderResponse, auth.grantRole),
   ],
   [
     'Auth/UserRevokeRole',
     '/auth/user/revoke',
-    unaryMethod(access.UserRevokeRoleRequest, HeaderResponse, auth.revokeRole),
+    writingMethod(access.UserRevokeRoleRequest, HeaderResponse, auth.revokeRole),
   ],
-  ['Auth/RoleAdd', '/auth/role/add', unaryMethod(access.NameRequest, HeaderResponse, auth.addRole)],
+  ['Auth/RoleAdd', '/auth/role/add', writingMethod(access.NameRequest, HeaderResponse, auth.addRole)],
   ['Auth/RoleGet', '/auth/role/get', unaryMethod(access.RoleRequest, access.RoleGetResponse, auth.getRole)],
   ['Auth/RoleList', '/auth/role/list', unaryMethod(EmptyMessage, access.RolesResponse, auth.listRoles)],
-  ['Auth/RoleDelete', '/auth/role/delete', unaryMethod(access.RoleRequest, HeaderResponse, auth.deleteRole)],
+  [
+    'Auth/RoleDelete',
+    '/auth/role/delete',
+    writingMethod(access.RoleRequest, HeaderResponse, auth.deleteRole),
+  ],
   [
     'Auth/RoleGrantPermission',
     '/auth/role/grant',
-    unaryMethod(access.RoleGrantPermissionRequest, HeaderResponse, auth.grantPermission),
+    writingMethod(access.RoleGrantPermissionRequest, HeaderResponse, auth.grantPermission),
   ],
   [
     'Auth/RoleRevokePermission',
     '/auth/role/revoke',
-    unaryMethod(access.RoleRevokePermissionRequest, HeaderResponse, auth.revokePermission),
+    writingMethod(access.RoleRevokePermissionRequest, HeaderResponse, auth.revokePermission),
   ],
 ];
 

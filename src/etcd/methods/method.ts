@@ -1,6 +1,8 @@
 /**
  * Defines an etcd method independently of its encoding, which is Protocol Buffers for gRPC and JSON for the gateway.
  */
+import { QuorateError } from '../../wire/errors.ts';
+import { StreamFailure } from '../calls/stream-failure.ts';
 import type { CallContext } from '../contract/call-context.ts';
 import { isLargeMessage } from '../protobuf/large-message.ts';
 import type { PartialMessage, MessageType } from '../protobuf/message.ts';
@@ -49,9 +51,27 @@ export function unaryMethod<Request, Response>(
 ): UnaryMethod {
   return {
     kind: 'unary',
-    respond: async (format, body, call) =>
-      await encodeResponse(format, response, await handle(format.read(request, body), call), call),
+    respond: async (format, body, call) => {
+      if (call.requiresLeader) await call.node.leader.require();
+      return await encodeResponse(format, response, await handle(format.read(request, body), call), call);
+    },
   };
+}
+
+/** A unary method that clients repeat only after `NotApplied`. Its handler must pass every write to `call.writes`. */
+export function writingMethod<Request, Response>(
+  request: MessageType<Request>,
+  response: MessageType<Response>,
+  handle: (request: Request, call: CallContext) => Promise<PartialMessage<Response>>,
+): UnaryMethod {
+  return unaryMethod(request, response, async (message, call) => {
+    try {
+      return await handle(message, call);
+    } catch (error) {
+      const lacksRequiredLeader = call.requiresLeader && QuorateError.is(error) && error.code === 'NO_QUORUM';
+      throw lacksRequiredLeader ? error : call.writes.errorFor(error);
+    }
+  });
 }
 
 export function streamingMethod<Request, Response>(
@@ -79,9 +99,19 @@ export function streamingMethod<Request, Response>(
         previous = passed;
         await (await passed).taken;
       };
-      await serve(requests, sendInOrder, call);
+      if (call.requiresLeader) await serveWhileLed(() => serve(requests, sendInOrder, call), call);
+      else await serve(requests, sendInOrder, call);
     },
   };
+}
+
+/** Serves a stream until the node has lost its leader. The handler then ends, as after a cancellation by the client. */
+async function serveWhileLed(serve: () => Promise<void>, { node, link }: CallContext): Promise<void> {
+  await node.leader.require();
+  const failure = new StreamFailure();
+  // Thousands of streams can end at the same moment, so each waits for its turn.
+  const stopFollowing = node.leader.follow((error) => void link.turn().then(() => failure.fail(error)));
+  await Promise.race([serve(), failure.promise]).finally(stopFollowing);
 }
 
 async function encodeResponse<Body, T>(

@@ -36,10 +36,15 @@ export class NoLeaderTimeout {
     this.#timer.at = view.leader === null ? now + afterMs - view.leaderlessMs(now) : NEVER;
   }
 
+  /** Whether there has been no leader for so long that requests no longer wait for one. */
+  hasExpired(now: Millis): boolean {
+    return this.#parts.view.leaderlessMs(now) >= this.#parts.afterMs;
+  }
+
   /** Returns the message for refusing a request, or null if there is a leader or the wait for one is not over yet. */
   rejection(now: Millis): string | null {
+    if (!this.hasExpired(now)) return null;
     const leaderlessMs = this.#parts.view.leaderlessMs(now);
-    if (leaderlessMs < this.#parts.afterMs) return null;
     return `no leader for ${(leaderlessMs / 1000).toFixed(1)} s: fewer than a majority of the nodes can reach each other`;
   }
 

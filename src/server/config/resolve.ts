@@ -52,6 +52,7 @@ export function resolveSettings(input: SettingsInput): ResolvedSettings {
     heartbeatMs: given.require(table.HEARTBEAT_MS),
     minElectionTimeoutMs: given.require(table.MIN_ELECTION_TIMEOUT_MS),
     maxElectionTimeoutMs: given.require(table.MAX_ELECTION_TIMEOUT_MS),
+    watchProgressMs: given.require(table.WATCH_PROGRESS_MS),
     limits: resolveLimits(given, memoryBytes),
     diskReserveBytes: given.require(table.DISK_RESERVE_BYTES),
     memoryBytes,

@@ -165,6 +165,16 @@ export const MAX_ELECTION_TIMEOUT_MS: Setting<number> = {
   fallback: { type: 'value', value: 600 },
 };
 
+export const WATCH_PROGRESS_MS: Setting<number> = {
+  key: 'watchProgressMs',
+  kind: kinds.integer('ms', 100, DAY_MS),
+  group: 'timing',
+  about:
+    'Interval of the progress notifications to a quiet watch of an etcd client that asks for them. Keep it well ' +
+    'below the interval of compactions, so that the watch can continue on another node.',
+  fallback: { type: 'value', value: 5_000 },
+};
+
 export const MAX_KEY_BYTES = limitSetting(
   'maxKeyBytes',
   kinds.integer('bytes', 16, KEY_BYTES_HARD_LIMIT),
@@ -323,6 +333,7 @@ export const SETTINGS: readonly SettingRow[] = [
   toSettingRow(HEARTBEAT_MS),
   toSettingRow(MIN_ELECTION_TIMEOUT_MS),
   toSettingRow(MAX_ELECTION_TIMEOUT_MS),
+  toSettingRow(WATCH_PROGRESS_MS),
   toSettingRow(MAX_KEY_BYTES),
   toSettingRow(MAX_VALUE_BYTES),
   toSettingRow(MAX_REQUEST_BYTES),

@@ -44,6 +44,8 @@ export interface NodeSettings {
   readonly heartbeatMs: number;
   readonly minElectionTimeoutMs: number;
   readonly maxElectionTimeoutMs: number;
+  /** The interval of progress notifications to the quiet watches of etcd clients. */
+  readonly watchProgressMs: number;
   readonly limits: NodeLimits;
   /** The disk space to keep free, in bytes. 0 disables the check of free space. */
   readonly diskReserveBytes: number;

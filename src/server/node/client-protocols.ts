@@ -13,6 +13,7 @@ import { serveHttp } from '../http/routes.ts';
 import { changeAccess } from '../http/serve-access.ts';
 import type { ClientServices } from './client-services.ts';
 import { EtcdPort, isGatewayRequest } from './etcd-port.ts';
+import type { NodeCore } from './node-core.ts';
 
 /** How long the node waits for a change of the access rules that it makes itself. */
 const OWN_CHANGE_TIMEOUT_MS = 5_000;
@@ -25,8 +26,8 @@ interface ClientProtocolParts {
   readonly clients: ClientServices;
   readonly http: HttpBackend;
   readonly connect: OpenConnection;
-  /** Returns the current Raft term; 0 while the node does not serve. */
-  readonly term: () => number;
+  /** Returns null while the node does not serve. */
+  readonly core: () => NodeCore | null;
   /** Whether a present or former node has this name; undefined while the node does not know its members. */
   readonly isNodeName: (name: string) => boolean | undefined;
 }
@@ -50,7 +51,8 @@ export function createClientProtocols(parts: ClientProtocolParts): ClientProtoco
   });
   const etcd = new EtcdPort({
     connect,
-    term: parts.term,
+    core: parts.core,
+    watchProgressMs: settings.watchProgressMs,
     askedBy: (caller) => http.forCaller(caller),
     authenticator,
     clock: host.clock,

@@ -3,13 +3,14 @@ import { createHash } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { OpenConnection } from '../../api/connection.ts';
-import { EtcdAdapter, EtcdError, GRPC } from '../../etcd/index.ts';
+import { EtcdAdapter, EtcdError, GRPC, LeaderPresence } from '../../etcd/index.ts';
 import type {
   IdentifySender,
   EtcdCluster,
   EtcdNode,
   OpenMemoryAccount,
   CallSender,
+  LeaderState,
 } from '../../etcd/index.ts';
 import type { ClientPrincipal, Principal } from '../../kv/contract/principal.ts';
 import type { Authenticator } from '../access/authenticator.ts';
@@ -21,12 +22,16 @@ import type { IoLane } from '../scheduling/io-lane.ts';
 import { AsyncWorkMeter } from '../scheduling/async-work-meter.ts';
 import type { NodeStatus } from '../status/node-status.ts';
 import { notReadyReason } from '../status/readiness.ts';
+import { isCoreReady } from './describe-node.ts';
 import { createClusterActions } from './etcd-actions.ts';
+import type { NodeCore } from './node-core.ts';
+import { WaitingConnections } from './waiting-connections.ts';
 
 export interface EtcdPortDeps {
   readonly connect: OpenConnection;
-  /** Returns the current Raft term; 0 while the node does not serve. */
-  readonly term: () => number;
+  /** Returns null while the node does not serve. */
+  readonly core: () => NodeCore | null;
+  readonly watchProgressMs: number;
   readonly askedBy: (caller: Caller) => HttpNode;
   readonly authenticator: Authenticator;
   readonly maxRequestBytes: number;
@@ -48,34 +53,56 @@ const GRPC_CODES_BY_STATUS: ReadonlyMap<number, EtcdError['code']> = new Map([
 ]);
 
 export class EtcdPort implements EtcdNode {
+  readonly leader = new LeaderPresence();
   readonly #deps: EtcdPortDeps;
+  readonly #waiting: WaitingConnections;
   /** null until the first etcd client connects. */
   #adapter: EtcdAdapter | null = null;
-  #isClosed = false;
+  /** New gRPC connections wait while the port is `starting`, and are closed from the goodbye on. */
+  #phase: 'starting' | 'open' | 'draining' | 'closed' = 'starting';
   #term = 0;
   /** The cached etcd ids of the cluster and of this member; null until the node has joined its cluster. */
   #identity: ReturnType<EtcdNode['identity']> | null = null;
 
   constructor(owner: EtcdPortDeps) {
     this.#deps = owner;
+    this.#waiting = new WaitingConnections(owner.clock);
+  }
+
+  /**
+   * Follows the state of the node. Call it at the end of each turn, and when the core has stopped. The port opens when
+   * the node is ready, or has waited in vain for a leader: it then serves serializable reads and its status.
+   */
+  followNode(): void {
+    const core = this.#deps.core();
+    const leader = core === null ? 'no state' : leaderStateOf(core, this.#deps.clock.now());
+    this.leader.update(leader);
+    if (this.#phase === 'open' && core === null) this.#phase = 'starting';
+    if (this.#phase !== 'starting' || (leader !== 'lost' && !isCoreReady(core))) return;
+    this.#phase = 'open';
+    this.#waiting.serveAll();
   }
 
   serve(socket: Socket, authenticate: AuthenticateCall, owner: ClientPrincipal | null): void {
     // An 'error' event without a listener would end the process.
     socket.on('error', () => socket.destroy());
-    if (this.#isClosed) return void socket.destroy();
+    if (this.#phase === 'draining' || this.#phase === 'closed') return void socket.destroy();
     const admit: IdentifySender = (headers) => {
       const sender = authenticate(headers);
       if ('code' in sender)
         return new EtcdError(GRPC_CODES_BY_STATUS.get(sender.status) ?? GRPC.UNAUTHENTICATED, sender.message);
       return this.#createSender(sender.caller, sender.follow);
     };
-    this.#ensureAdapter().serveGrpcConnection(socket, admit, owner);
+    const serve = (): void => this.#ensureAdapter().serveGrpcConnection(socket, admit, owner);
+    if (this.#phase === 'open') serve();
+    else this.#waiting.add(socket, serve);
   }
 
   /** Answers an HTTP request to etcd's JSON gateway. */
   handleRequest(request: IncomingMessage, response: ServerResponse, caller: Caller): void {
-    if (this.#isClosed) return void response.destroy();
+    if (this.#phase === 'closed') return void response.destroy();
+    // HTTP/1.1 has no GOAWAY. The node stops when its clients have closed their connections.
+    if (this.#phase === 'draining') response.setHeader('connection', 'close');
     this.#ensureAdapter().serveGateway(request, response, this.#createSender(caller));
   }
 
@@ -120,8 +147,16 @@ export class EtcdPort implements EtcdNode {
   }
 
   term(): number {
-    this.#term = Math.max(this.#term, this.#deps.term());
+    this.#term = Math.max(this.#term, this.#deps.core()?.loop.view.term ?? 0);
     return this.#term;
+  }
+
+  revision(): number {
+    return this.#deps.core()?.machine.revision ?? 0;
+  }
+
+  get watchProgressMs(): number {
+    return this.#deps.watchProgressMs;
   }
 
   memberIdOf(name: string): bigint {
@@ -161,18 +196,27 @@ export class EtcdPort implements EtcdNode {
 
   /** Tells etcd clients to use other nodes (HTTP/2 GOAWAY). Calls in progress are still answered. */
   sayGoodbye(): void {
+    this.#phase = 'draining';
+    this.#waiting.closeAll();
     this.#adapter?.sendGoaway();
   }
 
   /** Resolves when all connections are closed. */
   async close(): Promise<void> {
-    this.#isClosed = true;
+    this.#phase = 'closed';
+    this.#waiting.closeAll();
+    this.leader.update('no state');
     const adapter = this.#adapter;
     if (adapter === null) return;
     const cancel = this.#deps.clock.schedule(CLOSE_TIMEOUT_MS, () => adapter.destroyConnections());
     await adapter.close();
     cancel();
   }
+}
+
+function leaderStateOf({ loop }: NodeCore, now: number): LeaderState {
+  if (loop.view.leader !== null) return 'known';
+  return loop.leaderless.hasExpired(now) ? 'lost' : 'awaited';
 }
 
 /** Returns true for a request to etcd's JSON gateway. */

@@ -83,7 +83,7 @@ export class NodeLoop {
   #hasState = false;
   readonly #steadiness: Steadiness;
   readonly #placement: PlacementKeeper;
-  readonly #leaderless: NoLeaderTimeout;
+  readonly leaderless: NoLeaderTimeout;
   readonly #outages: OutageTracker;
   readonly #tap: LoopObserver | undefined;
   readonly #applier: Applier;
@@ -176,7 +176,7 @@ export class NodeLoop {
         members: new MemberDirectory(this.#view, options.identity, raft),
       },
     });
-    this.#leaderless = new NoLeaderTimeout(
+    this.leaderless = new NoLeaderTimeout(
       {
         view: this.#view,
         timers,
@@ -294,7 +294,7 @@ export class NodeLoop {
         return this.#clients.onOpened(event, now);
       case 'clientMessages':
         this.#compactor.scheduleCleanUpIfFragmented();
-        return this.#clients.receive(event.connection, event.messages, this.#leaderless.rejection(now), now);
+        return this.#clients.receive(event.connection, event.messages, this.leaderless.rejection(now), now);
       case 'clientClosed':
         return this.#clients.onClosed(event.connection);
       case 'allClientsClosed':
@@ -432,7 +432,7 @@ export class NodeLoop {
     if (led && (!this.#view.isLeader || leadership.term !== term)) this.#clock.leadershipEnded();
     if (this.#view.isLeader && (!led || leadership.term !== term))
       this.#clock.leadershipBegan(now, this.#raft.clusterTimeMs);
-    this.#leaderless.onLeadershipChanged(now);
+    this.leaderless.onLeadershipChanged(now);
     this.#expirer.onLeadershipChanged(now);
     this.#compactor.onLeadershipChanged();
     this.#steadiness.onLeadershipChanged(leadership, now);

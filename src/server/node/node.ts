@@ -133,7 +133,7 @@ export class RunningNode {
       clients: this.#clients,
       http: this.#http,
       connect: this.#connect,
-      term: () => this.core?.loop.view.term ?? 0,
+      core: () => this.core,
       isNodeName: (name) => this.#peers?.members.hasHeardOf(name),
     });
     this.#failovers = new FailoverRecorder({
@@ -260,6 +260,7 @@ export class RunningNode {
   #disconnectAll(reason: QuorateError): void {
     this.#clients.intake.close();
     this.#clients.port.closeAll(reason);
+    this.#protocols.etcd.followNode();
     this.#http.rejectOpenTransfers(reason);
     this.#changes.poll();
   }
@@ -399,6 +400,7 @@ export class RunningNode {
     this.#clients.scheduler.io.onFlushed();
     this.#followAccess();
     this.#clients.port.flush();
+    this.#protocols.etcd.followNode();
     this.#changes.poll();
     const { core } = this;
     const loss = core === null ? null : this.#recentEvents.turn(core);
@@ -447,10 +449,7 @@ export class RunningNode {
     });
   }
 
-  /**
-   * Stops in an orderly way: redirects clients, transfers leadership, answers open requests, and then closes
-   * everything.
-   */
+  /** Stops in order: redirects clients, transfers leadership, answers open requests, and then closes everything. */
   async stop(): Promise<void> {
     if (this.core !== null && this.#closing === null && this.#phase === 'serving') {
       this.#phase = 'stopping';

@@ -75,11 +75,6 @@ export const REJECTIONS: readonly Rejection[] = [
     applies: ({ rpc, request }) => rpc === rpcs.COMPACT && request['revision'] === 0n,
   },
   {
-    row: 'a watch from a negative revision',
-    message: /has been compacted/u,
-    applies: some(({ fields: { start_revision: start } }) => typeof start === 'bigint' && start < 0n),
-  },
-  {
     row: '`Proclaim` with revision 0',
     message: /not leader/u,
     applies: (question) =>

@@ -189,9 +189,8 @@ export class Fuzzer {
 
   /** Returns the response of Quorate. */
   async #compare(question: Question): Promise<Json> {
-    // etcd 3.4 lacks or differs in these methods. auth-responses.test.ts compares them with etcd 3.5.
-    if (question.rpc === rpcs.AUTH_STATUS || USERS_AND_ROLES.includes(question.rpc))
-      return await responseOf(this.#quorate, question);
+    // These methods could turn on logins. auth-responses.test.ts compares them.
+    if (USERS_AND_ROLES.includes(question.rpc)) return await responseOf(this.#quorate, question);
     const [response, early] = await Promise.all([
       responseOf(this.#quorate, question),
       mayBeRejected(question) ? null : responseOf(this.#etcd, question),
@@ -227,8 +226,6 @@ export class Fuzzer {
   #watch(freeId: bigint): Fields {
     const watch = this.#requests.of(WatchCreateRequest);
     const start = Number(watch['start_revision']);
-    // etcd 3.4 loses a deletion at the revision of a compaction.
-    if (start < 0 || (start > 0 && start === this.#compacted)) return this.#watch(freeId);
     // "the id of a watch that was compacted". The id -1 also stands for all watches of the stream.
     const needsFreeId = (start > 0 && start < this.#compacted) || watch['watch_id'] === -1n;
     return needsFreeId ? { ...watch, watch_id: freeId } : watch;
@@ -237,11 +234,13 @@ export class Fuzzer {
   /** Keeps generated watches open on the connections of all other gRPC calls, and compares their events afterwards. */
   async #watched(work: () => Promise<void>): Promise<void> {
     const watches = Array.from({ length: WATCHES_PER_EPOCH }, (_, at) => this.#watch(BigInt(1_000 + at)));
+    // A stream without watches gets no answer to a progress request.
+    watches.push({ key: bytes('none'), start_revision: 0n });
     using etcd = await WatchLog.open(this.#etcd.grpc, watches);
     using quorate = await WatchLog.open(this.#quorate.grpc, watches);
     await work();
-    await quorate.caughtUp();
-    // The progress response of etcd 3.4 may overtake events. If they never come, the comparison shows it.
+    await quorate.caughtUp(this.#requests.revision);
+    // etcd drops a progress request while a watch is behind. If its events never come, the comparison shows it.
     await waitFor(
       'the events of etcd',
       () => etcd.count >= quorate.count || this.differences.length > 0 || undefined,

@@ -11,11 +11,13 @@ export class WatchLog implements Disposable {
   /** The reports of each watch, in the order of the requests. */
   readonly reports: Json[][] = [];
   readonly #stream: Stream<Fields, WatchResponse>;
+  readonly #watches: readonly Fields[];
   readonly #byId = new Map<bigint, Json[]>();
   readonly #ended: Promise<never>;
   #progressed: (() => void) | null = null;
 
-  private constructor(connection: EtcdConnection) {
+  private constructor(connection: EtcdConnection, watches: readonly Fields[]) {
+    this.#watches = watches;
     this.#stream = connection.open({ ...WATCH, request: exact(WATCH.request) });
     this.#ended = this.#read();
     // Reported where the stream is awaited.
@@ -24,7 +26,7 @@ export class WatchLog implements Disposable {
 
   /** Resolves when every watch is created or refused. */
   static async open(connection: EtcdConnection, watches: readonly Fields[]): Promise<WatchLog> {
-    const log = new WatchLog(connection);
+    const log = new WatchLog(connection, watches);
     for (const watch of watches) log.#stream.send({ create_request: watch });
     await Promise.race([
       log.#ended,
@@ -37,8 +39,16 @@ export class WatchLog implements Disposable {
     return this.reports.reduce((sum, { length }) => sum + length, 0);
   }
 
-  /** Resolves when the server has answered a progress request. Rejects if the stream has failed. */
-  async caughtUp(): Promise<void> {
+  /**
+   * Resolves when the server has answered a progress request. Rejects if the stream has failed. Watches that start after
+   * `revision` are cancelled, because they would prevent the answer.
+   */
+  async caughtUp(revision: number): Promise<void> {
+    for (const [id, report] of this.#byId) {
+      if (Number(this.#watches[this.reports.indexOf(report)]?.['start_revision']) <= revision) continue;
+      this.#byId.delete(id);
+      this.#stream.send({ cancel_request: { watch_id: id } });
+    }
     const progressed = new Promise<void>((resolve) => {
       this.#progressed = resolve;
     });

@@ -74,6 +74,7 @@ test('a node with only the required settings has the documented defaults', () =>
     memoryBytes: Infinity,
     memoryBudgetBytes: 1_073_741_824,
     snapshotLogBytes: 67_108_864,
+    watchProgressMs: 5_000,
     history: { keptMs: 3_600_000, keptRevisions: 1_000_000, keptBytes: 1_024 ** 3 },
     allowedOrigins: [],
     allowedHosts: [],

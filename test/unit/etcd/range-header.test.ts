@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import { readRange } from '../../../src/etcd/calls/kv/range.ts';
+import { CallWrites } from '../../../src/etcd/contract/call-writes.ts';
+import { LeaderPresence } from '../../../src/etcd/contract/leader-presence.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { RangeRequest } from '../../../src/etcd/schema/kv.ts';
 import { clientPort } from '../../support/client-port.ts';
@@ -34,6 +36,9 @@ test('the header of a range has the revision of its records, although keys chang
     identity: () => identity,
     cluster: unused,
     term: unused,
+    revision: unused,
+    watchProgressMs: 0,
+    leader: new LeaderPresence(),
     memberIdOf: unused,
     needsCredentials: false,
   };
@@ -47,6 +52,7 @@ test('the header of a range has the revision of its records, although keys chang
     signal,
     actions: unused,
     requiresLeader: false,
+    writes: new CallWrites(),
     isAnonymous: false,
     timeoutMs: 1_000,
   });

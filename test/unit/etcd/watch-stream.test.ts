@@ -4,6 +4,8 @@ import { expect, test } from 'vitest';
 
 import { watch } from '../../../src/etcd/calls/watch.ts';
 import type { CallContext } from '../../../src/etcd/contract/call-context.ts';
+import { CallWrites } from '../../../src/etcd/contract/call-writes.ts';
+import { LeaderPresence } from '../../../src/etcd/contract/leader-presence.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { WatchRequest } from '../../../src/etcd/schema/watch.ts';
 import { Deferred } from '../../../src/server/host/deferred.ts';
@@ -47,6 +49,9 @@ function callOver(link: NodeLink): CallContext {
     identity: unused,
     cluster: unused,
     term: unused,
+    revision: unused,
+    watchProgressMs: 0,
+    leader: new LeaderPresence(),
     memberIdOf: unused,
     needsCredentials: false,
   };
@@ -55,6 +60,7 @@ function callOver(link: NodeLink): CallContext {
     node,
     actions: unused,
     requiresLeader: false,
+    writes: new CallWrites(),
     isAnonymous: false,
     timeoutMs: 1_000,
     signal: new AbortController().signal,

@@ -30,9 +30,9 @@ type SuccessResponse = Exclude<OperationResponse, { type: 'failure' }>;
 export async function executeWrite<Type extends SuccessResponse['type']>(
   type: Type,
   operation: Operation,
-  { link, timeoutMs }: CallContext,
+  { link, timeoutMs, writes }: CallContext,
 ): Promise<Extract<SuccessResponse, { type: Type }> & { readonly term: number }> {
-  const { response, term } = await link.write({ operation, timeoutMs });
+  const { response, term } = await writes.track(link.write({ operation, timeoutMs }));
   if (hasType(response, type)) return { term, ...response };
   throw new QuorateError('INTERNAL', `${type} was answered with ${response.type}`);
 }

@@ -53,6 +53,7 @@ export function nodeSettingsOf(plan: RunPlan): readonly NodeSettings[] {
     memoryBudgetBytes: MEMORY_BUDGET_BYTES,
     history: HISTORY,
     snapshotLogBytes: plan.snapshotLogBytes,
+    watchProgressMs: 5_000,
     allowedOrigins: [],
     allowedHosts: [],
     logLevel: 'info',

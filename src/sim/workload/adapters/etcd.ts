@@ -4,10 +4,12 @@
  */
 import type { ResponseMessage } from '../../../client/engine/state/request.ts';
 import type { CallContext } from '../../../etcd/contract/call-context.ts';
-import { ETCD_ERRORS, toEtcdError } from '../../../etcd/contract/etcd-errors.ts';
+import { ETCD_ERRORS, NotApplied, toEtcdError } from '../../../etcd/contract/etcd-errors.ts';
 import { JSON_FORMAT } from '../../../etcd/gateway/server.ts';
 import { PREFIX_BYTES } from '../../../etcd/grpc/framing.ts';
 import { PROTOBUF_FORMAT } from '../../../etcd/grpc/server.ts';
+import { CallWrites } from '../../../etcd/contract/call-writes.ts';
+import { LeaderPresence } from '../../../etcd/contract/leader-presence.ts';
 import { NodeLink } from '../../../etcd/link/node-link.ts';
 import { METHODS_BY_GRPC_PATH } from '../../../etcd/methods/method-table.ts';
 import type { PartialMessage, MessageType } from '../../../etcd/protobuf/message.ts';
@@ -225,6 +227,9 @@ async function callKvMethod<Request, Response>(
     return responseType.fromJson(json);
   } catch (error) {
     const { message } = toEtcdError(error);
+    // A client repeats such a call, so the checkers must find no trace of it.
+    if (error instanceof NotApplied)
+      throw new QuorateError('UNAVAILABLE', message, { outcome: 'not-applied' });
     const [, code = 'INTERNAL', outcome = 'unknown'] =
       EXPECTED.find(([each]) => ETCD_ERRORS[each][1] === message) ?? [];
     throw new QuorateError(code, message, { outcome });
@@ -253,12 +258,16 @@ function createCallContext({
     timeoutMs,
     signal,
     requiresLeader: false,
+    writes: new CallWrites(),
     isAnonymous: false,
     actions: throwUnsupported,
     node: {
       identity: () => identity,
       cluster: throwUnsupported,
       term: throwUnsupported,
+      revision: throwUnsupported,
+      watchProgressMs: 0,
+      leader: new LeaderPresence(),
       memberIdOf: throwUnsupported,
       needsCredentials: false,
     },

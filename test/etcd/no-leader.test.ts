@@ -1,0 +1,114 @@
+/**
+ * What clients of etcd get from a node that has no leader, starts or stops.
+ * @module-tag long
+ */
+import { expect, test } from 'vitest';
+
+import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { type Cluster, type LocalNode, startCluster } from '../support/cluster.ts';
+import { EtcdConnection } from '../support/etcd/connection.ts';
+import * as rpcs from '../support/etcd/methods.ts';
+import { bytes } from './support/requests.ts';
+
+const REQUIRE_LEADER = { hasleader: 'true' };
+const NO_LEADER = { code: 14, message: 'etcdserver: no leader' };
+const TRY_ELSEWHERE = { code: 14, message: 'there is no connection available' };
+const KEY = { key: bytes('a') };
+const LOCAL_READ = { ...KEY, serializable: true };
+
+async function post({ client }: LocalNode, path: string, body: string, headers = {}): Promise<Response> {
+  return await fetch(`http://${client}/v3/${path}`, { method: 'POST', body, headers });
+}
+
+async function killOthers({ nodes }: Cluster, left: LocalNode): Promise<void> {
+  await Promise.all(nodes.filter((node) => node !== left).map(async (node) => await node.kill9()));
+}
+
+test('every call and stream that requires a leader fails without one, even an idle stream', async () => {
+  await using cluster = await startCluster();
+  const left = await cluster.leader();
+  using connection = new EtcdConnection(left.client);
+  const idle = [
+    connection.open(rpcs.WATCH, REQUIRE_LEADER),
+    connection.open(rpcs.KEEP_ALIVE, REQUIRE_LEADER),
+    connection.open(rpcs.OBSERVE, REQUIRE_LEADER),
+  ];
+  const asJson = { 'grpc-metadata-hasleader': 'true' };
+  const emptied = await post(left, 'watch', '{"create_request":{"key":"YQ=="}}{"cancel_request":{}}', asJson);
+  await connection.call(rpcs.PUT, KEY, REQUIRE_LEADER);
+  await killOthers(cluster, left);
+
+  for (const { status } of idle) expect(await status).toEqual(NO_LEADER);
+  expect(await emptied.text()).toContain(NO_LEADER.message);
+  expect(await connection.open(rpcs.WATCH, REQUIRE_LEADER).status).toEqual(NO_LEADER);
+  await expect(connection.call(rpcs.RANGE, LOCAL_READ, REQUIRE_LEADER)).rejects.toMatchObject(NO_LEADER);
+  await expect(connection.call(rpcs.PUT, KEY, REQUIRE_LEADER)).rejects.toMatchObject(NO_LEADER);
+  await expect(connection.call(rpcs.STATUS, {}, REQUIRE_LEADER)).rejects.toMatchObject(NO_LEADER);
+  await expect(connection.call(rpcs.MEMBER_LIST, {}, REQUIRE_LEADER)).rejects.toMatchObject(NO_LEADER);
+  const read = await post(left, 'kv/range', '{"key":"YQ==","serializable":true}', asJson);
+  expect(await read.json()).toMatchObject(NO_LEADER);
+  expect((await connection.call(rpcs.RANGE, LOCAL_READ)).count).toBe(1);
+});
+
+test('only a call that has certainly changed nothing gets the answer that clients repeat', async () => {
+  await using cluster = await startCluster();
+  const leader = await cluster.leader();
+  using connection = new EtcdConnection(leader.client);
+  const name = bytes('job');
+  await connection.call(rpcs.LOCK, { name });
+  const waiting = connection.call(rpcs.LOCK, { name }).catch((error: unknown) => error);
+  await waitFor('the second key of the lock', async () => {
+    const { count } = await connection.call(rpcs.RANGE, { key: name, range_end: bytes('k') });
+    return count === 2 ? true : undefined;
+  });
+  for (const follower of await cluster.followers()) follower.pause();
+
+  const unknown = { code: 14, message: expect.stringContaining('request timed out') };
+  await expect(connection.call(rpcs.PUT, KEY)).rejects.toMatchObject(unknown);
+  expect(await waiting).toMatchObject(unknown);
+  await expect(connection.call(rpcs.PUT, KEY)).rejects.toMatchObject(TRY_ELSEWHERE);
+  await expect(connection.call(rpcs.DELETE, KEY)).rejects.toMatchObject(TRY_ELSEWHERE);
+  const onlyReads = { success: [{ request_range: KEY }] };
+  await expect(connection.call(rpcs.TXN, onlyReads)).rejects.toMatchObject(TRY_ELSEWHERE);
+  await expect(connection.call(rpcs.GRANT, { TTL: 5 })).rejects.toMatchObject(TRY_ELSEWHERE);
+  await expect(connection.call(rpcs.RANGE, KEY)).rejects.toMatchObject(NO_LEADER);
+  expect(await (await post(leader, 'kv/put', '{"key":"YQ=="}')).json()).toMatchObject(NO_LEADER);
+});
+
+test('the first call to a starting node succeeds, and without a majority it reads the local state', async () => {
+  await using cluster = await startCluster();
+  const [node = expect.unreachable('two followers')] = await cluster.followers();
+  await (await cluster.connect()).put('a', '');
+  const restart = async (): Promise<EtcdConnection> => {
+    await node.stop();
+    // Without a majority the node never gets ready.
+    node.start().catch(() => {});
+    await waitFor('the port', async () => await fetch(`http://${node.client}/livez`).catch(() => undefined));
+    return new EtcdConnection(node.client);
+  };
+  using first = await restart();
+  expect((await first.call(rpcs.RANGE, LOCAL_READ)).count).toBe(1);
+  await killOthers(cluster, node);
+  using second = await restart();
+  expect((await second.call(rpcs.RANGE, LOCAL_READ)).count).toBe(1);
+  expect((await second.call(rpcs.STATUS, {})).leader).toBe(0n);
+});
+
+test('a stopping node takes no new connection, and still serves the streams that it has', async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  const node = await cluster.leader();
+  using old = new EtcdConnection(node.client);
+  const stream = old.open(rpcs.WATCH);
+  const responses = stream.responses[Symbol.asyncIterator]();
+  stream.send({ create_request: KEY });
+  await responses.next();
+  const stopped = node.stop();
+  await waitFor('the goodbye', () => (old.isOpen ? undefined : true));
+  using late = new EtcdConnection(node.client);
+  await expect(late.call(rpcs.STATUS, {})).rejects.toThrow();
+  const put = await post(node, 'kv/put', '{"key":"YQ=="}');
+  expect([put.status, put.headers.get('connection')]).toEqual([200, 'close']);
+  expect((await responses.next()).value).toMatchObject({ events: [{ type: 'PUT' }] });
+  stream.cancel();
+  await stopped;
+});
