@@ -79,6 +79,9 @@ spec:
             - name: QUORATE_ID
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
+            - name: POD_NAMESPACE
+              valueFrom:
+                fieldRef: { fieldPath: metadata.namespace }
             - { name: QUORATE_CLUSTER, value: kubernetes }
             # The nodes that found the cluster, and this one, which may have been added later.
             - name: QUORATE_PEERS
@@ -88,8 +91,8 @@ spec:
                 quorate-2=quorate-2.quorate-peers:7401,
                 $(QUORATE_ID)=$(QUORATE_ID).quorate-peers:7401
             - { name: QUORATE_TLS, value: /certs }
-            # Clients outside the namespace need the long name.
-            - { name: QUORATE_ADVERTISE, value: $(QUORATE_ID).quorate-peers:7400 }
+            # Clients learn this name from the nodes. It resolves in every namespace.
+            - { name: QUORATE_ADVERTISE, value: $(QUORATE_ID).quorate-peers.$(POD_NAMESPACE).svc:7400 }
           ports:
             - { name: client, containerPort: 7400 }
             - { name: peer, containerPort: 7401 }
@@ -131,7 +134,7 @@ spec:
               csi.cert-manager.io/issuer-name: quorate
               csi.cert-manager.io/common-name: ${POD_NAME}
               # localhost is for `kubectl port-forward`.
-              csi.cert-manager.io/dns-names: quorate,localhost,${POD_NAME}.quorate-peers,quorate.${POD_NAMESPACE}.svc
+              csi.cert-manager.io/dns-names: quorate,localhost,${POD_NAME}.quorate-peers,quorate.${POD_NAMESPACE}.svc,${POD_NAME}.quorate-peers.${POD_NAMESPACE}.svc
               csi.cert-manager.io/key-usages: server auth,client auth
               csi.cert-manager.io/fs-group: "10001"
   volumeClaimTemplates:

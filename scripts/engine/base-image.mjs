@@ -77,10 +77,7 @@ async function importLocalPrograms(name, env) {
   const folder = await mkdtemp(path.join(tmpdir(), 'quorate-base-'));
   try {
     const root = path.join(folder, 'root');
-    for (const [program, file] of programs) {
-      await place(file, path.join(root, 'usr/local/bin', program));
-      for (const library of await librariesOf(file)) await place(library, path.join(root, library));
-    }
+    for (const [program, file] of programs) await placeProgram(program, file, root);
     await mkdir(path.join(root, 'tmp'));
     await mkdir(path.join(root, 'etc'), { recursive: true });
     await writeFile(path.join(root, 'etc/passwd'), 'root:x:0:0:root:/:/bin/false\n');
@@ -92,6 +89,12 @@ async function importLocalPrograms(name, env) {
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
+}
+
+/** Copies a program and its shared libraries into the files of an image. @param {string} name @param {string} file @param {string} root */
+export async function placeProgram(name, file, root) {
+  await place(file, path.join(root, 'usr/local/bin', name));
+  for (const library of await librariesOf(file)) await place(library, path.join(root, library));
 }
 
 /** `ldd` fails for a program that is linked statically. @param {string} program */

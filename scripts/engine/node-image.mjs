@@ -28,7 +28,7 @@ export async function provideImages(env, print) {
     env,
     print,
   );
-  const files = ['package.json', ...['dist', 'cluster', ...productionPackages()].flatMap(filesIn)];
+  const files = filesOfImage();
   const node = `${REPOSITORY}:${digestOf(String(await imageId(base, env)), files)}`;
   if ((await imageId(node, env)) === null) {
     await removeOlder(env);
@@ -36,6 +36,11 @@ export async function provideImages(env, print) {
     print(`built ${node} on ${base}`);
   }
   return { node, tools };
+}
+
+/** Returns the files that the Dockerfile copies, relative to the root of the repository. */
+export function filesOfImage() {
+  return ['package.json', ...['dist', 'cluster', ...productionPackages()].flatMap(filesIn)];
 }
 
 /** @param {string} name @param {string} base @param {readonly string[]} files @param {Env} env */

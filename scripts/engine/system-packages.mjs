@@ -37,6 +37,23 @@ export const NAMESPACE_TOOLS = [
   { program: 'curl', packages: ['curl'] },
 ];
 
+/** @type {readonly Requirement[]} */
+export const NETWORK_TOOLS = [
+  { program: 'ip', packages: ['iproute2'] },
+  { program: 'iptables', packages: ['iptables'] },
+  { program: 'nsenter', packages: ['util-linux'] },
+];
+
+export const CNI_PLUGINS = '/usr/lib/cni';
+
+/** @type {readonly Requirement[]} */
+export const CONTAINER_RUNTIME = [
+  { program: 'containerd', packages: ['containerd'] },
+  { program: 'runc', packages: ['runc'] },
+  { program: `${CNI_PLUGINS}/ptp`, packages: ['containernetworking-plugins'] },
+  { program: 'openssl', packages: ['openssl'] },
+];
+
 /** @type {Requirement} */
 export const HAPROXY = { program: 'haproxy', packages: ['haproxy'] };
 

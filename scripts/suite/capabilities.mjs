@@ -20,16 +20,18 @@ import { run } from '../engine/command.mjs';
 import {
   COMPILER,
   DISK_TOOLS,
+  CONTAINER_RUNTIME,
   HAPROXY,
   howToInstall,
   missingOf,
   NAMESPACE_TOOLS,
+  NETWORK_TOOLS,
   POSTGRES_TOOLS,
 } from '../engine/system-packages.mjs';
 import { MachineRoom } from '../powercuts/disks.mjs';
-import { CLIENTS_OF_ETCD, provideFromConda } from '../support/conda-programs.mjs';
+import { CLIENTS_OF_ETCD, KUBERNETES, provideFromConda } from '../support/conda-programs.mjs';
 import { GO } from '../support/go-programs.mjs';
-import { etcdToCompareAccess } from '../support/newest-etcd.mjs';
+import { etcdToCompareAccess, newestEtcdctl } from '../support/newest-etcd.mjs';
 
 /** @satisfies {Record<string, Capability>} */
 const TABLE = {
@@ -111,6 +113,21 @@ const TABLE = {
     requires: 'root',
     programs: NAMESPACE_TOOLS,
     probe: async () => await run('unshare', ['--net', '--pid', '--fork', '--mount-proc', 'true']),
+    onlyFull: true,
+  },
+  kubernetes: {
+    offers: 'Kubernetes and etcd 3.5 in cache folders, and hosts with their own networks for them',
+    requires: 'root',
+    programs: NETWORK_TOOLS,
+    download: async () => await Promise.all([provideFromConda(KUBERNETES), etcdToCompareAccess(), newestEtcdctl()]),
+    probe: async () => await run('unshare', ['--net', 'ip', 'link', 'add', 'bridge0', 'type', 'bridge']),
+    onlyFull: true,
+  },
+  kubelets: {
+    offers: 'pods, for cluster/kubernetes',
+    requires: 'root',
+    programs: CONTAINER_RUNTIME,
+    probe: async () => await run('unshare', ['--mount', '--uts', '--pid', '--fork', '--mount-proc', 'true']),
     onlyFull: true,
   },
   postgres: { offers: 'PostgreSQL that fails over with Patroni', programs: POSTGRES_TOOLS, onlyFull: true },

@@ -52,6 +52,13 @@ export const TIERS = [
     parallel: false,
     needs: ['docker', 'compose', 'systemd', 'haproxy', 'prometheus', 'postgres', 'etcd', 'namespaces'],
   },
+  {
+    name: 'kubernetes',
+    timeoutMs: 600 * SECOND,
+    group: 6,
+    parallel: false,
+    needs: ['kubernetes', 'kubelets'],
+  },
   { name: 'matrix', timeoutMs: 120 * SECOND, group: 4, parallel: false, campaign: true },
   { name: 'soak', timeoutMs: 120 * SECOND, group: 4, parallel: false, campaign: true },
 ];

@@ -51,3 +51,10 @@ export const CLIENTS_OF_ETCD = {
   packages: ['vault', 'coredns', 'traefik'],
   programs: ['vault', 'coredns', 'traefik'],
 };
+
+/** The programs of `test/kubernetes`. @type {CondaPrograms} */
+export const KUBERNETES = {
+  name: 'kubernetes',
+  packages: ['kubernetes-server=1.34', 'kubernetes-node=1.34', 'kubernetes-client=1.34', 'coredns'],
+  programs: ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubelet', 'kube-proxy', 'kubeadm', 'kubectl', 'coredns'],
+};
