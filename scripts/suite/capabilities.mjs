@@ -119,7 +119,8 @@ const TABLE = {
     offers: 'Kubernetes and etcd 3.5 in cache folders, and hosts with their own networks for them',
     requires: 'root',
     programs: NETWORK_TOOLS,
-    download: async () => await Promise.all([provideFromConda(KUBERNETES), etcdToCompareAccess(), newestEtcdctl()]),
+    download: async () =>
+      await Promise.all([provideFromConda(KUBERNETES), etcdToCompareAccess(), newestEtcdctl()]),
     probe: async () => await run('unshare', ['--net', 'ip', 'link', 'add', 'bridge0', 'type', 'bridge']),
     onlyFull: true,
   },

@@ -56,5 +56,14 @@ export const CLIENTS_OF_ETCD = {
 export const KUBERNETES = {
   name: 'kubernetes',
   packages: ['kubernetes-server=1.34', 'kubernetes-node=1.34', 'kubernetes-client=1.34', 'coredns'],
-  programs: ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubelet', 'kube-proxy', 'kubeadm', 'kubectl', 'coredns'],
+  programs: [
+    'kube-apiserver',
+    'kube-controller-manager',
+    'kube-scheduler',
+    'kubelet',
+    'kube-proxy',
+    'kubeadm',
+    'kubectl',
+    'coredns',
+  ],
 };

@@ -152,13 +152,19 @@ export function buildReport(
   return clusterReportOf([...up, ...absent].toSorted((a, b) => a.id.localeCompare(b.id)));
 }
 
-/** Returns the nodes that answered. A node that answered at two addresses is listed once. */
+/**
+ * Returns the nodes that answered. A node that answered at two addresses is listed once, with the one that it
+ * advertises: the other may be that of a load balancer, which sends the next request to another node.
+ */
 function distinctNodes(responses: readonly StatusResult[]): readonly NodeReport[] {
   const nodes = new Map<string, NodeReport>();
   for (const { status, ...response } of responses) {
     if (status === null) continue;
     const key = `${status.clusterId} ${status.id}`;
-    if (!nodes.has(key)) nodes.set(key, { ...response, id: status.id, status });
+    const isAdvertised = status.members.some(
+      ({ id, client }) => id === status.id && client === response.client,
+    );
+    if (isAdvertised || !nodes.has(key)) nodes.set(key, { ...response, id: status.id, status });
   }
   return [...nodes.values()];
 }

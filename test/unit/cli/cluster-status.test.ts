@@ -200,3 +200,11 @@ describe('the status of a cluster', () => {
     expect(unhealthyReason(report({ integrity: { undecided, damaged: [] } }))).toBe(undecided);
   });
 });
+
+test('a node that also answers behind a load balancer is reported with its own address', () => {
+  const status = knownStatus('n1', { members: membersFor('n1') });
+  const responses = ['balancer:1', 'at-n1:1'].map((client) => ({ client, status, error: null }));
+
+  for (const each of [responses, responses.toReversed()])
+    expect(buildReport(each, new Map()).nodes[0]?.client).toBe('at-n1:1');
+});
