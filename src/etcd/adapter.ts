@@ -17,8 +17,8 @@ import type { CallContext } from './contract/call-context.ts';
 import type { CallMeter, OpenMemoryAccount } from './contract/call-meter.ts';
 import { ANONYMOUS_GATEWAY_PATHS, ANONYMOUS_GRPC_PATHS } from './contract/anonymous-paths.ts';
 import { maxJsonBytes, sendPlainTextError, serveJson } from './gateway/server.ts';
-import { withoutScheme } from './grpc/authority-header-fix.ts';
 import { MAX_ANONYMOUS_REQUEST_BYTES, CALL_BYTES, GrpcConnection } from './grpc/grpc-connection-limits.ts';
+import { OpenStreams } from './grpc/open-streams.ts';
 import { MAX_HEADER_BYTES, ThrottledSocket } from './grpc/throttled-socket.ts';
 import { abortCall, rejectCall, rejectNonPostRequest, serveGrpc } from './grpc/server.ts';
 import { EtcdError, etcdError, GRPC } from './contract/etcd-errors.ts';
@@ -27,11 +27,6 @@ import { METHODS_BY_GATEWAY_PATH, METHODS_BY_GRPC_PATH } from './methods/method-
 import { ActiveCall } from './active-call.ts';
 import type { IdentifySender, EtcdNode, CallSender } from './contract/node.ts';
 
-/**
- * Maximum number of concurrent gRPC calls on one connection. It is below the node's own limit for requests in flight on
- * a connection.
- */
-const MAX_STREAMS = 1_000;
 /**
  * The HTTP/2 flow-control window, which is large enough for a put of the largest value. With the default of 64 KiB,
  * such a put would take several round trips.
@@ -68,27 +63,27 @@ interface AdapterHost {
 interface ServedConnection {
   readonly socket: Socket;
   readonly connection: GrpcConnection;
+  readonly streams: OpenStreams;
   readonly admit: IdentifySender;
 }
 
 export class EtcdAdapter {
   readonly #node: EtcdNode;
   readonly #host: AdapterHost;
-  readonly #maxRequestBytes: number;
   readonly #server: Http2Server;
   readonly #links: LinkPool;
   readonly #sessions = new Map<Socket, ServerHttp2Session>();
 
-  constructor(node: EtcdNode, host: AdapterHost, maxRequestBytes: number) {
+  constructor(node: EtcdNode, host: AdapterHost) {
     this.#node = node;
     this.#host = host;
     this.#links = new LinkPool(host.wait);
-    this.#maxRequestBytes = maxRequestBytes;
     this.#server = createServer({
       // Raise the memory limit of an HTTP/2 connection (in MiB). With the default of 10, Node.js refuses new calls
       // while it sends a large response. Quorate limits the memory of clients itself.
       maxSessionMemory: 1_024,
-      settings: { initialWindowSize: WINDOW_BYTES, maxConcurrentStreams: MAX_STREAMS },
+      // No limit of streams is announced, because clients would make further calls wait without an error.
+      settings: { initialWindowSize: WINDOW_BYTES },
     });
     // Ignore the error: Node.js closes the failed HTTP/2 connection, which also ends its calls.
     this.#server.on('sessionError', () => {});
@@ -118,27 +113,32 @@ export class EtcdAdapter {
     };
     const { wait, remainingUs, schedule, openAccount } = this.#host;
     const turn = (): Promise<void> => wait(principal ?? address);
+    const streams = new OpenStreams();
     this.#server.once('session', (session) => {
       const connection = new GrpcConnection(socket, session, { schedule, openAccount, turn });
-      const served = { socket, connection, admit: admitAndNote };
+      const served = { socket, connection, streams, admit: admitAndNote };
       connection.startMemoryAccounting(owner);
       this.#sessions.set(socket, session);
       session.setLocalWindowSize(WINDOW_BYTES);
       session.on(
         'stream',
-        (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, _flags: number, rawHeaders: string[]) =>
-          this.#onStream(stream, headers, headerBytesOf(rawHeaders), served),
+        (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, _flags: number, rawHeaders: string[]) => {
+          if (streams.add(stream)) this.#onStream(stream, headers, headerBytesOf(rawHeaders), served);
+        },
       );
       session.setTimeout(RESPONSE_TIMEOUT_MS, () => {
         if (this.#links.hasUnsentResponses(socket)) socket.destroy();
       });
     });
-    const paced = new ThrottledSocket(socket, { turn, remainingUs: () => remainingUs(principal ?? address) });
+    const paced = new ThrottledSocket(socket, {
+      turn,
+      remainingUs: () => remainingUs(principal ?? address),
+      onReset: (id) => streams.cancel(id),
+    });
     const end = async (): Promise<void> => {
       const session = this.#sessions.get(socket);
       this.#sessions.delete(socket);
-      // Ending a thousand calls takes about 60 ms, and many connections can close at the same moment.
-      await turn();
+      await streams.destroyAll(turn);
       session?.destroy();
       paced.destroy();
     };
@@ -162,7 +162,7 @@ export class EtcdAdapter {
     const callBytes = CALL_BYTES + headerBytesOf(request.rawHeaders);
     account.setHeldBytes(callBytes);
     void serveJson(request, response, method, this.#createCall(response, socket, sender, headers), {
-      maxBytes: isAnonymous ? MAX_ANONYMOUS_REQUEST_BYTES : maxJsonBytes(this.#maxRequestBytes),
+      maxBytes: isAnonymous ? MAX_ANONYMOUS_REQUEST_BYTES : maxJsonBytes(this.#node.limits.maxRequestBytes),
       setHeldBytes: (bytes) => account.setHeldBytes(callBytes + bytes),
     }).finally(() => account.close());
   }
@@ -173,8 +173,6 @@ export class EtcdAdapter {
     headerBytes: number,
     served: ServedConnection,
   ): void {
-    // Ignore stream errors: they mean that the client has disconnected or cancelled the call.
-    stream.on('error', () => {});
     // A few bytes of compressed headers can stand for hundreds of kilobytes.
     if (headerBytes > MAX_HEADER_BYTES || served.socket.destroyed) return void served.socket.destroy();
     void served.connection.runCall(stream, headerBytes, (meter) =>
@@ -186,10 +184,9 @@ export class EtcdAdapter {
     stream: ServerHttp2Stream,
     headers: IncomingHttpHeaders,
     meter: CallMeter,
-    { socket, connection, admit }: ServedConnection,
+    { socket, connection, streams, admit }: ServedConnection,
   ): void | Promise<void> {
     if (headers[':method'] !== 'POST') return rejectNonPostRequest(stream);
-    headers[':authority'] &&= withoutScheme(headers[':authority']);
     const sender = admit(headers);
     if ('code' in sender) return rejectCall(stream, sender);
     if (isFromWebPage(headers))
@@ -200,6 +197,11 @@ export class EtcdAdapter {
       connection.markAuthenticated(sender.principal);
     // REFUSED_STREAM tells the client that it may repeat the call.
     if (connection.hasTooManyCalls) return stream.close(constants.NGHTTP2_REFUSED_STREAM);
+    const { maxConcurrentStreams } = this.#node.limits;
+    if (streams.size > maxConcurrentStreams) {
+      const message = `etcdserver: this connection has ${maxConcurrentStreams} open calls, its limit (maxConcurrentStreams)`;
+      return rejectCall(stream, new EtcdError(GRPC.RESOURCE_EXHAUSTED, message));
+    }
     // The node may have closed the connection to free memory.
     if (socket.destroyed) return undefined;
     const call = this.#createCall(stream, socket, sender, headers);
@@ -207,7 +209,9 @@ export class EtcdAdapter {
     // can also last long: a call may wait for a lock, or the client may send its request slowly.
     const ended = sender.watchCredentials?.(() => abortCall(stream, etcdError('invalidToken')));
     if (ended !== undefined) stream.on('close', ended);
-    const maxRequestBytes = connection.isAnonymous ? MAX_ANONYMOUS_REQUEST_BYTES : this.#maxRequestBytes;
+    const maxRequestBytes = connection.isAnonymous
+      ? MAX_ANONYMOUS_REQUEST_BYTES
+      : this.#node.limits.maxRequestBytes;
     return serveGrpc(stream, method, call, { maxRequestBytes, meter, schedule: this.#host.schedule });
   }
 

@@ -8,16 +8,23 @@ const MIB = 1024 * KIB;
 /** The client port that is used if an address has none, as in `quorate://host`. */
 export const DEFAULT_CLIENT_PORT = 7400;
 
-/** The highest value of the setting `maxKeyBytes`. No store has a longer key. */
-export const KEY_BYTES_HARD_LIMIT = 4_096;
+/** The highest value of the settings `maxKeyBytes`, `maxValueBytes` and `maxRequestBytes`. */
+export const REQUEST_BYTES_HARD_LIMIT = 16 * MIB;
 
 export const DEFAULT_LIMITS = {
-  /** Maximum size of a key, in bytes; 16 to 4,096. Every node keeps all keys in memory. */
-  maxKeyBytes: 4 * KIB,
-  /** Maximum size of a value, in bytes; 1 to 8 MiB. A large value delays all later entries in the log. */
-  maxValueBytes: 1 * MIB,
-  /** Maximum size of a request, in bytes; 1 KiB to 16 MiB. The default, as in etcd, fits the largest value and key. */
+  /** Maximum size of a key, in bytes; 16 to 16 MiB. Every node keeps all keys in memory. */
+  maxKeyBytes: 1.5 * MIB,
+  /** Maximum size of a value, in bytes; 1 to 16 MiB. A large value delays all later entries in the log. */
+  maxValueBytes: 1.5 * MIB,
+  /** Maximum size of a request, in bytes; 1 KiB to 16 MiB. As in etcd, only this limits keys and values by default. */
   maxRequestBytes: 1.5 * MIB,
+  /**
+   * Maximum length of each list of a transaction; 128 to 10,000. As in etcd, a nested transaction gets what the longest
+   * list of its parent leaves.
+   */
+  maxTxnOps: 128,
+  /** Maximum number of open calls on one gRPC connection. As in etcd, only memory limits them by default. */
+  maxConcurrentStreams: 2 ** 32 - 1,
   /** Maximum number of records in a page of a scan; 1 to 10,000. A page is served in one turn of the event loop. */
   maxPageRecords: 1_000,
   /** Maximum size of a page of a scan, in bytes; 1 KiB to 16 MiB. A page always has at least one record. */
@@ -30,10 +37,10 @@ export const DEFAULT_LIMITS = {
    */
   maxInFlightPerConnection: 1_024,
   /**
-   * Maximum number of watches on one connection; 1 to 65,536. Each watch costs the node about a hundred bytes, and a
-   * message for each change.
+   * Maximum number of watches on one connection; 1 to 1,000,000. etcd's clients have all their watches on one
+   * connection. `clientMemoryBytes` limits them too.
    */
-  maxWatchesPerConnection: 1_024,
+  maxWatchesPerConnection: 65_536,
   /**
    * Memory that a node may use for clients, in bytes; 1 MiB to 1 TiB. It covers responses that clients have not read
    * yet, requests, open etcd calls, and watches. This default is for a machine with 4 GiB or more.

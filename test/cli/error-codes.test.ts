@@ -23,7 +23,7 @@ const MIB = 1024 * 1024;
 const REJECTED: Calls = {
   CONFLICT: (db) => db.put('text', 'x', { ifAbsent: true }),
   INVALID_ARGUMENT: (db) => db.put('', 'x'),
-  KEY_TOO_LARGE: (db) => db.get('k'.repeat(5_000)),
+  KEY_TOO_LARGE: (db) => db.get('k'.repeat(2 * MIB)),
   VALUE_TOO_LARGE: (db) => db.put('x', new Uint8Array(2 * MIB)),
   REQUEST_TOO_LARGE: (db) => db.txn({ do: ['a', 'b'].map((put) => ({ put, value: new Uint8Array(MIB) })) }),
   RESULT_TOO_LARGE: (db) => db.txn({ do: Array.from({ length: 9 }, () => ({ get: 'large' })) }),

@@ -104,8 +104,7 @@ describe('keys from the command line', () => {
     expect(await ok('scan', 'temporary/', '--count')).toBe('0\n');
   });
 
-  test('a key above the limit causes a usage error with that limit', async () => {
-    expect(await fails(2, 'put', 'k'.repeat(4_097), 'v')).toMatch(/^error\[KEY_TOO_LARGE\]: .*4096/);
+  test('an empty key causes a usage error', async () => {
     expect(await fails(2, 'put', '', 'v')).toMatch(/^error\[INVALID_ARGUMENT\]: /);
   });
 });

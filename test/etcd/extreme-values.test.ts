@@ -49,7 +49,7 @@ const CASES: readonly (readonly [string, Rpc<unknown, unknown>, Fields, RegExp])
   ['version = 2^53', TXN, holds({ version: 2n ** 53n }), FAILS],
   ['a comparison of a key of 64 KiB', TXN, holds({ key: LONG, version: 0n }), HOLDS],
   ['a range up to a key of 64 KiB', TXN, { success: [{ request_range: { key, range_end: LONG } }] }, FOUND],
-  ['a read that is nested too deep', TXN, nested(5), /too many operations/u],
+  ['a read that is nested too deep', TXN, nested(130), /too many operations/u],
   ['a negative revision', TXN, { success: [{ request_range: { key, revision: -MAX } }] }, /compacted/u],
   [
     'mod < MaxInt64',

@@ -410,10 +410,6 @@ test('large values at the same time', async () => {
 test('what Quorate does not answer as etcd does', async () => {
   const reasons = {
     'a lease lasts 34 years at most': () => both.ask(GRANT, { TTL: 9_000_000_000, ID: 34n }),
-    'transactions are nested at most four deep': () =>
-      both.ask(TXN, { success: [ops.nested(ops.nested(ops.nested(ops.nested(ops.put('deep')))))] }),
-    'a transaction has 128 operations at most, nested ones included': () =>
-      both.ask(TXN, { success: [ops.nested(...ops.puts(100, 'a')), ops.nested(...ops.puts(100, 'b'))] }),
     'a key changes at most once in a revision, also if etcd does not notice that it would change twice': () =>
       both.ask(TXN, { success: [ops.nested(ops.put('twice')), ops.nested(ops.delete('twice'))] }),
     'a transaction can read the revision that it makes': () =>

@@ -7,7 +7,9 @@ const MAX_KEY_BYTES = 4 * 1024;
 const MAX_VALUE_BYTES = 1024 * 1024;
 
 test('keys and values up to the limit are stored, and larger ones are refused with a specific error and no change', async () => {
-  await using cluster = await startCluster();
+  await using cluster = await startCluster({
+    args: ['--max-key-bytes', '4KiB', '--max-value-bytes', '1MiB'],
+  });
   // Sessions are part of the state, and a renewal would change it.
   const db = await cluster.connect({ sessions: false });
   const longKey = 'k'.repeat(MAX_KEY_BYTES);

@@ -24,7 +24,7 @@ interface Load {
 /** Far more values than a node may keep in memory. */
 const LOADS: readonly Load[] = [
   { maxValueBytes: 64 * 1_024, valueBytes: 13_000, writes: 6_000, keys: 1_000 },
-  { maxValueBytes: MIB, valueBytes: MIB, writes: 250, keys: 60 },
+  { maxValueBytes: 1.5 * MIB, valueBytes: 1.5 * MIB - 1_024, writes: 170, keys: 40 },
 ];
 /** src/cli/terminal/exit-codes.ts */
 const EXIT_USAGE = 2;

@@ -10,14 +10,12 @@
  * So the text of every key that a scan returns can be used to read that key again.
  */
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
+import { REQUEST_BYTES_HARD_LIMIT } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { encoder, strictDecoder } from '../../wire/bytes/text-coders.ts';
 
 /** A key, as text or bytes. Text is stored as UTF-8. */
 export type Key = string | Uint8Array;
-
-/** The longest key that the wire format can encode, in bytes. It applies in addition to the node's own limit. */
-const MAX_KEY_BYTES_FORMAT = 0xffff;
 
 /** Keys of up to this many characters are encoded with a simple loop, which is faster than TextEncoder for them. */
 const SHORT_KEY_LENGTH = 64;
@@ -38,12 +36,11 @@ export function keyBytes(key: Key, maxBytes: number | undefined, prefix = NO_PRE
 /** Returns the bytes of a range's start or end. Works like `keyBytes`, except that the result may be empty. */
 export function rangeBoundBytes(
   key: Key,
-  maxBytes: number = MAX_KEY_BYTES_FORMAT,
+  limit: number = REQUEST_BYTES_HARD_LIMIT,
   prefix = NO_PREFIX,
 ): Uint8Array {
   const own = typeof key === 'string' ? bytesOfText(key) : copyKeyBytes(key);
   const bytes = prefix.length === 0 ? own : concatBytes(prefix, own);
-  const limit = Math.min(maxBytes, MAX_KEY_BYTES_FORMAT);
   if (bytes.length <= limit) return bytes;
   const message = `a key of ${bytes.length} bytes; the limit is ${limit}`;
   throw new QuorateError('KEY_TOO_LARGE', message, { details: { limit, actual: bytes.length } });

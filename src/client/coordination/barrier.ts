@@ -1,4 +1,4 @@
-import { MAX_TXN_OPERATIONS } from '../../wire/operations/txn-check.ts';
+import { DEFAULT_LIMITS } from '../../wire/defaults.ts';
 import { type TimeoutAndSignal, checkOptionNames, checkInteger } from '../arguments/checked-options.ts';
 import {
   type AcquireAttempt,
@@ -104,9 +104,9 @@ export class Barrier {
         continue;
       }
       // All parties have arrived, and each has a sequential key at the barrier. Open the barrier by deleting these keys
-      // in one transaction, provided that they still exist. A transaction has at most `MAX_TXN_OPERATIONS` comparisons,
+      // in one transaction, provided that they still exist. A transaction has at most `maxTxnOps` comparisons,
       // so only that many keys are checked.
-      const here = sequentialKeys.slice(0, MAX_TXN_OPERATIONS);
+      const here = sequentialKeys.slice(0, DEFAULT_LIMITS.maxTxnOps);
       const when = here.map((key) => ({ key, operator: '>', version: 0 }) as const);
       const pass = { when, do: [{ delete: { start: this.#waitQueue, end: `${last}\0` } }] } as const;
       await deadline.retryIfOverloaded((limits) => store.txn(pass, limits));

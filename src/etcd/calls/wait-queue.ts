@@ -7,9 +7,9 @@
  *   NAME/694d8257011f3315   created at revision 15   waits until the key above is deleted
  */
 import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
-import { KEY_BYTES_HARD_LIMIT } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
+import { toList } from '../protobuf/streamed.ts';
 import { KeyValue, RangeRequest, type RangeResponse } from '../schema/kv.ts';
 import type { CallContext } from '../contract/call-context.ts';
 import { EtcdError, etcdError, GRPC } from '../contract/etcd-errors.ts';
@@ -65,7 +65,7 @@ export async function joinQueue(
 
 /** Whether the waiter's key still exists, and was created in this cluster and not restored from a backup. */
 export async function isStillQueued({ key, rev }: Waiter, call: CallContext): Promise<boolean> {
-  if (rev <= 0 || key.length > KEY_BYTES_HARD_LIMIT) return false;
+  if (rev <= 0) return false;
   const { result } = await runLeaseOrFenceQuery(
     'fenceVerify',
     { type: 'fenceVerify', waitQueue: key, token: rev },
@@ -122,10 +122,11 @@ async function readQueue(
 ): Promise<PartialMessage<RangeResponse>> {
   const { start: key, end } = queueKeyRange(name);
   const sort = { sort_target: 'CREATE', sort_order: order, limit } as const;
-  return await readRange(
+  const { header, kvs } = await readRange(
     { ...RangeRequest.decode(new Uint8Array(0)), key, range_end: end, ...sort, max_create_revision: newest },
     call,
   );
+  return { header, kvs: await toList(kvs ?? []) };
 }
 
 async function waitUntilDeleted(key: Bytes, from: number, call: CallContext): Promise<void> {

@@ -7,7 +7,17 @@ import type { Principal } from '../../kv/contract/principal.ts';
 import type { EtcdError } from './etcd-errors.ts';
 import type { LeaderPresence } from './leader-presence.ts';
 
+/** The settings of a node that limit calls; see wire/defaults.ts. */
+export interface EtcdLimits {
+  readonly maxRequestBytes: number;
+  readonly maxTxnOps: number;
+  readonly maxConcurrentStreams: number;
+  readonly maxPageRecords: number;
+  readonly clientMemoryBytes: number;
+}
+
 export interface EtcdNode {
+  readonly limits: EtcdLimits;
   /** Returns the numeric cluster id and member id that etcd clients see. They never change and are never 0. */
   identity(): { readonly clusterId: bigint; readonly memberId: bigint };
   cluster(): EtcdCluster;

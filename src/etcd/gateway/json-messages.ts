@@ -14,6 +14,8 @@ const NO_BYTES = Buffer.alloc(0);
 export interface JsonBodyLimits {
   /** The maximum size of one JSON object. */
   readonly maxBytes: number;
+  /** @default MAX_FIELDS */
+  readonly maxFields?: number | undefined;
   /**
    * Called with the memory of the body: the incomplete object, and the last complete one, which the handler may keep.
    * The last figure holds until the call ends.
@@ -29,9 +31,9 @@ export interface JsonBodyLimits {
  */
 export async function* readJsonMessages(
   body: AsyncIterable<unknown>,
-  { maxBytes, setHeldBytes, turn }: JsonBodyLimits,
+  { maxBytes, maxFields = MAX_FIELDS, setHeldBytes, turn }: JsonBodyLimits,
 ): AsyncGenerator<Json> {
-  const collector = new JsonSplitter(maxBytes);
+  const collector = new JsonSplitter(maxBytes, maxFields);
   for await (const chunk of body) {
     if (!(chunk instanceof Uint8Array)) throw new TypeError('the request stream must yield bytes');
     setHeldBytes(collector.heldBytes + chunk.length);
@@ -51,6 +53,7 @@ export async function* readJsonMessages(
  */
 class JsonSplitter {
   readonly #maxBytes: number;
+  readonly #maxFields: number;
   #buffer = NO_BYTES;
   /** The number of bytes that are buffered for the current, incomplete object. */
   length = 0;
@@ -68,7 +71,8 @@ class JsonSplitter {
   /** The estimated memory of the last complete object, both parsed and decoded. */
   #lastBytes = 0;
 
-  constructor(maxBytes: number) {
+  constructor(maxBytes: number, maxFields: number) {
+    this.#maxFields = maxFields;
     this.#maxBytes = maxBytes;
   }
 
@@ -105,7 +109,7 @@ class JsonSplitter {
     else if (this.#depth === 0) throw new MalformedMessage('expected a JSON object');
     else if (byte === QUOTE) this.#isInString = true;
     if (byte === OPEN || byte === OPEN_LIST || byte === COMMA) this.#fields += 1;
-    if (this.#fields > MAX_FIELDS || this.#depth > MAX_DEPTH) throw new TooManyFields();
+    if (this.#fields > this.#maxFields || this.#depth > MAX_DEPTH) throw new TooManyFields();
     return this.#depth <= 0;
   }
 

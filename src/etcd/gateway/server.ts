@@ -3,7 +3,8 @@ import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:ht
 import type { CallContext } from '../contract/call-context.ts';
 import { EtcdError, toEtcdError, GRPC } from '../contract/etcd-errors.ts';
 import type { MessageFormat, EtcdMethod, EncodedParts } from '../methods/method.ts';
-import { totalLength, stringifyInSteps } from '../protobuf/large-message.ts';
+import { stringifyInSteps } from '../protobuf/large-message.ts';
+import { isInMemory, totalLength } from '../protobuf/streamed.ts';
 import { MalformedMessage } from '../protobuf/wire.ts';
 import type { Json } from '../protobuf/types.ts';
 import { type JsonBodyLimits, readJsonMessages } from './json-messages.ts';
@@ -35,14 +36,16 @@ export async function serveJson(
   bounds: Omit<JsonBodyLimits, 'turn'>,
 ): Promise<void> {
   const body = request.iterator({ destroyOnReturn: false });
-  const requests = readJsonMessages(body, { ...bounds, turn: call.link.turn });
+  const maxFields = method.kind === 'unary' ? method.maxFields : undefined;
+  const requests = readJsonMessages(body, { ...bounds, maxFields, turn: call.link.turn });
   try {
     if (method.kind === 'unary') {
       const { value, done } = await requests.next();
       await requests.return(undefined);
       // Treat an empty body as a request with no fields set.
       const parts = await method.respond(JSON_FORMAT, done === true ? {} : value, call);
-      return sendUnaryResponse(response, 200, parts, call);
+      if (parts.every(isInMemory)) return sendUnaryResponse(response, 200, parts, call);
+      return await streamUnaryResponse(response, parts, call);
     }
     disableIdleTimeout(request);
     await method.serve(
@@ -107,7 +110,7 @@ function encodeJson(json: Json): Uint8Array {
 function sendUnaryResponse(
   response: ServerResponse,
   status: number,
-  parts: EncodedParts,
+  parts: readonly Uint8Array[],
   { link }: CallContext,
 ): void {
   if (response.destroyed) return;
@@ -115,6 +118,22 @@ function sendUnaryResponse(
   response.writeHead(status, { ...HEADERS, 'content-length': totalLength(parts) });
   for (const part of parts) response.write(part);
   response.end();
+}
+
+/** Sends a response whose length is unknown. If that fails halfway, only a broken connection can tell the client. */
+async function streamUnaryResponse(
+  response: ServerResponse,
+  parts: EncodedParts,
+  { link }: CallContext,
+): Promise<void> {
+  if (response.destroyed) return;
+  response.writeHead(200, HEADERS);
+  try {
+    await link.writeResponseInOrder(response, parts);
+    response.end();
+  } catch {
+    response.destroy();
+  }
 }
 
 /** Writes one message of a streaming response. Resolves when it has been written to the client. */
@@ -128,7 +147,7 @@ async function writeStreamMessage(
   // Send the message as a single HTTP chunk unless it is very large, because some clients parse each chunk separately.
   await link.writeResponseInOrder(
     response,
-    totalLength(parts) <= MAX_CHUNK_BYTES ? [Buffer.concat(parts)] : parts,
+    parts.every(isInMemory) && totalLength(parts) <= MAX_CHUNK_BYTES ? [Buffer.concat(parts)] : parts,
   );
 }
 

@@ -3,7 +3,7 @@
  * has shown credentials: a certificate, or a token in any call. On a node without TLS no connection is anonymous.
  *
  *                          anonymous connection    other connection
- *   open calls             16                      1,000
+ *   open calls             16                      `maxConcurrentStreams`, and as many as fit into memory
  *   size of a request      4 KiB                   `maxRequestBytes`
  *   deadline of a call     5 s until it is closed  a message must grow by 16 KiB in each 10 s until it is complete
  *   life of a connection   1 min                   no limit
@@ -72,7 +72,7 @@ export class GrpcConnection {
     return this.#isAnonymous;
   }
 
-  /** True if the newest call is one too many. HTTP/2 itself limits the calls of a connection that is not anonymous. */
+  /** True if the newest call is one too many for an anonymous connection. */
   get hasTooManyCalls(): boolean {
     return this.#isAnonymous && this.#calls > MAX_ANONYMOUS_CALLS;
   }

@@ -5,7 +5,8 @@ import type { CallContext } from '../contract/call-context.ts';
 import type { CallMeter } from '../contract/call-meter.ts';
 import { EtcdError, etcdError, NotApplied, toEtcdError, GRPC } from '../contract/etcd-errors.ts';
 import type { MessageFormat, EtcdMethod, EncodedParts } from '../methods/method.ts';
-import { encodeInSteps, totalLength } from '../protobuf/large-message.ts';
+import { encodeInSteps } from '../protobuf/large-message.ts';
+import { isInMemory, lengthPrefix } from '../protobuf/streamed.ts';
 import { MalformedMessage } from '../protobuf/wire.ts';
 import { readUnaryMessage, readMessages, PREFIX_BYTES, writeLengthPrefix } from './framing.ts';
 
@@ -24,9 +25,18 @@ export const PROTOBUF_FORMAT: MessageFormat<Uint8Array> = {
   write: (type, draft) => writeLengthPrefix(type.encode(draft, EMPTY_PREFIX)),
   writeInSteps: async (type, draft, pause) => {
     const parts = await encodeInSteps(type, draft, pause);
-    return [writeLengthPrefix(new Uint8Array(PREFIX_BYTES), totalLength(parts)), ...parts];
+    return [lengthPrefix(parts, encodePrefix), ...parts];
   },
 };
+
+/** The largest message that etcd sends, and that its clients accept. */
+const MAX_RESPONSE_BYTES = 2 ** 31 - 1;
+
+function encodePrefix(length: number): Uint8Array {
+  if (length <= MAX_RESPONSE_BYTES) return writeLengthPrefix(new Uint8Array(PREFIX_BYTES), length);
+  const message = `grpc: trying to send message larger than max (${length} vs. ${MAX_RESPONSE_BYTES})`;
+  throw new EtcdError(GRPC.RESOURCE_EXHAUSTED, message);
+}
 
 /**
  * The delay of an answer that makes the client repeat a call. etcd's Go client tries 100 times, about 25 ms apart. With
@@ -55,7 +65,8 @@ export async function serveGrpc(
         const request = await readUnaryMessage(stream, maxRequestBytes, meter);
         const parts = await method.respond(PROTOBUF_FORMAT, request, call);
         const [data] = parts;
-        if (data !== undefined && parts.length === 1) return finishCall(stream, OK, { data, call });
+        if (data !== undefined && parts.length === 1 && isInMemory(data))
+          return finishCall(stream, OK, { data, call });
         await writeMessage(stream, parts, call);
         return finishCall(stream, OK);
       }

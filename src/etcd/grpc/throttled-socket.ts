@@ -2,10 +2,16 @@
  * Wraps a socket and passes its data to the HTTP/2 server in small pieces, letting other work run in between. With the
  * raw socket, Node.js would parse all received data of all connections in one event-loop turn, and one MiB can contain
  * 30,000 calls.
+ *
+ * Two things that gRPC clients send would make Node.js fail their calls, and are changed on the way:
+ * - The `:authority` header is replaced (replace-authority.ts).
+ * - RST_STREAM frames are removed and reported to the owner, which closes the stream itself. Node.js closes a connection
+ *   after 1,000 of them, and Node.js 20 has no option for that limit. The limit defends against clients that start and
+ *   cancel calls without end. Here such a client gets only its share of time, and its calls count until they have ended.
  */
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import { replaceAuthoritySlashes } from './authority-header-fix.ts';
+import { FRAME_HEADER_BYTES, replaceAuthority } from './replace-authority.ts';
 
 /**
  * Limits for how much data is passed to the HTTP/2 server at a time. A piece has one frame for each `FRAME_US` that the
@@ -26,42 +32,46 @@ const MAX_UNSENT_BYTES = 32 * 1024;
 /** If Node.js writes a call's response in one event-loop turn, it writes the status at the start of the third. */
 const STATUS_DELAY_TURNS = 3;
 
-/** Constants of the HTTP/2 wire format (RFC 9113, sections 3.4, 4.1, 4.2 and 6.2). */
+/** Constants of the HTTP/2 wire format (RFC 9113, sections 3.4, 4.1, 4.2, 6.2 and 6.4). */
 const PREFACE_BYTES = 24;
-const FRAME_HEADER_BYTES = 9;
 const MAX_FRAME_BYTES = 16 * 1024;
 const HEADERS_FRAME = 1;
+const RESET_FRAME = 3;
+const RESET_PAYLOAD_BYTES = 4;
 const CONTINUATION_FRAME = 9;
+
+const NO_BYTES = Buffer.alloc(0);
 
 /** The maximum size of the headers of a call, both as sent and decompressed. HTTP/1.1 has the same limit. */
 export const MAX_HEADER_BYTES = 16 * 1024;
 
-interface EventLoopBudget {
+interface ThrottledSocketHost {
   /** Resolves when this connection may use the event loop again. */
   readonly turn: () => Promise<void>;
   /** Returns the time that this connection may still use in the current event-loop turn. */
   readonly remainingUs: () => number;
+  /** Called when the client has cancelled a stream. The HTTP/2 server may not have seen that stream yet. */
+  readonly onReset: (streamId: number) => void;
 }
 
 export class ThrottledSocket extends Duplex {
   readonly #socket: Socket;
-  readonly #host: EventLoopBudget;
+  readonly #host: ThrottledSocketHost;
   /** The number of bytes until the next HTTP/2 frame header. A connection begins with a preface instead of a frame. */
   #restBytes = PREFACE_BYTES;
-  #hasSeenCall = false;
   /** The size of the latest headers. Node.js keeps incomplete headers and emits no event for them. */
   #headerBytes = 0;
   /**
    * Received bytes that have not been passed to the HTTP/2 server yet. The socket is paused while they exceed the
    * maximum frame size.
    */
-  #received: Buffer = Buffer.alloc(0);
+  #received: Buffer = NO_BYTES;
   #isReadRequested = false;
   /** Counts down the turns until the socket is uncorked; null if it is not corked. */
   #uncorkTimer: NodeJS.Immediate | null = null;
 
   /** The owner must destroy this stream when `socket` has closed. */
-  constructor(socket: Socket, host: EventLoopBudget) {
+  constructor(socket: Socket, host: ThrottledSocketHost) {
     super({ readableHighWaterMark: 1 });
     this.#socket = socket;
     this.#host = host;
@@ -92,37 +102,46 @@ export class ThrottledSocket extends Duplex {
     // The HTTP/2 server pauses this stream while it writes. It would parse the piece later, outside of any budget.
     if (this.readableFlowing !== true) return;
     const frames = Math.max(MIN_PIECE_FRAMES, this.#host.remainingUs() / FRAME_US);
+    const receivedBytes = this.#received.length;
     const piece = this.#takeNextFrames(Math.min(frames, MAX_PIECE_FRAMES));
     if (this.#headerBytes > MAX_HEADER_BYTES) return void this.destroy();
-    if (piece.length === 0) return void this.#socket.resume();
+    if (this.#received.length === receivedBytes) return void this.#socket.resume();
+    if (piece.length === 0) return this.#scheduleNextPush();
     this.#isReadRequested = false;
     this.push(piece);
   }
 
-  /** Removes and returns the next few frames of the received data. Returns an empty buffer if more data is needed. */
+  /** Removes the next few frames from the received data, and returns them as the HTTP/2 server is to see them. */
   #takeNextFrames(maxFrames: number): Buffer {
     const received = this.#received;
+    const parts: Buffer[] = [];
+    let unchangedAt = 0;
     let end = this.#restBytes;
     for (let frames = 0; frames < maxFrames && end < PIECE_BYTES; frames += 1) {
       if (end + FRAME_HEADER_BYTES > received.length) break;
+      const type = received[end + 3];
       const payloadBytes = received.readUIntBE(end, 3);
-      const payloadAt = end + FRAME_HEADER_BYTES;
-      // etcdctl 3.4 sends an invalid `:authority` header, which `replaceAuthoritySlashes` repairs in the first HEADERS
-      // frame. Wait until that frame is complete, unless it is oversized: the HTTP/2 server then closes the connection
-      // anyway.
-      if (!this.#hasSeenCall && received[end + 3] === HEADERS_FRAME && payloadBytes <= MAX_FRAME_BYTES) {
-        if (payloadAt + payloadBytes > received.length) break;
-        replaceAuthoritySlashes(received.subarray(payloadAt, payloadAt + payloadBytes));
-        this.#hasSeenCall = true;
+      const frameEnd = end + FRAME_HEADER_BYTES + payloadBytes;
+      // The HTTP/2 server closes the connection if a frame has an invalid size.
+      const isReset = type === RESET_FRAME && payloadBytes === RESET_PAYLOAD_BYTES;
+      if (isReset || (type === HEADERS_FRAME && payloadBytes <= MAX_FRAME_BYTES)) {
+        if (frameEnd > received.length) break;
+        const frame = received.subarray(end, frameEnd);
+        if (isReset) this.#host.onReset(frame.readUInt32BE(5) & 0x7fff_ffff);
+        const changed = isReset ? NO_BYTES : replaceAuthority(frame);
+        if (changed !== frame) {
+          parts.push(received.subarray(unchangedAt, end), changed);
+          unchangedAt = frameEnd;
+        }
       }
-      if (received[end + 3] === HEADERS_FRAME) this.#headerBytes = payloadBytes;
-      if (received[end + 3] === CONTINUATION_FRAME) this.#headerBytes += payloadBytes;
-      end = payloadAt + payloadBytes;
+      if (type === HEADERS_FRAME) this.#headerBytes = payloadBytes;
+      if (type === CONTINUATION_FRAME) this.#headerBytes += payloadBytes;
+      end = frameEnd;
     }
-    const piece = received.subarray(0, end);
-    this.#restBytes = end - piece.length;
-    this.#received = received.subarray(piece.length);
-    return piece;
+    this.#restBytes = Math.max(0, end - received.length);
+    this.#received = received.subarray(end);
+    const rest = received.subarray(unchangedAt, end);
+    return parts.length === 0 ? rest : Buffer.concat([...parts, rest]);
   }
 
   /**

@@ -6,6 +6,7 @@ import type { Writable } from 'node:stream';
 import type { ConnectionOpener, ApiResponse } from '../../api/connection.ts';
 import { asQuorateError, CLOSED, requestIdsOf, LocalClient } from '../../api/local-client.ts';
 import type { QuorateError } from '../../wire/errors.ts';
+import { type EncodedPart, isInMemory } from '../protobuf/streamed.ts';
 
 /** The memory of the promises and callbacks of a request or response that waits in a stream, however small it is. */
 export const PENDING_BYTES = 2 * 1024;
@@ -82,23 +83,38 @@ export class NodeLink extends LocalClient {
   /**
    * Writes a response to the etcd client, after earlier responses on the same stream. The response counts in
    * `unsentBytes` until it has been sent, and the promise resolves then. The parts are written one at a time, because
-   * Node.js's HTTP/2 would otherwise copy all of them in one event-loop turn.
+   * Node.js's HTTP/2 would otherwise copy all of them in one event-loop turn. Rejects if a streamed part cannot be
+   * read; the stream then ends within a message.
    */
-  async writeResponseInOrder(stream: Writable, parts: readonly Uint8Array[]): Promise<void> {
-    const held = parts.map((part) => ({ part, release: this.reserveUnsent(part.length + PENDING_BYTES) }));
+  async writeResponseInOrder(stream: Writable, parts: readonly EncodedPart[]): Promise<void> {
+    const hold = (data: Uint8Array): (() => void) => this.reserveUnsent(data.length + PENDING_BYTES);
+    // The parts behind a streamed one must not count as unsent, or the node would not answer the reads for that part.
+    const held = parts.every(isInMemory) ? parts.map(hold) : [];
     const previous = this.#written.get(stream);
     let flushed = Promise.resolve();
     const writeAll = async (): Promise<void> => {
       await previous;
-      for (const { part, release } of held) {
+      for (const [at, part] of parts.entries()) {
         await flushed;
-        flushed = writeAndAwaitFlush(stream, part).then(release);
+        if (isInMemory(part)) {
+          flushed = writeAndAwaitFlush(stream, part).then(held[at] ?? hold(part));
+          continue;
+        }
+        for await (const chunk of part.chunks()) {
+          if (stream.destroyed || stream.writableEnded) return;
+          await writeAndAwaitFlush(stream, chunk).then(hold(chunk));
+        }
       }
     };
     const written = writeAll();
     this.#written.set(stream, written);
     await written;
     await flushed;
+  }
+
+  /** The bytes that the calls of this client keep; see `createBufferMeter`. */
+  get heldBytes(): number {
+    return this.#requestBytes;
   }
 
   /**

@@ -4,11 +4,12 @@
 import { QuorateError } from '../../wire/errors.ts';
 import { StreamFailure } from '../calls/stream-failure.ts';
 import type { CallContext } from '../contract/call-context.ts';
-import { isLargeMessage } from '../protobuf/large-message.ts';
+import { isSmallMessage } from '../protobuf/large-message.ts';
 import type { PartialMessage, MessageType } from '../protobuf/message.ts';
+import type { EncodedPart, ResponseDraft } from '../protobuf/streamed.ts';
 
 /** An encoded response, in one or more parts. */
-export type EncodedParts = readonly Uint8Array[];
+export type EncodedParts = readonly EncodedPart[];
 
 /** An encoding of messages: Protocol Buffers or JSON. */
 export interface MessageFormat<Body> {
@@ -17,13 +18,15 @@ export interface MessageFormat<Body> {
   /** Like `write`, but encodes a large message in steps, and awaits `pause` before each step. */
   writeInSteps<T>(
     type: MessageType<T>,
-    draft: PartialMessage<T>,
+    draft: ResponseDraft<T> | PartialMessage<T>,
     pause: () => Promise<void>,
   ): Promise<EncodedParts>;
 }
 
 export interface UnaryMethod {
   readonly kind: 'unary';
+  /** The most fields that a request may have. */
+  readonly maxFields: number;
   respond<Body>(format: MessageFormat<Body>, request: Body, call: CallContext): Promise<EncodedParts>;
 }
 
@@ -47,10 +50,14 @@ export type EtcdMethod = UnaryMethod | StreamingMethod;
 export function unaryMethod<Request, Response>(
   request: MessageType<Request>,
   response: MessageType<Response>,
-  handle: (request: Request, call: CallContext) => Promise<PartialMessage<Response>>,
+  handle: (
+    request: Request,
+    call: CallContext,
+  ) => Promise<ResponseDraft<Response> | PartialMessage<Response>>,
 ): UnaryMethod {
   return {
     kind: 'unary',
+    maxFields: request.maxFields,
     respond: async (format, body, call) => {
       if (call.requiresLeader) await call.node.leader.require();
       return await encodeResponse(format, response, await handle(format.read(request, body), call), call);
@@ -117,10 +124,10 @@ async function serveWhileLed(serve: () => Promise<void>, { node, link }: CallCon
 async function encodeResponse<Body, T>(
   format: MessageFormat<Body>,
   type: MessageType<T>,
-  draft: PartialMessage<T>,
+  draft: ResponseDraft<T> | PartialMessage<T>,
   { link }: CallContext,
 ): Promise<EncodedParts> {
-  if (!isLargeMessage(draft)) return [format.write(type, draft)];
+  if (isSmallMessage<T>(draft)) return [format.write(type, draft)];
   return await link.pauseWhileEncoding(format.writeInSteps(type, draft, link.turn));
 }
 

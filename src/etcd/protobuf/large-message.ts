@@ -2,7 +2,14 @@
  * Encodes a large message in steps, so that the event loop can run other work in between. etcd returns a range of any
  * size in one message, and encoding 300,000 records takes longer than an election timeout.
  */
-import { asList, MessageType, valueToEncode, type NamedField } from './message.ts';
+import { asList, MessageType, valueToEncode, type NamedField, type PartialMessage } from './message.ts';
+import {
+  type EncodedPart,
+  lengthPrefix,
+  type ResponseDraft,
+  StreamedBytes,
+  StreamedItems,
+} from './streamed.ts';
 import { newWriter } from './wire.ts';
 
 /** Awaited before each encoding step, so that other work can run first. */
@@ -13,15 +20,16 @@ const STEP_FIELDS = 2_048;
 /** For estimating the cost of encoding: copying this many bytes takes as long as encoding one field. */
 const BYTES_PER_FIELD = 256;
 
-/** Whether the message must be encoded in several steps, because its estimated cost exceeds `STEP_FIELDS`. */
-export function isLargeMessage(draft: unknown): boolean {
-  return encodingCost(draft) > STEP_FIELDS;
+/** Whether the message can be encoded in one step. It then has no streamed field. */
+export function isSmallMessage<T>(draft: ResponseDraft<T> | PartialMessage<T>): draft is PartialMessage<T> {
+  return encodingCost(draft) <= STEP_FIELDS;
 }
 
 /** Estimates the cost of encoding a value, as a number of fields. Stops counting once it exceeds `STEP_FIELDS`. */
 function encodingCost(value: unknown): number {
   if (typeof value !== 'object' || value === null) return 1;
   if (value instanceof Uint8Array) return 1 + value.length / BYTES_PER_FIELD;
+  if (value instanceof StreamedItems) return Infinity;
   let cost = 1;
   for (const each of Array.isArray(value) ? value : Object.values(value)) {
     cost += encodingCost(each);
@@ -58,29 +66,33 @@ function* splitIntoSteps({ rule, type }: NamedField, value: unknown): Generator<
   if (items.length > 0) yield { items };
 }
 
-export function totalLength(parts: readonly Uint8Array[]): number {
-  return parts.reduce((sum, { length }) => sum + length, 0);
-}
-
 /** Encodes a message in steps. The returned parts, concatenated, equal the result of `MessageType.encode`. */
 export async function encodeInSteps<T>(
   type: MessageType<T>,
   draft: unknown,
   pause: YieldToEventLoop,
-): Promise<Uint8Array[]> {
-  const parts: Uint8Array[] = [];
+): Promise<EncodedPart[]> {
+  const parts: EncodedPart[] = [];
   for (const row of type.rows) {
-    const value = valueToEncode(draft, row);
+    const value = valueOf(draft, row);
     if (value === undefined) continue;
+    const encode = (items: readonly unknown[]): Uint8Array => {
+      const to = newWriter();
+      for (const item of items) row.type.write(to.uint32(row.tag), item);
+      return to.finish();
+    };
+    if (value instanceof StreamedItems) {
+      parts.push(encodePages(value, encode, pause));
+      continue;
+    }
     for (const run of splitIntoSteps(row, value)) {
       await pause();
-      const to = newWriter();
       if ('items' in run) {
-        for (const item of run.items) row.type.write(to.uint32(row.tag), item);
-        parts.push(to.finish());
+        parts.push(encode(run.items));
       } else {
         const nested = await encodeInSteps(run.type, run.long, pause);
-        parts.push(to.uint32(row.tag).uint32(totalLength(nested)).finish(), ...nested);
+        parts.push(lengthPrefix(nested, (length) => newWriter().uint32(row.tag).uint32(length).finish()));
+        for (const part of nested) parts.push(part);
       }
     }
   }
@@ -92,24 +104,51 @@ export async function stringifyInSteps<T>(
   type: MessageType<T>,
   draft: unknown,
   pause: YieldToEventLoop,
-): Promise<Uint8Array[]> {
-  const parts: Uint8Array[] = [Buffer.from('{')];
+): Promise<EncodedPart[]> {
+  const parts: EncodedPart[] = [Buffer.from('{')];
   for (const row of type.rows) {
-    const value = valueToEncode(draft, row);
+    const value = valueOf(draft, row);
     if (value === undefined) continue;
-    let before = `${parts.length > 1 ? ',' : ''}"${row.name}":${row.rule === 'many' ? '[' : ''}`;
-    for (const run of splitIntoSteps(row, value)) {
-      await pause();
-      if ('items' in run) {
-        parts.push(
-          Buffer.from(before + run.items.map((item) => JSON.stringify(row.type.toJson(item))).join(',')),
-        );
-      } else {
-        parts.push(Buffer.from(before), ...(await stringifyInSteps(run.type, run.long, pause)));
+    const name = `${parts.length > 1 ? ',' : ''}"${row.name}":${row.rule === 'many' ? '[' : ''}`;
+    const encode = (items: readonly unknown[], isFirst: boolean): Uint8Array =>
+      Buffer.from(
+        (isFirst ? name : ',') + items.map((item) => JSON.stringify(row.type.toJson(item))).join(','),
+      );
+    if (value instanceof StreamedItems) {
+      parts.push(encodePages(value, encode, pause));
+    } else {
+      let isFirst = true;
+      for (const run of splitIntoSteps(row, value)) {
+        await pause();
+        parts.push(encode('items' in run ? run.items : [], isFirst));
+        if ('long' in run)
+          for (const part of await stringifyInSteps(run.type, run.long, pause)) parts.push(part);
+        isFirst = false;
       }
-      before = ',';
     }
     if (row.rule === 'many') parts.push(Buffer.from(']'));
   }
   return [...parts, Buffer.from('}')];
+}
+
+function valueOf(draft: unknown, row: NamedField): unknown {
+  const value: unknown = Reflect.get(Object(draft), row.name);
+  return value instanceof StreamedItems ? value : valueToEncode(draft, row);
+}
+
+/** Encodes one page in each step. The node limits the size of a page. */
+function encodePages(
+  { pages }: StreamedItems<unknown>,
+  encode: (items: readonly unknown[], isFirst: boolean) => Uint8Array,
+  pause: YieldToEventLoop,
+): StreamedBytes {
+  return new StreamedBytes(async function* () {
+    let isFirst = true;
+    for await (const page of pages()) {
+      if (page.length === 0) continue;
+      await pause();
+      yield encode(page, isFirst);
+      isFirst = false;
+    }
+  });
 }

@@ -69,8 +69,9 @@ export function message<F extends FieldDefinitions>(fields: F): MessageType<Deco
 /** Defines a message that contains itself. TypeScript cannot infer such a type, so `T` must be given explicitly. */
 export function recursiveMessage<T>(
   fields: () => { readonly [Name in keyof T]-?: FieldDefinition<T[Name]> },
+  maxFields?: number,
 ): MessageType<T> {
-  return new MessageType(fields);
+  return new MessageType(fields, maxFields);
 }
 
 const NO_BYTES = new Uint8Array(0);
@@ -80,10 +81,13 @@ type FieldValues = Readonly<Record<string, unknown>>;
 export class MessageType<T> implements FieldCodec<T, PartialMessage<T>> {
   readonly wire = 2;
   readonly defaultValue = undefined;
+  /** The most fields that a request of this type may have. */
+  readonly maxFields: number;
   readonly #fields: () => FieldDefinitions;
   #table: FieldTable | null = null;
 
-  constructor(fields: () => FieldDefinitions) {
+  constructor(fields: () => FieldDefinitions, maxFields: number = MAX_FIELDS) {
+    this.maxFields = maxFields;
     this.#fields = fields;
   }
 
@@ -105,9 +109,9 @@ export class MessageType<T> implements FieldCodec<T, PartialMessage<T>> {
   }
 
   /** Decodes a message, and ignores unknown fields. Throws `MalformedMessage` or `TooManyFields`. */
-  decode(data: Uint8Array): T {
+  decode(data: Uint8Array, maxFields: number = this.maxFields): T {
     try {
-      return this.#readFields(newReader(data), { fields: MAX_FIELDS, depth: MAX_DEPTH });
+      return this.#readFields(newReader(data), { fields: maxFields, depth: MAX_DEPTH });
     } catch (error) {
       if (error instanceof TooManyFields || !(error instanceof Error)) throw error;
       throw new MalformedMessage(error.message);

@@ -11,6 +11,7 @@ import {
   recursiveMessage,
 } from '../protobuf/message.ts';
 import { bool, bytes, enumOf, id64, int64, uint64 } from '../protobuf/types.ts';
+import { MAX_TXN_FIELDS } from '../protobuf/wire.ts';
 
 export const ResponseHeader = message({
   cluster_id: field(1, uint64),
@@ -122,11 +123,14 @@ const RequestOp: MessageType<RequestOp> = recursiveMessage(() => ({
   request_txn: optional(4, TxnRequest),
 }));
 
-export const TxnRequest: MessageType<TxnRequest> = recursiveMessage(() => ({
-  compare: repeated(1, Compare),
-  success: repeated(2, RequestOp),
-  failure: repeated(3, RequestOp),
-}));
+export const TxnRequest: MessageType<TxnRequest> = recursiveMessage(
+  () => ({
+    compare: repeated(1, Compare),
+    success: repeated(2, RequestOp),
+    failure: repeated(3, RequestOp),
+  }),
+  MAX_TXN_FIELDS,
+);
 
 /** The result of one operation of a transaction. This is a `oneof`: only one of the fields is set. */
 export interface ResponseOp {

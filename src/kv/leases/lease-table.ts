@@ -8,6 +8,7 @@ import type { Principal } from '../contract/principal.ts';
 import { type CopyOnWriteRow, CopyOnWriteRows } from '../tables/copy-on-write-rows.ts';
 import { DeadlineHeap } from '../tables/deadline-heap.ts';
 import { IdMap } from '../tables/id-map.ts';
+import { KeySet, type ReadonlyKeySet } from '../tables/key-set.ts';
 import { NO_LEASE } from '../../ops/records.ts';
 import type { Hash128 } from '../digest/murmur128.ts';
 import { OrderedIds } from '../tables/ordered-ids.ts';
@@ -26,7 +27,7 @@ export interface StoredLease {
   readonly isInherited: boolean;
   /** The identity and quota usage of the client that the lease was granted to. */
   readonly owner: Readonly<QuotaUsage>;
-  readonly keys: ReadonlySet<string>;
+  readonly keys: ReadonlyKeySet;
 }
 
 interface LeaseRow extends StoredLease, CopyOnWriteRow {
@@ -34,7 +35,7 @@ interface LeaseRow extends StoredLease, CopyOnWriteRow {
   isInherited: boolean;
   readonly owner: QuotaUsage;
   hash: Hash128;
-  readonly keys: Set<string>;
+  readonly keys: KeySet;
 }
 
 export class LeaseTable {
@@ -49,7 +50,7 @@ export class LeaseTable {
   readonly #deadlines = new DeadlineHeap();
   readonly #hasher = new LeaseHasher();
   /** The most recently removed lease. Its keys are deleted after its removal, and `detach` still needs its key set. */
-  #lastRemoved: Pick<LeaseRow, 'id' | 'keys'> = { id: NO_LEASE, keys: new Set() };
+  #lastRemoved: Pick<LeaseRow, 'id' | 'keys'> = { id: NO_LEASE, keys: new KeySet() };
 
   get size(): number {
     return this.#rows.size;
@@ -65,7 +66,7 @@ export class LeaseTable {
     const owner = this.quotas.add(principal);
     const hash = this.#hashOf(lease, owner);
     const { capture } = this.captured;
-    this.#rows.set(id, { id, ttlMs, deadlineMs, isInherited, owner, hash, keys: new Set(), capture });
+    this.#rows.set(id, { id, ttlMs, deadlineMs, isInherited, owner, hash, keys: new KeySet(), capture });
     this.#order.insert(id);
     this.#deadlines.set(id, deadlineMs);
     this.digest.add(hash);
@@ -113,7 +114,7 @@ export class LeaseTable {
     if (id !== NO_LEASE) this.#keysOf(id).delete(text);
   }
 
-  #keysOf(id: bigint): Set<string> {
+  #keysOf(id: bigint): KeySet {
     const lease = this.#rows.get(id) ?? this.#lastRemoved;
     invariant(lease.id === id, 'the lease of a key must exist, or be the one that was just removed');
     return lease.keys;

@@ -185,7 +185,7 @@ class DuplicateKeyDetector {
   readonly #records: RecordTable;
   /** The number of the first history event that this transaction creates. */
   readonly #start: number;
-  readonly #put: string[] = [];
+  readonly #put = new Set<string>();
 
   constructor(records: RecordTable, start: number) {
     this.#records = records;
@@ -204,11 +204,13 @@ class DuplicateKeyDetector {
     if (access.does === 'read') return false;
     if (access.does === 'delete') {
       const range = toLatin1Range(rangeOf(access));
-      return this.#put.some((text) => inRange(text, range));
+      if (rangeOf(access).end === null) return this.#put.has(range.start);
+      for (const text of this.#put) if (inRange(text, range)) return true;
+      return false;
     }
     const text = keyToLatin1(access.key);
-    if (this.#put.includes(text) || this.#records.lastEvent(text) >= this.#start) return true;
-    this.#put.push(text);
+    if (this.#put.has(text) || this.#records.lastEvent(text) >= this.#start) return true;
+    this.#put.add(text);
     return false;
   }
 }

@@ -11,6 +11,7 @@ import { keyToLatin1, type TextRange } from '../tables/key-text.ts';
 import { NO_LEASE } from '../../ops/records.ts';
 import type { Hash128 } from '../digest/murmur128.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
+import type { ReadonlyKeySet } from '../tables/key-set.ts';
 import { OrderedKeys } from '../tables/ordered-keys.ts';
 import { RecordRows, type RowNumber } from '../rows/record-rows.ts';
 import { SetDigest } from '../digest/set-digest.ts';
@@ -211,12 +212,12 @@ export class RecordTable {
    * Returns an iterator that deletes the keys in key order, one per step. All the keys must exist. The table's `size`
    * drops by the number of keys immediately, even before the iterator runs.
    */
-  removeKeys(texts: ReadonlySet<string>, revision: Revision): Iterable<unknown> {
+  removeKeys(texts: ReadonlyKeySet, revision: Revision): Iterable<unknown> {
     this.#pendingDeletes += texts.size;
     return this.#removeKeysInSteps(texts, revision);
   }
 
-  *#removeKeysInSteps(texts: ReadonlySet<string>, revision: Revision): Generator<void> {
+  *#removeKeysInSteps(texts: ReadonlyKeySet, revision: Revision): Generator<void> {
     for (const text of yield* sortKeys(texts)) {
       this.remove(text, this.rowOf(text), revision);
       this.#pendingDeletes -= 1;
@@ -297,7 +298,7 @@ export class RecordTable {
 }
 
 /** Returns the keys in sorted order. A small set is sorted at once; for a large set the generator yields per key. */
-function* sortKeys(texts: ReadonlySet<string>): Generator<void, Iterable<string>> {
+function* sortKeys(texts: ReadonlyKeySet): Generator<void, Iterable<string>> {
   if (texts.size <= MAX_KEYS_SORTED_AT_ONCE) return [...texts].toSorted();
   const ordered = new OrderedKeys();
   for (const text of texts) {

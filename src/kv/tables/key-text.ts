@@ -10,6 +10,12 @@ export interface TextRange {
   readonly end: string | null;
 }
 
+/**
+ * V8 hashes a longer string by its length alone. A `Map` or `Set` with many such keys would compare them all in each
+ * operation.
+ */
+export const MAX_HASHED_LENGTH = 16_383;
+
 /** Appending this byte to a key gives the next possible key in sort order. */
 const LOWEST_BYTE = '\0';
 const HIGHEST_BYTE = 0xff;
@@ -60,10 +66,7 @@ export function rangeEndsWithinPrefix({ end }: TextRange, prefix: string): boole
 
 /** Returns the smallest string above all strings that begin with the prefix; null if there is none. */
 function prefixEnd(prefix: string): string | null {
-  const last = prefix.length - 1;
-  if (last < 0) return null;
-  const code = prefix.charCodeAt(last);
-  return code === HIGHEST_BYTE
-    ? prefixEnd(prefix.slice(0, last))
-    : prefix.slice(0, last) + String.fromCharCode(code + 1);
+  let last = prefix.length - 1;
+  while (last >= 0 && prefix.charCodeAt(last) === HIGHEST_BYTE) last -= 1;
+  return last < 0 ? null : prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1);
 }

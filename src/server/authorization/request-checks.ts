@@ -64,16 +64,16 @@ export function checkWriteRequest(
   const rights = judge?.access.rightsOf(judge.sender) ?? null;
   const denial = rights === null ? null : rights.check(requiredRights(operation));
   return judge === null || denial === null
-    ? checkOperation(operation, level)
+    ? checkOperation(operation, limits, level)
     : describeDenial(judge.sender, denial);
 }
 
-function checkOperation(operation: Operation, level: number): RequestRejection | null {
+function checkOperation(operation: Operation, limits: NodeLimits, level: number): RequestRejection | null {
   if (SPECS[operation.type].permission === 'leader')
     return invalidArgument(`${operation.type} is proposed by the leader alone`);
   const needed = featureLevelOf(operation);
   if (needed > level) return featureLevelRejection(operation, needed, level);
-  if (operation.type === 'txn') return checkTxn(operation);
+  if (operation.type === 'txn') return checkTxn(operation, limits.maxTxnOps);
   if (operation.type === 'accessChange') return checkAccessChanges(operation.changes);
   for (const [name, type] of LIMITED_FIELDS.get(operation.type) ?? []) {
     const rejection = checkField(type, Reflect.get(operation, name));
@@ -137,7 +137,7 @@ export function checkQuery(query: AnyQuery, limits: NodeLimits): RequestRejectio
   if (isLeaseQuery(query) || isSessionQuery(query) || query.type === 'fenceList') return null;
   if (query.type === 'fenceVerify') return checkKey(query.waitQueue, limits);
   if (query.type === 'historical') return checkQuery(query.read, limits);
-  if (query.type === 'txn') return checkTxnSize(query) ?? checkReadTxn(query, limits);
+  if (query.type === 'txn') return checkTxnSize(query, limits.maxTxnOps) ?? checkReadTxn(query, limits);
   if (query.type === 'scan') return query.range.end === null ? checkKeys([query.range.start], limits) : null;
   const { keys } = query;
   if (keys.length > limits.maxPageRecords) {

@@ -104,12 +104,13 @@ export class AdmissionControl {
   }
 
   #checkCapacity(
-    { connection, principal }: RequestOrigin,
+    { connection, principal, isLocal = false }: RequestOrigin,
     bytes: number,
     forKeepAlive = false,
   ): string | null {
     const maxInFlight = (forKeepAlive ? 2 : 1) * this.#maxInFlight;
-    if (this.#requests.inFlight(connection) >= maxInFlight) {
+    // etcd's clients know no such limit. Their calls count against the memory for clients, which bounds them.
+    if (!isLocal && this.#requests.inFlight(connection) >= maxInFlight) {
       return `this connection has ${maxInFlight} requests in flight, which is its limit`;
     }
     const forSmall = forKeepAlive || bytes <= SMALL_BYTES ? SMALL_REQUEST_HEADROOM : 0;

@@ -21,8 +21,8 @@ export interface ResolvedSettings {
   readonly sources: Readonly<Record<string, SettingSource>>;
 }
 
-/** The size of a request without key and value. */
-const REQUEST_OVERHEAD_BYTES = 512;
+/** A low `maxValueBytes` lowers the default of `maxKeyBytes`, but not below this. */
+const MIN_DEFAULT_KEY_BYTES = 4_096;
 
 /** Validates the given settings and fills in defaults. Throws CONFIG_INVALID with the key, value and allowed range. */
 export function resolveSettings(input: SettingsInput): ResolvedSettings {
@@ -140,10 +140,14 @@ function advertisedAddress(listen: HostPort, own: HostPort): HostPort {
 }
 
 function resolveLimits(given: UserSettings, memoryBytes: number): NodeLimits {
+  const maxRequestBytes = given.require(table.MAX_REQUEST_BYTES);
+  const maxValueBytes = given.get(table.MAX_VALUE_BYTES) ?? maxRequestBytes;
   return {
-    maxKeyBytes: given.require(table.MAX_KEY_BYTES),
-    maxValueBytes: given.require(table.MAX_VALUE_BYTES),
-    maxRequestBytes: given.require(table.MAX_REQUEST_BYTES),
+    maxKeyBytes: given.get(table.MAX_KEY_BYTES) ?? Math.max(MIN_DEFAULT_KEY_BYTES, maxValueBytes),
+    maxValueBytes,
+    maxRequestBytes,
+    maxTxnOps: given.require(table.MAX_TXN_OPS),
+    maxConcurrentStreams: given.require(table.MAX_CONCURRENT_STREAMS),
     maxPageRecords: given.require(table.MAX_PAGE_RECORDS),
     maxPageBytes: given.require(table.MAX_PAGE_BYTES),
     maxConnections: given.require(table.MAX_CONNECTIONS),
@@ -186,10 +190,9 @@ function checkConsistency(settings: NodeSettings): void {
         `allowed: that plus a heartbeat (${minMs + heartbeatMs}) or more`,
     );
   }
-  const least = limits.maxKeyBytes + limits.maxValueBytes + REQUEST_OVERHEAD_BYTES;
-  if (limits.maxRequestBytes < least) {
+  if (limits.maxRequestBytes < limits.maxValueBytes) {
     throw configError(
-      `maxRequestBytes is ${limits.maxRequestBytes}; allowed: ${least} or more, so that the largest key and value fit`,
+      `maxRequestBytes is ${limits.maxRequestBytes}; allowed: maxValueBytes (${limits.maxValueBytes}) or more`,
     );
   }
   // The largest request must fit into the memory for requests. Otherwise the node would always refuse it, or disconnect

@@ -10,7 +10,7 @@ import {
   DEFAULT_HISTORY,
   DEFAULT_LIMITS,
   MAX_KEYS_IN_READ,
-  KEY_BYTES_HARD_LIMIT,
+  REQUEST_BYTES_HARD_LIMIT,
 } from '../../wire/defaults.ts';
 import type { PrincipalWeights } from '../../kv/contract/principal.ts';
 import { principalWeights } from './principal-weights.ts';
@@ -175,22 +175,40 @@ export const WATCH_PROGRESS_MS: Setting<number> = {
   fallback: { type: 'value', value: 5_000 },
 };
 
-export const MAX_KEY_BYTES = limitSetting(
-  'maxKeyBytes',
-  kinds.integer('bytes', 16, KEY_BYTES_HARD_LIMIT),
-  'Size limit for a key. All keys stay in memory.',
-);
+export const MAX_KEY_BYTES: Setting<number> = {
+  key: 'maxKeyBytes',
+  kind: kinds.integer('bytes', 16, REQUEST_BYTES_HARD_LIMIT),
+  group: 'limits',
+  about: 'Size limit for a key. All keys stay in memory.',
+  fallback: { type: 'derived', from: 'maxValueBytes, but at least 4096' },
+};
 
-export const MAX_VALUE_BYTES = limitSetting(
-  'maxValueBytes',
-  kinds.integer('bytes', 1, 8 * MIB),
-  'Size limit for a value. A large value delays the writes of all clients.',
-);
+export const MAX_VALUE_BYTES: Setting<number> = {
+  key: 'maxValueBytes',
+  kind: kinds.integer('bytes', 1, REQUEST_BYTES_HARD_LIMIT),
+  group: 'limits',
+  about: 'Size limit for a value. A large value delays the writes of all clients.',
+  fallback: { type: 'derived', from: 'maxRequestBytes' },
+};
 
 export const MAX_REQUEST_BYTES = limitSetting(
   'maxRequestBytes',
-  kinds.integer('bytes', 1_024, 16 * MIB),
-  'Size limit for a request. It must have room for the largest key and value.',
+  kinds.integer('bytes', 1_024, REQUEST_BYTES_HARD_LIMIT),
+  'Size limit for a request, with all its keys and values. All nodes need the same value.',
+);
+
+export const MAX_TXN_OPS = limitSetting(
+  'maxTxnOps',
+  kinds.integer('count', DEFAULT_LIMITS.maxTxnOps, 10_000),
+  'Maximum number of comparisons, and of operations in each branch, of a transaction. Other writes wait while a ' +
+    'transaction runs.',
+);
+
+export const MAX_CONCURRENT_STREAMS = limitSetting(
+  'maxConcurrentStreams',
+  kinds.integer('count', 1, 2 ** 32 - 1),
+  'Maximum number of open calls on one connection of an etcd client. Further calls get an error. By default only ' +
+    'clientMemoryBytes limits them.',
 );
 
 export const MAX_PAGE_RECORDS = limitSetting(
@@ -214,12 +232,12 @@ export const MAX_CONNECTIONS = limitSetting(
 export const MAX_IN_FLIGHT_PER_CONNECTION = limitSetting(
   'maxInFlightPerConnection',
   kinds.integer('count', 1, 65_536),
-  'Maximum number of requests in progress on one connection, so that one client cannot use the whole node.',
+  'Maximum number of requests in progress on one connection of the SDK, so that one client cannot use the whole node.',
 );
 
 export const MAX_WATCHES_PER_CONNECTION = limitSetting(
   'maxWatchesPerConnection',
-  kinds.integer('count', 1, 65_536),
+  kinds.integer('count', 1, 1_000_000),
   'Maximum number of watches on one connection. A program that needs more can watch wider ranges.',
 );
 
@@ -337,6 +355,8 @@ export const SETTINGS: readonly SettingRow[] = [
   toSettingRow(MAX_KEY_BYTES),
   toSettingRow(MAX_VALUE_BYTES),
   toSettingRow(MAX_REQUEST_BYTES),
+  toSettingRow(MAX_TXN_OPS),
+  toSettingRow(MAX_CONCURRENT_STREAMS),
   toSettingRow(MAX_PAGE_RECORDS),
   toSettingRow(MAX_PAGE_BYTES),
   toSettingRow(MAX_CONNECTIONS),

@@ -94,6 +94,8 @@ export interface NodeLimits {
   readonly maxKeyBytes: number;
   readonly maxValueBytes: number;
   readonly maxRequestBytes: number;
+  readonly maxTxnOps: number;
+  readonly maxConcurrentStreams: number;
   readonly maxPageRecords: number;
   readonly maxPageBytes: number;
   readonly maxConnections: number;

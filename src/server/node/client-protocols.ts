@@ -59,7 +59,7 @@ export function createClientProtocols(parts: ClientProtocolParts): ClientProtoco
     io: clients.scheduler.io,
     memory: clients.memory,
     isSecure: access.hasTls,
-    maxRequestBytes: settings.limits.maxRequestBytes,
+    limits: settings.limits,
     status: () => http.status(),
   });
   const handlers: ClientProtocols['handlers'] = {

@@ -34,7 +34,7 @@ export interface EtcdPortDeps {
   readonly watchProgressMs: number;
   readonly askedBy: (caller: Caller) => HttpNode;
   readonly authenticator: Authenticator;
-  readonly maxRequestBytes: number;
+  readonly limits: EtcdNode['limits'];
   readonly clock: HostClock;
   /** Whether the ports use TLS. */
   readonly isSecure: boolean;
@@ -124,11 +124,11 @@ export class EtcdPort implements EtcdNode {
 
   #ensureAdapter(): EtcdAdapter {
     if (this.#adapter !== null) return this.#adapter;
-    const { clock, io, maxRequestBytes } = this.#deps;
+    const { clock, io } = this.#deps;
     const { wait } = new AsyncWorkMeter(io, clock);
     const remainingUs = (principal: Principal): number => io.remainingUs(principal);
     const host = { schedule: clock.schedule, wait, remainingUs, openAccount: this.#openAccount };
-    this.#adapter = new EtcdAdapter(this, host, maxRequestBytes);
+    this.#adapter = new EtcdAdapter(this, host);
     return this.#adapter;
   }
 
@@ -161,6 +161,10 @@ export class EtcdPort implements EtcdNode {
 
   memberIdOf(name: string): bigint {
     return etcdMemberId(this.#deps.status().clusterId, name);
+  }
+
+  get limits(): EtcdNode['limits'] {
+    return this.#deps.limits;
   }
 
   get needsCredentials(): boolean {

@@ -165,11 +165,15 @@ function rejectNonPeer(
 /**
  * Presents a gRPC call of an etcd client as an HTTP request, with its `token` header as a bearer token. `headers` is
  * modified in place, because copying it would double the cost of this function.
+ *
+ * The request has no `Host`, because gRPC clients send any name. The check of that name protects against web pages, and
+ * those cannot make a call unnoticed: every call is a POST, which a browser sends with its `Origin`.
  */
 function grpcCallToRequest(socket: Socket, headers: IncomingHttpHeaders): AnyRequest {
-  const { ':authority': host, ':path': url, token } = headers;
+  const { ':path': url, token } = headers;
   if (token !== undefined) headers.authorization = `Bearer ${String(token)}`;
-  return { socket, url, method: 'POST', headers: Object.assign(headers, { host }) };
+  if (headers.host !== undefined) delete headers.host;
+  return { socket, url, method: 'POST', headers };
 }
 
 function clientPortOptions(

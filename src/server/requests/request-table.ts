@@ -26,6 +26,8 @@ export interface RequestOrigin {
   readonly principal: Principal;
   /** See kv/access/credentials.ts. @default '': none */
   readonly credential?: string;
+  /** True for an adapter in the same process. @default false */
+  readonly isLocal?: boolean;
 }
 
 interface ClientRequestBase extends RequestOrigin {

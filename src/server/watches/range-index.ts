@@ -1,5 +1,5 @@
 /**
- * Finds the ranges that contain a key, among thousands, for every write. Ranges of a single key are in a map. All
+ * Finds the ranges that contain a key, among thousands, for every write. Ranges of a single short key are in a map. All
  * others are in an interval tree (Cormen et al., Introduction to Algorithms, section 14.3): an AVL tree ordered by
  * start, in which each node stores the greatest end in its subtree. So a key is compared with the ranges that contain
  * it and about 2 log2(n) others, however they overlap.
@@ -10,7 +10,7 @@
  *    │   └─ [b, f)   f              not visited
  *    └─ [d, z)       z              match
  */
-import { keyAfter, type TextRange } from '../../kv/tables/key-text.ts';
+import { keyAfter, MAX_HASHED_LENGTH, type TextRange } from '../../kv/tables/key-text.ts';
 
 interface IntervalNode<T> {
   readonly range: TextRange;
@@ -29,7 +29,7 @@ export class RangeIndex<T> {
   #ranges: IntervalTree<T> = null;
 
   add(range: TextRange, item: T): void {
-    if (isSingleKey(range)) {
+    if (isInMap(range)) {
       const items = this.#keys.get(range.start) ?? new Set();
       this.#keys.set(range.start, items.add(item));
       return;
@@ -39,7 +39,7 @@ export class RangeIndex<T> {
 
   /** Removes an item. `range` must be the range with which it was added. */
   remove(range: TextRange, item: T): void {
-    if (!isSingleKey(range)) {
+    if (!isInMap(range)) {
       this.#ranges = removeItem(this.#ranges, range, item);
       return;
     }
@@ -79,6 +79,10 @@ function containsKey<T>(tree: IntervalTree<T>, text: string): boolean {
 
 export function isSingleKey({ start, end }: TextRange): boolean {
   return end === keyAfter(start);
+}
+
+function isInMap(range: TextRange): boolean {
+  return range.start.length <= MAX_HASHED_LENGTH && isSingleKey(range);
 }
 
 interface RangeSearch {

@@ -1,5 +1,6 @@
 import type { Change, ChangeLog, ChangePosition } from '../../kv/records/change-log.ts';
-import { inRange, toLatin1Range, type TextRange } from '../../kv/tables/key-text.ts';
+import { createHash } from 'node:crypto';
+import { MAX_HASHED_LENGTH, inRange, toLatin1Range, type TextRange } from '../../kv/tables/key-text.ts';
 import type { KeyRange } from '../../kv/contract/operation-and-query-types.ts';
 import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
 import { groupByRevision } from './event-batches.ts';
@@ -155,7 +156,8 @@ class ChangesInRange {
  * collide and lookups become linear searches.
  */
 export function groupKey({ start, end }: TextRange, filter: WatchFilter, previous: boolean): string {
-  return `${filter} ${previous} ${start.length} ${start}${end ?? ''}`;
+  const name = `${filter} ${previous} ${start.length} ${start}${end ?? ''}`;
+  return name.length <= MAX_HASHED_LENGTH ? name : createHash('sha256').update(name, 'latin1').digest('hex');
 }
 
 function passesFilter({ filter }: WatchGroup, { isDeletion }: Change): boolean {

@@ -108,12 +108,7 @@ export class Watches {
    * Opens a watch, or sends the client a rejection. `leaderless` is the error message if the cluster is known to have
    * no leader. Called between event-loop turns.
    */
-  open(
-    sender: RequestOrigin & { readonly isLocal?: boolean },
-    message: OpenWatchRequest,
-    leaderless: string | null,
-    now: Millis,
-  ): void {
+  open(sender: RequestOrigin, message: OpenWatchRequest, leaderless: string | null, now: Millis): void {
     const { connection, principal, isLocal = false } = sender;
     const { id, from, progressMs, creditBytes: credit } = message;
     const { changes, revision } = this.#machine;

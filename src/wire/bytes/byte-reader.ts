@@ -2,6 +2,9 @@ import { UINT53_BYTES, uint53FromHalves } from './uint53.ts';
 
 const NOTHING = new Uint8Array(0);
 
+/** Stands in place of the 2-byte length of a key that has this many bytes or more. A 4-byte length follows. */
+export const LONG_KEY = 0xffff;
+
 /**
  * Reads binary fields in order. A read past the end returns zero or empty bytes instead of throwing, so the caller
  * checks `isComplete` once after the last field. Returned bytes are views of the input.
@@ -65,10 +68,10 @@ export class ByteReader {
     return this.#readBytes(this.byte());
   }
 
-  /** Reads a byte string that is prefixed with a 2-byte length. */
-  bytes16(): Uint8Array {
-    const at = this.#advanceOffset(2);
-    return at < 0 ? NOTHING : this.#readBytes(this.#uint16(at));
+  /** Reads a byte string that is prefixed with a 2-byte length, or with `LONG_KEY` and a 4-byte length. */
+  key(): Uint8Array {
+    const length = this.uint16();
+    return this.#readBytes(length === LONG_KEY ? this.uint32() : length);
   }
 
   /** Reads a byte string that is prefixed with a 4-byte length. */

@@ -1,5 +1,6 @@
 import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import { allocate } from './allocate.ts';
+import { LONG_KEY } from './byte-reader.ts';
 import { QuorateError } from '../errors.ts';
 import { setUint53, UINT53_BYTES } from './uint53.ts';
 
@@ -49,13 +50,9 @@ export class ByteWriter {
   }
 
   key(key: Bytes): void {
-    const { length } = key;
-    if (length > UINT16_MAX) {
-      const details = { limit: UINT16_MAX, actual: length };
-      throw new QuorateError('KEY_TOO_LARGE', `key too large: ${length} bytes`, { details });
-    }
-    this.length16(length);
-    this.#append(key);
+    this.length16(Math.min(key.length, LONG_KEY));
+    if (key.length >= LONG_KEY) this.value(key);
+    else this.#append(key);
   }
 
   value(value: Bytes): void {

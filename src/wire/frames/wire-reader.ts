@@ -15,9 +15,9 @@ export class InvalidFrameError extends Error {
 
 /**
  * Maximum nesting depth of non-empty lists in a frame. The response to a simple read has five levels (frame, response,
- * result, records, record), and nested transactions add more.
+ * result, records, record), and each of the 129 levels of a transaction adds two.
  */
-const MAX_DEPTH = 16;
+const MAX_DEPTH = 272;
 
 const TRUNCATED = 'the frame is truncated';
 

@@ -50,7 +50,7 @@ import {
   response,
   freeText,
 } from './shared-shapes.ts';
-import { MAX_TXN_ITEMS_READ } from '../operations/txn-decode-budget.ts';
+import { MAX_TXN_ITEMS } from '../operations/txn-decode-budget.ts';
 
 /** The id of a request, from 1. In a `failed` message, a node also uses 0 to refer to the whole connection. */
 const requestId = integer(1, 2 ** 32 - 1);
@@ -226,7 +226,7 @@ const ID_BYTES = 8;
 const INVALID_COST = 128;
 
 function estimateDecodeCost(message: ReceivedMessage, length: number): number {
-  const txnCost = TXN_ITEM_COST * Math.min(MAX_TXN_ITEMS_READ, length / TXN_ITEM_BYTES);
+  const txnCost = TXN_ITEM_COST * Math.min(MAX_TXN_ITEMS, length / TXN_ITEM_BYTES);
   if (message.type === 'invalid') return INVALID_COST + txnCost;
   if (message.type === 'read') return message.query.type === 'txn' ? txnCost : 0;
   if (message.type !== 'write') return 0;

@@ -66,14 +66,14 @@ class OperationFieldReader {
 
   /** `appendedBytes` is what the state machine will append to the key. */
   key(appendedBytes = 0): Bytes {
-    const key = this.input.reader.bytes16();
+    const key = this.input.reader.key();
     this.failure ??= checkKeyLength(key, this.input.limits, false, appendedBytes);
     return key;
   }
 
   /** Reads the start or end of a range, which may be empty. */
   bound(): Bytes {
-    const key = this.input.reader.bytes16();
+    const key = this.input.reader.key();
     this.failure ??= checkKeyLength(key, this.input.limits, true);
     return key;
   }

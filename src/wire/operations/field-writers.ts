@@ -1,7 +1,7 @@
 /**
  * Encodes the fields of an operation, by their types (ops/spec.ts). Numbers are big-endian.
  *
- *   key, fencedPrefix     2 bytes length, and the bytes
+ *   key, fencedPrefix     2 bytes length, and the bytes. From 65,535 bytes on: ff ff, and a value
  *   value                 4 bytes length, and the bytes
  *   valueOrKeep           a value. With flag 64 it is empty, and the stored value is kept
  *   target                a key. With flag 2 it begins a range, and the end of the range follows

@@ -4,6 +4,7 @@
  */
 import { OPS, type OpName, SPECS } from '../../ops/index.ts';
 import type { OpSpec } from '../../ops/spec.ts';
+import { ByteReader } from '../bytes/byte-reader.ts';
 import { CONDITION_BYTES } from './condition-codec.ts';
 
 export const FORMAT = 1;
@@ -54,8 +55,7 @@ export function peekKey(bytes: Uint8Array): Uint8Array | null {
   if (!('touches' in (peekOperationSpec(bytes) ?? {})) || peekOperationFlag(bytes, FLAG_RANGE)) return null;
   const body = headerOffset(bytes) + HEADER_BYTES;
   const at = body + (bytes[body - 1] ?? 0) * CONDITION_BYTES;
-  const length = 256 * (bytes[at] ?? 0) + (bytes[at + 1] ?? 0);
-  return bytes.subarray(at + 2, at + 2 + length);
+  return at > bytes.length ? null : new ByteReader(bytes, at).key();
 }
 
 function headerOffset(bytes: Uint8Array): number {

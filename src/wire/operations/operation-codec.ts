@@ -35,7 +35,7 @@ const WRONG_LENGTH_MESSAGE = 'the operation is truncated or has trailing bytes';
 
 /**
  * Encodes an operation. It does not check the configured size limits; the receiving node does. It throws only if the
- * format cannot represent the operation, with KEY_TOO_LARGE, TOO_MANY_OPERATIONS or INVALID_ARGUMENT.
+ * format cannot represent the operation, with TOO_MANY_OPERATIONS or INVALID_ARGUMENT.
  */
 export function encodeOperation(operation: Operation): Uint8Array {
   if (operation.type === 'put' && isPlainPut(operation)) {
@@ -103,7 +103,7 @@ export function readOperation(
   if (conditions === null) return decodeFailure('INVALID_ARGUMENT', WRONG_LENGTH_MESSAGE);
   const isBare = flags === 0 && conditions.length === 0;
   if (type === 'put' && isBare) {
-    const key = reader.bytes16();
+    const key = reader.key();
     const value = reader.bytes32();
     if (!reader.isComplete) return decodeFailure('INVALID_ARGUMENT', WRONG_LENGTH_MESSAGE);
     const put = { type, key, value, conditions, returnPrevious: false };

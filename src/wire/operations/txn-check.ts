@@ -14,17 +14,7 @@ import type {
 import { declaredKeyAccessesOf, rangeOf } from '../../ops/touched-keys.ts';
 import { isRead } from '../../ops/index.ts';
 import type { ErrorCode } from '../errors.ts';
-
-/**
- * Maximum number of steps in a transaction, including nested steps. The same limit applies separately to its
- * comparisons. Only the longer of two branches counts, and each key of a `get` counts as one step.
- */
-export const MAX_TXN_OPERATIONS = 128;
-/**
- * Maximum nesting depth of transactions. A response nests as deeply as its transaction, and must stay within the depth
- * limit of a MessagePack frame.
- */
-export const MAX_TXN_DEPTH = 4;
+import { checkTxnDepth, checkTxnItems } from './txn-decode-budget.ts';
 
 export interface TxnRejection {
   readonly code: ErrorCode;
@@ -42,7 +32,7 @@ function isReadOnlyStep(step: TxnStep): step is ReadStep {
 }
 
 /** Returns why the transaction is refused, or null if it is valid. */
-export function checkTxn(txn: TxnOperation, maxOperations: number = MAX_TXN_OPERATIONS): TxnRejection | null {
+export function checkTxn(txn: TxnOperation, maxOperations: number): TxnRejection | null {
   const tooLarge = checkTxnSize(txn, maxOperations);
   if (tooLarge !== null) return tooLarge;
   const duplicateAt = collectTxnWriteSet(txn, '').duplicateAt;
@@ -51,51 +41,37 @@ export function checkTxn(txn: TxnOperation, maxOperations: number = MAX_TXN_OPER
 }
 
 /**
- * Checks only a transaction's size: its nesting depth, and its numbers of steps and comparisons. These limits also
- * apply to read-only transactions.
+ * Checks only the lengths of a transaction's lists, as etcd does: each may have `maxOperations` items, and a nested
+ * transaction gets what the longest list of its parent leaves. Each key of a `get` counts as one step.
  */
-export function checkTxnSize(
-  txn: TxnOperation,
-  maxOperations: number = MAX_TXN_OPERATIONS,
-): TxnRejection | null {
-  const size = measureTxn(txn);
-  if (size.depth > MAX_TXN_DEPTH) {
-    const message = `transactions nested ${size.depth} deep; the limit is ${MAX_TXN_DEPTH}`;
-    return { code: 'TOO_MANY_OPERATIONS', message };
-  }
-  if (size.steps > maxOperations || size.compares > maxOperations) {
-    const message = `${size.steps} operations and ${size.compares} compares; the limit for each is ${maxOperations}`;
-    return { code: 'TOO_MANY_OPERATIONS', message };
-  }
-  return null;
+export function checkTxnSize(txn: TxnOperation, maxOperations: number): TxnRejection | null {
+  const { operations, items, depth } = measureTxn(txn);
+  const message =
+    operations > maxOperations
+      ? `${operations} operations or compares; the limit is ${maxOperations} (maxTxnOps)`
+      : (checkTxnItems(items) ?? checkTxnDepth(depth))?.message;
+  return message === undefined ? null : { code: 'TOO_MANY_OPERATIONS', message };
 }
 
 interface TxnSize {
-  readonly steps: number;
-  readonly compares: number;
+  /** What counts against `maxTxnOps`. */
+  readonly operations: number;
+  readonly items: number;
   readonly depth: number;
 }
 
-function measureTxn(txn: TxnOperation): TxnSize {
-  const [one, other] = [sizeOfSteps(txn.do), sizeOfSteps(txn.otherwise)];
-  return {
-    steps: Math.max(one.steps, other.steps),
-    compares: txn.when.length + Math.max(one.compares, other.compares),
-    depth: 1 + Math.max(one.depth, other.depth),
-  };
-}
-
-function sizeOfSteps(list: readonly TxnStep[]): TxnSize {
-  let [steps, compares, depth] = [0, 0, 0];
-  for (const step of list) {
-    steps += stepCountOf(step);
+function measureTxn({ when, do: first, otherwise }: TxnOperation): TxnSize {
+  const lengths = [first, otherwise].map((steps) => steps.reduce((sum, step) => sum + stepCountOf(step), 0));
+  let [operations, depth] = [0, 0];
+  let items = lengths.reduce((sum, length) => sum + length, when.length);
+  for (const step of [...first, ...otherwise]) {
     if (step.type !== 'txn') continue;
     const nested = measureTxn(step);
-    steps += nested.steps;
-    compares += nested.compares;
+    operations = Math.max(operations, nested.operations);
     depth = Math.max(depth, nested.depth);
+    items += nested.items;
   }
-  return { steps, compares, depth };
+  return { operations: operations + Math.max(when.length, ...lengths), items, depth: depth + 1 };
 }
 
 function stepCountOf(step: TxnStep): number {
@@ -107,7 +83,7 @@ function stepCountOf(step: TxnStep): number {
 interface TxnWriteSet {
   readonly keys: readonly string[];
   readonly ranges: readonly Latin1Range[];
-  /** The path, such as `do[1]`, of the first step that may write a key a second time; null if there is no such step. */
+  /** The path, such as `do[1]`, of a step that may write a key a second time; null if there is no such step. */
   readonly duplicateAt: string | null;
 }
 
@@ -125,20 +101,61 @@ function collectTxnWriteSet(txn: TxnOperation, path: string): TxnWriteSet {
 }
 
 function writesOfSteps(steps: readonly TxnStep[], path: string): TxnWriteSet {
-  const keys = new Set<string>();
-  const ranges: Latin1Range[] = [];
-  let duplicateAt: string | null = null;
-  for (const [number, step] of steps.entries()) {
-    const at = `${path}[${number}]`;
-    const writes = writesOfStep(step, at);
-    const isDuplicate =
-      writes.keys.some((key) => keys.has(key) || ranges.some((range) => isInRange(key, range))) ||
-      writes.ranges.some((range) => [...keys].some((key) => isInRange(key, range)));
-    duplicateAt ??= writes.duplicateAt ?? (isDuplicate ? at : null);
-    for (const key of writes.keys) keys.add(key);
-    ranges.push(...writes.ranges);
+  const sets = steps.map((step, number) => writesOfStep(step, `${path}[${number}]`));
+  const [only] = sets;
+  if (only !== undefined && sets.length === 1) return only;
+  const keys = sets.flatMap((set, step) => set.keys.map((start) => ({ start, step }))).toSorted(byStart);
+  const ranges = sets
+    .flatMap((set, step) => set.ranges.map(({ start, end }) => ({ start, end, step })))
+    .toSorted(byStart);
+  const step = findDuplicateStep(keys, ranges);
+  const nested = sets.find((set, number) => set.duplicateAt !== null && number <= step)?.duplicateAt;
+  return {
+    keys: keys.map(({ start }) => start),
+    ranges,
+    duplicateAt: nested ?? (step === Infinity ? null : `${path}[${step}]`),
+  };
+}
+
+interface WrittenKey {
+  readonly start: string;
+  /** The number of the step that writes it. */
+  readonly step: number;
+}
+
+type DeletedRange = WrittenKey & Latin1Range;
+
+function byStart(one: WrittenKey, other: WrittenKey): number {
+  return one.start < other.start ? -1 : one.start > other.start ? 1 : 0;
+}
+
+/**
+ * Returns the later of two steps that write the same key; Infinity if there are none. Both lists are sorted, and are
+ * walked once, because comparing each key with each range would take seconds for the largest transactions.
+ */
+function findDuplicateStep(keys: readonly WrittenKey[], ranges: readonly DeletedRange[]): number {
+  let found = Infinity;
+  /** Of the ranges that have begun, the two that reach furthest and belong to different steps. */
+  let furthest: DeletedRange[] = [];
+  let begun = 0;
+  for (const [at, { start: key, step }] of keys.entries()) {
+    for (let range = ranges[begun]; range !== undefined && range.start <= key; range = ranges[begun]) {
+      const [first = range, ...others] = [...furthest, range].toSorted(byEndDescending);
+      furthest = [first, ...others.filter((other) => other.step !== first.step).slice(0, 1)];
+      begun += 1;
+    }
+    const previous = keys[at - 1];
+    const other =
+      previous?.start === key && previous.step !== step
+        ? previous
+        : furthest.find((range) => range.step !== step && isInRange(key, range));
+    if (other !== undefined) found = Math.min(found, Math.max(step, other.step));
   }
-  return { keys: [...keys], ranges, duplicateAt };
+  return found;
+}
+
+function byEndDescending({ end: one }: Latin1Range, { end: other }: Latin1Range): number {
+  return one === other ? 0 : other !== null && (one === null || one > other) ? -1 : 1;
 }
 
 function writesOfStep(step: TxnStep, at: string): TxnWriteSet {

@@ -7,7 +7,7 @@
  *             1 byte flags: 2 the target is a range
  *             key, the range's end (with flag 2), and the operand: a value or an 8-byte number
  *   step      1 byte kind: 1 operation: 4 bytes length, and a write or a transaction in its usual
- *                            format; transactions are nested at most 4 deep
+ *                            format; txn-decode-budget.ts limits the nesting
  *                          2 get: 2 bytes count, keys
  *                          3 scan: 1 byte flags (2 range, 4 reverse, 8 keys only, 16 count only), key, the range's
  *                            end (with flag 2), 8 bytes limit
@@ -180,8 +180,8 @@ function readOperand({ reader, limits }: TxnDecodeContext, type: Operand['type']
 }
 
 function readRange({ reader, limits }: TxnDecodeContext, isRange: boolean): Decoded<KeyRange> {
-  const start = reader.bytes16();
-  const end = isRange ? reader.bytes16() : null;
+  const start = reader.key();
+  const end = isRange ? reader.key() : null;
   const failure =
     checkKeyLength(start, limits, isRange) ?? (end === null ? null : checkKeyLength(end, limits, true));
   return failure ?? decodeSuccess({ start, end });
@@ -238,7 +238,7 @@ function readGetOrScan(source: TxnDecodeContext, kind: number): Decoded<GetQuery
 }
 
 function readKey({ reader, limits }: TxnDecodeContext): Decoded<Bytes> {
-  const key = reader.bytes16();
+  const key = reader.key();
   return checkKeyLength(key, limits, false) ?? decodeSuccess(key);
 }
 

@@ -1,13 +1,27 @@
 import { type DecodeFailure, decodeFailure } from './decode-result.ts';
-import { MAX_TXN_DEPTH, MAX_TXN_OPERATIONS } from './txn-check.ts';
 
 /**
- * The decoder rejects a transaction that has more than this many comparisons, steps and keys in total. Otherwise a
- * frame with half a million of them could block a node for 0.2 s. The actual size limit, `MAX_TXN_OPERATIONS`, is
- * checked after decoding. This limit is higher, so that the error for a slightly oversized transaction can report its
- * exact size.
+ * Maximum number of comparisons, steps and keys of a transaction, with both branches and all nested transactions. A node
+ * decodes and checks them in one turn of its event loop. With the default of `maxTxnOps`, only a transaction with three
+ * or more levels can reach this limit.
  */
-export const MAX_TXN_ITEMS_READ: number = 8 * MAX_TXN_OPERATIONS;
+export const MAX_TXN_ITEMS = 32_768;
+/**
+ * Maximum nesting depth of transactions, which is what the default of `maxTxnOps` allows. A response nests as deeply as
+ * its transaction, and must stay within the depth limit of a MessagePack frame.
+ */
+export const MAX_TXN_DEPTH = 129;
+
+export function checkTxnItems(items: number): DecodeFailure | null {
+  if (items <= MAX_TXN_ITEMS) return null;
+  const message = `a transaction has at most ${MAX_TXN_ITEMS} operations and compares in all`;
+  return decodeFailure('TOO_MANY_OPERATIONS', message);
+}
+
+export function checkTxnDepth(depth: number): DecodeFailure | null {
+  if (depth <= MAX_TXN_DEPTH) return null;
+  return decodeFailure('TOO_MANY_OPERATIONS', `transactions nest at most ${MAX_TXN_DEPTH} deep`);
+}
 
 /** Counts the items and the nesting depth of a transaction while it is decoded, and enforces their limits. */
 export class TxnDecodeBudget {
@@ -19,8 +33,7 @@ export class TxnDecodeBudget {
    */
   enter(): DecodeFailure | null {
     this.#depth += 1;
-    if (this.#depth <= MAX_TXN_DEPTH) return null;
-    return decodeFailure('TOO_MANY_OPERATIONS', `transactions nest at most ${MAX_TXN_DEPTH} deep`);
+    return checkTxnDepth(this.#depth);
   }
 
   leave(): void {
@@ -30,7 +43,6 @@ export class TxnDecodeBudget {
   /** Counts a list of `length` items. Returns a rejection if the transaction has too many items; otherwise null. */
   countItems(length: number): DecodeFailure | null {
     this.#items += length;
-    if (this.#items <= MAX_TXN_ITEMS_READ) return null;
-    return decodeFailure('TOO_MANY_OPERATIONS', `a transaction has at most ${MAX_TXN_OPERATIONS} operations`);
+    return checkTxnItems(this.#items);
   }
 }

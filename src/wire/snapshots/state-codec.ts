@@ -14,8 +14,8 @@
  *   9 access     revision of the access rules, the changes that build them (as a value)
  *  10 logbook    kind of the record, its time, its details (as a value)
  *
- * Keys and owners (client identities) have a 2-byte length prefix, and values a 4-byte length prefix. All other fields
- * are 8-byte big-endian numbers; ids and leases are signed.
+ * Keys and owners (client identities) have a 2-byte length prefix, and values a 4-byte length prefix. A key of
+ * 65,535 bytes or more is ff ff followed by a value. All other fields are 8-byte big-endian numbers; ids and leases are signed.
  */
 import type { Principal } from '../../kv/contract/principal.ts';
 import type { KvRecord, OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
@@ -177,7 +177,7 @@ function decodeFields(reader: ByteReader, kind: number): StateRow {
     case KIND.fence:
       return {
         type: 'fence',
-        prefix: reader.bytes16(),
+        prefix: reader.key(),
         principal: readPrincipal(reader),
         waitQueue: reader.bytes32(),
       };
@@ -192,11 +192,11 @@ function decodeFields(reader: ByteReader, kind: number): StateRow {
         type: 'put',
         revision: readCount(reader),
         lease: reader.int64(),
-        key: reader.bytes16(),
+        key: reader.key(),
         value: reader.bytes32(),
       };
     case KIND.delete:
-      return { type: 'delete', revision: readCount(reader), key: reader.bytes16() };
+      return { type: 'delete', revision: readCount(reader), key: reader.key() };
     default:
       throw corruptSnapshotError(`unknown row kind ${kind}`);
   }
@@ -208,7 +208,7 @@ function decodeRecord(reader: ByteReader): KvRecord {
     modRevision: readCount(reader),
     version: readCount(reader),
     lease: reader.int64(),
-    key: reader.bytes16(),
+    key: reader.key(),
     value: reader.bytes32(),
   };
 }
@@ -236,7 +236,7 @@ function readFlag(reader: ByteReader): boolean {
 }
 
 function readPrincipal(reader: ByteReader): Principal {
-  const text = lenientDecoder.decode(reader.bytes16());
+  const text = lenientDecoder.decode(reader.key());
   if (isPrincipal(text)) return text;
   throw corruptSnapshotError('a row has an invalid principal name');
 }

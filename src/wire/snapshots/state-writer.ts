@@ -14,23 +14,26 @@ import type { StateRow } from '../../kv/contract/state-row.ts';
 import { QuorateError } from '../errors.ts';
 import { packFrame } from '../frames/frame.ts';
 import { FORMAT, storedResponse, KIND, LENGTH_BYTES, MAX_ROW_BYTES } from './state-codec.ts';
+import { LONG_KEY } from '../bytes/byte-reader.ts';
 import { setUint53, UINT53_BYTES } from '../bytes/uint53.ts';
 import { encoder } from '../bytes/text-coders.ts';
 
-/** Maximum size of a snapshot row without its value, in bytes. Its key and owner can each have up to 65,535 bytes. */
-const MAX_HEAD_BYTES = 2 * 2 ** 16 + 64;
+/** The space for a row without its value, in bytes. The buffer grows for a row with a longer key. */
+const HEAD_BYTES = 2 * 2 ** 16;
+/** The most bytes that follow a key in a row, apart from the value: an owner and a length. */
+const AFTER_KEY_BYTES = 4_096;
 const EMPTY_BYTES: Bytes = new Uint8Array(0);
 
 export class StateRowWriter {
   readonly #chunkBytes: number;
-  readonly #buffer: Uint8Array;
-  readonly #view: DataView;
+  #buffer: Uint8Array;
+  #view: DataView;
   #filled = 0;
   #restOfValue = EMPTY_BYTES;
 
   constructor(chunkBytes: number) {
     this.#chunkBytes = chunkBytes;
-    this.#buffer = new Uint8Array(chunkBytes + MAX_HEAD_BYTES);
+    this.#buffer = new Uint8Array(chunkBytes + HEAD_BYTES);
     this.#view = new DataView(this.#buffer.buffer);
   }
 
@@ -144,9 +147,18 @@ export class StateRowWriter {
   }
 
   #writeKey(key: Bytes): void {
-    this.#view.setUint16(this.#filled, key.length);
-    this.#buffer.set(key, this.#filled + 2);
-    this.#filled += 2 + key.length;
+    const neededBytes = this.#filled + key.length + AFTER_KEY_BYTES;
+    if (neededBytes > this.#buffer.length) {
+      const larger = new Uint8Array(neededBytes + this.#chunkBytes);
+      larger.set(this.#buffer.subarray(0, this.#filled));
+      this.#buffer = larger;
+      this.#view = new DataView(larger.buffer);
+    }
+    this.#view.setUint16(this.#filled, Math.min(key.length, LONG_KEY));
+    this.#filled += 2;
+    if (key.length >= LONG_KEY) this.#writeValueLength(key);
+    this.#buffer.set(key, this.#filled);
+    this.#filled += key.length;
   }
 
   #writePrincipal(principal: string): void {

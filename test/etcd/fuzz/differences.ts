@@ -28,15 +28,12 @@ const isOf =
 /** The requests that Quorate refuses. etcd does not get them: it would change its keys, or exit. */
 export const REJECTIONS: readonly Rejection[] = [
   {
-    row: 'size of keys and values',
+    row: 'a request above 1.5 MiB that only reads',
     message: /request is too large|larger than max/u,
-    applies: (question) =>
-      some(({ name, fields }) => {
-        const isPut = name === 'request_put' || question.rpc === rpcs.PUT;
-        const stored = isPut ? lengthOf(fields['key']) : 0;
-        const line = isOf(rpcs.LOCK, rpcs.CAMPAIGN)(question) ? lengthOf(fields['name']) + 2 : 0;
-        return Math.max(stored, line) > 4_096 || lengthOf(fields['value']) > 2 ** 20;
-      })(question),
+    applies: ({ request }) =>
+      partsOf(request)
+        .flatMap(({ fields }) => Object.values(fields))
+        .reduce((bytes: number, field) => bytes + lengthOf(field), 0) > 1_500_000,
   },
   {
     row: 'an unknown number in an enum',
@@ -49,19 +46,6 @@ export const REJECTIONS: readonly Rejection[] = [
         isOutside(fields['action'], 3) ||
         isOutside(fields['target'], 5),
     ),
-  },
-  {
-    row: 'transactions',
-    message: /too many operations/u,
-    applies: (question) =>
-      some(({ name, depth }) => name === 'request_txn' && depth >= 8)(question) ||
-      (count(question, 'request_txn') > 0 &&
-        Math.max(count(question, 'success', 'failure'), count(question, 'compare')) > 128),
-  },
-  {
-    row: 'large values in a transaction',
-    message: /result is larger than/u,
-    applies: (question) => count(question, 'success', 'failure') >= 8,
   },
   {
     row: 'two changes of a key in a transaction',

@@ -66,7 +66,7 @@ test('a transaction that passes validation never fails with DUPLICATE_KEY when i
     fc.property(anyHistory, anyTxn, (before, txn) => {
       const machine = createStateMachine();
       machine.apply(1, 0, before.map(request));
-      if (checkTxn(txn) !== null || hasSequentialPut(txn)) return;
+      if (checkTxn(txn, 128) !== null || hasSequentialPut(txn)) return;
       passed += 1;
       const [response] = machine.apply(2, 0, [request(txn)]);
       const failed =

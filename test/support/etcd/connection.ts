@@ -6,7 +6,7 @@ import type { PartialMessage } from '../../../src/etcd/protobuf/message.ts';
 import { readMessages, PREFIX_BYTES, writeLengthPrefix } from '../../../src/etcd/grpc/framing.ts';
 import type { Rpc } from './methods.ts';
 
-const MAX_RESPONSE_BYTES = 64 << 20;
+const MAX_RESPONSE_BYTES = 512 << 20;
 const WINDOW_BYTES = 4 << 20;
 
 export interface Status {
@@ -109,7 +109,7 @@ async function* decoded<Response>(
   bodies: AsyncIterable<Uint8Array>,
   { response }: Rpc<never, Response> | Rpc<unknown, Response>,
 ): AsyncGenerator<Response> {
-  for await (const body of bodies) yield response.decode(body);
+  for await (const body of bodies) yield response.decode(body, Infinity);
 }
 
 function statusIn({ 'grpc-status': code, 'grpc-message': message }: IncomingHttpHeaders): Status {

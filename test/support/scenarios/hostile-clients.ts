@@ -27,7 +27,7 @@ export const tooMuch: Scenario = {
     const rejections: string[] = [];
     for (let round = 0; round < ROUNDS; round += 1) {
       rejections.push(await codeOf(db.put('large/value', new Uint8Array(2 * MIB))));
-      rejections.push(await codeOf(db.put('k'.repeat(8_192), 'x')));
+      rejections.push(await codeOf(db.put('k'.repeat(2 * MIB), 'x')));
       await stage.pass(200);
     }
     stage.prove('both limits were met', () =>

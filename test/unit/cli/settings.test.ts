@@ -59,14 +59,16 @@ test('a node with only the required settings has the documented defaults', () =>
     minElectionTimeoutMs: 300,
     maxElectionTimeoutMs: 600,
     limits: {
-      maxKeyBytes: 4_096,
-      maxValueBytes: 1_048_576,
+      maxKeyBytes: 1_572_864,
+      maxValueBytes: 1_572_864,
+      maxTxnOps: 128,
+      maxConcurrentStreams: 4_294_967_295,
       maxRequestBytes: 1_572_864,
       maxPageRecords: 1_000,
       maxPageBytes: 1_048_576,
       maxConnections: 10_000,
       maxInFlightPerConnection: 1_024,
-      maxWatchesPerConnection: 1_024,
+      maxWatchesPerConnection: 65_536,
       clientMemoryBytes: 805_306_368,
       principalWeights: new Map(),
     },
@@ -218,7 +220,7 @@ describe('an invalid value is reported with its key, its source and the allowed 
     ],
     [{ heartbeatMs: '50.5' }, 'allowed: a whole number'],
     [{ heartbeatMs: '0x40' }, 'allowed: a whole number'],
-    [{ maxValueBytes: '9MiB' }, 'allowed: a whole number from 1 to 8388608 bytes'],
+    [{ maxValueBytes: '17MiB' }, 'allowed: a whole number from 1 to 16777216 bytes'],
     [{ id: 'n 1' }, 'id is "n 1" (from --id); allowed: letters, digits'],
     [{ id: '../n1' }, 'allowed: letters, digits'],
     [
@@ -307,9 +309,9 @@ describe('inconsistent settings are refused', () => {
     );
   });
 
-  test('if the largest key and value do not fit in a request', () => {
+  test('if the largest value does not fit in a request', () => {
     expect(rejected({ maxValueBytes: '2MiB' })).toContain(
-      'maxRequestBytes is 1572864; allowed: 2101760 or more',
+      'maxRequestBytes is 1572864; allowed: maxValueBytes (2097152) or more',
     );
   });
 

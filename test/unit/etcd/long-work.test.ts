@@ -5,7 +5,8 @@ import { expect, test } from 'vitest';
 import { sortInSteps } from '../../../src/etcd/calls/kv/incremental-map-sort.ts';
 import { readJsonMessages } from '../../../src/etcd/gateway/json-messages.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
-import { encodeInSteps, isLargeMessage, stringifyInSteps } from '../../../src/etcd/protobuf/large-message.ts';
+import { encodeInSteps, isSmallMessage, stringifyInSteps } from '../../../src/etcd/protobuf/large-message.ts';
+import { isInMemory } from '../../../src/etcd/protobuf/streamed.ts';
 import { TooManyFields } from '../../../src/etcd/protobuf/wire.ts';
 import { TxnRequest, TxnResponse } from '../../../src/etcd/schema/kv.ts';
 import { AsyncWorkMeter } from '../../../src/server/scheduling/async-work-meter.ts';
@@ -30,14 +31,16 @@ const LONG = {
 test('a long response that is encoded in steps has the same bytes as one that is encoded at once', async () => {
   let steps = 0;
   const pause = async (): Promise<void> => void (steps += 1);
-  expect([isLargeMessage(LONG), isLargeMessage({ responses: [{ response_put: {} }] })]).toEqual([
-    true,
+  expect([isSmallMessage(LONG), isSmallMessage({ responses: [{ response_put: {} }] })]).toEqual([
     false,
+    true,
   ]);
-  const bytes = Buffer.concat(await encodeInSteps(TxnResponse, LONG, pause));
+  const bytes = Buffer.concat((await encodeInSteps(TxnResponse, LONG, pause)).filter(isInMemory));
   expect(bytes.equals(TxnResponse.encode(LONG))).toBe(true);
   expect(steps).toBeGreaterThan(15);
-  const text = Buffer.concat(await stringifyInSteps(TxnResponse, LONG, pause)).toString();
+  const text = Buffer.concat(
+    (await stringifyInSteps(TxnResponse, LONG, pause)).filter(isInMemory),
+  ).toString();
   expect(text === JSON.stringify(TxnResponse.toJson(LONG))).toBe(true);
 });
 
@@ -68,7 +71,7 @@ function messagesIn(text: string): AsyncGenerator {
 
 test.each([
   ['too many fields', `{"compare":[${'{},'.repeat(20_000)}{}]}`],
-  ['too many levels', `${'{"a":'.repeat(100)}1${'}'.repeat(100)}`],
+  ['too many levels', `${'{"a":'.repeat(500)}1${'}'.repeat(500)}`],
 ])('JSON with %s is refused before it is parsed', async (_what, text) => {
   await expect(messagesIn(text).next()).rejects.toThrow(TooManyFields);
 });

@@ -3,7 +3,9 @@ import { readRange } from '../../../src/etcd/calls/kv/range.ts';
 import { CallWrites } from '../../../src/etcd/contract/call-writes.ts';
 import { LeaderPresence } from '../../../src/etcd/contract/leader-presence.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
+import { toList } from '../../../src/etcd/protobuf/streamed.ts';
 import { RangeRequest } from '../../../src/etcd/schema/kv.ts';
+import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { clientPort } from '../../support/client-port.ts';
 import { machineClient } from '../../support/machine-client.ts';
 import { put, Store } from '../kv/store.ts';
@@ -41,6 +43,7 @@ test('the header of a range has the revision of its records, although keys chang
     leader: new LeaderPresence(),
     memberIdOf: unused,
     needsCredentials: false,
+    limits: DEFAULT_LIMITS,
   };
   const { signal } = new AbortController();
   const request = RangeRequest.decode(
@@ -56,6 +59,10 @@ test('the header of a range has the revision of its records, although keys chang
     isAnonymous: false,
     timeoutMs: 1_000,
   });
-  expect(kvs?.map(({ value }) => Buffer.from(value ?? []).toString())).toEqual(['old', 'old', 'old']);
+  expect((await toList(kvs ?? [])).map(({ value }) => Buffer.from(value ?? []).toString())).toEqual([
+    'old',
+    'old',
+    'old',
+  ]);
   expect(header?.revision).toBe(revision);
 });

@@ -18,7 +18,7 @@ async function throttled(remainingUs: () => number): Promise<{
   readonly pieces: readonly number[];
 }> {
   const socket = new Socket();
-  const paced = new ThrottledSocket(socket, { turn: async () => {}, remainingUs });
+  const paced = new ThrottledSocket(socket, { turn: async () => {}, remainingUs, onReset: () => {} });
   socket.emit('data', PREFACE);
   await once(paced, 'data');
   const pieces: number[] = [];
@@ -58,7 +58,10 @@ test('a response and its status are sent in one write', async () => {
   const server = createServer((socket) => {
     spies.push(vi.spyOn(socket, '_write'), vi.spyOn(socket, '_writev'));
     socket.on('error', () => {});
-    http2.emit('connection', new ThrottledSocket(socket, { turn: async () => {}, remainingUs: () => 0 }));
+    http2.emit(
+      'connection',
+      new ThrottledSocket(socket, { turn: async () => {}, remainingUs: () => 0, onReset: () => {} }),
+    );
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const address = server.address();

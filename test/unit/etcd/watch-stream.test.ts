@@ -9,6 +9,7 @@ import { LeaderPresence } from '../../../src/etcd/contract/leader-presence.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { WatchRequest } from '../../../src/etcd/schema/watch.ts';
 import { Deferred } from '../../../src/server/host/deferred.ts';
+import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { clientPort } from '../../support/client-port.ts';
 
 async function* requestAndFailure(): AsyncGenerator<WatchRequest> {
@@ -54,6 +55,7 @@ function callOver(link: NodeLink): CallContext {
     leader: new LeaderPresence(),
     memberIdOf: unused,
     needsCredentials: false,
+    limits: DEFAULT_LIMITS,
   };
   return {
     link,

@@ -38,7 +38,7 @@ it('a piece within one chunk is returned without a copy', () => {
   const bytes = new ChunkedBytes();
   const chunk = Uint8Array.of(0, 2, 7, 8, 9);
   bytes.append(chunk);
-  expect(bytes.take(4)?.bytes16().buffer).toBe(chunk.buffer);
+  expect(bytes.take(4)?.key().buffer).toBe(chunk.buffer);
   expect(read(bytes.take(1), 1)).toEqual([9]);
 });
 

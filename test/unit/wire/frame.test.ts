@@ -139,9 +139,9 @@ describe('a frame is refused with the reason if', () => {
     expect(unpackFrame(hex('92 01 01'), { maxFrameBytes: 2 })).toEqual({ ok: false, reason });
   });
 
-  it('it has more than 16 nested lists', () => {
-    expect(unpackFrame(hex(`${'91'.repeat(16)} 01`), LIMITS).ok).toBe(true);
-    expect(reasonFor(hex(`${'91'.repeat(17)} 01`))).toBe('nested deeper than 16');
+  it('it has more than 272 nested lists', () => {
+    expect(unpackFrame(hex(`${'91'.repeat(272)} 01`), LIMITS).ok).toBe(true);
+    expect(reasonFor(hex(`${'91'.repeat(273)} 01`))).toBe('nested deeper than 272');
   });
 
   it('it is truncated anywhere', () => {
@@ -171,7 +171,7 @@ describe('a frame with false sizes is refused before memory is allocated for it:
     testOverTrials(name, {}, (bound) => {
       const before = process.memoryUsage();
       const started = process.cpuUsage();
-      expect(reasonFor(bomb)).toMatch(/^(?:more than \d+ elements|nested deeper than 16)$/u);
+      expect(reasonFor(bomb)).toMatch(/^(?:more than \d+ elements|nested deeper than 272)$/u);
       const spentMicros = process.cpuUsage(started).user;
       const after = process.memoryUsage();
       bound(() => expect(spentMicros).toBeLessThan(100_000));

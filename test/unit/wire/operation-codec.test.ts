@@ -78,8 +78,6 @@ describe('an operation', () => {
   });
 
   it('that the format cannot represent is refused before it is sent', () => {
-    expect(codeOf(() => encodeOperation(put(65_536, 0)))).toBe('KEY_TOO_LARGE');
-    expect(codeOf(() => encodeOperation(remove(0, 65_536)))).toBe('KEY_TOO_LARGE');
     expect(codeOf(() => encodeOperation(increment(2n ** 63n)))).toBe('INVALID_ARGUMENT');
     expect(codeOf(() => encodeOperation(increment(-(2n ** 63n) - 1n)))).toBe('INVALID_ARGUMENT');
   });
@@ -158,4 +156,12 @@ describe('an operation', () => {
     bytes[2] = flags;
     expect(decodeOperation(bytes, LIMITS)).toMatchObject({ ok: false, code: 'INVALID_ARGUMENT' });
   });
+});
+
+it.each([65_534, 65_535, 65_536, 1_500_000])('a key of %i bytes is encoded and decoded', (length) => {
+  for (const operation of [put(length, 1), remove(length, length)]) {
+    const encoded = encodeOperation(operation);
+    const decoded = decodeOperation(encoded, { maxKeyBytes: length, maxValueBytes: 1 });
+    expect(decoded.ok && Buffer.compare(encodeOperation(decoded.value), encoded)).toBe(0);
+  }
 });

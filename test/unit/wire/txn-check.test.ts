@@ -41,6 +41,8 @@ function manyPuts(count: number): TxnStep[] {
   return Array.from({ length: count }, (_, i) => set(`key ${i}`));
 }
 
+const check = (subject: Parameters<typeof checkTxn>[0]) => checkTxn(subject, 128);
+
 describe('a transaction', () => {
   it.each<[string, TxnOperation, string | null]>([
     ['different keys', txn([set('a'), set('b'), add('c')]), null],
@@ -68,20 +70,23 @@ describe('a transaction', () => {
     ['one key twice in a nested one', txn([txn([set('a'), set('a')])]), 'do[0].do[1]'],
     ['a key read and put', txn([get('a'), set('a'), get('a')]), null],
   ])('with %s is refused only if it writes a key twice', (_what, subject, at) => {
-    const flaw = checkTxn(subject);
+    const flaw = check(subject);
     expect(flaw?.code).toBe(at === null ? undefined : 'DUPLICATE_KEY');
     expect(flaw?.message.split(' ')[0]).toBe(at ?? undefined);
   });
 
-  it('executes at most 128 operations, including nested ones and keys that are read together', () => {
-    expect(checkTxn(txn(manyPuts(128)))).toBe(null);
-    expect(checkTxn(txn(manyPuts(129)))).toMatchObject({ code: 'TOO_MANY_OPERATIONS' });
-    expect(checkTxn(txn(manyPuts(128), manyPuts(128)))).toBe(null);
-    expect(checkTxn(txn(manyPuts(1), manyPuts(129)))?.code).toBe('TOO_MANY_OPERATIONS');
-    expect(checkTxn(txn([txn(manyPuts(128))]))?.code).toBe('TOO_MANY_OPERATIONS');
-    expect(checkTxn(txn([get(...Array<string>(129).fill('k'))]))?.code).toBe('TOO_MANY_OPERATIONS');
+  it('has 128 operations in a list, less those of its parents, and each key of a get counts', () => {
+    expect(check(txn(Array.from({ length: 64 }, () => txn([get(...Array<string>(64).fill('k'))]))))).toBe(
+      null,
+    );
+    expect(check(txn(manyPuts(128)))).toBe(null);
+    expect(check(txn(manyPuts(129)))).toMatchObject({ code: 'TOO_MANY_OPERATIONS' });
+    expect(check(txn(manyPuts(128), manyPuts(128)))).toBe(null);
+    expect(check(txn(manyPuts(1), manyPuts(129)))?.code).toBe('TOO_MANY_OPERATIONS');
+    expect(check(txn([txn(manyPuts(128))]))?.code).toBe('TOO_MANY_OPERATIONS');
+    expect(check(txn([get(...Array<string>(129).fill('k'))]))?.code).toBe('TOO_MANY_OPERATIONS');
     expect(checkTxn(txn(manyPuts(3)), 2)?.message).toBe(
-      '3 operations and 0 compares; the limit for each is 2',
+      '3 operations or compares; the limit is 2 (maxTxnOps)',
     );
   });
 
@@ -89,16 +94,16 @@ describe('a transaction', () => {
     const target = { start: bytes('k'), end: null };
     const compare = { target, operator: '=', operand: { type: 'version', number: 0 } } as const;
     const compares = Array.from({ length: 128 }, () => compare);
-    expect(checkTxn({ ...txn([]), when: compares })).toBe(null);
-    expect(checkTxn({ ...txn([]), when: [...compares, compare] })?.code).toBe('TOO_MANY_OPERATIONS');
+    expect(check({ ...txn([]), when: compares })).toBe(null);
+    expect(check({ ...txn([]), when: [...compares, compare] })?.code).toBe('TOO_MANY_OPERATIONS');
   });
 
-  it('has at most four levels, and deeper ones are not even decoded', () => {
+  it('has at most 129 levels, and deeper ones are not even decoded', () => {
     const limits = { maxKeyBytes: 10, maxValueBytes: 10 };
-    expect(checkTxn(nested(4))).toBe(null);
-    expect(decodeOperation(encodeOperation(nested(4)), limits).ok).toBe(true);
-    expect(checkTxn(nested(5))?.code).toBe('TOO_MANY_OPERATIONS');
-    expect(decodeOperation(encodeOperation(nested(5)), limits)).toMatchObject({
+    expect(checkTxn(nested(129), 1_000)).toBe(null);
+    expect(decodeOperation(encodeOperation(nested(129)), limits).ok).toBe(true);
+    expect(checkTxn(nested(130), 1_000)?.code).toBe('TOO_MANY_OPERATIONS');
+    expect(decodeOperation(encodeOperation(nested(130)), limits)).toMatchObject({
       ok: false,
       code: 'TOO_MANY_OPERATIONS',
     });
@@ -110,8 +115,8 @@ describe('a transaction', () => {
       const inner = txn(Array.from({ length: 100 }, () => get()));
       return decodeOperation(encodeOperation(txn(Array.from({ length: count }, () => inner))), limits);
     };
-    expect(decode(10).ok).toBe(true);
-    expect(decode(11)).toMatchObject({ ok: false, code: 'TOO_MANY_OPERATIONS' });
+    expect(decode(324).ok).toBe(true);
+    expect(decode(325)).toMatchObject({ ok: false, code: 'TOO_MANY_OPERATIONS' });
   });
 
   it('is read-only exactly if no branch writes, including nested ones', () => {

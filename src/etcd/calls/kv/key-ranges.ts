@@ -1,7 +1,5 @@
 /** Converts key ranges and records between etcd's representation and Quorate's. */
 import type { Bytes, Compare, KeyRange, KvRecord } from '../../../kv/contract/operation-and-query-types.ts';
-import { KEY_BYTES_HARD_LIMIT } from '../../../wire/defaults.ts';
-import { prefixRange } from '../../../wire/keys/ranges.ts';
 import type { PartialMessage } from '../../protobuf/message.ts';
 import type { KeyValue } from '../../schema/kv.ts';
 import { etcdError } from '../../contract/etcd-errors.ts';
@@ -17,11 +15,8 @@ const TO_THE_END: Bytes = new Uint8Array(0);
  */
 export function toKeyRange(key: Bytes, end: Bytes): KeyRange | null {
   if (key.length === 0) throw etcdError('emptyKey');
-  if (end.length === 0) return key.length > KEY_BYTES_HARD_LIMIT ? null : { start: key, end: null };
-  const start = clampBoundToKeyLimit(key);
-  if (start.length === 0 || isReversedRange(key, end)) return null;
-  const range = { start, end: isOpenEnd(end) ? TO_THE_END : clampBoundToKeyLimit(end) };
-  return Buffer.compare(range.start, range.end) === 0 ? null : range;
+  if (end.length === 0) return { start: key, end: null };
+  return isReversedRange(key, end) ? null : { start: key, end: isOpenEnd(end) ? TO_THE_END : end };
 }
 
 /** Whether `end` is the end of a range and does not lie after `key`. */
@@ -33,19 +28,9 @@ function isOpenEnd(end: Bytes): boolean {
   return end.length === 1 && end[0] === 0;
 }
 
-/**
- * Returns the first key that can exist at or after `bound`; an empty key if there is none. etcd accepts bounds of any
- * length, and the node only those that are not longer than a key.
- */
-function clampBoundToKeyLimit(bound: Bytes): Bytes {
-  if (bound.length <= KEY_BYTES_HARD_LIMIT) return bound;
-  return prefixRange(bound.subarray(0, KEY_BYTES_HARD_LIMIT)).end ?? TO_THE_END;
-}
-
 /** Like `toKeyRange`, but returns an empty range instead of null. */
 export function toKeyRangeOrEmpty(key: Bytes, end: Bytes): KeyRange {
-  const start = key.subarray(0, KEY_BYTES_HARD_LIMIT);
-  return toKeyRange(key, end) ?? { start, end: start };
+  return toKeyRange(key, end) ?? { start: key, end: key };
 }
 
 /** Returns the comparison that the key was created at `revision`; with 0, that the key does not exist. */

@@ -6,6 +6,7 @@ import type {
 } from '../../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { PartialMessage, MessageOf } from '../../protobuf/message.ts';
+import type { ResponseDraft } from '../../protobuf/streamed.ts';
 import type {
   CompactionRequest,
   CompactionResponse,
@@ -19,6 +20,8 @@ import { type EtcdError, etcdError } from '../../contract/etcd-errors.ts';
 import { type CallContext, responseHeader } from '../../contract/call-context.ts';
 import { mapInSlices } from './incremental-map-sort.ts';
 import { toKeyValue, toKeyRangeOrEmpty } from './key-ranges.ts';
+import { readAllRecords } from './range.ts';
+import { ResponseMemory } from './response-memory.ts';
 import { RevisionReader } from './revision-reader.ts';
 import { hasType } from './has-type.ts';
 
@@ -68,22 +71,33 @@ export function validatePut(request: PutRequest): EtcdError | null {
 export async function deleteRange(
   request: DeleteRangeRequest,
   call: CallContext,
-): Promise<PartialMessage<DeleteRangeResponse>> {
-  const response = await executeWrite(
-    'delete',
-    {
-      type: 'delete',
-      target: toKeyRangeOrEmpty(request.key, request.range_end),
-      conditions: [],
-      returnPrevious: request.prev_kv,
-    },
-    call,
-  );
-  return {
-    header: responseHeader(call, response),
-    deleted: response.deleted,
-    prev_kvs: await toKeyValues(response.previous, call),
-  };
+): Promise<ResponseDraft<DeleteRangeResponse>> {
+  const target = toKeyRangeOrEmpty(request.key, request.range_end);
+  const response = await withRecordsIfTheyFit(async (hasRecords) => {
+    const returnPrevious = request.prev_kv && hasRecords;
+    return await executeWrite('delete', { type: 'delete', target, conditions: [], returnPrevious }, call);
+  });
+  const { deleted, previous, revision } = response;
+  const header = responseHeader(call, response);
+  if (!request.prev_kv || previous.length === deleted)
+    return { header, deleted, prev_kvs: await toKeyValues(previous, call) };
+  const options = { at: revision - 1, isSerializable: true, minRevision: revision, isAfterWrite: true };
+  const records = await readAllRecords(new RevisionReader(call, options), target, new ResponseMemory(call));
+  return { header, deleted, prev_kvs: records };
+}
+
+/**
+ * Runs an operation so that its result has the records that the client wants. The result of a log entry has a size
+ * limit, beyond which the operation fails and changes nothing. It is then run without them, and the caller reads them
+ * from history. That is not the first choice, because it is slower, and a compaction can come in between.
+ */
+export async function withRecordsIfTheyFit<T>(run: (hasRecords: boolean) => Promise<T>): Promise<T> {
+  try {
+    return await run(true);
+  } catch (error) {
+    if (QuorateError.is(error) && error.code === 'RESULT_TOO_LARGE') return await run(false);
+    throw error;
+  }
 }
 
 export async function toKeyValues(

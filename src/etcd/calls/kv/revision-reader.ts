@@ -12,13 +12,10 @@ import type {
 } from '../../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { CallContext } from '../../contract/call-context.ts';
-import { EtcdError, GRPC } from '../../contract/etcd-errors.ts';
-import { RECORD_BYTES } from './key-ranges.ts';
+import { EtcdError, etcdError, GRPC } from '../../contract/etcd-errors.ts';
 
 const CURRENT_REVISION = 0;
 const ONE_PAGE = 0;
-/** Memory limit for the records of one range response. It allows about 400,000 small records. */
-const MAX_RANGE_BYTES = 128 * 1024 * 1024;
 
 export interface RangeScanOptions {
   /** The maximum number of records to read. */
@@ -34,12 +31,32 @@ interface RangePage {
   readonly rest: KeyRange | null;
 }
 
-export class RevisionReader {
+/** A state of the store that does not change while it is read. */
+export interface RecordSource {
+  /** Returns the records of those keys that exist, in the order of `keys`. */
+  get(keys: readonly Bytes[]): Promise<readonly KvRecord[]>;
+  count(range: KeyRange): Promise<number>;
+  pages(range: KeyRange, options: RangeScanOptions): AsyncIterable<readonly KvRecord[]>;
+}
+
+interface RevisionReaderOptions {
+  /** The revision to read; 0 means the revision that is current at the first read. */
+  readonly at: number;
+  readonly isSerializable: boolean;
+  /** A revision that the node is already known to have applied. */
+  readonly minRevision?: number;
+  /**
+   * True if the call has already changed keys. The client must then not retry it, so a failed read is reported as a
+   * timeout, after which etcd's clients do not retry a write.
+   */
+  readonly isAfterWrite?: boolean;
+}
+
+export class RevisionReader implements RecordSource {
   readonly #call: CallContext;
   readonly #isSerializable: boolean;
   #at: number;
-  /** Reports the size of the buffered records to the node, which counts it against the client's memory limit. */
-  #setHeldBytes: ((bytes: number) => void) | null = null;
+  readonly #isAfterWrite: boolean;
   /**
    * The store's revision at the first read, or `minRevision`. It is the revision in the response header, from which a
    * client starts its watch, so it must not move on while the pages of an older state are read.
@@ -47,24 +64,21 @@ export class RevisionReader {
   revision: number;
   term = 0;
 
-  /**
-   * `at` is the revision to read; 0 means the revision that is current at the first read. `minRevision` is a revision
-   * that the node is already known to have applied.
-   */
   constructor(
     call: CallContext,
-    { at, isSerializable, minRevision = 0 }: { at: number; isSerializable: boolean; minRevision?: number },
+    { at, isSerializable, minRevision = 0, isAfterWrite = false }: RevisionReaderOptions,
   ) {
+    this.#isAfterWrite = isAfterWrite;
     this.#call = call;
     this.#isSerializable = isSerializable;
     this.#at = Math.max(CURRENT_REVISION, at);
     this.revision = minRevision;
   }
 
-  async get(key: Bytes): Promise<KvRecord | null> {
-    const result = await this.#read({ type: 'get', keys: [key] });
+  async get(keys: readonly Bytes[]): Promise<readonly KvRecord[]> {
+    const result = await this.#read({ type: 'get', keys });
     const got = result.type === 'historical' ? result.result : result;
-    if (got.type === 'get') return got.records[0] ?? null;
+    if (got.type === 'get') return got.records.filter((record) => record !== null);
     throw new QuorateError('INTERNAL', `a get was answered with ${got.type}`);
   }
 
@@ -84,19 +98,6 @@ export class RevisionReader {
     return count;
   }
 
-  async scan(range: KeyRange, options: RangeScanOptions): Promise<readonly KvRecord[]> {
-    const records: KvRecord[] = [];
-    let bytes = 0;
-    for await (const page of this.pages(range, options)) {
-      if (records.length > 0) this.#chargeBufferedBytes(bytes);
-      for (const record of page) {
-        records.push(record);
-        bytes += RECORD_BYTES + record.key.length + record.value.length;
-      }
-    }
-    return records;
-  }
-
   async *pages(
     range: KeyRange,
     { maxRecords, ...wanted }: RangeScanOptions,
@@ -110,26 +111,6 @@ export class RevisionReader {
       count += page.records.length;
       left = page.rest;
     }
-  }
-
-  /**
-   * Counts `bytes`, the size of the records read so far, against the client's memory limit. The records stay in memory
-   * until the whole response is sent. Throws if the range is too large or the call was cancelled.
-   */
-  #chargeBufferedBytes(bytes: number): void {
-    const { link, signal } = this.#call;
-    if (signal.aborted) throw new EtcdError(GRPC.CANCELLED, 'the client has cancelled the call');
-    if (bytes > MAX_RANGE_BYTES) {
-      const message =
-        'etcdserver: the records of the range take more than 128 MiB; read it in pages, with a limit';
-      throw new EtcdError(GRPC.OUT_OF_RANGE, message);
-    }
-    if (this.#setHeldBytes === null) {
-      const held = link.createBufferMeter();
-      signal.addEventListener('abort', () => held(0), { once: true });
-      this.#setHeldBytes = held;
-    }
-    this.#setHeldBytes(bytes);
   }
 
   async #readPage(
@@ -155,6 +136,25 @@ export class RevisionReader {
   }
 
   async #read(read: Exclude<Read, { type: 'historical' }>, filter?: RevisionFilter): Promise<AnyQueryResult> {
+    for (;;) {
+      const isFirst = this.revision === 0;
+      if (!isFirst && this.#call.signal.aborted)
+        throw new EtcdError(GRPC.CANCELLED, 'the client has cancelled the call');
+      try {
+        return await this.#readOnce(read, filter);
+      } catch (error) {
+        // A read waits while the client has unread responses, and a slow client may need long for them.
+        const isTimeout = QuorateError.is(error) && error.code === 'TIMEOUT';
+        if (isTimeout && !isFirst && this.#call.link.unsentBytes > 0) continue;
+        throw this.#isAfterWrite ? etcdError('timeoutByLeader') : error;
+      }
+    }
+  }
+
+  async #readOnce(
+    read: Exclude<Read, { type: 'historical' }>,
+    filter?: RevisionFilter,
+  ): Promise<AnyQueryResult> {
     const isPlain = this.#at === CURRENT_REVISION && filter === undefined;
     const { result, revision, term } = await this.#call.link.read({
       timeoutMs: this.#call.timeoutMs,

@@ -1,16 +1,13 @@
 /**
  * Implements etcd's method `KV.Txn`. Each etcd operation becomes one step of a Quorate transaction.
  *
- * A range read can be too large for the response to a transaction, so it is done in three stages:
- * 1. The transaction only counts the keys in the range.
- * 2. Afterwards, the adapter reads the records at the transaction's revision.
- * 3. Those records include writes that follow the range read in the same transaction. The adapter undoes these writes
- *    in the response, using the previous records that the writes returned.
+ * The records of a range can be too large for the result of a transaction. So the transaction only counts its keys, and
+ * the adapter then reads the records from history (txn-view.ts). It does the same for single keys and previous records
+ * if the result has no room for them.
  */
 import type {
   Compare,
   KeyRange,
-  KvRecord,
   Operand,
   StepResult,
   TxnOperation,
@@ -19,40 +16,58 @@ import type {
 } from '../../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { isReadOnly } from '../../../wire/operations/txn-check.ts';
-import type { PartialMessage } from '../../protobuf/message.ts';
+import type { ResponseDraft } from '../../protobuf/streamed.ts';
 import { UNKNOWN_VALUE } from '../../protobuf/types.ts';
 import type * as schema from '../../schema/kv.ts';
 import { etcdError, type EtcdError } from '../../contract/etcd-errors.ts';
 import { type CallContext, responseHeader } from '../../contract/call-context.ts';
-import { executeWrite, toKeyValues, toPutOperation, validatePut } from './put-delete-compact.ts';
-import { mapInSlices, sortInSteps } from './incremental-map-sort.ts';
-import { readRangeFromSnapshot, buildRangeResponse, validateRange } from './range.ts';
-import { toKeyValue, rangesOverlap, toKeyRange, toKeyRangeOrEmpty } from './key-ranges.ts';
-import { RevisionReader } from './revision-reader.ts';
+import {
+  executeWrite,
+  toKeyValues,
+  toPutOperation,
+  validatePut,
+  withRecordsIfTheyFit,
+} from './put-delete-compact.ts';
+import { readAllRecords, readRangeFrom, singleKeyResponse, validateRange } from './range.ts';
+import { toKeyValue, rangesOverlap, toKeyRangeOrEmpty } from './key-ranges.ts';
+import { ResponseMemory } from './response-memory.ts';
+import { type RecordSource, RevisionReader } from './revision-reader.ts';
+import { TxnView } from './txn-view.ts';
 import { hasType } from './has-type.ts';
 import type { RequestOp, TxnRequest } from '../../schema/kv.ts';
+
+/** The memory of an operation or comparison while its transaction runs: decoded, converted, and its response. */
+const ITEM_BYTES = 1_024;
+/** The number of operations that are converted before other work may run. */
+const ITEMS_PER_STEP = 512;
 
 export async function txn(
   request: schema.TxnRequest,
   call: CallContext,
-): Promise<PartialMessage<schema.TxnResponse>> {
-  const invalid = validateTxn(request);
+): Promise<ResponseDraft<schema.TxnResponse>> {
+  const invalid = validateTxn(request, call.node.limits.maxTxnOps);
   if (invalid !== null) throw invalid;
-  const operation = toTxnOperation(request, []);
-  const { response: reply, term } = await executeTxn(operation, isSerializable(request), call).catch(
-    (error: unknown) => {
-      throw isCausedByNegativeRevision(error, request) ? etcdError('compacted') : error;
-    },
-  );
-  const history = new TxnWriteLog(reply);
-  const response = txnResponseBuilder(request, reply, history);
-  try {
-    return { ...(await response(call)), header: responseHeader(call, { revision: reply.revision, term }) };
-  } catch (error) {
-    // Reading the transaction's ranges has failed. If the transaction has written anything, the client must not retry
-    // it, so report a timeout. etcd clients do not retry a write after a timeout.
-    throw history.hasChanges ? etcdError('timeoutByLeader') : error;
-  }
+  const memory = new ResponseMemory(call);
+  const items = countItems(request);
+  memory.add(items * ITEM_BYTES);
+  const { response, term, hasRecords } = await withRecordsIfTheyFit(async (withRecords) => {
+    if (items > ITEMS_PER_STEP) await call.link.turn();
+    const operation = toTxnOperation(request, withRecords);
+    if (items > ITEMS_PER_STEP) await call.link.turn();
+    return { hasRecords: withRecords, ...(await executeTxn(operation, isSerializable(request), call)) };
+  }).catch((error: unknown) => {
+    throw isCausedByNegativeRevision(error, request) ? etcdError('compacted') : error;
+  });
+  const builder = new TxnResponseBuilder({ request, response, hasRecords, memory });
+  const { succeeded, responses } = await builder.build(request, response);
+  return { header: responseHeader(call, { revision: response.revision, term }), succeeded, responses };
+}
+
+function countItems({ compare, success, failure }: schema.TxnRequest): number {
+  let items = compare.length + success.length + failure.length;
+  for (const { request_txn: nested } of [...success, ...failure])
+    if (nested !== undefined) items += countItems(nested);
+  return items;
 }
 
 /** Whether the step at which a transaction has failed, such as `do[1].otherwise[0]`, reads a negative revision. */
@@ -89,13 +104,9 @@ async function executeTxn(
   throw new QuorateError('INTERNAL', `a transaction was answered with ${result.type}`);
 }
 
-/**
- * Converts an etcd transaction to a Quorate transaction. `read` collects the key ranges that the transaction reads. The
- * adapter fetches those ranges only after the transaction, so it must undo later writes to them in the response. Each
- * such write therefore gets `returnPrevious`, which makes it return the records that it replaced.
- */
-function toTxnOperation({ compare, success, failure }: schema.TxnRequest, read: KeyRange[]): TxnOperation {
-  const stepsOf = (ops: readonly schema.RequestOp[]): TxnStep[] => ops.map((op) => toTxnStep(op, read));
+/** Converts an etcd transaction. Without `hasRecords`, its result has no records at all. */
+function toTxnOperation({ compare, success, failure }: schema.TxnRequest, hasRecords: boolean): TxnOperation {
+  const stepsOf = (ops: readonly schema.RequestOp[]): TxnStep[] => ops.map((op) => toTxnStep(op, hasRecords));
   return {
     type: 'txn',
     when: compare.map(toComparison),
@@ -134,12 +145,11 @@ function toOperand(compare: schema.Compare): Operand {
   }
 }
 
-function toTxnStep(op: schema.RequestOp, read: KeyRange[]): TxnStep {
-  if (op.request_range !== undefined) return toRangeStep(op.request_range, read);
-  if (op.request_txn !== undefined) return toTxnOperation(op.request_txn, read);
+function toTxnStep(op: schema.RequestOp, hasRecords: boolean): TxnStep {
+  if (op.request_range !== undefined) return toRangeStep(op.request_range, hasRecords);
+  if (op.request_txn !== undefined) return toTxnOperation(op.request_txn, hasRecords);
   const write = toWriteStep(op);
-  const target = write.type === 'put' ? { start: write.key, end: null } : write.target;
-  return read.some((range) => rangesOverlap(range, target)) ? { ...write, returnPrevious: true } : write;
+  return hasRecords ? write : { ...write, returnPrevious: false };
 }
 
 function toWriteStep({
@@ -157,11 +167,10 @@ function toWriteStep({
  * adapter fetches the records after the transaction. The count is there so that the transaction fails if the client may
  * not read the range, or if the requested revision is unavailable.
  */
-function toRangeStep({ key, range_end: end, revision }: schema.RangeRequest, read: KeyRange[]): TxnStep {
+function toRangeStep({ key, range_end: end, revision }: schema.RangeRequest, hasRecords: boolean): TxnStep {
   const range = toKeyRangeOrEmpty(key, end);
-  if (range.end !== null && revision <= 0) read.push(range);
   const step =
-    range.end === null
+    range.end === null && hasRecords
       ? ({ type: 'get', keys: [key] } as const)
       : ({ type: 'scan', range, limit: 0, reverse: false, keysOnly: true, countOnly: true } as const);
   // In a transaction, etcd calls a revision below -1 compacted, if that branch is taken. The highest revision makes the
@@ -170,134 +179,145 @@ function toRangeStep({ key, range_end: end, revision }: schema.RangeRequest, rea
   return revision > 0 ? { type: 'historical', revision, read: step } : step;
 }
 
-interface ExecutedWrite {
-  readonly target: KeyRange;
-  /** The records that this write replaced or deleted. */
-  readonly previous: readonly KvRecord[];
-}
-
-/** The writes that a transaction has executed, in order. */
-class TxnWriteLog {
-  readonly writes: ExecutedWrite[] = [];
-  readonly revision: number;
-  readonly hasChanges: boolean;
-  /** The store's revision after the writes that have been added so far. */
-  #reached: number;
-
-  constructor(response: TxnResponse) {
-    this.revision = response.revision;
-    this.hasChanges = hasModifiedKeys(response);
-    this.#reached = this.hasChanges ? response.revision - 1 : response.revision;
-  }
-
-  get reachedRevision(): number {
-    return this.#reached;
-  }
-
-  add(write: ExecutedWrite, revision: number): void {
-    this.writes.push(write);
-    this.#reached = revision;
-  }
-}
-
-function hasModifiedKeys(result: StepResult): boolean {
-  if (result.type === 'txn') return result.results.some(hasModifiedKeys);
-  return result.type === 'put' || (result.type === 'delete' && result.deleted > 0);
-}
-
-/**
- * Builds the response to a transaction or one of its operations. It must be called only after all writes of the
- * transaction are in `TxnWriteLog`, because the response to a range read has to undo the writes that follow the read.
- */
-type ResponseBuilder<T> = (call: CallContext) => Promise<PartialMessage<T>>;
-
-function txnResponseBuilder(
+/** Returns the keys and ranges in which a transaction has changed something, in the order of its steps. */
+function changedRanges(
   { success, failure }: schema.TxnRequest,
   { succeeded, results }: TxnResponse,
-  history: TxnWriteLog,
-): ResponseBuilder<schema.TxnResponse> {
-  const responses = (succeeded ? success : failure).map((op, at) =>
-    opResponseBuilder(op, results[at], history),
-  );
-  return async (call) => ({
-    succeeded,
-    responses: await Promise.all(responses.map(async (response) => await response(call))),
+): KeyRange[] {
+  return (succeeded ? success : failure).flatMap((op, at) => {
+    const { request_put: put, request_delete_range: deletion, request_txn: nested } = op;
+    if (op.request_range !== undefined) return [];
+    if (nested !== undefined) return changedRanges(nested, requireStepResult(results[at], 'txn'));
+    if (put !== undefined) return [{ start: put.key, end: null }];
+    if (deletion === undefined || requireStepResult(results[at], 'delete').deleted === 0) return [];
+    return [toKeyRangeOrEmpty(deletion.key, deletion.range_end)];
   });
 }
 
-function opResponseBuilder(
-  op: schema.RequestOp,
-  result: StepResult | undefined,
-  history: TxnWriteLog,
-): ResponseBuilder<schema.ResponseOp> {
-  if (op.request_range !== undefined) return rangeResponseBuilder(op.request_range, result, history);
-  if (op.request_put !== undefined) {
-    const { previous, revision } = requireStepResult(result, 'put');
-    const target = { start: op.request_put.key, end: null };
-    history.add({ target, previous: previous === null ? [] : [previous] }, revision);
-    const prev = op.request_put.prev_kv && previous !== null ? { prev_kv: toKeyValue(previous) } : {};
-    return async () => ({ response_put: { header: { revision }, ...prev } });
-  }
-  if (op.request_delete_range !== undefined) {
-    const { key, range_end: end, prev_kv: wantsPrevious } = op.request_delete_range;
-    const { deleted, previous, revision } = requireStepResult(result, 'delete');
-    history.add({ target: toKeyRangeOrEmpty(key, end), previous }, revision);
-    return async (call) => {
-      const prev = wantsPrevious ? await toKeyValues(previous, call) : [];
-      return { response_delete_range: { header: { revision }, deleted, prev_kvs: prev } };
-    };
-  }
-  if (op.request_txn === undefined) throw etcdError('keyNotFound');
-  const response = txnResponseBuilder(op.request_txn, requireStepResult(result, 'txn'), history);
-  return async (call) => ({ response_txn: { ...(await response(call)), header: {} } });
+interface ExecutedTxn {
+  readonly request: schema.TxnRequest;
+  readonly response: TxnResponse;
+  /** Whether the result has the records of single keys and the previous records. */
+  readonly hasRecords: boolean;
+  readonly memory: ResponseMemory;
 }
 
-function rangeResponseBuilder(
-  request: schema.RangeRequest,
-  result: StepResult | undefined,
-  history: TxnWriteLog,
-): ResponseBuilder<schema.ResponseOp> {
-  const header = { revision: history.reachedRevision };
-  const read = result?.type === 'historical' ? result.result : result;
-  if (read?.type === 'get') {
-    const records = read.records.filter((record) => record !== null);
-    return async (call) => ({
-      response_range: { header, ...(await buildRangeResponse(records, request, call)) },
+/** Builds the responses to the operations of a transaction, in the order in which they were executed. */
+class TxnResponseBuilder {
+  readonly #revision: number;
+  readonly #hasRecords: boolean;
+  readonly #memory: ResponseMemory;
+  readonly #changed: readonly KeyRange[];
+  /** How many of `#changed` belong to the operations so far. */
+  #changes = 0;
+  #operations = 0;
+
+  constructor({ request, response, hasRecords, memory }: ExecutedTxn) {
+    this.#revision = response.revision;
+    this.#hasRecords = hasRecords;
+    this.#memory = memory;
+    this.#changed = changedRanges(request, response);
+  }
+
+  async build(
+    { success, failure }: schema.TxnRequest,
+    { succeeded, results }: TxnResponse,
+  ): Promise<ResponseDraft<schema.TxnResponse>> {
+    const responses: ResponseDraft<schema.ResponseOp>[] = [];
+    for (const [at, op] of (succeeded ? success : failure).entries()) {
+      this.#operations += 1;
+      if (this.#operations % ITEMS_PER_STEP === 0) await this.#memory.call.link.turn();
+      responses.push(await this.#respondTo(op, results[at]));
+    }
+    return { header: {}, succeeded, responses };
+  }
+
+  async #respondTo(op: schema.RequestOp, result?: StepResult): Promise<ResponseDraft<schema.ResponseOp>> {
+    const {
+      request_range: range,
+      request_put: put,
+      request_delete_range: deletion,
+      request_txn: nested,
+    } = op;
+    if (range !== undefined) return { response_range: await this.#respondToRange(range, result) };
+    if (nested !== undefined)
+      return { response_txn: await this.build(nested, requireStepResult(result, 'txn')) };
+    if (put !== undefined) return { response_put: await this.#respondToPut(put, result) };
+    if (deletion === undefined) throw etcdError('keyNotFound');
+    return { response_delete_range: await this.#respondToDeletion(deletion, result) };
+  }
+
+  async #respondToRange(
+    request: schema.RangeRequest,
+    result?: StepResult,
+  ): Promise<ResponseDraft<schema.RangeResponse>> {
+    const header = { revision: this.#revision - (this.#changes === 0 && this.#changed.length > 0 ? 1 : 0) };
+    const read = result?.type === 'historical' ? result.result : result;
+    if (read?.type === 'get')
+      return {
+        header,
+        ...singleKeyResponse(
+          read.records.filter((record) => record !== null),
+          request,
+        ),
+      };
+    const source =
+      request.revision > 0 && request.revision !== this.#revision
+        ? this.#readerAt(request.revision)
+        : this.#currentView(toKeyRangeOrEmpty(request.key, request.range_end));
+    return { header, ...(await readRangeFrom(source, request, this.#memory)) };
+  }
+
+  async #respondToPut(
+    request: schema.PutRequest,
+    result?: StepResult,
+  ): Promise<ResponseDraft<schema.PutResponse>> {
+    const { previous, revision } = requireStepResult(result, 'put');
+    const header = { revision };
+    this.#changes += 1;
+    if (!request.prev_kv) return { header };
+    if (this.#hasRecords) return { header, prev_kv: previous === null ? undefined : toKeyValue(previous) };
+    const target = { start: request.key, end: null };
+    const records = await readAllRecords(this.#readerAt(this.#revision - 1), target, this.#memory);
+    return { header, prev_kv: 'pages' in records ? records : records[0] };
+  }
+
+  async #respondToDeletion(
+    { key, range_end: end, prev_kv: wantsPrevious }: schema.DeleteRangeRequest,
+    result?: StepResult,
+  ): Promise<ResponseDraft<schema.DeleteRangeResponse>> {
+    const { deleted, previous, revision } = requireStepResult(result, 'delete');
+    const header = { revision };
+    if (deleted === 0) return { header };
+    const target = toKeyRangeOrEmpty(key, end);
+    const records =
+      wantsPrevious && !this.#hasRecords
+        ? await readAllRecords(this.#currentView(target), target, this.#memory)
+        : await toKeyValues(previous, this.#memory.call);
+    this.#changes += 1;
+    return { header, deleted, prev_kvs: records };
+  }
+
+  /** Returns the records of `range` as they were after the operations so far. */
+  #currentView(range: KeyRange): RecordSource {
+    const overlaps = (changed: KeyRange): boolean => rangesOverlap(changed, range);
+    const after = this.#readerAt(this.#revision);
+    if (!this.#changed.slice(this.#changes).some(overlaps)) return after;
+    const before = this.#readerAt(this.#revision - 1);
+    const changes = this.#changes;
+    const written = (): KeyRange[] => this.#changed.slice(0, changes).filter(overlaps);
+    return written().length === 0 ? before : new TxnView({ before, after, written });
+  }
+
+  #readerAt(at: number): RevisionReader {
+    const isAfterWrite = this.#changed.length > 0;
+    return new RevisionReader(this.#memory.call, {
+      at,
+      isSerializable: true,
+      minRevision: this.#revision,
+      isAfterWrite,
     });
   }
-  const writesBefore = history.writes.length;
-  return async (call) => {
-    const later = history.writes.slice(writesBefore);
-    return { response_range: { header, ...(await readRangeBeforeWrites(later, request, history, call)) } };
-  };
-}
-
-async function readRangeBeforeWrites(
-  later: readonly ExecutedWrite[],
-  request: schema.RangeRequest,
-  { revision }: TxnWriteLog,
-  call: CallContext,
-): Promise<PartialMessage<schema.RangeResponse>> {
-  const at = request.revision > 0 ? request.revision : revision;
-  const snapshot = new RevisionReader(call, { at, isSerializable: true, minRevision: revision });
-  const range = toKeyRange(request.key, request.range_end);
-  const undone =
-    range === null || at !== revision ? [] : later.filter(({ target }) => rangesOverlap(target, range));
-  if (range === null || undone.length === 0) return await readRangeFromSnapshot(snapshot, request, call);
-  const all = { maxRecords: Infinity, reverse: false, keysOnly: false, filter: undefined };
-  const isKept = ({ key }: KvRecord): boolean =>
-    !undone.some(({ target }) => rangesOverlap(target, { start: key, end: null }));
-  const kept = await mapInSlices(await snapshot.scan(range, all), (slice) => slice.filter(isKept), call);
-  const replaced = undone
-    .flatMap(({ previous }) => previous)
-    .filter(({ key }) => rangesOverlap(range, { start: key, end: null }));
-  const records = await sortInSteps(
-    [...kept, ...replaced],
-    (one, other) => Buffer.compare(one.key, other.key),
-    call,
-  );
-  const isReversed = request.sort_target === 'KEY' && request.sort_order === 'DESCEND';
-  return await buildRangeResponse(isReversed ? records.toReversed() : records, request, call);
 }
 
 function requireStepResult<Type extends StepResult['type']>(
@@ -312,16 +332,10 @@ function requireStepResult<Type extends StepResult['type']>(
 // detected here, but by the state machine.
 
 /**
- * Maximum length of a transaction's `compare`, `success` and `failure` lists. For a nested transaction, the limit is
- * reduced by the length of its parent's longest list.
+ * Validates a transaction. Returns the error with which etcd would reject it, or null if it is valid. `maxOps` limits
+ * each of its three lists. For a nested transaction, the limit is reduced by the length of its parent's longest list.
  */
-const MAX_OPERATIONS = 128;
-
-/** Validates a transaction. Returns the error with which etcd would reject it, or null if it is valid. */
-function validateTxn(
-  { compare, success, failure }: TxnRequest,
-  maxOps: number = MAX_OPERATIONS,
-): EtcdError | null {
+function validateTxn({ compare, success, failure }: TxnRequest, maxOps: number): EtcdError | null {
   const left = maxOps - Math.max(compare.length, success.length, failure.length);
   if (left < 0) return etcdError('tooManyOps');
   if (compare.some(({ key }) => key.length === 0)) return etcdError('emptyKey');

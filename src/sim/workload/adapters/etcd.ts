@@ -13,6 +13,7 @@ import { LeaderPresence } from '../../../etcd/contract/leader-presence.ts';
 import { NodeLink } from '../../../etcd/link/node-link.ts';
 import { METHODS_BY_GRPC_PATH } from '../../../etcd/methods/method-table.ts';
 import type { PartialMessage, MessageType } from '../../../etcd/protobuf/message.ts';
+import { type EncodedPart, isInMemory } from '../../../etcd/protobuf/streamed.ts';
 import type { Json } from '../../../etcd/protobuf/types.ts';
 import * as schema from '../../../etcd/schema/kv.ts';
 import type {
@@ -24,6 +25,7 @@ import type {
   TxnOperation,
   TxnStep,
 } from '../../../kv/contract/operation-and-query-types.ts';
+import { DEFAULT_LIMITS } from '../../../wire/defaults.ts';
 import { type ErrorCode, type Outcome, QuorateError } from '../../../wire/errors.ts';
 import { isReadOnly } from '../../../wire/operations/txn-check.ts';
 import type { WorkloadRequest } from '../requests/operations.ts';
@@ -220,10 +222,10 @@ async function callKvMethod<Request, Response>(
   try {
     if (encoding === 'grpc') {
       const parts = await method.respond(PROTOBUF_FORMAT, requestType.encode(request), context);
-      return responseType.decode(Buffer.concat(parts).subarray(PREFIX_BYTES));
+      return responseType.decode((await concatParts(parts)).subarray(PREFIX_BYTES));
     }
     const parts = await method.respond(JSON_FORMAT, requestType.toJson(request), context);
-    const json: Json = JSON.parse(Buffer.concat(parts).toString());
+    const json: Json = JSON.parse((await concatParts(parts)).toString());
     return responseType.fromJson(json);
   } catch (error) {
     const { message } = toEtcdError(error);
@@ -236,6 +238,13 @@ async function callKvMethod<Request, Response>(
   } finally {
     context.link.disconnect();
   }
+}
+
+async function concatParts(parts: readonly EncodedPart[]): Promise<Buffer> {
+  const chunks: Uint8Array[] = [];
+  for (const part of parts)
+    for await (const chunk of isInMemory(part) ? [part] : part.chunks()) chunks.push(chunk);
+  return Buffer.concat(chunks);
 }
 
 function createCallContext({
@@ -262,6 +271,7 @@ function createCallContext({
     isAnonymous: false,
     actions: throwUnsupported,
     node: {
+      limits: DEFAULT_LIMITS,
       identity: () => identity,
       cluster: throwUnsupported,
       term: throwUnsupported,

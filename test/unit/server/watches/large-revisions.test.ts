@@ -56,7 +56,7 @@ test('a revision that is larger than one read is sent completely and in order, t
 });
 
 test('a message contains about one page, however long the deleted keys are', () => {
-  const bench = filled(2_000, DEFAULT_LIMITS.maxKeyBytes);
+  const bench = filled(2_000, 4_096);
   bench.watch(1, { from: bench.store.machine.revision + 1 });
   bench.run(remove(ALL));
   bench.settle();

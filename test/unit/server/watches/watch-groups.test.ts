@@ -4,12 +4,11 @@ import { groupKey } from '../../../../src/server/watches/watch-groups.ts';
 
 /** V8 hashes longer strings by their length alone (String::kMaxHashCalcLength). */
 const MAX_HASHED_LENGTH = 16_383;
-/** The highest value that `maxKeyBytes` can have. */
-const MAX_KEY_BYTES = 4_096;
+const LONG_KEY_BYTES = 4_096;
 
 test('the name of a watched range is short enough for V8 to hash all of it, even with the longest keys', () => {
   for (const byte of [0x01, 0x22, 0x61, 0xff]) {
-    const key = Buffer.alloc(MAX_KEY_BYTES, byte);
+    const key = Buffer.alloc(LONG_KEY_BYTES, byte);
     const name = groupKey(toLatin1Range({ start: key, end: key }), 'deletes', false);
     expect(name.length).toBeLessThanOrEqual(MAX_HASHED_LENGTH);
   }
