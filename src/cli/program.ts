@@ -16,6 +16,7 @@ import { addConfigCommands, addStartCommand } from './start/command.ts';
 import { addStatusCommand } from './status/command.ts';
 import { addTopCommand } from './top/command.ts';
 import { addMemberCommands } from './member/command.ts';
+import { addMigrationCommands } from './migration/command.ts';
 import { addPlacementCommands } from './placement/command.ts';
 import { addTransferCommand } from './transfer/command.ts';
 import { addDataCommands } from './data/commands.ts';
@@ -56,6 +57,7 @@ export function addAllCommands(program: Command, { io, setExitCode, runWithSessi
   program.commandsGroup('Back up, restore and examine data:');
   addSnapshotCommands(program, io, runInterruptible);
   addInspectCommands(program, io);
+  addMigrationCommands(program, io, runInterruptible);
   program.commandsGroup('Read and write:');
   addDataCommands(program, runWithSession).forEach(addClientFlags);
   program.commandsGroup('Coordinate programs:');

@@ -13,6 +13,7 @@ import {
   checkSettingsMatch,
   checkVersions,
 } from './configuration.ts';
+import { checkImport } from './import.ts';
 import { checkLinks } from './links.ts';
 import { checkClockSkew, checkMemory, checkDiskSpace, checkLatencies } from './resources.ts';
 import {
@@ -45,6 +46,7 @@ const CHECKS: readonly ((facts: ClusterFacts) => readonly Finding[])[] = [
   checkQuorum,
   checkUnreachableNodes,
   checkRespondingNodes,
+  checkImport,
   checkStateIntegrity,
   checkMembershipChanges,
   checkLinks,
@@ -110,6 +112,7 @@ const REJECT_WRITES: ReadonlySet<FindingCause> = new Set([
   'no-leader',
   'disk-full',
   'memory-full',
+  'importing',
 ]);
 
 /** Returns why the cluster accepts no writes at the moment, or null if it does. */

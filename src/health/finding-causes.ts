@@ -68,6 +68,10 @@ const TABLE = {
     check: 'fails',
     meaning: 'Too many nodes are short of memory for keys: writes that grow the store are refused.',
   },
+  importing: {
+    level: 'critical',
+    meaning: 'An import has begun and not finished, so clients are refused.',
+  },
   'quorum-at-risk': { level: 'warning', meaning: 'If one more node fails, the cluster has no majority.' },
   'two-nodes': {
     level: 'warning',

@@ -56,6 +56,7 @@ const statusSchema = v.looseObject({
   isReplica: flag,
   revision: v.number(),
   keyCount: v.number(),
+  isImporting: flag,
   integrity: v.optional(v.looseObject({ undecided: v.nullable(v.string()), damaged: strings }), {
     undecided: null,
   }),

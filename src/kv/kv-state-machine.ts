@@ -3,6 +3,7 @@ import { isWrite } from '../ops/index.ts';
 import type { AccessState } from './access/access-state.ts';
 import { runRead } from './records/reads.ts';
 import { invariant } from './contract/assert.ts';
+import type { ImportProgress } from './contract/state-row.ts';
 import { CopyOnWriteCapture, type StateCapture } from './state/capture.ts';
 import { ChangeLog, type ChangePosition } from './records/change-log.ts';
 import { ALL_IN_MEMORY, type MemoryOptions } from './rows/memory-options.ts';
@@ -105,6 +106,10 @@ class KvStateMachine implements StateMachine {
 
   get logbook(): Logbook {
     return this.#state.tables.logbook.current;
+  }
+
+  get lastImport(): ImportProgress | null {
+    return this.#state.tables.imports.last;
   }
 
   get keyCount(): number {

@@ -57,6 +57,9 @@ export class StateRestorer {
       case 'logbook':
         logbook.write(row);
         break;
+      case 'import':
+        this.#state.tables.imports.set(row);
+        break;
       case 'record':
         this.#addPlaceholderLeaseIfMissing(row.record.lease);
         records.restore(row.record);

@@ -1,6 +1,7 @@
 import type { AccessState } from './access/access-state.ts';
 import type { Logbook } from './logbook/logbook-table.ts';
 import type { Principal } from './contract/principal.ts';
+import type { ImportProgress } from './contract/state-row.ts';
 import type { TableOccupancy } from './tables/principal-quotas.ts';
 import type { NewClusterIdentity } from './state/new-cluster.ts';
 import type { StateCapture } from './state/capture.ts';
@@ -41,6 +42,8 @@ export interface StateMachine {
   readonly access: AccessState;
   /** The records of backups, drills and failovers. Every change replaces this object. */
   readonly logbook: Logbook;
+  /** The last import; null if none has begun. While it runs, the server must refuse reads and watches. */
+  readonly lastImport: ImportProgress | null;
   readonly keyCount: number;
   readonly leaseCount: number;
   readonly sessionCount: number;

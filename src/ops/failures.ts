@@ -32,6 +32,9 @@ export type Failure =
   | { readonly code: 'UNAUTHENTICATED' }
   /** `reason` is a `ChangeRejectionReason` of kv/access/changes.ts. */
   | { readonly code: 'ACCESS_CHANGE_REJECTED'; readonly reason: string; readonly subject: string }
+  /** An import is running (imports.ts). */
+  | { readonly code: 'IMPORTING' }
+  | { readonly code: 'IMPORT_REJECTED'; readonly reason: string }
   /** A step of a transaction failed, so no step took effect. `at` is the step's path, such as `do[1].otherwise[0]`. */
   | { readonly code: 'TXN_FAILED'; readonly at: string; readonly cause: StepFailure };
 

@@ -4,6 +4,7 @@ import { compact } from './compact.ts';
 import { remove } from './delete.ts';
 import type { FailureResponse } from './failures.ts';
 import { fenceRemove, fenceSet } from './fences.ts';
+import { importAbort, importBatch, importBegin, importFinish } from './imports.ts';
 import { increment } from './increment.ts';
 import { leaseExpire, leaseGrant, leaseRenew, leaseRevoke } from './leases.ts';
 import { logbookWrite } from './logbook.ts';
@@ -34,6 +35,10 @@ export const OPS = {
   fenceRemove,
   accessChange,
   logbookWrite,
+  importBegin,
+  importBatch,
+  importFinish,
+  importAbort,
 };
 
 type Ops = typeof OPS;
@@ -83,9 +88,11 @@ export type CompactOperation = OperationOf<'compact'>;
 
 export type LeaseName = Extract<OpName, `lease${string}`>;
 export type FenceName = Extract<OpName, `fence${string}`>;
+export type ImportName = Extract<OpName, `import${string}`>;
 export type SessionName = Extract<OpName, `session${string}` | 'resolve'>;
 export type LeaseOperation = OperationOf<LeaseName>;
 export type FenceOperation = OperationOf<FenceName>;
+export type ImportOperation = OperationOf<ImportName>;
 export type SessionOperation = OperationOf<SessionName>;
 /** All operations except those on sessions: they change records, history, or one of the other tables. */
 export type DataOperation = Exclude<Operation, SessionOperation>;
@@ -123,6 +130,10 @@ export function isRead(step: Operation | TxnStep): step is Read {
 
 export function isWrite(step: Operation | TxnStep): step is WriteOperation {
   return !isRead(step) && 'touches' in OPS[step.type];
+}
+
+export function isImport(operation: Operation): operation is ImportOperation {
+  return operation.type.startsWith('import');
 }
 
 /** Returns the feature level that a cluster needs for the operation. Both branches of a transaction count. */

@@ -38,6 +38,10 @@ export interface BasicRequestFieldTypes {
   renewedIds: readonly bigint[];
   /** A key prefix that a client may fence. */
   fencedPrefix: Bytes;
+  /** Lists of keys, of whole records and of leases, for an import. Their parts have the limits of the types above. */
+  keys: readonly Bytes[];
+  records: readonly KvRecord[];
+  leases: readonly { readonly id: bigint; readonly ttlMs: number }[];
 }
 
 /** The types of a response's fields. Stored data is returned only as records, because responses are limited by them. */

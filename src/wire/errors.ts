@@ -54,6 +54,8 @@ export const ERROR_CODES = {
   UNAUTHENTICATED: { retryable: false, outcome: 'not-applied' },
   PERMISSION_DENIED: { retryable: false, outcome: 'not-applied' },
   ACCESS_CHANGE_REJECTED: { retryable: false, outcome: 'not-applied' },
+  IMPORTING: { retryable: true, outcome: 'not-applied' },
+  IMPORT_REJECTED: { retryable: false, outcome: 'not-applied' },
   WRONG_CLUSTER: { retryable: false, outcome: 'not-applied' },
   HISTORY_FORKED: { retryable: false, outcome: 'not-applied' },
   WRONG_NODE: { retryable: false, outcome: 'not-applied' },
@@ -130,6 +132,9 @@ export const ERROR_MEANINGS = {
   PERMISSION_DENIED: 'The access rules do not give the principal the right that the request needs.',
   ACCESS_CHANGE_REJECTED:
     'A change of users, roles or tokens does not fit the present rules. Nothing was changed.',
+  IMPORTING: 'An import has begun and not finished. Until then the cluster serves no keys and no leases.',
+  IMPORT_REJECTED:
+    'An import or export cannot go on: the target has data, or the two sides differ (CLI only).',
   WRONG_CLUSTER: 'The other side, or the data directory, belongs to another cluster.',
   HISTORY_FORKED: 'Two histories exist under one cluster id, because data was replaced by an older copy.',
   WRONG_NODE: 'The node at this address has another id than expected.',

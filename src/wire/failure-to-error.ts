@@ -3,6 +3,8 @@ import type { Failure, QuotaFailure } from '../kv/contract/operation-and-query-t
 import { QuorateError } from './errors.ts';
 import type { ErrorCode, ErrorDetails, Outcome } from './errors.ts';
 
+export const IMPORTING_MESSAGE = 'the cluster serves no clients until its import has finished';
+
 /** Returns the error for a node's `failed` message. */
 export function errorFromFailedMessage(failed: {
   readonly code: ErrorCode;
@@ -77,6 +79,10 @@ export function errorFromFailure(failure: Failure): QuorateError {
         details: { reason },
       });
     }
+    case 'IMPORTING':
+      return new QuorateError('IMPORTING', IMPORTING_MESSAGE);
+    case 'IMPORT_REJECTED':
+      return new QuorateError('IMPORT_REJECTED', failure.reason);
     case 'RESOLVED_NEVER':
       return new QuorateError('RESOLVED_NEVER', 'the write was cancelled');
     case 'TOO_MANY_UNACKNOWLEDGED': {

@@ -65,6 +65,8 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   INTERNAL: 'test/unit/client/scan.test.ts',
   UNAUTHENTICATED: 'test/process/access.test.ts',
   PERMISSION_DENIED: 'test/process/access.test.ts',
+  IMPORTING: 'test/etcd/import.test.ts',
+  IMPORT_REJECTED: 'test/etcd/import.test.ts',
   ACCESS_CHANGE_REJECTED: 'test/process/access.test.ts',
   HISTORY_FORKED: 'test/unit/client/engine-histories.test.ts',
   WRONG_NODE: 'test/cli/start.test.ts',

@@ -33,7 +33,8 @@ interface Room {
  *           |
  *          cli      (and server, client)
  *
- * `health` uses only `wire`, and is used by `cli` and `dashboard`.
+ * `health` uses only `wire`, and is used by `cli` and `dashboard`. `migration` builds on `etcd`, and is used by `cli`
+ * and `sim`.
  */
 export const IMPORT_RULES: Readonly<Record<string, Room>> = {
   raft: { uses: [], knows: [], packages: [], node: false },
@@ -65,14 +66,27 @@ export const IMPORT_RULES: Readonly<Record<string, Room>> = {
     packages: ['ws', 'pino', 'leven', 'bcryptjs'],
     node: true,
   },
+  migration: { uses: ['ops', 'kv', 'wire', 'etcd'], knows: [], packages: [], node: true },
   sim: {
-    uses: ['raft', 'ops', 'kv', 'storage', 'transport', 'wire', 'api', 'etcd', 'server', 'client'],
+    uses: [
+      'raft',
+      'ops',
+      'kv',
+      'storage',
+      'transport',
+      'wire',
+      'api',
+      'etcd',
+      'server',
+      'client',
+      'migration',
+    ],
     knows: [],
     packages: [],
     node: true,
   },
   cli: {
-    uses: ['client', 'server', 'sim', 'health'],
+    uses: ['client', 'server', 'sim', 'health', 'migration'],
     knows: [],
     packages: [
       'commander',

@@ -27,7 +27,7 @@ export function keptAlive(connection: ConnectionSettings): ConnectionSettings {
   return { ...connection, agent: new (isSecure(connection) ? SecureAgent : Agent)({ keepAlive: true }) };
 }
 
-function isSecure({ endpoints, tls, accessToken }: ConnectionSettings): boolean {
+export function isSecure({ endpoints, tls, accessToken }: ConnectionSettings): boolean {
   return tls !== undefined || accessToken !== undefined || hasTlsScheme(endpoints);
 }
 
@@ -45,7 +45,7 @@ export function credentialsOf({
 }
 
 /** A GET, a POST without a body, or a POST with one. */
-export type HttpMethod = 'GET' | 'POST' | { readonly body: string };
+export type HttpMethod = 'GET' | 'POST' | { readonly body: string | Uint8Array };
 
 /**
  * Sends an HTTP request to the node whose client address (`host:port`) is `client`. It does not use `fetch`, which

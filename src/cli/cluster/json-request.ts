@@ -18,7 +18,7 @@ export interface JsonRequest {
   /** Parameters besides `timeoutMs`, each beginning with `&`. */
   readonly params?: string;
   /** Makes the request a POST. */
-  readonly body?: string;
+  readonly body?: string | Uint8Array;
   readonly signal?: AbortSignal;
 }
 

@@ -26,6 +26,7 @@ const BY_CODE: Partial<Record<ErrorCode, ExitCode>> = {
   INIT_REJECTED: EXIT.conflict,
   RECOVERY_REJECTED: EXIT.conflict,
   ACCESS_CHANGE_REJECTED: EXIT.conflict,
+  IMPORT_REJECTED: EXIT.conflict,
   RESOLVED_NEVER: EXIT.conflict,
   // Another process has replaced this node in the cluster, so restarting it does not help.
   INCARNATION_FENCED: EXIT.conflict,
@@ -41,6 +42,7 @@ const BY_CODE: Partial<Record<ErrorCode, ExitCode>> = {
   NO_QUORUM: EXIT.unavailable,
   NOT_FOUNDED: EXIT.unavailable,
   TRANSFER_REJECTED: EXIT.unavailable,
+  IMPORTING: EXIT.unavailable,
   TOO_STALE: EXIT.unavailable,
   TIMEOUT: EXIT.unavailable,
   UNAVAILABLE: EXIT.unavailable,

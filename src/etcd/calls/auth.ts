@@ -168,13 +168,9 @@ export async function grantPermission(
 ): Changed {
   requireAdmin(call);
   if (perm === undefined) throw etcdError('permissionNotGiven');
-  const keys = toKeys(perm);
-  if (keys === null || perm.permType === UNKNOWN_VALUE) throw etcdError('invalidAuthManagement');
-  return await change(call, {
-    type: 'grant',
-    role: oldName(name),
-    grant: { right: RIGHTS[perm.permType], keys },
-  });
+  const grant = toKeyGrant(perm);
+  if (grant === null) throw etcdError('invalidAuthManagement');
+  return await change(call, { type: 'grant', role: oldName(name), grant });
 }
 
 export async function revokePermission(
@@ -186,6 +182,13 @@ export async function revokePermission(
   const { state } = await readAccess(call);
   requireAdmin(call);
   throw etcdError(state.rules.roles.has(role) ? 'permissionNotGranted' : 'roleNotFound');
+}
+
+/** Returns null if etcd does not accept the permission. */
+export function toKeyGrant(permission: schema.Permission): KeyGrant | null {
+  const { permType } = permission;
+  const keys = toKeys(permission);
+  return keys === null || permType === UNKNOWN_VALUE ? null : { right: RIGHTS[permType], keys };
 }
 
 /** Returns null if etcd does not accept the range. etcd writes all keys as those from the byte 0 on. */

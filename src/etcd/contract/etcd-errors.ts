@@ -1,5 +1,6 @@
 /** etcd's errors: their gRPC status codes, and the exact messages by which clients recognize them. */
 import { type ErrorCode, QuorateError } from '../../wire/errors.ts';
+import { IMPORTING_MESSAGE } from '../../wire/failure-to-error.ts';
 import { TooManyFields } from '../protobuf/wire.ts';
 
 /** The gRPC status codes (https://grpc.io/docs/guides/status-codes). */
@@ -91,6 +92,8 @@ export const ETCD_ERRORS = {
   badTransferee: [FAILED_PRECONDITION, 'etcdserver: bad leader transferee'],
   noLeader: [UNAVAILABLE, 'etcdserver: no leader'],
   leaderChanged: [UNAVAILABLE, 'etcdserver: leader changed'],
+  /** etcd has no such error. With this status code its clients try again. */
+  importing: [UNAVAILABLE, `etcdserver: ${IMPORTING_MESSAGE}`],
   stopped: [UNAVAILABLE, 'etcdserver: server stopped'],
   timeout: [UNAVAILABLE, 'etcdserver: request timed out'],
   timeoutByLeader: [UNAVAILABLE, 'etcdserver: request timed out, possibly due to previous leader failure'],
@@ -132,6 +135,7 @@ const ETCD_ERROR_BY_CODE: Partial<Record<ErrorCode, keyof typeof ETCD_ERRORS>> =
   TOO_MANY_LEASES: 'tooManyRequests',
   PERMISSION_DENIED: 'permissionDenied',
   UNAUTHENTICATED: 'invalidToken',
+  IMPORTING: 'importing',
   NO_QUORUM: 'noLeader',
   RECOVERING: 'noLeader',
   SHUTTING_DOWN: 'stopped',

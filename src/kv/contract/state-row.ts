@@ -30,6 +30,15 @@ export interface ClusterOrigin {
   readonly idOffset: bigint;
 }
 
+/** How far an import has come (ops/imports.ts). */
+export interface ImportProgress {
+  readonly phase: 'running' | 'finished' | 'aborted';
+  readonly id: bigint;
+  readonly batchCount: number;
+  /** While the import runs, the highest revision of its records. Afterwards, the revision at which it left the store. */
+  readonly revision: Revision;
+}
+
 /**
  * The snapshot row types of each table. If you add a table to `KvTables`, the compiler requires an entry here. The
  * compiler then also makes you handle the new rows in `capture.ts`, in `restore.ts` and in the snapshot codec in
@@ -56,6 +65,8 @@ export interface TableRows {
     readonly atMs: number;
     readonly details: Bytes;
   };
+  /** Missing if no import has ever begun. */
+  readonly imports: { readonly type: 'import' } & ImportProgress;
   /** The starting point for replaying `history`: the records as they were just before the oldest readable revision. */
   readonly records: { readonly type: 'record'; readonly record: KvRecord };
   /**

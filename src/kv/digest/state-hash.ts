@@ -7,7 +7,7 @@ import type { Principal } from '../contract/principal.ts';
 import { type Hash128, Murmur128, writeHash128 } from './murmur128.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
 import type { CanonicalEncoder } from './canonical-encoder.ts';
-import type { ClusterOrigin, TableRows } from '../contract/state-row.ts';
+import type { ClusterOrigin, ImportProgress, TableRows } from '../contract/state-row.ts';
 
 /**
  * The version of the state digest's format. Increase it with every change to what is hashed. Nodes compare their
@@ -27,6 +27,7 @@ const SEEDS = {
   inheritedLease: 8,
   access: 9,
   logbook: 10,
+  import: 12,
 } as const;
 
 /** Size of a record's hashed numbers: createRevision, modRevision and version as float64, and lease as int64. */
@@ -123,6 +124,14 @@ function hashNumbersAndBytes(seed: number, numbers: readonly number[], bytes: By
   murmur.start(seed);
   murmur.absorb(view, 0, view.byteLength);
   murmur.absorb(new DataView(bytes.buffer), bytes.byteOffset, bytes.byteLength);
+  return murmur;
+}
+
+export function hashImport({ phase, id, batchCount, revision }: ImportProgress): Hash128 {
+  const { buffer, byteOffset, byteLength } = encoder.encode(`${phase} ${id} ${batchCount} ${revision}`);
+  const murmur = new Murmur128();
+  murmur.start(SEEDS.import);
+  murmur.absorb(new DataView(buffer), byteOffset, byteLength);
   return murmur;
 }
 

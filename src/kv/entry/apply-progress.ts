@@ -163,6 +163,12 @@ export class ApplyProgress {
     this.#revision = revision;
   }
 
+  /** Moves a store without writes to the revision of the store that it has imported. */
+  takeImportedRevision(revision: Revision): void {
+    invariant(this.#revision === EMPTY_STORE_REVISION, 'only a store without writes may import a revision');
+    this.#revision = revision;
+  }
+
   /** The revision that the current operation's next change will get. Reading it does not create that revision. */
   get nextRevision(): Revision {
     return this.#changed ? this.#revision : this.#revision + 1;

@@ -1,6 +1,8 @@
 /** Executes the operations and queries of leases. */
 import type { HandlerResult, OperationHandlers, LeaseName, ResponseOf } from '../../ops/index.ts';
 import { latin1ToBytes } from '../tables/key-text.ts';
+import type { AccessTable } from '../access/access-table.ts';
+import { mayUseLease } from './lease-rights.ts';
 import type { StoredLease, LeaseTable } from './lease-table.ts';
 import type {
   Failure,
@@ -14,26 +16,31 @@ import type { RecordTable } from '../records/record-table.ts';
 import type { PageLimits } from '../contract/request.ts';
 
 /** The part of the state that operations on leases use. */
-type LeaseTableState = StateWithTables<{ readonly leases: LeaseTable; readonly records: RecordTable }>;
+type LeaseTableState = StateWithTables<LeaseTables & { readonly records: RecordTable }>;
+type LeaseTables = { readonly leases: LeaseTable; readonly access: AccessTable };
 
 /**
  * Returns the lease, or null if it does not exist. If access rules restrict the client (`isConfined`), the leases of
  * other clients are treated as nonexistent.
  */
-function findLease(state: StateWithTables<{ readonly leases: LeaseTable }>, id: bigint): StoredLease | null {
+function findLease(state: StateWithTables<LeaseTables>, id: bigint): StoredLease | null {
   const lease = state.tables.leases.find(id);
   if (lease === null || !state.isConfined) return lease;
-  return state.principal === lease.owner.principal ? lease : null;
+  const { principal } = state;
+  const { owner, keys } = lease;
+  if (principal === owner.principal) return lease;
+  const rights = state.tables.access.current.rightsOf({ principal });
+  const mayUse =
+    rights === null ||
+    mayUseLease({ principal, rights }, { owner: owner.principal, keyCount: keys.size, keys });
+  return mayUse ? lease : null;
 }
 
 /**
  * Returns the lease if the client may renew it and attach keys to it; otherwise null. A lease from a backup counts as
  * ended here, because it may have ended in the old cluster. It can still be inspected and revoked.
  */
-export function findRenewableLease(
-  state: StateWithTables<{ readonly leases: LeaseTable }>,
-  id: bigint,
-): StoredLease | null {
+export function findRenewableLease(state: StateWithTables<LeaseTables>, id: bigint): StoredLease | null {
   const lease = findLease(state, id);
   return lease?.isInherited === true ? null : lease;
 }

@@ -19,6 +19,9 @@ import type { TableRows } from '../contract/state-row.ts';
 /** Maximum number of leases; the same on every node. Each lease takes about 500 bytes of memory. */
 export const MAX_LEASES = 100_000;
 
+/** etcd does not record who was granted a lease, so an imported lease has this owner, which no client can have. */
+export const IMPORTED_LEASE_OWNER: Principal = 'node';
+
 export interface StoredLease {
   readonly id: bigint;
   readonly ttlMs: number;
@@ -31,6 +34,7 @@ export interface StoredLease {
 }
 
 interface LeaseRow extends StoredLease, CopyOnWriteRow {
+  ttlMs: number;
   deadlineMs: number;
   isInherited: boolean;
   readonly owner: QuotaUsage;
@@ -70,6 +74,15 @@ export class LeaseTable {
     this.#order.insert(id);
     this.#deadlines.set(id, deadlineMs);
     this.digest.add(hash);
+  }
+
+  /** Adds a lease of an import. If the import has brought this id before, the lease keeps its keys. */
+  import(lease: LeaseFields): void {
+    const row = this.#rows.get(lease.id);
+    if (row === undefined) return this.grant(lease, IMPORTED_LEASE_OWNER);
+    this.captured.copyBeforeChange(row);
+    row.ttlMs = lease.ttlMs;
+    this.renew(lease.id, lease.deadlineMs);
   }
 
   renew(id: bigint, deadlineMs: number): void {

@@ -5,6 +5,7 @@ import {
   isWrite,
   type OperationOf,
   type OpName,
+  OPS,
   type ResponseOf,
 } from '../../ops/index.ts';
 import { executeAccessChange } from '../access/access-table.ts';
@@ -14,6 +15,7 @@ import { ResponseSizeLimiter, resultTooLarge } from '../records/response-size.ts
 import { unreachable } from '../contract/assert.ts';
 import { isInt64, parseCounter, formatCounter } from '../records/counter.ts';
 import { checkFence, FENCE_HANDLERS } from '../fences/fence-operations.ts';
+import { IMPORT_HANDLERS } from '../imports/import-operations.ts';
 import { keyToLatin1, latin1ToBytes, toLatin1Range, type TextRange } from '../tables/key-text.ts';
 import { NO_LEASE } from '../../ops/records.ts';
 import { findRenewableLease, LEASE_HANDLERS } from '../leases/lease-operations.ts';
@@ -107,6 +109,7 @@ const HANDLERS: OperationHandlers<KvState, OpName> = {
   logbookWrite: executeLogbookWrite,
   ...SESSION_HANDLERS,
   ...LEASE_HANDLERS,
+  ...IMPORT_HANDLERS,
   ...FENCE_HANDLERS,
 };
 
@@ -119,8 +122,14 @@ function callOperationHandler<N extends OpName>(
 }
 
 function executeOperation(state: KvState, operation: Operation): Resumable<OperationResponse> {
+  if (state.tables.imports.isRunning && usesKeysOrLeases(operation))
+    return failureResponse(state, { code: 'IMPORTING' });
   if (isWrite(operation)) return checkFenceAndWrite(state, withSequentialSuffix(state, operation));
   return callOperationHandler(state, operation.type, operation);
+}
+
+function usesKeysOrLeases({ type }: Operation): boolean {
+  return OPS[type].permission === 'keys' || type in LEASE_HANDLERS;
 }
 
 /**

@@ -160,6 +160,8 @@ function asStepFailure(failure: Failure): StepFailure {
     case 'PERMISSION_DENIED':
     case 'UNAUTHENTICATED':
     case 'ACCESS_CHANGE_REJECTED':
+    case 'IMPORTING':
+    case 'IMPORT_REJECTED':
       throw new InvariantError(
         'a transaction step must not fail with a session, quota, grant or access error',
       );

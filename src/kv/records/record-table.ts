@@ -158,17 +158,28 @@ export class RecordTable {
   ): void {
     const modRevision = revision;
     if (row === undefined) {
-      this.#insert(text, { key, value, createRevision: revision, modRevision, version: 1, lease });
+      this.#insert(text, { key, value, createRevision: revision, modRevision, version: 1, lease }, revision);
       return;
     }
     const createRevision = this.#rows.createRevision(row);
     const version = this.#rows.version(row) + 1;
-    const record = { key, value, createRevision, modRevision, version, lease };
+    this.#replace(text, row, { key, value, createRevision, modRevision, version, lease }, revision);
+  }
+
+  /** Creates or overwrites a record with the given revisions and version. Its history event gets `revision`. */
+  import(record: KvRecord, revision: Revision): void {
+    const text = keyToLatin1(record.key);
+    const row = this.find(text);
+    if (row === undefined) this.#insert(text, record, revision);
+    else this.#replace(text, row, record, revision);
+  }
+
+  #replace(text: string, row: RowNumber, record: KvRecord, revision: Revision): void {
     const hash = this.#hasher.hash(record);
     this.digest.subtract(this.#rows.hash(row));
     this.digest.add(hash);
     const event = this.#history.events.appendReplacement(this.#rows, row, revision, hash);
-    this.#moveKeyBetweenLeases(text, this.#rows.lease(row), lease);
+    this.#moveKeyBetweenLeases(text, this.#rows.lease(row), record.lease);
     this.#rows.write(row, record, hash, event);
   }
 
@@ -178,10 +189,10 @@ export class RecordTable {
     this.#leases.attach(to, text);
   }
 
-  #insert(text: string, record: KvRecord): void {
+  #insert(text: string, record: KvRecord, revision: Revision): void {
     const hash = this.#hasher.hash(record);
     const previous = this.#history.takeTombstone(text);
-    const event = this.#history.events.appendCreation(text, record.modRevision, previous, hash);
+    const event = this.#history.events.appendCreation(text, revision, previous, hash);
     this.#storeNewRecord(text, record, hash, event);
   }
 

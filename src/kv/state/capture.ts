@@ -46,6 +46,7 @@ export class CopyOnWriteCapture implements StateCapture {
   readonly #tables: KvTables;
   readonly #unfinished: UnfinishedEntry;
   readonly #history: CapturedHistory;
+  readonly #imports: readonly TableRows['imports'][];
   /** A copy of all fenced prefixes, made when the snapshot begins. The table is small, so it needs no copy-on-write. */
   readonly #fences: readonly TableRows['fences'][];
   readonly #access: readonly TableRows['access'][];
@@ -56,6 +57,7 @@ export class CopyOnWriteCapture implements StateCapture {
   constructor(state: KvState) {
     const { leases, sessions, fences, access, logbook, records, history } = state.tables;
     this.#history = new CapturedHistory(records, history);
+    this.#imports = state.tables.imports.rows();
     leases.captured.beginSnapshot();
     sessions.captured.beginSnapshot();
     this.#fences = fences.rows();
@@ -90,6 +92,7 @@ export class CopyOnWriteCapture implements StateCapture {
       fences: [this.#fences],
       access: this.#access.map((row) => [row]),
       logbook: [this.#logbook],
+      imports: this.#imports.map((row) => [row]),
       records: this.#history.records(maxCost),
       history: this.#history.events(maxCost),
     };

@@ -10,9 +10,12 @@
  *               waiting until its owner must have noticed the loss, and then disappears.
  *   history     is compacted, because the changes made after the backup are missing.
  *   sessions    are closed, because the outcome of their writes in the old cluster is unknown.
+ *   an import   that is still running is discarded, because its data is incomplete.
  */
 import { invariant } from '../contract/assert.ts';
 import type { Revision } from '../contract/operation-and-query-types.ts';
+import { runToCompletion } from '../entry/unfinished-entry.ts';
+import { abortImport } from '../imports/import-operations.ts';
 import type { KvState } from './state.ts';
 
 /** 2026-01-01T00:00:00Z, in milliseconds since 1970. */
@@ -44,6 +47,7 @@ export function resetStateForNewCluster(state: KvState, { revision, clusterId }:
   // The new log begins behind a snapshot, and a snapshot covers at least one entry.
   const appliedIndex = Math.max(1, state.appliedIndex);
   const origin = { revision, idOffset: BigInt.asUintN(ID_OFFSET_BITS, BigInt(`0x${clusterId}`)) };
+  runToCompletion(abortImport(state));
   for (const id of sessions.expiredIds(Number.POSITIVE_INFINITY, sessions.size)) sessions.close(id);
   for (const id of leases.idsAfter(null, leases.size)) leases.markRestoredFromBackup(id, clusterTimeMs);
   state.restore({

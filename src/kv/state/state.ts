@@ -7,6 +7,7 @@ import { invariant } from '../contract/assert.ts';
 import { ALL_IN_MEMORY, type MemoryOptions } from '../rows/memory-options.ts';
 import { FenceTable } from '../fences/fence-table.ts';
 import { KeyHistory, type Savepoint } from '../history/history.ts';
+import { ImportTable } from '../imports/import-table.ts';
 import { LeaseTable } from '../leases/lease-table.ts';
 import { LogbookTable } from '../logbook/logbook-table.ts';
 import type { ReadView } from '../records/historical-reads.ts';
@@ -22,6 +23,7 @@ import { ValueBlocks, type ValueReadMode } from '../rows/value-blocks.ts';
 export interface KvTables {
   readonly records: RecordTable;
   readonly history: KeyHistory;
+  readonly imports: ImportTable;
   readonly leases: LeaseTable;
   readonly sessions: SessionTable;
   readonly fences: FenceTable;
@@ -96,6 +98,7 @@ function emptyTables(sessionLimits: SessionLimits, values: ValueBlocks, keySeed:
   return {
     records,
     history,
+    imports: new ImportTable(),
     leases,
     sessions: new SessionTable(sessionLimits),
     fences: new FenceTable(),

@@ -290,6 +290,12 @@ function adminTargetOf(operation: Operation): Omit<AuditSubject, 'audit'> {
     return { changes: withinRecord(describeChanges(decodeChanges(operation.changes) ?? [])) };
   if (operation.type === 'logbookWrite')
     return { target: `${LOGBOOK_KINDS[operation.kind]} ${operation.atMs}` };
+  if (operation.type === 'importBatch')
+    return { target: `id ${operation.id}, batch ${operation.number}, ${operation.records.length} records` };
+  if (operation.type === 'importFinish') {
+    const changes = withinRecord(describeChanges(decodeChanges(operation.accessChanges) ?? []));
+    return { target: `id ${operation.id}, revision ${operation.revision}`, changes };
+  }
   if ('prefix' in operation) return formatRecordKeys([toLatin1Range(prefixRange(operation.prefix))]);
   const fields = Object.keys(OPS[operation.type].request);
   return { target: fields.map((name) => `${name} ${String(Reflect.get(operation, name))}`).join(', ') };

@@ -18,6 +18,8 @@ import { releaseOfLevel } from '../../wire/versions.ts';
 import type { AccessState } from '../../kv/access/access-state.ts';
 import { decodeChanges } from '../../kv/access/change-codec.ts';
 import { requiredRights } from '../../kv/access/required-rights.ts';
+import { mayUseLease } from '../../kv/leases/lease-rights.ts';
+import { keyToLatin1 } from '../../kv/tables/key-text.ts';
 import type { Sender } from '../../kv/contract/principal.ts';
 import { describeDenial, type RequestRejection } from './rejections.ts';
 import type { NodeLimits } from '../config/settings.ts';
@@ -204,6 +206,12 @@ export function withoutHiddenLease(
   access: AccessState,
 ): AnyQueryResult {
   if (found.type !== 'leaseInspect' || found.lease === null) return found;
-  const maySee = sender.principal === found.lease.principal || access.rightsOf(sender) === null;
+  const rights = access.rightsOf(sender);
+  if (rights === null) return found;
+  const { principal: owner, keyCount } = found.lease;
+  const maySee = mayUseLease(
+    { principal: sender.principal, rights },
+    { owner, keyCount, keys: found.keys.map(keyToLatin1) },
+  );
   return maySee ? found : { type: 'leaseInspect', lease: null, keys: [] };
 }

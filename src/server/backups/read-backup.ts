@@ -10,6 +10,7 @@ import {
 } from '../../storage/index.ts';
 import type { SnapshotManifest } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { ETCD_HEAD_BYTES, rejectEtcdSnapshot } from '../../wire/snapshots/etcd-file.ts';
 import { FEATURE_LEVELS } from '../../wire/versions.ts';
 import { HASH, HASH_BYTES, HEADER_BYTES, MAGIC, paddingAfter } from './backup-file.ts';
 import { type ByteSource, fileSource } from './byte-source.ts';
@@ -46,6 +47,7 @@ export async function readBackup(path: string, file: ByteSource): Promise<Backup
     const head = await file.read(HEADER_BYTES);
     if (head.length === 0) throw corruptBackupError(path, 'is not a snapshot: it is empty');
     if (!head.subarray(0, MAGIC.length).equals(MAGIC)) {
+      rejectEtcdSnapshot(Buffer.concat([head, await file.read(ETCD_HEAD_BYTES)]), path);
       const message = `${path} is not a snapshot made by quorate snapshot save, or its header is damaged`;
       const hint = 'If it is compressed or encrypted, undo that first; otherwise use another snapshot file.';
       throw new QuorateError('CORRUPT', message, { details: { hint } });

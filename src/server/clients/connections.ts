@@ -4,6 +4,7 @@
  */
 import type { AccessState } from '../../kv/access/access-state.ts';
 import type { AnyQueryResult, OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
+import type { ImportProgress } from '../../kv/contract/state-row.ts';
 import type { TextRange } from '../../kv/tables/key-text.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Millis, Term } from '../../raft/contract/types.ts';
@@ -14,6 +15,7 @@ import type {
   ServerMessage,
 } from '../../wire/messages/client-protocol.ts';
 import type { ErrorCode, ErrorDetails } from '../../wire/errors.ts';
+import { IMPORTING_MESSAGE } from '../../wire/failure-to-error.ts';
 import { isLinearizable } from '../../wire/messages/read-level.ts';
 import { nameOfOperation, peekOperationSpec } from '../../wire/operations/header.ts';
 import { RequestAuditor } from '../audit/request-auditor.ts';
@@ -113,6 +115,7 @@ export class ClientConnections {
   readonly #newestAccess: () => AccessState | null;
   /** The rules by which the open watches were last judged. */
   #watchAccess: AccessState;
+  #watchImport: ImportProgress | null;
 
   constructor({
     view,
@@ -140,6 +143,7 @@ export class ClientConnections {
     this.#admission = new AdmissionControl(this.#requests, options.limits.maxInFlightPerConnection, options);
     this.#newestAccess = newestAccess;
     this.#watchAccess = machine.access;
+    this.#watchImport = machine.lastImport;
     const { audit } = ports;
     this.#audit =
       audit === undefined
@@ -194,10 +198,11 @@ export class ClientConnections {
       this.#closeWithError(connection, ...notMemberRejection(this.#identity.self));
   }
 
-  /** Called after entries were applied, while none is partly applied. Ends the watches that new rules forbid. */
+  /** Called after entries were applied, while none is partly applied. Ends the watches that may not go on. */
   onApplied(): void {
-    const { access } = this.#machine;
-    if (access !== this.#watchAccess) this.watches.recheckRights();
+    const { access, lastImport } = this.#machine;
+    if (access !== this.#watchAccess || lastImport !== this.#watchImport) this.watches.recheckRights();
+    this.#watchImport = lastImport;
     this.#watchAccess = access;
     this.watches.onApplied();
   }
@@ -402,6 +407,10 @@ export class ClientConnections {
 
   /** Judges a read by the rules of the state that it is about to read. Fails it and returns false if they forbid it. */
   authorizeRead(request: ReadRequest): boolean {
+    if (this.#machine.lastImport?.phase === 'running' && readsData(request)) {
+      this.fail(request, 'IMPORTING', IMPORTING_MESSAGE, 'not-applied');
+      return false;
+    }
     const rights = this.#machine.access.rightsOf(request);
     if (rights === null && this.#audit?.recordsReads !== true) return true;
     const rejection = this.#runCheckCatchingBugs(() =>
@@ -491,4 +500,9 @@ export class ClientConnections {
       if (client.isHandshakeDone) this.#ports.sendToClient(connection, message);
     }
   }
+}
+
+/** A read of no keys only waits for the node to catch up. Requests about members, status and access begin with one. */
+function readsData({ query }: ReadRequest): boolean {
+  return query.type !== 'get' || query.keys.length > 0;
 }

@@ -7,6 +7,7 @@ import type { Revision } from '../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Logbook } from '../../kv/logbook/logbook-table.ts';
 import { writeToLogbook } from '../events/logbook.ts';
+import { errorFromFailure } from '../../wire/failure-to-error.ts';
 import { Deferred } from '../host/deferred.ts';
 import { type DrillTarget, Drills } from '../drills/drills.ts';
 import type { HttpBodies } from './bodies.ts';
@@ -227,6 +228,7 @@ export class HttpBackend
         'UNAVAILABLE',
         `${id} is replaying its log or fetching its data; use another node`,
       );
+    if (this.status().isImporting) throw errorFromFailure({ code: 'IMPORTING' });
     // The node may have been behind when it first checked the right.
     this.#require(caller, { right: 'snapshot' }, 'snapshot');
     return await this.#requireCore().takeSnapshot(caller.principal);

@@ -29,6 +29,7 @@ const NAMES = {
   placement: ['voters', 'leader', 'replaceAfterMs', 'dryRun', 'timeoutMs'],
   clearPlacement: ['clear', 'timeoutMs'],
   access: ['ifRevision', 'timeoutMs'],
+  import: ['timeoutMs'],
   memberList: ['timeoutMs'],
   logbook: ['drill', 'timeoutMs'],
   ready: ['maxLagMs'],

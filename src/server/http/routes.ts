@@ -15,6 +15,7 @@ import { runAudited } from './run-audited.ts';
 import { placementAuditTarget, servePlacement } from './serve-placement.ts';
 import { sendAccess, serveAccessChange } from './serve-access.ts';
 import { serveBackup } from './serve-backup.ts';
+import { serveImport } from './serve-import.ts';
 import { serveLog } from './serve-log.ts';
 import { sendLogbook, serveDrillMeasurements } from './serve-logbook.ts';
 import { isDashboardRequest, serveDashboard } from './dashboard-files.ts';
@@ -54,6 +55,7 @@ POST   /v1/placement?voters=a=2,b=1   sets the placement, and answers when that 
                                    ?leader=a,b, ?replaceAfterMs=N; ?dryRun only checks it; ?clear alone removes it
 GET    /v1/access                  users, roles, tokens and revocations, for quorate access export
 POST   /v1/access?ifRevision=N     applies the list of changes in the body, all or none (docs/access.md)
+POST   /v1/import                  one step of quorate import; only for that command
 POST   /v1/compact?revision=N      removes the history before revision N
 POST   /v1/transfer?to=ID          makes another node the leader; only on the leader. Without ?to, the leader chooses
 POST   /v1/drill?fault=F&forMs=N   the leader fails for N ms, if drills are allowed: leader-pause or leader-isolate;
@@ -63,8 +65,8 @@ GET    /v1/snapshot                a snapshot of all keys as a file, for quorate
                                    ?local takes this node's own state, which needs no majority
 GET    /v1/log?after=INDEX         the committed log entries after INDEX, for quorate snapshot save --log
 
-init, recover, access, changes of members or placement, compact, transfer, drill, snapshot and log need this header,
-which web pages cannot add:
+init, recover, access, import, changes of members or placement, compact, transfer, drill, snapshot and log need this
+header, which web pages cannot add:
 curl -H '${ADMIN_REQUEST_HEADER}: 1' -o FILE http://HOST:PORT/v1/snapshot
 `;
 
@@ -151,6 +153,10 @@ const ADMIN_ROUTES: ReadonlyMap<string, AdminRoute> = new Map<string, AdminRoute
     },
   ],
   ['/v1/access', { ...ACCESS_READ, method: 'POST', serve: serveAccessChange }],
+  [
+    '/v1/import',
+    { operation: 'import', method: 'POST', requiredRight: ALL, target: () => null, serve: serveImport },
+  ],
   [
     '/v1/compact',
     { operation: 'compact', method: 'POST', requiredRight: ALL, target: () => null, serve: serveCompact },

@@ -179,6 +179,7 @@ type ConsensusStatus = Pick<
   | 'revision'
   | 'clusterTimeMs'
   | 'keyCount'
+  | 'isImporting'
   | 'digest'
 >;
 
@@ -202,6 +203,7 @@ function consensusStatus(core: NodeCore | null, now: Millis): ConsensusStatus {
     revision: machine?.revision ?? 0,
     clusterTimeMs: machine?.clusterTimeMs ?? 0,
     keyCount: machine?.keyCount ?? 0,
+    isImporting: machine?.lastImport?.phase === 'running',
     digest: machine?.isUnfinished === false ? maskDigest(machine.digest()) : '',
   };
 }

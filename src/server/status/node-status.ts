@@ -84,6 +84,8 @@ export interface NodeStatus {
   readonly revision: number;
   readonly clusterTimeMs: number;
   readonly keyCount: number;
+  /** True from the beginning of an import until it has finished or was given up. Clients are refused meanwhile. */
+  readonly isImporting: boolean;
   /**
    * A hash of the state, equal on all nodes at the same applied index. It is an empty string while an operation on many
    * keys is partly applied.

@@ -1,5 +1,7 @@
 /** The reasons why a node refuses or ends a watch. */
 import type { ChangeLog } from '../../kv/records/change-log.ts';
+import type { StateMachine } from '../../kv/state-machine.ts';
+import { IMPORTING_MESSAGE } from '../../wire/failure-to-error.ts';
 import type { ClientMessage } from '../../wire/messages/client-protocol.ts';
 import type { RequestRejection } from '../authorization/rejections.ts';
 import { checkRange } from '../authorization/request-checks.ts';
@@ -27,6 +29,19 @@ export function checkNewWatch(
   }
   if (leaderless !== null) return { code: 'NO_QUORUM', message: leaderless };
   return from < changes.compactRevision ? compactedRejection(changes) : checkRange(range, limits);
+}
+
+/**
+ * Returns why an import rules out a watch that began at the revision `from`, or null. An import sends no events, so a
+ * watch must end even if this node has applied the whole import in one turn.
+ */
+export function checkImport(
+  from: number,
+  { lastImport, changes }: Pick<StateMachine, 'lastImport' | 'changes'>,
+): RequestRejection | null {
+  if (lastImport === null) return null;
+  if (lastImport.phase === 'running') return { code: 'IMPORTING', message: IMPORTING_MESSAGE };
+  return from <= lastImport.revision ? compactedRejection(changes) : null;
 }
 
 /** Returns the error for a watch whose next changes have been compacted out of history. */

@@ -26,7 +26,7 @@ import { RESPONSE_BYTES_PER_US } from '../scheduling/scheduler.ts';
 import { type EventBatch, type RevisionChanges, toWatchMessage, EventBatchCache } from './event-batches.ts';
 import * as costs from './costs.ts';
 import { isSingleKey } from './range-index.ts';
-import { compactedRejection, checkNewWatch, type OpenWatchRequest } from './rejections.ts';
+import { compactedRejection, checkImport, checkNewWatch, type OpenWatchRequest } from './rejections.ts';
 import { canShareRecipients, readHistoryChunk, type WatchRecipients, WatchGroups } from './watch-groups.ts';
 import { ProgressTimers } from './progress-timers.ts';
 import { UnsentChanges } from './unsent-changes.ts';
@@ -115,6 +115,7 @@ export class Watches {
     const others = this.#table.countOf(connection);
     const rejection =
       this.#parts.authorizeWatch?.(connection, toLatin1Range(message.range)) ??
+      checkImport(from, this.#machine) ??
       checkNewWatch(message, others, leaderless, changes, this.#limits) ??
       this.#memory.rejectionOf(sender, message.range);
     if (rejection !== null) return this.#sendFailure(connection, id, rejection);
@@ -234,7 +235,7 @@ export class Watches {
     return true;
   }
 
-  /** Schedules a new check of every watch's access rights. No event is sent until all are checked. */
+  /** Schedules a new check of every watch against the access rules and the last import. No event is sent until all are checked. */
   recheckRights(): void {
     this.#unchecked = this.#table.all();
     this.#ports.scheduler.background.add(this.#maintenance);
@@ -246,7 +247,9 @@ export class Watches {
       if (!this.#tryChargeMaintenance()) return false;
       const { done, value: watch } = this.#unchecked.next();
       if (done === true) break;
-      const denial = this.#parts.authorizeWatch?.(watch.connection, watch.group.range) ?? null;
+      const denial =
+        this.#parts.authorizeWatch?.(watch.connection, watch.group.range) ??
+        checkImport(watch.from, this.#machine);
       if (denial !== null) this.#removeAndFail(watch, denial);
     }
     this.#unchecked = null;

@@ -17,6 +17,7 @@ import type {
 import { isWrite } from '../../ops/index.ts';
 import type { OperationOf, OpName, WriteName } from '../../ops/index.ts';
 import { checkFence, FENCE_ROWS, withSequentialKey } from './fences.ts';
+import { IMPORT_ROWS, isImporting } from './imports.ts';
 import { LEASE_ROWS } from './leases.ts';
 import { meetsConditions } from './reads.ts';
 import type {
@@ -179,12 +180,15 @@ const MODEL: OperationModels<OpName> = {
   },
 
   ...LEASE_ROWS,
+  ...IMPORT_ROWS,
   ...FENCE_ROWS,
   ...SESSION_ROWS,
 };
 
 /** Applies one operation, and returns the new state and the response. */
 export function step(state: ModelState, operation: Operation, context: StepContext): StepOutcome {
+  if (isImporting(state) && (isWrite(operation) || operation.type === 'txn' || operation.type in LEASE_ROWS))
+    return failureOutcome(state, { code: 'IMPORTING' });
   const result = isWrite(operation)
     ? checkFenceAndApplyWrite(state, withSequentialKey(state, operation), context)
     : applyOperationModel(state, operation.type, operation, context);

@@ -7,6 +7,7 @@ import type {
   OperationResponse,
   Revision,
 } from '../../kv/contract/operation-and-query-types.ts';
+import type { ImportProgress } from '../../kv/contract/state-row.ts';
 import { SortedMap } from './sorted-map.ts';
 
 /** The lease id that means "no lease". In a lease grant, it asks the cluster to choose the id. */
@@ -26,6 +27,7 @@ export interface ModelState {
   /** Maps each fenced key prefix to the lock whose fencing token its writes must carry. */
   readonly fences: ReadonlyMap<string, string>;
   readonly sessions: SortedMap<bigint, ModelSession>;
+  readonly lastImport: ImportProgress | null;
 }
 
 /** The records by the `bytesText` of their keys. */
@@ -65,6 +67,7 @@ export const EMPTY_STATE: ModelState = {
   leases: new SortedMap(),
   fences: new Map(),
   sessions: new SortedMap(),
+  lastImport: null,
 };
 
 /** Returns the state at the start of a log entry with this timestamp. Cluster time never decreases. */

@@ -258,6 +258,8 @@ const failure = taggedUnionShape<'code', Failure>('code', {
   PERMISSION_DENIED: { tag: 20, fields: {} },
   UNAUTHENTICATED: { tag: 21, fields: {} },
   ACCESS_CHANGE_REJECTED: { tag: 22, fields: { reason: freeText, subject: freeText } },
+  IMPORTING: { tag: 25, fields: {} },
+  IMPORT_REJECTED: { tag: 26, fields: { reason: freeText } },
 });
 
 const getResultFields = { records: list(nullable(kvRecord)) };

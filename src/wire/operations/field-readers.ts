@@ -104,12 +104,16 @@ const ttlMs: FieldReader<number> = (from, { reader }) => {
 };
 
 /** Stops at the end of the input, so a forged length cannot cause a long loop. */
-const ids: FieldReader<readonly bigint[]> = (_, { reader }) => {
-  const list: bigint[] = [];
-  const length = reader.uint16();
-  while (list.length < length && !reader.isTruncated) list.push(reader.int64());
-  return list;
-};
+function listReader<T>(readItem: FieldReader<T>): FieldReader<readonly T[]> {
+  return (from, input, name, type) => {
+    const list: T[] = [];
+    const length = input.reader.uint16();
+    while (list.length < length && !input.reader.isTruncated) list.push(readItem(from, input, name, type));
+    return list;
+  };
+}
+
+const ids = listReader((_, { reader }) => reader.int64());
 
 const READERS: {
   readonly [T in NonTxnFieldType]: FieldReader<
@@ -147,6 +151,19 @@ const READERS: {
   },
   ids,
   renewedIds: ids,
+  keys: listReader((from) => from.key()),
+  records: listReader((from, { reader }) => ({
+    key: from.key(),
+    value: from.value(),
+    createRevision: from.count('create revision'),
+    modRevision: from.count('revision'),
+    version: from.count('version'),
+    lease: reader.int64(),
+  })),
+  leases: listReader((from, input, ...field) => ({
+    id: input.reader.int64(),
+    ttlMs: ttlMs(from, input, ...field),
+  })),
   lease: (from, { reader }) => {
     const keeps = from.flag(FLAG_KEEP_LEASE);
     if (!from.flag(FLAG_LEASE)) return keeps ? 'keep' : undefined;

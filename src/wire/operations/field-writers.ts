@@ -7,6 +7,7 @@
  *   target                a key. With flag 2 it begins a range, and the end of the range follows
  *   numbers               8 bytes; signed if they are bigints
  *   ids, renewedIds       2 bytes count, and 8 bytes for each
+ *   keys, records, leases 2 bytes count, and the items. Each item has its fields in the order of its type
  *   lease                 with flag 4: the id, which is not 0. Flag 8 keeps the lease
  *   fence                 with flag 32: the lock's key prefix, encoded like a key, and 8 bytes fencing token
  *   returnPrevious        flag 1
@@ -66,6 +67,19 @@ const WRITERS: { readonly [T in keyof FieldTypes]: FieldWriter<FieldValue<T>> } 
   secret: int64,
   ids: listWriter(int64),
   renewedIds: listWriter(int64),
+  keys: listWriter(key),
+  records: listWriter((to, record) => {
+    to.key(record.key);
+    to.value(record.value);
+    to.uint53(record.createRevision);
+    to.uint53(record.modRevision);
+    to.uint53(record.version);
+    to.int64(record.lease);
+  }),
+  leases: listWriter((to, { id, ttlMs }) => {
+    to.int64(id);
+    to.uint53(ttlMs);
+  }),
   lease: (to, lease = 0n) => {
     if (lease === 'keep') return FLAG_KEEP_LEASE;
     if (lease === 0n) return 0;

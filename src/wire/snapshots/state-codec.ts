@@ -19,7 +19,7 @@
  */
 import type { Principal } from '../../kv/contract/principal.ts';
 import type { KvRecord, OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
-import type { StateRow } from '../../kv/contract/state-row.ts';
+import type { ImportProgress, StateRow } from '../../kv/contract/state-row.ts';
 import type { ByteReader } from '../bytes/byte-reader.ts';
 import { isPrincipal } from '../names/principals.ts';
 import { ChunkedBytes } from '../bytes/chunked-bytes.ts';
@@ -55,7 +55,11 @@ export const KIND = {
   fence: 8,
   access: 9,
   logbook: 10,
+  import: 12,
 } as const satisfies Record<StateRow['type'], number>;
+
+/** The phases of an import. A row has the position in this list. */
+export const IMPORT_PHASES: readonly ImportProgress['phase'][] = ['running', 'finished', 'aborted'];
 
 export const storedResponse: Shape<OperationResponse | null> = nullable<OperationResponse>(response);
 
@@ -185,6 +189,8 @@ function decodeFields(reader: ByteReader, kind: number): StateRow {
       return { type: 'access', revision: readCount(reader), changes: reader.bytes32() };
     case KIND.logbook:
       return { type: 'logbook', kind: readCount(reader), atMs: readCount(reader), details: reader.bytes32() };
+    case KIND.import:
+      return { type: 'import', ...decodeImport(reader) };
     case KIND.record:
       return { type: 'record', record: decodeRecord(reader) };
     case KIND.put:
@@ -200,6 +206,12 @@ function decodeFields(reader: ByteReader, kind: number): StateRow {
     default:
       throw corruptSnapshotError(`unknown row kind ${kind}`);
   }
+}
+
+function decodeImport(reader: ByteReader): ImportProgress {
+  const phase = IMPORT_PHASES[readCount(reader)];
+  if (phase === undefined) throw corruptSnapshotError('an import has an unknown phase');
+  return { phase, id: reader.int64(), batchCount: readCount(reader), revision: readCount(reader) };
 }
 
 function decodeRecord(reader: ByteReader): KvRecord {

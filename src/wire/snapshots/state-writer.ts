@@ -13,7 +13,7 @@ import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import type { StateRow } from '../../kv/contract/state-row.ts';
 import { QuorateError } from '../errors.ts';
 import { packFrame } from '../frames/frame.ts';
-import { FORMAT, storedResponse, KIND, LENGTH_BYTES, MAX_ROW_BYTES } from './state-codec.ts';
+import { FORMAT, IMPORT_PHASES, storedResponse, KIND, LENGTH_BYTES, MAX_ROW_BYTES } from './state-codec.ts';
 import { LONG_KEY } from '../bytes/byte-reader.ts';
 import { setUint53, UINT53_BYTES } from '../bytes/uint53.ts';
 import { encoder } from '../bytes/text-coders.ts';
@@ -112,6 +112,12 @@ export class StateRowWriter {
         this.#writeCount(row.kind);
         this.#writeCount(row.atMs);
         return this.#writeValueLength(row.details);
+      case 'import':
+        this.#writeCount(IMPORT_PHASES.indexOf(row.phase));
+        this.#writeId(row.id);
+        this.#writeCount(row.batchCount);
+        this.#writeCount(row.revision);
+        return EMPTY_BYTES;
       case 'record':
         this.#writeCount(row.record.createRevision);
         this.#writeCount(row.record.modRevision);

@@ -14,7 +14,7 @@ export class EtcdProcess implements AsyncDisposable {
   }
 
   /** Starts the installed etcd, unless `program` names another one. */
-  static async start(program = 'etcd'): Promise<EtcdProcess> {
+  static async start(program = 'etcd', flags: Readonly<Record<string, string>> = {}): Promise<EtcdProcess> {
     const group = await ProcessGroup.create();
     const [client = '', peer = ''] = (await freeAddresses(2)).map(String);
     const args = Object.entries({
@@ -26,6 +26,7 @@ export class EtcdProcess implements AsyncDisposable {
       'initial-advertise-peer-urls': `http://${peer}`,
       'initial-cluster': `one=http://${peer}`,
       'log-level': 'error',
+      ...flags,
     }).flatMap(([name, value]) => [`--${name}`, value]);
     const etcd = new SupervisedProcess('etcd', group);
     etcd.spawn({ program, args });

@@ -86,6 +86,12 @@ const FIELDS: { readonly [T in keyof FieldTypes]: Arbitrary<FieldTypes[T] | unde
   secret: orOmitted(fc.bigInt({ min: 1n, max: 2n ** 63n - 1n })),
   ids,
   renewedIds: ids,
+  keys: fc.array(key, { maxLength: 3 }),
+  records: fc.array(
+    fc.record({ key, value: bytes, createRevision: count, modRevision: count, version: count, lease: int64 }),
+    { maxLength: 2 },
+  ),
+  leases: fc.array(fc.record({ id: int64, ttlMs }), { maxLength: 2 }),
   lease: orOmitted(
     fc.oneof(
       fc.constant('keep' as const),

@@ -45,6 +45,8 @@ const failure: Arbitrary<Failure> = fc.oneof(
   fc.record({ code: fc.constant('LEASE_EXISTS' as const), lease: int64 }),
   fc.constantFrom<Failure[]>({ code: 'PERMISSION_DENIED' }, { code: 'UNAUTHENTICATED' }),
   fc.record({ code: fc.constant('ACCESS_CHANGE_REJECTED' as const), reason: name, subject: name }),
+  fc.constant({ code: 'IMPORTING' as const }),
+  fc.record({ code: fc.constant('IMPORT_REJECTED' as const), reason: name }),
   fc.constant<SessionFailure>({ code: 'SESSION_EXPIRED' }),
   fc.constant<SessionFailure>({ code: 'RESOLVED_NEVER' }),
   fc.record({
@@ -110,7 +112,11 @@ const plainResponse: Arbitrary<OperationResponse> = fc.oneof(
   fc.record({ type: fc.constant('leaseRevoke' as const), revision: count, deleted: count }),
   fc.record({ type: fc.constant('leaseExpire' as const), revision: count, expired: ids, deleted: count }),
   fc.record({ type: fc.constant('accessChange' as const), revision: count, accessRevision: count }),
-  fc.record({ type: fc.constant('fenceSet' as const), revision: count }),
+  fc.record({
+    type: fc.constantFrom(...(['fenceSet', 'importBegin', 'importBatch', 'importFinish'] as const)),
+    revision: count,
+  }),
+  fc.record({ type: fc.constant('importAbort' as const), revision: count, wasRunning: fc.boolean() }),
   fc.record({ type: fc.constant('logbookWrite' as const), revision: count, isStored: fc.boolean() }),
   fc.record({ type: fc.constant('fenceRemove' as const), revision: count, removed: fc.boolean() }),
   fc.record({ type: fc.constant('sessionOpen' as const), revision: count, session: int64 }),

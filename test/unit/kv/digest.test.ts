@@ -156,6 +156,7 @@ test('replaced, incremented and deleted records do not affect the digest after t
 const TOUCHED: Readonly<Record<keyof KvTables, (tables: KvTables) => void>> = {
   records: ({ records }) => records.digest.add(LANES),
   history: ({ history }) => history.events.total.add(LANES),
+  imports: ({ imports }) => imports.digest.add(LANES),
   leases: ({ leases }) => leases.digest.add(LANES),
   sessions: ({ sessions }) => sessions.digest.add(LANES),
   fences: ({ fences }) => fences.digest.add(LANES),

@@ -46,6 +46,7 @@ function line(row: StateRow): string {
     case 'fence':
     case 'logbook':
     case 'access':
+    case 'import':
       return row.type;
   }
 }

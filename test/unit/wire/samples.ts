@@ -83,6 +83,26 @@ export const OPERATIONS: OneOfEach<Operation> = {
     ifRevision: 5,
     changes: text.encode('[{"type":"addRole","role":"app"}]'),
   },
+  importBegin: { type: 'importBegin', id: -7n },
+  importBatch: {
+    type: 'importBatch',
+    id: -7n,
+    number: 2,
+    leases: [{ id: 5n, ttlMs: 1_000 }],
+    records: [{ key, value: text.encode('one'), createRevision: 2, modRevision: 9, version: 3, lease: 5n }],
+    deletedKeys: [text.encode('b')],
+    endedLeases: [6n],
+  },
+  importFinish: {
+    type: 'importFinish',
+    id: -7n,
+    revision: 300,
+    leaseCount: 1,
+    digest: text.encode('0f'),
+    ifAccessRevision: 1,
+    accessChanges: text.encode('[]'),
+  },
+  importAbort: { type: 'importAbort' },
   resolve: { type: 'resolve', session: 2n ** 40n, sequence: 2 ** 33 },
 };
 

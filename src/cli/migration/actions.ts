@@ -1,0 +1,162 @@
+/** `quorate import` and `quorate export`. */
+import { randomBytes } from 'node:crypto';
+import { type FileHandle, open } from 'node:fs/promises';
+import {
+  ClusterImport,
+  type Cutover,
+  EtcdClient,
+  EtcdExport,
+  type ImportJob,
+  importSnapshot,
+  ImportWriter,
+  type MigrationResult,
+  type Reporter,
+  toMigrationError,
+} from '../../migration/index.ts';
+import { QuorateError } from '../../server/cli-exports.ts';
+import type { Io } from '../terminal/io.ts';
+import type { MigrationContext } from './context.ts';
+import { etcdAddressOf, type EtcdFlags, invalid, ownAddressOf } from './etcd-address.ts';
+import { ImportChannel } from './import-channel.ts';
+import { ProgressLine } from './progress-line.ts';
+
+interface ImportFlags extends EtcdFlags<'from'> {
+  readonly fromSnapshot?: string;
+  readonly whenQuiet?: number;
+  readonly skipUsers?: boolean;
+}
+
+/** After Enter, writes that were under way get this long to arrive. */
+const QUIET_AFTER_ENTER_MS = 1_000;
+
+export async function importEtcd(context: MigrationContext, flags: ImportFlags): Promise<void> {
+  const { from, fromSnapshot, whenQuiet, skipUsers = false } = flags;
+  if ((from === undefined) === (fromSnapshot === undefined))
+    throw invalid('give either --from or --from-snapshot');
+  if (from === undefined && whenQuiet !== undefined) throw invalid('--when-quiet needs --from');
+  const channel = new ImportChannel(context);
+  using reporter = new ProgressLine(context.io.stderr);
+  const writer = new ImportWriter(
+    randomBytes(8).readBigInt64BE(),
+    async (step) => void (await channel.send(step)),
+  );
+  const { signal } = context;
+  const job = { writer, reporter, signal, skipsUsers: skipUsers, readAccess: () => channel.readAccess() };
+  try {
+    const result = await (fromSnapshot === undefined
+      ? fromCluster(job, flags, context.io)
+      : fromFile(job, fromSnapshot));
+    reporter[Symbol.dispose]();
+    await printResult(context, result, 'imported', 'the cluster serves clients');
+  } catch (error) {
+    if (channel.isOpen)
+      reporter.notice(
+        'The import is unfinished, and the cluster refuses clients. Run the command again, or quorate import abort.',
+      );
+    throw toMigrationError(error, 'etcd', 'log in as a user with the role root: --from-user, or --from-cert');
+  }
+}
+
+async function fromFile(job: ImportJob, name: string): Promise<MigrationResult> {
+  await using file = await openFile(name);
+  if (!(await file.stat()).isFile())
+    throw invalid(`${name} is not a file; in a folder of etcd, the data is in member/snap/db`);
+  return await importSnapshot(job, file.fd, name);
+}
+
+async function openFile(name: string): Promise<FileHandle> {
+  try {
+    return await open(name);
+  } catch (error) {
+    throw invalid(`${name} cannot be read: ${error instanceof Error ? error.message : String(error)}`);
+  }
+}
+
+async function fromCluster(job: ImportJob, flags: ImportFlags, io: Io): Promise<MigrationResult> {
+  using client = new EtcdClient(etcdAddressOf('from', flags), job.signal);
+  const { whenQuiet: quietMs } = flags;
+  using enter = quietMs === undefined ? new EnterCutover(io.stdin, job.reporter) : null;
+  const onCaughtUp = (): void =>
+    job.reporter.notice(
+      `Copied. Stop the writers; the import finishes after ${(quietMs ?? 0) / 1_000} s without a write.`,
+    );
+  return await new ClusterImport(job, client).run(
+    enter ?? { quietMs: quietMs ?? 0, onCaughtUp, isAllowed: () => true },
+  );
+}
+
+/** Allows the end of the import when a line arrives on standard input. */
+class EnterCutover implements Cutover, Disposable {
+  readonly quietMs = QUIET_AFTER_ENTER_MS;
+  readonly #stdin: Io['stdin'];
+  readonly #reporter: Reporter;
+  #state: 'copying' | 'asked' | 'allowed' | 'closed' = 'copying';
+
+  constructor(stdin: Io['stdin'], reporter: Reporter) {
+    this.#stdin = stdin;
+    this.#reporter = reporter;
+    const onClosed = (): void => void (this.#state = this.#state === 'allowed' ? 'allowed' : 'closed');
+    stdin.on('end', onClosed).on('error', onClosed);
+    stdin.on('data', () => {
+      // On a terminal, a key that was pressed before the question is no answer.
+      if (this.#state !== 'copying' || stdin.isTTY !== true) this.#state = 'allowed';
+    });
+  }
+
+  onCaughtUp(): void {
+    if (this.#state === 'copying') this.#state = 'asked';
+    this.#reporter.notice('Copied. Stop the writers, then press Enter.');
+  }
+
+  isAllowed(): boolean {
+    if (this.#state !== 'closed') return this.#state === 'allowed';
+    const hint =
+      'without a terminal, use --when-quiet, or write a line to standard input when the writers have stopped';
+    throw new QuorateError(
+      'INVALID_ARGUMENT',
+      'standard input has ended, so nothing can tell the import to finish',
+      { details: { hint } },
+    );
+  }
+
+  [Symbol.dispose](): void {
+    this.#stdin.destroy();
+  }
+}
+
+export async function abortImport(context: MigrationContext): Promise<void> {
+  const response = await new ImportChannel(context).send({ type: 'importAbort' });
+  const wasRunning = Reflect.get(Object(response), 'wasRunning') === true;
+  const line = wasRunning
+    ? 'the import was given up; the cluster is empty and serves clients'
+    : 'no import is running';
+  await context.out.printOne({ json: { wasRunning }, raw: line, cells: [line] });
+}
+
+export async function exportEtcd(context: MigrationContext, flags: EtcdFlags<'to'>): Promise<void> {
+  using target = new EtcdClient(etcdAddressOf('to', flags), context.signal);
+  using source = new EtcdClient(ownAddressOf(context.connection), context.signal);
+  using reporter = new ProgressLine(context.io.stderr);
+  // This request has the errors of all other commands, if the cluster cannot be reached or needs a login.
+  const { rules } = await new ImportChannel(context).readAccess();
+  try {
+    const result = await new EtcdExport(source, target, reporter).run();
+    if (rules.users.size > 0)
+      reporter.notice('Users and roles were not copied; quorate access export lists them.');
+    reporter[Symbol.dispose]();
+    await printResult(context, result, 'exported', 'etcd can serve the clients');
+  } catch (error) {
+    throw toMigrationError(error, 'etcd', 'log in as a user with the role root: --to-user, or --to-cert');
+  }
+}
+
+async function printResult(
+  { out }: MigrationContext,
+  result: MigrationResult,
+  verb: string,
+  next: string,
+): Promise<void> {
+  const { revision, keyCount, leaseCount } = result;
+  const line = `${verb} ${keyCount} keys and ${leaseCount} leases at revision ${revision}; both sides are equal, and ${next}`;
+  await out.printOne({ json: result, raw: line, cells: [line] });
+}

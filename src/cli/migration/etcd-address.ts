@@ -1,0 +1,62 @@
+/** Makes the address of an etcd, or of this cluster's etcd API, from flags. */
+import { readFileSync } from 'node:fs';
+import { createSecureContext } from 'node:tls';
+import { readTlsFolder } from '../../client/tls-folder.ts';
+import type { EtcdAddress } from '../../migration/index.ts';
+import { formatEndpoint, parseEndpoints, QuorateError } from '../../server/cli-exports.ts';
+import { type ConnectionSettings, isSecure } from '../cluster/http-request.ts';
+
+type Side = 'from' | 'to';
+export type EtcdFlags<S extends Side> = {
+  readonly [Name in `${S}${'' | 'Ca' | 'Cert' | 'Key' | 'User'}`]?: string;
+};
+
+export function etcdAddressOf(side: Side, flags: EtcdFlags<Side>): EtcdAddress {
+  const [ca, cert, key] = [flags[`${side}Ca`], flags[`${side}Cert`], flags[`${side}Key`]].map(readPem);
+  if ((cert === undefined) !== (key === undefined))
+    throw invalid(`--${side}-cert and --${side}-key go together`);
+  try {
+    createSecureContext({ ca, cert, key });
+  } catch (error) {
+    throw invalid(`--${side}-cert and --${side}-key are not a certificate and its key: ${String(error)}`);
+  }
+  const hasTls = ca !== undefined || cert !== undefined;
+  const urls = (flags[side] ?? '').split(',').map((given) => {
+    const url = given.includes('://') ? given : `${hasTls ? 'https' : 'http'}://${given}`;
+    if (!URL.canParse(url) || !/^https?:\/\/[^/@]+\/?$/u.test(url))
+      throw invalid(`--${side} takes the client URLs of etcd, such as http://10.0.0.1:2379`);
+    if (hasTls && url.startsWith('http:'))
+      throw invalid(`certificates are given, but ${url} is not an https URL`);
+    return url;
+  });
+  const user = flags[`${side}User`];
+  if (user?.includes(':') === false) throw invalid(`--${side}-user takes NAME:PASSWORD`);
+  return { urls, tls: { ca, cert, key }, login: loginOf(user) };
+}
+
+export function ownAddressOf(connection: ConnectionSettings): EtcdAddress {
+  const { endpoints, tls, user, accessToken } = connection;
+  const scheme = isSecure(connection) ? 'https' : 'http';
+  return {
+    urls: parseEndpoints(endpoints).map((endpoint) => `${scheme}://${formatEndpoint(endpoint)}`),
+    tls: tls === undefined ? {} : readTlsFolder(tls),
+    login: accessToken === undefined ? loginOf(user) : { token: accessToken },
+  };
+}
+
+function loginOf(user: string | undefined): EtcdAddress['login'] {
+  const [name, ...password] = user?.split(':') ?? [];
+  return name === undefined ? null : { name, password: password.join(':') };
+}
+
+function readPem(file: string | undefined): Buffer | undefined {
+  try {
+    return file === undefined ? undefined : readFileSync(file);
+  } catch (error) {
+    throw invalid(`${file} cannot be read: ${error instanceof Error ? error.message : String(error)}`);
+  }
+}
+
+export function invalid(message: string): QuorateError {
+  return new QuorateError('INVALID_ARGUMENT', message);
+}

@@ -1,0 +1,73 @@
+/** Carries the requests of an import to whichever node answers. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { encodeOperation, type ImportOperation, PATIENCE_MS } from '../../migration/index.ts';
+import type { AccessState } from '../../server/access-exports.ts';
+import { formatEndpoint, parseEndpoints, QuorateError } from '../../server/cli-exports.ts';
+import { fetchAccess } from '../access/access-client.ts';
+import { type ConnectionSettings, keptAlive } from '../cluster/http-request.ts';
+import { requestJson } from '../cluster/json-request.ts';
+import type { MigrationContext } from './context.ts';
+
+const ATTEMPT_MS = 10_000;
+const RETRY_MS = 200;
+
+export class ImportChannel {
+  /** True from when the cluster may have begun the import until it has finished it. */
+  isOpen = false;
+  readonly #context: MigrationContext;
+  readonly #connection: ConnectionSettings;
+  readonly #endpoints: readonly string[];
+  #failures = 0;
+
+  constructor(context: MigrationContext) {
+    this.#context = context;
+    this.#connection = keptAlive(context.connection);
+    this.#endpoints = parseEndpoints(context.connection.endpoints).map(formatEndpoint);
+  }
+
+  async readAccess(): Promise<AccessState> {
+    return await this.#retry(async () => (await fetchAccess(this.#context)).state);
+  }
+
+  /** Sends the operation until it has a response, and returns that. */
+  async send(operation: ImportOperation): Promise<unknown> {
+    const body = encodeOperation(operation);
+    let mayBeApplied = false;
+    const response = await this.#retry(async () => {
+      try {
+        return await this.#post(body);
+      } catch (error) {
+        if (!QuorateError.is(error)) throw error;
+        // The end of an import switches on the imported rules, which then refuse a repetition.
+        const isLockedOut = error.code === 'UNAUTHENTICATED' || error.code === 'PERMISSION_DENIED';
+        if (operation.type === 'importFinish' && mayBeApplied && isLockedOut) return {};
+        mayBeApplied ||= error.outcome === 'unknown';
+        this.isOpen ||= mayBeApplied;
+        throw error;
+      }
+    });
+    this.isOpen = operation.type === 'importBegin' || operation.type === 'importBatch';
+    return response;
+  }
+
+  async #post(body: Uint8Array): Promise<unknown> {
+    const endpoint = this.#endpoints[this.#failures % this.#endpoints.length] ?? '';
+    const request = { path: '/v1/import', body, signal: this.#context.signal };
+    return await requestJson({ connection: this.#connection, timeoutMs: ATTEMPT_MS }, endpoint, request);
+  }
+
+  async #retry<T>(attempt: () => Promise<T>): Promise<T> {
+    const { timeoutMs, signal } = this.#context;
+    const giveUpAt = performance.now() + Math.max(timeoutMs, this.isOpen ? PATIENCE_MS : 0);
+    for (let count = 1; ; count += 1) {
+      try {
+        return await attempt();
+      } catch (error) {
+        const isOver = count >= this.#endpoints.length && performance.now() >= giveUpAt;
+        if (!QuorateError.is(error) || !error.retryable || isOver) throw error;
+        this.#failures += 1;
+        await sleep(RETRY_MS, null, { signal });
+      }
+    }
+  }
+}

@@ -1,0 +1,10 @@
+/** The check for an import that has not finished. */
+import type { ClusterFacts } from './cluster-facts.ts';
+import type { Finding } from './finding-causes.ts';
+
+export function checkImport({ present }: ClusterFacts): readonly Finding[] {
+  const [newest] = present.toSorted((a, b) => b.status.appliedIndex - a.status.appliedIndex);
+  if (newest?.status.isImporting !== true) return [];
+  const what = `an import has copied ${newest.status.keyCount} keys and not finished, so clients are refused. If quorate import etcd no longer runs, start it again, or give the import up:`;
+  return [{ cause: 'importing', nodes: [], what, command: 'quorate import abort' }];
+}

@@ -1,0 +1,94 @@
+/** Turns etcd's users and roles into changes of a cluster's access rules. */
+import { toKeyGrant } from '../etcd/calls/auth.ts';
+import type { Permission } from '../etcd/schema/auth.ts';
+import type { AccessState } from '../kv/access/access-state.ts';
+import { isAccessName, isPasswordHash } from '../kv/access/change-codec.ts';
+import { type AccessChange, applyChanges } from '../kv/access/changes.ts';
+import { type AccessRules, ROOT } from '../kv/access/rules.ts';
+import { QuorateError } from '../wire/errors.ts';
+import { percentEncode } from '../wire/names/principals.ts';
+import type { AccessUpdate } from './import-writer.ts';
+
+export interface EtcdRules {
+  readonly isEnabled: boolean;
+  /** `passwordHash` is one of bcrypt, or empty. */
+  readonly users: readonly {
+    readonly name: string;
+    readonly passwordHash: string;
+    readonly roles: readonly string[];
+  }[];
+  readonly roles: readonly { readonly name: string; readonly permissions: readonly Permission[] }[];
+}
+
+export const NO_ETCD_RULES: EtcdRules = { isEnabled: false, users: [], roles: [] };
+export const SKIP_USERS_HINT = '--skip-users imports only keys and leases';
+
+export interface MergedRules extends AccessUpdate {
+  /** What was imported, and what was not. */
+  readonly notices: readonly string[];
+}
+
+/**
+ * Returns the changes that add etcd's users and roles to the rules. A user or role that the cluster has stays as it is.
+ * Throws if the cluster would not accept the result, as when it would lock out its administrator.
+ */
+export function mergeRules({ rules, revision }: AccessState, etcd: EtcdRules): MergedRules {
+  const notices: string[] = [];
+  const changes = [...roleChanges(rules, etcd, notices), ...userChanges(rules, etcd, notices)];
+  if (etcd.isEnabled) changes.push({ type: 'setEnabled', isOn: true });
+  const result = applyChanges(rules, changes);
+  if ('reason' in result) {
+    const message = `the users of etcd cannot be imported: ${result.reason} ${result.subject}`.trim();
+    const hint = `change that in etcd or in this cluster; ${SKIP_USERS_HINT}`;
+    throw new QuorateError('IMPORT_REJECTED', message, { details: { hint } });
+  }
+  if (changes.length > 0) {
+    const count = (type: AccessChange['type']): number => changes.filter((each) => each.type === type).length;
+    const login = etcd.isEnabled ? '; clients must log in, as in etcd' : '';
+    notices.push(`imported users: ${count('addUser')}, roles: ${count('addRole')}${login}`);
+  }
+  return { ifRevision: revision, changes, notices };
+}
+
+function* roleChanges(rules: AccessRules, etcd: EtcdRules, notices: string[]): Generator<AccessChange> {
+  for (const { name, permissions } of etcd.roles) {
+    const role = encodeName(name);
+    if (rules.roles.has(role)) {
+      if (role !== ROOT) notices.push(`the cluster has a role ${role}, which stays as it is`);
+      continue;
+    }
+    yield { type: 'addRole', role };
+    for (const permission of permissions) {
+      // etcd 3.4 accepts a range from the empty key, and ranges that hold no key.
+      const isFromStart = permission.key.length === 0 && permission.range_end.length > 0;
+      const grant = toKeyGrant(isFromStart ? { ...permission, key: Uint8Array.of(0) } : permission);
+      if (grant === null) notices.push(`a permission of the role ${role} covers no key, and is left out`);
+      else yield { type: 'grant', role, grant };
+    }
+  }
+}
+
+function* userChanges(rules: AccessRules, etcd: EtcdRules, notices: string[]): Generator<AccessChange> {
+  const known = new Set([ROOT, ...etcd.roles.map(({ name }) => name)]);
+  for (const { name, passwordHash, roles } of etcd.users) {
+    const user = encodeName(name);
+    if (rules.users.has(user)) {
+      notices.push(`the cluster has a user ${user}, which stays as it is`);
+      continue;
+    }
+    const isUsable = isPasswordHash(passwordHash);
+    if (!isUsable && passwordHash !== '')
+      notices.push(
+        `the password of ${user} is not a bcrypt hash with a cost of at most 14; set it with quorate access password`,
+      );
+    yield { type: 'addUser', user, passwordHash: isUsable ? passwordHash : null };
+    for (const role of roles) if (known.has(role)) yield { type: 'grantRole', user, role: encodeName(role) };
+  }
+}
+
+function encodeName(name: string): string {
+  const encoded = percentEncode(name);
+  if (percentEncode(`${name}.`) !== encoded && isAccessName(encoded)) return encoded;
+  const message = `the name "${encoded.slice(0, 40)}" of a user or role of etcd is empty or too long`;
+  throw new QuorateError('IMPORT_REJECTED', message, { details: { hint: SKIP_USERS_HINT } });
+}

@@ -1,0 +1,217 @@
+/**
+ * Imports a running etcd.
+ *
+ *   copy ─► follow ─► the writers have stopped ─► compare ─► no write meanwhile ─► finish ─► look for late writes
+ *             ▲                                                │
+ *             └────────────────────────────────────────────────┘ a write
+ *
+ * The copy reads each page at the newest revision, so that no compaction can disturb it. The changes since its beginning
+ * then make it consistent. If those were compacted, the keys are listed again, and only the differences are copied.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { keyToLatin1 } from '../kv/tables/key-text.ts';
+import { type Bytes, type KvRecord, NO_LEASE, type Revision } from '../ops/records.ts';
+import { QuorateError } from '../wire/errors.ts';
+import { type EtcdClient, isEtcdError } from './etcd-client.ts';
+import { EtcdReader, type KeyChange, mapConcurrently, NEWEST } from './etcd-reader.ts';
+import { type EtcdRules, NO_ETCD_RULES } from './etcd-rules.ts';
+import { beginImport, finishImport, type ImportJob, toTtlMs } from './import-job.ts';
+import { failOnLateWrites } from './late-writes.ts';
+import { type MigrationResult, showKey } from './reporter.ts';
+import { RunningRules } from './running-rules.ts';
+
+/** The import finishes when `isAllowed` holds and etcd has had no write for `quietMs`. */
+export interface Cutover {
+  readonly quietMs: number;
+  /** Called once, when the copy has caught up. */
+  onCaughtUp(): void;
+  isAllowed(): boolean;
+}
+
+const POLL_MS = 200;
+/** A failover or a restart of etcd fits into this time. */
+export const PATIENCE_MS = 60_000;
+/** How long etcd is observed after the import has finished. */
+const AFTERWARDS_MS = 1_000;
+const MAX_COMPARISONS = 3;
+
+export class ClusterImport {
+  readonly #job: ImportJob;
+  readonly #source: EtcdReader;
+  readonly #rules: RunningRules;
+  /** The cluster has all changes up to this revision. */
+  #revision: Revision = 0;
+  /** `key` is null if the writes are unknown. */
+  #lastWrite: { readonly atMs: number; readonly key: Bytes | null } = { atMs: performance.now(), key: null };
+  #failedComparisons = 0;
+
+  constructor(job: ImportJob, client: EtcdClient) {
+    this.#job = job;
+    this.#source = new EtcdReader(client);
+    this.#rules = new RunningRules(client, job.reporter);
+  }
+
+  async run(cutover: Cutover): Promise<MigrationResult> {
+    const { writer, signal, reporter } = this.#job;
+    const { client } = this.#source;
+    await this.#source.keyCount();
+    client.patienceMs = PATIENCE_MS;
+    const rules = await this.#readRules();
+    // If the import could never be allowed to finish, this throws before it begins.
+    cutover.isAllowed();
+    await beginImport(this.#job, rules);
+    await this.#copy();
+    await this.#catchUp();
+    cutover.onCaughtUp();
+    const result = await this.#follow(cutover);
+    reporter.notice('The cluster serves clients. Looking for late writes to etcd.');
+    await sleep(AFTERWARDS_MS, null, { signal });
+    client.patienceMs = 0;
+    const leaseOf = (text: string): bigint => writer.records.get(text)?.lease ?? NO_LEASE;
+    await failOnLateWrites(this.#source, { revision: result.revision, leaseOf, reporter });
+    return result;
+  }
+
+  async #readRules(): Promise<EtcdRules> {
+    return this.#job.skipsUsers ? NO_ETCD_RULES : await this.#rules.read();
+  }
+
+  async #follow(cutover: Cutover): Promise<MigrationResult> {
+    const { writer, reporter, signal } = this.#job;
+    for (;;) {
+      const askedAtMs = performance.now();
+      await this.#catchUp();
+      const { atMs, key } = this.#lastWrite;
+      if (cutover.isAllowed() && askedAtMs - atMs >= cutover.quietMs) {
+        const result = await this.#tryToFinish();
+        if (result !== null) return result;
+      }
+      const seconds = Math.floor((performance.now() - atMs) / 1_000);
+      const last = key === null ? '' : `; last write ${seconds} s ago: ${showKey(key)}`;
+      const doing = cutover.isAllowed() ? 'waiting for the writes to stop' : 'following';
+      reporter.progress(`${doing}: revision ${this.#revision}, ${writer.records.size} keys${last}`);
+      await sleep(POLL_MS, null, { signal });
+    }
+  }
+
+  /** Returns null if the import has to go on. */
+  async #tryToFinish(): Promise<MigrationResult | null> {
+    const before = this.#lastWrite;
+    if (!(await this.#compare())) return null;
+    const rules = await this.#readRules();
+    await this.#copyLeases();
+    await this.#catchUp();
+    return this.#lastWrite === before ? await finishImport(this.#job, this.#revision, rules) : null;
+  }
+
+  /** Makes the cluster equal to etcd, except for the changes that happen meanwhile. */
+  async #copy(): Promise<void> {
+    const { writer, reporter } = this.#job;
+    const [revision, total] = [await this.#source.revision(), await this.#source.keyCount()];
+    await this.#copyLeases();
+    const missing = new Set(writer.records.keys());
+    let count = 0;
+    for await (const listed of this.#source.list(NEWEST)) {
+      for (const { key } of listed) missing.delete(keyToLatin1(key));
+      const keys = listed.filter((record) => !this.#has(record)).map(({ key }) => key);
+      count += listed.length - keys.length;
+      for await (const records of this.#source.fetch(keys, NEWEST)) {
+        const changed = records.filter((record) => !this.#has(record));
+        await this.#addLeasesOf(changed);
+        for (const record of changed) await writer.put(record);
+        count += changed.length;
+        reporter.progress(`copying: ${count} of ${Math.max(count, total)} keys`);
+      }
+    }
+    for (const text of missing) await writer.delete(text);
+    this.#revision = revision;
+  }
+
+  #has({ key, modRevision, lease }: KvRecord): boolean {
+    const sent = this.#job.writer.records.get(keyToLatin1(key));
+    return sent?.modRevision === modRevision && sent.lease === lease;
+  }
+
+  async #copyLeases(): Promise<void> {
+    const ids = await this.#source.leaseIds();
+    await this.#addLeases(ids);
+    await this.#job.writer.keepOnlyLeases(ids);
+  }
+
+  async #addLeasesOf(records: readonly KvRecord[]): Promise<void> {
+    await this.#addLeases(records.map(({ lease }) => lease));
+  }
+
+  async #addLeases(ids: readonly bigint[]): Promise<void> {
+    const { writer } = this.#job;
+    const unknown = [...new Set(ids)].filter((id) => id !== NO_LEASE && !writer.leases.has(id));
+    const leases = await mapConcurrently(
+      unknown,
+      async (id) => [id, await this.#source.grantedSeconds(id)] as const,
+    );
+    for (const [id, seconds] of leases) await writer.addLease(id, toTtlMs(seconds));
+  }
+
+  /** Copies the changes up to a revision that was etcd's newest during the call. */
+  async #catchUp(): Promise<void> {
+    for (;;) {
+      const newest = await this.#source.revision();
+      if (newest < this.#revision) {
+        const message = `the revision of etcd has gone back from ${this.#revision} to ${newest}`;
+        throw new QuorateError('IMPORT_REJECTED', message);
+      }
+      const reached = await this.#source.readChanges(this.#revision, newest, (changes) =>
+        this.#apply(changes),
+      );
+      if (reached !== null) {
+        this.#revision = reached;
+        return await this.#job.writer.flush();
+      }
+      this.#job.reporter.notice('etcd has compacted changes that were not copied yet; comparing all keys');
+      await this.#copy();
+      this.#lastWrite = { atMs: performance.now(), key: null };
+    }
+  }
+
+  /** The changes may be older than what the copy has read. The later ones follow, so the result is the same. */
+  async #apply(changes: readonly KeyChange[]): Promise<void> {
+    const { writer } = this.#job;
+    const endedLeases = new Set<bigint>();
+    await this.#addLeasesOf(changes.map(({ record }) => record));
+    let written: Bytes | null = null;
+    for (const change of changes) {
+      const { record, isDeletion } = change;
+      const text = keyToLatin1(record.key);
+      const lease = writer.records.get(text)?.lease ?? NO_LEASE;
+      if (written === null && (await this.#source.isWrite(change, lease, endedLeases))) written = record.key;
+      await (isDeletion ? writer.delete(text) : writer.put(record));
+    }
+    if (written !== null) this.#lastWrite = { atMs: performance.now(), key: written };
+  }
+
+  /** Lists etcd's keys anew, and returns whether the import has exactly these, each at the same revision. */
+  async #compare(): Promise<boolean> {
+    const { writer, reporter } = this.#job;
+    let [count, equal] = [0, 0];
+    try {
+      for await (const listed of this.#source.list(this.#revision)) {
+        count += listed.length;
+        equal += listed.filter((record) => this.#has(record)).length;
+        reporter.progress(`comparing: ${count} of ${writer.records.size} keys`);
+      }
+    } catch (error) {
+      if (isEtcdError(error, 'compacted')) return false;
+      throw error;
+    }
+    if (equal === count && equal === writer.records.size) return true;
+    const message = `at revision ${this.#revision} etcd has ${count} keys and the import ${writer.records.size}; ${equal} are equal`;
+    this.#failedComparisons += 1;
+    if (this.#failedComparisons === MAX_COMPARISONS) {
+      const hint = 'the members of etcd may differ: etcdctl endpoint hashkv --cluster';
+      throw new QuorateError('IMPORT_REJECTED', message, { details: { hint } });
+    }
+    reporter.notice(`${message}; copying the differences`);
+    await this.#copy();
+    return false;
+  }
+}

@@ -1,0 +1,182 @@
+/**
+ * Copies the keys and leases of a cluster into an empty etcd, through the API of etcd on both sides. etcd gives each key
+ * new revisions. Its own revision must be above the cluster's before the copy, so that none of them is lower than before.
+ */
+import * as kv from '../etcd/schema/kv.ts';
+import * as lease from '../etcd/schema/lease.ts';
+import { SetDigest } from '../kv/digest/set-digest.ts';
+import { RecordHasher } from '../kv/digest/state-hash.ts';
+import { keyToLatin1 } from '../kv/tables/key-text.ts';
+import { type KvRecord, NO_LEASE, type Revision } from '../ops/records.ts';
+import { QuorateError } from '../wire/errors.ts';
+import { type EtcdClient, isEtcdError } from './etcd-client.ts';
+import { EtcdReader, mapConcurrently, NEWEST } from './etcd-reader.ts';
+import { PATIENCE_MS } from './from-cluster.ts';
+import { failOnLateWrites } from './late-writes.ts';
+import type { MigrationResult, Reporter } from './reporter.ts';
+
+const TXN = ['KV/Txn', kv.TxnRequest, kv.TxnResponse] as const;
+const PUT = ['KV/Put', kv.PutRequest, kv.PutResponse] as const;
+const GRANT = ['Lease/LeaseGrant', lease.LeaseGrantRequest, lease.LeaseGrantResponse] as const;
+const RENEW = ['Lease/LeaseKeepAlive', lease.LeaseKeepAliveRequest, lease.LeaseKeepAliveResponse] as const;
+
+/** Within etcd's default limits for a request. */
+const MAX_TXN = { puts: 128, bytes: 1024 * 1024 } as const;
+/** What the advised `--bump-revision` leaves for the writes until the export: eleven days with 1,000 a second. */
+const REVISION_MARGIN = 1e9;
+
+export class EtcdExport {
+  readonly #source: EtcdReader;
+  readonly #target: EtcdReader;
+  readonly #reporter: Reporter;
+  readonly #hasher = new RecordHasher();
+  readonly #digest = new SetDigest();
+  /** The leases that were granted in etcd. They must not expire there during the copy. */
+  readonly #leases = new Map<bigint, { readonly seconds: number; renewAtMs: number }>();
+  readonly #leaseOfKey = new Map<string, bigint>();
+  #keyCount = 0;
+
+  constructor(source: EtcdClient, target: EtcdClient, reporter: Reporter) {
+    this.#source = new EtcdReader(source);
+    this.#target = new EtcdReader(target);
+    this.#reporter = reporter;
+  }
+
+  async run(): Promise<MigrationResult> {
+    const total = await this.#source.keyCount();
+    const revision = await this.#source.revision();
+    await this.#checkTarget(revision);
+    this.#source.client.patienceMs = PATIENCE_MS;
+    this.#target.client.patienceMs = PATIENCE_MS;
+    await this.#copyLeases();
+    const waiters: KvRecord[] = [];
+    for await (const records of readAll(this.#source, revision)) {
+      for (const { key, lease: id } of records)
+        if (id !== NO_LEASE) this.#leaseOfKey.set(keyToLatin1(key), id);
+      // The other records have lost their lease since the revision.
+      const alive = records.filter((record) => record.lease === NO_LEASE || this.#leases.has(record.lease));
+      waiters.push(...alive.filter(isWaiter));
+      for (const group of toTransactions(alive.filter((record) => !isWaiter(record)))) await this.#put(group);
+      this.#reporter.progress(`copying: ${this.#keyCount} of ${total} keys`);
+    }
+    for (const waiter of waiters.toSorted((a, b) => a.createRevision - b.createRevision))
+      await this.#put([waiter]);
+    await this.#compare();
+    const leaseOf = (text: string): bigint => this.#leaseOfKey.get(text) ?? NO_LEASE;
+    await failOnLateWrites(this.#source, { revision, leaseOf, reporter: this.#reporter });
+    await this.#renewLeases(Number.POSITIVE_INFINITY);
+    return { revision, keyCount: this.#keyCount, leaseCount: this.#leases.size };
+  }
+
+  async #checkTarget(revision: Revision): Promise<void> {
+    const [count, own] = [await this.#target.keyCount(), await this.#target.revision()];
+    if (count > 0) {
+      const hint =
+        'use a new etcd. After an interrupted export, delete what it has copied: etcdctl del "" --from-key';
+      throw new QuorateError('IMPORT_REJECTED', `etcd is not empty: it has ${count} keys`, {
+        details: { hint },
+      });
+    }
+    if (own >= revision) return;
+    const hint =
+      'raise it first. Run etcdctl snapshot save empty.db, stop etcd, and start each member from the folder that this makes: ' +
+      `etcdutl snapshot restore empty.db --bump-revision ${revision + REVISION_MARGIN} --mark-compacted --data-dir DIR ` +
+      "(with the member's --name, --initial-cluster and --initial-advertise-peer-urls)";
+    const message = `the revision of etcd is ${own}, so that of the clients would fall from ${revision}`;
+    throw new QuorateError('IMPORT_REJECTED', message, { details: { hint } });
+  }
+
+  async #copyLeases(): Promise<void> {
+    const ids = await this.#source.leaseIds();
+    const all = await mapConcurrently(ids, async (id) => ({
+      id,
+      seconds: await this.#source.grantedSeconds(id),
+    }));
+    const alive = all.flatMap(({ id, seconds }) => (seconds === null ? [] : { id, seconds }));
+    // The shortest leases come last, so that they need no renewal yet.
+    await mapConcurrently(
+      alive.toSorted((a, b) => b.seconds - a.seconds),
+      async ({ id, seconds }) => {
+        const renewAtMs = renewalTime(seconds);
+        try {
+          await this.#target.client.call(GRANT, { ID: id, TTL: seconds });
+          this.#leases.set(id, { seconds, renewAtMs });
+        } catch (error) {
+          if (!isEtcdError(error, 'leaseExists')) throw error;
+          this.#leases.set(id, { seconds, renewAtMs: 0 });
+        }
+      },
+    );
+  }
+
+  async #renewLeases(dueAtMs: number): Promise<void> {
+    const due = [...this.#leases].filter(([, { renewAtMs }]) => renewAtMs <= dueAtMs);
+    await mapConcurrently(due, async ([id, granted]) => {
+      granted.renewAtMs = renewalTime(granted.seconds);
+      await this.#target.client.call(RENEW, { ID: id });
+    });
+  }
+
+  async #put(records: readonly KvRecord[]): Promise<void> {
+    const { client } = this.#target;
+    await this.#renewLeases(performance.now());
+    const puts = records.map(({ key, value, lease: id }) => ({ key, value, lease: id }));
+    // A transaction would not fit around the largest value.
+    if (puts.length === 1) await client.call(PUT, puts[0] ?? {});
+    else await client.call(TXN, { success: puts.map((put) => ({ request_put: put })) });
+    this.#addHashes(this.#digest, records);
+    this.#keyCount += records.length;
+  }
+
+  #addHashes(digest: SetDigest, records: readonly KvRecord[]): void {
+    for (const record of records)
+      digest.add(this.#hasher.hash({ ...record, createRevision: 0, modRevision: 0, version: 0 }));
+  }
+
+  async #compare(): Promise<void> {
+    const digest = new SetDigest();
+    let count = 0;
+    for await (const records of readAll(this.#target, NEWEST)) {
+      this.#addHashes(digest, records);
+      count += records.length;
+      this.#reporter.progress(`comparing: ${count} of ${this.#keyCount} keys`);
+      await this.#renewLeases(performance.now());
+    }
+    if (digest.toHex() === this.#digest.toHex()) return;
+    const message = `the ${count} keys of etcd differ from the ${this.#keyCount} that were copied`;
+    throw new QuorateError('IMPORT_REJECTED', message, {
+      details: { hint: 'no program may use etcd during the export' },
+    });
+  }
+}
+
+function renewalTime(seconds: number): number {
+  return performance.now() + (1_000 * seconds) / 3;
+}
+
+async function* readAll(reader: EtcdReader, revision: Revision): AsyncGenerator<readonly KvRecord[]> {
+  for await (const listed of reader.list(revision))
+    yield* reader.fetch(
+      listed.map(({ key }) => key),
+      revision,
+    );
+}
+
+/** Whether the key waits in a lock or election of etcd. Their order is that of the create revisions, and must stay. */
+function isWaiter({ key, lease: id }: KvRecord): boolean {
+  return id !== NO_LEASE && keyToLatin1(key).endsWith(id.toString(16));
+}
+
+function* toTransactions(records: readonly KvRecord[]): Generator<readonly KvRecord[]> {
+  let [group, bytes]: [KvRecord[], number] = [[], 0];
+  for (const record of records) {
+    const size = record.key.length + record.value.length;
+    if (group.length === MAX_TXN.puts || (group.length > 0 && bytes + size > MAX_TXN.bytes)) {
+      yield group;
+      [group, bytes] = [[], 0];
+    }
+    group.push(record);
+    bytes += size;
+  }
+  if (group.length > 0) yield group;
+}

@@ -1,0 +1,87 @@
+/**
+ * The operations that fill a cluster without writes with the data of another store (docs/etcd.md).
+ *
+ *   importBegin ─► importBatch … ─► importFinish     the cluster serves the data, at the revision of the source
+ *                                └► importAbort      the cluster is empty again
+ *
+ * In between, the cluster refuses reads, watches, and writes of keys and leases. The importer draws a random `id`. It
+ * needs no session: it may send each operation again until it has a response, and a late copy changes nothing.
+ */
+import { NO_LEASE } from './records.ts';
+import { defineOp } from './spec.ts';
+
+/** Begins an import. If another one is running, its data is discarded, and its further operations are rejected. */
+export const importBegin = defineOp({
+  tag: 20,
+  since: 2,
+  priority: 'normal',
+  permission: 'admin',
+  endsLeases: true,
+  request: { id: 'int64' },
+  response: {},
+});
+
+/**
+ * Applies the four lists in their order, and creates no revision. `number` counts the batches of the import from 1. A
+ * record replaces the one with its key, and its lease must exist. A lease of `endedLeases` stays while it has keys.
+ */
+export const importBatch = defineOp({
+  tag: 21,
+  since: 2,
+  priority: 'sheddable',
+  permission: 'admin',
+  request: {
+    id: 'int64',
+    number: 'count',
+    leases: 'leases',
+    records: 'records',
+    deletedKeys: 'keys',
+    endedLeases: 'ids',
+  },
+  response: {},
+  check({ leases, records }) {
+    if (leases.some(({ id }) => id === NO_LEASE)) return 'an imported lease cannot have the id 0';
+    const areValid = records.every(
+      ({ createRevision, modRevision, version }) =>
+        createRevision >= 1 && modRevision >= createRevision && version >= 1,
+    );
+    return areValid ? null : 'an imported record needs a version and revisions from 1, in their order';
+  },
+});
+
+/** It leaves 10^15 revisions below 2^53. */
+const MAX_IMPORTED_REVISION = 8e15;
+
+/**
+ * Ends the import, if the cluster has `leaseCount` leases and records with the hash `digest`, in hexadecimal. The store
+ * takes the revision `revision`, and all history up to it counts as compacted. Every lease gets its full time to live.
+ * `ifAccessRevision` and `accessChanges` are the fields of an `accessChange`, which takes effect together with the rest.
+ */
+export const importFinish = defineOp({
+  tag: 22,
+  since: 2,
+  priority: 'normal',
+  permission: 'admin',
+  request: {
+    id: 'int64',
+    revision: 'revision',
+    leaseCount: 'count',
+    digest: 'value',
+    ifAccessRevision: 'count',
+    accessChanges: 'value',
+  },
+  response: {},
+  check: ({ revision }) =>
+    revision <= MAX_IMPORTED_REVISION ? null : 'an imported revision must be at most 8e15',
+});
+
+/** Discards the data of the running import, if there is one. */
+export const importAbort = defineOp({
+  tag: 23,
+  since: 2,
+  priority: 'normal',
+  permission: 'admin',
+  endsLeases: true,
+  request: {},
+  response: { wasRunning: 'bool' },
+});

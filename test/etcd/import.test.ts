@@ -1,0 +1,222 @@
+/**
+ * `quorate import etcd` and `quorate export etcd`, with a real etcd 3.5 on the other side.
+ * @module-tag etcd
+ * @module-tag long
+ */
+import { execFile } from 'node:child_process';
+import { readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { expect, test } from 'vitest';
+
+import { etcdToCompareAccess } from '../../scripts/support/newest-etcd.mjs';
+import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { type Ended, quorate, Running } from '../cli/cli-process.ts';
+import { type Cluster, startCluster } from '../support/cluster.ts';
+import { EtcdProcess } from './support/etcd-process.ts';
+import { etcdctl } from './support/etcdctl.ts';
+
+type Ctl = (words: string) => Promise<string>;
+
+/** A lease id that a JavaScript number cannot hold. */
+const LEASE = 0x7f_ff_ff_ff_ff_ff_ff_f1n;
+
+function ctlOf(client: string | undefined, ...flags: readonly string[]): Ctl {
+  return (words) => etcdctl([], `--endpoints=${client}`, '--dial-timeout=30s', ...flags, ...words.split(' '));
+}
+
+function argsOf({ nodes }: Cluster, words: string): readonly string[] {
+  return [...words.split(' '), '--endpoints', nodes.map(({ client }) => client).join(',')];
+}
+
+async function run(cluster: Cluster, words: string): Promise<Ended> {
+  return await quorate(argsOf(cluster, words));
+}
+
+async function post({ client }: EtcdProcess, where: string, body: object): Promise<void> {
+  const response = await fetch(`http://${client}/v3/${where}`, {
+    method: 'POST',
+    body: JSON.stringify(body),
+  });
+  expect(response.status, await response.text()).toBe(200);
+}
+
+/** Returns the revision and all records, as text: JSON.parse would round the ids of leases. */
+async function contentOf(ctl: Ctl): Promise<string> {
+  const all = await ctl('get  --from-key -w fields');
+  return all.replaceAll(/^"(?:ClusterID|MemberID|RaftTerm)".*\n/gmu, '');
+}
+
+/** Writes keys with several versions, a lease with a key and one without, and ends with a deletion. */
+async function fill(etcd: EtcdProcess): Promise<Ctl> {
+  const ctl = ctlOf(etcd.client);
+  await post(etcd, 'lease/grant', { ID: String(LEASE), TTL: 600 });
+  await post(etcd, 'lease/grant', { ID: '-5', TTL: 900 });
+  for (let from = 0; from < 600; from += 100) {
+    const puts = Array.from({ length: 100 }, (_, at) => ({
+      key: btoa(`k/\u00FF${from + at}`),
+      value: btoa('v'.repeat(at)),
+    }));
+    await post(etcd, 'kv/txn', { success: puts.map((put) => ({ request_put: put })) });
+  }
+  await post(etcd, 'kv/put', { key: btoa('large'), value: btoa('x'.repeat(300_000)) });
+  for (const words of [
+    'put a 1',
+    'put a 2',
+    `put app/held 1 --lease=${LEASE.toString(16)}`,
+    'put gone 1',
+    'del gone',
+  ])
+    await ctl(words);
+  return ctl;
+}
+
+async function enableAuth(ctl: Ctl): Promise<void> {
+  const users = ['root', 'app', 'other'].flatMap((name) => [
+    `user add ${name}:pw`,
+    `role add ${name}`,
+    `user grant-role ${name} ${name}`,
+  ]);
+  const grants = ['app', 'other'].map((name) => `role grant-permission ${name} --prefix readwrite ${name}/`);
+  for (const words of [...users, ...grants, 'auth enable']) await ctl(words);
+}
+
+test('an import follows a running etcd through a compaction and the loss of the leader', async () => {
+  await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
+  await using cluster = await startCluster();
+  const source = await fill(etcd);
+  await using command = new Running(argsOf(cluster, `import etcd --from ${etcd.client}`));
+  await command.logs(/Stop the writers/u);
+  expect(await run(cluster, 'get a --timeout 1s')).toMatchObject({
+    code: 5,
+    err: expect.stringContaining('IMPORTING'),
+  });
+  expect(await run(cluster, 'put a 3 --timeout 1s')).toMatchObject({
+    code: 5,
+    err: expect.stringContaining('IMPORTING'),
+  });
+  expect((await run(cluster, 'doctor')).out).toContain('quorate import abort');
+
+  command.signal('SIGSTOP');
+  for (const words of ['del large', 'put a 3', 'put new 1', 'compact 16']) await source(words);
+  const leader = await cluster.leader();
+  await leader.kill9();
+  command.signal('SIGCONT');
+  await command.logs(/has compacted/u);
+  await leader.start();
+  for (const words of ['put new 2', 'del a']) await source(words);
+  command.end('\n');
+
+  expect(await command.ended).toMatchObject({
+    code: 0,
+    out: expect.stringContaining('602 keys and 2 leases at revision 18'),
+  });
+  for (const { client } of cluster.nodes)
+    expect(await contentOf(ctlOf(client))).toBe(await contentOf(source));
+  const target = ctlOf(leader.client);
+  expect(await target(`lease keep-alive --once ${LEASE.toString(16)}`)).toContain('TTL(600)');
+  await expect(target('get a --rev=17')).rejects.toThrow('compacted');
+  expect(await target('put a 4 -w fields')).toContain('"Revision" : 19');
+  expect(await run(cluster, `import etcd --from ${etcd.client} --when-quiet 1s`)).toMatchObject({
+    code: 4,
+    err: expect.stringMatching(/IMPORT_REJECTED.*has had writes/u),
+  });
+});
+
+test('an interrupted import refuses clients after a restart, and can be given up or run again with the users', async () => {
+  await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
+  await using cluster = await startCluster({ nodes: 1 });
+  const [node = expect.unreachable('one node')] = cluster.nodes;
+  await enableAuth(await fill(etcd));
+  const from = `import etcd --from ${etcd.client}`;
+  expect((await run(cluster, from)).err).toMatch(/UNAUTHENTICATED[^]*--from-user/u);
+  expect((await run(cluster, `${from} --from-user app:pw`)).err).toContain('PERMISSION_DENIED');
+  await using interrupted = new Running(argsOf(cluster, from), { QUORATE_FROM_USER: 'root:pw' });
+  await interrupted.logs(/Stop the writers/u);
+  interrupted.signal('SIGINT');
+  expect(await interrupted.ended).toMatchObject({
+    code: 130,
+    err: expect.stringContaining('The import is unfinished'),
+  });
+  await node.kill9();
+  await node.start();
+  await expect(ctlOf(node.client, '--command-timeout=1s')('put a 3')).rejects.toThrow(
+    'until its import has finished',
+  );
+  expect((await run(cluster, 'import abort')).out).toContain('given up');
+  expect(await contentOf(ctlOf(node.client))).toBe('"Revision" : 1\n"More" : false\n"Count" : 0\n');
+
+  expect(await run(cluster, `${from} --from-user root:pw --when-quiet 1s`)).toMatchObject({ code: 0 });
+  const as = (user: string): Ctl => ctlOf(node.client, `--user=${user}:pw`);
+  expect(await contentOf(as('root'))).toBe(await contentOf(ctlOf(etcd.client, '--user=root:pw')));
+  await expect(ctlOf(node.client)('get a')).rejects.toThrow('user name is empty');
+  await expect(as('app')('get a')).rejects.toThrow('permission denied');
+  expect(await as('app')(`lease keep-alive --once ${LEASE.toString(16)}`)).toContain('TTL(600)');
+  expect(await as('app')(`lease timetolive --keys ${LEASE.toString(16)}`)).toContain('app/held');
+  await expect(as('other')(`lease revoke ${LEASE.toString(16)}`)).rejects.toThrow('lease not found');
+});
+
+test('a snapshot keeps the revision of a deletion that was compacted, and a damaged one is refused', async () => {
+  await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
+  await using cluster = await startCluster({ nodes: 1 });
+  const source = await fill(etcd);
+  const file = path.join(cluster.backend.folder, 'etcd.db');
+  await source('compact 13 --physical');
+  await source(`snapshot save ${file}`);
+  const bytes = await readFile(file);
+  for (const damaged of [bytes.subarray(0, -8_192), Buffer.from(bytes).fill(1, 20_000, 20_001)]) {
+    await writeFile(`${file}.bad`, damaged);
+    expect((await run(cluster, `import etcd --from-snapshot ${file}.bad`)).err).toContain('CORRUPT');
+  }
+  expect((await quorate(['snapshot', 'verify', file])).err).toContain('quorate import etcd --from-snapshot');
+  expect(await run(cluster, `import etcd --from-snapshot ${file}`)).toMatchObject({ code: 0 });
+  expect(await contentOf(ctlOf(cluster.nodes[0]?.client))).toBe(await contentOf(source));
+});
+
+test('a write to etcd just after the import makes the command fail and name the key', async () => {
+  await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
+  await using cluster = await startCluster({ nodes: 1 });
+  await ctlOf(etcd.client)('put a 1');
+  expect((await run(cluster, `import etcd --from ${etcd.client}`)).err).toMatch(
+    /standard input has ended[^]*--when-quiet/u,
+  );
+  await using command = new Running(argsOf(cluster, `import etcd --from ${etcd.client} --when-quiet 1s`));
+  await command.logs(/serves clients/u);
+  await post(etcd, 'kv/put', { key: btoa('late') });
+  expect(await command.ended).toMatchObject({
+    code: 4,
+    err: expect.stringMatching(/later writes.* late\n/u),
+  });
+});
+
+test('the way back keeps keys, leases and the order of waiters, and no revision falls', async () => {
+  const program = await etcdToCompareAccess();
+  await using cluster = await startCluster({ nodes: 1 });
+  const source = ctlOf(cluster.nodes[0]?.client);
+  const grant = async (seconds: number): Promise<string> =>
+    (await source(`lease grant ${seconds}`)).split(' ')[1] ?? '';
+  const [late, early] = [await grant(600), await grant(600)];
+  for (const words of ['put a 1', 'put a 2', ...[early, late].map((id) => `put lock/${id} x --lease=${id}`)])
+    await source(words);
+  await using empty = await EtcdProcess.start(program);
+  const { code, err } = await run(cluster, `export etcd --to ${empty.client}`);
+  const [, step = ''] = /etcdutl (snapshot restore .*--mark-compacted)/u.exec(err) ?? [];
+  expect(code).toBe(4);
+
+  const cwd = cluster.backend.folder;
+  await ctlOf(empty.client)(`snapshot save ${path.join(cwd, 'empty.db')}`);
+  const etcdutl = path.join(path.dirname(program), 'etcdutl');
+  await promisify(execFile)(etcdutl, [...step.split(' '), '--data-dir', 'raised'], { cwd });
+  await using etcd = await EtcdProcess.start(program, { 'data-dir': path.join(cwd, 'raised') });
+  await source(`put event 1 --lease=${await grant(4)}`);
+  expect(await run(cluster, `export etcd --to ${etcd.client}`)).toMatchObject({ code: 0 });
+
+  const target = ctlOf(etcd.client);
+  expect(await target('get a -w fields')).toMatch(/"ModRevision" : 10000000\d\d\n.*\n"Value" : "2"/u);
+  expect(await target('get lock/ --prefix --sort-by=CREATE --keys-only')).toBe(
+    `lock/${early}\n\nlock/${late}\n\n`,
+  );
+  expect(await target(`lease keep-alive --once ${early}`)).toContain('TTL(600)');
+  expect((await run(cluster, `export etcd --to ${etcd.client}`)).err).toContain('etcd is not empty');
+  await waitFor('the event expires', async () => (await target('get event')) === '' || undefined);
+});
