@@ -147,6 +147,9 @@ test('the operations of nested transactions are counted as in etcd', async () =>
   await same(TXN, { success: [nestedDeeply(128)] }, tooMany);
   await same(TXN, { success: nestedWidely(64, 64), failure: nestedWidely(64, 64) });
   await same(TXN, { success: nestedWidely(64, 65) }, tooMany);
+  // docs/etcd.md lists this difference.
+  const reads = ops.nested(...Array<Op>(40).fill(ops.nested(...Array<Op>(40).fill(ops.range('a')))));
+  await expect(servers[1]?.call(TXN, { success: Array<Op>(8).fill(reads) })).rejects.toThrow(tooMany);
 });
 
 test('raised limits apply on every node, and long keys survive a restart', async () => {

@@ -152,7 +152,8 @@ export class ThrottledSocket extends Duplex {
     const socket = this.#socket;
     const data = Buffer.concat(chunks.map(({ chunk }) => chunk));
     if (socket.writableLength + data.length > MAX_UNSENT_BYTES) {
-      socket.write(data, done);
+      // Drop an error, which would end all calls in one step. The socket closes, and the owner ends them gradually.
+      socket.write(data, () => done());
       return this.#uncorkAfter(0);
     }
     const isFirst = this.#uncorkTimer === null;

@@ -11,7 +11,8 @@ import { ResponseSizeLimiter, resultTooLarge } from '../records/response-size.ts
 import { runRead } from '../records/reads.ts';
 import { InvariantError } from '../contract/assert.ts';
 import { evaluateCompare } from '../records/compare.ts';
-import { inRange, keyToLatin1, toLatin1Range } from '../tables/key-text.ts';
+import { keyAfter, keyToLatin1, type TextRange, toLatin1Range } from '../tables/key-text.ts';
+import { OrderedKeys } from '../tables/ordered-keys.ts';
 import type {
   Failure,
   FailureResponse,
@@ -187,7 +188,7 @@ class DuplicateKeyDetector {
   readonly #records: RecordTable;
   /** The number of the first history event that this transaction creates. */
   readonly #start: number;
-  readonly #put = new Set<string>();
+  readonly #put = new OrderedKeys();
 
   constructor(records: RecordTable, start: number) {
     this.#records = records;
@@ -204,15 +205,15 @@ class DuplicateKeyDetector {
 
   #isDuplicateAccess(access: KeyAccess): boolean {
     if (access.does === 'read') return false;
-    if (access.does === 'delete') {
-      const range = toLatin1Range(rangeOf(access));
-      if (rangeOf(access).end === null) return this.#put.has(range.start);
-      for (const text of this.#put) if (inRange(text, range)) return true;
-      return false;
-    }
+    if (access.does === 'delete') return this.#hasPut(toLatin1Range(rangeOf(access)));
     const text = keyToLatin1(access.key);
-    if (this.#put.has(text) || this.#records.lastEvent(text) >= this.#start) return true;
-    this.#put.add(text);
+    if (this.#hasPut({ start: text, end: keyAfter(text) }) || this.#records.lastEvent(text) >= this.#start)
+      return true;
+    this.#put.insert(text);
     return false;
+  }
+
+  #hasPut(range: TextRange): boolean {
+    return this.#put.keys(range, 1).length > 0;
   }
 }

@@ -21,6 +21,14 @@ export class ByteWriter {
     return this.#at === this.#bytes.length ? this.#bytes : this.#bytes.subarray(0, this.#at);
   }
 
+  get length(): number {
+    return this.#at;
+  }
+
+  replaceByte(at: number, value: number): void {
+    this.#bytes[at] = value;
+  }
+
   byte(value: number): void {
     const at = this.#reserveBytes(1);
     this.#bytes[at] = value;
@@ -62,6 +70,13 @@ export class ByteWriter {
     this.byte(length >>> 8);
     this.byte(length);
     this.#append(value);
+  }
+
+  /** Writes what `write` writes as a value, without a copy. */
+  valueInPlace(write: () => void): void {
+    const at = this.#reserveBytes(4);
+    write();
+    this.#view().setUint32(at, this.#at - at - 4);
   }
 
   #append(bytes: Bytes): void {

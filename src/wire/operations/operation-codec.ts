@@ -40,28 +40,29 @@ const WRONG_LENGTH_MESSAGE = 'the operation is truncated or has trailing bytes';
 export function encodeOperation(operation: Operation): Uint8Array {
   if (operation.type === 'put' && isPlainPut(operation)) {
     const { key, value } = operation;
-    const writer = writerWithHeader(
-      operation,
-      0,
-      HEADER_BYTES + PUT_LENGTHS_BYTES + key.length + value.length,
-    );
+    const writer = new ByteWriter(HEADER_BYTES + PUT_LENGTHS_BYTES + key.length + value.length);
+    writeHeader(writer, operation, 0);
     writer.key(key);
     writer.value(value);
     return writer.bytes;
   }
+  let expectedBytes = INITIAL_BUFFER_BYTES;
+  for (const field of Object.values(operation))
+    if (field instanceof Uint8Array) expectedBytes += field.length;
+  const writer = new ByteWriter(expectedBytes);
+  writeOperation(writer, operation);
+  return writer.bytes;
+}
+
+function writeOperation(writer: ByteWriter, operation: Operation): void {
   const conditions = 'conditions' in operation ? operation.conditions : [];
   if (conditions.length > MAX_CONDITIONS) {
     throw new QuorateError('INVALID_ARGUMENT', `a write takes at most ${MAX_CONDITIONS} conditions`);
   }
-  let expectedBytes = INITIAL_BUFFER_BYTES;
-  for (const field of Object.values(operation))
-    if (field instanceof Uint8Array) expectedBytes += field.length;
-  const writer = writerWithHeader(operation, conditions.length, expectedBytes);
+  const start = writer.length;
+  writeHeader(writer, operation, conditions.length);
   for (const condition of conditions) writeCondition(writer, condition);
-  const flags = writeFields(writer, operation, encodeOperation);
-  const { bytes } = writer;
-  bytes[FLAGS_OFFSET] = flags;
-  return bytes;
+  writer.replaceByte(start + FLAGS_OFFSET, writeFields(writer, operation, writeOperation));
 }
 
 function isPlainPut(put: PutOperation): put is PutOperation & { readonly value: Uint8Array } {
@@ -69,14 +70,12 @@ function isPlainPut(put: PutOperation): put is PutOperation & { readonly value: 
   return !hasOptions && put.conditions.length === 0 && put.value !== 'keep';
 }
 
-/** Creates a writer and writes the header, with no flag set. */
-function writerWithHeader({ type }: Operation, conditions: number, bytes: number): ByteWriter {
-  const writer = new ByteWriter(bytes);
+/** Writes the header, with no flag set. */
+function writeHeader(writer: ByteWriter, { type }: Operation, conditions: number): void {
   writer.byte(FORMAT);
   writer.byte(OPS[type].tag);
   writer.byte(0);
   writer.byte(conditions);
-  return writer;
 }
 
 /** Decodes and validates an operation. Keys and values of the result are views of `bytes`. */

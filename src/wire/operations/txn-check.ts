@@ -14,7 +14,7 @@ import type {
 import { declaredKeyAccessesOf, rangeOf } from '../../ops/touched-keys.ts';
 import { isRead } from '../../ops/index.ts';
 import type { ErrorCode } from '../errors.ts';
-import { checkTxnDepth, checkTxnItems } from './txn-decode-budget.ts';
+import { checkTxnDepth, checkTxnItems, maxTxnItems } from './txn-decode-budget.ts';
 
 export interface TxnRejection {
   readonly code: ErrorCode;
@@ -49,7 +49,7 @@ export function checkTxnSize(txn: TxnOperation, maxOperations: number): TxnRejec
   const message =
     operations > maxOperations
       ? `${operations} operations or compares; the limit is ${maxOperations} (maxTxnOps)`
-      : (checkTxnItems(items) ?? checkTxnDepth(depth))?.message;
+      : (checkTxnItems(items, maxTxnItems(maxOperations)) ?? checkTxnDepth(depth))?.message;
   return message === undefined ? null : { code: 'TOO_MANY_OPERATIONS', message };
 }
 

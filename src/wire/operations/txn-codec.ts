@@ -54,7 +54,8 @@ const KIND_SCAN = 3;
 const KIND_HISTORICAL = 4;
 const KIND_FILTERED = 5;
 
-export type OperationEncoder = (operation: Operation) => Uint8Array;
+/** Appends an operation. A nested transaction is not encoded apart, or each level would copy all that it contains. */
+export type OperationEncoder = (writer: ByteWriter, operation: Operation) => void;
 
 export function writeCompare(writer: ByteWriter, { target, operator, operand }: Compare): void {
   writer.byte(OPERAND[operand.type]);
@@ -75,7 +76,7 @@ export function writeStep(writer: ByteWriter, step: TxnStep, encode: OperationEn
   if (step.type === 'historical') return writeHistoricalRead(writer, step);
   if (isRead(step)) return writeGetOrScan(writer, step);
   writer.byte(KIND_OPERATION);
-  writer.value(encode(step));
+  writer.valueInPlace(() => encode(writer, step));
 }
 
 function writeHistoricalRead(writer: ByteWriter, { revision, read, filter }: HistoricalQuery): void {

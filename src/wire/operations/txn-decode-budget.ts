@@ -1,9 +1,8 @@
 import { type DecodeFailure, decodeFailure } from './decode-result.ts';
 
 /**
- * Maximum number of comparisons, steps and keys of a transaction, with both branches and all nested transactions. A node
- * decodes and checks them in one turn of its event loop. With the default of `maxTxnOps`, only a transaction with three
- * or more levels can reach this limit.
+ * Maximum number of comparisons, steps and keys of a transaction, with both branches and all nested transactions. This is
+ * the decoder's limit, which fits the highest `maxTxnOps`.
  */
 export const MAX_TXN_ITEMS = 32_768;
 /**
@@ -12,9 +11,17 @@ export const MAX_TXN_ITEMS = 32_768;
  */
 export const MAX_TXN_DEPTH = 129;
 
-export function checkTxnItems(items: number): DecodeFailure | null {
-  if (items <= MAX_TXN_ITEMS) return null;
-  const message = `a transaction has at most ${MAX_TXN_ITEMS} operations and compares in all`;
+/**
+ * Returns the same limit for a node with this `maxTxnOps`. A node checks a transaction in one turn of its event loop, at
+ * about 5 µs for each item. With the default, 64 nested transactions with three lists of 64 fit.
+ */
+export function maxTxnItems(maxTxnOps: number): number {
+  return Math.max(12_800, 3 * maxTxnOps);
+}
+
+export function checkTxnItems(items: number, maxItems: number): DecodeFailure | null {
+  if (items <= maxItems) return null;
+  const message = `a transaction has at most ${maxItems} operations and compares in all`;
   return decodeFailure('TOO_MANY_OPERATIONS', message);
 }
 
@@ -43,6 +50,6 @@ export class TxnDecodeBudget {
   /** Counts a list of `length` items. Returns a rejection if the transaction has too many items; otherwise null. */
   countItems(length: number): DecodeFailure | null {
     this.#items += length;
-    return checkTxnItems(this.#items);
+    return checkTxnItems(this.#items, MAX_TXN_ITEMS);
   }
 }

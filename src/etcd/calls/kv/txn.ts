@@ -16,6 +16,7 @@ import type {
 } from '../../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { isReadOnly } from '../../../wire/operations/txn-check.ts';
+import { maxTxnItems } from '../../../wire/operations/txn-decode-budget.ts';
 import type { ResponseDraft } from '../../protobuf/streamed.ts';
 import { UNKNOWN_VALUE } from '../../protobuf/types.ts';
 import type * as schema from '../../schema/kv.ts';
@@ -49,6 +50,7 @@ export async function txn(
   if (invalid !== null) throw invalid;
   const memory = new ResponseMemory(call);
   const items = countItems(request);
+  if (items > maxTxnItems(call.node.limits.maxTxnOps)) throw etcdError('tooManyOps');
   memory.add(items * ITEM_BYTES);
   const { response, term, hasRecords } = await withRecordsIfTheyFit(async (withRecords) => {
     if (items > ITEMS_PER_STEP) await call.link.turn();
