@@ -366,6 +366,16 @@ test('requests in JSON that are written in other ways, or wrongly', async () => 
   expect(older.differences).toEqual([]);
 });
 
+test('all keys of a lease that has several pages of them', async () => {
+  await both.ask(GRANT, { TTL: 300, ID: 8n });
+  for (let part = 0; part < 16; part += 1) {
+    const success = Array.from({ length: 128 }, (_, at) => ops.put(`k${at}/${part}`, '', { lease: 8n }));
+    await both.ask(TXN, { success });
+  }
+  expect(await both.ask(TIME_TO_LIVE, { ID: 8n, keys: true })).toHaveProperty('keys.length', 2_048);
+  await both.ask(REVOKE, { ID: 8n });
+});
+
 test('watches', async () => {
   const range = { key: bytes('a'), range_end: bytes('zz') };
   await fill();

@@ -201,7 +201,7 @@ export class Leases {
   /** Returns the state and the keys of a lease; undefined if there is no such lease. */
   async get(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<LeaseDetails | undefined> {
     checkOptionNames('call', options);
-    const query = { type: 'leaseInspect', id: checkInt64('a lease', lease) } as const;
+    const query = { type: 'leaseInspect', id: checkInt64('a lease', lease), after: null } as const;
     const { result } = readResponseOf('leaseInspect', await this.#calls.read(options, () => query));
     return result.lease === null
       ? undefined

@@ -1,5 +1,5 @@
 /** Implements etcd's `Lease` service. etcd measures a lease's TTL in seconds, and Quorate in milliseconds. */
-import type { LeaseInfo } from '../../kv/contract/operation-and-query-types.ts';
+import type { Bytes, LeaseInfo } from '../../kv/contract/operation-and-query-types.ts';
 import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
 import type * as schema from '../schema/lease.ts';
 import { etcdError } from '../contract/etcd-errors.ts';
@@ -18,6 +18,9 @@ const MAX_TTL = 9_000_000_000;
  * Quorate's maximum TTL in seconds (34 years). A longer TTL is reduced to this, and the response has the reduced value.
  */
 const MAX_QUORATE_TTL = Math.floor(2 ** 40 / 1_000);
+
+/** The memory of a key in a list, apart from its bytes. */
+const KEY_BYTES = 128;
 
 export async function grantLease(
   { TTL: ttl, ID: id }: MessageOf<typeof schema.LeaseGrantRequest>,
@@ -97,19 +100,46 @@ export async function timeToLive(
 ): Promise<PartialMessage<MessageOf<typeof schema.LeaseTimeToLiveResponse>>> {
   const { result, ...response } = await runLeaseOrFenceQuery(
     'leaseInspect',
-    { type: 'leaseInspect', id },
+    { type: 'leaseInspect', id, after: null },
     call,
   );
   const header = responseHeader(call, response);
   if (result.lease === null) return { header, ID: id, TTL: -1 };
-  const { remainingMs, ttlMs } = result.lease;
+  const { remainingMs, ttlMs, keyCount } = result.lease;
+  const keys = wantsKeys && result.keys.length < keyCount ? await readAllKeys(id, result.keys, call) : result.keys;
+  if (keys === null) return { header, ID: id, TTL: -1 };
   return {
     header,
     ID: id,
     TTL: Math.floor(remainingMs / 1_000),
     grantedTTL: Math.ceil(ttlMs / 1_000),
-    keys: wantsKeys ? result.keys : [],
+    keys: wantsKeys ? keys : [],
   };
+}
+
+/**
+ * Returns the keys of a lease that has more than one page of them; null if the lease has ended meanwhile. A key that is
+ * attached or deleted during the call may or may not be listed.
+ */
+async function readAllKeys(id: bigint, firstPage: readonly Bytes[], call: CallContext): Promise<Bytes[] | null> {
+  const keys: Bytes[] = [];
+  const setHeldBytes = call.link.createBufferMeter();
+  let bytes = 0;
+  try {
+    for (let page = firstPage; page.length > 0; ) {
+      call.signal.throwIfAborted();
+      keys.push(...page);
+      bytes = page.reduce((sum, { length }) => sum + length + KEY_BYTES, bytes);
+      setHeldBytes(bytes);
+      const query = { type: 'leaseInspect', id, after: page.at(-1) ?? null } as const;
+      const { result } = await runLeaseOrFenceQuery('leaseInspect', query, call);
+      if (result.lease === null) return null;
+      page = result.keys;
+    }
+    return keys;
+  } finally {
+    setHeldBytes(0);
+  }
 }
 
 /** Returns all leases, sorted by remaining time, shortest first. */

@@ -117,7 +117,7 @@ async function serveWhileLed(serve: () => Promise<void>, { node, link }: CallCon
   await node.leader.require();
   const failure = new StreamFailure();
   // Thousands of streams can end at the same moment, so each waits for its turn.
-  const stopFollowing = node.leader.follow((error) => void link.turn().then(() => failure.fail(error)));
+  const stopFollowing = node.leader.follow((reason) => void link.turn().then(() => failure.fail(reason)));
   await Promise.race([serve(), failure.promise]).finally(stopFollowing);
 }
 

@@ -3,7 +3,8 @@ import type { Bytes, Fence, Revision } from '../../ops/records.ts';
 import type { Principal } from './principal.ts';
 
 export type LeaseQuery =
-  | { readonly type: 'leaseInspect'; readonly id: bigint }
+  /** Returns a lease with one page of its keys: those that are greater than `after`, or the first if that is null. */
+  | { readonly type: 'leaseInspect'; readonly id: bigint; readonly after: Bytes | null }
   /**
    * Lists the leases whose ids are greater than `after`; pass null to get the first page. Returns at most `limit`
    * leases, or a full page if `limit` is 0.

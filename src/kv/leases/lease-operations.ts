@@ -1,6 +1,6 @@
 /** Executes the operations and queries of leases. */
 import type { HandlerResult, OperationHandlers, LeaseName, ResponseOf } from '../../ops/index.ts';
-import { latin1ToBytes } from '../tables/key-text.ts';
+import { keyToLatin1, latin1ToBytes } from '../tables/key-text.ts';
 import type { AccessTable } from '../access/access-table.ts';
 import { mayUseLease } from './lease-rights.ts';
 import type { StoredLease, LeaseTable } from './lease-table.ts';
@@ -132,7 +132,8 @@ export function runLeaseQuery(
   if (query.type === 'leaseInspect') {
     const lease = leases.find(query.id);
     if (lease === null) return { type: 'leaseInspect', lease: null, keys: [] };
-    const texts = smallestKeys(lease.keys, limits.maxPageRecords);
+    const after = query.after === null ? '' : keyToLatin1(query.after);
+    const texts = smallestKeys(lease.keys, after, limits.maxPageRecords);
     return { type: 'leaseInspect', lease: toLeaseInfo(lease, nowMs), keys: texts.map(latin1ToBytes) };
   }
   const { limit, after } = query;
@@ -145,14 +146,14 @@ export function runLeaseQuery(
 }
 
 /**
- * Returns the `max` smallest keys in order, without sorting all keys: a lease may have a million, and clients may ask
- * often.
+ * Returns the `max` smallest keys above `after` in order, without sorting all keys: a lease may have a million, and
+ * clients may ask often.
  */
-function smallestKeys(texts: Iterable<string>, max: number): readonly string[] {
+function smallestKeys(texts: Iterable<string>, after: string, max: number): readonly string[] {
   let found: string[] = [];
   let last: string | undefined;
   for (const text of texts) {
-    if (last !== undefined && text > last) continue;
+    if (text <= after || (last !== undefined && text > last)) continue;
     found.push(text);
     if (found.length < 2 * max) continue;
     found = found.toSorted().slice(0, max);

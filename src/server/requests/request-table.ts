@@ -261,6 +261,7 @@ const ITEM_BYTES = 128;
 
 /** Estimates the memory of a waiting query. */
 function queryBytes(query: AnyQuery): number {
+  if (query.type === 'leaseInspect') return ITEM_BYTES + (query.after?.length ?? 0);
   if (isLeaseQuery(query)) return ITEM_BYTES;
   switch (query.type) {
     case 'sessionList':

@@ -167,7 +167,7 @@ const nonTxnQuery = unionByTypeShape<Exclude<AnyQuery, ReadTxn>>({
   get,
   scan,
   historical,
-  leaseInspect: { tag: 5, fields: { id: int64 } },
+  leaseInspect: { tag: 5, fields: { id: int64, after: nullable(bytes) } },
   leaseList: { tag: 6, fields: { after: nullable(int64), limit: count } },
   fenceVerify: { tag: 7, fields: { waitQueue: bytes, token: count } },
   fenceList: { tag: 8, fields: { after: nullable(bytes) } },

@@ -19,7 +19,7 @@ export function* responsesOf(machine: StateMachine): Generator {
   yield machine.sessionsDue(Number.MAX_SAFE_INTEGER, 99);
   yield machine.query({ type: 'leaseList', after: null, limit: 0 }, PAGE);
   yield machine.query({ type: 'fenceList', after: null }, PAGE);
-  for (const id of LEASES) yield machine.query({ type: 'leaseInspect', id }, PAGE);
+  for (const id of LEASES) yield machine.query({ type: 'leaseInspect', id, after: null }, PAGE);
   const scan = {
     type: 'scan',
     range: ALL,

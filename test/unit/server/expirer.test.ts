@@ -186,7 +186,7 @@ describe('a lease on a leader', () => {
     const node = new Node();
     node.grant(8_000);
     node.pass(5_000);
-    const query = { type: 'leaseInspect', id: FIRST_LEASE } as const;
+    const query = { type: 'leaseInspect', id: FIRST_LEASE, after: null } as const;
     node.bench.say(
       { type: 'read', id: 9, timeoutMs: 100, level: 'linearizable', minRevision: 0, query },
       node.now,

@@ -39,7 +39,7 @@ test.each<[string, AnyQuery]>([
   ],
   ['a fraction as revision', { type: 'historical', revision: 1.5, read: READ.query }],
   ['a token that is not a number', { type: 'fenceVerify', waitQueue: key, token: Number.NaN }],
-  ['a lease beyond 64 bits', { type: 'leaseInspect', id: 2n ** 63n }],
+  ['a lease beyond 64 bits', { type: 'leaseInspect', id: 2n ** 63n, after: null }],
   [
     'a negative version in a transaction',
     {
