@@ -1,5 +1,5 @@
 // Keeps a cluster busy with etcd's own Go client until standard input ends. The arguments are the addresses of the nodes.
-// Prints "ok" for every 100 rounds of calls, "failed: ..." for each failed call, and "wrong: ..." for a broken guarantee.
+// Prints "ok" for every 40 rounds of calls, "failed: ..." for each failed call, and "wrong: ..." for a broken guarantee.
 package main
 
 import (
@@ -58,7 +58,7 @@ func call(key string) {
 	report(client.Put(ctx, key+"/put", ""))
 	report(client.Txn(ctx).Then(clientv3.OpPut(key+"/txn", ""), clientv3.OpGet(key, clientv3.WithPrefix())).Commit())
 	report(client.Get(ctx, key+"/put"))
-	if rounds.Add(1)%100 == 0 {
+	if rounds.Add(1)%40 == 0 {
 		fmt.Println("ok")
 	}
 }

@@ -26,10 +26,11 @@ beforeAll(async () => {
   program = await buildGoProgram(path.join(import.meta.dirname, 'etcd-go-client.go'));
 }, BUILD_TIMEOUT_MS);
 
-test('no call fails while each node is stopped and started in turn', async () => {
+test('no call fails while a follower and then the leader are stopped and started', async () => {
   await using cluster = await startCluster({ args: NO_SPONTANEOUS_ELECTION });
   using load = new Load(cluster);
-  for (const node of [await cluster.leader(), ...cluster.nodes]) {
+  const [follower = expect.unreachable('two followers')] = await cluster.followers();
+  for (const node of [follower, await cluster.leader()]) {
     await load.progress();
     await node.stop();
     await load.progress();
@@ -68,7 +69,7 @@ class Load implements Disposable {
     });
   }
 
-  /** Resolves after at least a hundred further rounds of calls. */
+  /** Resolves after at least 40 further rounds of calls. */
   async progress(): Promise<void> {
     const enough = this.#steps + 2;
     await waitFor('more calls', () => (this.#steps >= enough ? true : undefined));

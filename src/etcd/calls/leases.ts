@@ -106,7 +106,8 @@ export async function timeToLive(
   const header = responseHeader(call, response);
   if (result.lease === null) return { header, ID: id, TTL: -1 };
   const { remainingMs, ttlMs, keyCount } = result.lease;
-  const keys = wantsKeys && result.keys.length < keyCount ? await readAllKeys(id, result.keys, call) : result.keys;
+  const keys =
+    wantsKeys && result.keys.length < keyCount ? await readAllKeys(id, result.keys, call) : result.keys;
   if (keys === null) return { header, ID: id, TTL: -1 };
   return {
     header,
@@ -121,7 +122,11 @@ export async function timeToLive(
  * Returns the keys of a lease that has more than one page of them; null if the lease has ended meanwhile. A key that is
  * attached or deleted during the call may or may not be listed.
  */
-async function readAllKeys(id: bigint, firstPage: readonly Bytes[], call: CallContext): Promise<Bytes[] | null> {
+async function readAllKeys(
+  id: bigint,
+  firstPage: readonly Bytes[],
+  call: CallContext,
+): Promise<Bytes[] | null> {
   const keys: Bytes[] = [];
   const setHeldBytes = call.link.createBufferMeter();
   let bytes = 0;

@@ -157,9 +157,9 @@ class WatchMultiplexer implements WatchResponseStream {
   async #createWatch(request: WatchCreateRequest, now: number): Promise<void> {
     const { range_end: end, start_revision: start, watch_id: wantedId } = request;
     const key = request.key.length === 0 ? FIRST_KEY : request.key;
+    if (start < 0) return await this.#rejectCreateRequest(now, etcdError('compacted').message);
     if (isReversedRange(key, end))
       return await this.#rejectCreateRequest(now, 'mvcc: watcher range is empty');
-    if (start < 0) return await this.#rejectCreateRequest(now, etcdError('compacted').message);
     if (wantedId !== 0n && this.#open.has(watchMapKey(wantedId)))
       return await this.#rejectCreateRequest(now, 'mvcc: duplicate watch ID provided on the WatchStream');
     // Do not create the watch if the stream has closed meanwhile, because nothing would cancel it.

@@ -143,11 +143,16 @@ describe('a lease', () => {
     store.put('a');
     store.runAt(400);
     const lease = { id: 5n, principal: 'node', ttlMs: TTL_MS, remainingMs: 600, keyCount: 2 };
-    const inspected = store.machine.query({ type: 'leaseInspect', id: 5n, after: null }, { ...PAGE, maxPageRecords: 1 });
+    const inspected = store.machine.query(
+      { type: 'leaseInspect', id: 5n, after: null },
+      { ...PAGE, maxPageRecords: 1 },
+    );
     expect(inspected).toEqual({ type: 'leaseInspect', lease, keys: [bytes('a')] });
     store.runAt(5_000);
     expect(store.list(null, 0)).toMatchObject({ leases: [{ remainingMs: 0 }], more: false });
-    expect(store.machine.query({ type: 'leaseInspect', id: 6n, after: null }, PAGE)).toMatchObject({ lease: null });
+    expect(store.machine.query({ type: 'leaseInspect', id: 6n, after: null }, PAGE)).toMatchObject({
+      lease: null,
+    });
   });
 
   test('is listed in pages by id', () => {
@@ -236,7 +241,10 @@ test('inspecting a lease returns its first keys in sorted order, for any page si
   const keys = Array.from({ length: 100 }, (_, place) => String((place * 37) % 100).padStart(2, '0'));
   for (const key of keys) store.put(key);
   for (const maxPageRecords of [1, 7, 50, 99, 100, 1_000]) {
-    const result = store.machine.query({ type: 'leaseInspect', id: 5n, after: null }, { ...PAGE, maxPageRecords });
+    const result = store.machine.query(
+      { type: 'leaseInspect', id: 5n, after: null },
+      { ...PAGE, maxPageRecords },
+    );
     expect(result).toMatchObject({ keys: keys.toSorted().slice(0, maxPageRecords).map(bytes) });
   }
 });
