@@ -31,7 +31,7 @@ export interface LeaseState {
 }
 
 export interface LeaseDetails extends LeaseState {
-  /** The first thousand keys of the lease, in key order. */
+  /** The first thousand keys of the lease, in key order; fewer if they are very long. See `keyCount`. */
   readonly keys: readonly string[];
 }
 

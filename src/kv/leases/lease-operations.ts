@@ -133,7 +133,7 @@ export function runLeaseQuery(
     const lease = leases.find(query.id);
     if (lease === null) return { type: 'leaseInspect', lease: null, keys: [] };
     const after = query.after === null ? '' : keyToLatin1(query.after);
-    const texts = smallestKeys(lease.keys, after, limits.maxPageRecords);
+    const texts = firstPage(smallestKeys(lease.keys, after, limits.maxPageRecords), limits.maxPageBytes);
     return { type: 'leaseInspect', lease: toLeaseInfo(lease, nowMs), keys: texts.map(latin1ToBytes) };
   }
   const { limit, after } = query;
@@ -160,6 +160,13 @@ function smallestKeys(texts: Iterable<string>, after: string, max: number): read
     last = found.at(-1);
   }
   return found.toSorted().slice(0, max);
+}
+
+/** Returns the first keys, up to the one that reaches `maxBytes`. */
+function firstPage(texts: readonly string[], maxBytes: number): readonly string[] {
+  let bytes = 0;
+  const last = texts.findIndex(({ length }) => (bytes += length) >= maxBytes);
+  return last === -1 ? texts : texts.slice(0, last + 1);
 }
 
 function toLeaseInfo({ id, ttlMs, deadlineMs, owner, keys }: StoredLease, nowMs: number): LeaseInfo {

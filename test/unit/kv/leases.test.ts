@@ -249,6 +249,15 @@ test('inspecting a lease returns its first keys in sorted order, for any page si
   }
 });
 
+test('a later page of the keys of a lease begins after a key, and is limited in bytes too', () => {
+  const store = new Leases();
+  for (const key of ['dd', 'bb', 'aa', 'cc']) store.put(key);
+  const query = { type: 'leaseInspect', id: 5n, after: bytes('aa') } as const;
+  expect(store.machine.query(query, { ...PAGE, maxPageBytes: 3 })).toMatchObject({
+    keys: ['bb', 'cc'].map(bytes),
+  });
+});
+
 test('the keys of a revoked lease are deleted in key order, and the work is spread over several steps', () => {
   const store = new Leases();
   const keys = Array.from({ length: 100 }, (_, place) => String((place * 37) % 100).padStart(2, '0'));
