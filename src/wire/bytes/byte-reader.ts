@@ -71,7 +71,11 @@ export class ByteReader {
   /** Reads a byte string that is prefixed with a 2-byte length, or with `LONG_KEY` and a 4-byte length. */
   key(): Uint8Array {
     const length = this.uint16();
-    return this.#readBytes(length === LONG_KEY ? this.uint32() : length);
+    if (length < LONG_KEY) return this.#readBytes(length);
+    const key = this.bytes32();
+    // Refuse the long form of a short key, so that every key has one encoding.
+    this.#isTruncated ||= key.length < LONG_KEY;
+    return key;
   }
 
   /** Reads a byte string that is prefixed with a 4-byte length. */
