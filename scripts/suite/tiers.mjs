@@ -50,7 +50,7 @@ export const TIERS = [
     timeoutMs: 120 * SECOND,
     group: 5,
     parallel: false,
-    needs: ['docker', 'compose', 'systemd', 'haproxy', 'prometheus', 'postgres', 'etcd', 'namespaces'],
+    needs: ['docker', 'compose', 'systemd', 'haproxy', 'prometheus', 'postgres', 'etcd', 'namespaces', 'cc'],
   },
   {
     name: 'kubernetes',

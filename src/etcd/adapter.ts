@@ -25,6 +25,7 @@ import { EtcdError, etcdError, GRPC } from './contract/etcd-errors.ts';
 import { LinkPool } from './link/link-pool.ts';
 import { METHODS_BY_GATEWAY_PATH, METHODS_BY_GRPC_PATH } from './methods/method-table.ts';
 import { ActiveCall } from './active-call.ts';
+import { CallCounter, type CallCounterHost } from './call-counter.ts';
 import type { IdentifySender, EtcdNode, CallSender } from './contract/node.ts';
 
 /**
@@ -47,7 +48,7 @@ const CROSS_ORIGIN_MESSAGE = `a request with an Origin needs the header "${ADMIN
 /** The adapter charges its time to this principal if several clients share one connection. It is never paused. */
 const SHARED_PRINCIPAL: Principal = 'node';
 
-interface AdapterHost {
+interface AdapterHost extends CallCounterHost {
   /**
    * Resolves when the node's scheduler lets the principal run a small piece of work. The adapter awaits it before each
    * piece, so that Raft heartbeats and other clients are not delayed.
@@ -72,11 +73,13 @@ export class EtcdAdapter {
   readonly #host: AdapterHost;
   readonly #server: Http2Server;
   readonly #links: LinkPool;
+  readonly #counter: CallCounter;
   readonly #sessions = new Map<Socket, ServerHttp2Session>();
 
   constructor(node: EtcdNode, host: AdapterHost) {
     this.#node = node;
     this.#host = host;
+    this.#counter = new CallCounter(host);
     this.#links = new LinkPool(host.wait);
     this.#server = createServer({
       // Raise the memory limit of an HTTP/2 connection (in MiB). With the default of 10, Node.js refuses new calls
@@ -89,6 +92,10 @@ export class EtcdAdapter {
     this.#server.on('sessionError', () => {});
   }
 
+  get grpcBytes(): CallCounter['bytes'] {
+    return this.#counter.bytes;
+  }
+
   /**
    * Serves gRPC calls on a connection whose first bytes were the HTTP/2 connection preface. `owner` is the principal
    * that the connection itself identifies; null if its calls have to bring tokens.
@@ -98,6 +105,7 @@ export class EtcdAdapter {
     // TCP keep-alive detects a client whose machine lost power and therefore never closed the connection.
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
     socket.setNoDelay(true);
+    this.#counter.countBytes(socket);
     // The adapter shares event-loop time fairly among clients. It charges the time spent reading this socket:
     // - before the first call, to the socket's IP address;
     // - afterwards, to the client that the calls' credentials identify;
@@ -161,10 +169,13 @@ export class EtcdAdapter {
     const account = this.#host.openAccount(isAnonymous ? null : sender.principal, () => socket.destroy());
     const callBytes = CALL_BYTES + headerBytesOf(request.rawHeaders);
     account.setHeldBytes(callBytes);
+    const countEnd = this.#counter.countJsonCall(method);
     void serveJson(request, response, method, this.#createCall(response, socket, sender, headers), {
       maxBytes: isAnonymous ? MAX_ANONYMOUS_REQUEST_BYTES : maxJsonBytes(this.#node.limits.maxRequestBytes),
       setHeldBytes: (bytes) => account.setHeldBytes(callBytes + bytes),
-    }).finally(() => account.close());
+    })
+      .then(countEnd)
+      .finally(() => account.close());
   }
 
   #onStream(
@@ -175,6 +186,7 @@ export class EtcdAdapter {
   ): void {
     // A few bytes of compressed headers can stand for hundreds of kilobytes.
     if (headerBytes > MAX_HEADER_BYTES || served.socket.destroyed) return void served.socket.destroy();
+    this.#counter.countGrpcCall(stream, headers);
     void served.connection.runCall(stream, headerBytes, (meter) =>
       this.#dispatchGrpcCall(stream, headers, meter, served),
     );

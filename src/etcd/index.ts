@@ -4,3 +4,4 @@ export { EtcdError, GRPC } from './contract/etcd-errors.ts';
 export type { IdentifySender, ClusterActions, EtcdCluster, EtcdNode, CallSender } from './contract/node.ts';
 export type { OpenMemoryAccount } from './contract/call-meter.ts';
 export { LeaderPresence, type LeaderState } from './contract/leader-presence.ts';
+export { METHODS_BY_GRPC_PATH } from './methods/method-table.ts';

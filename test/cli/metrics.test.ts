@@ -30,8 +30,15 @@ test('a node reports its work to Prometheus', async () => {
   const metrics = await scrape(node?.client ?? '');
   const families = new Set([...metrics.keys()].map((name) => name.replace(/(?:_count)?(?:\{.*)?$/u, '')));
   // Without TLS there are no certificates, and clients are not authenticated. Only a placement has state ages.
+  // A single node has no peers, and no client of etcd has called it.
   const absent = METRICS.filter(({ name }) => !families.has(name)).map(({ name }) => name);
   expect(absent.toSorted()).toEqual([
+    'etcd_network_peer_received_bytes_total',
+    'etcd_network_peer_round_trip_time_seconds',
+    'etcd_network_peer_sent_bytes_total',
+    'etcd_network_peer_sent_failures_total',
+    'grpc_server_handling_seconds',
+    ...(process.platform === 'linux' ? [] : ['process_open_fds']),
     'quorate_certificate_valid_seconds',
     'quorate_state_age_seconds',
     'quorate_unauthenticated_total',

@@ -50,7 +50,7 @@ export interface EtcdCluster {
   readonly valueBytes: number;
   /** False while this node joins, and once its removal has begun. */
   readonly isMember: boolean;
-  /** Why the node does not serve; null if it does. */
+  /** Why the node does not serve; null if it does, also while committed entries wait to be applied. */
   readonly notReady: string | null;
   /** The ids of the members that are out of space. Empty unless writes are being refused for lack of space. */
   readonly membersOutOfSpace: readonly bigint[];

@@ -27,14 +27,14 @@ const HEADERS = {
   'x-content-type-options': 'nosniff',
 } as const;
 
-/** Answers one call. Never throws. */
+/** Answers one call, and resolves with its gRPC status code. Never throws. */
 export async function serveJson(
   request: IncomingMessage,
   response: ServerResponse,
   method: EtcdMethod,
   call: CallContext,
   bounds: Omit<JsonBodyLimits, 'turn'>,
-): Promise<void> {
+): Promise<number> {
   const body = request.iterator({ destroyOnReturn: false });
   const maxFields = method.kind === 'unary' ? method.maxFields : undefined;
   const requests = readJsonMessages(body, { ...bounds, maxFields, turn: call.link.turn });
@@ -44,8 +44,9 @@ export async function serveJson(
       await requests.return(undefined);
       // Treat an empty body as a request with no fields set.
       const parts = await method.respond(JSON_FORMAT, done === true ? {} : value, call);
-      if (parts.every(isInMemory)) return sendUnaryResponse(response, 200, parts, call);
-      return await streamUnaryResponse(response, parts, call);
+      if (parts.every(isInMemory)) sendUnaryResponse(response, 200, parts, call);
+      else await streamUnaryResponse(response, parts, call);
+      return GRPC.OK;
     }
     disableIdleTimeout(request);
     await method.serve(
@@ -56,12 +57,12 @@ export async function serveJson(
     );
     if (!response.headersSent) response.writeHead(200, HEADERS);
     response.end();
+    return GRPC.OK;
   } catch (error) {
-    sendError(
-      response,
-      error instanceof MalformedMessage ? toMalformedError(error, method) : toEtcdError(error),
-      call,
-    );
+    if (response.destroyed) return GRPC.CANCELLED;
+    const failure = error instanceof MalformedMessage ? toMalformedError(error, method) : toEtcdError(error);
+    sendError(response, failure, call);
+    return failure.code;
   } finally {
     // Discard any unread part of the body, so that the next request on this connection can be read.
     request.resume();
@@ -94,7 +95,6 @@ function toMalformedError({ message }: MalformedMessage, { kind }: EtcdMethod): 
 
 function sendError(response: ServerResponse, { code, message }: EtcdError, call: CallContext): void {
   const status = HTTP_STATUS[code] ?? 500;
-  if (response.destroyed) return;
   if (!response.headersSent)
     return sendUnaryResponse(response, status, [encodeJson({ error: message, message, code })], call);
   const error = { grpc_code: code, http_code: status, message, http_status: STATUS_CODES[status] ?? '' };

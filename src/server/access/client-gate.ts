@@ -20,6 +20,7 @@ import type { AnyRequest, CertificateCheckResult, HttpRejection } from '../../tr
 import { QuorateError } from '../../wire/errors.ts';
 import type { Authentication, Identity } from '../host/listening.ts';
 import { DASHBOARD_PATHS } from '../http/dashboard-files.ts';
+import { PROBES } from '../http/probes.ts';
 import { HttpTarget } from '../http/request-target.ts';
 import { anonymous } from './authenticator.ts';
 import { TrustedProxies } from './proxies.ts';
@@ -27,11 +28,9 @@ import { extractToken, parsePasswordToken } from './tokens.ts';
 
 /** These need no login. Load balancers have no credentials, and the dashboard's page shows nothing by itself. */
 const OPEN_PATHS: ReadonlySet<string> = new Set([
-  '/livez',
-  '/readyz',
+  ...PROBES.keys(),
   '/startupz',
   '/leader',
-  '/health',
   '/version',
   ...ANONYMOUS_GATEWAY_PATHS,
   ...ANONYMOUS_GRPC_PATHS,

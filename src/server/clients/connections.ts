@@ -333,8 +333,10 @@ export class ClientConnections {
     );
     if (rejection !== null)
       return this.#reject(sender, message.id, nameOfOperation(message.operation), rejection);
-    if (leaderless !== null)
+    if (leaderless !== null) {
+      this.#meters.recordWriteFailure('NO_QUORUM');
       return this.#sendFailure(connection, message.id, 'NO_QUORUM', leaderless, 'not-applied');
+    }
     const request = toWriteRequest(sender, message, now);
     if (this.#audit?.trackWrite(request, sender) === false)
       return this.#sendFailure(connection, message.id, 'OVERLOADED', AUDIT_BACKLOG_MESSAGE, 'not-applied');
@@ -438,8 +440,10 @@ export class ClientConnections {
     // The leader sends no details with its refusal of a forwarded write.
     const [code, message, outcome, details = code === 'PERMISSION_DENIED' ? DENIAL_DETAILS : undefined] =
       failure;
-    if (request.kind === 'write')
+    if (request.kind === 'write') {
+      this.#meters.recordWriteFailure(code);
       this.#audit?.recordFailure(request, this.#clients.get(request.connection) ?? request, code, outcome);
+    }
     this.#sendFailure(request.connection, request.id, code, message, outcome, details);
   }
 

@@ -16,6 +16,7 @@ import type { CertifiedPeer } from '../host/listening.ts';
 import type { HostClock, NodeDirectory, NodeHost } from '../host/node-host.ts';
 import { createDecisionLogger } from '../host/logger.ts';
 import type { LoopEvent } from '../loop/loop-types.ts';
+import { PeerMetrics, type PeerTraffic } from '../metrics/peer-metrics.ts';
 import { ClusterMembers } from './cluster-members.ts';
 import { notAMemberMessage } from './membership-plans.ts';
 import { JoinScheduler } from './join-scheduler.ts';
@@ -85,6 +86,7 @@ export class Peers {
   readonly #effects: PeersEffects;
   readonly #links: PeerLinks;
   readonly #joinScheduler: JoinScheduler;
+  readonly #metrics = new PeerMetrics();
 
   constructor({ settings, directory, host, recentEvents, effects }: PeersParts) {
     this.#clock = host.clock;
@@ -184,6 +186,10 @@ export class Peers {
     return this.#links.rejectedPeers;
   }
 
+  get traffic(): readonly PeerTraffic[] {
+    return this.#metrics.trafficOf(this.#links.stats().peers);
+  }
+
   /** A status message that says what this node is waiting for while it is not a member yet. */
   get waitingFor(): string {
     const { replaces } = this.#identity;
@@ -227,7 +233,8 @@ export class Peers {
    */
   send(peer: MemberId, message: PeerMessage): void {
     this.forks.sendOutlineIfChanged(peer);
-    if (this.linked.has(peer)) this.#links.send(nodeNameOf(peer), message);
+    const name = nodeNameOf(peer);
+    if (!this.linked.has(peer) || !this.#links.send(name, message)) this.#metrics.recordUnsent(name);
   }
 
   flush(): void {
@@ -317,7 +324,9 @@ export class Peers {
       this.linked.set(peer, client);
       this.#effects.post({ type: 'peerUp', peer, client });
     }
+    const now = this.#clock.now();
     for (const message of messages) {
+      this.#metrics.recordReceived(name, message, now);
       this.founding.receive(name, message);
       if (message.type === 'joinRequest') this.members.handleForwardedJoin(message, this.#effects.core());
     }

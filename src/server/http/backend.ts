@@ -19,13 +19,16 @@ import type { MemberChange } from '../cluster/membership-plans.ts';
 import type { InitOptions, InitResult } from '../cluster/init-requests.ts';
 import { formatMetrics } from '../metrics/exposition.ts';
 import { collectMetrics } from '../status/metric-definitions.ts';
+import type { GrpcTraffic } from '../metrics/grpc-metrics.ts';
 import { NodeMetrics } from '../metrics/node-metrics.ts';
+import type { PeerTraffic } from '../metrics/peer-metrics.ts';
 import { readProcessStats } from '../metrics/process-stats.ts';
 import type { RunningCore } from '../loop/running-core.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { PinnedSnapshot } from '../snapshots/on-demand.ts';
 import type { DescriptorStats } from '../space/descriptor-monitor.ts';
 import type { NodeCondition, NodeStatus } from '../status/node-status.ts';
+import { notReadyReason, withoutBacklog } from '../status/readiness.ts';
 import type { EventsResponse, RecentEvents } from '../events/recent-events.ts';
 import type { HttpNode } from './http-node.ts';
 
@@ -52,7 +55,12 @@ export interface HttpBackendDeps extends Pick<DrillTarget, 'faults'> {
     check(sender: Sender, right: AccessRight, operation: string): RequestRejection | null;
   };
   readonly audit?: AuditSink | undefined;
-  readonly descriptors?: () => DescriptorStats | null;
+  /** Returns the parts that count connections and their traffic. A part is null until the node has started it. */
+  ports(): {
+    readonly descriptors: { readonly stats: DescriptorStats } | null;
+    readonly peers: { readonly traffic: readonly PeerTraffic[] } | null;
+    readonly etcd: { readonly traffic: GrpcTraffic };
+  };
 }
 
 /** Carries out what the HTTP routes ask of the node. Each read or write gets a connection of its own. */
@@ -81,6 +89,8 @@ export class HttpBackend
   readonly #transfers = new Set<Deferred<TransferOutcome>>();
   /** Set once the node is stopping. The HTTP port stays open a moment longer, and new requests must be refused. */
   #stoppedBy: QuorateError | null = null;
+  /** Resolves with whether the read has succeeded. Probes need no login, so all of them share one read. */
+  #probeRead: Promise<boolean> | null = null;
 
   constructor(owner: HttpBackendDeps, limits: NodeLimits, bodies: HttpBodies) {
     this.bodies = bodies;
@@ -108,6 +118,7 @@ export class HttpBackend
       readLogbook: (timeoutMs) => this.readLogbook(timeoutMs),
       audit: (action) => this.#owner.audit?.record({ audit: 'admin', principal, address, ...action }),
       status: () => this.status(),
+      statusForProbe: () => this.statusForProbe(),
       eventsSince: (sinceMs) => this.eventsSince(sinceMs),
       metrics: () => this.metrics(),
       client: (response) => this.#clientFor({ principal, credential, address, protocol: 'http' }, response),
@@ -145,18 +156,37 @@ export class HttpBackend
     return this.#owner.status();
   }
 
+  async statusForProbe(): Promise<NodeStatus> {
+    const status = this.status();
+    const isOnlyApplying =
+      status.appliedIndex < status.commitIndex && notReadyReason(withoutBacklog(status), null) === null;
+    if (!isOnlyApplying) return status;
+    this.#probeRead ??= this.catchUp(PROBE_TIMEOUT_MS)
+      .then(
+        () => true,
+        () => false,
+      )
+      .finally(() => {
+        this.#probeRead = null;
+      });
+    return (await this.#probeRead) ? withoutBacklog(this.status()) : this.status();
+  }
+
   eventsSince(sinceMs: number): EventsResponse {
     return this.#owner.events.since(sinceMs);
   }
 
   metrics(): string {
     const meters = this.#owner.core()?.meters ?? new NodeMetrics();
+    const { descriptors, peers, etcd } = this.#owner.ports();
     return formatMetrics(
       collectMetrics({
         status: this.status(),
         meters,
         process: readProcessStats(),
-        descriptors: this.#owner.descriptors?.() ?? null,
+        descriptors: descriptors?.stats ?? null,
+        peers: peers?.traffic ?? [],
+        grpc: etcd.traffic,
         lastDrillAt: this.drills.lastAt,
         lastBackupAt: this.lastBackupAt,
         problems: this.#owner.events.problems,
@@ -296,6 +326,7 @@ export class HttpBackend
 }
 
 const RECORD_TIMEOUT_MS = 10_000;
+const PROBE_TIMEOUT_MS = 2_000;
 
 /**
  * An empty linearizable read. Once it is answered, the node has applied every write that was acknowledged before the

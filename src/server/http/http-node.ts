@@ -46,6 +46,11 @@ export interface HttpNode {
   /** Adds an administrative action of the principal to the audit trail. */
   audit(action: Pick<AuditRecord, 'operation' | 'target' | 'outcome' | 'code'>): void;
   status(): NodeStatus;
+  /**
+   * Returns the status by which a probe judges readiness. A busy node often has committed entries that it has not applied
+   * yet. If it applies them soon, it is ready, and the status does not show those that were committed meanwhile.
+   */
+  statusForProbe(): Promise<NodeStatus>;
   /** Returns the events since this time, in milliseconds since the node was started. */
   eventsSince(sinceMs: number): EventsResponse;
   /** Returns the node's metrics in the Prometheus text format. */

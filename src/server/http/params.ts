@@ -32,7 +32,6 @@ const NAMES = {
   import: ['timeoutMs'],
   memberList: ['timeoutMs'],
   logbook: ['drill', 'timeoutMs'],
-  ready: ['maxLagMs'],
   events: ['sinceMs'],
 } as const;
 

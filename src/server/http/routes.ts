@@ -24,7 +24,7 @@ import { serveCompact, serveKey } from './kv.ts';
 import { checkParamNames, booleanParam, timeoutOf, integerParam, invalidArgumentError } from './params.ts';
 import { HttpTarget } from './request-target.ts';
 import { CONTENT_TYPE } from '../metrics/exposition.ts';
-import { notReadyReason } from '../status/readiness.ts';
+import { PROBES } from './probes.ts';
 import { parseRecoveryRequest } from '../recovery/steps.ts';
 import type { HttpNode } from './http-node.ts';
 
@@ -33,6 +33,7 @@ const INDEX = `Quorate node. A browser shows the dashboard here.
 GET    /livez                      200 while the process answers
 GET    /startupz                   200 once the node has joined its cluster and opened its log
 GET    /readyz?maxLagMs=N          200 while the node has a leader, is caught up, and has a committed vote or is a replica
+                                   ?verbose lists its checks, ?exclude=CHECK leaves one out, /readyz/CHECK makes only one
 GET    /leader                     200 on the leader only
 GET    /health, /version           the same for clients of etcd, whose JSON API is at /v3/ (docs/etcd.md)
 GET    /metrics                    for Prometheus; docs/metrics.md says what each means
@@ -100,7 +101,8 @@ async function dispatch(request: IncomingMessage, response: ServerResponse, node
     if (request.method !== 'GET' && request.method !== 'HEAD') return sendNotAllowed(response, 'GET, HEAD');
     if (isDashboardRequest(request, url.path)) return serveDashboard(response, url.path);
     if (OBSERVE_PATHS.has(url.path)) node.require({ right: 'observe' }, url.path);
-    if (url.path === '/readyz') checkParamNames('ready', url);
+    const probe = PROBES.get(url.path);
+    if (probe !== undefined) return await probe(response, url, node);
     return serveHealth(response, url, node);
   } catch (error) {
     return sendError(response, QuorateError.is(error) ? error : toInvalidArgument(error));
@@ -309,14 +311,8 @@ function serveHealth(response: ServerResponse, url: HttpTarget, node: HttpNode):
   switch (url.path) {
     case '/':
       return sendText(response, 200, INDEX);
-    case '/livez':
-      return sendText(response, 200, 'ok\n');
     case '/startupz':
       return sendProbeResult(response, status.phase === 'starting' ? status.waitingFor : null);
-    case '/readyz':
-      return sendProbeResult(response, notReadyReason(status, integerParam(url, 'maxLagMs', 0)));
-    case '/health':
-      return serveEtcdHealth(response, notReadyReason(status, null));
     case '/version':
       return sendJson(response, 200, ETCD_VERSION);
     case '/leader':
@@ -339,11 +335,6 @@ function serveHealth(response: ServerResponse, url: HttpTarget, node: HttpNode):
 function sendProbeResult(response: ServerResponse, rejection: string | null): void {
   if (rejection === null) sendText(response, 200, 'ok\n');
   else sendText(response, 503, `${rejection}\n`);
-}
-
-function serveEtcdHealth(response: ServerResponse, rejection: string | null): void {
-  const health = { health: String(rejection === null), reason: rejection ?? '' };
-  sendJson(response, rejection === null ? 200 : 503, health);
 }
 
 function toInvalidArgument(error: unknown): QuorateError {

@@ -33,6 +33,7 @@ export class NodeMetrics {
   readonly #rejections = new Map<ErrorCode, number>();
   readonly #channel: RequestDiagnosticsChannel | null;
   #leaderChanges = 0;
+  #failedWrites = 0;
 
   /**
    * `preciseNow` is a high-resolution clock for timing the stages of the event loop; without it, all stage times stay
@@ -45,6 +46,10 @@ export class NodeMetrics {
 
   get leaderChanges(): number {
     return this.#leaderChanges;
+  }
+
+  get failedWrites(): number {
+    return this.#failedWrites;
   }
 
   /** The number of failed requests by error code. Conditional writes whose condition was false count as failed. */
@@ -70,6 +75,11 @@ export class NodeMetrics {
   /** Counts a failed operation by error code. For a transaction, uses the code of the operation in it that failed. */
   recordFailure(failure: Failure): void {
     this.recordRejection(failure.code === 'TXN_FAILED' ? failure.cause.code : failure.code);
+  }
+
+  /** Counts a write that has failed with this code, unless the request itself or a limit is the cause. */
+  recordWriteFailure(code: ErrorCode): void {
+    if (code === 'TIMEOUT' || code === 'NO_QUORUM' || code === 'UNAVAILABLE') this.#failedWrites += 1;
   }
 
   recordLeaderChange(): void {

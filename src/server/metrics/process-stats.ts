@@ -1,3 +1,4 @@
+import { readdirSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 
 export interface ProcessStats {
@@ -5,6 +6,9 @@ export interface ProcessStats {
   readonly residentBytes: number;
   readonly heapBytes: number;
   readonly loopBusySeconds: number;
+  readonly startedAtSeconds: number;
+  /** null if the system does not tell. */
+  readonly openFiles: number | null;
 }
 
 export function readProcessStats(): ProcessStats {
@@ -15,5 +19,16 @@ export function readProcessStats(): ProcessStats {
     residentBytes: rss,
     heapBytes: heapUsed,
     loopBusySeconds: performance.eventLoopUtilization().active / 1_000,
+    startedAtSeconds: performance.timeOrigin / 1_000,
+    openFiles: countOpenFiles(),
   };
+}
+
+function countOpenFiles(): number | null {
+  try {
+    return readdirSync('/proc/self/fd').length;
+  } catch {
+    // The system is not Linux, or no descriptor is left for reading the folder.
+    return null;
+  }
 }

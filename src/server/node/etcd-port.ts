@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { OpenConnection } from '../../api/connection.ts';
-import { EtcdAdapter, EtcdError, GRPC, LeaderPresence } from '../../etcd/index.ts';
+import { EtcdAdapter, EtcdError, GRPC, LeaderPresence, METHODS_BY_GRPC_PATH } from '../../etcd/index.ts';
 import type {
   IdentifySender,
   EtcdCluster,
@@ -18,11 +18,12 @@ import type { ClientMemory } from '../clients/client-memory.ts';
 import type { HostClock } from '../host/node-host.ts';
 import type { AuthenticateCall, Caller } from '../host/listening.ts';
 import type { HttpNode } from '../http/http-node.ts';
+import { type GrpcTraffic, MethodMetrics } from '../metrics/grpc-metrics.ts';
 import type { IoLane } from '../scheduling/io-lane.ts';
 import { AsyncWorkMeter } from '../scheduling/async-work-meter.ts';
 import type { NodeStatus } from '../status/node-status.ts';
-import { notReadyReason } from '../status/readiness.ts';
 import { isCoreReady } from './describe-node.ts';
+import { notReadyReason, withoutBacklog } from '../status/readiness.ts';
 import { createClusterActions } from './etcd-actions.ts';
 import type { NodeCore } from './node-core.ts';
 import { WaitingConnections } from './waiting-connections.ts';
@@ -56,6 +57,9 @@ export class EtcdPort implements EtcdNode {
   readonly leader = new LeaderPresence();
   readonly #deps: EtcdPortDeps;
   readonly #waiting: WaitingConnections;
+  readonly #methods = new Map(
+    Array.from(METHODS_BY_GRPC_PATH, ([path, method]) => [path, new MethodMetrics(method)]),
+  );
   /** null until the first etcd client connects. */
   #adapter: EtcdAdapter | null = null;
   /** New gRPC connections wait while the port is `starting`, and are closed from the goodbye on. */
@@ -81,6 +85,10 @@ export class EtcdPort implements EtcdNode {
     if (this.#phase !== 'starting' || (leader !== 'lost' && !isCoreReady(core))) return;
     this.#phase = 'open';
     this.#waiting.serveAll();
+  }
+
+  get traffic(): GrpcTraffic {
+    return { methods: this.#methods, ...(this.#adapter?.grpcBytes ?? { sentBytes: 0, receivedBytes: 0 }) };
   }
 
   serve(socket: Socket, authenticate: AuthenticateCall, owner: ClientPrincipal | null): void {
@@ -127,7 +135,14 @@ export class EtcdPort implements EtcdNode {
     const { clock, io } = this.#deps;
     const { wait } = new AsyncWorkMeter(io, clock);
     const remainingUs = (principal: Principal): number => io.remainingUs(principal);
-    const host = { schedule: clock.schedule, wait, remainingUs, openAccount: this.#openAccount };
+    const host = {
+      schedule: clock.schedule,
+      now: clock.now,
+      wait,
+      remainingUs,
+      openAccount: this.#openAccount,
+      counters: this.#methods,
+    };
     this.#adapter = new EtcdAdapter(this, host);
     return this.#adapter;
   }
@@ -185,7 +200,7 @@ export class EtcdPort implements EtcdNode {
       appliedIndex: status.appliedIndex,
       valueBytes: values.memoryBytes + values.coldBytes,
       isMember: status.hasVote || status.isReplica,
-      notReady: notReadyReason(status, null),
+      notReady: notReadyReason(withoutBacklog(status), null),
       membersOutOfSpace: Array.from(full, (name) => etcdMemberId(clusterId, name)),
       members: members.map(({ id, role, peer, client }) => ({
         id: etcdMemberId(clusterId, id),

@@ -112,7 +112,7 @@ export class RunningNode {
         faults: host.faults,
         access: this.#access,
         audit: host.audit,
-        descriptors: () => this.#descriptors?.stats ?? null,
+        ports: () => ({ descriptors: this.#descriptors, peers: this.#peers, etcd: this.#protocols.etcd }),
         init: (options) => this.init(options),
         recover: (request) => this.survivor.handle(request),
         changeMembers: (wish, timeoutMs) => this.#changes.request(wish, timeoutMs),

@@ -26,7 +26,7 @@ const FAST_POLL_INTERVAL_MS = 25;
  */
 const POLLS_BETWEEN_COLLECTIONS = 40;
 const POLLS_PER_REPORT = 4;
-const SHORTAGE_START_SHARE = 0.75;
+export const SHORTAGE_START_SHARE = 0.75;
 const SHORTAGE_END_SHARE = 0.65;
 
 export interface HeapStatus {

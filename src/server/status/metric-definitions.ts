@@ -2,32 +2,9 @@
 import type { TableOccupancy } from '../../kv/tables/principal-quotas.ts';
 import type { NodeStatus } from './node-status.ts';
 import { type MetricFamily, histogramSamples, type MetricSample } from '../metrics/exposition.ts';
-import type { NodeMetrics } from '../metrics/node-metrics.ts';
-import type { ProcessStats } from '../metrics/process-stats.ts';
 import { STAGES } from '../metrics/stage-timer.ts';
-import type { DescriptorStats } from '../space/descriptor-monitor.ts';
-
-export interface MetricSources {
-  readonly status: NodeStatus;
-  readonly meters: NodeMetrics;
-  readonly process: ProcessStats;
-  readonly descriptors: DescriptorStats | null;
-  /** When the last fault drill began, in milliseconds since 1970; 0 for never. */
-  readonly lastDrillAt: number;
-  /** When a client last fetched a backup, in milliseconds since 1970; 0 for never. */
-  readonly lastBackupAt: number;
-  /** The number of warnings and errors that the node has logged, by error code. */
-  readonly problems: ReadonlyMap<string, number>;
-  /** The number of audit records that were dropped because the audit file's disk was full or too slow. */
-  readonly auditDropped: number;
-}
-
-interface MetricDefinition {
-  readonly name: string;
-  readonly type: MetricFamily['type'];
-  readonly help: string;
-  readonly value: (sources: MetricSources) => number | readonly MetricSample[];
-}
+import { etcdMetricsFrom } from './etcd-metrics.ts';
+import type { MetricDefinition, MetricSources } from './metric-types.ts';
 
 const PHASES: readonly NodeStatus['phase'][] = [
   'starting',
@@ -48,7 +25,7 @@ const PRESET_PROBLEM_COUNTS: readonly (readonly [string, number])[] = [
   ['RECOVERING', 0],
 ];
 
-export const METRICS: readonly MetricDefinition[] = [
+export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_node_info',
     type: 'gauge',
@@ -144,6 +121,12 @@ export const METRICS: readonly MetricDefinition[] = [
     type: 'counter',
     help: 'Failed requests by error code. CONFLICT means that a condition did not hold.',
     value: ({ meters }) => [...meters.rejections].map(([code, value]) => ({ value, labels: { code } })),
+  },
+  {
+    name: 'quorate_failed_writes_total',
+    type: 'counter',
+    help: 'Writes that failed because the cluster did not commit them in time, or had no leader.',
+    value: ({ meters }) => meters.failedWrites,
   },
   {
     name: 'quorate_log_write_seconds',
@@ -313,6 +296,18 @@ export const METRICS: readonly MetricDefinition[] = [
     value: ({ process }) => process.residentBytes,
   },
   {
+    name: 'process_start_time_seconds',
+    type: 'gauge',
+    help: 'When the process started, as Unix time.',
+    value: ({ process }) => process.startedAtSeconds,
+  },
+  {
+    name: 'process_open_fds',
+    type: 'gauge',
+    help: 'Open files and sockets of the process. Only on Linux.',
+    value: ({ process }) => process.openFiles ?? [],
+  },
+  {
     name: 'process_max_fds',
     type: 'gauge',
     help: 'Limit of open files and sockets of the process.',
@@ -340,6 +335,10 @@ export const METRICS: readonly MetricDefinition[] = [
       STAGES.map((stage) => ({ value: stages.spentMs(stage) / 1_000, labels: { stage } })),
   },
 ];
+
+export const ETCD_METRICS = etcdMetricsFrom(OWN_METRICS);
+
+export const METRICS: readonly MetricDefinition[] = [...OWN_METRICS, ...ETCD_METRICS];
 
 export function collectMetrics(sources: MetricSources): readonly MetricFamily[] {
   return METRICS.map(({ name, type, help, value }) => {

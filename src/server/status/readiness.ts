@@ -1,7 +1,6 @@
 /**
  * Decides whether a node is ready. The `ready` line, `node.ready`, `/readyz` and the health checks of the etcd API all
- * use `notReadyReason`. Ready means that the node serves current data, and that an operator may take down the next
- * node.
+ * use these checks. Ready means that the node serves current data, and that an operator may take down the next node.
  */
 import { membersOf } from '../../raft/members/quorum.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
@@ -23,13 +22,54 @@ export type Readiness = Pick<
   | 'digest'
 >;
 
+/** The parts of readiness, under the names of etcd's checks. A node is ready if it passes all of them. */
+export const READY_CHECKS = [
+  'data_corruption',
+  'serializable_read',
+  'linearizable_read',
+  'non_learner',
+] as const;
+export type ReadyCheck = (typeof READY_CHECKS)[number];
+
 /** Returns why the node is not ready, or null if it is. */
 export function notReadyReason(status: Readiness, maxLagMs: number | null): string | null {
+  return cannotFollowReason(status) ?? notMemberReason(status) ?? lagReason(status, maxLagMs);
+}
+
+/** Returns why the node fails one check, or null if it passes. */
+export function readyCheckFailure(
+  check: ReadyCheck,
+  status: Readiness,
+  maxLagMs: number | null,
+): string | null {
+  switch (check) {
+    case 'data_corruption':
+      return status.phase === 'recovering' || status.phase === 'forked' ? status.waitingFor : null;
+    case 'serializable_read':
+      return status.phase === 'serving' ? null : status.waitingFor;
+    case 'linearizable_read':
+      return cannotFollowReason(status) ?? lagReason(status, maxLagMs);
+    case 'non_learner':
+      return notMemberReason(status);
+  }
+}
+
+/** Returns the status as if the node had applied every entry that it knows to be committed. */
+export function withoutBacklog<S extends Readiness>(status: S): S {
+  return { ...status, commitIndex: status.appliedIndex };
+}
+
+function cannotFollowReason(status: Readiness): string | null {
   if (status.phase !== 'serving') return status.waitingFor;
   if (status.leader === null) return 'no leader';
-  if (status.isBehind) return 'fetching a snapshot, or the commit index is not known yet';
-  if (!status.hasVote && !status.isReplica)
-    return 'not a voter: the node is still joining, or is being removed';
+  return status.isBehind ? 'fetching a snapshot, or the commit index is not known yet' : null;
+}
+
+function notMemberReason({ hasVote, isReplica }: Readiness): string | null {
+  return hasVote || isReplica ? null : 'not a voter: the node is still joining, or is being removed';
+}
+
+function lagReason(status: Readiness, maxLagMs: number | null): string | null {
   if (maxLagMs !== null && status.stateAgeMs !== null && status.stateAgeMs > maxLagMs)
     return `the state may be ${status.stateAgeMs} ms old`;
   if (maxLagMs !== null && status.leaderContactMsAgo > maxLagMs)

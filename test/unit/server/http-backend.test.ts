@@ -43,6 +43,7 @@ function requests(
       }),
       faults: undefined,
       access,
+      ports: () => expect.unreachable(),
       init: () => expect.unreachable(),
       recover: () => expect.unreachable(),
       changeMembers: () => Promise.resolve(false),

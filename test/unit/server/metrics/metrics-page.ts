@@ -1,10 +1,14 @@
-import { METRICS } from '../../../../src/server/status/metric-definitions.ts';
+import { ETCD_METRICS, OWN_METRICS } from '../../../../src/server/status/metric-definitions.ts';
 import { markdownTable } from '../../../support/markdown-table.ts';
 
 /** Generates docs/metrics.md. Its text is here, and its table comes from the code. */
 export function metricsPage(): string {
-  const rows = METRICS.map(({ name, type, help }) => [`\`${name}\``, type, help]);
-  return [ABOUT, markdownTable(['metric', 'type', 'meaning'], rows)].join('\n');
+  return [ABOUT, tableOf(OWN_METRICS), ABOUT_ETCD, tableOf(ETCD_METRICS)].join('\n');
+}
+
+function tableOf(metrics: typeof OWN_METRICS): string {
+  const rows = metrics.map(({ name, type, help }) => [`\`${name}\``, type, help]);
+  return markdownTable(['metric', 'type', 'meaning'], rows);
 }
 
 const ABOUT = `# Metrics
@@ -18,4 +22,14 @@ Counters begin at 0 when a node starts, and when it continues from a fetched sna
 
 This page is generated from \`src/server/status/metric-definitions.ts\`, and a test compares them. To update it:
 \`npx vitest run --project unit test/unit/server/metrics -u\`.
+`;
+
+const ABOUT_ETCD = `## With etcd's names
+
+The same page has the series that etcd's usual alerts and dashboard use: those of \`contrib/mixin\` in etcd's repository, which
+kube-prometheus-stack installs. They select the jobs whose name contains \`etcd\`, and Quorate's alerts those whose name begins with
+\`quorate\`, so the job \`quorate-etcd\` gets both.
+
+The labels \`To\` and \`From\` have the name of a node, where etcd has a number. The series \`grpc_server_*\` count only clients of etcd,
+not the SDK. etcd's other series, and those of Go, do not exist.
 `;

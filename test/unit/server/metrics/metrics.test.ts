@@ -4,7 +4,8 @@ import {
   type MetricFamily,
   histogramSamples,
 } from '../../../../src/server/metrics/exposition.ts';
-import { METRICS } from '../../../../src/server/status/metric-definitions.ts';
+import { quotaBytes } from '../../../../src/server/status/etcd-metrics.ts';
+import { OWN_METRICS } from '../../../../src/server/status/metric-definitions.ts';
 import { Histogram } from '../../../../src/server/metrics/histogram.ts';
 import { NodeMetrics } from '../../../../src/server/metrics/node-metrics.ts';
 import { RecentDurations } from '../../../../src/server/metrics/recent-durations.ts';
@@ -62,10 +63,22 @@ test('a failed transaction is counted with the cause of its failure', () => {
   expect([...meters.rejections]).toEqual([['NOT_A_COUNTER', 2]]);
 });
 
-test.each(METRICS)('$name is a valid Prometheus name with a description', ({ name, type, help }) => {
+test.each(OWN_METRICS)('$name is a valid Prometheus name with a description', ({ name, type, help }) => {
   expect(name).toMatch(/^(?:quorate|process|nodejs)(?:_[a-z]+)+$/u);
   expect(name.endsWith('_total')).toBe(type === 'counter');
   expect(help).toMatch(/^[A-Z0-9].*[^.]\.$/u);
+});
+
+test.each([
+  { fuller: 'the disk', freeBytes: 9_100, liveBytes: 75, quota: 10_000 },
+  { fuller: 'the heap', freeBytes: 9_100, liveBytes: 600, quota: 1_250 },
+  { fuller: 'a disk below its reserve', freeBytes: 50, liveBytes: 75, quota: 1_000 },
+  { fuller: 'a heap above its level', freeBytes: null, liveBytes: 900, quota: 1_000 },
+  { fuller: 'nothing', freeBytes: null, liveBytes: 75, quota: null },
+])('the quota of etcd follows $fuller', ({ freeBytes, liveBytes, quota }) => {
+  const values = { memoryBytes: 400, coldBytes: 600, memoryReads: 0, coldReads: 0, budgetBytes: 0 };
+  const heap = { liveBytes, limitBytes: 1_000 };
+  expect(quotaBytes({ values, freeBytes, reserveBytes: 100, heap })).toBe(quota);
 });
 
 test('docs/metrics.md contains every metric: after a change, run this file with -u', async () => {
