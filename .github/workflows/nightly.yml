@@ -29,6 +29,11 @@ jobs:
       DOCKER_HOST: unix:///run/no-engine.sock
     steps:
       - uses: actions/checkout@v4
+      # It downloads Kubernetes, Vault, CoreDNS and Traefik, which Debian lacks.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+          micromamba-binary-path: /usr/local/bin/micromamba
       - run: npm ci
       - name: Choose a seed
         env:

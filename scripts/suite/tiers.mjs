@@ -35,7 +35,13 @@ export const TIERS = [
   { name: 'etcd', timeoutMs: 90 * SECOND, group: 2, parallel: true, needs: ['linux', 'etcd', 'newest-etcd'] },
   { name: 'compatibility', timeoutMs: 90 * SECOND, group: 2, parallel: true },
   { name: 'dashboard', timeoutMs: 90 * SECOND, group: 2, parallel: true, needs: ['chromium'] },
-  { name: 'programs', timeoutMs: 600 * SECOND, group: 3, parallel: false, needs: ['etcd', 'go'] },
+  {
+    name: 'programs',
+    timeoutMs: 600 * SECOND,
+    group: 3,
+    parallel: false,
+    needs: ['clients-of-etcd', 'newest-etcd'],
+  },
   {
     name: 'faults',
     timeoutMs: 90 * SECOND,
