@@ -178,6 +178,15 @@ groups:
           summary: "{{ $labels.job }} has no backup from the last 8 days"
           runbook: docs/operations.md#a-backup-is-overdue
 
+      # A node forgets the index when it restarts, so Prometheus remembers it. A cluster without an archive has no such index.
+      - alert: QuorateArchiveStalled
+        expr: max by (job) (last_over_time(quorate_log_archived_index[7d])) < max by (job) (quorate_commit_index offset 1m)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "the log archive of {{ $labels.job }} lacks writes that are older than a minute"
+          runbook: docs/operations.md#the-log-archive-has-stalled
+
       - alert: QuorateDrillOverdue
         expr: time() - max by (job) (quorate_last_drill_timestamp_seconds) > 90 * 86400
         for: 1h

@@ -30,7 +30,7 @@ test('a node reports its work to Prometheus', async () => {
   const metrics = await scrape(node?.client ?? '');
   const families = new Set([...metrics.keys()].map((name) => name.replace(/(?:_count)?(?:\{.*)?$/u, '')));
   // Without TLS there are no certificates, and clients are not authenticated. Only a placement has state ages.
-  // A single node has no peers, and no client of etcd has called it.
+  // A single node has no peers, and neither a client of etcd nor an archive has called it.
   const absent = METRICS.filter(({ name }) => !families.has(name)).map(({ name }) => name);
   expect(absent.toSorted()).toEqual([
     'etcd_network_peer_received_bytes_total',
@@ -40,6 +40,7 @@ test('a node reports its work to Prometheus', async () => {
     'grpc_server_handling_seconds',
     ...(process.platform === 'linux' ? [] : ['process_open_fds']),
     'quorate_certificate_valid_seconds',
+    'quorate_log_archived_index',
     'quorate_state_age_seconds',
     'quorate_unauthenticated_total',
   ]);
@@ -50,4 +51,8 @@ test('a node reports its work to Prometheus', async () => {
   expect(metrics.get('quorate_request_seconds_count{kind="read"}')).toBeGreaterThanOrEqual(1);
   expect(metrics.get('quorate_request_seconds_count{kind="write"}')).toBeGreaterThanOrEqual(2);
   expect(metrics.get('quorate_log_write_seconds_count')).toBeGreaterThanOrEqual(2);
+
+  const page = await fetch(`http://${node?.client}/v1/log?after=2`, { headers: { 'quorate-request': '1' } });
+  await page.arrayBuffer();
+  expect((await scrape(node?.client ?? '')).get('quorate_log_archived_index')).toBe(2);
 });

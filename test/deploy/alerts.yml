@@ -85,6 +85,21 @@ tests:
           - { labels: '{alertname="QuorateStateOld"}', value: 1 }
       - { expr: *firing, eval_time: 20m, exp_samples: [] }
 
+  - name: the job of the log archive stops, the node that it asked restarts, and the job continues at another
+    interval: 1m
+    input_series:
+      - { series: 'quorate_commit_index{job="quorate",instance="n1"}', values: "100+100x50" }
+      - { series: 'quorate_log_archived_index{job="quorate",instance="n1"}', values: "90+100x10 stale" }
+      - { series: 'quorate_log_archived_index{job="quorate",instance="n2"}', values: "_x30 3090+100x20" }
+      - { series: 'quorate_commit_index{job="quorate-without-archive",instance="n1"}', values: "100+100x50" }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 10m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{alertname="QuorateArchiveStalled"}', value: 1 }
+      - { expr: *firing, eval_time: 35m, exp_samples: [] }
+
   - name: a node lacks many entries
     interval: 1m
     input_series:

@@ -77,6 +77,7 @@ export class HttpBackend
       | 'client'
       | 'takeSnapshot'
       | 'readLog'
+      | 'recordArchivedIndex'
       | 'changeMembers'
     >
 {
@@ -91,6 +92,7 @@ export class HttpBackend
   #stoppedBy: QuorateError | null = null;
   /** Resolves with whether the read has succeeded. Probes need no login, so all of them share one read. */
   #probeRead: Promise<boolean> | null = null;
+  #archivedIndex: number | null = null;
 
   constructor(owner: HttpBackendDeps, limits: NodeLimits, bodies: HttpBodies) {
     this.bodies = bodies;
@@ -131,6 +133,9 @@ export class HttpBackend
       readLog: async (after, maxBytes) => {
         this.#require(caller, { right: 'snapshot' }, 'log');
         return await this.#requireCore().readLog(after, maxBytes);
+      },
+      recordArchivedIndex: (index) => {
+        this.#archivedIndex = index;
       },
       recordBackupTime: () => this.recordBackupTime(),
     };
@@ -189,6 +194,7 @@ export class HttpBackend
         grpc: etcd.traffic,
         lastDrillAt: this.drills.lastAt,
         lastBackupAt: this.lastBackupAt,
+        archivedIndex: this.#archivedIndex,
         problems: this.#owner.events.problems,
         auditDropped: this.#owner.audit?.dropped ?? 0,
       }),

@@ -81,6 +81,8 @@ export interface HttpNode {
    * With `local` it takes what this node has applied, which needs no majority.
    */
   takeSnapshot(timeoutMs: number | 'local'): Promise<PinnedSnapshot>;
+  /** Records that an archive has asked for the entries after this index, and so has stored those up to it. */
+  recordArchivedIndex(index: LogIndex): void;
   /** Records that a client has received a complete snapshot. */
   recordBackupTime(): Promise<void>;
 }

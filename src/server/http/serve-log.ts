@@ -53,6 +53,7 @@ async function sendPage(response: ServerResponse, node: HttpNode, request: PageR
     if (response.destroyed) throw new QuorateError('ABORTED', 'the client has hung up');
   };
   const page = await readLogPage(node, request, beforePiece).finally(() => memory.close(reservation));
+  node.recordArchivedIndex(request.after);
   const bytes = encodeLogPage(page);
   const pieces = Array.from({ length: Math.ceil(bytes.length / request.pieceBytes) }, (_, piece) =>
     bytes.subarray(piece * request.pieceBytes, (piece + 1) * request.pieceBytes),

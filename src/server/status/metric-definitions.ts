@@ -266,6 +266,12 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
     value: ({ lastBackupAt }) => lastBackupAt / 1_000,
   },
   {
+    name: 'quorate_log_archived_index',
+    type: 'gauge',
+    help: 'The last entry that a log archive had stored when it last asked this node. Absent until one has asked.',
+    value: ({ archivedIndex }) => archivedIndex ?? [],
+  },
+  {
     name: 'quorate_last_drill_timestamp_seconds',
     type: 'gauge',
     help: 'Unix time at which the last drill began, 0 for never.',

@@ -17,6 +17,8 @@ export interface MetricSources {
   readonly lastDrillAt: number;
   /** When a client last fetched a backup, in milliseconds since 1970; 0 for never. */
   readonly lastBackupAt: number;
+  /** The last entry that a log archive had when it last asked this node; null if none has asked. */
+  readonly archivedIndex: number | null;
   /** The number of warnings and errors that the node has logged, by error code. */
   readonly problems: ReadonlyMap<string, number>;
   /** The number of audit records that were dropped because the audit file's disk was full or too slow. */

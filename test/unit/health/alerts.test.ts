@@ -33,6 +33,7 @@ const EXPLAINED_BY: Readonly<Record<string, readonly FindingCause[]>> = {
   CertificateEnds: ['certificate-ends'],
   CertificateEndsSoon: ['certificate-ends', 'certificate-ended'],
   BackupOverdue: ['backup-overdue'],
+  ArchiveStalled: [],
   DrillOverdue: [],
   VersionsDiffer: ['versions-differ'],
 };

@@ -32,6 +32,7 @@ const node: HttpNode = {
   init: nobody,
   recover: nobody,
   catchUp: nobody,
+  recordArchivedIndex: nobody,
   statusForProbe: nobody,
   changeMembers: nobody,
   principal: 'user:ci',

@@ -39,6 +39,7 @@ const node: HttpNode = {
   init: unasked,
   recover: unasked,
   catchUp: unasked,
+  recordArchivedIndex: unasked,
   statusForProbe: unasked,
   changeMembers: unasked,
   client: () =>

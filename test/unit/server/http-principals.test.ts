@@ -167,6 +167,7 @@ const node: HttpNode = {
   init: unavailable,
   recover: unavailable,
   catchUp: unavailable,
+  recordArchivedIndex: () => {},
   statusForProbe: () => Promise.resolve(status()),
   changeMembers: () => Promise.resolve(false),
   takeSnapshot: unavailable,
