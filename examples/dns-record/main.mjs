@@ -3,14 +3,13 @@ import { Resolver } from 'node:dns/promises';
 import { symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { parseArgs } from 'node:util';
 
 import { findProgram } from '../../scripts/engine/system-packages.mjs';
 import { Cluster } from '../../scripts/harness/cluster.mjs';
 import { MAIN } from '../../scripts/harness/local-node.mjs';
 import { ProcessGroup } from '../../scripts/harness/process-group.mjs';
 import { SupervisedProcess } from '../../scripts/harness/supervised-process.mjs';
-import { freeAddresses, freePorts } from '../../scripts/support/free-ports.mjs';
+import { freePorts } from '../../scripts/support/free-ports.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 
 const NAME = 'db.example.test';
@@ -19,7 +18,6 @@ const NO_ADDRESS = 'no address';
 const COREFILE = fileURLToPath(new URL('coredns.conf', import.meta.url));
 const PUBLISH_NAME = fileURLToPath(new URL('publish-name.sh', import.meta.url));
 
-const { values: flags } = parseArgs({ options: { 'through-proxy': { type: 'boolean', default: false } } });
 const program = findProgram('coredns');
 if (program === null) {
   console.error('Not found: coredns. Install it from coredns.io or conda-forge, and add its folder to PATH.');
@@ -34,8 +32,7 @@ resolver.setServers([`127.0.0.1:${port}`]);
 const coreDns = new SupervisedProcess('coredns', group);
 const candidates = ADDRESSES.map((address) => new SupervisedProcess(address, group));
 try {
-  const clients = store.nodes.map(({ client }) => client);
-  const [N1 = '', N2 = '', N3 = ''] = flags['through-proxy'] ? await startProxy(clients) : clients;
+  const [N1 = '', N2 = '', N3 = ''] = store.nodes.map(({ client }) => client);
   coreDns.spawn({ program, args: ['-conf', COREFILE], env: { DNS_PORT: String(port), N1, N2, N3 } });
   await symlink(MAIN, path.join(group.folder, 'quorate'));
   const env = { PATH: `${group.folder}:${process.env['PATH']}`, QUORATE_ENDPOINTS: store.endpoints };
@@ -65,17 +62,6 @@ try {
 } finally {
   await group.close();
   await store.dispose();
-}
-
-/**
- * Puts etcd's gRPC proxy before the nodes, for a CoreDNS whose requests have an invalid header. Returns its address for each node.
- * @param {readonly string[]} clients
- */
-async function startProxy(clients) {
-  const [address = ''] = await freeAddresses(1);
-  const args = ['grpc-proxy', 'start', '--listen-addr', address, '--endpoints', clients.join()];
-  new SupervisedProcess('proxy', group).spawn({ program: 'etcd', args, cwd: group.folder });
-  return clients.map(() => address);
 }
 
 /** Asks CoreDNS until its answer is the expected one. @param {string} event @param {(answer: string) => boolean} isExpected */

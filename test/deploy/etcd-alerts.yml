@@ -1,5 +1,7 @@
 # The conditions of etcd's usual alerts (contrib/mixin in etcd's repository, which kube-prometheus-stack installs), for
 # one cluster. The metrics, labels, thresholds and times are the same. Of two levels, this has the lower one.
+# It leaves out what uses only Prometheus' own series `up` (etcdInsufficientMembers, and the other half of
+# etcdMembersDown), and the alert for fragmentation, whose two sizes are equal on a node.
 groups:
   - name: etcd
     rules:
