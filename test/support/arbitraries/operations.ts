@@ -78,7 +78,8 @@ const FIELDS: { readonly [T in keyof FieldTypes]: Arbitrary<FieldTypes[T] | unde
   value: bytes,
   valueOrKeep: fc.oneof(bytes, fc.constant('keep' as const)),
   target: keyRange,
-  count,
+  // Some operations accept only small numbers, and `described` draws until they do.
+  count: fc.oneof(count, fc.nat(1)),
   revision: fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }),
   ttlMs,
   sessionTtlMs: ttlMs,
