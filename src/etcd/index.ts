@@ -1,7 +1,14 @@
 /** The entry point of the etcd adapter. */
 export { EtcdAdapter } from './adapter.ts';
 export { EtcdError, GRPC } from './contract/etcd-errors.ts';
-export type { IdentifySender, ClusterActions, EtcdCluster, EtcdNode, CallSender } from './contract/node.ts';
+export type {
+  IdentifySender,
+  ClusterActions,
+  EtcdCluster,
+  EtcdMember,
+  EtcdNode,
+  CallSender,
+} from './contract/node.ts';
 export type { OpenMemoryAccount } from './contract/call-meter.ts';
 export { LeaderPresence, type LeaderState } from './contract/leader-presence.ts';
 export { METHODS_BY_GRPC_PATH } from './methods/method-table.ts';

@@ -159,7 +159,7 @@ const TABLE = {
   'node-joining': {
     level: 'note',
     check: 'fails if the node answers',
-    meaning: 'A new member is not a voter until it has caught up.',
+    meaning: 'A new member is not a voter until it has joined and caught up.',
   },
   'node-leaving': {
     level: 'note',

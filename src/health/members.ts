@@ -12,7 +12,9 @@ import {
 } from './suggested-commands.ts';
 import { formatDuration } from './format.ts';
 import {
+  awaitedMembers,
   currentMembers,
+  currentPlacement,
   isLastingRole,
   NO_RESPONSE,
   type NodeReport,
@@ -34,7 +36,13 @@ export function checkQuorum(facts: ClusterFacts): readonly Finding[] {
     const what = `there is no leader, although ${available.length} of ${all} are available: their logs show which nodes are connected`;
     return [{ cause: 'no-leader', nodes: [], what, command: 'quorate status' }];
   }
-  if (size < 3 && facts.replicas.length > 0) {
+  const [replica] = facts.replicas;
+  if (size < 3 && replica !== undefined && currentPlacement(facts.report) === null) {
+    const what = `the cluster has only ${size === 1 ? 'one voter' : 'two voters'}, so it stops when one fails: a replica has no vote until it is promoted`;
+    const command = `quorate member promote ${replica}`;
+    return [{ cause: size === 1 ? 'one-node' : 'two-nodes', nodes: [], what, command }];
+  }
+  if (size < 3 && replica !== undefined) {
     const what = `the placement has only ${size === 1 ? 'one voter' : 'two voters'}, so the cluster stops when one fails: give it three`;
     return [{ cause: size === 1 ? 'one-node' : 'two-nodes', nodes: [], what, command: 'quorate placement' }];
   }
@@ -153,7 +161,12 @@ function absentMemberFinding(facts: ClusterFacts, node: UnreachableNode): Findin
  */
 export function checkMembershipChanges({ report }: ClusterFacts): readonly Finding[] {
   const members = currentMembers(report);
-  return report.nodes.flatMap(({ id, error }): readonly Finding[] => {
+  const awaited = awaitedMembers(report).map(({ id, peerUrls }): Finding => {
+    const node = peerUrls.length === 0 ? 'its node' : `a node at ${peerUrls.join(' or ')}`;
+    const what = `${id} was added and has not joined: start ${node}. To remove it:`;
+    return { cause: 'node-joining', nodes: [id], what, command: `quorate member remove ${id}` };
+  });
+  const changing = report.nodes.flatMap(({ id, error }): readonly Finding[] => {
     const role = members.find((member) => member.id === id)?.role;
     if (role === undefined || isLastingRole(role)) return [];
     if (role !== 'learner') {
@@ -167,6 +180,7 @@ export function checkMembershipChanges({ report }: ClusterFacts): readonly Findi
     const what = `${id} is a new member and not a voter yet: ${why}`;
     return [{ cause: 'node-joining', nodes: [id], what, command }];
   });
+  return [...changing, ...awaited];
 }
 
 export function checkRespondingNodes(facts: ClusterFacts): readonly Finding[] {

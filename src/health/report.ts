@@ -56,14 +56,41 @@ export function currentMembers(report: ClusterReport): readonly StatusMember[] {
   return newestStatus(report)?.members ?? [];
 }
 
-/** Returns null if every member votes. */
+export interface AwaitedMember {
+  /** The name of the node, or the number of a member that was added by its peer address. */
+  readonly id: string;
+  readonly peerUrls: readonly string[];
+  readonly isReplica: boolean;
+}
+
+/** Returns the members that were added and have not joined. */
+export function awaitedMembersOf({
+  invited = [],
+  registrations = [],
+}: Pick<ParsedStatus, 'invited' | 'registrations'>): readonly AwaitedMember[] {
+  const named = invited.map((id) => {
+    const { peerUrls = [], isReplica = false } = registrations.find(({ name }) => name === id) ?? {};
+    return { id, peerUrls, isReplica };
+  });
+  const unnamed = registrations.flatMap(({ number, name, peerUrls, isReplica }) =>
+    name === null ? { id: number, peerUrls, isReplica } : [],
+  );
+  return [...named, ...unnamed];
+}
+
+export function awaitedMembers(report: ClusterReport): readonly AwaitedMember[] {
+  return awaitedMembersOf(newestStatus(report) ?? {});
+}
+
+/** Returns null if there is no placement. */
 export function currentPlacement(report: ClusterReport): ParsedStatus['placement'] {
   return newestStatus(report)?.placement ?? null;
 }
 
 /** Returns the word for the voters. Where every member votes, its users need not know of that difference. */
 export function votersNoun(report: ClusterReport): 'nodes' | 'voters' {
-  return currentPlacement(report) === null ? 'nodes' : 'voters';
+  const hasReplicas = currentMembers(report).some(({ role }) => role === 'replica');
+  return currentPlacement(report) === null && !hasReplicas ? 'nodes' : 'voters';
 }
 
 /** Returns the voters. A learner, a replica, or a member that is being removed, does not count for a majority. */

@@ -19,6 +19,13 @@ export const memberSchema = v.looseObject({
   isStalled: v.optional(v.boolean()),
 });
 
+export const registrationSchema = v.looseObject({
+  number: v.string(),
+  name: v.nullable(v.string()),
+  peerUrls: v.array(v.string()),
+  isReplica: v.boolean(),
+});
+
 const timesSchema = v.looseObject({ count: v.number(), medianMs: v.number(), slowestMs: v.number() });
 
 const tableSchema = v.looseObject({
@@ -82,6 +89,8 @@ const statusSchema = v.looseObject({
     null,
   ),
   members: v.array(memberSchema),
+  invited: v.optional(v.array(v.string())),
+  registrations: v.optional(v.array(registrationSchema)),
   placement: v.nullish(placementSchema, null),
   membersIndex: v.optional(v.number(), 0),
   recent: v.nullish(v.looseObject({ syncs: timesSchema, timerDelays: timesSchema }), null),

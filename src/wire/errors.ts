@@ -163,7 +163,7 @@ export function isErrorCode(code: string): code is ErrorCode {
 /** Structured details of an error. Each field is set only for the errors to which it applies. */
 export interface ErrorDetails {
   readonly leader?: string;
-  /** For ACCESS_CHANGE_REJECTED: the cause, without the name of the user or role. */
+  /** For ACCESS_CHANGE_REJECTED: the cause, without the name of the user or role. Also a `MemberRefusal`. */
   readonly reason?: string;
   readonly retryAfterMs?: number;
   /** For a failed condition: the key's current `modRevision`, or 0 if the key does not exist. */

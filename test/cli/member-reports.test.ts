@@ -9,7 +9,6 @@ import { quorate } from './cli-process.ts';
 
 interface Listed {
   readonly members: readonly { readonly id: string; readonly name?: string; readonly ID: string }[];
-  readonly invited: readonly string[];
 }
 
 async function asked({ client }: LocalNode, path: string, body?: object): Promise<Listed | number> {
@@ -23,7 +22,10 @@ async function asked({ client }: LocalNode, path: string, body?: object): Promis
 function namesIn(response: Listed | number): string | number {
   return typeof response === 'number'
     ? response
-    : response.members.map(({ id, name }) => id ?? name ?? '?').join();
+    : response.members
+        .map(({ id, name }) => id ?? name ?? '?')
+        .toSorted()
+        .join();
 }
 
 /** Returns what the nodes list at this moment: over HTTP, and over the etcd API with both kinds of request. */
@@ -52,19 +54,27 @@ test('a change of members is answered when it is committed, and every node lists
   const left = cluster.nodes.filter((node) => node !== gone);
   const names = left.map(({ id }) => id).join();
 
-  const removal = await asked(leader, '/v3/cluster/member/remove', { ID: await etcdIdOf(leader, gone.id) });
+  const removal = await asked(gone, '/v3/cluster/member/remove', { ID: await etcdIdOf(leader, gone.id) });
   const [listed, onRemoved] = await Promise.all([lists(left), lists([gone])]);
   expect([namesIn(removal), ...listed]).toEqual([names, names]);
   expect(onRemoved.filter((each) => typeof each === 'string' && each !== names)).toEqual([]);
 
-  // A node that was added and has not started has no name in etcd's list, and can be removed again.
-  await asked(leader, '/v3/cluster/member/add', { peerURLs: ['http://n9@10.0.0.9:7401'] });
+  // A node that was added and has not started has no name in etcd's list, and can be removed again, once.
+  await asked(follower, '/v3/cluster/member/add', { peerURLs: ['http://10.0.0.9:7401'] });
   const [invited, unstarted] = await Promise.all([
     asked(follower, '/v1/members'),
     etcdIdOf(follower, undefined),
   ]);
-  expect(invited).toMatchObject({ invited: ['n9'] });
-  expect(namesIn(await asked(leader, '/v3/cluster/member/remove', { ID: unstarted }))).toBe(names);
+  await waitFor('the audit record of the follower', () =>
+    follower.log.find((line) => /at 10.0.0.9:7401","outcome":"applied/u.test(line)),
+  );
+  expect(invited).toMatchObject({ registrations: [{ name: null, peerUrls: ['http://10.0.0.9:7401'] }] });
+  const removals = left.map((node) => asked(node, '/v3/cluster/member/remove', { ID: unstarted }));
+  expect((await Promise.all(removals)).map((each) => `${namesIn(each)}`).toSorted()).toEqual([
+    '404',
+    '404',
+    names,
+  ]);
 
   // Changes that are asked for at the same time wait for each other.
   const changes = ['add=n7', 'add=n8', 'add=n8'].map((change) => asked(leader, `/v1/members?${change}`, {}));

@@ -114,13 +114,18 @@ test('actions on the cluster need their right, and are in the trail', async () =
     expect(await node.call('writer', method, request), method).toBe(DENIED);
   expect(await node.call('ops', 'KV/Compact', { 1: 1 })).toBe('OK');
   expect(await node.call('ops', 'Maintenance/Snapshot')).toBe('OK');
-  expect(await node.call('ops', 'Cluster/MemberAdd', { 1: 'https://n9@10.0.0.9:7401' })).toBe('OK');
+  expect(await node.call('ops', 'Cluster/MemberAdd', { 1: 'https://u:secret@10.0.0.9:7401' })).toBe('OK');
   const done = { audit: 'admin', principal: 'user:ops', address: '127.0.0.1' };
-  expect(await node.trailUntil('add n9')).toMatchObject([
+  expect(await node.trailUntil('10.0.0.9')).toMatchObject([
     ...ON_THE_CLUSTER.map(([, , operation]) => ({ audit: 'rejected', principal: 'user:writer', operation })),
     { ...done, operation: 'compact', outcome: 'applied' },
     { ...done, operation: 'snapshot', outcome: 'applied' },
-    { ...done, operation: 'members', target: 'add n9', outcome: 'applied' },
+    {
+      ...done,
+      operation: 'members',
+      target: expect.stringMatching(/^add \w+ at 10.0.0.9:7401$/u),
+      outcome: 'applied',
+    },
   ]);
 });
 

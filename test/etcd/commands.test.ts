@@ -157,13 +157,12 @@ test('members are listed, added and removed', async () => {
   const number = await numberOf(cluster, leaving);
   const rejected = [
     [['member', 'promote', number], 'can only promote a learner member'],
-    [['member', 'update', number, '--peer-urls=http://10.0.0.9:1'], 'announces its own address'],
-    [['member', 'add', 'n4', '--peer-urls=http://10.0.0.4:7401'], 'given member URLs are invalid'],
+    [['member', 'update', number, '--peer-urls=http://10.0.0.9'], 'given member URLs are invalid'],
     [['member', 'remove', '1234'], 'member not found'],
   ] as const;
   for (const [args, reason] of rejected)
     expect(await etcdctl(cluster, args)).toMatchObject({ code: 1, output: expect.stringContaining(reason) });
-  const [added] = await all(cluster, 'member add n4 --peer-urls=http://n4@10.0.0.4:7401');
+  const [added] = await all(cluster, 'member add n4 --peer-urls=http://10.0.0.4:7401');
   expect(added).toContain('added to cluster');
   await waitFor('the removal', async () => {
     const { code } = await etcdctl(cluster, ['member', 'remove', number]);

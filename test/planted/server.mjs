@@ -127,8 +127,8 @@ export const SERVER = [
     effect:
       'A learner gets a vote as soon as it is connected. A majority that needs it has to wait until it has caught up.',
     file: 'src/server/leader/placement-keeper.ts',
-    find: 'isCaughtUp: linkUp && match > 0 && match >= this.#committed,',
-    replace: 'isCaughtUp: linkUp && this.#committed >= 0,',
+    find: 'return linkUp && match > 0 && match >= through;',
+    replace: 'return linkUp && match >= 0 && through >= 0;',
     finder: {
       simulator: {
         minutes: 1,

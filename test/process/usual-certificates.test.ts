@@ -74,6 +74,9 @@ async function issueAll(base: string, nodes: readonly LocalNode[]): Promise<void
   await issue(base, 'nameless', '/O=example', 'client-ca', LEAF);
   await issue(base, 'false-n1', '/CN=n1', 'client-ca', BOTH);
   await issue(base, 'foreign-n1', '/CN=n1', 'other', BOTH);
+  await issue(base, 'n4', '/CN=n4', 'peer-ca', BOTH);
+  await issue(base, 'foreign-n4', '/CN=n4', 'other', BOTH);
+  await concatenate(base, 'foreign-n4/ca.crt', ['top', 'other']);
 }
 
 /** Asks for a WebSocket, and returns the body of the refusal or the code of the error. */
@@ -127,14 +130,42 @@ test('usual certificates work for clients and nodes, and each CA gives only what
   expect(await refusalOf(n2.peer, folder('false-n1'))).toContain('a client certificate was sent');
   expect(await refusalOf(n2.peer, folder('foreign-n1'))).toContain('not signed by the trusted CA');
 
-  // `both` gets through the handshake of the peer port. It is a node only after `member add`.
+  // `both` gets through the handshake of the peer port. It is a node only after `member add` with its name: a client
+  // could state any address.
   const [client = '', peer = ''] = await freeAddresses(2);
   const peers = `${cluster.backend.peers},both=${peer}`;
   const start = ['start', '--id', 'both', '--cluster', 'test', '--data', folder('data'), '--peers', peers];
+  expect(await as('root', 'member', 'add', '--peer', peer, '--replica')).toMatchObject({ code: 0 });
   {
     await using stranger = new Running([...start, '--client', client, '--tls', folder('both')]);
     await stranger.logs(/member add both/u);
     expect((await as('root', 'member', 'list')).out).not.toContain('both');
+  }
+
+  // `member add` does not help a node whose certificate is from a CA that is not trusted for peers.
+  expect(await as('root', 'member', 'add', 'n4')).toMatchObject({ code: 0 });
+  const startN4 = (keys: string): Running => {
+    const own = ['--id', 'n4', '--data', folder('data-n4'), '--client', client, '--tls', folder(keys)];
+    return new Running([
+      'start',
+      '--cluster',
+      'test',
+      '--peers',
+      `${cluster.backend.peers},n4=${peer}`,
+      ...own,
+    ]);
+  };
+  {
+    await using foreigner = startN4('foreign-n4');
+    await foreigner.logs(/not signed by the trusted CA/u);
+    expect((await as('root', 'member', 'list')).out).toContain('n4\tinvited');
+  }
+  {
+    await using _ = startN4('n4');
+    await waitFor('n4 to claim the member with its address', async () =>
+      (await as('root', 'member', 'list')).out.includes('n4\treplica') ? true : undefined,
+    );
+    expect(await as('root', 'member', 'remove', 'n4')).toMatchObject({ code: 0 });
   }
 
   // Only n3 ends the handshake of a client without a certificate.
@@ -151,7 +182,7 @@ test('usual certificates work for clients and nodes, and each CA gives only what
   const { out } = await as('root', 'doctor');
   expect(out).toContain('client-ca.crt differs');
   expect(out).toContain('requireClientCertificate differs');
-  expect(n2.log.filter((line) => line.includes('link down'))).toEqual([]);
+  expect(n2.log.filter((line) => line.includes('link down') && !line.includes('"n4"'))).toEqual([]);
 
   // Revoking an intermediate CA revokes what it has issued.
   await using db = await connect(`quorates://${n3.client}`, { tls: folder('plain'), discover: false });

@@ -3,8 +3,8 @@ import { setTimeout as wait } from 'node:timers/promises';
 import * as v from 'valibot';
 import { formatEndpoint, hasTlsScheme, parseEndpoints, QuorateError } from '../../server/cli-exports.ts';
 import { fetchClusterReport, fetchResponseBody } from '../cluster/fetch-status.ts';
-import { memberSchema } from '../../health/status.ts';
-import { currentMembers, currentPlacement } from '../../health/report.ts';
+import { memberSchema, registrationSchema } from '../../health/status.ts';
+import { awaitedMembersOf, currentMembers, currentPlacement } from '../../health/report.ts';
 import type { ClusterReport } from '../../health/report.ts';
 import type { StatusMember } from '../../health/status.ts';
 import type { Output } from '../terminal/output.ts';
@@ -15,7 +15,15 @@ interface MemberChange {
   readonly type: 'add' | 'remove';
   /** The name of the node. */
   readonly id: string;
+  /** For `add`: the node gets no vote until it is promoted. */
+  readonly isReplica?: boolean;
 }
+
+/** A change that is complete when it is committed. */
+export type CommittedChange =
+  | { readonly type: 'register'; readonly peer: string; readonly isReplica: boolean }
+  | { readonly type: 'promote'; readonly id: string }
+  | { readonly type: 'update'; readonly id: string; readonly peer: string };
 
 /** Longest wait for one node's status. It is short because a running node answers at once. */
 const NODE_TIMEOUT_MS = 2_000;
@@ -31,6 +39,7 @@ const JOINING_NOTICE =
 const listSchema = v.looseObject({
   members: v.array(memberSchema),
   invited: v.optional(v.array(v.string()), []),
+  registrations: v.optional(v.array(registrationSchema), []),
 });
 type MemberList = v.InferOutput<typeof listSchema>;
 
@@ -42,10 +51,16 @@ export async function listMembers(
   warn: (line: string) => void,
 ): Promise<void> {
   const report = await fetchClusterReport(connection, Math.min(timeoutMs, NODE_TIMEOUT_MS));
-  const { members, invited } = await fetchCommittedMembers(connection, report, timeoutMs).catch(
-    (error: unknown) => newestKnownMembers(report, error, warn),
+  const list = await fetchCommittedMembers(connection, report, timeoutMs).catch((error: unknown) =>
+    newestKnownMembers(report, error, warn),
   );
-  const rows = [...members, ...invited.map((id) => ({ id, role: 'invited', peer: '', client: '' }))];
+  const awaited = awaitedMembersOf(list).map(({ id, peerUrls, isReplica }) => ({
+    id,
+    role: isReplica ? 'invited-replica' : 'invited',
+    peer: peerUrls.map((url) => url.replace(/^https?:\/\//u, '')).join(),
+    client: '',
+  }));
+  const rows = [...list.members, ...awaited];
   await out.printMany(
     ['ID', 'ROLE', 'PEER', 'CLIENT'],
     rows.map(({ id, role, peer, client }) => ({
@@ -129,7 +144,7 @@ export async function changeMembers(
       }
       if (acceptedAt !== null && change.type === 'add' && !isHere && Date.now() - acceptedAt > JOIN_WAIT_MS)
         return await printJoinInstructions(out, members, change.id);
-      await requestMemberChange(known, requireLeader(report).client, change, timeoutMs);
+      await requestMemberChange(known, report, change, timeoutMs);
       if (acceptedAt === null && change.type === 'add' && !isChangeComplete(report, change))
         printNotice(JOINING_NOTICE.replaceAll('ID', change.id));
       acceptedAt ??= Date.now();
@@ -146,14 +161,50 @@ export async function changeMembers(
   }
 }
 
+/** Asks the leader for the change. Repeats the request during `timeoutMs`, while it is refused for a passing reason. */
+export async function commitChange(
+  out: Output,
+  connection: ConnectionSettings,
+  timeoutMs: number,
+  change: CommittedChange,
+): Promise<void> {
+  for (const timeout = AbortSignal.timeout(timeoutMs); ; await wait(POLL_INTERVAL_MS)) {
+    try {
+      const report = await fetchClusterReport(connection, Math.min(timeoutMs, NODE_TIMEOUT_MS));
+      const body = await requestMemberChange(connection, report, change, timeoutMs);
+      const { id } = v.parse(v.looseObject({ id: v.string() }), JSON.parse(body));
+      return await out.printOne({ json: { id }, raw: id, cells: [describeResult(change, id)] });
+    } catch (error) {
+      const wasRefused = QuorateError.is(error) && error.outcome === 'not-applied';
+      if (timeout.aborted || !wasRefused || !isTransientError(error)) throw error;
+    }
+  }
+}
+
+function describeResult(change: CommittedChange, id: string): string {
+  switch (change.type) {
+    case 'register':
+      return `a node can join now as member ${id}: start it with ${change.peer} as its own address in --peers`;
+    case 'promote':
+      return `${id} is a voter now`;
+    case 'update':
+      return `${id} has the peer address ${change.peer} now: start it with that address in --peers`;
+  }
+}
+
 async function requestMemberChange(
   connection: ConnectionSettings,
-  leader: string,
-  { type, id }: MemberChange,
+  report: ClusterReport,
+  change: MemberChange | CommittedChange,
   timeoutMs: number,
-): Promise<void> {
-  const path = `/v1/members?${type}=${encodeURIComponent(id)}`;
-  await fetchResponseBody(connection, leader, path, AbortSignal.timeout(timeoutMs), 'POST');
+): Promise<string> {
+  const query = new URLSearchParams({
+    ...('id' in change ? { [change.type]: change.id } : {}),
+    ...('peer' in change ? { peer: change.peer } : {}),
+    ...('isReplica' in change && change.isReplica ? { replica: 'true' } : {}),
+  });
+  const [leader, path] = [requireLeader(report).client, `/v1/members?${query.toString()}`];
+  return await fetchResponseBody(connection, leader, path, AbortSignal.timeout(timeoutMs), 'POST');
 }
 
 /**

@@ -1,9 +1,9 @@
 /** Implements etcd's `Cluster` service, which lists and changes members. */
-import { isIP } from 'node:net';
 import { QuorateError } from '../../wire/errors.ts';
+import { MEMBER_REFUSALS, type MemberChange, type MemberRefusal } from '../../wire/messages/member-change.ts';
 import { type CallContext, responseHeader } from '../contract/call-context.ts';
 import type { EtcdMember } from '../contract/node.ts';
-import { EtcdError, etcdError, GRPC } from '../contract/etcd-errors.ts';
+import { type ETCD_ERRORS, etcdError } from '../contract/etcd-errors.ts';
 import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
 import type * as schema from '../schema/cluster.ts';
 import { currentRevision } from './revision.ts';
@@ -12,6 +12,16 @@ type MembersResponseDraft = PartialMessage<MessageOf<typeof schema.MembersRespon
 
 /** How long a list that need not be linearizable waits for the leader, at most. An election takes less. */
 const LEADER_WAIT_MS = 2_000;
+
+const ERROR_BY_REFUSAL: Readonly<Record<MemberRefusal, keyof typeof ETCD_ERRORS>> = {
+  invalidAddress: 'invalidUrls',
+  addressInUse: 'peerUrlsExist',
+  notFound: 'memberNotFound',
+  notReplica: 'notLearner',
+  notCaughtUp: 'learnerNotReady',
+  placed: 'placementDecides',
+  noMajority: 'tooFewStarted',
+};
 
 /**
  * Lists the committed members. Many clients cannot ask for a linearizable list, so every list first tries to catch up
@@ -32,62 +42,44 @@ export async function listMembers(
   return buildMembersResponse(call);
 }
 
-/**
- * Adds a member, which joins the cluster once it is started. Quorate needs a node name, but etcd's request has only a
- * peer URL. The name is taken from the URL's user name, or else from its host name: both `http://n4@10.0.0.4` and
- * `http://n4.example.com` give `n4`.
- */
+/** Adds a member without a name. It gets the name of the node that joins with the address of one of the URLs. */
 export async function addMember(
-  { peerURLs }: MessageOf<typeof schema.MemberAddRequest>,
+  { peerURLs, isLearner }: MessageOf<typeof schema.MemberAddRequest>,
   call: CallContext,
 ): Promise<PartialMessage<MessageOf<typeof schema.MemberAddResponse>>> {
   call.actions().requireAdminRight('members');
-  const [url = ''] = peerURLs;
-  const name = nodeNameFromUrl(url);
-  if (name === null || peerURLs.length !== 1) throw etcdError('invalidUrls');
-  await changeMembersIfLeader(call, async (actions) => {
-    if (call.node.cluster().members.some((each) => each.name === name)) throw etcdError('memberExists');
-    await actions.addMember(name, call.timeoutMs);
-  });
-  const member = { ID: call.node.memberIdOf(name), peerURLs: [url], isLearner: true };
-  const { header, members = [] } = buildMembersResponse(call);
-  return { header, member, members: [...members.filter(({ ID: id }) => id !== member.ID), member] };
+  const [id, peerUrls] = [call.actions().newMemberNumber(), normalizeUrls(peerURLs).toSorted()];
+  await changeMembers(call, { type: 'register', id, peerUrls, isReplica: isLearner });
+  return { ...buildMembersResponse(call), member: { ID: BigInt(`0x${id}`), peerURLs: peerUrls, isLearner } };
 }
 
 export async function removeMember(
   { ID: id }: MessageOf<typeof schema.MemberIdRequest>,
   call: CallContext,
 ): Promise<MembersResponseDraft> {
-  call.actions().requireAdminRight('members');
-  await changeMembersIfLeader(
-    call,
-    async (actions) => await actions.removeMember(requireMember(call, id).name, call.timeoutMs),
-  );
-  return buildMembersResponse(call);
+  const { reference } = await requireMember(call, id);
+  if (!(await changeMembers(call, { type: 'remove', id: reference }))) throw etcdError('memberNotFound');
+  // A follower that has removed itself still lists itself.
+  const { header, members = [] } = buildMembersResponse(call);
+  return { header, members: members.filter((each) => each.ID !== id) };
 }
 
-/**
- * Refuses to change a member's peer URL, because in Quorate each node announces its own address when it connects.
- * Succeeds if the URL is unchanged.
- */
 export async function updateMember(
   { ID: id, peerURLs }: MessageOf<typeof schema.MemberUpdateRequest>,
   call: CallContext,
 ): Promise<MembersResponseDraft> {
-  call.actions().requireAdminRight('members');
-  const { name, peerUrl } = requireMember(call, id);
-  if (peerURLs.length === 1 && peerURLs[0] === peerUrl) return buildMembersResponse(call);
-  const message = `etcdserver: ${name} announces its own address: restart it with the new one`;
-  throw new EtcdError(GRPC.UNIMPLEMENTED, message);
+  const { reference } = await requireMember(call, id);
+  await changeMembers(call, { type: 'update', id: reference, peerUrls: normalizeUrls(peerURLs) });
+  return buildMembersResponse(call);
 }
 
-/** Always fails: Quorate has no manual promotion. The leader promotes a learner as soon as it has caught up. */
 export async function promoteMember(
   { ID: id }: MessageOf<typeof schema.MemberIdRequest>,
   call: CallContext,
 ): Promise<MembersResponseDraft> {
-  call.actions().requireAdminRight('members');
-  throw etcdError(requireMember(call, id).isLearner ? 'learnerNotReady' : 'notLearner');
+  const { reference } = await requireMember(call, id);
+  if (!(await changeMembers(call, { type: 'promote', id: reference }))) throw etcdError('notLearner');
+  return buildMembersResponse(call);
 }
 
 /** A client without a login learns only where it can log in. */
@@ -97,59 +89,40 @@ function listClientUrls({ node }: CallContext): MembersResponseDraft {
 }
 
 function buildMembersResponse(call: CallContext): MembersResponseDraft {
-  const { term, invited } = call.node.cluster();
+  const { term, members } = call.node.cluster();
   return {
     // The revision is 0, because etcd also leaves it out of membership responses.
     header: responseHeader(call, { revision: 0, term }),
-    members: listMembersAndInvited(call).map(({ id, name, peerUrl, clientUrl, isLearner }) => ({
+    members: members.map(({ id, name, peerUrls, clientUrl, isLearner }) => ({
       ID: id,
-      // In etcd, an empty name marks a member that was added and has not started yet.
-      name: invited.includes(name) ? '' : name,
-      peerURLs: peerUrl === '' ? [] : [peerUrl],
+      name,
+      peerURLs: peerUrls,
       clientURLs: clientUrl === '' ? [] : [clientUrl],
       isLearner,
     })),
   };
 }
 
-/** Returns the members, followed by the nodes that were added and have not joined yet. */
-function listMembersAndInvited({ node }: CallContext): readonly EtcdMember[] {
-  const { members, invited } = node.cluster();
-  const unknown = { peerUrl: '', clientUrl: '', isLearner: true };
-  return [...members, ...invited.map((name) => ({ id: node.memberIdOf(name), name, ...unknown }))];
-}
-
-function requireMember(call: CallContext, id: bigint): EtcdMember {
-  const member = listMembersAndInvited(call).find((each) => each.id === id);
+/** Checks the client's right first. Then catches up, because the member may just have been added through another node. */
+async function requireMember(call: CallContext, id: bigint): Promise<EtcdMember> {
+  call.actions().requireAdminRight('members');
+  await currentRevision(call);
+  const member = call.node.cluster().members.find((each) => each.id === id);
   if (member === undefined) throw etcdError('memberNotFound');
   return member;
 }
 
-function nodeNameFromUrl(url: string): string | null {
-  if (!URL.canParse(url)) return null;
-  const { protocol, username, hostname } = new URL(url);
-  if (protocol !== 'http:' && protocol !== 'https:') return null;
-  if (username !== '') return username;
-  const [name = ''] = hostname.split('.');
-  return isIP(hostname) !== 0 || hostname.startsWith('[') || name === '' ? null : name;
+/** As etcd does, removes white space around each URL and writes its scheme in lower case. */
+function normalizeUrls(urls: readonly string[]): readonly string[] {
+  return urls.map((url) => url.trim().replace(/^https?:/iu, (scheme) => scheme.toLowerCase()));
 }
 
-/**
- * Runs the membership change `act` if this node is the leader. Otherwise throws an error that makes the client retry on
- * another node.
- */
-async function changeMembersIfLeader(
-  call: CallContext,
-  act: (actions: ReturnType<CallContext['actions']>) => Promise<void>,
-): Promise<void> {
-  if (call.node.cluster().leader !== call.node.identity().memberId) throw etcdError('retryOnNextNode');
-  // A leader that has just been elected may not know yet which membership is committed.
-  await currentRevision(call);
+/** Resolves when the change is committed: with false if the members were already as it asks. */
+async function changeMembers(call: CallContext, change: MemberChange): Promise<boolean> {
   try {
-    await act(call.actions());
+    return await call.writes.track(call.actions().changeMembers(change, call.timeoutMs));
   } catch (error) {
-    // Here NO_QUORUM means that the remaining members would have no majority after the change.
-    if (QuorateError.is(error) && error.code === 'NO_QUORUM') throw etcdError('tooFewStarted');
-    throw error;
+    const refusal = MEMBER_REFUSALS.find((each) => QuorateError.is(error) && each === error.details.reason);
+    throw refusal === undefined ? error : etcdError(ERROR_BY_REFUSAL[refusal]);
   }
 }

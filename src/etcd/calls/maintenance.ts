@@ -112,7 +112,7 @@ export async function moveLeader(
   const { leader, members } = call.node.cluster();
   if (leader !== call.node.identity().memberId) throw etcdError('notLeader');
   const target = members.find(({ id }) => id === targetID);
-  if (target === undefined || target.isLearner) throw etcdError('badTransferee');
+  if (target === undefined || target.isLearner || target.name === '') throw etcdError('badTransferee');
   await call.actions().transfer(target.name);
   return { header: responseHeader(call, call.node.cluster()) };
 }

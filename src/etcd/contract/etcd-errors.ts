@@ -71,7 +71,12 @@ export const ETCD_ERRORS = {
   permissionNotGranted: [FAILED_PRECONDITION, 'etcdserver: permission is not granted to the role'],
   noRootUser: [FAILED_PRECONDITION, 'etcdserver: root user does not exist'],
   noRootRole: [FAILED_PRECONDITION, 'etcdserver: root user does not have root role'],
-  memberExists: [FAILED_PRECONDITION, 'etcdserver: member ID already exist'],
+  peerUrlsExist: [FAILED_PRECONDITION, 'etcdserver: Peer URLs already exists'],
+  /** etcd has no such error. */
+  placementDecides: [
+    FAILED_PRECONDITION,
+    'etcdserver: the placement decides which members vote; see quorate placement',
+  ],
   notLearner: [FAILED_PRECONDITION, 'etcdserver: can only promote a learner member'],
   learnerNotReady: [
     FAILED_PRECONDITION,

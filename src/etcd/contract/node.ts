@@ -6,6 +6,7 @@ import type { AccessChange } from '../../kv/access/changes.ts';
 import type { Principal } from '../../kv/contract/principal.ts';
 import type { EtcdError } from './etcd-errors.ts';
 import type { LeaderPresence } from './leader-presence.ts';
+import type { MemberChange } from '../../wire/messages/member-change.ts';
 
 /** The settings of a node that limit calls; see wire/defaults.ts. */
 export interface EtcdLimits {
@@ -18,7 +19,7 @@ export interface EtcdLimits {
 
 export interface EtcdNode {
   readonly limits: EtcdLimits;
-  /** Returns the numeric cluster id and member id that etcd clients see. They never change and are never 0. */
+  /** Returns the numeric cluster id and member id that etcd clients see. They are never 0. */
   identity(): { readonly clusterId: bigint; readonly memberId: bigint };
   cluster(): EtcdCluster;
   /** Returns the highest Raft term that this node has seen. It is cheaper than `cluster`. */
@@ -28,8 +29,6 @@ export interface EtcdNode {
   /** The interval of progress notifications to a quiet watch that asks for them. */
   readonly watchProgressMs: number;
   readonly leader: LeaderPresence;
-  /** Returns the numeric etcd member id for a node name. The node does not have to be a member yet. */
-  memberIdOf(name: string): bigint;
   /** Whether clients need a login. */
   readonly needsCredentials: boolean;
 }
@@ -38,10 +37,8 @@ export interface EtcdNode {
 export interface EtcdCluster {
   readonly term: number;
   readonly revision: number;
-  /** The members of the cluster. Their names are never empty. */
+  /** The members of the cluster, including those that were added and have not joined yet. Sorted by id. */
   readonly members: readonly EtcdMember[];
-  /** The names of the nodes that were added and have not joined yet. */
-  readonly invited: readonly string[];
   /** The leader's member id; 0 if there is no leader. */
   readonly leader: bigint;
   readonly commitIndex: number;
@@ -58,9 +55,12 @@ export interface EtcdCluster {
 
 export interface EtcdMember {
   readonly id: bigint;
+  /** The `id` of this member in a `MemberChange`. */
+  readonly reference: string;
+  /** Empty until the member has joined, which is how etcd marks a member that has not started. */
   readonly name: string;
-  /** The URL at which other nodes connect to this member. Empty if it is unknown. */
-  readonly peerUrl: string;
+  /** The URLs at which other nodes connect to this member. */
+  readonly peerUrls: readonly string[];
   /** The URL at which gRPC and JSON clients connect to this member. Empty if it is unknown. */
   readonly clientUrl: string;
   readonly isLearner: boolean;
@@ -90,11 +90,12 @@ export interface ClusterActions {
    * that an unauthorized client always gets a permission error.
    */
   requireAdminRight(operation: 'access' | 'compact' | 'members' | 'transfer'): void;
-  /** `transfer`, `addMember` and `removeMember` work only on the leader. */
+  /** Works only on the leader. */
   transfer(to: string): Promise<void>;
-  /** `addMember` and `removeMember` resolve when the change is committed. */
-  addMember(name: string, timeoutMs: number): Promise<void>;
-  removeMember(name: string, timeoutMs: number): Promise<void>;
+  /** Returns a random `id` for the change `register`. */
+  newMemberNumber(): string;
+  /** Resolves when the leader has committed the change: with false if there was nothing to change. */
+  changeMembers(change: MemberChange, timeoutMs: number): Promise<boolean>;
   /** Creates a backup and passes it to `send` in chunks, each with the number of bytes that remain after it. */
   saveSnapshot(
     timeoutMs: number,

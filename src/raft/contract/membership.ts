@@ -21,8 +21,25 @@ export interface Membership {
    * `roster` is set. Raft does not use this field.
    */
   readonly level?: number;
-  /** Absent if every member votes. It is only set if `roster` is set. Raft does not use this field. */
+  /** Absent unless zones decide which members vote. It is only set if `roster` is set. Raft does not use this field. */
   readonly placement?: Placement;
+  /** Sorted by number; absent if empty. It is only set if `roster` is set. Raft does not use this field. */
+  readonly registrations?: readonly Registration[];
+}
+
+/**
+ * What an operator has said about a member apart from its name: where it runs, or that it must not vote yet. It lasts
+ * until the member is removed, also if the node loses its data. A member that was added only by its name has none.
+ */
+export interface Registration {
+  /** The member's id for clients of etcd: 64 bits in hex, without leading zeros. */
+  readonly number: string;
+  /** null until a node with the address of one of `peerUrls` joins, and thereby claims the registration. */
+  readonly name: string | null;
+  /** As the operator gave them, such as `http://10.0.0.4:2380`. */
+  readonly peerUrls: readonly string[];
+  /** True if the member stays a replica until it is promoted, or until a placement gives it a vote. */
+  readonly isReplica: boolean;
 }
 
 /** How many voters each zone has, and where the leader should be. All other members are replicas: lasting learners. */

@@ -9,7 +9,7 @@
  *   was replaced while it was away    `reject` with EPOCH_FENCED, based only on a committed membership
  */
 import type { DecisionLogger, EffectiveMembership } from '../../raft/contract/io.ts';
-import type { MemberRecord, Membership, MembershipAt, Placement } from '../../raft/contract/membership.ts';
+import type { MemberRecord, Membership, MembershipAt } from '../../raft/contract/membership.ts';
 import { membersOf, votersOf } from '../../raft/members/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { LogIndex, MemberId, Millis } from '../../raft/contract/types.ts';
@@ -35,8 +35,7 @@ import type { NodeSettings } from '../config/settings.ts';
 import {
   isAddress,
   planJoin,
-  type MemberChange,
-  planMemberChange,
+  describeUnclaimed,
   nodeNamesOf,
   notAMemberMessage,
   planLevelUpgrade,
@@ -46,23 +45,11 @@ import {
 } from './membership-plans.ts';
 import type { SupportedLevels } from './supported-levels.ts';
 import { MovedMembers } from './moved-members.ts';
-
-export interface MemberInfo {
-  /** The node's name. */
-  readonly id: string;
-  /** The member id: the node's name and the random id of its data directory. null before the cluster is founded. */
-  readonly member: MemberId | null;
-  readonly peer: string;
-  readonly zone: string | null;
-  readonly role: 'voter' | 'replica' | 'learner' | 'leaving';
-}
-
-export interface MemberList {
-  readonly members: readonly MemberInfo[];
-  /** The names that may join and have not joined yet. */
-  readonly invited: readonly string[];
-  readonly placement: Placement | null;
-}
+import type { MemberChange } from '../../wire/messages/member-change.ts';
+import { unclaimedAt } from '../../wire/names/registrations.ts';
+import { planMemberChange } from './member-change-plans.ts';
+import { configuredMembers, listMembers, type MemberList } from './member-list.ts';
+import { memberNumberOf, type Numbering } from './member-numbers.ts';
 
 export interface MembershipCore extends Pick<RunningCore, 'post'> {
   readonly raft: { status(): MembershipContext['status'] };
@@ -75,6 +62,7 @@ type MemberLinks = Pick<PeerLinks, 'setMembers'>;
 export interface MembersEffects {
   /** How long the member has not been connected. */
   disconnectedMs(id: MemberId): Millis;
+  readonly isCaughtUp: MembershipContext['isCaughtUp'];
   /** The range of feature levels (format and protocol versions) that this node supports. */
   readonly levels: VersionRange;
   failed(error: unknown): void;
@@ -206,6 +194,16 @@ export class ClusterMembers {
     );
   }
 
+  get numbering(): Numbering {
+    const registrations = this.#committedMembership?.membership.registrations;
+    return { clusterId: this.#genesis?.clusterId ?? null, registrations };
+  }
+
+  /** Whether a member was added by this peer address, and no node has claimed it yet. */
+  expectsNodeAt(address: string): boolean {
+    return this.#memberships.some((membership) => unclaimedAt(membership, address) !== undefined);
+  }
+
   /** Whether the log, the data directory or the settings name `name` as a present or a former node. */
   hasHeardOf(name: string): boolean {
     const listed = [...this.#settings.peers, ...(this.#genesis?.voters ?? [])];
@@ -257,7 +255,8 @@ export class ClusterMembers {
   /**
    * Returns true if the change has begun, or false if nothing has to change. Throws the errors of `planMemberChange`.
    */
-  change(change: MemberChange, core: MembershipCore): boolean {
+  change(change: MemberChange, core: MembershipCore | null): boolean {
+    if (core === null) return false;
     const membership = planMemberChange(change, this.#membershipContext(core));
     if (membership === null) return false;
     core.post({ type: 'reconfigure', membership });
@@ -282,13 +281,12 @@ export class ClusterMembers {
       roster: members.map((id) => memberRecord(id, this.#addressOf(id), this.#zoneOf(id))),
       isUp: (id) => id === status.id || core.loop.view.linkIdOf(id) !== null,
       disconnectedMs: (id) => this.#effects.disconnectedMs(id),
+      isCaughtUp: this.#effects.isCaughtUp,
+      numberOf: (name) => memberNumberOf(name, { clusterId: this.#genesis?.clusterId ?? null }),
     };
   }
 
-  /**
-   * Returns the newest committed membership for display, with one entry for each node name. If two members have the
-   * same name (the node is rejoining with a new data directory), the former one is listed until it is finally replaced.
-   */
+  /** Returns the newest committed membership for display. */
   list(raft: Pick<Raft, 'status' | 'membershipAt'> | null): MemberList {
     const latest = this.#committedMembership;
     if (latest === null) return configuredMembers(this.#settings);
@@ -296,19 +294,7 @@ export class ClusterMembers {
     const committed = raft?.status().committed ?? 0;
     const membership =
       raft !== null && committed > latest.index ? raft.membershipAt(committed).membership : latest.membership;
-    const found = new Map<string, MemberInfo>();
-    for (const id of [...membership.learners, ...membership.voters, ...membership.outgoing]) {
-      const facts = {
-        id: nodeNameOf(id),
-        member: id,
-        peer: this.#addressOf(id),
-        zone: this.#zoneOf(id),
-        role: roleOf(id, membership),
-      };
-      found.set(facts.id, facts);
-    }
-    const members = [...found.values()].toSorted((one, other) => (one.id < other.id ? -1 : 1));
-    return { members, invited: membership.invited ?? [], placement: membership.placement ?? null };
+    return listMembers(membership, (id) => ({ peer: this.#addressOf(id), zone: this.#zoneOf(id) }));
   }
 
   /**
@@ -382,9 +368,10 @@ export class ClusterMembers {
       return reject('EPOCH_FENCED', `this data directory is no longer a member of cluster "${own}"`);
     // Only the leader can add nodes, so a follower refers members and invited nodes to the leader. Any other node may
     // lack the leader's address, so the follower itself replies with instructions for adding that node.
-    const isKnown = memberSince !== null || nodeNamesOf(committed.membership).has(name);
-    if (!isLeading(core))
-      return isKnown ? this.#referToLeader(core) : reject('WRONG_NODE', notAMemberMessage(name));
+    const isKnown =
+      memberSince !== null || nodeNamesOf(committed.membership).has(name) || this.expectsNodeAt(address);
+    const advice = notAMemberMessage(name) + describeUnclaimed(committed.membership, address);
+    if (!isLeading(core)) return isKnown ? this.#referToLeader(core) : reject('WRONG_NODE', advice);
     const replaces = request.replaces === null ? null : memberId(name, request.replaces);
     const next = planJoin({ ...memberRecord(id, address, zone), replaces }, this.#membershipContext(core));
     if (typeof next === 'string') return reject('WRONG_NODE', next);
@@ -471,27 +458,6 @@ function isLeading(core: MembershipCore | null): core is MembershipCore {
 
 function proposeMembership(core: MembershipCore, membership: Membership | null): void {
   if (membership !== null) core.post({ type: 'reconfigure', membership });
-}
-
-/** Returns the member list that is shown before the cluster is founded: the peers in the settings. */
-export function configuredMembers({ id: self, peers, zone = null }: NodeSettings): MemberList {
-  const members = peers.map(
-    ({ id, address }): MemberInfo => ({
-      id,
-      member: null,
-      peer: formatEndpoint(address),
-      zone: id === self ? zone : null,
-      role: 'voter',
-    }),
-  );
-  return { members, invited: [], placement: null };
-}
-
-/** A joint membership is half of a change: the new voters do not count as voters yet, and the former ones still do. */
-function roleOf(id: MemberId, { voters, outgoing, learners, placement }: Membership): MemberInfo['role'] {
-  if (!(outgoing.length === 0 ? voters : outgoing).includes(id))
-    return placement === undefined ? 'learner' : 'replica';
-  return [...voters, ...learners].some((each) => nodeNameOf(each) === nodeNameOf(id)) ? 'voter' : 'leaving';
 }
 
 function reject(code: ErrorCode, message: string): PeerMessage {

@@ -1,32 +1,19 @@
 /**
- * Calculates the next membership for a request to add or remove a node or to set the placement, or for a node that
- * asks to join. Pure functions.
+ * Calculates the next membership for a node that asks to join, or that reports another address, zone or feature level.
+ * Pure functions.
  */
-import type { MemberRecord, Membership, Placement } from '../../raft/contract/membership.ts';
+import type { MemberRecord, Membership } from '../../raft/contract/membership.ts';
 import { membersOf } from '../../raft/members/quorum.ts';
 import type { RaftStatus } from '../../raft/status.ts';
 import type { MemberId, Millis } from '../../raft/contract/types.ts';
-import { QuorateError } from '../../wire/errors.ts';
 import { memberRecord } from '../../wire/log/membership-codec.ts';
-import { formatPlacement, zoneOf } from '../../wire/names/zones.ts';
+import { zoneOf } from '../../wire/names/zones.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../wire/versions.ts';
-import { address as addressKind, MAX_MEMBERS, name as nameKind } from '../config/setting-kinds.ts';
-import { checkPlacement, checkRemoval, type PlacedMember } from '../placement/check-placement.ts';
+import { address as addressKind } from '../config/setting-kinds.ts';
 import type { SupportedLevels } from './supported-levels.ts';
 import { isReachable } from './moved-members.ts';
-
-export type MemberChange =
-  /** `id` is the name of the node. */
-  | { readonly type: 'add' | 'remove'; readonly id: string }
-  /** Sets the placement, or clears it. The voters follow later (leader/placement-keeper.ts). */
-  | { readonly type: 'place'; readonly placement: Placement | null };
-
-/** Describes a change for the audit trail and for traces. */
-export function describeMemberChange(change: MemberChange): string {
-  if (change.type !== 'place') return `${change.type} ${change.id}`;
-  return change.placement === null ? 'clear the placement' : `place ${formatPlacement(change.placement)}`;
-}
+import { unclaimedAt, withRegistrations } from '../../wire/names/registrations.ts';
 
 export interface JoiningNode extends MemberRecord {
   /** If the joining node reports that it has lost its data directory, its previous member id; otherwise null. */
@@ -40,6 +27,10 @@ export interface MembershipContext {
   readonly isUp: (id: MemberId) => boolean;
   /** How long the member has not been connected to this node. */
   readonly disconnectedMs: (id: MemberId) => Millis;
+  /** Whether the member answers, and has the entries that were committed a moment ago. */
+  readonly isCaughtUp: (id: MemberId) => boolean;
+  /** Returns the number of a node that has no registration (member-numbers.ts). */
+  readonly numberOf: (name: string) => string;
 }
 
 /**
@@ -48,105 +39,14 @@ export interface MembershipContext {
  */
 const REPLACE_AFTER_MS: Millis = 5_000;
 
-/**
- * Returns the membership to propose, or null if nothing has to change. Throws INVALID_ARGUMENT, CONFLICT, NO_QUORUM
- * or UNAVAILABLE.
- */
-export function planMemberChange(change: MemberChange, context: MembershipContext): Membership | null {
-  const { status } = context;
-  if (status.role !== 'leader') {
-    const leader = status.leader === null ? 'there is none now' : nodeNameOf(status.leader);
-    throw new QuorateError('NO_QUORUM', `only the leader can change members: ${leader}`);
-  }
-  const next = planChange(change, context);
-  if (next === null) return null;
-  if (!status.mayReconfigure)
-    throw new QuorateError('CONFLICT', 'another change of members is in progress; try again when it is done');
-  return next;
-}
-
-function planChange(change: MemberChange, context: MembershipContext): Membership | null {
-  switch (change.type) {
-    case 'add':
-      return planInvitation(change.id, context);
-    case 'remove':
-      return planRemoval(change.id, context);
-    case 'place':
-      return planPlacement(change.placement, context);
-  }
-}
-
-function planPlacement(placement: Placement | null, context: MembershipContext): Membership | null {
-  const { status, roster } = context;
-  const { placement: present = null, ...rest } = status.membership;
-  if (isSamePlacement(placement, present)) return null;
-  if (placement === null) return { ...rest, roster };
-  checkPlacement(placement, placedMembers(context), nodeNameOf(status.id));
-  return { ...rest, roster, placement };
-}
-
-function isSamePlacement(one: Placement | null, other: Placement | null): boolean {
-  return one === null || other === null ? one === other : formatPlacement(one) === formatPlacement(other);
-}
-
-/** Returns one member for each node. A learner that replaces a voter is left out. */
-function placedMembers({ status, roster, isUp }: MembershipContext): readonly PlacedMember[] {
-  const { voters, learners } = status.membership;
-  const replicas = learners.filter((id) => !voters.map(nodeNameOf).includes(nodeNameOf(id)));
-  return [...voters, ...replicas].toSorted().map((id) => ({
-    id: nodeNameOf(id),
-    zone: zoneOf({ roster }, id),
-    isVoter: voters.includes(id),
-    isConnected: isUp(id),
-  }));
-}
-
-/**
- * Returns a membership that lists the node `name` as invited, which allows that node to join. Returns null if the node
- * is already a member or already invited. A node that wants to join sends a join request every second; its first
- * request after the invitation makes it a learner.
- */
-function planInvitation(name: string, { status, roster }: MembershipContext): Membership | null {
-  const { membership } = status;
-  const names = nodeNamesOf(membership);
-  if (names.has(name)) return null;
-  const valid = nameKind.parse(name);
-  if (!valid.ok) throw new QuorateError('INVALID_ARGUMENT', `"${name}" is an invalid node id: ${valid.rule}`);
-  if (names.size >= MAX_MEMBERS)
-    throw new QuorateError('INVALID_ARGUMENT', `a cluster has at most ${MAX_MEMBERS} members`);
-  return { ...membership, roster, invited: [...(membership.invited ?? []), name].toSorted() };
-}
-
 export function nodeNamesOf({ voters, learners, invited: names = [] }: Membership): ReadonlySet<string> {
   return new Set([...[...voters, ...learners].map(nodeNameOf), ...names]);
 }
 
-/** Whether a membership is as the wish asks. A voter is removed only once the joint membership has ended. */
-export function isChangeApplied(change: MemberChange, membership: Membership): boolean {
-  if (change.type === 'place') return isSamePlacement(change.placement, membership.placement ?? null);
-  const { type, id } = change;
-  if (nodeNamesOf(membership).has(id)) return type === 'add';
-  return type === 'remove' && !membership.outgoing.some((each) => nodeNameOf(each) === id);
-}
-
-function planRemoval(name: string, context: MembershipContext): Membership | null {
-  const { status, roster, isUp } = context;
-  const { membership } = status;
-  if (!nodeNamesOf(membership).has(name)) return null;
-  if (membership.placement !== undefined) checkRemoval(name, membership.placement, placedMembers(context));
-  const voters = membership.voters.filter((id) => nodeNameOf(id) !== name);
-  const learners = membership.learners.filter((id) => nodeNameOf(id) !== name);
-  if (voters.length < membership.voters.length && 2 * voters.filter(isUp).length <= voters.length) {
-    const left =
-      voters.length === 0
-        ? 'no voter would be left'
-        : `too few of ${voters.map(nodeNameOf).join(', ')} are up`;
-    throw new QuorateError('NO_QUORUM', `without ${name} there would be no majority: ${left}`);
-  }
-  return { ...membership, voters, learners, roster, ...withoutInvitation(membership, name) };
-}
-
-function withoutInvitation({ invited: names = [] }: Membership, name: string): Pick<Membership, 'invited'> {
+export function withoutInvitation(
+  { invited: names = [] }: Membership,
+  name: string,
+): Pick<Membership, 'invited'> {
   return { invited: names.filter((each) => each !== name) };
 }
 
@@ -154,8 +54,16 @@ export function notAMemberMessage(name: string): string {
   return `${name} is not a member; to add it, run quorate member add ${name}`;
 }
 
+/** Returns a sentence for a node that may have been added with another address than it has; '' if none was. */
+export function describeUnclaimed({ registrations = [] }: Membership, address: string): string {
+  return registrations.some(({ name }) => name === null)
+    ? `. If it was added by its peer address: no waiting member has ${address}, which is its address in --peers`
+    : '';
+}
+
 /**
  * Returns a membership that adds the joining node as a learner, or a message that says why the node cannot join now.
+ * The same entry gives the node's name to the registration with its address, so only one node can claim that.
  * placement/choose-voters.ts decides when the learner becomes a voter.
  */
 export function planJoin(joiner: JoiningNode, context: MembershipContext): Membership | string {
@@ -164,7 +72,12 @@ export function planJoin(joiner: JoiningNode, context: MembershipContext): Membe
   const name = nodeNameOf(joiner.id);
   const present = [...membership.voters, ...membership.learners].filter((id) => nodeNameOf(id) === name);
   if (present.includes(joiner.id)) return `${name} is being added`;
-  if (present.length === 0 && membership.invited?.includes(name) !== true) return notAMemberMessage(name);
+  const { invited = [], registrations = [] } = membership;
+  // A node keeps its number. So one that is a member, or that has a registration, claims no other registration.
+  const mayClaim = present.length === 0 && !registrations.some((each) => each.name === name);
+  const claimed = mayClaim ? unclaimedAt(membership, joiner.address) : undefined;
+  if (present.length === 0 && claimed === undefined && !invited.includes(name))
+    return notAMemberMessage(name) + describeUnclaimed(membership, joiner.address);
   if (present.some(isUp)) return `${name} is already running with another data directory`;
   if (present.some((id) => id !== joiner.replaces && disconnectedMs(id) < REPLACE_AFTER_MS))
     return `the former ${name} may come back with its data; it is replaced after ${REPLACE_AFTER_MS / 1_000} s`;
@@ -174,7 +87,10 @@ export function planJoin(joiner: JoiningNode, context: MembershipContext): Membe
   if (!status.mayReconfigure) return 'another change of members is in progress';
   const others = membership.learners.filter((each) => nodeNameOf(each) !== name);
   return {
-    ...membership,
+    ...withRegistrations(
+      membership,
+      registrations.map((each) => (each === claimed ? { ...each, name } : each)),
+    ),
     learners: [...others, id].toSorted(),
     roster: [...roster, memberRecord(id, address, zone)].toSorted((one, other) =>
       one.id < other.id ? -1 : 1,
@@ -184,7 +100,7 @@ export function planJoin(joiner: JoiningNode, context: MembershipContext): Membe
 }
 
 /** Returns the known peer addresses of all nodes except `name`. */
-function addressesExcept(name: string, roster: readonly MemberRecord[]): readonly string[] {
+export function addressesExcept(name: string, roster: readonly MemberRecord[]): readonly string[] {
   return roster.flatMap(({ id, address }) => (nodeNameOf(id) === name || address === '' ? [] : address));
 }
 

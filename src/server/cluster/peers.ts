@@ -27,6 +27,7 @@ import type { NodeSettings } from '../config/settings.ts';
 import type { RecentEvents } from '../events/recent-events.ts';
 import { linkOptions, ownPeerAddress } from './link-options.ts';
 import { clusterIdOf, isSuccessorOf, newestGenesisOf } from './genesis-members.ts';
+import { type MemberChangeNode, MemberChangeRequests } from './member-change-requests.ts';
 
 /**
  * How often a node without a leader asks the other nodes for the current membership, in election timeouts. The first
@@ -52,6 +53,7 @@ export interface PeersEffects {
   succeeded(successor: Genesis, roster: readonly MemberRecord[]): void;
   /** Returns the factor by which timeouts for silent peers are currently extended (1 to 3). */
   timeoutMultiplier(): number;
+  readonly authorizeChange: MemberChangeNode['authorize'];
   /** Called on a fatal error: this node can never join the cluster, or its disk has failed. */
   failed(error: unknown): void;
 }
@@ -66,12 +68,15 @@ interface PeersParts {
 
 export class Peers {
   readonly members: ClusterMembers;
+  readonly changes: MemberChangeRequests;
   readonly founding: BootstrapRunner;
   readonly forks: ForkDetector;
   /** The connected nodes with their client addresses, except for those that have another history. */
   readonly linked = new Map<MemberId, string>();
   /** Each connected node by its name: its member id, which identifies its data directory, and its client address. */
   readonly #connected = new Map<string, { readonly peer: MemberId; readonly client: string }>();
+  /** The client address that each node had when it was last connected, by its name. */
+  readonly lastClients = new Map<string, string>();
   /** When each member last disconnected. A member without an entry counts as disconnected since `#startedAt`. */
   readonly #disconnectedAt = new Map<MemberId, Millis>();
   /** Why the latest handshake with each node of `--peers` has failed. `init` reports it. */
@@ -101,8 +106,21 @@ export class Peers {
     this.members = new ClusterMembers(settings, directory, {
       levels,
       disconnectedMs: (id) => this.#clock.now() - (this.#disconnectedAt.get(id) ?? this.#startedAt),
+      isCaughtUp: (id) => effects.core()?.loop.isCaughtUp(id, host.clock.now()) === true,
       failed: (error) => effects.failed(error),
       explain: createDecisionLogger('debug', recentEvents.log),
+    });
+    const randomId = (): string => Buffer.from(host.randomBytes(16)).toString('hex');
+    this.changes = new MemberChangeRequests({
+      clock: host.clock,
+      core: () => effects.core(),
+      authorize: effects.authorizeChange,
+      begin: (change) => this.members.change(change, effects.core()),
+      send: (peer, message) => {
+        this.send(peer, message);
+        this.#links.flush();
+      },
+      newRequestId: randomId,
     });
     const options = { ...linkOptions(settings, directory.identity, host), ...this.members.known };
     // A retired node keeps no link. So the others miss it, and it only exchanges join requests with them.
@@ -132,11 +150,10 @@ export class Peers {
       alarm: ({ peer, index, message }) =>
         recentEvents.log.error({ code: 'HISTORY_FORKED', peer, index }, message),
     });
-    const newClusterId = Buffer.from(host.randomBytes(16)).toString('hex');
     this.founding = new BootstrapRunner({
       self: options.self,
       links: this.#links,
-      newClusterId,
+      newClusterId: randomId(),
       clock: host.clock,
       effects: {
         linkFailureOf: (peer) => this.#linkFailures.get(peer) ?? this.#joinScheduler.lastRejectionBy(peer),
@@ -218,8 +235,10 @@ export class Peers {
    *
    *   a member, or invited                      everything
    *   a former node, or marked as a node's      its join requests are answered, but cannot stop this node and are not
-   *                                             forwarded. An empty node follows its greeting
-   *   any other: a stranger                     changes nothing, and is only told that it is not a member
+   *                                             forwarded, except to claim a registration. An empty node follows its
+   *                                             greeting
+   *   any other: a stranger                     changes nothing, and is only told that it is not a member. It claims
+   *                                             no registration, since a client could state any address
    */
   accept(socket: FrameSocket, certified?: CertifiedPeer): void {
     if (certified === undefined || certified.isMarkedAsNode || this.members.hasHeardOf(certified.name))
@@ -251,6 +270,7 @@ export class Peers {
   }
 
   async close(): Promise<void> {
+    this.changes.close();
     this.#joinScheduler.stop();
     await this.#links.close();
   }
@@ -283,6 +303,7 @@ export class Peers {
   #onLinkUp(name: string, hello: PeerHello): void {
     const peer = memberId(name, hello.incarnation);
     this.#connected.set(name, { peer, client: hello.client });
+    this.lastClients.set(name, hello.client);
     this.#setLinkFailure(name, null);
     this.linked.set(peer, hello.client);
     this.members.onLinkUp(peer, hello.zone);
@@ -328,6 +349,7 @@ export class Peers {
     for (const message of messages) {
       this.#metrics.recordReceived(name, message, now);
       this.founding.receive(name, message);
+      this.changes.receive(peer, message);
       if (message.type === 'joinRequest') this.members.handleForwardedJoin(message, this.#effects.core());
     }
     this.#effects.post({ type: 'peerMessages', peer, messages });
@@ -353,7 +375,8 @@ export class Peers {
     // Without TLS a sender can claim any name, so there is no reason to trust some names less.
     const sender = certified === null || this.members.hasName(certified) ? 'member' : 'outsider';
     const response = isOwnCluster ? this.forks.respondToJoin(request, sender, ordinary) : ordinary();
-    if (sender === 'member' && response.type !== 'admitted' && request.memberSince === null)
+    const mayJoin = sender === 'member' || this.members.expectsNodeAt(request.address);
+    if (mayJoin && response.type !== 'admitted' && request.memberSince === null)
       this.#broadcastJoinRequest(request);
     if (this.members.recordJoinRequestWhileEmpty(request)) {
       this.#onExistingClusterFound(request.nodeId);

@@ -15,7 +15,7 @@ import type { AccessRight } from '../../kv/access/required-rights.ts';
 import type { AuditSink } from '../host/audit.ts';
 import type { RequestRejection } from '../authorization/rejections.ts';
 import type { TransferOutcome } from '../loop/loop-types.ts';
-import type { MemberChange } from '../cluster/membership-plans.ts';
+import type { MemberChange } from '../../wire/messages/member-change.ts';
 import type { InitOptions, InitResult } from '../cluster/init-requests.ts';
 import { formatMetrics } from '../metrics/exposition.ts';
 import { collectMetrics } from '../status/metric-definitions.ts';
@@ -43,7 +43,11 @@ export interface HttpBackendDeps extends Pick<DrillTarget, 'faults'> {
   core(): (HttpCore & ReturnType<DrillTarget['core']>) | null;
   init(options: InitOptions): Promise<InitResult>;
   readonly recover: HttpNode['recover'];
-  readonly changeMembers: HttpNode['changeMembers'];
+  changeMembers(
+    change: MemberChange,
+    caller: Omit<ClientInfo, 'protocol'>,
+    timeoutMs: number,
+  ): Promise<boolean>;
   readonly connect: OpenConnection;
   status(): NodeStatus;
   /** Returns the part of the status that is cheap to compute, so it can be checked for every request. */
@@ -128,7 +132,7 @@ export class HttpBackend
       recover: (request) => this.#owner.recover(request),
       transfer: (to) => this.transfer(to),
       catchUp: (timeoutMs) => this.catchUp(timeoutMs),
-      changeMembers: (change, timeoutMs) => this.#changeMembers(caller, change, timeoutMs),
+      changeMembers: (change, timeoutMs) => this.#owner.changeMembers(change, caller, timeoutMs),
       takeSnapshot: (timeoutMs) => this.takeSnapshot(timeoutMs, caller),
       readLog: async (after, maxBytes) => {
         this.#require(caller, { right: 'snapshot' }, 'log');
@@ -304,15 +308,10 @@ export class HttpBackend
     return this.#owner.core()?.machine.logbook.backup.at(-1)?.atMs ?? 0;
   }
 
-  async #changeMembers(
-    caller: Omit<ClientInfo, 'protocol'>,
-    change: MemberChange,
-    timeoutMs: number,
-  ): Promise<boolean> {
-    // A leader that was replaced without noticing would otherwise answer "nothing to change" from an old membership.
+  /** Checks the right with rules that include every change that was answered before the call. */
+  async authorizeMemberChange(sender: Omit<ClientInfo, 'protocol'>, timeoutMs: number): Promise<void> {
     await this.catchUp(timeoutMs);
-    this.#require(caller, { right: 'all' }, 'members');
-    return await this.#owner.changeMembers(change, timeoutMs);
+    this.#require(sender, { right: 'all' }, 'members');
   }
 
   #requireCore(): Pick<HttpCore, 'post' | 'takeSnapshot' | 'readLog'> {

@@ -8,7 +8,7 @@ import type { LogIndex } from '../../raft/contract/types.ts';
 import type { LogPage } from '../archive/log-page.ts';
 import type { Logbook } from '../../kv/logbook/logbook-table.ts';
 import type { AccessRight } from '../../kv/access/required-rights.ts';
-import type { MemberChange } from '../cluster/membership-plans.ts';
+import type { MemberChange } from '../../wire/messages/member-change.ts';
 import type { InitOptions, InitResult } from '../cluster/init-requests.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { AuditRecord } from '../host/audit.ts';

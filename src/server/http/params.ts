@@ -25,7 +25,7 @@ const NAMES = {
   snapshot: ['timeoutMs', 'local'],
   log: ['after', 'timeoutMs'],
   drill: ['fault', 'forMs', 'dryRun'],
-  members: ['add', 'remove', 'timeoutMs'],
+  members: ['add', 'remove', 'promote', 'update', 'peer', 'replica', 'timeoutMs'],
   placement: ['voters', 'leader', 'replaceAfterMs', 'dryRun', 'timeoutMs'],
   clearPlacement: ['clear', 'timeoutMs'],
   access: ['ifRevision', 'timeoutMs'],

@@ -21,12 +21,13 @@ import { sendLogbook, serveDrillMeasurements } from './serve-logbook.ts';
 import { isDashboardRequest, serveDashboard } from './dashboard-files.ts';
 import { sendError, sendJson, sendPreflightResponse, sendNotAllowed, sendText } from './responses.ts';
 import { serveCompact, serveKey } from './kv.ts';
-import { checkParamNames, booleanParam, timeoutOf, integerParam, invalidArgumentError } from './params.ts';
+import { checkParamNames, booleanParam, integerParam, invalidArgumentError } from './params.ts';
 import { HttpTarget } from './request-target.ts';
 import { CONTENT_TYPE } from '../metrics/exposition.ts';
 import { PROBES } from './probes.ts';
 import { parseRecoveryRequest } from '../recovery/steps.ts';
 import type { HttpNode } from './http-node.ts';
+import { listMembers, serveMemberChange } from './serve-members.ts';
 
 const INDEX = `Quorate node. A browser shows the dashboard here.
 
@@ -50,9 +51,10 @@ POST   /v1/init?timeoutMs=N        founds a new cluster, as quorate init does; n
                                    The body may hold the first access rules
 POST   /v1/recover?step=S&request=JSON   one step of quorate recover; only for that command
 GET    /v1/members                 the members, including every change that was answered before
-POST   /v1/members?add=ID          lets a node join, and answers when that is committed; only on the leader
-POST   /v1/members?remove=ID       removes a node, and answers when that is committed; only on the leader
-POST   /v1/placement?voters=a=2,b=1   sets the placement, and answers when that is committed; only on the leader.
+POST   /v1/members?add=ID          lets a node join, and answers when that is committed; with ?replica it gets no vote
+POST   /v1/members?peer=HOST:PORT  the same for the first node that has this peer address, whatever its name
+POST   /v1/members?remove=ID       removes a member; ?promote=ID gives a replica a vote; ?update=ID&peer=HOST:PORT moves one
+POST   /v1/placement?voters=a=2,b=1   sets the placement, and answers when that is committed.
                                    ?leader=a,b, ?replaceAfterMs=N; ?dryRun only checks it; ?clear alone removes it
 GET    /v1/access                  users, roles, tokens and revocations, for quorate access export
 POST   /v1/access?ifRevision=N     applies the list of changes in the body, all or none (docs/access.md)
@@ -199,10 +201,7 @@ const ADMIN_ROUTES: ReadonlyMap<string, AdminRoute> = new Map<string, AdminRoute
       operation: 'members',
       method: 'POST',
       requiredRight: ALL,
-      target: ({ searchParams }) =>
-        ['add', 'remove']
-          .flatMap((change) => searchParams.getAll(change).map((id) => `${change} ${id}`))
-          .join(' '),
+      target: () => null,
       serve: serveMemberChange,
     },
   ],
@@ -284,26 +283,6 @@ async function serveLeaderTransfer(response: ServerResponse, url: HttpTarget, no
   if (!outcome.ok) throw new QuorateError('TRANSFER_REJECTED', outcome.reason);
   const { leader, term, leaderlessMs } = outcome;
   return sendJson(response, 200, { leader, term, leaderlessMs });
-}
-
-async function listMembers(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
-  node.require({ right: 'observe' }, url.path);
-  checkParamNames('memberList', url);
-  await node.catchUp(timeoutOf(url));
-  const { members, invited, placement } = node.status();
-  sendJson(response, 200, { members, invited, placement });
-}
-
-/** Adds or removes a member. Responds when the change is committed. */
-async function serveMemberChange(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
-  checkParamNames('members', url);
-  const [add, remove] = [url.searchParams.get('add'), url.searchParams.get('remove')];
-  if ((add === null) === (remove === null))
-    throw new QuorateError('INVALID_ARGUMENT', 'POST needs ?add=ID or ?remove=ID');
-  const change = { type: add === null ? 'remove' : 'add', id: add ?? remove ?? '' } as const;
-  const hasChanged = await node.changeMembers(change, timeoutOf(url));
-  const { members, invited } = node.status();
-  sendJson(response, 200, { hasChanged, members, invited });
 }
 
 function serveHealth(response: ServerResponse, url: HttpTarget, node: HttpNode): void {

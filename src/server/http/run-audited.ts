@@ -5,16 +5,17 @@ import type { HttpNode } from './http-node.ts';
 const MAX_TARGET_LENGTH = 100;
 
 /** Performs an administrative action, and adds it to the audit trail with its outcome. */
-export async function runAudited(
+export async function runAudited<T>(
   node: Pick<HttpNode, 'audit'>,
   operation: string,
   fullTarget: string,
-  act: () => void | Promise<void>,
-): Promise<void> {
+  act: () => T | Promise<T>,
+): Promise<T> {
   const target = fullTarget.slice(0, MAX_TARGET_LENGTH);
   try {
-    await act();
+    const result = await act();
     node.audit({ operation, target, outcome: 'applied' });
+    return result;
   } catch (error) {
     // Any error other than a QuorateError comes from the connection. The outcome is then unknown, because the client
     // may have received part of the response.

@@ -51,6 +51,15 @@ export class PlacementKeeper {
     this.#restartCheckTimer(now);
   }
 
+  /** Whether the peer answers, and has every entry that was committed at the last check, or else now. */
+  isCaughtUp(id: MemberId, now: Millis): boolean {
+    const { raft, view, transfers } = this.#parts;
+    const { peers, committed } = raft.status();
+    const peer = peers.find((each) => each.id === id);
+    if (peer === undefined || view.linkIdOf(id) === null || transfers.isSilent(peer, now)) return false;
+    return hasEntries(peer, Math.min(this.#committed, committed));
+  }
+
   #restartCheckTimer(firstAt: Millis): void {
     const { raft, view } = this.#parts;
     const { learners, placement } = raft.membership;
@@ -78,11 +87,10 @@ export class PlacementKeeper {
 
   #conditionOf(peer: PeerStatus, { membership }: RaftStatus, now: Millis): MemberCondition {
     const { view, space, steadiness, transfers } = this.#parts;
-    const { id, linkUp, match, contactAt, progressAt } = peer;
+    const { id, contactAt, progressAt } = peer;
     return {
       isConnected: view.linkIdOf(id) !== null,
-      // `match` is 0 until the peer has answered this leader.
-      isCaughtUp: linkUp && match > 0 && match >= this.#committed,
+      isCaughtUp: hasEntries(peer, this.#committed),
       isAbsent: now - Math.min(contactAt, progressAt) >= (membership.placement?.replaceAfterMs ?? Infinity),
       isFit:
         !transfers.isSilent(peer, now) &&
@@ -90,4 +98,9 @@ export class PlacementKeeper {
         steadiness.isLongConnected(id, now),
     };
   }
+}
+
+function hasEntries({ linkUp, match }: PeerStatus, through: LogIndex): boolean {
+  // `match` is 0 until the peer has answered this leader.
+  return linkUp && match > 0 && match >= through;
 }

@@ -14,6 +14,7 @@ import { changeAccess } from '../http/serve-access.ts';
 import type { ClientServices } from './client-services.ts';
 import { EtcdPort, isGatewayRequest } from './etcd-port.ts';
 import type { NodeCore } from './node-core.ts';
+import type { ClusterMembers } from '../cluster/cluster-members.ts';
 
 /** How long the node waits for a change of the access rules that it makes itself. */
 const OWN_CHANGE_TIMEOUT_MS = 5_000;
@@ -28,8 +29,8 @@ interface ClientProtocolParts {
   readonly connect: OpenConnection;
   /** Returns null while the node does not serve. */
   readonly core: () => NodeCore | null;
-  /** Whether a present or former node has this name; undefined while the node does not know its members. */
-  readonly isNodeName: (name: string) => boolean | undefined;
+  /** Returns undefined while the node does not know its members. */
+  readonly members: () => Pick<ClusterMembers, 'hasHeardOf' | 'numbering'> | undefined;
 }
 
 export interface ClientProtocols {
@@ -43,13 +44,15 @@ export function createClientProtocols(parts: ClientProtocolParts): ClientProtoco
   const authenticator = new Authenticator({
     ...host,
     access,
-    isNodeName: (name) => parts.isNodeName(name) ?? settings.peers.some(({ id }) => id === name),
+    isNodeName: (name) => parts.members()?.hasHeardOf(name) ?? settings.peers.some(({ id }) => id === name),
     failures: new AuthFailureLog(parts.log, host.audit),
     catchUp: (timeoutMs) => http.catchUp(timeoutMs),
     change: (changes, ifRevision) =>
       changeAccess(http.ownClient, changes, { ifRevision, timeoutMs: OWN_CHANGE_TIMEOUT_MS }),
   });
   const etcd = new EtcdPort({
+    name: settings.id,
+    numbering: () => parts.members()?.numbering,
     connect,
     core: parts.core,
     watchProgressMs: settings.watchProgressMs,

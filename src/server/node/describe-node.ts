@@ -8,7 +8,7 @@ import type { IdentityRecord } from '../../storage/index.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { releaseOfLevel } from '../../wire/versions.ts';
-import { configuredMembers, type MemberInfo } from '../cluster/cluster-members.ts';
+import { configuredMembers, type MemberInfo } from '../cluster/member-list.ts';
 import { sharedSettings } from '../cluster/link-options.ts';
 import type { Peers } from '../cluster/peers.ts';
 import type { NodeSettings } from '../config/settings.ts';
@@ -37,7 +37,14 @@ export interface StatusSources {
   /** null until the data directory is open. */
   readonly peers: Pick<
     Peers,
-    'linked' | 'clientAddressOf' | 'forks' | 'members' | 'founding' | 'settingMismatches' | 'rejectedPeers'
+    | 'linked'
+    | 'lastClients'
+    | 'clientAddressOf'
+    | 'forks'
+    | 'members'
+    | 'founding'
+    | 'settingMismatches'
+    | 'rejectedPeers'
   > | null;
   readonly recentEvents: Pick<RecentEvents, 'links' | 'leaders'>;
   readonly connections: number;
@@ -73,7 +80,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
   const { syncs, wakes } = core?.meters ?? EMPTY_METERS;
   const now = started.machine.clock.now();
   const wall = wallClock(started, now);
-  const { members, invited, placement } =
+  const { members, invited, registrations, placement } =
     sources.peers?.members.list(core?.raft ?? null) ?? configuredMembers(settings);
   return {
     id: settings.id,
@@ -104,6 +111,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
     connections: sources.connections,
     members: members.map((member) => memberStatus(member, sources, now)),
     invited,
+    registrations,
     placement,
     recent: { syncs: syncs.status(now), timerDelays: wakes.status(now) },
     busyShare: core?.load.busyShare(now) ?? null,
@@ -247,12 +255,14 @@ function memberStatus(
   const progress = lifecycle?.core?.raft.status().peers.find((each) => each.id === member);
   const self = id === settings.id;
   const client = peers?.clientAddressOf(id) ?? null;
+  const lastClient = peers?.lastClients.get(id);
   return {
     id,
     role,
     zone,
     peer,
     client: self ? formatEndpoint(settings.clientAdvertise) : (client ?? ''),
+    ...(client === null && lastClient !== undefined ? { lastClient } : {}),
     linked: self || (member === null ? client !== null : peers?.linked.has(member) === true),
     isStalled: client !== null && now - (progress?.progressAt ?? now) >= stallTimeoutMs(settings),
   };

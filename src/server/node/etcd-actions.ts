@@ -2,6 +2,7 @@
  * The administrative operations of the etcd API: access, members, leadership transfer and snapshots. They need the same
  * rights, and write the same audit records, as the HTTP routes.
  */
+import { randomBytes } from 'node:crypto';
 import { EventEmitter } from 'node:events';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
@@ -10,7 +11,8 @@ import { QuorateError } from '../../wire/errors.ts';
 import { isPasswordHash } from '../../kv/access/change-codec.ts';
 import type { AccessRight } from '../../kv/access/required-rights.ts';
 import { userNameOf } from '../../kv/contract/principal.ts';
-import { describeMemberChange, type MemberChange } from '../cluster/membership-plans.ts';
+import { describeMemberChange } from '../cluster/member-change-plans.ts';
+import { newMemberNumber } from '../cluster/member-numbers.ts';
 import { runAudited } from '../http/run-audited.ts';
 import type { HttpNode } from '../http/http-node.ts';
 import { changeAccess } from '../http/serve-access.ts';
@@ -19,12 +21,6 @@ import { enforceMinDownloadRate, saveBackup } from '../http/serve-backup.ts';
 const NEEDS_ALL_RIGHTS: AccessRight = { right: 'all' };
 
 export function createClusterActions(node: HttpNode): Omit<ClusterActions, 'logIn' | 'hashPassword'> {
-  const change = async (wish: MemberChange, timeoutMs: number): Promise<void> => {
-    node.require(NEEDS_ALL_RIGHTS, 'members');
-    await runAudited(node, 'members', describeMemberChange(wish), async () => {
-      await node.changeMembers(wish, timeoutMs);
-    });
-  };
   return {
     readAccess: async (timeoutMs) => ({
       state: await node.readAccess(timeoutMs),
@@ -44,8 +40,12 @@ export function createClusterActions(node: HttpNode): Omit<ClusterActions, 'logI
         if (!outcome.ok) throw new QuorateError('TRANSFER_REJECTED', outcome.reason);
       });
     },
-    addMember: async (id, timeoutMs) => await change({ type: 'add', id }, timeoutMs),
-    removeMember: async (id, timeoutMs) => await change({ type: 'remove', id }, timeoutMs),
+    newMemberNumber: () => newMemberNumber(randomBytes(8)),
+    changeMembers: async (change, timeoutMs) => {
+      node.require(NEEDS_ALL_RIGHTS, 'members');
+      const act = (): Promise<boolean> => node.changeMembers(change, timeoutMs);
+      return await runAudited(node, 'members', describeMemberChange(change), act);
+    },
     saveSnapshot: async (timeoutMs, send) => {
       node.require({ right: 'snapshot' }, 'snapshot');
       await runAudited(node, 'snapshot', 'all keys', async () => {

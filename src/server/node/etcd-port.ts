@@ -1,5 +1,4 @@
 /** Serves etcd clients. */
-import { createHash } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { OpenConnection } from '../../api/connection.ts';
@@ -27,8 +26,14 @@ import { notReadyReason, withoutBacklog } from '../status/readiness.ts';
 import { createClusterActions } from './etcd-actions.ts';
 import type { NodeCore } from './node-core.ts';
 import { WaitingConnections } from './waiting-connections.ts';
+import { etcdMemberId, etcdMembers } from './etcd-members.ts';
+import { hashToUint64, type Numbering } from '../cluster/member-numbers.ts';
 
 export interface EtcdPortDeps {
+  /** The name of this node. */
+  readonly name: string;
+  /** Returns undefined while the node does not know its members. */
+  readonly numbering: () => Numbering | undefined;
   readonly connect: OpenConnection;
   /** Returns null while the node does not serve. */
   readonly core: () => NodeCore | null;
@@ -65,8 +70,8 @@ export class EtcdPort implements EtcdNode {
   /** New gRPC connections wait while the port is `starting`, and are closed from the goodbye on. */
   #phase: 'starting' | 'open' | 'draining' | 'closed' = 'starting';
   #term = 0;
-  /** The cached etcd ids of the cluster and of this member; null until the node has joined its cluster. */
-  #identity: ReturnType<EtcdNode['identity']> | null = null;
+  /** The ids for the header of every response. They change if the node joins anew, or after a recovery. */
+  #identity: { readonly numbering: Numbering; readonly ids: ReturnType<EtcdNode['identity']> } | null = null;
 
   constructor(owner: EtcdPortDeps) {
     this.#deps = owner;
@@ -154,11 +159,14 @@ export class EtcdPort implements EtcdNode {
   };
 
   identity(): { readonly clusterId: bigint; readonly memberId: bigint } {
-    if (this.#identity !== null) return this.#identity;
-    const { clusterId, id } = this.#deps.status();
-    const identity = { clusterId: hashToUint64(clusterId ?? ''), memberId: etcdMemberId(clusterId, id) };
-    if (clusterId !== null) this.#identity = identity;
-    return identity;
+    const known = this.#identity?.numbering;
+    const numbering = this.#deps.numbering() ?? known ?? { clusterId: null };
+    const { clusterId, registrations } = numbering;
+    if (this.#identity === null || known?.clusterId !== clusterId || known.registrations !== registrations) {
+      const memberId = etcdMemberId(this.#deps.name, numbering);
+      this.#identity = { numbering, ids: { clusterId: hashToUint64(clusterId ?? ''), memberId } };
+    }
+    return this.#identity.ids;
   }
 
   term(): number {
@@ -174,10 +182,6 @@ export class EtcdPort implements EtcdNode {
     return this.#deps.watchProgressMs;
   }
 
-  memberIdOf(name: string): bigint {
-    return etcdMemberId(this.#deps.status().clusterId, name);
-  }
-
   get limits(): EtcdNode['limits'] {
     return this.#deps.limits;
   }
@@ -188,28 +192,19 @@ export class EtcdPort implements EtcdNode {
 
   cluster(): EtcdCluster {
     const status = this.#deps.status();
-    const { clusterId, term, members, leader, values } = status;
+    const { term, leader, values } = status;
     const full = status.rejectsGrowth ? new Set([...status.shortOfSpace, ...status.shortOfMemory]) : [];
-    const scheme = this.#deps.isSecure ? 'https' : 'http';
-    const urlOf = (address: string): string => (address === '' ? '' : `${scheme}://${address}`);
     return {
       term,
       revision: status.revision,
-      leader: leader === null ? 0n : etcdMemberId(clusterId, leader),
+      leader: leader === null ? 0n : etcdMemberId(leader, status),
       commitIndex: status.commitIndex,
       appliedIndex: status.appliedIndex,
       valueBytes: values.memoryBytes + values.coldBytes,
       isMember: status.hasVote || status.isReplica,
       notReady: notReadyReason(withoutBacklog(status), null),
-      membersOutOfSpace: Array.from(full, (name) => etcdMemberId(clusterId, name)),
-      members: members.map(({ id, role, peer, client }) => ({
-        id: etcdMemberId(clusterId, id),
-        name: id,
-        peerUrl: urlOf(peer),
-        clientUrl: urlOf(client),
-        isLearner: role === 'learner' || role === 'replica',
-      })),
-      invited: status.invited,
+      membersOutOfSpace: Array.from(full, (name) => etcdMemberId(name, status)),
+      members: etcdMembers(status, this.#deps.isSecure ? 'https' : 'http'),
     };
   }
 
@@ -241,13 +236,4 @@ function leaderStateOf({ loop }: NodeCore, now: number): LeaderState {
 /** Returns true for a request to etcd's JSON gateway. */
 export function isGatewayRequest({ url = '' }: Pick<IncomingMessage, 'url'>): boolean {
   return url.startsWith('/v3/') || url.startsWith('/v3beta/');
-}
-
-function etcdMemberId(clusterId: string | null, name: string): bigint {
-  return hashToUint64(`${clusterId} ${name}`);
-}
-
-/** Hashes a name to a 64-bit number, because etcd identifies clusters and members by number. */
-function hashToUint64(name: string): bigint {
-  return createHash('sha256').update(name).digest().readBigUInt64BE();
 }

@@ -21,7 +21,7 @@ import type {
 } from '../../raft/contract/io.ts';
 import { membersOf } from '../../raft/members/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
-import type { LogIndex, Millis, LogPosition } from '../../raft/contract/types.ts';
+import type { LogIndex, MemberId, Millis, LogPosition } from '../../raft/contract/types.ts';
 import type { AccessState } from '../../kv/access/access-state.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import { Applier } from '../writes/applier.ts';
@@ -49,6 +49,7 @@ import { GracefulShutdown } from './graceful-shutdown.ts';
 import { WritePath } from '../writes/write-path.ts';
 import { AT_ONCE, type Timer, TimerQueue } from '../scheduling/timer-queue.ts';
 import type { WriteResponses } from '../writes/write-batches.ts';
+import { mayHaveReplicas } from '../../wire/names/registrations.ts';
 
 /** The most times that one call of `turn` drains the Raft core. The limit keeps `turn` from delaying other work. */
 const MAX_ROUNDS = 8;
@@ -266,9 +267,13 @@ export class NodeLoop {
     return this.#applier.replayMs;
   }
 
-  /** Returns an upper bound for the age of the state; null without a placement, or if the age is not known yet. */
+  /** Returns an upper bound for the age of the state; null in a cluster without replicas, or if the age is not known yet. */
   stateAgeMs(now: Millis): Millis | null {
     return this.#reads.bounded.measuredAgeMs(now);
+  }
+
+  isCaughtUp(peer: MemberId, now: Millis): boolean {
+    return this.#placement.isCaughtUp(peer, now);
   }
 
   get openRequests(): number {
@@ -418,7 +423,7 @@ export class NodeLoop {
     this.#ports.membersChanged(members);
     this.#steadiness.onMembersChanged(members.membership, now);
     this.#placement.onMembersChanged(now);
-    this.#reads.bounded.measureAge({ isOn: members.membership.placement !== undefined });
+    this.#reads.bounded.measureAge({ isOn: mayHaveReplicas(members.membership) });
     if (this.#clients.members.applyMembership(members)) this.#clients.publishTopology();
   }
 

@@ -10,13 +10,12 @@
  */
 import type { OpenConnection } from '../../api/connection.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
-import type { QuorateError } from '../../wire/errors.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import { NodeAccess } from '../access/node-access.ts';
 import { encodeFirstRules } from '../authorization/first-rules.ts';
 import { ReconnectDelays } from '../clients/reconnect-delays.ts';
-import { MemberChangeRequests } from '../cluster/member-change-requests.ts';
-import type { MemberChange } from '../cluster/membership-plans.ts';
+import type { MemberChange } from '../../wire/messages/member-change.ts';
 import { type InitOptions, InitRequests, type InitResult } from '../cluster/init-requests.ts';
 import { openNodeDirectory } from '../cluster/node-directory.ts';
 import { Peers } from '../cluster/peers.ts';
@@ -41,6 +40,7 @@ import { type ClientServices, createClientServices } from './client-services.ts'
 import { CoreLifecycle } from './core-lifecycle.ts';
 import { describeNode, isCoreReady, type StartTime, captureStartTime } from './describe-node.ts';
 import { conditionOf } from './node-condition.ts';
+import type { Sender } from '../../kv/contract/principal.ts';
 
 const WITHOUT_STATE = 'it is replaying its log, has just joined and is fetching its data, or was removed';
 
@@ -61,7 +61,6 @@ export class RunningNode {
   readonly #http: HttpBackend;
   readonly #protocols: ClientProtocols;
   readonly #inits: InitRequests;
-  readonly #changes: MemberChangeRequests;
   readonly #failovers: FailoverRecorder;
   readonly #disk: DiskMonitor;
   readonly #heap: HeapMonitor | null;
@@ -87,11 +86,6 @@ export class RunningNode {
     const { limits } = settings;
     this.#clients = createClientServices(limits, host, (event) => this.core?.post(event));
     const { memory, scheduler } = this.#clients;
-    this.#changes = new MemberChangeRequests({
-      clock: host.clock,
-      raft: () => (this.#closing === null ? (this.core?.raft ?? null) : null),
-      begin: (wish) => this.changeMembers(wish),
-    });
     this.survivor = new Survivor({
       settings,
       host,
@@ -115,7 +109,7 @@ export class RunningNode {
         ports: () => ({ descriptors: this.#descriptors, peers: this.#peers, etcd: this.#protocols.etcd }),
         init: (options) => this.init(options),
         recover: (request) => this.survivor.handle(request),
-        changeMembers: (wish, timeoutMs) => this.#changes.request(wish, timeoutMs),
+        changeMembers: (...request) => this.changeMembers(...request),
       },
       settings.limits,
       new HttpBodies(memory, scheduler.io),
@@ -134,7 +128,7 @@ export class RunningNode {
       http: this.#http,
       connect: this.#connect,
       core: () => this.core,
-      isNodeName: (name) => this.#peers?.members.hasHeardOf(name),
+      members: () => this.#peers?.members,
     });
     this.#failovers = new FailoverRecorder({
       clock: host.clock,
@@ -262,7 +256,7 @@ export class RunningNode {
     this.#clients.port.closeAll(reason);
     this.#protocols.etcd.followNode();
     this.#http.rejectOpenTransfers(reason);
-    this.#changes.poll();
+    this.#peers?.changes.poll();
   }
 
   #watchDescriptors(port: BoundListeners['client']): void {
@@ -310,6 +304,7 @@ export class RunningNode {
         forked: (forked) => this.#rejoinCluster(peers, () => directory.saveForkPoint(forked)),
         succeeded: (...successor) =>
           this.#rejoinCluster(peers, () => directory.yieldToSuccessor(...successor)),
+        authorizeChange: (...request) => this.#http.authorizeMemberChange(...request),
         timeoutMultiplier: () => this.#lifecycle?.core?.raft.timeoutMultiplier(this.#host.clock.now()) ?? 1,
         failed: (error) => this.#fail(error),
       },
@@ -401,7 +396,7 @@ export class RunningNode {
     this.#followAccess();
     this.#clients.port.flush();
     this.#protocols.etcd.followNode();
-    this.#changes.poll();
+    this.#peers?.changes.poll();
     const { core } = this;
     const loss = core === null ? null : this.#recentEvents.turn(core);
     if (core?.loop.view.isLeader === true && loss !== null)
@@ -415,12 +410,10 @@ export class RunningNode {
     }
   }
 
-  /**
-   * Begins a membership change. Returns false if the membership is already as requested, or if this node is not
-   * serving. Throws if `planMemberChange` (cluster/membership-plans.ts) rejects the change.
-   */
-  changeMembers(wish: MemberChange): boolean {
-    return this.core !== null && this.#peers?.members.change(wish, this.core) === true;
+  /** Changes the members or the placement through the leader. See `MemberChangeRequests.request`. */
+  async changeMembers(change: MemberChange, sender: Sender, timeoutMs: number): Promise<boolean> {
+    if (this.#peers === null) throw new QuorateError('NO_QUORUM', 'the node does not serve yet');
+    return await this.#peers.changes.request(change, sender, timeoutMs);
   }
 
   get #condition(): NodeCondition {

@@ -3,13 +3,15 @@
  *
  * 1. A learner is removed if the voter that it was meant to replace, which has the same name, is connected again.
  * 2. A learner that has caught up replaces the voter with its name. Without a placement, any learner that has caught up
- *    becomes a voter. If it were promoted earlier, commits might have to wait for it (thesis §4.2.1).
+ *    becomes a voter, unless it was added as a replica. If it were promoted earlier, commits might have to wait for it
+ *    (thesis §4.2.1).
  * 3. With a placement, each zone is filled in the order of `STANDINGS`. A voter that loses its place becomes a replica.
  */
 import type { Membership, Placement } from '../../raft/contract/membership.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { zoneOf } from '../../wire/names/zones.ts';
+import { mayLackVote, withRegistrations } from '../../wire/names/registrations.ts';
 
 /** What the leader knows of another member. */
 export interface MemberCondition {
@@ -62,7 +64,7 @@ export function nextMembership(
       reason: 'removing a learner: the voter with the same name is back',
     };
   const promoted = learners.find(
-    (id) => conditionOf(id).isCaughtUp && (placement === undefined || predecessorOf(id) !== undefined),
+    (id) => conditionOf(id).isCaughtUp && (!mayLackVote(membership, id) || predecessorOf(id) !== undefined),
   );
   if (promoted !== undefined) {
     const others = voters.filter((id) => id !== predecessorOf(promoted));
@@ -113,11 +115,21 @@ export function chooseVoters<Id extends string>(
   return { type: hasMajority ? 'chosen' : 'no majority', voters: chosen.map(({ id }) => id).toSorted() };
 }
 
-/** Makes all other members learners. A former voter is dropped if its node has come back with a new data directory. */
-function withVoters(membership: Membership, voters: readonly MemberId[]): Membership {
+/**
+ * Makes all other members learners. A former voter is dropped if its node has come back with a new data directory. A
+ * new voter no longer awaits a promotion.
+ */
+export function withVoters(membership: Membership, voters: readonly MemberId[]): Membership {
   const demoted = membership.voters.filter((id) => !membership.learners.some(hasNameOf(id)));
   const learners = [...membership.learners, ...demoted].filter((id) => !voters.includes(id));
-  return { ...membership, voters: voters.toSorted(), learners: learners.toSorted() };
+  const registrations = (membership.registrations ?? []).map((each) =>
+    voters.some((id) => nodeNameOf(id) === each.name) ? { ...each, isReplica: false } : each,
+  );
+  return {
+    ...withRegistrations(membership, registrations),
+    voters: voters.toSorted(),
+    learners: learners.toSorted(),
+  };
 }
 
 function hasNameOf(member: MemberId): (other: MemberId) => boolean {

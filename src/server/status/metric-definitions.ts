@@ -80,7 +80,8 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
     name: 'quorate_state_age_seconds',
     type: 'gauge',
     help: 'The node has every write that is older. Only with a placement; the uptime until the node has first caught up.',
-    value: ({ status }) => (status.placement === null ? [] : (status.stateAgeMs ?? status.uptimeMs) / 1_000),
+    value: ({ status }) =>
+      status.placement === null && !status.isReplica ? [] : (status.stateAgeMs ?? status.uptimeMs) / 1_000,
   },
   gauge(
     'quorate_snapshot_index',

@@ -1,12 +1,12 @@
 import type { TableOccupancy } from '../../kv/tables/principal-quotas.ts';
 import type { ValueStorageStats } from '../../kv/rows/value-blocks.ts';
 import type { Role } from '../../raft/contract/io.ts';
-import type { Placement } from '../../raft/contract/membership.ts';
+import type { Placement, Registration } from '../../raft/contract/membership.ts';
 import type { RejectedPeer } from '../../transport/index.ts';
 import { type ScrubStatus } from '../integrity/scrubber.ts';
 import type { ComparisonStatus } from '../integrity/state-guard.ts';
 import type { LeaderChange } from '../events/leader-change-log.ts';
-import { type MemberInfo } from '../cluster/cluster-members.ts';
+import { type MemberInfo } from '../cluster/member-list.ts';
 import type { Fork } from '../cluster/fork-detector.ts';
 import type { DurationSummary } from '../metrics/recent-durations.ts';
 import type { HeapStatus } from '../space/heap-monitor.ts';
@@ -77,7 +77,7 @@ export interface NodeStatus {
    */
   readonly hasVote: boolean;
   /**
-   * True if the cluster has a placement, and this node is a committed member without a vote. False while it joins, while
+   * True if this node is a committed member that lacks a vote by a placement, or until it is promoted. False while it joins, while
    * it replaces a voter with its name, and once its removal has begun.
    */
   readonly isReplica: boolean;
@@ -119,7 +119,9 @@ export interface NodeStatus {
   readonly membersIndex: number;
   /** The names that `member add` has allowed to join, and that have not joined yet. */
   readonly invited: readonly string[];
-  /** The placement of the newest committed membership; null if every member votes. */
+  /** The members that were added by their peer address or as replicas. One without a name has not joined yet. */
+  readonly registrations: readonly Registration[];
+  /** The placement of the newest committed membership; null if there is none. */
   readonly placement: Placement | null;
   /** Statistics of recent timings, each over the last 32 samples that are at most a minute old. */
   readonly recent: {
@@ -199,7 +201,7 @@ export interface MemberStatus {
   /**
    * The member's role. A `learner` receives the log, and the final membership with its vote is not committed yet. A
    * `leaving` member is being removed, and the final membership without it is not committed yet. In a cluster with
-   * a placement, a member without a vote is a `replica` instead of a `learner`.
+   * a placement, a member without a vote is a `replica` instead of a `learner`, and so is one that awaits a promotion.
    */
   readonly role: MemberInfo['role'];
   /** The zone with which the member runs, or ran when it was last connected to the leader; null if it has none. */
@@ -207,6 +209,8 @@ export interface MemberStatus {
   readonly peer: string;
   readonly client: string;
   readonly linked: boolean;
+  /** Only for a member that was connected to this process and no longer is: the client address that it had. */
+  readonly lastClient?: string;
   /** True on the leader, if the member has stored none of the entries that it was sent for some seconds. */
   readonly isStalled: boolean;
 }

@@ -6,6 +6,7 @@ import { membersOf } from '../../raft/members/quorum.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { NodeStatus } from './node-status.ts';
+import { mayLackVote } from '../../wire/names/registrations.ts';
 
 export type Readiness = Pick<
   NodeStatus,
@@ -103,14 +104,13 @@ export function isCommittedVoter(raft: Pick<Raft, 'status' | 'membershipAt'>): b
 }
 
 /**
- * Whether this node is a committed member of a cluster with a placement, in which it need not vote. False while it
+ * Whether this node is a committed member that need not vote: there is a placement, or it awaits a promotion. False while it
  * replaces a voter with its name, for the reason above, and once its removal has begun.
  */
 export function isPlacedMember(raft: Pick<Raft, 'status' | 'membershipAt'>): boolean {
   const { id, membership: latest, committed } = raft.status();
   const { membership } = raft.membershipAt(committed);
-  if (membership.placement === undefined || ![...latest.voters, ...latest.learners].includes(id))
-    return false;
+  if (!mayLackVote(membership, id) || ![...latest.voters, ...latest.learners].includes(id)) return false;
   const namesakes = membersOf(membership).filter((member) => nodeNameOf(member) === nodeNameOf(id));
   return namesakes.length === 1 && namesakes[0] === id;
 }

@@ -2,7 +2,8 @@
  * One node of a simulated cluster: its settings, its disk, and the process that currently runs on it, if any. Each
  * process runs the production class `RunningNode` on simulated hardware.
  */
-import { describeMemberChange, type MemberChange } from '../../server/cluster/membership-plans.ts';
+import { describeMemberChange } from '../../server/cluster/member-change-plans.ts';
+import type { MemberChange } from '../../wire/messages/member-change.ts';
 import type { InitOptions } from '../../server/cluster/init-requests.ts';
 import { isCoreReady } from '../../server/node/describe-node.ts';
 import { RunningNode } from '../../server/node/node.ts';
@@ -22,6 +23,8 @@ import { SimulatedProcess } from './simulated-process.ts';
 import { incarnationAt, createLoopObserver, simulatedHost } from './simulated-host.ts';
 import type { NodeTuning } from './simulated-host.ts';
 import type { Authentication, NodeHandlers } from '../../server/host/listening.ts';
+
+const MEMBER_CHANGE_TIMEOUT_MS = 1_000;
 
 export interface SimulationContext {
   readonly kernel: Kernel;
@@ -290,12 +293,11 @@ export class SimulatedNode {
   changeMembers(change: MemberChange): void {
     const process = this.#process;
     process?.self.run(() => {
-      try {
-        const hasBegun = process.running.changeMembers(change);
-        if (hasBegun) this.#world.note(() => `${this.id} begins to ${describeMemberChange(change)}`);
-      } catch (error) {
-        if (!QuorateError.is(error)) throw error;
-      }
+      process.running.changeMembers(change, { principal: 'node' }, MEMBER_CHANGE_TIMEOUT_MS).then(
+        (hasChanged) =>
+          hasChanged && this.#world.note(() => `${this.id} has done: ${describeMemberChange(change)}`),
+        (error: unknown) => QuorateError.is(error) || this.#world.kernel.fail(error),
+      );
     });
   }
 

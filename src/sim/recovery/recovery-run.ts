@@ -244,7 +244,7 @@ export class RecoveryRun extends ScenarioRun {
     }
     const names = [...(members ?? []).map(({ id }) => id), ...(invited ?? [])];
     const outside = this.nodes.find(({ id }) => !names.includes(id));
-    if (outside !== undefined) leader.changeMembers({ type: 'add', id: outside.id });
+    if (outside !== undefined) leader.changeMembers({ type: 'add', id: outside.id, isReplica: false });
     const isWhole = this.nodes.every(({ running }) => {
       const status = running?.status();
       return (

@@ -129,13 +129,21 @@ export function isRoster(value: unknown): value is readonly MemberRecord[] {
   return Array.isArray(value) && value.every(isMemberRecord);
 }
 
+function isRegistration(value: unknown): boolean {
+  if (!isObject(value)) return false;
+  const { number, name, peerUrls, isReplica } = value;
+  const hasUrls = Array.isArray(peerUrls) && peerUrls.every(isName);
+  return isName(number) && (name === null || isName(name)) && hasUrls && typeof isReplica === 'boolean';
+}
+
 function isName(value: unknown): value is string {
   return typeof value === 'string' && value !== '';
 }
 
 export function isMembership(value: unknown): value is Membership {
   if (!isObject(value)) return false;
-  const { roster = [], invited = [], level = 0, placement } = value;
+  const { roster = [], invited = [], level = 0, placement, registrations = [] } = value;
+  if (!Array.isArray(registrations) || !registrations.every(isRegistration)) return false;
   if (placement !== undefined && !isPlacement(placement)) return false;
   if (!isRoster(roster) || !Array.isArray(invited) || !invited.every(isName) || !isCount(level)) return false;
   return [value['voters'], value['outgoing'], value['learners']].every(

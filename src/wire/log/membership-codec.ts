@@ -9,37 +9,50 @@
  *   zones                         the zone of each member of the roster; an empty string if it has none
  *   placement                     a count, then each zone and its number of voters (1 byte), ascending by zone;
  *                                 a count, then the leader's zones; `replaceAfterMs` (4 bytes)
+ *   registrations                 a count, then for each: its number; its name, or an empty string; 1 for a replica, else
+ *                                 0 (1 byte); a count and its peer URLs. Ascending by number
  *
  * Parts at the end are omitted while they are not in use: the roster and the invited names until the first membership
  * change, and the feature level until it is first raised. If zones follow a level that was never raised, it is 0.
+ * If registrations follow and there is no placement, a count of 0 stands in its place.
  */
-import type { MemberRecord, Membership, Placement } from '../../raft/contract/membership.ts';
+import type { MemberRecord, Membership, Placement, Registration } from '../../raft/contract/membership.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import { ByteReader } from '../bytes/byte-reader.ts';
 import { asMemberId } from '../names/member-id.ts';
 import { encoder, strictDecoder } from '../bytes/text-coders.ts';
+import { areWellFormedRegistrations } from '../names/registrations.ts';
 
 export function encodeMembership(membership: Membership): Uint8Array {
-  const { voters, outgoing, learners, roster, invited = [], level, placement } = membership;
+  const {
+    voters,
+    outgoing,
+    learners,
+    roster,
+    invited = [],
+    level,
+    placement,
+    registrations = [],
+  } = membership;
   const bytes: number[] = [];
   for (const ids of [voters, outgoing, learners]) writeStringList(bytes, ids.length, ids);
   if (roster === undefined) {
-    if (invited.length > 0 || level !== undefined || placement !== undefined)
+    if (invited.length > 0 || level !== undefined || placement !== undefined || registrations.length > 0)
       throw new Error(
-        'a membership without a roster cannot store invited names, a feature level or a placement',
+        'a membership without a roster cannot store invited names, a feature level, a placement or registrations',
       );
     return Uint8Array.from(bytes);
   }
   const texts = roster.flatMap(({ id, address }) => [id, address]);
   writeStringList(bytes, roster.length, texts);
   writeStringList(bytes, invited.length, invited);
-  if (level !== undefined || usesZones(membership)) writeUint16(bytes, level ?? 0);
-  if (!usesZones(membership)) return Uint8Array.from(bytes);
-  for (const { zone } of roster) {
-    if (zone === undefined) bytes.push(0);
-    else writeText(bytes, zone);
-  }
+  const hasZones = usesZones(membership) || registrations.length > 0;
+  if (level !== undefined || hasZones) writeUint16(bytes, level ?? 0);
+  if (!hasZones) return Uint8Array.from(bytes);
+  for (const { zone = null } of roster) writeOptionalText(bytes, zone);
   if (placement !== undefined) writePlacement(bytes, placement);
+  else if (registrations.length > 0) writeUint16(bytes, 0);
+  if (registrations.length > 0) writeRegistrations(bytes, registrations);
   return Uint8Array.from(bytes);
 }
 
@@ -75,6 +88,21 @@ function writePlacement(bytes: number[], { voters, leaderZones, replaceAfterMs }
   writeUint16(bytes, replaceAfterMs & 0xffff);
 }
 
+function writeRegistrations(bytes: number[], registrations: readonly Registration[]): void {
+  writeUint16(bytes, registrations.length);
+  for (const { number, name, isReplica, peerUrls } of registrations) {
+    writeText(bytes, number);
+    writeOptionalText(bytes, name);
+    bytes.push(Number(isReplica));
+    writeStringList(bytes, peerUrls.length, peerUrls);
+  }
+}
+
+function writeOptionalText(bytes: number[], text: string | null): void {
+  if (text === null) bytes.push(0);
+  else writeText(bytes, text);
+}
+
 function writeUint16(bytes: number[], value: number): void {
   bytes.push(value >>> 8, value & 0xff);
 }
@@ -97,8 +125,9 @@ export function decodeMembership(data: Uint8Array): Membership | null {
   const lists = { voters: readIds(from), outgoing: readIds(from), learners: readIds(from) };
   const membership = from.isComplete ? lists : { ...lists, ...readRosterAndRest(from) };
   if (!from.isComplete || !isWellFormed(membership)) return null;
-  // The lengths differ if `data` has a part that is not in use, or a zone that is not UTF-8.
-  return encodeMembership(membership).length === data.length ? membership : null;
+  // The bytes differ if `data` has a part that is not in use, a text that is not UTF-8, or a flag above 1.
+  const encoded = encodeMembership(membership);
+  return encoded.length === data.length && encoded.every((byte, at) => byte === data[at]) ? membership : null;
 }
 
 function readRosterAndRest(from: ByteReader): Omit<Membership, 'voters' | 'outgoing' | 'learners'> {
@@ -108,20 +137,26 @@ function readRosterAndRest(from: ByteReader): Omit<Membership, 'voters' | 'outgo
   const roster = from.isComplete
     ? addresses
     : addresses.map(({ id, address }) => memberRecord(id, address, readText(from) || null));
+  const placement = from.isComplete ? null : readPlacement(from);
+  const registrations = from.isComplete ? [] : readList(from, () => readRegistration(from));
   return {
     roster,
     ...(invited.length === 0 ? {} : { invited }),
     ...(level === 0 ? {} : { level }),
-    ...(from.isComplete ? {} : { placement: readPlacement(from) }),
+    ...(placement === null ? {} : { placement }),
+    ...(registrations.length === 0 ? {} : { registrations }),
   };
 }
 
-function readPlacement(from: ByteReader): Placement {
-  return {
-    voters: readList(from, () => ({ zone: readText(from), count: from.byte() })),
-    leaderZones: readList(from, () => readText(from)),
-    replaceAfterMs: from.uint32(),
-  };
+function readPlacement(from: ByteReader): Placement | null {
+  const voters = readList(from, () => ({ zone: readText(from), count: from.byte() }));
+  if (voters.length === 0) return null;
+  return { voters, leaderZones: readList(from, () => readText(from)), replaceAfterMs: from.uint32() };
+}
+
+function readRegistration(from: ByteReader): Registration {
+  const [number, name, isReplica] = [readText(from), readText(from) || null, from.byte() === 1];
+  return { number, name, peerUrls: readList(from, () => readText(from)), isReplica };
 }
 
 function isWellFormed({
@@ -131,12 +166,14 @@ function isWellFormed({
   roster = [],
   invited = [],
   placement,
+  registrations = [],
 }: Membership): boolean {
   return (
     voters.length > 0 &&
     [voters, outgoing, learners, roster.map(({ id }) => id), invited].every(isAscending) &&
     roster.every(({ address }) => address !== '') &&
     !learners.some((id) => voters.includes(id)) &&
+    areWellFormedRegistrations(registrations) &&
     (placement === undefined || isWellFormedPlacement(placement))
   );
 }

@@ -4,23 +4,22 @@
  */
 import type { Principal } from '../../kv/contract/principal.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
-import type { MemberRecord, Membership, Placement, ZoneCount } from '../../raft/contract/membership.ts';
 import type { AppendRejected, AppendResponse, Message } from '../../raft/contract/message.ts';
-import type {
-  ClusterTimeReading,
-  LogOutline,
-  MemberId,
-  LogPosition,
-  TermRun,
-} from '../../raft/contract/types.ts';
+import type { ClusterTimeReading, LogOutline, LogPosition, TermRun } from '../../raft/contract/types.ts';
 import { MAX_FIRST_RULES_BYTES } from '../defaults.ts';
 import { isPrincipal } from '../names/principals.ts';
 import type { EncodedRequest } from '../log/envelope.ts';
 import { decodeEntries, encodeEntries } from '../log/entry-codec.ts';
-import { isWellFormedPlacement, memberRecord, usesZones } from '../log/membership-codec.ts';
 import { packFrame, unpackFrame } from '../frames/frame.ts';
 import type { FrameLimits, DecodeResult } from '../frames/frame.ts';
-import { asMemberId } from '../names/member-id.ts';
+import {
+  ids,
+  memberChange,
+  memberChangeResult,
+  memberId,
+  membership,
+  zoneName,
+} from './membership-shapes.ts';
 import { RESOURCES } from './peer-protocol.ts';
 import type {
   ForwardResult,
@@ -46,16 +45,7 @@ import {
   unionByTypeShape,
 } from '../frames/shape.ts';
 import type { Shape } from '../frames/shape.ts';
-import { count, errorCode, name, outcome, freeText } from './shared-shapes.ts';
-
-const memberId: Shape<MemberId> = {
-  toWire: (id) => id,
-  read: (from) => {
-    const id = name.read(from);
-    if (id !== '') return asMemberId(id);
-    throw new SchemaMismatchError('a member id cannot be empty');
-  },
-};
+import { count, errorCode, name, outcome, freeText, principal as principalShape } from './shared-shapes.ts';
 
 const position: Shape<LogPosition> = record<LogPosition>({ index: count, term: count });
 
@@ -290,81 +280,6 @@ const forwardResult: Shape<ForwardResult> = {
       : { accepted: true, ...accepted.read(from) },
 };
 
-const ids = list(memberId);
-const roster = list(record<Omit<MemberRecord, 'zone'>>({ id: memberId, address: name }));
-
-const invited = list(name);
-
-const zoneName: Shape<string> = {
-  toWire: (zone) => zone,
-  read: (from) => {
-    const zone = name.read(from);
-    if (zone !== '') return zone;
-    throw new SchemaMismatchError('a zone cannot be empty');
-  },
-};
-
-/** The zone of each member of the roster, and the placement. */
-const zoning = record<{ zones: readonly (string | null)[]; placement: Placement | null }>({
-  zones: list(nullable(zoneName)),
-  placement: nullable(
-    record<Placement>({
-      voters: list(record<ZoneCount>({ zone: zoneName, count })),
-      leaderZones: list(zoneName),
-      replaceAfterMs: count,
-    }),
-  ),
-});
-
-const featureLevel = nullable(count);
-
-/**
- * The schema of a cluster membership, sent as [voters, outgoing voters, learners]. After the first membership change,
- * the members' addresses and the names of invited nodes are appended. The cluster's feature level (its format version)
- * is appended once it has been raised. If zones are in use, they follow the level, which may then be nil.
- */
-const membership: Shape<Membership> = {
-  toWire: (value) => {
-    const lists = [value.voters, value.outgoing, value.learners].map((each) => ids.toWire(each));
-    if (value.roster === undefined) return lists;
-    const { level = null, placement = null } = value;
-    const parts = [...lists, roster.toWire(value.roster), invited.toWire(value.invited ?? [])];
-    if (!usesZones(value)) return level === null ? parts : [...parts, level];
-    const zones = value.roster.map(({ zone = null }) => zone);
-    return [...parts, level, zoning.toWire({ zones, placement })];
-  },
-  read: (from) => {
-    const length = from.enterList();
-    if (length !== 3 && (length < 5 || length > 7))
-      throw new SchemaMismatchError(
-        'a membership must have 3 lists, or 5 lists and at most a feature level and zones',
-      );
-    const lists = { voters: ids.read(from), outgoing: ids.read(from), learners: ids.read(from) };
-    const listed =
-      length === 3
-        ? lists
-        : withInvitedNodeNames({ ...lists, roster: roster.read(from) }, invited.read(from));
-    const level = length < 6 ? null : (length === 6 ? count : featureLevel).read(from);
-    const value = length === 7 ? withZones(listed, zoning.read(from)) : listed;
-    from.leaveList();
-    return level === null ? value : { ...value, level };
-  },
-};
-
-function withZones(value: Membership, { zones, placement }: ReturnType<typeof zoning.read>): Membership {
-  const { roster: addresses = [] } = value;
-  const records = addresses.map(({ id, address }, at) => memberRecord(id, address, zones[at] ?? null));
-  const zoned = { ...value, roster: records, ...(placement === null ? {} : { placement }) };
-  if (zones.length !== addresses.length || !usesZones(zoned))
-    throw new SchemaMismatchError('zones must be in use, and be listed for each member of the roster');
-  if (placement === null || isWellFormedPlacement(placement)) return zoned;
-  throw new SchemaMismatchError('a placement must list zones with voters, in order');
-}
-
-function withInvitedNodeNames(value: Membership, names: readonly string[]): Membership {
-  return names.length === 0 ? value : { ...value, invited: names };
-}
-
 /** The id of a snapshot. Its form is checked strictly, because the id becomes a file name. */
 const snapshotId: Shape<string> = {
   toWire: (id) => id,
@@ -470,6 +385,11 @@ const peerMessage: Shape<PeerMessage> = unionByTypeShape<PeerMessage>({
     },
   },
   admitted: { tag: 34, fields: { genesis, membership, index: count } },
+  memberChange: {
+    tag: 50,
+    fields: { request: hexId, change: memberChange, principal: principalShape, credential, timeoutMs: count },
+  },
+  memberChangeResponse: { tag: 51, fields: { request: hexId, result: memberChangeResult } },
   successor: { tag: 37, fields: { genesis } },
   outline: { tag: 35, fields: { outline } },
   forked: { tag: 36, fields: { index: count } },

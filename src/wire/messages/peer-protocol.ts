@@ -8,7 +8,9 @@ import type { Membership } from '../../raft/contract/membership.ts';
 import type { LogIndex, LogOutline, LogPosition, Term, TermRun } from '../../raft/contract/types.ts';
 import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import type { EncodedRequest } from '../log/envelope.ts';
-import type { ErrorCode, Outcome } from '../errors.ts';
+import type { ErrorCode, ErrorDetails, Outcome } from '../errors.ts';
+import type { Principal } from '../../kv/contract/principal.ts';
+import type { MemberChange, MemberRefusal } from './member-change.ts';
 
 /** The resources that a growing store uses up. */
 export type StorageResourceKind = 'disk' | 'memory';
@@ -49,6 +51,16 @@ export type PeerMessage =
    * refused.
    */
   | { readonly type: 'forwarded'; readonly batch: number; readonly results: readonly ForwardResult[] }
+  /** A follower forwards a client's change of members to the leader. `request` is a random id. */
+  | {
+      readonly type: 'memberChange';
+      readonly request: string;
+      readonly change: MemberChange;
+      readonly principal: Principal;
+      readonly credential: string;
+      readonly timeoutMs: number;
+    }
+  | { readonly type: 'memberChangeResponse'; readonly request: string; readonly result: MemberChangeResult }
   /** A follower asks the leader for a read index. One request covers all reads that are waiting when it is sent. */
   | { readonly type: 'readIndex'; readonly batch: number }
   | { readonly type: 'readIndexResponse'; readonly batch: number; readonly index: LogIndex | null }
@@ -260,4 +272,18 @@ export type ForwardResult =
       readonly code: ErrorCode;
       readonly message: string;
       readonly outcome: Outcome;
+    };
+
+export type MemberChangeResult =
+  /** The log has the change at `index` or before it. `hasChanged` is false if this request had nothing to change. */
+  | { readonly type: 'committed'; readonly hasChanged: boolean; readonly index: LogIndex }
+  /** The node does not lead and has not begun the change, so another node may be asked. */
+  | { readonly type: 'notLeader' }
+  | {
+      readonly type: 'failed';
+      readonly code: ErrorCode;
+      readonly message: string;
+      readonly outcome: Outcome;
+      readonly reason: MemberRefusal | null;
+      readonly details: ErrorDetails;
     };

@@ -194,7 +194,7 @@ export function queryShape(readTxn: (encoded: Uint8Array) => ReadTxn): Shape<Any
   };
 }
 
-const principal: Shape<Principal> = {
+export const principal: Shape<Principal> = {
   toWire: (value) => value,
   read: (from) => {
     const wire = from.read();

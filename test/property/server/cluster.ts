@@ -269,6 +269,8 @@ function brief(message: PeerMessage): string {
     case 'rememberedWrites':
     case 'stateDigest':
     case 'logRegression':
+    case 'memberChange':
+    case 'memberChangeResponse':
     case 'outline':
     case 'forked':
     case 'snapshot':

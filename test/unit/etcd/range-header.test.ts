@@ -41,7 +41,6 @@ test('the header of a range has the revision of its records, although keys chang
     revision: unused,
     watchProgressMs: 0,
     leader: new LeaderPresence(),
-    memberIdOf: unused,
     needsCredentials: false,
     limits: DEFAULT_LIMITS,
   };

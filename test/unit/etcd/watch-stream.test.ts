@@ -53,7 +53,6 @@ function callOver(link: NodeLink): CallContext {
     revision: unused,
     watchProgressMs: 0,
     leader: new LeaderPresence(),
-    memberIdOf: unused,
     needsCredentials: false,
     limits: DEFAULT_LIMITS,
   };

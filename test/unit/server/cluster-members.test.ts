@@ -21,6 +21,7 @@ function membershipOf(voters: string, learners = ''): Membership {
 }
 
 const EFFECTS = {
+  isCaughtUp: () => true,
   disconnectedMs: () => 60_000,
   levels: { min: 2, max: 3 },
   failed: (error: unknown): void => expect.unreachable(String(error)),

@@ -1,10 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import type { Membership } from '../../../src/raft/contract/membership.ts';
+import type { Membership, Registration } from '../../../src/raft/contract/membership.ts';
 import type { MemberId } from '../../../src/raft/contract/types.ts';
 import {
   planJoin,
-  planMemberChange,
-  type MemberChange,
   planLevelUpgrade,
   planAddressChange,
   type MembershipContext,
@@ -13,6 +11,10 @@ import { SupportedLevels } from '../../../src/server/cluster/supported-levels.ts
 import { nextMembership } from '../../../src/server/placement/choose-voters.ts';
 import { memberId } from '../../../src/wire/names/member-id.ts';
 import { ManualClock } from '../transport/manual-clock.ts';
+import { planMemberChange } from '../../../src/server/cluster/member-change-plans.ts';
+import type { MemberChange } from '../../../src/wire/messages/member-change.ts';
+import { decodeMembership, encodeMembership } from '../../../src/wire/log/membership-codec.ts';
+import { decodePeerFrame, encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
 
 /** `n3` is its first directory, `n3'` the next one. */
 const idOf = (text: string): MemberId => {
@@ -26,6 +28,7 @@ interface Given {
   readonly voters?: string;
   readonly learners?: string;
   readonly invited?: readonly string[];
+  readonly extras?: Pick<Membership, 'registrations' | 'placement'>;
   readonly up?: string;
   readonly awayMs?: number;
   readonly role?: 'leader' | 'follower';
@@ -35,17 +38,19 @@ interface Given {
 function situation(given: Given = {}): MembershipContext {
   const { voters = 'n1 n2 n3', learners = '', invited, up = 'n1 n2 n3', awayMs = 60_000 } = given;
   const lists = { voters: ids(voters), outgoing: [], learners: ids(learners) };
-  const membership = { ...lists, ...(invited === undefined ? {} : { invited }) };
+  const membership = { ...lists, ...given.extras, ...(invited === undefined ? {} : { invited }) };
   const { role = 'leader', mayReconfigure = true } = given;
   return {
     status: { id: idOf('n1'), membership, leader: idOf('n1'), role, mayReconfigure },
     roster: `${voters} ${learners}`.split(' ').filter(Boolean).map(recordOf),
     isUp: (id) => ids(up).includes(id),
     disconnectedMs: () => awayMs,
+    isCaughtUp: (id) => ids(up).includes(id),
+    numberOf: (name) => `f${name.slice(1)}`,
   };
 }
 
-const add = (id: string): MemberChange => ({ type: 'add', id });
+const add = (id: string): MemberChange => ({ type: 'add', id, isReplica: false });
 const remove = (id: string): MemberChange => ({ type: 'remove', id });
 
 const ask = (text: string, given: Given, replaces: string | null = null): Membership | string =>
@@ -185,5 +190,93 @@ describe('the feature level of the cluster', () => {
     ['a membership change in progress', raised({ n2: 4, n3: 4 }, { mayReconfigure: false })],
   ])('is not raised because of %s', (_what, next) => {
     expect(next).toBeNull();
+  });
+});
+
+const register = (...peerUrls: string[]): MemberChange => ({
+  type: 'register',
+  id: 'b2',
+  peerUrls,
+  isReplica: false,
+});
+const promote = (id: string): MemberChange => ({ type: 'promote', id });
+
+describe('a member that is added by its peer address', () => {
+  const waiting: Registration = { number: 'a1', name: null, peerUrls: ['http://N4:7401'], isReplica: true };
+  const unclaimed: Given = { extras: { registrations: [waiting] } };
+  const claimed = { registrations: [{ ...waiting, name: 'n4' }] };
+  const joined: Given = { learners: 'n4', extras: claimed, up: 'n1 n2 n3 n4' };
+  const placement = { voters: [{ zone: 'a', count: 3 }], leaderZones: [], replaceAfterMs: 30_000 };
+
+  test('gets the name of the node that joins with that address, and of no other', () => {
+    expect(ask('n5', unclaimed)).toContain('no waiting member has n5:7401');
+    expect(ask('n4', unclaimed)).toMatchObject({ learners: ids('n4'), ...claimed });
+    const second = { id: idOf('n5'), address: 'n4:7401', replaces: null };
+    expect(planJoin(second, situation({ ...joined, up: 'n1 n2 n3' }))).toContain('n5 is not a member');
+  });
+
+  test('is not claimed by a member that has lost its data and has moved to that address', () => {
+    const moved = { id: idOf("n3'"), address: 'n4:7401', replaces: null };
+    expect(planJoin(moved, situation({ ...unclaimed, up: 'n1 n2' }))).toMatchObject({
+      registrations: [waiting],
+    });
+  });
+
+  test('is removed by its number, before and after it has joined', () => {
+    for (const given of [unclaimed, joined]) {
+      const next = planMemberChange(remove('a1'), situation(given));
+      expect(next).toMatchObject({ learners: [] });
+      expect(next).not.toHaveProperty('registrations');
+    }
+  });
+
+  test('is added once, however often the request arrives', () => {
+    expect(planMemberChange({ ...waiting, type: 'register', id: 'a1' }, situation(joined))).toBeNull();
+  });
+
+  test('stays a replica until it is promoted', () => {
+    const condition = { isConnected: true, isCaughtUp: true, isAbsent: false, isFit: true };
+    expect(nextMembership(situation(joined).status.membership, idOf('n1'), () => condition)).toBeNull();
+    expect(planMemberChange(promote('a1'), situation(joined))).toMatchObject({
+      voters: ids('n1 n2 n3 n4'),
+      learners: [],
+      registrations: [{ number: 'a1', name: 'n4', isReplica: false }],
+    });
+  });
+
+  test.each<[string, MemberChange, Given]>([
+    ['invalidAddress', register(), {}],
+    ['invalidAddress', register('http://n4:0'), {}],
+    ['invalidAddress', register(`http://n4:1?${'x'.repeat(255)}`), {}],
+    ['invalidAddress', { type: 'update', id: 'n2', peerUrls: ['http://127.0.0.1:1'] }, {}],
+    ['addressInUse', register('http://n9:1', 'https://n2:7401'), {}],
+    ['addressInUse', register('http://n4:7401'), unclaimed],
+    ['addressInUse', { type: 'update', id: 'n2', peerUrls: ['http://n4:7401'] }, unclaimed],
+    ['notFound', promote('n9'), {}],
+    ['notReplica', promote('n4'), { learners: 'n4' }],
+    ['notCaughtUp', promote('a1'), unclaimed],
+    ['notCaughtUp', promote('n4'), { ...joined, up: 'n1 n2 n3' }],
+    ['placed', promote('n4'), { ...joined, extras: { ...claimed, placement } }],
+  ])('is refused as %s: %j', (reason, change, given) => {
+    expect(() => planMemberChange(change, situation(given))).toThrow(
+      expect.objectContaining({ details: { reason } }),
+    );
+  });
+
+  test.each([{}, { level: 2 }, { placement }])('is stored in the log, together with %j', (rest) => {
+    const { status, roster } = situation({
+      extras: { registrations: [waiting, { ...waiting, number: 'b', name: 'n3' }] },
+    });
+    const membership = { ...status.membership, roster, ...rest };
+    expect(decodeMembership(encodeMembership(membership))).toEqual(membership);
+    const message = {
+      type: 'admitted',
+      genesis: { clusterId: 'a'.repeat(32), clusterName: 'c', voters: [] },
+      membership,
+      index: 1,
+    } as const;
+    expect(decodePeerFrame(encodePeerMessages([message]), { maxFrameBytes: 4_096 })).toMatchObject({
+      value: [message],
+    });
   });
 });

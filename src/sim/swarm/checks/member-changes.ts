@@ -6,6 +6,7 @@ import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { RunPlan } from '../plan/plan.ts';
 import type { CommittedArchive } from './committed-archive.ts';
+import { awaitsPromotion } from '../../../wire/names/registrations.ts';
 
 /**
  * The time allowed for a node to join as a voter. It covers three delays:
@@ -52,10 +53,11 @@ export function checkReadyNodeIsVoter(
   throw new InvariantViolation('a ready node has a committed vote', member, nowMs, detail);
 }
 
-/** Checks that the last committed membership is not joint and has no learners left. @throws InvariantViolation */
+/** Checks that the last committed membership is not joint, and that all its learners await a promotion. @throws InvariantViolation */
 export function checkMemberChangesDone(committed: Membership | null, nowMs: number): void {
-  if (committed === null || committed.outgoing.length + committed.learners.length === 0) return;
+  if (committed === null) return;
   const { voters, outgoing, learners } = committed;
+  if (outgoing.length === 0 && learners.every((id) => awaitsPromotion(committed, id))) return;
   const named = Object.entries({ voters, outgoing, learners }).map(
     ([what, ids]) => `${what} ${ids.join(', ')}`,
   );

@@ -6,6 +6,7 @@ import { countVoters } from '../../invariants/service/placed-voters.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { CommittedArchive } from './committed-archive.ts';
+import { awaitsPromotion } from '../../../wire/names/registrations.ts';
 
 /** A replica must have been connected for 10 s. Without a placement, learners are promoted one after another. */
 const VOTERS_WITHIN_MS = 30_000;
@@ -47,10 +48,9 @@ export async function awaitPlacement(
   }
 }
 
-function findWrongVoters(
-  { voters, outgoing, learners, placement }: Membership,
-  zones: ReadonlyMap<string, string>,
-): string | null {
+function findWrongVoters(membership: Membership, zones: ReadonlyMap<string, string>): string | null {
+  const { voters, outgoing, placement } = membership;
+  const learners = membership.learners.filter((id) => !awaitsPromotion(membership, id));
   if (outgoing.length > 0) return 'the membership is still joint';
   if (placement === undefined) return learners.length === 0 ? null : `${learners.join(', ')} have no vote`;
   const [present, wanted] = [countVoters(voters, zones), formatZoneCounts(placement.voters)];

@@ -21,6 +21,7 @@ import { zonesOf } from '../plan/node-settings.ts';
 import type { RunPlan } from '../plan/plan.ts';
 import { CommittedArchive } from './committed-archive.ts';
 import { type FaultFreePeriod, runFinalChecks, type RunRecord } from './final-checks.ts';
+import { ClaimedRegistrations } from '../../invariants/service/claimed-registrations.ts';
 
 export type FaultToleranceState =
   | { readonly type: 'intact majority' | 'no majority' }
@@ -43,6 +44,7 @@ export class SingleHistoryChecks {
     const hasRemovals = plan.faults.some(({ spec }) => spec.kind === 'other members');
     const placed = new PlacedVoters({ zones: zonesOf(plan), hasRemovals });
     this.#invariants = new Invariants(founders, { ...plan.timing, others: plan.spares }, [
+      new ClaimedRegistrations(),
       boundedAge,
       placed,
     ]);

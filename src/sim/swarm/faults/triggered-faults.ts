@@ -3,8 +3,11 @@
  * one fault and returns one or more functions that cancel it.
  */
 import { membersOf } from '../../../raft/members/quorum.ts';
-import type { Placement } from '../../../raft/contract/membership.ts';
-import { isChangeApplied, type MemberChange } from '../../../server/cluster/membership-plans.ts';
+import type { Membership, Placement } from '../../../raft/contract/membership.ts';
+import { isChangeApplied } from '../../../server/cluster/member-change-plans.ts';
+import type { MemberChange } from '../../../wire/messages/member-change.ts';
+import { formatEndpoint } from '../../../wire/names/endpoints.ts';
+import { awaitsPromotion, unclaimedAt } from '../../../wire/names/registrations.ts';
 import type { DiskWriteStage } from '../../disk/index.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { FaultSpec } from '../plan/faults.ts';
@@ -99,8 +102,9 @@ const RETRY_MS = 100;
 const MIN_VOTERS = 2;
 
 /**
- * Removes the node from the cluster if it is a member, and adds it otherwise; `only` restricts that to adding. The
- * request is sent to the current leader again and again until the returned function is called.
+ * Removes the node from the cluster if it is a member, and adds it otherwise; `only` restricts that to adding a voter. A
+ * node that was added as a replica is then promoted. The request is sent to one node after another, until the returned
+ * function is called.
  */
 export function keepRequestingMemberChange(
   node: SimulatedNode,
@@ -108,21 +112,45 @@ export function keepRequestingMemberChange(
   only?: 'add',
 ): RemoveTrigger {
   let isOver = false;
-  let change: MemberChange | null = only === undefined ? null : { type: only, id: node.id };
+  let change: MemberChange | null = null;
+  // The start time serves as the random number, so the plan of a seed needs no further draw.
+  const draw = Math.floor(kernel.now());
+  let attempts = draw;
   const request = (): void => {
     if (isOver) return;
     kernel.schedule(RETRY_MS, request);
     const leader = nodes.find((each) => each.isLeader && !each.isPaused);
     const membership = leader?.running?.core?.raft.status().membership;
     if (leader === undefined || membership === undefined) return;
-    change ??= { type: membersOf(membership).includes(node.member) ? 'remove' : 'add', id: node.id };
+    change ??= chooseMemberChange(node, membership, { draw, onlyAdds: only === 'add' });
+    attempts += 1;
+    const asked = attempts % 2 === 0 ? leader : (nodes[Math.floor(attempts / 2) % nodes.length] ?? leader);
     const isRemovable = membership.voters.length > MIN_VOTERS && damaged.mayRemove(node);
-    if (change.type === 'add' || isRemovable) leader.changeMembers(change);
+    if (change.type !== 'remove' && awaitsPromotion(membership, node.member))
+      asked.changeMembers({ type: 'promote', id: node.id });
+    else if (!isChangeApplied(change, membership) && (change.type !== 'remove' || isRemovable))
+      asked.changeMembers(change);
   };
   request();
   return () => {
     isOver = true;
   };
+}
+
+/** A node is added by its name or by its address, and is removed by the number of its registration if it has one. */
+function chooseMemberChange(
+  { id, member, settings }: SimulatedNode,
+  membership: Membership,
+  { draw, onlyAdds }: { readonly draw: number; readonly onlyAdds: boolean },
+): MemberChange {
+  const address = formatEndpoint(settings.peerListen);
+  const registration =
+    membership.registrations?.find(({ name }) => name === id) ?? unclaimedAt(membership, address);
+  if (!onlyAdds && (membersOf(membership).includes(member) || registration?.name === null))
+    return { type: 'remove', id: registration?.number ?? id };
+  const isReplica = !onlyAdds && draw % 2 === 0;
+  if (draw % 3 === 0) return { type: 'add', id, isReplica: isReplica && membership.placement === undefined };
+  return { type: 'register', id: (draw + 1).toString(16), peerUrls: [`http://${address}`], isReplica };
 }
 
 /** Asks the current leader for the placement again and again, until it has it or the returned function is called. */

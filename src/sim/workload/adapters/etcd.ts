@@ -278,7 +278,6 @@ function createCallContext({
       revision: throwUnsupported,
       watchProgressMs: 0,
       leader: new LeaderPresence(),
-      memberIdOf: throwUnsupported,
       needsCredentials: false,
     },
   };

@@ -1,0 +1,157 @@
+/** Wire schemas for a membership, and for the changes of it that a follower forwards to the leader. */
+import type {
+  MemberRecord,
+  Membership,
+  Placement,
+  Registration,
+  ZoneCount,
+} from '../../raft/contract/membership.ts';
+import type { MemberId } from '../../raft/contract/types.ts';
+import {
+  bool,
+  enumShape,
+  list,
+  nullable,
+  record,
+  SchemaMismatchError,
+  unionByTypeShape,
+} from '../frames/shape.ts';
+import type { Shape } from '../frames/shape.ts';
+import { isWellFormedPlacement, memberRecord, usesZones } from '../log/membership-codec.ts';
+import { asMemberId } from '../names/member-id.ts';
+import { areWellFormedRegistrations } from '../names/registrations.ts';
+import { MEMBER_REFUSALS, type MemberChange } from './member-change.ts';
+import type { MemberChangeResult } from './peer-protocol.ts';
+import { count, errorCode, errorDetails, freeText, name, outcome } from './shared-shapes.ts';
+
+export const memberId: Shape<MemberId> = {
+  toWire: (id) => id,
+  read: (from) => {
+    const id = name.read(from);
+    if (id !== '') return asMemberId(id);
+    throw new SchemaMismatchError('a member id cannot be empty');
+  },
+};
+
+export const ids = list(memberId);
+const roster = list(record<Omit<MemberRecord, 'zone'>>({ id: memberId, address: name }));
+
+const invited = list(name);
+
+export const zoneName: Shape<string> = {
+  toWire: (zone) => zone,
+  read: (from) => {
+    const zone = name.read(from);
+    if (zone !== '') return zone;
+    throw new SchemaMismatchError('a zone cannot be empty');
+  },
+};
+
+const placementFields = record<Placement>({
+  voters: list(record<ZoneCount>({ zone: zoneName, count })),
+  leaderZones: list(zoneName),
+  replaceAfterMs: count,
+});
+
+const placementShape: Shape<Placement> = {
+  toWire: placementFields.toWire,
+  read: (from) => {
+    const placement = placementFields.read(from);
+    if (isWellFormedPlacement(placement)) return placement;
+    throw new SchemaMismatchError('a placement must list zones with voters, in order');
+  },
+};
+
+/** The zone of each member of the roster, and the placement. */
+const zoning = record<{ zones: readonly (string | null)[]; placement: Placement | null }>({
+  zones: list(nullable(zoneName)),
+  placement: nullable(placementShape),
+});
+
+const peerUrls = list(name);
+const registrationList = list(
+  record<Registration>({ number: name, name: nullable(name), peerUrls, isReplica: bool }),
+);
+
+const featureLevel = nullable(count);
+
+/**
+ * The schema of a cluster membership, sent as [voters, outgoing voters, learners]. After the first membership change,
+ * the members' addresses and the names of invited nodes are appended. The cluster's feature level (its format version)
+ * is appended once it has been raised. If zones are in use, they follow the level, which may then be nil.
+ * Registrations follow the zones, which may then be nil too.
+ */
+export const membership: Shape<Membership> = {
+  toWire: (value) => {
+    const lists = [value.voters, value.outgoing, value.learners].map((each) => ids.toWire(each));
+    if (value.roster === undefined) return lists;
+    const { level = null, placement = null, registrations = [] } = value;
+    const parts = [...lists, roster.toWire(value.roster), invited.toWire(value.invited ?? [])];
+    const zones = value.roster.map(({ zone = null }) => zone);
+    const zoned = usesZones(value) ? zoning.toWire({ zones, placement }) : null;
+    if (registrations.length > 0) return [...parts, level, zoned, registrationList.toWire(registrations)];
+    if (zoned !== null) return [...parts, level, zoned];
+    return level === null ? parts : [...parts, level];
+  },
+  read: (from) => {
+    const length = from.enterList();
+    if (length !== 3 && (length < 5 || length > 8))
+      throw new SchemaMismatchError(
+        'a membership must have 3 lists, or 5 lists and at most a feature level, zones and registrations',
+      );
+    const lists = { voters: ids.read(from), outgoing: ids.read(from), learners: ids.read(from) };
+    const listed =
+      length === 3
+        ? lists
+        : withInvitedNodeNames({ ...lists, roster: roster.read(from) }, invited.read(from));
+    const level = length < 6 ? null : (length === 6 ? count : featureLevel).read(from);
+    const zones = length < 7 ? null : (length === 7 ? zoning : nullable(zoning)).read(from);
+    const zoned = zones === null ? listed : withZones(listed, zones);
+    const value = length === 8 ? { ...zoned, registrations: readRegistrations(from) } : zoned;
+    from.leaveList();
+    return level === null ? value : { ...value, level };
+  },
+};
+
+function withZones(value: Membership, { zones, placement }: ReturnType<typeof zoning.read>): Membership {
+  const { roster: addresses = [] } = value;
+  const records = addresses.map(({ id, address }, at) => memberRecord(id, address, zones[at] ?? null));
+  const zoned = { ...value, roster: records, ...(placement === null ? {} : { placement }) };
+  if (zones.length !== addresses.length || !usesZones(zoned))
+    throw new SchemaMismatchError('zones must be in use, and be listed for each member of the roster');
+  return zoned;
+}
+
+function readRegistrations(from: Parameters<typeof registrationList.read>[0]): readonly Registration[] {
+  const registrations = registrationList.read(from);
+  if (registrations.length > 0 && areWellFormedRegistrations(registrations)) return registrations;
+  throw new SchemaMismatchError('registrations must be in use, valid and in order');
+}
+
+function withInvitedNodeNames(value: Membership, names: readonly string[]): Membership {
+  return names.length === 0 ? value : { ...value, invited: names };
+}
+
+export const memberChange: Shape<MemberChange> = unionByTypeShape<MemberChange>({
+  add: { tag: 1, fields: { id: name, isReplica: bool } },
+  register: { tag: 2, fields: { id: name, peerUrls, isReplica: bool } },
+  remove: { tag: 3, fields: { id: name } },
+  promote: { tag: 4, fields: { id: name } },
+  update: { tag: 5, fields: { id: name, peerUrls } },
+  place: { tag: 6, fields: { placement: nullable(placementShape) } },
+});
+
+export const memberChangeResult: Shape<MemberChangeResult> = unionByTypeShape<MemberChangeResult>({
+  committed: { tag: 1, fields: { hasChanged: bool, index: count } },
+  notLeader: { tag: 2, fields: {} },
+  failed: {
+    tag: 3,
+    fields: {
+      code: errorCode,
+      message: freeText,
+      outcome,
+      reason: nullable(enumShape(...MEMBER_REFUSALS)),
+      details: errorDetails,
+    },
+  },
+});
