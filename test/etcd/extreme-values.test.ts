@@ -100,14 +100,17 @@ test('a watch of the far future, as grpc-proxy opens it, has the current revisio
   for await (const { watch_id: id, events, header: head } of stream.responses) {
     seen.push([id, head?.revision, events.length]);
     if (seen.length === 2) await grpc.call(PUT, put('w'));
-    if (seen.length === 3) stream.send({ progress_request: {} });
-    if (seen.length === 4) break;
+    // As in etcd, a progress request gets no answer while a watch waits for its start.
+    if (seen.length === 3) stream.send({ cancel_request: { watch_id: MAX } });
+    if (seen.length === 4) stream.send({ progress_request: {} });
+    if (seen.length === 5) break;
   }
   stream.cancel();
   expect(seen).toEqual([
     [MAX, now, 0],
     [MAX - 1n, now, 0],
     [MAX - 1n, now + 1, 1],
+    [MAX, now + 1, 0],
     [-1n, now + 1, 0],
   ]);
 });

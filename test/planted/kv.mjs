@@ -260,7 +260,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     effect:
       'With access rules, a principal can use the leases of others. It ends them, and with them deletes keys that it may not write.',
     file: 'src/kv/leases/lease-operations.ts',
-    find: 'return state.principal === lease.owner.principal ? lease : null;',
+    find: 'return mayUse ? lease : null;',
     replace: 'return lease;',
     finder: { test: 'test/property/server/authorization.property.test.ts' },
   },
@@ -501,14 +501,13 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     effect:
       'A transaction can delete a key that it has put. One revision then has two events for the key, and reads and watches disagree.',
     file: 'src/kv/operations/txn.ts',
-    find: 'return this.#put.some((text) => inRange(text, range));',
-    replace: "return this.#put.length > 128 && inRange('', range);",
+    find: 'return this.#put.keys(range, 1).length > 0;',
+    replace: 'return this.#put.keys(range, 1).length > 1;',
     also: [
       {
         file: 'src/wire/operations/txn-check.ts',
-        find: `writes.keys.some((key) => keys.has(key) || ranges.some((range) => isInRange(key, range))) ||
-      writes.ranges.some((range) => [...keys].some((key) => isInRange(key, range)));`,
-        replace: 'writes.keys.some((key) => keys.has(key) || ranges.some((range) => isInRange(key, range)));',
+        find: 'range.step !== step && isInRange(key, range)',
+        replace: 'range.step < step && isInRange(key, range)',
       },
     ],
     finder: { test: 'test/unit/kv/txn.test.ts' },

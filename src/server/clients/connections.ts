@@ -24,14 +24,9 @@ import { AdmissionControl } from './admission.ts';
 import { bugFailure, toFailedMessage, type RequestFailure } from '../requests/client-failure.ts';
 import { respondToHello, notMemberRejection } from './handshake.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
+import type { ClientConnectionsParts } from './connections-parts.ts';
 import type { MemberDirectory } from './member-directory.ts';
-import type {
-  NodeIdentity,
-  ConnectionId,
-  LoopEvent,
-  LoopPorts,
-  NodeLoopOptions,
-} from '../loop/loop-types.ts';
+import type { NodeIdentity, ConnectionId, LoopEvent, LoopPorts } from '../loop/loop-types.ts';
 import { countResultRecords, messageBytes } from './message-bytes.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import { DENIAL_DETAILS, describeDenial, type RequestRejection } from '../authorization/rejections.ts';
@@ -50,25 +45,10 @@ import type { NodeLimits } from '../config/settings.ts';
 import type { Micros } from '../scheduling/lane.ts';
 import { Watches } from '../watches/watches.ts';
 import type { WritePath } from '../writes/write-path.ts';
-import type { Timer, TimerQueue } from '../scheduling/timer-queue.ts';
+import type { Timer } from '../scheduling/timer-queue.ts';
 
 /** Clients send something at least every few seconds. A client that sends nothing for this long is disconnected. */
 const IDLE_TIMEOUT_MS = 30_000;
-
-interface ClientConnectionsOptions
-  extends Pick<
-    NodeLoopOptions,
-    | 'identity'
-    | 'limits'
-    | 'meters'
-    | 'minOpenLimit'
-    | 'initialOpenLimit'
-    | 'maxOpenRequestBytes'
-    | 'auditedWrites'
-    | 'auditedReads'
-  > {
-  readonly members: MemberDirectory;
-}
 
 const AUDIT_BACKLOG_MESSAGE =
   'too many administrative actions wait for the audit file of this node; try again, and check its disk if this lasts';
@@ -79,18 +59,6 @@ interface ConnectedClient extends RequestOrigin {
   readonly address: string | undefined;
   /** True for a client in the same process. It sends no `hello`, and is never disconnected for being idle. */
   readonly isLocal: boolean;
-}
-
-interface ClientConnectionsParts {
-  readonly view: LeaderView;
-  readonly machine: StateMachine;
-  readonly ports: LoopPorts;
-  readonly writes: WritePath;
-  readonly reads: ReadPath;
-  /** Returns the access rules if this node knows that there are no newer ones; otherwise null. */
-  readonly newestAccess: () => AccessState | null;
-  readonly timers: TimerQueue;
-  readonly options: ClientConnectionsOptions;
 }
 
 export class ClientConnections {
