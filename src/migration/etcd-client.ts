@@ -32,6 +32,7 @@ const RETRY_MS = 200;
 /** The window of HTTP/2. With the default of 64 KiB, a link with 10 ms carries 6 MB a second. */
 const WINDOW_BYTES = 8 * 1024 * 1024;
 const RETRIED: ReadonlySet<number> = new Set([GRPC.UNAVAILABLE, GRPC.DEADLINE_EXCEEDED, GRPC.CANCELLED]);
+const UNREACHABLE_HINT = 'check the URLs and certificates with etcdctl endpoint health';
 const STALE_TOKEN = /invalid auth token|revision of auth store is old/u;
 
 export function isEtcdError(error: unknown, name: keyof typeof ETCD_ERRORS): boolean {
@@ -72,7 +73,10 @@ export class EtcdClient implements Disposable {
         this.#signal.throwIfAborted();
         if (!(error instanceof EtcdError) || !isPassing(error)) throw error;
         if (count >= this.#address.urls.length && performance.now() >= giveUpAt)
-          throw new QuorateError('UNAVAILABLE', error.message, { cause: error });
+          throw new QuorateError('UNAVAILABLE', error.message, {
+            cause: error,
+            details: { hint: UNREACHABLE_HINT },
+          });
         await sleep(RETRY_MS, null, { signal: this.#signal });
       }
     }

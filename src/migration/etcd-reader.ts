@@ -128,7 +128,7 @@ export class EtcdReader {
         const changes = response.events.flatMap(({ type, kv }) =>
           kv === undefined ? [] : { record: toRecord(kv), isDeletion: type === 'DELETE' },
         );
-        // Every revision changes a key. etcd before 3.5.16 omits the deletions of the revision that it has compacted to.
+        // Every revision changes a key, so a gap means that a compaction has removed changes.
         for (const { record } of changes) {
           if (record.modRevision > last + 1) throw etcdError('compacted');
           last = record.modRevision;

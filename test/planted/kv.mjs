@@ -1,6 +1,22 @@
 /** Planted bugs in the state machine. @type {readonly import('./bug.mjs').Bug[]} */
 export const KV = [
   {
+    name: 'kv-import-batch-applied-again',
+    effect: 'A late copy of a batch puts older records back, and the import cannot finish.',
+    file: 'src/kv/imports/import-operations.ts',
+    find: 'if (batch.number <= running.batchCount) return response;',
+    replace: '',
+    finder: { test: 'test/unit/kv/imports.test.ts' },
+  },
+  {
+    name: 'server-import-serves-reads',
+    effect: 'Clients read the keys of an unfinished import.',
+    file: 'src/server/clients/connections.ts',
+    find: "return query.type !== 'get' || query.keys.length > 0;",
+    replace: "return query.type !== 'get';",
+    finder: { simulator: { load: 'light', kinds: ['import'] } },
+  },
+  {
     name: 'kv-absent-value-differs',
     effect:
       'The comparison "value is not X" is true for an absent key, so a conditional write succeeds where etcd and the documentation refuse it.',

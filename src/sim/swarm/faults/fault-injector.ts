@@ -191,6 +191,7 @@ export class SimulatedFaultInjector {
       case 'other placement':
       case 'recover':
       case 'other rules':
+      case 'import':
         return true;
     }
   }

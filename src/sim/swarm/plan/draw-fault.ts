@@ -122,6 +122,7 @@ export function drawFaultSpec(
       return { kind, ...drawDirectoryRollback(draws, size) };
     case 'recover':
     case 'other rules':
+    case 'import':
       return { kind };
     case 'restored backup':
       return { kind, ...drawRestoredNodes(draws, size), times: draws.between(1, 2) };

@@ -18,6 +18,7 @@ const PERCENT_OF = [
   ['restored backup', 12],
   ['recover', 30],
   ['other rules', 10],
+  ['import', 10],
 ] as const;
 
 export const LIFECYCLE_KINDS: readonly FaultKind[] = PERCENT_OF.map(([kind]) => kind);
@@ -61,7 +62,8 @@ export function drawLifecycleFaults(
   const faults = chosen.flatMap(({ kind, draws }): readonly ScheduledFault[] => {
     if (kind === 'growth')
       return rounds.flatMap((round) => drawMemberAdditions(round, draws, founders, grown));
-    if (kind === 'recover' || kind === 'other rules') return [{ atMs: 0, forMs: 0, spec: { kind } }];
+    if (kind === 'recover' || kind === 'other rules' || kind === 'import')
+      return [{ atMs: 0, forMs: 0, spec: { kind } }];
     if (kind === 'second init') return [drawDuringBootstrap(kind, draws, founders)];
     const early =
       kind === 'emptied directories' && draws.chance(40) ? [drawDuringBootstrap(kind, draws, founders)] : [];

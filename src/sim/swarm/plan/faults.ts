@@ -17,6 +17,8 @@ export type FaultSpec =
   | { readonly kind: 'recover' }
   /** Changes of the access rules. They have a run of their own, too (sim/access). */
   | { readonly kind: 'other rules' }
+  /** An import, in a run of its own (sim/import). */
+  | { readonly kind: 'import' }
   | { readonly kind: 'crash'; readonly target: FaultTarget; readonly crashKind: CrashKind }
   /**
    * Crashes the node after `steps` more disk steps. A disk step is one stage of a durable operation: before the write,
@@ -272,4 +274,5 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   'other placement',
   'recover',
   'other rules',
+  'import',
 ];

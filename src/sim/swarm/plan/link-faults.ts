@@ -97,6 +97,7 @@ export function blockedLinks(spec: FaultSpec, self: HostName, hosts: HostNames):
     case 'other placement':
     case 'recover':
     case 'other rules':
+    case 'import':
       return [];
   }
 }

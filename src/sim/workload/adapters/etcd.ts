@@ -47,6 +47,7 @@ const EXPECTED: readonly (readonly [keyof typeof ETCD_ERRORS, ErrorCode, Outcome
   ['stopped', 'UNAVAILABLE', 'not-applied'],
   ['tooManyRequests', 'OVERLOADED', 'not-applied'],
   ['noSpace', 'NO_SPACE', 'not-applied'],
+  ['importing', 'IMPORTING', 'not-applied'],
   ['permissionDenied', 'PERMISSION_DENIED', 'not-applied'],
   ['invalidToken', 'UNAUTHENTICATED', 'not-applied'],
   ['duplicateKey', 'DUPLICATE_KEY', 'not-applied'],
