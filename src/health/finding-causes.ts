@@ -70,6 +70,7 @@ const TABLE = {
   },
   importing: {
     level: 'critical',
+    check: 'fails',
     meaning: 'An import has begun and not finished, so clients are refused.',
   },
   'quorum-at-risk': { level: 'warning', meaning: 'If one more node fails, the cluster has no majority.' },

@@ -140,9 +140,8 @@ test('an interrupted import refuses clients after a restart, and can be given up
   });
   await node.kill9();
   await node.start();
-  await expect(ctlOf(node.client, '--command-timeout=1s')('put a 3')).rejects.toThrow(
-    'until its import has finished',
-  );
+  for (const words of ['put a 3', `snapshot save ${path.join(cluster.backend.folder, 'half.snap')}`])
+    expect((await run(cluster, words)).err).toContain('IMPORTING');
   expect((await run(cluster, 'import abort')).out).toContain('given up');
   expect(await contentOf(ctlOf(node.client))).toBe('"Revision" : 1\n"More" : false\n"Count" : 0\n');
 

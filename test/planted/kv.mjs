@@ -11,9 +11,9 @@ export const KV = [
   {
     name: 'server-import-serves-reads',
     effect: 'Clients read the keys of an unfinished import.',
-    file: 'src/server/clients/connections.ts',
-    find: "return query.type !== 'get' || query.keys.length > 0;",
-    replace: "return query.type !== 'get';",
+    file: 'src/server/reads/import-check.ts',
+    find: "const readsData = query.type !== 'get' || query.keys.length > 0;",
+    replace: "const readsData = query.type !== 'get';",
     finder: { simulator: { load: 'light', kinds: ['import'] } },
   },
   {

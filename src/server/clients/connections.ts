@@ -4,7 +4,6 @@
  */
 import type { AccessState } from '../../kv/access/access-state.ts';
 import type { AnyQueryResult, OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
-import type { ImportProgress } from '../../kv/contract/state-row.ts';
 import type { TextRange } from '../../kv/tables/key-text.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Millis, Term } from '../../raft/contract/types.ts';
@@ -15,7 +14,6 @@ import type {
   ServerMessage,
 } from '../../wire/messages/client-protocol.ts';
 import type { ErrorCode, ErrorDetails } from '../../wire/errors.ts';
-import { IMPORTING_MESSAGE } from '../../wire/failure-to-error.ts';
 import { isLinearizable } from '../../wire/messages/read-level.ts';
 import { nameOfOperation, peekOperationSpec } from '../../wire/operations/header.ts';
 import { RequestAuditor } from '../audit/request-auditor.ts';
@@ -31,6 +29,7 @@ import { countResultRecords, messageBytes } from './message-bytes.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import { DENIAL_DETAILS, describeDenial, type RequestRejection } from '../authorization/rejections.ts';
 import { checkQuery, checkWriteRequest, withoutHiddenLease } from '../authorization/request-checks.ts';
+import { checkImportForQuery } from '../reads/import-check.ts';
 import type { ReadPath } from '../reads/read-path.ts';
 import { toReadRequest, RequestTable, toWriteRequest } from '../requests/request-table.ts';
 import type {
@@ -83,7 +82,6 @@ export class ClientConnections {
   readonly #newestAccess: () => AccessState | null;
   /** The rules by which the open watches were last judged. */
   #watchAccess: AccessState;
-  #watchImport: ImportProgress | null;
 
   constructor({
     view,
@@ -111,7 +109,6 @@ export class ClientConnections {
     this.#admission = new AdmissionControl(this.#requests, options.limits.maxInFlightPerConnection, options);
     this.#newestAccess = newestAccess;
     this.#watchAccess = machine.access;
-    this.#watchImport = machine.lastImport;
     const { audit } = ports;
     this.#audit =
       audit === undefined
@@ -166,11 +163,10 @@ export class ClientConnections {
       this.#closeWithError(connection, ...notMemberRejection(this.#identity.self));
   }
 
-  /** Called after entries were applied, while none is partly applied. Ends the watches that may not go on. */
+  /** Called after entries were applied, while none is partly applied. Ends the watches that new rules forbid. */
   onApplied(): void {
-    const { access, lastImport } = this.#machine;
-    if (access !== this.#watchAccess || lastImport !== this.#watchImport) this.watches.recheckRights();
-    this.#watchImport = lastImport;
+    const { access } = this.#machine;
+    if (access !== this.#watchAccess) this.watches.recheckRights();
     this.#watchAccess = access;
     this.watches.onApplied();
   }
@@ -377,14 +373,12 @@ export class ClientConnections {
 
   /** Judges a read by the rules of the state that it is about to read. Fails it and returns false if they forbid it. */
   authorizeRead(request: ReadRequest): boolean {
-    if (this.#machine.lastImport?.phase === 'running' && readsData(request)) {
-      this.fail(request, 'IMPORTING', IMPORTING_MESSAGE, 'not-applied');
-      return false;
-    }
+    const importing = checkImportForQuery(request.query, this.#machine.lastImport);
     const rights = this.#machine.access.rightsOf(request);
-    if (rights === null && this.#audit?.recordsReads !== true) return true;
-    const rejection = this.#runCheckCatchingBugs(() =>
-      describeDenial(request, rights?.check(requiredRightsForQuery(request.query)) ?? null),
+    if (importing === null && rights === null && this.#audit?.recordsReads !== true) return true;
+    const rejection = this.#runCheckCatchingBugs(
+      () =>
+        describeDenial(request, rights?.check(requiredRightsForQuery(request.query)) ?? null) ?? importing,
     );
     const sender = this.#clients.get(request.connection) ?? request;
     if (rejection === null) this.#audit?.recordRead(sender, request.query);
@@ -472,9 +466,4 @@ export class ClientConnections {
       if (client.isHandshakeDone) this.#ports.sendToClient(connection, message);
     }
   }
-}
-
-/** A read of no keys only waits for the node to catch up. Requests about members, status and access begin with one. */
-function readsData({ query }: ReadRequest): boolean {
-  return query.type !== 'get' || query.keys.length > 0;
 }

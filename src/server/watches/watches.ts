@@ -74,6 +74,7 @@ export class Watches {
   #sentBytesTo = new Map<ConnectionId, number>();
   /** The watches whose access rights are still to be rechecked after a change of the rules; null if there are none. */
   #unchecked: Iterator<ServerWatch> | null = null;
+  #checkedImport: StateMachine['lastImport'];
   readonly #notifier: LaneTask = { principal: 'node', run: (sliceUs) => this.#notifySynced(sliceUs) };
   readonly #maintenance: LaneTask = {
     principal: 'node',
@@ -86,6 +87,7 @@ export class Watches {
     this.#parts = parts;
     this.#limits = limits;
     this.#machine = machine;
+    this.#checkedImport = machine.lastImport;
     this.#ports = ports;
     this.#memory = new WatchMemory(limits);
     this.#unsent = new UnsentChanges(machine.changes);
@@ -270,6 +272,8 @@ export class Watches {
 
   /** Queues the sending of new changes. Called after entries were applied, while none is partly applied. */
   onApplied(): void {
+    if (this.#machine.lastImport !== this.#checkedImport) this.recheckRights();
+    this.#checkedImport = this.#machine.lastImport;
     if (this.count === 0) {
       this.#notifyJob = null;
       this.#unsent.skipAll();
