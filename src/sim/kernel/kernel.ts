@@ -20,6 +20,7 @@ export class Kernel {
   readonly #heap = new EventHeap();
   #nowMs = 0;
   #hasMicrotasks = false;
+  #microtasksUntilMs = 0;
   #events = 0;
   #eventsAtOnce = 0;
   #failure: { readonly error: unknown } | null = null;
@@ -45,6 +46,12 @@ export class Kernel {
   readonly expectMicrotasks = (): void => {
     this.#hasMicrotasks = true;
   };
+
+  /** Does the same after every event of the next `forMs`, for work whose promises are settled on several nodes. */
+  expectMicrotasksFor(forMs: number): void {
+    this.expectMicrotasks();
+    this.#microtasksUntilMs = Math.max(this.#microtasksUntilMs, this.#nowMs + forMs);
+  }
 
   /**
    * Makes `run` reject with `error`. Use it where a thrown error would not reach `run`, for example in a promise
@@ -72,6 +79,7 @@ export class Kernel {
       this.#nowMs = event.atMs;
       this.#events += 1;
       event.task?.();
+      if (this.#nowMs < this.#microtasksUntilMs) this.#hasMicrotasks = true;
     }
     this.#nowMs = untilMs;
   }

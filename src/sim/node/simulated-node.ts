@@ -293,6 +293,8 @@ export class SimulatedNode {
   changeMembers(change: MemberChange): void {
     const process = this.#process;
     process?.self.run(() => {
+      // A forwarded change has the timeout once more on the leader.
+      this.#world.kernel.expectMicrotasksFor(2 * MEMBER_CHANGE_TIMEOUT_MS);
       process.running.changeMembers(change, { principal: 'node' }, MEMBER_CHANGE_TIMEOUT_MS).then(
         (hasChanged) =>
           hasChanged && this.#world.note(() => `${this.id} has done: ${describeMemberChange(change)}`),
