@@ -29,6 +29,14 @@ groups:
           summary: "{{ $labels.job }} refuses writes: the disks or the memory of a majority are full"
           runbook: docs/operations.md#writes-are-refused
 
+      - alert: QuorateImportUnfinished
+        expr: max by (job) (quorate_importing) == 1
+        for: 30m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} refuses clients: an import has not finished"
+          runbook: docs/etcd.md#move-in-from-etcd
+
       - alert: QuorateHistoryForked
         expr: max by (job) (quorate_forks) > 0
         for: 1m

@@ -28,6 +28,18 @@ tests:
           - { labels: '{alertname="QuorateWritesRejected"}', value: 1 }
       - { expr: *firing, eval_time: 20m, exp_samples: [] }
 
+  - name: an import is interrupted, then given up
+    interval: 1m
+    input_series:
+      - { series: 'quorate_importing{job="quorate",instance="n1"}', values: "0x5 1x40 0x20" }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 30m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 40m
+        exp_samples:
+          - { labels: '{alertname="QuorateImportUnfinished"}', value: 1 }
+      - { expr: *firing, eval_time: 50m, exp_samples: [] }
+
   - name: a node stops because the history has forked, then it is emptied
     interval: 1m
     input_series:

@@ -209,6 +209,11 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
     '1 while writes that grow the store are refused (NO_SPACE).',
     ({ rejectsGrowth }) => toGaugeValue(rejectsGrowth),
   ),
+  gauge(
+    'quorate_importing',
+    '1 while an import runs or is interrupted, so that clients are refused.',
+    ({ isImporting }) => toGaugeValue(isImporting),
+  ),
   gauge('quorate_values_memory_bytes', 'Values held in memory.', ({ values }) => values.memoryBytes),
   gauge(
     'quorate_values_memory_budget_bytes',

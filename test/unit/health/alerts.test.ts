@@ -16,6 +16,7 @@ const ALERTS = new Map(
 const EXPLAINED_BY: Readonly<Record<string, readonly FindingCause[]>> = {
   NoLeader: ['no-quorum', 'no-leader', 'not-founded', 'peers-differ'],
   WritesRejected: ['disk-full', 'memory-full'],
+  ImportUnfinished: ['importing'],
   HistoryForked: ['history-forked'],
   StatesDiffer: ['state-undecided', 'node-duplicate'],
   NodeDown: ['node-gone', 'node-silent', 'node-out-of-reach'],
