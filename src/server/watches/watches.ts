@@ -74,7 +74,7 @@ export class Watches {
   #sentBytesTo = new Map<ConnectionId, number>();
   /** The watches whose access rights are still to be rechecked after a change of the rules; null if there are none. */
   #unchecked: Iterator<ServerWatch> | null = null;
-  #checkedImport: StateMachine['lastImport'];
+  #checkedImport: StateMachine['lastImport'] = null;
   readonly #notifier: LaneTask = { principal: 'node', run: (sliceUs) => this.#notifySynced(sliceUs) };
   readonly #maintenance: LaneTask = {
     principal: 'node',
@@ -87,7 +87,6 @@ export class Watches {
     this.#parts = parts;
     this.#limits = limits;
     this.#machine = machine;
-    this.#checkedImport = machine.lastImport;
     this.#ports = ports;
     this.#memory = new WatchMemory(limits);
     this.#unsent = new UnsentChanges(machine.changes);
