@@ -157,7 +157,7 @@ test('members are listed, added and removed', async () => {
   const number = await numberOf(cluster, leaving);
   const rejected = [
     [['member', 'promote', number], 'can only promote a learner member'],
-    [['member', 'update', number, '--peer-urls=http://10.0.0.9'], 'given member URLs are invalid'],
+    [['member', 'update', number, '--peer-urls=http://10.0.0.9:0'], 'given member URLs are invalid'],
     [['member', 'remove', '1234'], 'member not found'],
   ] as const;
   for (const [args, reason] of rejected)
