@@ -9,6 +9,7 @@ import { writeFile } from 'node:fs/promises';
 
 import { beforeAll, expect, test } from 'vitest';
 
+import { milliseconds, report } from '../support/report.ts';
 import type { ApiObject } from './support/api.ts';
 import { ControlPlane, programOf } from './support/control-plane.ts';
 import { networkOfFile } from './support/network.ts';
@@ -26,7 +27,7 @@ let store: Store;
 let plane: ControlPlane;
 
 beforeAll(async () => {
-  store = await Store.start(network(), { kind: 'quorate', nodes: 3 });
+  store = await Store.start(network(), { kind: 'quorate', nodes: 1 });
   plane = await ControlPlane.plan(network());
   await plane.startApiServer(store);
 });
@@ -68,7 +69,9 @@ test('the API server starts again with 150 Secrets of 900 KiB, which it reads in
     await plane.api.create(SECRETS, { metadata: { name: `large-${number}` }, data });
 
   await plane.stopApiServer();
+  const begunAt = performance.now();
   await plane.startApiServer(store);
+  report(`ready after ${milliseconds(performance.now() - begunAt)}`);
 
   // Version 0 is answered from the cache.
   const cached = await plane.api.get<Secret>(`${SECRETS}/large-149?resourceVersion=0`);

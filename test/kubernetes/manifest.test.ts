@@ -170,8 +170,9 @@ async function applyShipped(file: string): Promise<void> {
 }
 
 async function leader(): Promise<string> {
-  const { leader: id }: { leader: string } = JSON.parse(await quorate('status', '--output', 'json'));
-  return id;
+  const [line = ''] = (await quorate('status', '--check', '--output', 'json')).split('\n');
+  const status: { readonly leader: string } = JSON.parse(line);
+  return status.leader;
 }
 
 function isReady({ status }: Pod): boolean {
@@ -217,7 +218,7 @@ async function startClient(): Promise<void> {
       { name: 'QUORATE_TLS', value: '/keys' },
     ],
     // Without a request the client gets almost no processor time on a busy machine.
-    resources: { requests: { cpu: '500m' } },
+    resources: { requests: { cpu: '1' } },
     volumeMounts: [
       { name: 'keys', mountPath: '/keys' },
       { name: 'load', mountPath: '/app/load' },
