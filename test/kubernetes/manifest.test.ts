@@ -18,7 +18,7 @@ import { milliseconds, report } from '../support/report.ts';
 import type { ApiList, ApiObject } from './support/api.ts';
 import { ControlPlane, PATIENCE_MS } from './support/control-plane.ts';
 import { QUORATE_IMAGE } from './support/images.ts';
-import { removeControlGroups, startMachines } from './support/machines.ts';
+import { removeControlGroups, reserveProcessors, startMachines } from './support/machines.ts';
 import { networkOfFile } from './support/network.ts';
 import { Store } from './support/store.ts';
 
@@ -71,6 +71,7 @@ beforeEach(() => {
 test('three pods wait until quorate init, through a forwarded port, founds the cluster', async () => {
   await applyShipped('quorate.yaml');
   await untilPods(3, ({ status }) => status.phase === 'Running');
+  await reserveProcessors(5);
   await run(process.execPath, [MAIN, 'certs', '--output', '.', '--clients', 'root'], { cwd: authority });
 
   // kubectl ends when a connection is refused, as it is while the node starts.

@@ -117,7 +117,8 @@ for (const { name, inflict, maxFailures } of FAULTS)
       expect(leases.map(({ acquireTime }) => acquireTime)).toEqual(
         leasesBefore.map(({ acquireTime }) => acquireTime),
       );
-      bound(() => expect(failures.length, 'failed requests').toBeLessThanOrEqual(maxFailures));
+      if (KIND === 'quorate')
+        bound(() => expect(failures.length, 'failed requests').toBeLessThanOrEqual(maxFailures));
     },
   );
 

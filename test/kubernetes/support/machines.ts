@@ -52,6 +52,18 @@ export async function startMachines(
   await plane.kubectl(['wait', '--for=condition=Ready', 'nodes', '--all', `--timeout=${PATIENCE_MS}ms`]);
 }
 
+/**
+ * Gives all pods together the weight of the processors that they request, as a kubelet does that manages control groups.
+ * Otherwise they share the weight of one process, and starve on a busy machine. Call it when the first pod runs.
+ */
+export async function reserveProcessors(count: number): Promise<void> {
+  const weights = [
+    { file: path.join(CGROUPS, 'cpu', CGROUP, 'cpu.shares'), ofOne: 1_024 },
+    { file: path.join(CGROUPS, CGROUP, 'cpu.weight'), ofOne: 100 },
+  ];
+  for (const { file, ofOne } of weights) if (existsSync(file)) await writeFile(file, String(count * ofOne));
+}
+
 /** Removes the control groups that killed containers leave behind. The kernel refuses while their processes still end. */
 export async function removeControlGroups(): Promise<void> {
   // Version 1 has a folder for each controller.
