@@ -22,7 +22,7 @@ const KIND = process.env['QUORATE_KUBERNETES_STORE'] === 'etcd' ? 'etcd' : 'quor
 const COMPACTION_INTERVAL = '15s';
 const CACHES_BUILT = 'apiserver_watch_cache_initializations_total';
 const DOWN_MS = 5_000;
-/** A controller gives up its lease if two requests in a row wait five seconds for a paused node, with any store. */
+/** Below ten seconds: a controller gives up its lease if two requests in a row wait five seconds for a paused node. */
 const PAUSED_MS = 5_000;
 const CUT_OFF_MS = 12_000;
 

@@ -146,7 +146,7 @@ function quorateCommand({ host, hosts, dataDir, certs }: Place): Command {
   return host.command(process.execPath, ['--v8-pool-size=1', MAIN, 'start', ...settings]);
 }
 
-/** The settings are those that kubeadm gives etcd. */
+/** `snapshot-count` and the interval of progress notifications are those that kubeadm gives etcd. */
 async function etcdCommand({ host, hosts, dataDir, certs }: Place): Promise<Command> {
   const { ca, cert, key } = keysIn(certs);
   const settings = flags({
