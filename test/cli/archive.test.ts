@@ -248,6 +248,7 @@ test('the job reports a gap after compaction and after a restore, and a target i
   await db.put('app/a', 'before the gap');
   await runJob(cluster);
   const { revision: inGap } = await db.put('app/b', 'in the gap');
+  await db.put('app/b', 'after the gap');
   // A node keeps its log from the older of two snapshots on.
   const file = path.join(cluster.backend.folder, 'by hand');
   for (const _ of [1, 2, 3]) await quorate(['snapshot', 'save', file, '--endpoints', cluster.endpoints]);
