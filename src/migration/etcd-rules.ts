@@ -4,7 +4,7 @@ import type { Permission } from '../etcd/schema/auth.ts';
 import type { AccessState } from '../kv/access/access-state.ts';
 import { isAccessName, isPasswordHash } from '../kv/access/change-codec.ts';
 import { type AccessChange, applyChanges } from '../kv/access/changes.ts';
-import { type AccessRules, ROOT } from '../kv/access/rules.ts';
+import { type AccessRules, type KeyGrant, ROOT, targetOf } from '../kv/access/rules.ts';
 import { QuorateError } from '../wire/errors.ts';
 import { percentEncode } from '../wire/names/principals.ts';
 import type { AccessUpdate } from './import-writer.ts';
@@ -58,14 +58,21 @@ function* roleChanges(rules: AccessRules, etcd: EtcdRules, notices: string[]): G
       continue;
     }
     yield { type: 'addRole', role };
+    const grants = new Map<string, KeyGrant>();
     for (const permission of permissions) {
       // etcd 3.4 accepts a range from the empty key, and ranges that hold no key.
       const isFromStart = permission.key.length === 0 && permission.range_end.length > 0;
       const grant = toKeyGrant(isFromStart ? { ...permission, key: Uint8Array.of(0) } : permission);
       if (grant === null) notices.push(`a permission of the role ${role} covers no key, and is left out`);
-      else yield { type: 'grant', role, grant };
+      else grants.set(targetOf(grant), combine(grant, grants.get(targetOf(grant))));
     }
+    for (const grant of grants.values()) yield { type: 'grant', role, grant };
   }
+}
+
+/** A role of etcd can have several permissions for the same keys, and all count. Here a grant replaces the earlier one. */
+function combine(grant: KeyGrant, earlier: KeyGrant | undefined): KeyGrant {
+  return earlier === undefined || earlier.right === grant.right ? grant : { ...grant, right: 'readwrite' };
 }
 
 function* userChanges(rules: AccessRules, etcd: EtcdRules, notices: string[]): Generator<AccessChange> {

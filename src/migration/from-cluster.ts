@@ -132,6 +132,7 @@ export class ClusterImport {
     return sent?.modRevision === modRevision && sent.lease === lease;
   }
 
+  /** Also reads the known leases again, because a program may have granted an id anew, with another time to live. */
   async #copyLeases(): Promise<void> {
     const ids = await this.#source.leaseIds();
     await this.#addLeases(ids);
@@ -139,14 +140,15 @@ export class ClusterImport {
   }
 
   async #addLeasesOf(records: readonly KvRecord[]): Promise<void> {
-    await this.#addLeases(records.map(({ lease }) => lease));
+    const { leases } = this.#job.writer;
+    const ids = new Set(records.map(({ lease }) => lease));
+    await this.#addLeases([...ids].filter((id) => id !== NO_LEASE && !leases.has(id)));
   }
 
   async #addLeases(ids: readonly bigint[]): Promise<void> {
     const { writer } = this.#job;
-    const unknown = [...new Set(ids)].filter((id) => id !== NO_LEASE && !writer.leases.has(id));
     const leases = await mapConcurrently(
-      unknown,
+      ids,
       async (id) => [id, await this.#source.grantedSeconds(id)] as const,
     );
     for (const [id, seconds] of leases) await writer.addLease(id, toTtlMs(seconds));

@@ -172,6 +172,34 @@ test('a snapshot keeps the revision of a deletion that was compacted, and a dama
   expect(await contentOf(ctlOf(cluster.nodes[0]?.client))).toBe(await contentOf(source));
 });
 
+test('a lease that is granted anew during the import gets its new time to live', async () => {
+  await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
+  await using cluster = await startCluster({ nodes: 1 });
+  await post(etcd, 'lease/grant', { ID: 7, TTL: 600 });
+  await using command = new Running(argsOf(cluster, `import etcd --from ${etcd.client}`));
+  await command.logs(/Stop the writers/u);
+  await post(etcd, 'lease/revoke', { ID: 7 });
+  await post(etcd, 'lease/grant', { ID: 7, TTL: 3_000 });
+  await post(etcd, 'kv/put', { key: btoa('held'), lease: 7 });
+  command.end('\n');
+  expect(await command.ended).toMatchObject({ code: 0 });
+  expect(await ctlOf(cluster.nodes[0]?.client)('lease keep-alive --once 7')).toContain('TTL(3000)');
+});
+
+test('a role with two permissions for the same range keeps both rights', async () => {
+  await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
+  await using cluster = await startCluster({ nodes: 1 });
+  const source = ctlOf(etcd.client);
+  await source('role add app');
+  // etcd replaces only the first permission that begins with a key.
+  for (const words of ['read a z', 'write a b', 'read a b'])
+    await source(`role grant-permission app ${words}`);
+  const both = /KV Read:[^]*\[a, b\)[^]*KV Write:[^]*\[a, b\)/u;
+  expect(await source('role get app')).toMatch(both);
+  expect(await run(cluster, `import etcd --from ${etcd.client} --when-quiet 1s`)).toMatchObject({ code: 0 });
+  expect(await ctlOf(cluster.nodes[0]?.client)('role get app')).toMatch(both);
+});
+
 test('a write to etcd just after the import makes the command fail and name the key', async () => {
   await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
   await using cluster = await startCluster({ nodes: 1 });
