@@ -1,5 +1,4 @@
 import * as fc from 'fast-check';
-import type { OperationOf } from '../../../src/ops/index.ts';
 
 import type {
   Bytes,
@@ -138,16 +137,9 @@ const anyWrite: fc.Arbitrary<WriteOperation> = fc.oneof(
   },
 );
 
-const anyTableOperation: fc.Arbitrary<FenceOperation | OperationOf<'logbookWrite'>> = fc.oneof(
+const anyFenceOperation: fc.Arbitrary<FenceOperation> = fc.oneof(
   fc.record({ type: fc.constant('fenceSet'), prefix: anyKey, waitQueue: anyWaitQueue }),
   fc.record({ type: fc.constant('fenceRemove'), prefix: anyKey }),
-  fc.record({
-    type: fc.constant('logbookWrite'),
-    kind: fc.nat(2),
-    atMs: fc.nat(5),
-    minGapMs: fc.constant(0),
-    details: anyKey,
-  }),
 );
 
 const anyOperand: fc.Arbitrary<Operand> = fc.oneof(
@@ -202,7 +194,7 @@ export const anyReadTxn: fc.Arbitrary<ReadTxn> = txnOf(orNested(anyRead));
 /** Operations whose result does not depend on the cluster time or the term. */
 export const anyTimelessOperation: fc.Arbitrary<DataOperation> = fc.oneof(
   { weight: 11, arbitrary: anyWrite },
-  { weight: 1, arbitrary: anyTableOperation },
+  { weight: 1, arbitrary: anyFenceOperation },
   { weight: 3, arbitrary: anyTxn },
   {
     weight: 1,
