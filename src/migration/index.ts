@@ -7,3 +7,4 @@ export type { MigrationResult, Reporter } from './reporter.ts';
 export { EtcdExport } from './to-etcd.ts';
 export type { ImportOperation } from '../ops/index.ts';
 export { encodeOperation } from '../wire/operations/operation-codec.ts';
+export { NOT_RUNNING } from '../kv/imports/import-operations.ts';

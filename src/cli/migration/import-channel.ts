@@ -1,6 +1,6 @@
 /** Carries the requests of an import to whichever node answers. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { encodeOperation, type ImportOperation, PATIENCE_MS } from '../../migration/index.ts';
+import { encodeOperation, type ImportOperation, NOT_RUNNING, PATIENCE_MS } from '../../migration/index.ts';
 import type { AccessState } from '../../server/access-exports.ts';
 import { formatEndpoint, parseEndpoints, QuorateError } from '../../server/cli-exports.ts';
 import { fetchAccess } from '../access/access-client.ts';
@@ -42,7 +42,8 @@ export class ImportChannel {
         const isLockedOut = error.code === 'UNAUTHENTICATED' || error.code === 'PERMISSION_DENIED';
         if (operation.type === 'importFinish' && mayBeApplied && isLockedOut) return {};
         mayBeApplied ||= error.outcome === 'unknown';
-        this.isOpen ||= mayBeApplied;
+        // The advice for an unfinished import would discard the one that has replaced it.
+        this.isOpen = (this.isOpen || mayBeApplied) && !error.message.includes(NOT_RUNNING);
         throw error;
       }
     });

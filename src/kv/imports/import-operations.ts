@@ -28,7 +28,7 @@ type Steps<N extends ImportName> = Extract<HandlerResult<N>, Generator>;
 
 /** The deadline of a lease while the import runs, because its holder cannot renew it yet. */
 const NO_DEADLINE_MS = Number.MAX_SAFE_INTEGER;
-const NOT_RUNNING = 'this import was given up, or another one has replaced it';
+export const NOT_RUNNING = 'this import was given up, or another one has replaced it';
 
 export const IMPORT_HANDLERS: OperationHandlers<ImportState, ImportName> = {
   importBegin: beginImport,
