@@ -72,7 +72,8 @@ export class EtcdExport {
     const [count, own] = [await this.#target.keyCount(), await this.#target.revision()];
     if (count > 0) {
       const hint =
-        'use a new etcd. After an interrupted export, delete what it has copied: etcdctl del "" --from-key';
+        '--to must name a new etcd, not the one that you moved in from. Only if all its keys are from an interrupted ' +
+        'export, delete them: etcdctl --endpoints URL del "" --from-key';
       throw new QuorateError('IMPORT_REJECTED', `etcd is not empty: it has ${count} keys`, {
         details: { hint },
       });

@@ -53,7 +53,7 @@ export async function importEtcd(context: MigrationContext, flags: ImportFlags):
       reporter.notice(
         'The import is unfinished, and the cluster refuses clients. Run the command again, or quorate import abort.',
       );
-    throw toMigrationError(error, 'etcd', 'log in as a user with the role root: --from-user, or --from-cert');
+    throw toMigrationError(error, 'etcd', loginHint('from'));
   }
 }
 
@@ -146,8 +146,12 @@ export async function exportEtcd(context: MigrationContext, flags: EtcdFlags<'to
     reporter[Symbol.dispose]();
     await printResult(context, result, 'exported', 'etcd can serve the clients');
   } catch (error) {
-    throw toMigrationError(error, 'etcd', 'log in as a user with the role root: --to-user, or --to-cert');
+    throw toMigrationError(error, 'etcd', loginHint('to'));
   }
+}
+
+function loginHint(side: 'from' | 'to'): string {
+  return `log in to etcd as a user with the role root: --${side}-user, or --${side}-cert. --user is the login for Quorate`;
 }
 
 async function printResult(

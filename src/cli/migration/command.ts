@@ -19,6 +19,10 @@ Examples:
   quorate import etcd --from-snapshot etcd.db`;
 
 const EXPORT_HELP = `
+Start a new etcd and save its snapshot. Stop it, and start each member from a folder that etcdutl has restored, with
+the member's --name, --initial-cluster and --initial-advertise-peer-urls. Then export. The new etcd needs no login
+until you add the users and run etcdctl auth enable.
+
 Examples:
   etcdctl snapshot save empty.db
   etcdutl snapshot restore empty.db --bump-revision 1000000000 --mark-compacted --data-dir DIR

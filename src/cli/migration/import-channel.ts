@@ -6,10 +6,13 @@ import { formatEndpoint, parseEndpoints, QuorateError } from '../../server/cli-e
 import { fetchAccess } from '../access/access-client.ts';
 import { type ConnectionSettings, keptAlive } from '../cluster/http-request.ts';
 import { requestJson } from '../cluster/json-request.ts';
+import { withHint } from '../terminal/format-error.ts';
 import type { MigrationContext } from './context.ts';
 
 const ATTEMPT_MS = 10_000;
 const RETRY_MS = 200;
+const NOT_NEW_HINT =
+  'an import needs a new cluster, and deleting the keys is not enough. Check --endpoints, or start nodes with empty data directories and run quorate init';
 
 export class ImportChannel {
   /** True from when the cluster may have begun the import until it has finished it. */
@@ -38,6 +41,8 @@ export class ImportChannel {
         return await this.#post(body);
       } catch (error) {
         if (!QuorateError.is(error)) throw error;
+        if (operation.type === 'importBegin' && error.code === 'IMPORT_REJECTED')
+          throw withHint(error, NOT_NEW_HINT);
         // The end of an import switches on the imported rules, which then refuse a repetition.
         const isLockedOut = error.code === 'UNAUTHENTICATED' || error.code === 'PERMISSION_DENIED';
         if (operation.type === 'importFinish' && mayBeApplied && isLockedOut) return {};

@@ -40,8 +40,8 @@ const UNAVAILABLE_HINT =
 const HINTS: Partial<Record<QuorateError['code'], string>> = {
   UNAVAILABLE: UNAVAILABLE_HINT,
   UNAUTHENTICATED:
-    '--tls DIR or QUORATE_TLS names a folder with the ca.crt of the cluster and a certificate for this client, which quorate certs ' +
-    'makes; --access-token or --user NAME:PASSWORD replaces the client certificate, but not ca.crt',
+    'log in with QUORATE_USER=NAME:PASSWORD or --user, with --access-token, or with a client certificate. If the cluster has TLS, ' +
+    '--tls DIR or QUORATE_TLS names a folder with the ca.crt of the cluster and the certificate, which quorate certs makes',
   NO_QUORUM:
     'quorate doctor shows the cause and what to do; get --level local reads without a majority; ' +
     'quorate recover --dry-run shows how to go on if the majority is lost permanently',

@@ -197,6 +197,11 @@ describe('a misspelt setting', () => {
     expect(resolveSettings({ flags: ENOUGH, env }).settings.id).toBe('n1');
   });
 
+  test('is not reported for the logins of client commands', () => {
+    const env = { QUORATE_USER: 'root:pw', QUORATE_FROM_USER: 'root:pw', QUORATE_TO_USER: 'root:pw' };
+    expect(resolveSettings({ flags: ENOUGH, env }).settings.id).toBe('n1');
+  });
+
   test.each([
     ['cleint', 'client'],
     ['peer', 'peer'],
