@@ -12,7 +12,7 @@ import { defineOp } from './spec.ts';
 
 /** Begins an import. If another one is running, its data is discarded, and its further operations are rejected. */
 export const importBegin = defineOp({
-  tag: 20,
+  tag: 19,
   since: 2,
   priority: 'normal',
   permission: 'admin',
@@ -26,7 +26,7 @@ export const importBegin = defineOp({
  * record replaces the one with its key, and its lease must exist. A lease of `endedLeases` stays while it has keys.
  */
 export const importBatch = defineOp({
-  tag: 21,
+  tag: 20,
   since: 2,
   priority: 'sheddable',
   permission: 'admin',
@@ -58,7 +58,7 @@ const MAX_IMPORTED_REVISION = 8e15;
  * `ifAccessRevision` and `accessChanges` are the fields of an `accessChange`, which takes effect together with the rest.
  */
 export const importFinish = defineOp({
-  tag: 22,
+  tag: 21,
   since: 2,
   priority: 'normal',
   permission: 'admin',
@@ -77,7 +77,7 @@ export const importFinish = defineOp({
 
 /** Discards the data of the running import, if there is one. */
 export const importAbort = defineOp({
-  tag: 23,
+  tag: 22,
   since: 2,
   priority: 'normal',
   permission: 'admin',

@@ -233,6 +233,7 @@ export class ShortageTracker {
  * fenced prefixes do not count, because these are small and have their own limits.
  */
 export function mayGrowStore(operation: Operation | TxnStep, exists: (key: Bytes) => boolean): boolean {
+  if (operation.type === 'importBatch') return operation.records.length > 0;
   return touchedKeysOf(operation).some(
     (touch) => touch.does === 'write' && !(touch.keepsSize && exists(touch.key)),
   );

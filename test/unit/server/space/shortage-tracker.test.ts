@@ -88,7 +88,8 @@ describe('while no majority has disk space, a leader', () => {
     bench.say(increment(1), 600);
     looks(bench, true, 610);
     expect(bench.loop.space.rejection).not.toBeNull();
-    const { put: _put, txn: _txn, leaseExpire: _own, sessionExpire: _too, ...others } = OPERATIONS;
+    const { put: _put, txn: _txn, leaseExpire: _own, sessionExpire: _too, ...rest } = OPERATIONS;
+    const { importBegin: _begin, importBatch: _batch, importFinish: _finish, ...others } = rest;
     const counter: Operation = { type: 'increment', key: Uint8Array.of(1), by: 1n };
     const operations = Object.values({ ...others, increment: counter });
     operations.forEach((operation, place) => bench.say(write(2 + place, operation), 620));
@@ -97,6 +98,13 @@ describe('while no majority has disk space, a leader', () => {
     bench.settle(670);
     expect(rejectedIds(bench)).toEqual([]);
     expect(bench.responses()).toHaveLength(1 + operations.length + 1);
+  });
+
+  test('refuses the records of an import, which could fill the disk or the memory like any write', () => {
+    const bench = fullLeader();
+    bench.say(write(1, OPERATIONS.importBatch), 620);
+    bench.settle(620);
+    expect(bench.responses()).toMatchObject([{ type: 'failed', code: 'NO_SPACE' }]);
   });
 
   test('also refuses forwarded writes, and the follower informs its client', () => {
