@@ -89,7 +89,13 @@ describe('while no majority has disk space, a leader', () => {
     looks(bench, true, 610);
     expect(bench.loop.space.rejection).not.toBeNull();
     const { put: _put, txn: _txn, leaseExpire: _own, sessionExpire: _too, ...rest } = OPERATIONS;
-    const { importBegin: _begin, importBatch: _batch, importFinish: _finish, ...others } = rest;
+    const {
+      importBegin: _begin,
+      importBatch: _batch,
+      importFinish: _finish,
+      importAbort: _abort,
+      ...others
+    } = rest;
     const counter: Operation = { type: 'increment', key: Uint8Array.of(1), by: 1n };
     const operations = Object.values({ ...others, increment: counter });
     operations.forEach((operation, place) => bench.say(write(2 + place, operation), 620));
