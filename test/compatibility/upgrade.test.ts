@@ -68,6 +68,7 @@ type Connect = typeof connect;
 
 test(
   'clients of one version work with nodes of the other, in both directions',
+  { tags: ['long'] },
   async () => {
     const { connect: connectNext }: { readonly connect: Connect } = await import(next.client);
     for (const [client, main] of [

@@ -76,9 +76,11 @@ test('clients find out the version, the health and the addresses of all members'
   const health = await fetch(`http://${node.client}/health`);
   expect(await health.json()).toMatchObject({ health: 'true' });
   const { response } = await post(node, '/v3/cluster/member/list', {});
-  expect(response).toMatchObject({
-    members: cluster.nodes.map(({ id, client }) => ({ name: id, clientURLs: [`http://${client}`] })),
-  });
+  // As in etcd, the members are in the order of their ids, which differ from cluster to cluster.
+  const members: readonly { readonly name: string }[] = Object(response).members;
+  expect(members.toSorted((a, b) => a.name.localeCompare(b.name))).toMatchObject(
+    cluster.nodes.map(({ id, client }) => ({ name: id, clientURLs: [`http://${client}`] })),
+  );
 });
 
 /** Texts are sent as they are. */

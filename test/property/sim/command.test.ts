@@ -26,7 +26,10 @@ test('a seed without violations exits with 0; the JSON has a line per seed and a
   expect(code).toBe(0);
 });
 
-test('without faults, --trace prints the history on stderr, and the table has no faults', LONG, async () => {
+test('without faults, --trace prints the history on stderr, and the table has no faults', {
+  ...LONG,
+  tags: ['long'],
+}, async () => {
   const { out, err } = await sim('--seed 4 --minutes 0.1 --nodes 3 --only none --trace');
   expect(err).toContain('all faults have ended');
   expect(out).toContain('1, from 4 on; all held');

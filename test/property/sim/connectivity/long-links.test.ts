@@ -1,4 +1,8 @@
-/** Complete nodes on three continents, with default settings. */
+/**
+ * Complete nodes on three continents, with default settings.
+ *
+ * @module-tag long
+ */
 import { expect, test } from 'vitest';
 import { LinkedCluster } from './linked-cluster.ts';
 

@@ -1,4 +1,8 @@
-/** Complete nodes on links of 10 Mbit/s while one of them catches up. Large messages must not delay urgent ones. */
+/**
+ * Complete nodes on links of 10 Mbit/s while one of them catches up. Large messages must not delay urgent ones.
+ *
+ * @module-tag long
+ */
 import { expect, test } from 'vitest';
 import type { SimulatedNode } from '../../../../src/sim/node/simulated-node.ts';
 import { LinkedCluster } from './linked-cluster.ts';

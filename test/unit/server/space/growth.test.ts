@@ -23,9 +23,9 @@ const remove: TxnStep = {
   returnPrevious: false,
 };
 
-test('only puts, increments that create a key, and transactions with one of them add data', () => {
+test('only puts, increments that create a key, transactions with one of them, and imports add data', () => {
   const growing = Object.values(OPERATIONS).filter((operation) => mayGrowStore(operation, () => false));
-  expect(growing.map(({ type }) => type)).toEqual(['put', 'increment', 'txn']);
+  expect(growing.map(({ type }) => type)).toEqual(['put', 'increment', 'txn', 'importBatch']);
 });
 
 test('an increment of an existing key adds no data', () => {
