@@ -66,33 +66,31 @@ test('no client call fails during a partial upgrade, a rollback and a full upgra
 /** The client of this tree, and that of the next version. */
 type Connect = typeof connect;
 
-test(
-  'clients of one version work with nodes of the other, in both directions',
-  { tags: ['long'] },
-  async () => {
-    const { connect: connectNext }: { readonly connect: Connect } = await import(next.client);
-    for (const [client, main] of [
-      [connect, next.main],
-      [connectNext, undefined],
-      [connectNext, next.main],
-    ] as const) {
-      await using cluster = await startCluster({ nodes: 1, main });
-      await using db = await client(cluster.endpoints);
-      const watch = db.watch({ prefix: 'k/' });
-      const { revision } = await db.put('k/a', 'one');
-      for await (const { events } of watch) {
-        expect(events[0]?.entry?.text()).toBe('one');
-        break;
-      }
-      await using lock = await db.lock('l');
-      await db.put('k/a', 'two', { fence: lock, ifRevision: revision });
-      await db.transact(async (tx) => tx.put('k/b', (await tx.get('k/a'))?.text() ?? ''));
-      expect(await db.count({ prefix: 'k/' })).toBe(2);
-      await expect(db.put('k/a', 'x', { ifRevision: revision })).rejects.toMatchObject({ code: 'CONFLICT' });
+test('clients of one version work with nodes of the other, in both directions', {
+  tags: ['long'],
+  timeout: TIMEOUT_MS,
+}, async () => {
+  const { connect: connectNext }: { readonly connect: Connect } = await import(next.client);
+  for (const [client, main] of [
+    [connect, next.main],
+    [connectNext, undefined],
+    [connectNext, next.main],
+  ] as const) {
+    await using cluster = await startCluster({ nodes: 1, main });
+    await using db = await client(cluster.endpoints);
+    const watch = db.watch({ prefix: 'k/' });
+    const { revision } = await db.put('k/a', 'one');
+    for await (const { events } of watch) {
+      expect(events[0]?.entry?.text()).toBe('one');
+      break;
     }
-  },
-  TIMEOUT_MS,
-);
+    await using lock = await db.lock('l');
+    await db.put('k/a', 'two', { fence: lock, ifRevision: revision });
+    await db.transact(async (tx) => tx.put('k/b', (await tx.get('k/a'))?.text() ?? ''));
+    expect(await db.count({ prefix: 'k/' })).toBe(2);
+    await expect(db.put('k/a', 'x', { ifRevision: revision })).rejects.toMatchObject({ code: 'CONFLICT' });
+  }
+});
 
 test('the package file of every released version exists', () => {
   expect(RELEASED.filter((version) => !existsSync(packageOf(version)))).toEqual([]);
