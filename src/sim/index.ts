@@ -1,4 +1,4 @@
-/** The exports of `quorate/testing`: the simulator, its virtual-time event loop, and the correctness checkers. */
+/** The exports of `quorate/simulator`: the simulator, its virtual-time event loop, and the correctness checkers. */
 export { auditSessions } from './audits/session-audit.ts';
 export type { SessionAudit, SessionAuditOptions } from './audits/session-audit.ts';
 export { Kernel } from './kernel/kernel.ts';

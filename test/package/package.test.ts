@@ -42,7 +42,7 @@ test('the package contains only files that are executed or read', () => {
 });
 
 /**
- * The simulator has simulated disks and networks with faults (`quorate/testing`). A real node must not contain any code
+ * The simulator has simulated disks and networks with faults (`quorate/simulator`). A real node must not contain any code
  * for faults.
  */
 test('the package contains no tests, planted bugs or failpoints', async () => {
@@ -77,7 +77,13 @@ test('publint reports no problem', async () => {
 });
 
 test('only the public entry points can be imported', async () => {
-  const entries = ['quorate', 'quorate/server', 'quorate/testing', 'quorate/msgpack', 'quorate/package.json'];
+  const entries = [
+    'quorate',
+    'quorate/server',
+    'quorate/simulator',
+    'quorate/msgpack',
+    'quorate/package.json',
+  ];
   const hidden = [
     'quorate/client',
     'quorate/wire',
@@ -156,7 +162,7 @@ test('programs that are compiled to CommonJS or to modules find the types in the
     import { connect, QuorateError, type Db } from 'quorate';
     import { startNode } from 'quorate/server';
     import { msgpack } from 'quorate/msgpack';
-    import { runSeed } from 'quorate/testing';
+    import { runSeed } from 'quorate/simulator';
     export const parts: readonly unknown[] = [startNode, runSeed, msgpack<Date>()];
     export async function open(): Promise<Db> {
       const db = await connect('quorate://127.0.0.1:1', { lazy: true });
@@ -203,7 +209,7 @@ test('the types of an embedded node require those of Node.js, and no others', {
   await symlink(path.join(ROOT, 'node_modules/@types/node'), path.join(types, 'node'));
   await installed.write(
     'server.ts',
-    `export * from 'quorate/server';\nexport * as testing from 'quorate/testing';`,
+    `export * from 'quorate/server';\nexport * as simulator from 'quorate/simulator';`,
   );
   const compilerOptions = {
     strict: true,

@@ -4,7 +4,7 @@ import { Build } from '../../scripts/planted/build.mjs';
 
 declare module 'vitest' {
   interface ProvidedContext {
-    /** The path of `quorate/testing` in that build. */
+    /** The path of `quorate/simulator` in that build. */
     readonly soundEntry: string;
   }
 }
