@@ -2,30 +2,14 @@ import type { QuorateError } from '../wire/errors.ts';
 import { RequestSender } from './requests/request-sender.ts';
 import { checkOptionNames, checkInteger } from './arguments/checked-options.ts';
 import { IDENTITY_CODEC } from './arguments/codec.ts';
-import { Barrier, Gate } from './coordination/barrier.ts';
-import { Election } from './coordination/election.ts';
-import { Fences, type VerifyResult } from './coordination/fences.ts';
+import { printAs } from './arguments/print.ts';
 import { LockKeyMonitor } from './coordination/lock-key-monitor.ts';
-import {
-  acquireWithLease,
-  LockHandle,
-  type LockOptions,
-  type CoordinationContext,
-} from './coordination/lock-handle.ts';
-import {
-  waitQueuePrefixText,
-  sequentialKeyText,
-  enqueueAndWaitUntilFirst,
-} from './coordination/wait-queue.ts';
-import { lockStatus, type LockStatus } from './coordination/lock-status.ts';
-import { Queue } from './coordination/queue.ts';
-import { Semaphore } from './coordination/semaphore.ts';
+import { Namespace } from './namespace.ts';
 import type { EngineDriver } from './requests/driver.ts';
 import type { EngineStatus } from './engine/engine.ts';
 import { Keyspace } from './keyspace/keyspace.ts';
-import type { Lease } from './leases/lease.ts';
 import { Leases } from './leases/leases.ts';
-import type { CallOptions, LockToken, GrantOptions } from './arguments/options.ts';
+import type { CallOptions } from './arguments/options.ts';
 import { type CompactResult, writeResponseOf } from './requests/responses.ts';
 import { type ResolvedWrite, resolveWrite, parseWriteId } from './requests/resolve-write.ts';
 import { Sessions } from './leases/sessions.ts';
@@ -42,31 +26,27 @@ const NO_OPTIONS = {};
  * are batched into one frame. Every failure is reported by rejecting a promise with a QuorateError. The client emits no
  * events.
  */
-export class Db extends Keyspace<Value, Uint8Array> implements AsyncDisposable {
+export class Db extends Namespace<Value, Uint8Array> implements AsyncDisposable {
   readonly #calls: RequestSender;
-  readonly #context: CoordinationContext;
-  /** Grants, renews, inspects and revokes leases by id. For a lease that renews itself, use `db.lease`. */
-  readonly leases: Leases;
-  /** Manages fenced key prefixes, under which every write must carry the current fencing token of a lock. */
-  readonly fences: Fences;
   /** Lists and closes the sessions of all clients. */
   readonly sessions: Sessions;
+
+  static {
+    printAs(this, (db) => {
+      const { clusterId, leader, endpoints } = db.status();
+      const states = Object.fromEntries(endpoints.map(({ address, state }) => [address, state]));
+      return { clusterId, leader, endpoints: db.#calls.driver.isClosed ? 'closed' : states };
+    });
+  }
 
   /** Internal: programs call `connect` instead. */
   constructor(driver: EngineDriver, timeoutMs: number, who: string) {
     const calls = new RequestSender(driver, timeoutMs);
-    super(calls, new KeyspaceView(() => driver.limits ?? NO_OPTIONS, IDENTITY_CODEC));
+    const view = new KeyspaceView(() => driver.limits ?? NO_OPTIONS, IDENTITY_CODEC);
+    const store = new Keyspace(calls, view);
+    super({ store, calls, leases: new Leases(calls), monitor: new LockKeyMonitor(store, calls), who }, view);
     this.#calls = calls;
-    this.leases = new Leases(calls);
-    this.fences = new Fences(calls);
     this.sessions = new Sessions(calls);
-    this.#context = {
-      store: this,
-      calls,
-      leases: this.leases,
-      monitor: new LockKeyMonitor(this, calls),
-      who,
-    };
   }
 
   /**
@@ -82,69 +62,6 @@ export class Db extends Keyspace<Value, Uint8Array> implements AsyncDisposable {
       await this.#calls.write(options, operation),
     );
     return { compactRevision, revision: present };
-  }
-
-  /**
-   * Grants a lease that the SDK renews until it is revoked. When the lease expires or is revoked, the keys attached to
-   * it are deleted.
-   */
-  async lease(options: GrantOptions): Promise<Lease> {
-    return await this.leases.grantRenewed(options);
-  }
-
-  /**
-   * Acquires a lock and returns its handle. Waiting programs get the lock in the order in which they asked. The lock is
-   * held until `release` is called, or until `ttlMs` after the holder has crashed:
-   *
-   *   await using lock = await db.lock('jobs/nightly');
-   *   await db.put('jobs/nightly/state', 'done', { fence: lock });
-   */
-  async lock(name: string, options: LockOptions = NO_OPTIONS): Promise<LockHandle> {
-    const waitQueue = waitQueuePrefixText('lock', name);
-    return await acquireWithLease(this.#context, waitQueue, options, async (attempt) => {
-      const token = await enqueueAndWaitUntilFirst(this.#context, waitQueue, attempt.who, attempt);
-      return new LockHandle(this.#context, {
-        waitQueue,
-        token,
-        sequentialKey: sequentialKeyText(waitQueue, token),
-        lease: attempt.lease,
-      });
-    });
-  }
-
-  /** Returns the holder of a lock and the programs that wait for it. */
-  async lockStatus(name: string, options: CallOptions = NO_OPTIONS): Promise<LockStatus> {
-    return await lockStatus(this.#context, name, options);
-  }
-
-  /** Returns a handle for the leader election with this name. Sends no request. */
-  election(name: string): Election {
-    return new Election(this.#context, name);
-  }
-
-  /** Returns a lock that up to `permits` programs can hold at once. All programs must pass the same `permits`. */
-  semaphore(name: string, permits: number): Semaphore {
-    return new Semaphore(this.#context, name, permits);
-  }
-
-  /**
-   * With `parties`, returns a barrier at which that many programs wait for each other. Without `parties`, returns a
-   * gate at which programs wait while any program holds it closed.
-   */
-  barrier(name: string): Gate;
-  barrier(name: string, parties: number): Barrier;
-  barrier(name: string, parties?: number): Gate | Barrier {
-    return parties === undefined ? new Gate(this.#context, name) : new Barrier(this.#context, name, parties);
-  }
-
-  /** Returns a work queue that gives each item to one worker at a time. If a worker dies, another gets its item. */
-  queue(name: string): Queue {
-    return new Queue(this.#context, name);
-  }
-
-  /** Checks whether a fencing token still belongs to the lock's holder. Use it to protect resources outside Quorate. */
-  async verify(grant: LockToken, options: CallOptions = NO_OPTIONS): Promise<VerifyResult> {
-    return await this.fences.verify(grant, options);
   }
 
   /**

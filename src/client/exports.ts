@@ -6,7 +6,7 @@ export { json } from './arguments/codec.ts';
 export type { Codec } from './arguments/codec.ts';
 export type { FenceOptions, LockToken, LockIdentifier } from './arguments/options.ts';
 export type { Barrier, Gate } from './coordination/barrier.ts';
-export type { Election, Leadership } from './coordination/election.ts';
+export type { CampaignOptions, Election, Leadership } from './coordination/election.ts';
 export type { LockHandle, LockOptions } from './coordination/lock-handle.ts';
 export type { LockContender, LockStatus } from './coordination/lock-status.ts';
 export type { WaitOptions } from './coordination/wait-deadline.ts';
@@ -19,6 +19,7 @@ export type { SessionStatus } from './engine/sessions/session-manager.ts';
 export type { Entry, EntryJson } from './arguments/entry.ts';
 export type { Key } from './arguments/keys.ts';
 export type { Keyspace } from './keyspace/keyspace.ts';
+export type { Namespace } from './namespace.ts';
 export type { Lease } from './leases/lease.ts';
 export type { LeaseDetails, Leases, LeaseState } from './leases/leases.ts';
 export type {

@@ -84,7 +84,7 @@ export type ErrorCode = keyof typeof ERROR_CODES;
 export const ERROR_MEANINGS = {
   CONFLICT: 'A condition of the write did not hold.',
   FENCED: "The write's fencing token is missing or stale.",
-  LOCK_LOST: 'The lock or leadership was lost, so the command that needed it was ended (CLI only).',
+  LOCK_LOST: 'The lock or leadership was lost while the function of withLock, or a command, was running.',
   DRILL_REJECTED:
     'The cluster could not tolerate a drill now, or drills are not allowed on this node (CLI and HTTP only).',
   INIT_REJECTED: 'No cluster was founded, because an empty node knows of a cluster that exists (init only).',
@@ -207,7 +207,6 @@ export class QuorateError extends Error {
    */
   readonly outcome: Outcome;
   readonly details: ErrorDetails;
-  readonly [MARK] = true;
 
   constructor(code: ErrorCode, message: string, init: QuorateErrorInit = {}) {
     super(message, init.cause === undefined ? undefined : { cause: init.cause });
@@ -215,6 +214,11 @@ export class QuorateError extends Error {
     this.retryable = ERROR_CODES[code].retryable;
     this.outcome = init.outcome ?? ERROR_CODES[code].outcome;
     this.details = init.details ?? {};
+  }
+
+  /** Marks the error for `QuorateError.is`. It is a getter, so that `console.log` does not print it. */
+  get [MARK](): true {
+    return true;
   }
 
   /** Returns the error as it appears in HTTP responses. Without this method, `JSON.stringify` would omit `message`. */

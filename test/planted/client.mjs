@@ -33,9 +33,8 @@ export const CLIENT = [
     effect:
       'A client that stops waiting for a lock stays in the queue, so no client behind it ever gets the lock.',
     file: 'src/client/coordination/lock-handle.ts',
-    find: 'await calls.waitAtMost(lease.end(), CLEANUP_LIMITS); if (!lease.lost.aborted && !isLeaseOrSessionGone(error)) throw error;',
-    replace: `if (!lease.lost.aborted && !isLeaseOrSessionGone(error)) throw error;
-      await calls.waitAtMost(lease.end(), CLEANUP_LIMITS);`,
+    find: 'await calls.waitAtMost(lease.end(), CLEANUP_LIMITS); if (isTransient(error))',
+    replace: 'if (isTransient(error))',
     finder: { test: 'test/unit/client/coordination/lock.test.ts' },
   },
   {
@@ -141,7 +140,7 @@ export const CLIENT = [
     effect:
       'A client takes a lock when no other client is before it in the queue, without checking that it is still in the queue itself.',
     file: 'src/client/coordination/wait-queue.ts',
-    find: "const [own, before] = last.entries; if (own?.key !== mine) throw new QuorateError('LEASE_NOT_FOUND', `the sequential key ${mine} is gone`);",
+    find: "const [own, before] = last.entries; if (own?.key !== mine) throw new QuorateError('LEASE_NOT_FOUND', 'the place among the waiting programs is gone');",
     replace: 'const before = last.entries.find(({ key }) => key !== mine);',
     finder: { test: 'test/unit/client/coordination/lock.test.ts' },
   },

@@ -1,7 +1,7 @@
 /** Defines `lock` and `elect`, which run a command while they hold a lock or lead an election, and `lock-status`. */
 import type { Command } from 'commander';
 import { addEndpointsFlag } from '../command/client-flags.ts';
-import { parseDuration, envFlag, utf8Parser } from '../command/flags.ts';
+import { parseDuration, envFlag, flagWithoutEnv, utf8Parser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import { parseTtl } from '../lease/command.ts';
 import type { RunWithClient } from '../command/context.ts';
@@ -51,7 +51,7 @@ export function addLockAndElectCommands(parent: Command, io: Io, setExitCode: (c
         ),
       )
       .addOption(
-        envFlag('--timeout <TIME>', 'how long to wait for the lock; default: no limit', parseDuration),
+        flagWithoutEnv('--timeout <TIME>', 'how long to wait for the lock; default: no limit. QUORATE_TIMEOUT does not apply', parseDuration),
       )
       .action(async (name: string, line: readonly string[], _flags: object, self: Command) => {
         const { runUnderLock } = await import('./run-under-lock.ts');

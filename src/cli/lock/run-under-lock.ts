@@ -85,7 +85,7 @@ export async function runUnderLock(command: Command, io: Io, request: LockReques
 async function acquireLock(
   db: Db,
   { kind, name }: LockRequest,
-  { ttl: ttlMs, timeout: timeoutMs = Number.POSITIVE_INFINITY, value = hostname(), who }: LockFlags,
+  { ttl: ttlMs, timeout: timeoutMs, value = hostname(), who }: LockFlags,
   signal: AbortSignal,
 ): Promise<LockHandle> {
   const options = { ttlMs, timeoutMs, signal };

@@ -332,6 +332,16 @@ export function checkInt64(name: string, value: bigint | undefined): bigint {
   throw invalidArgument(`${name} is a bigint of 64 bits, such as 1n, not ${describeValue(value)}`);
 }
 
+/** Checks the amount of an increment. A number must be an integer that it represents exactly. */
+export function checkAmount(by: number | bigint): bigint {
+  if (typeof by === 'bigint' ? BigInt.asIntN(64, by) === by : Number.isSafeInteger(by)) return BigInt(by);
+  throw invalidArgument(`an increment is a safe integer or a bigint of 64 bits, not ${describeValue(by)}`);
+}
+
+export function checkFunction(name: string, value: unknown): void {
+  if (typeof value !== 'function') throw invalidArgument(`${name} is a function, not ${describeValue(value)}`);
+}
+
 function invalidArgument(message: string): QuorateError {
   return new QuorateError('INVALID_ARGUMENT', message);
 }

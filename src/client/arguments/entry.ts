@@ -1,7 +1,9 @@
 import type { KvRecord } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { type Codec, stripByteOrderMark } from './codec.ts';
+import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
+import { type Codec, IDENTITY_CODEC, stripByteOrderMark } from './codec.ts';
 import { keyText } from './keys.ts';
+import { printAs } from './print.ts';
 import { lenientDecoder, strictDecoder } from '../../wire/bytes/text-coders.ts';
 
 export interface EntryJson {
@@ -38,6 +40,13 @@ export class Entry<Out = Uint8Array> {
   readonly lease: bigint;
   readonly #codec: Codec<never, Out>;
   #decoded: { readonly value: Out } | null = null;
+
+  static {
+    printAs(this, (entry: Entry<unknown>) => {
+      const { key, keyBytes: _key, valueBytes: _value, lease, ...metadata } = entry;
+      return { key, value: entry.#printedValue(), ...metadata, lease: lease === 0n ? undefined : lease };
+    });
+  }
 
   constructor(record: KvRecord, prefixLength: number, codec: Codec<never, Out>) {
     this.keyBytes = new Uint8Array(record.key.subarray(prefixLength));
@@ -80,12 +89,26 @@ export class Entry<Out = Uint8Array> {
     return { key, value, createRevision, modRevision, version, lease: String(lease) };
   }
 
+  /** Returns the decoded value. Without a codec, or if it fails, returns the text, or the bytes if they are not UTF-8. */
+  #printedValue(): unknown {
+    try {
+      if (this.#codec !== IDENTITY_CODEC) return this.value;
+    } catch {
+      // Printing must not throw. The stored value shows why it cannot be decoded.
+    }
+    try {
+      return strictDecoder.decode(this.valueBytes);
+    } catch {
+      return this.valueBytes;
+    }
+  }
+
   #decode(): Out {
     try {
       return this.#codec.decode(this.valueBytes);
     } catch (cause) {
       const why = cause instanceof Error ? cause.message : String(cause);
-      const message = `the value of "${this.key}" (revision ${this.modRevision}) cannot be decoded: ${why}`;
+      const message = `the value of ${describeWaitQueue(this.key)} (revision ${this.modRevision}) cannot be decoded: ${why}`;
       throw new QuorateError('VALUE_INVALID', message, { cause });
     }
   }

@@ -4,20 +4,21 @@
  */
 import type { Fence } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { waitQueuePrefix, toSequentialKey } from '../../wire/keys/wait-queue-keys.ts';
+import { describeWaitQueue, waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import { checkInteger } from './checked-options.ts';
 import { keyBytes, keyText } from './keys.ts';
+import type { KeyspaceView } from './keyspace-view.ts';
 import type { FenceOptions, LockToken, LockIdentifier } from './options.ts';
 
 /**
- * If `write` fails with FENCED (a stale fencing token), adds the lock's key and the token to the error message. A
+ * If `write` fails with FENCED (a stale fencing token), adds the lock's name and the token to the error message. A
  * program that holds several locks can then tell which lock it has lost.
  */
 export function withFenceInError<T>(fence: Fence | undefined, write: Promise<T>): Promise<T> {
   if (fence === undefined) return write;
   return write.catch((error: unknown) => {
     if (!QuorateError.is(error) || error.code !== 'FENCED') throw error;
-    const shown = keyText(toSequentialKey(fence.waitQueue, fence.token));
+    const shown = `token ${fence.token} of ${describeWaitQueue(keyText(fence.waitQueue))}`;
     const { outcome, details, cause } = error;
     throw new QuorateError('FENCED', `${error.message}; the write had ${shown}`, {
       outcome,
@@ -27,20 +28,23 @@ export function withFenceInError<T>(fence: Fence | undefined, write: Promise<T>)
   });
 }
 
-export function toFenceField(options: FenceOptions): { readonly fence?: Fence } {
-  return 'fence' in options ? { fence: toFence(options.fence) } : {};
+/** The namespace in which the name of a lock or election is given. */
+export type LockNames = Pick<KeyspaceView<never, unknown>, 'fullName'>;
+
+export function toFenceField(options: FenceOptions, names: LockNames): { readonly fence?: Fence } {
+  return 'fence' in options ? { fence: toFence(options.fence, names) } : {};
 }
 
-export function toFence(grant: LockToken | undefined): Fence {
-  const waitQueue = toWaitQueuePrefix(grant);
+export function toFence(grant: LockToken | undefined, names: LockNames): Fence {
+  const waitQueue = toWaitQueuePrefix(grant, names);
   return { waitQueue, token: checkInteger('token', grant?.token, 1) };
 }
 
-export function toWaitQueuePrefix(waitQueue: LockIdentifier | undefined): Uint8Array {
-  if (typeof waitQueue === 'object' && waitQueue !== null) {
-    if ('waitQueue' in waitQueue) return keyBytes(waitQueue.waitQueue, undefined);
-    if ('lock' in waitQueue) return waitQueuePrefix('lock', waitQueue.lock);
-    if ('election' in waitQueue) return waitQueuePrefix('election', waitQueue.election);
+export function toWaitQueuePrefix(id: LockIdentifier | undefined, names: LockNames): Uint8Array {
+  if (typeof id === 'object' && id !== null) {
+    if ('waitQueue' in id) return keyBytes(id.waitQueue, undefined);
+    if ('lock' in id) return waitQueuePrefix('lock', names.fullName('lock', id.lock));
+    if ('election' in id) return waitQueuePrefix('election', names.fullName('election', id.election));
   }
   throw new QuorateError('INVALID_ARGUMENT', 'a fence needs a lock or an election, and a token');
 }

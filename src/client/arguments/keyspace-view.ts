@@ -1,6 +1,7 @@
 /** Applies a namespace and a codec: adds and removes the key prefix, and encodes and decodes values. */
 import type { KeyRange, KvRecord } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { checkWaitQueueName, type WaitQueueKind } from '../../wire/keys/wait-queue-keys.ts';
 import type { Codec } from './codec.ts';
 import { IDENTITY_CODEC } from './codec.ts';
 import { Entry } from './entry.ts';
@@ -24,11 +25,11 @@ export class KeyspaceView<In, Out> {
   readonly #limits: () => SizeLimits;
   /** The key prefix of the namespace; undefined for the whole store. */
   readonly #prefix: Uint8Array | undefined;
-  readonly #codec: Codec<In, Out>;
+  readonly codec: Codec<In, Out>;
 
   constructor(limits: () => SizeLimits, codec: Codec<In, Out>, prefix?: Uint8Array) {
     this.#limits = limits;
-    this.#codec = codec;
+    this.codec = codec;
     this.#prefix = prefix;
   }
 
@@ -36,13 +37,26 @@ export class KeyspaceView<In, Out> {
   withPrefix(prefix: Key): KeyspaceView<In, Out> {
     return new KeyspaceView(
       this.#limits,
-      this.#codec,
+      this.codec,
       rangeBoundBytes(prefix, this.#limits().maxKeyBytes, this.#prefix),
     );
   }
 
   withCodec<NewIn, NewOut>(codec: Codec<NewIn, NewOut>): KeyspaceView<NewIn, NewOut> {
     return new KeyspaceView(this.#limits, codec, this.#prefix);
+  }
+
+  /** The prefix of the namespace as text; empty for the whole store. */
+  get prefixText(): string {
+    return this.#prefix === undefined ? '' : keyText(this.#prefix);
+  }
+
+  /**
+   * Returns the name that a lock, election, semaphore, barrier or queue of this namespace has in the whole store. The
+   * prefix goes before the name, where the right `use PREFIX*` expects it.
+   */
+  fullName(kind: WaitQueueKind, name: string): string {
+    return checkWaitQueueName(kind, name, this.prefixText);
   }
 
   key(key: Key): Uint8Array {
@@ -59,6 +73,11 @@ export class KeyspaceView<In, Out> {
     return keyText(key.subarray(this.#prefix?.length ?? 0));
   }
 
+  /** Whether a stored key belongs to this namespace. */
+  contains(key: Uint8Array): boolean {
+    return this.#prefix?.every((byte, at) => byte === key[at]) ?? true;
+  }
+
   range(range: Range): KeyRange {
     return toKeyRange(range, this.#limits().maxKeyBytes, this.#prefix);
   }
@@ -72,7 +91,7 @@ export class KeyspaceView<In, Out> {
   }
 
   entry(record: KvRecord): Entry<Out> {
-    return new Entry(record, this.#prefix?.length ?? 0, this.#codec);
+    return new Entry(record, this.#prefix?.length ?? 0, this.codec);
   }
 
   /** Converts a record to an `Entry`. Returns undefined if there is no record. */
@@ -82,7 +101,7 @@ export class KeyspaceView<In, Out> {
 
   #encode(value: In): Value {
     try {
-      return this.#codec.encode(value);
+      return this.codec.encode(value);
     } catch (cause) {
       const why = cause instanceof Error ? cause.message : String(cause);
       throw new QuorateError('INVALID_ARGUMENT', `the value cannot be encoded: ${why}`, { cause });

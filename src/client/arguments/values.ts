@@ -19,5 +19,6 @@ export function valueBytes(value: Value, maxBytes: number | undefined): Uint8Arr
 function checkValueBytes(value: unknown): Uint8Array {
   if (isBytes(value)) return value;
   const found = value === null ? 'null' : typeof value;
-  throw new QuorateError('INVALID_ARGUMENT', `a value is a string or a Uint8Array, not ${found}`);
+  const advice = value === undefined ? '' : '; for other values use db.withCodec(json())';
+  throw new QuorateError('INVALID_ARGUMENT', `a value is a string or a Uint8Array, not ${found}${advice}`);
 }

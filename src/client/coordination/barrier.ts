@@ -1,4 +1,6 @@
 import { DEFAULT_LIMITS } from '../../wire/defaults.ts';
+import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
+import { printAs } from '../arguments/print.ts';
 import { type TimeoutAndSignal, checkOptionNames, checkInteger } from '../arguments/checked-options.ts';
 import {
   type AcquireAttempt,
@@ -7,6 +9,7 @@ import {
   type LockOptions,
   type CoordinationContext,
 } from './lock-handle.ts';
+import { withNameInError } from './named-errors.ts';
 import { waitQueuePrefixText, sequentialKeyText } from './wait-queue.ts';
 import { WaitDeadline, type WaitOptions } from './wait-deadline.ts';
 
@@ -17,6 +20,10 @@ import { WaitDeadline, type WaitOptions } from './wait-deadline.ts';
 export class Gate {
   readonly #context: CoordinationContext;
   readonly #waitQueue: string;
+
+  static {
+    printAs(this, (self) => ({ name: parseWaitQueue(self.#waitQueue)?.name }));
+  }
 
   /** Internal: programs call `db.barrier(name)` instead. */
   constructor(context: CoordinationContext, name: string) {
@@ -31,8 +38,11 @@ export class Gate {
       this.#waitQueue,
       options,
       async ({ lease, deadline, who }) => {
-        const putOptions = { sequential: true, lease, ...deadline.limits() } as const;
-        const { revision } = await this.#context.store.put(this.#waitQueue, who, putOptions);
+        const putOptions = { sequential: true, lease } as const;
+        const { revision } = await deadline.retry((limits) =>
+          this.#context.store.put(this.#waitQueue, who, { ...putOptions, ...limits }),
+        );
+        lease.lost.throwIfAborted();
         const key = sequentialKeyText(this.#waitQueue, revision);
         return new LockHandle(this.#context, { waitQueue: key, token: revision, sequentialKey: key, lease });
       },
@@ -42,11 +52,15 @@ export class Gate {
   /** Resolves when no program holds the gate. */
   async wait(options: WaitOptions = {}): Promise<void> {
     checkOptionNames('call', options);
-    const { store, calls } = this.#context;
-    const deadline = new WaitDeadline(calls, this.#waitQueue, options);
+    const deadline = new WaitDeadline(this.#context.calls, this.#waitQueue, options);
+    await withNameInError(this.#waitQueue, this.#waitUntilOpen(deadline));
+  }
+
+  async #waitUntilOpen(deadline: WaitDeadline): Promise<void> {
+    const { store } = this.#context;
     for (;;) {
       const query = { do: [{ scan: { prefix: this.#waitQueue }, limit: 1, keysOnly: true }] } as const;
-      const { revision, results } = await deadline.retryIfOverloaded((limits) => store.txn(query, limits));
+      const { revision, results } = await deadline.repeat((limits) => store.txn(query, limits));
       const holder = results[0]?.entries[0];
       if (holder === undefined) return;
       await deadline.waitForChange({ in: holder.key, from: revision + 1, filter: 'deletes' });
@@ -63,6 +77,10 @@ export class Barrier {
   readonly #waitQueue: string;
   readonly #parties: number;
 
+  static {
+    printAs(this, (self) => ({ name: parseWaitQueue(self.#waitQueue)?.name, parties: self.#parties }));
+  }
+
   /** Internal: programs call `db.barrier(name, parties)` instead. */
   constructor(context: CoordinationContext, name: string, parties: number) {
     this.#context = context;
@@ -75,7 +93,7 @@ export class Barrier {
     await acquireWithLease(this.#context, this.#waitQueue, options, async (attempt) => {
       const { lease, deadline, who } = attempt;
       const putOptions = { sequential: true, lease } as const;
-      const { revision } = await deadline.retryIfOverloaded((limits) =>
+      const { revision } = await deadline.retry((limits) =>
         this.#context.store.put(this.#waitQueue, who, { ...putOptions, ...limits }),
       );
       const mine = sequentialKeyText(this.#waitQueue, revision);
@@ -95,9 +113,9 @@ export class Barrier {
   async #waitOrOpenBarrier(mine: string, { lease, deadline }: AcquireAttempt): Promise<void> {
     const { store } = this.#context;
     for (;;) {
-      const own = await deadline.retryIfOverloaded((limits) => store.read(mine, limits));
+      const own = await deadline.repeat((limits) => store.read(mine, limits));
       if (own.entry === undefined) return;
-      const sequentialKeys = await deadline.retryIfOverloaded((limits) => this.#scanWaiterKeys(limits));
+      const sequentialKeys = await deadline.repeat((limits) => this.#scanWaiterKeys(limits));
       const last = sequentialKeys[this.#parties - 1];
       if (last === undefined) {
         await deadline.waitForChange({ in: mine, from: own.revision + 1, filter: 'deletes' }, lease.lost);
@@ -109,7 +127,7 @@ export class Barrier {
       const here = sequentialKeys.slice(0, DEFAULT_LIMITS.maxTxnOps);
       const when = here.map((key) => ({ key, operator: '>', version: 0 }) as const);
       const pass = { when, do: [{ delete: { start: this.#waitQueue, end: `${last}\0` } }] } as const;
-      await deadline.retryIfOverloaded((limits) => store.txn(pass, limits));
+      await deadline.repeat((limits) => store.txn(pass, limits));
     }
   }
 
@@ -122,19 +140,15 @@ export class Barrier {
     taken: number,
     { lease, deadline }: AcquireAttempt,
   ): Promise<boolean> {
-    const limits = deadline.cleanupLimits();
-    let through = false;
-    const query = async (): Promise<void> => {
+    const cleanup = deadline.forCleanup();
+    try {
       // Revoke the lease before checking whether the barrier opened. Revoking deletes this program's key, so the
       // barrier cannot open for this program after the check.
-      await lease.end();
-      through = await this.#wasDeletedWithOthers(mine, taken, limits);
-    };
-    await this.#context.calls.waitAtMost(
-      query().catch(() => {}),
-      limits,
-    );
-    return through;
+      await cleanup.revoke(lease);
+      return await cleanup.repeat((limits) => this.#wasDeletedWithOthers(mine, taken, limits));
+    } catch {
+      return false;
+    }
   }
 
   /**

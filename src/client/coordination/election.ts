@@ -1,5 +1,10 @@
 import { QuorateError } from '../../wire/errors.ts';
-import { checkOptionNames } from '../arguments/checked-options.ts';
+import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
+import { printAs } from '../arguments/print.ts';
+import { checkFunction, checkOptionNames, MAX_TIMEOUT_MS } from '../arguments/checked-options.ts';
+import type { Codec } from '../arguments/codec.ts';
+import { WHOLE_STORE } from '../arguments/keyspace-view.ts';
+import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { CallOptions, ReadOptions } from '../arguments/options.ts';
 import type { Value } from '../arguments/values.ts';
@@ -11,7 +16,14 @@ import {
   type LockOptions,
   type CoordinationContext,
 } from './lock-handle.ts';
+import { namedError, withNameInError } from './named-errors.ts';
+import { isTransient, WaitDeadline } from './wait-deadline.ts';
 import { waitQueuePrefixText, sequentialKeyText, enqueueAndWaitUntilFirst } from './wait-queue.ts';
+
+export type CampaignOptions = Omit<LockOptions, 'who'>;
+
+/** The pause before `lead` campaigns again after its work has failed, so that a lasting failure causes little load. */
+const CAMPAIGN_AGAIN_MS = 500;
 
 /**
  * A leader election among client programs:
@@ -19,38 +31,126 @@ import { waitQueuePrefixText, sequentialKeyText, enqueueAndWaitUntilFirst } from
  * leader as an Entry. The Entry's value is what the leader has published, and its `createRevision` is the leader's
  * fencing token.
  */
-export class Election {
+export class Election<In = Value, Out = Uint8Array> {
   readonly #context: CoordinationContext;
   readonly #waitQueue: string;
+  readonly #codec: Codec<In, Out>;
+  /** The whole store, with the codec. */
+  readonly #values: Keyspace<In, Out>;
+
+  static {
+    printAs(this, (self) => ({ name: parseWaitQueue(self.#waitQueue)?.name }));
+  }
 
   /** Internal: programs call `db.election` instead. */
-  constructor(context: CoordinationContext, name: string) {
+  constructor(context: CoordinationContext, name: string, codec: Codec<In, Out>) {
     this.#context = context;
     this.#waitQueue = waitQueuePrefixText('election', name);
+    this.#codec = codec;
+    this.#values = context.store.withCodec(codec);
   }
 
   /**
    * Waits until this program is the leader, and publishes `value` to observers. Candidates become leader in the order
    * in which they called `campaign`.
    */
-  async campaign(value: Value, options: Omit<LockOptions, 'who'> = {}): Promise<Leadership> {
+  async campaign(value: In, options: CampaignOptions = {}): Promise<Leadership<In>> {
     checkOptionNames('campaign', options);
-    return await acquireWithLease(this.#context, this.#waitQueue, options, async (attempt) => {
-      const token = await enqueueAndWaitUntilFirst(this.#context, this.#waitQueue, value, attempt);
-      const sequentialKey = sequentialKeyText(this.#waitQueue, token);
-      return new Leadership(this.#context, {
-        waitQueue: this.#waitQueue,
-        token,
-        sequentialKey,
-        lease: attempt.lease,
-      });
+    const waitQueue = this.#waitQueue;
+    // Copy the value, because the caller may change it before it is sent.
+    const bytes = new Uint8Array(WHOLE_STORE.withCodec(this.#codec).value(value));
+    return await acquireWithLease(this.#context, waitQueue, options, async (attempt) => {
+      const token = await enqueueAndWaitUntilFirst(this.#context, waitQueue, bytes, attempt);
+      const held = { waitQueue, token, sequentialKey: sequentialKeyText(waitQueue, token), lease: attempt.lease };
+      return new Leadership(this.#context, held, this.#values);
     });
   }
 
+  /**
+   * Campaigns, runs `work` as the leader, and campaigns again whenever the leadership was lost:
+   *
+   *   await election.lead('10.0.0.1', async (leadership, signal) => {
+   *     while (!signal.aborted) await doSomething({ fence: leadership });
+   *   });
+   *
+   * The signal of `work` aborts when the leadership is lost or `options.signal` aborts. `work` must then return or throw;
+   * the next campaign waits for that. If `work` throws the error of an outage or overload, the loop resigns and also
+   * campaigns again.
+   *
+   * The loop resigns and resolves when `work` returns as the leader, `options.signal` aborts, or the client is closed. It
+   * resigns and rejects when `work` throws any other error as the leader. `timeoutMs` applies to each campaign.
+   */
+  async lead(
+    value: In,
+    work: (leadership: Leadership<In>, signal: AbortSignal) => unknown,
+    options: CampaignOptions = {},
+  ): Promise<void> {
+    checkOptionNames('campaign', options);
+    checkFunction('the second argument of lead', work);
+    const { calls } = this.#context;
+    const wasClosed = calls.driver.isClosed;
+    try {
+      for (;;) {
+        const end = await this.#workAsLeader(await this.campaign(value, options), work, options.signal);
+        if (end === 'finished') return;
+        if (end === 'failed')
+          await calls.pause(CAMPAIGN_AGAIN_MS, { timeoutMs: MAX_TIMEOUT_MS, signal: options.signal });
+      }
+    } catch (error) {
+      const code = QuorateError.is(error) ? error.code : null;
+      const isStopped = code === 'CLOSED' ? !wasClosed : code === 'ABORTED' && options.signal?.aborted === true;
+      if (!isStopped) throw error;
+    }
+  }
+
+  /** Runs `work` for one leadership, and resigns. */
+  async #workAsLeader(
+    leadership: Leadership<In>,
+    work: (leadership: Leadership<In>, signal: AbortSignal) => unknown,
+    stop: AbortSignal | undefined,
+  ): Promise<'finished' | 'lost' | 'failed'> {
+    const over = new AbortController();
+    const { driver } = this.#context.calls;
+    const undo = [leadership.lost, stop].map((signal) => {
+      if (signal?.aborted === true) over.abort(signal.reason);
+      return driver.onAbort(signal, (reason) => over.abort(reason));
+    });
+    try {
+      if (!over.signal.aborted) await work(leadership, over.signal);
+      return leadership.lost.aborted ? 'lost' : 'finished';
+    } catch (error) {
+      if (leadership.lost.aborted) return 'lost';
+      if (stop?.aborted === true) return 'finished';
+      if (isTransient(error)) return 'failed';
+      if (await this.#isFencedOut(error, leadership, stop)) return 'lost';
+      throw error;
+    } finally {
+      over.abort();
+      for (const each of undo) each();
+      await leadership.release();
+    }
+  }
+
+  /**
+   * Whether `error` shows that the leadership has ended before `lost` could report it. FENCED alone does not, because
+   * the write may have lacked the token of another lock.
+   */
+  async #isFencedOut(error: unknown, { token }: LockHandle, signal: AbortSignal | undefined): Promise<boolean> {
+    if (!QuorateError.is(error) || error.code !== 'FENCED') return false;
+    const { store, calls } = this.#context;
+    const key = sequentialKeyText(this.#waitQueue, token);
+    const deadline = new WaitDeadline(calls, this.#waitQueue, { signal });
+    return (await deadline.repeat((limits) => store.get(key, limits))) === undefined;
+  }
+
   /** Returns the current leader; undefined if there is none. */
-  async leader(options: ReadOptions = {}): Promise<Entry | undefined> {
+  async leader(options: ReadOptions = {}): Promise<Entry<Out> | undefined> {
     checkOptionNames('read', options);
-    const first = this.#context.store.scan({ prefix: this.#waitQueue }, { ...options, limit: 1 });
+    return await withNameInError(this.#waitQueue, this.#firstCandidate(options));
+  }
+
+  async #firstCandidate(options: ReadOptions): Promise<Entry<Out> | undefined> {
+    const first = this.#values.scan({ prefix: this.#waitQueue }, { ...options, limit: 1 });
     for await (const leader of first) return leader;
     return undefined;
   }
@@ -61,11 +161,11 @@ export class Election {
    */
   async *observe(
     options: Pick<WatchOptions, 'timeoutMs' | 'signal'> = {},
-  ): AsyncGenerator<Entry, void, undefined> {
+  ): AsyncGenerator<Entry<Out>, void, undefined> {
     for (let yieldedRevision = 0; ; ) {
       // The candidates, oldest first, so the first is the leader. Updating a Map entry does not change its position.
-      const candidates = new Map<string, Entry>();
-      const watch = this.#context.store.watch({ prefix: this.#waitQueue }, { ...options, from: 'snapshot' });
+      const candidates = new Map<string, Entry<Out>>();
+      const watch = this.#values.watch({ prefix: this.#waitQueue }, { ...options, from: 'snapshot' });
       try {
         for await (const batch of watch) {
           for (const { key, entry } of batch.events) {
@@ -79,26 +179,28 @@ export class Election {
         }
         return;
       } catch (error) {
-        if (!QuorateError.is(error) || error.code !== 'COMPACTED') throw error;
+        if (!QuorateError.is(error)) throw error;
+        if (error.code !== 'COMPACTED') throw namedError(this.#waitQueue, error);
       }
     }
   }
 }
 
 /** The handle of the program that has won an election. It is valid until the program resigns or loses its lease. */
-export class Leadership extends LockHandle {
-  readonly #store: CoordinationContext['store'];
+export class Leadership<In = Value> extends LockHandle {
+  readonly #values: Pick<Keyspace<In, unknown>, 'put'>;
 
   /** Internal: programs call `campaign` instead. */
-  constructor(context: CoordinationContext, held: AcquiredLock) {
+  constructor(context: CoordinationContext, held: AcquiredLock, values: Pick<Keyspace<In, unknown>, 'put'>) {
     super(context, held);
-    this.#store = context.store;
+    this.#values = values;
   }
 
   /** Changes the leader's value that observers see. Rejects with FENCED if this program no longer leads. */
-  async proclaim(value: Value, options: CallOptions = {}): Promise<void> {
+  async proclaim(value: In, options: CallOptions = {}): Promise<void> {
     const sequentialKey = sequentialKeyText(this.waitQueue, this.token);
-    await this.#store.put(sequentialKey, value, { ...options, keepLease: true, fence: this });
+    const written = this.#values.put(sequentialKey, value, { ...options, keepLease: true, fence: this });
+    await withNameInError(this.waitQueue, written);
   }
 
   /** Gives up the leadership. An alias of `release`. */

@@ -3,7 +3,8 @@ import type { Operation, FencedPrefixWithCreator } from '../../wire/messages/cli
 import type { RequestSender } from '../requests/request-sender.ts';
 import { checkOptionNames } from '../arguments/checked-options.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
-import { type Key, keyBytes, keyText } from '../arguments/keys.ts';
+import { type Key, keyText } from '../arguments/keys.ts';
+import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { CallOptions, LockToken, LockIdentifier } from '../arguments/options.ts';
 import { readResponseOf, writeResponseOf } from '../requests/responses.ts';
 import { toFence, toWaitQueuePrefix } from '../arguments/fence.ts';
@@ -27,10 +28,12 @@ const NO_OPTIONS = {};
 
 export class Fences {
   readonly #calls: RequestSender;
+  readonly #view: KeyspaceView<never, unknown>;
 
   /** Internal: programs use `db.fences` instead. */
-  constructor(calls: RequestSender) {
+  constructor(calls: RequestSender, view: KeyspaceView<never, unknown>) {
     this.#calls = calls;
+    this.#view = view;
   }
 
   /**
@@ -41,19 +44,19 @@ export class Fences {
   async set(prefix: Key, waitQueue: LockIdentifier, options: CallOptions = NO_OPTIONS): Promise<void> {
     const operation = {
       type: 'fenceSet',
-      prefix: keyBytes(prefix, undefined),
-      waitQueue: toWaitQueuePrefix(waitQueue),
+      prefix: this.#view.key(prefix),
+      waitQueue: toWaitQueuePrefix(waitQueue, this.#view),
     } as const;
     writeResponseOf('fenceSet', await this.#write(operation, options));
   }
 
   /** Removes the fence from a prefix, so that writes no longer need a fencing token. Returns false if it had none. */
   async remove(prefix: Key, options: CallOptions = NO_OPTIONS): Promise<boolean> {
-    const operation = { type: 'fenceRemove', prefix: keyBytes(prefix, undefined) } as const;
+    const operation = { type: 'fenceRemove', prefix: this.#view.key(prefix) } as const;
     return writeResponseOf('fenceRemove', await this.#write(operation, options)).removed;
   }
 
-  /** Iterates over all fenced prefixes (those whose writes need a fencing token), in key order. */
+  /** Iterates over the namespace's fenced prefixes (those whose writes need a fencing token), in key order. */
   async *list(options: CallOptions = NO_OPTIONS): AsyncGenerator<FencedPrefixInfo, void, undefined> {
     checkOptionNames('call', options);
     let after: Uint8Array | null = null;
@@ -64,7 +67,8 @@ export class Fences {
         response,
       ).result;
       for (const { prefix, waitQueue, principal } of fences) {
-        yield { prefix: keyText(prefix), waitQueue: keyText(waitQueue), principal };
+        if (!this.#view.contains(prefix)) continue;
+        yield { prefix: this.#view.nameOf(prefix), waitQueue: keyText(waitQueue), principal };
       }
       after = fences.at(-1)?.prefix ?? null;
       if (!more || after === null) return;
@@ -74,7 +78,7 @@ export class Fences {
   /** Checks whether the fencing token in `grant` belongs to the lock's current holder. Implements `db.verify`. */
   async verify(grant: LockToken, options: CallOptions = NO_OPTIONS): Promise<VerifyResult> {
     checkOptionNames('call', options);
-    const response = await this.#calls.read(options, () => ({ type: 'fenceVerify', ...toFence(grant) }));
+    const response = await this.#calls.read(options, () => ({ type: 'fenceVerify', ...toFence(grant, this.#view) }));
     const { holds, current } = readResponseOf('fenceVerify', response).result;
     return { holds, current: current ?? undefined };
   }

@@ -1,5 +1,7 @@
 /** The handle for anything that a program can acquire: a lock, a leadership, a semaphore permit or a queue item. */
 import { QuorateError } from '../../wire/errors.ts';
+import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
+import { printAs } from '../arguments/print.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
 import { checkOptionNames } from '../arguments/checked-options.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
@@ -7,10 +9,12 @@ import type { Lease } from '../leases/lease.ts';
 import type { Leases } from '../leases/leases.ts';
 import type { Value } from '../arguments/values.ts';
 import type { LockKeyMonitor } from './lock-key-monitor.ts';
-import { WaitDeadline, type WaitOptions } from './wait-deadline.ts';
+import { namedError, withNameInError } from './named-errors.ts';
+import { isTransient, WaitDeadline, type WaitOptions } from './wait-deadline.ts';
 
 /** The client components that locks, elections, semaphores, barriers and queues share. */
 export interface CoordinationContext {
+  /** The whole store, without a codec. */
   readonly store: Keyspace<Value, Uint8Array>;
   readonly calls: RequestSender;
   readonly leases: Leases;
@@ -62,6 +66,14 @@ export class LockHandle implements AsyncDisposable {
   readonly #stopMonitoring: () => void;
   #released: Promise<void> | null = null;
 
+  static {
+    printAs(this, (self) => {
+      const { kind = 'lock', name = self.waitQueue } = parseWaitQueue(self.waitQueue) ?? {};
+      const state = self.lost.aborted ? 'lost' : self.#released === null ? 'held' : 'released';
+      return { [kind]: name, token: self.token, state, remainingMs: Math.round(self.remainingMs) };
+    });
+  }
+
   /**
    * Internal: programs call `db.lock` or a similar method instead. `sequentialKey` is the key that represents this
    * holder.
@@ -70,6 +82,7 @@ export class LockHandle implements AsyncDisposable {
     this.waitQueue = waitQueue;
     this.token = token;
     this.#lease = lease;
+    lease.explainLoss = (reason) => namedError(waitQueue, reason, ' was lost');
     this.#stopMonitoring = monitor.monitor({ key: sequentialKey, revision: token }, lease);
   }
 
@@ -120,40 +133,46 @@ export interface AcquireAttempt {
 /**
  * Grants a lease and calls `attempt`, which tries to acquire a lock or similar resource by writing keys with that
  * lease. If the attempt fails, this function revokes the lease. That deletes the keys, and any write of the attempt
- * that is still in flight then fails. If the lease or the session was lost, the attempt is repeated with a new lease.
+ * that is still in flight then fails. After a transient failure or the loss of the lease, the attempt is repeated with a
+ * new lease.
  */
 export async function acquireWithLease<T>(
-  { calls, leases, who }: CoordinationContext,
+  context: CoordinationContext,
   waitQueue: string,
   options: LockOptions,
   attempt: (attempt: AcquireAttempt) => Promise<T>,
 ): Promise<T> {
   checkOptionNames('hold', options);
-  if (typeof (options.who ?? '') !== 'string') {
-    throw new QuorateError('INVALID_ARGUMENT', '"who" must be a string');
-  }
-  const deadline = new WaitDeadline(calls, waitQueue, options);
+  const { ttlMs = TTL_MS, who = context.who } = options;
+  if (typeof who !== 'string') throw new QuorateError('INVALID_ARGUMENT', '"who" must be a string');
+  const deadline = new WaitDeadline(context.calls, waitQueue, options);
+  return await withNameInError(
+    waitQueue,
+    attemptUntilDone(context, ttlMs, deadline, (lease) => attempt({ lease, deadline, who })),
+  );
+}
+
+async function attemptUntilDone<T>(
+  { calls, leases }: CoordinationContext,
+  ttlMs: number,
+  deadline: WaitDeadline,
+  attempt: (lease: Lease) => Promise<T>,
+): Promise<T> {
   for (;;) {
-    const lease = await leases.grantRenewed({ ttlMs: options.ttlMs ?? TTL_MS, ...deadline.limits() });
+    const lease = await deadline.repeat((limits) => leases.grantRenewed({ ttlMs, ...limits }));
     try {
-      return await attempt({ lease, deadline, who: options.who ?? who });
+      return await attempt(lease);
     } catch (error) {
       await calls.waitAtMost(lease.end(), CLEANUP_LIMITS);
-      if (!lease.lost.aborted && !isLeaseOrSessionGone(error)) throw error;
+      if (isTransient(error)) await deadline.backOff(error);
+      else if (!lease.lost.aborted && !isLeaseGone(error)) throw error;
+      // A lease that this client has given up can outlast an outage. The next attempt would then wait behind its own
+      // old key, and a barrier would count this program twice.
+      await deadline.revoke(lease);
     }
   }
 }
 
-/**
- * Error codes which show that the client's lease or session is gone. After one of these errors, the client starts a new
- * attempt to acquire the lock.
- */
-const EXPIRY_CODES: ReadonlySet<string> = new Set([
-  'LEASE_NOT_FOUND',
-  'SESSION_EXPIRED',
-  'SESSION_NOT_OWNED',
-]);
-
-function isLeaseOrSessionGone(error: unknown): boolean {
-  return QuorateError.is(error) && EXPIRY_CODES.has(error.code);
+function isLeaseGone(error: unknown): boolean {
+  return QuorateError.is(error) && error.code === 'LEASE_NOT_FOUND';
 }

@@ -3,6 +3,7 @@
  * another client. The holder must be notified, because another program can then acquire the lock.
  */
 import { QuorateError } from '../../wire/errors.ts';
+import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
 import { RENEWALS_PER_TTL, WATCH_PROGRESS_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
@@ -49,7 +50,7 @@ export class LockKeyMonitor {
       undo = NO_OP;
     };
     const onDeleted = (): void => {
-      const message = `the sequential key ${sequentialKey.key} was deleted`;
+      const message = `${describeWaitQueue(sequentialKey.key)} was lost: its key was deleted, or its lease has ended`;
       void lease.end(undefined, new QuorateError('LEASE_NOT_FOUND', message));
     };
     const poll = async (): Promise<void> => {

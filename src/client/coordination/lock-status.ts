@@ -3,6 +3,7 @@ import { checkOptionNames } from '../arguments/checked-options.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
 import type { CoordinationContext } from './lock-handle.ts';
+import { withNameInError } from './named-errors.ts';
 import { waitQueuePrefixText } from './wait-queue.ts';
 
 export interface LockContender {
@@ -24,14 +25,23 @@ export interface LockStatus {
 }
 
 export async function lockStatus(
-  { store, calls, leases }: CoordinationContext,
+  context: CoordinationContext,
   name: string,
   options: CallOptions,
 ): Promise<LockStatus> {
   checkOptionNames('call', options);
+  const prefix = waitQueuePrefixText('lock', name);
+  return await withNameInError(prefix, readStatus(context, prefix, options));
+}
+
+async function readStatus(
+  { store, calls, leases }: CoordinationContext,
+  prefix: string,
+  options: CallOptions,
+): Promise<LockStatus> {
   const limits = calls.deadline(options);
   const waitQueue: LockContender[] = [];
-  for await (const sequentialKey of store.scan({ prefix: waitQueuePrefixText('lock', name) }, limits())) {
+  for await (const sequentialKey of store.scan({ prefix }, limits())) {
     // Check the deadline of the whole call: `limits()` throws once it has passed. The scan does not do this, because
     // its timeout applies to each page separately.
     limits();

@@ -82,7 +82,7 @@ export class Queue {
         fence: { waitQueue: this.#workers, token },
       };
       for (;;) {
-        const { revision, item } = await deadline.retryIfOverloaded((limits) => this.#findUnclaimed(limits));
+        const { revision, item } = await deadline.retry((limits) => this.#findUnclaimed(limits));
         if (item === null) {
           const items = { start: this.#items, end: this.#workers };
           await deadline.waitForChange({ in: items, from: revision + 1, filter: 'all' }, lease.lost);
@@ -95,7 +95,7 @@ export class Queue {
         const claim = { put: taken, value: who, lease } as const;
         const isThere = { key: item, operator: '>', version: 0 } as const;
         const take = { when: [isThere], do: [claim, leave, { get: item }] } as const;
-        const claimed = await deadline.retryIfOverloaded((limits) => store.txn(take, limits));
+        const claimed = await deadline.retry((limits) => store.txn(take, limits));
         const entry = claimed.results[2];
         const held = { waitQueue: taken, token: claimed.revision, sequentialKey: taken, lease };
         if (entry !== undefined) return new Job(this.#context, entry, held);

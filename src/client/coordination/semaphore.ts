@@ -1,3 +1,5 @@
+import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
+import { printAs } from '../arguments/print.ts';
 import { checkInteger } from '../arguments/checked-options.ts';
 import {
   LockHandle,
@@ -23,6 +25,10 @@ export class Semaphore {
   readonly #held: string;
   readonly #next: string;
 
+  static {
+    printAs(this, (self) => ({ name: parseWaitQueue(self.#waitQueue)?.name, permits: self.#permits }));
+  }
+
   /** Internal: programs call `db.semaphore` instead. */
   constructor(context: CoordinationContext, name: string, permits: number) {
     this.#context = context;
@@ -41,7 +47,7 @@ export class Semaphore {
       const permit = { put: this.#held, value: attempt.who, sequential: true, lease: attempt.lease } as const;
       const leave = { delete: sequentialKeyText(this.#next, token), fence: first };
       const take = { do: [permit, leave] } as const;
-      const { revision } = await attempt.deadline.retryIfOverloaded((limits) =>
+      const { revision } = await attempt.deadline.retry((limits) =>
         this.#context.store.txn(take, limits),
       );
       const key = sequentialKeyText(this.#held, revision);
@@ -57,7 +63,7 @@ export class Semaphore {
   async #waitForPermit({ lease, deadline }: AcquireAttempt): Promise<void> {
     const held = { prefix: this.#held };
     for (;;) {
-      const { results, revision } = await deadline.retryIfOverloaded((limits) =>
+      const { results, revision } = await deadline.repeat((limits) =>
         this.#context.store.txn({ do: [{ count: held }] }, limits),
       );
       if (results[0] < this.#permits) return;

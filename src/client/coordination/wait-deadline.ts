@@ -1,19 +1,22 @@
 /** The deadline and abort signal of a call that waits for other programs, such as `db.lock`. */
 import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { describeWaitQueue, parseWaitQueue, type WaitQueueKind } from '../../wire/keys/wait-queue-keys.ts';
+import type { Lease } from '../leases/lease.ts';
 import { type RequestSender, CLEANUP_LIMITS } from '../requests/request-sender.ts';
 import { type TimeoutAndSignal, MAX_TIMEOUT_MS } from '../arguments/checked-options.ts';
-import { OVERLOADED_RETRY_MS, WATCH_PROGRESS_MS } from '../engine/rules/timeouts-and-limits.ts';
+import { retryDelayMs } from '../engine/rules/retry-policy.ts';
+import { WATCH_PROGRESS_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { Key } from '../arguments/keys.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { type Range, keyOrRangeToWire } from '../arguments/ranges.ts';
 
 export interface WaitOptions extends CallOptions {
   /**
-   * How long to wait, in milliseconds: above 0 and up to 2^31 - 1. With `Infinity` the call waits without a limit, even
-   * across failovers.
+   * How long to wait, in milliseconds: above 0 and up to 2^31 - 1, or `Infinity`. The call then rejects with TIMEOUT, or
+   * with the error that says why the cluster is not available. The `timeoutMs` of `connect` does not apply.
    *
-   * @default the connection's `timeoutMs`
+   * @default Infinity: the call also waits through failovers, outages and overload
    */
   readonly timeoutMs?: number | undefined;
 
@@ -32,15 +35,36 @@ export interface KeyChangeFilter {
   readonly filter: WatchFilter;
 }
 
+/** What has not happened when a wait times out. */
+const NOT_IN_TIME: Readonly<Record<WaitQueueKind, string>> = {
+  lock: 'was not free',
+  election: 'was not won',
+  semaphore: 'had no free permit',
+  barrier: 'did not open',
+  queue: 'had no job',
+};
+
+/**
+ * Whether the error comes from a failover, an outage or overload, which a waiting call outlasts. The limit on leases is
+ * reported instead, because it usually lasts until an operator acts.
+ */
+export function isTransient(error: unknown): error is QuorateError {
+  if (!QuorateError.is(error)) return false;
+  const { code, retryable } = error;
+  return code === 'SESSION_EXPIRED' || code === 'SESSION_NOT_OWNED' || (retryable && code !== 'TOO_MANY_LEASES');
+}
+
 export class WaitDeadline {
   readonly #calls: RequestSender;
   readonly #waitQueue: string;
   readonly #timeoutMs: number;
   readonly #until: number;
   readonly #signal: AbortSignal | undefined;
+  /** Number of transient failures since the last response. The backoff grows with it. */
+  #failures = 0;
 
   /** `waitQueue` is the key prefix of the lock or other resource to wait for. It is used only in error messages. */
-  constructor(calls: RequestSender, waitQueue: string, { timeoutMs, signal }: WaitOptions) {
+  constructor(calls: RequestSender, waitQueue: string, { timeoutMs = Infinity, signal }: WaitOptions) {
     this.#calls = calls;
     this.#waitQueue = waitQueue;
     const isEndless = timeoutMs === Infinity;
@@ -51,17 +75,50 @@ export class WaitDeadline {
   }
 
   /**
-   * Runs a request, and retries it as long as it fails with OVERLOADED. Without the retries, a program that waits for a
-   * lock would lose its position among the waiting programs.
+   * Runs a request, and retries it after each transient failure that has changed nothing. Without the retries, a program
+   * that waits for a lock would lose its position among the waiting programs.
    */
-  async retryIfOverloaded<T>(send: (limits: TimeoutAndSignal) => Promise<T>): Promise<T> {
+  async retry<T>(send: (limits: TimeoutAndSignal) => Promise<T>): Promise<T> {
+    return await this.#sendUntilAnswered(send, ({ outcome }) => outcome === 'not-applied');
+  }
+
+  /** Like `retry`, for a request that is harmless to apply twice: it is also retried if its outcome is unknown. */
+  async repeat<T>(send: (limits: TimeoutAndSignal) => Promise<T>): Promise<T> {
+    return await this.#sendUntilAnswered(send, () => true);
+  }
+
+  async #sendUntilAnswered<T>(
+    send: (limits: TimeoutAndSignal) => Promise<T>,
+    isSafe: (error: QuorateError) => boolean,
+  ): Promise<T> {
     for (;;) {
       try {
-        return await send(this.limits());
+        const response = await send(this.limits());
+        this.#failures = 0;
+        return response;
       } catch (error) {
-        if (!QuorateError.is(error) || error.code !== 'OVERLOADED') throw error;
-        await this.#calls.pause(error.details.retryAfterMs ?? OVERLOADED_RETRY_MS, this.limits());
+        if (!isTransient(error) || !isSafe(error)) throw error;
+        await this.backOff(error);
       }
+    }
+  }
+
+  /** Pauses after a transient failure. Throws `error` if the deadline passes, because it says why the call failed. */
+  async backOff(error: QuorateError): Promise<void> {
+    const { driver } = this.#calls;
+    const pauseMs = (error.details.retryAfterMs ?? 0) + retryDelayMs(this.#failures, () => driver.random());
+    this.#failures += 1;
+    const leftMs = this.#until - driver.now();
+    if (leftMs > 0) await this.#calls.pause(pauseMs, { timeoutMs: leftMs, signal: this.#signal });
+    if (pauseMs >= leftMs || driver.now() >= this.#until) throw error;
+  }
+
+  /** Revokes a lease, even through an outage. Afterwards the lease and its keys are certainly gone. */
+  async revoke(lease: Lease): Promise<void> {
+    try {
+      await this.repeat((limits) => lease.revoke(limits));
+    } catch (error) {
+      if (!QuorateError.is(error) || error.code !== 'LEASE_NOT_FOUND') throw error;
     }
   }
 
@@ -69,20 +126,22 @@ export class WaitDeadline {
   limits(): TimeoutAndSignal {
     const leftMs = this.#until - this.#calls.driver.now();
     if (leftMs > 0) return { timeoutMs: Math.min(leftMs, MAX_TIMEOUT_MS), signal: this.#signal };
-    const message = `${this.#waitQueue} was not free within ${this.#timeoutMs} ms`;
+    const missed = NOT_IN_TIME[parseWaitQueue(this.#waitQueue)?.kind ?? 'lock'];
+    const message = `${describeWaitQueue(this.#waitQueue)} ${missed} within ${this.#timeoutMs} ms`;
     throw new QuorateError('TIMEOUT', message, { outcome: 'not-applied' });
   }
 
-  /** Returns the timeout and signal for a cleanup request, which must run even after the deadline or an abort. */
-  cleanupLimits(): TimeoutAndSignal {
+  /** Returns the deadline for cleanup requests, which must run even after this deadline or an abort. */
+  forCleanup(): WaitDeadline {
     const isLate = this.#until - this.#calls.driver.now() < CLEANUP_LIMITS.timeoutMs;
-    return isLate || this.#signal?.aborted === true ? CLEANUP_LIMITS : this.limits();
+    if (!isLate && this.#signal?.aborted !== true) return this;
+    return new WaitDeadline(this.#calls, this.#waitQueue, CLEANUP_LIMITS);
   }
 
   /**
    * Waits until one of the given keys changes. Also resolves without a change at the deadline, when the call is
-   * aborted, or if revision `from` was compacted. The caller must therefore read the keys again afterwards. Throws if
-   * `lost`, the signal that reports the loss of the caller's lease, aborts.
+   * aborted, if revision `from` was compacted, or after a transient failure of the watch. The caller must therefore read
+   * the keys again afterwards. Throws if `lost`, the signal that reports the loss of the caller's lease, aborts.
    */
   async waitForChange({ in: target, from, filter }: KeyChangeFilter, lost?: AbortSignal): Promise<void> {
     lost?.throwIfAborted();
@@ -101,6 +160,9 @@ export class WaitDeadline {
         undo.push(() => stream.close(), driver.schedule(timeoutMs, wake));
         undo.push(driver.onAbort(signal, wake), driver.onAbort(lost, wake));
       });
+    } catch (error) {
+      if (!isTransient(error)) throw error;
+      await this.backOff(error);
     } finally {
       for (const each of undo) each();
     }

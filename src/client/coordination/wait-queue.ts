@@ -35,19 +35,19 @@ export async function enqueueAndWaitUntilFirst(
 ): Promise<number> {
   const enqueue = { put: waitQueue, value, sequential: true, lease } as const;
   const take = { do: [enqueue, lastTwoKeysScanStep({ prefix: waitQueue })] } as const;
-  const taken = await deadline.retryIfOverloaded((limits) => store.txn(take, limits));
+  const taken = await deadline.retry((limits) => store.txn(take, limits));
   const token = taken.revision;
   const mine = sequentialKeyText(waitQueue, token);
   let { revision } = taken;
   let [, last] = taken.results;
   for (;;) {
     const [own, before] = last.entries;
-    if (own?.key !== mine) throw new QuorateError('LEASE_NOT_FOUND', `the sequential key ${mine} is gone`);
+    if (own?.key !== mine) throw new QuorateError('LEASE_NOT_FOUND', 'the place among the waiting programs is gone');
     lease.lost.throwIfAborted();
     if (before === undefined) return token;
     await deadline.waitForChange({ in: before.key, from: revision + 1, filter: 'deletes' }, lease.lost);
     const query = { do: [lastTwoKeysScanStep({ start: waitQueue, end: `${mine}\0` })] } as const;
-    const seen = await deadline.retryIfOverloaded((limits) => store.txn(query, limits));
+    const seen = await deadline.repeat((limits) => store.txn(query, limits));
     ({ revision } = seen);
     [last] = seen.results;
   }

@@ -8,7 +8,7 @@ import {
   checkOptionNames,
   toConditions,
   checkBoolean,
-  checkInt64,
+  checkAmount,
   toLeaseField,
   checkArray,
   checkReadOptions,
@@ -18,7 +18,7 @@ import {
   checkInteger,
 } from '../arguments/checked-options.ts';
 import { checkCodec, type Codec, IDENTITY_CODEC } from '../arguments/codec.ts';
-import { toFenceField, withFenceInError } from '../arguments/fence.ts';
+import { type LockNames, toFenceField, withFenceInError } from '../arguments/fence.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { Key } from '../arguments/keys.ts';
@@ -52,13 +52,13 @@ import { transact, type Transaction } from './transact.ts';
 import { type AnyTxn, toTxn } from './txn-encode.ts';
 import { copySteps, txnResult } from './txn-results.ts';
 import type { AnyTxnResult, StrictTxn, TxnSuccess, TxnResult, TxnStep } from './txn-types.ts';
-import type { KeyspaceView } from '../arguments/keyspace-view.ts';
+import { type KeyspaceView, WHOLE_STORE } from '../arguments/keyspace-view.ts';
 import { type CacheOptions, NearCache } from '../watch/near-cache.ts';
 import type { WatchOptions } from '../watch/watch-options.ts';
 import { Watch } from '../watch/watch.ts';
 
 const NO_OPTIONS = {};
-const DEFAULT_PUT_FIELDS = toPutFields(NO_OPTIONS);
+const DEFAULT_PUT_FIELDS = toPutFields(NO_OPTIONS, WHOLE_STORE);
 const MAX_ATTEMPTS = 16;
 
 /**
@@ -79,22 +79,14 @@ export class Keyspace<In, Out> {
     this.#view = view;
   }
 
-  /**
-   * Returns a view that prepends `prefix` to every key: in `db.namespace('settings/')`, the key `a` is stored as
-   * `settings/a`. Ranges are limited to the namespace, so `{ prefix: '' }` selects the whole namespace. Namespaces can
-   * be nested.
-   */
-  namespace(prefix: Key): Keyspace<In, Out> {
-    return new Keyspace(this.#calls, this.#view.withPrefix(prefix));
-  }
-
   /** Returns a view of the same keys whose values pass through a codec: `db.withCodec(json<Settings>())`. */
   withCodec<NewIn, NewOut>(codec: Codec<NewIn, NewOut>): Keyspace<NewIn, NewOut> {
     return new Keyspace(this.#calls, this.#view.withCodec(checkCodec(codec)));
   }
 
   /**
-   * Writes a value. Rejects with CONFLICT if a condition in `options` does not hold.
+   * Writes a value: text or bytes. To write objects, use `db.withCodec(json())`. Rejects with CONFLICT if a condition in
+   * `options` does not hold.
    *
    * Writes to the same key take effect in the order of the calls, even if the program does not await each one. To keep
    * that order, a refused write is not retried once a later write to its key may have been applied. The refused write
@@ -104,7 +96,7 @@ export class Keyspace<In, Out> {
     let fence: Fence | undefined;
     // Build the operation lazily, so that a put is not encoded if the client refuses it because of overload.
     const operation = (): Operation => {
-      const terms = options === NO_OPTIONS ? DEFAULT_PUT_FIELDS : toPutFields(options);
+      const terms = options === NO_OPTIONS ? DEFAULT_PUT_FIELDS : toPutFields(options, this.#view);
       fence = terms.fence;
       return { type: 'put', key: this.#view.key(key), value: this.#view.value(value), ...terms };
     };
@@ -137,7 +129,7 @@ export class Keyspace<In, Out> {
   /** Deletes a key, or atomically deletes all keys in a range. */
   async delete(target: Key | Range, options: DeleteOptions = NO_OPTIONS): Promise<DeleteResult<Out>> {
     checkOptionNames('delete', options);
-    const fenced = toFenceField(options);
+    const fenced = toFenceField(options, this.#view);
     const pending = this.#calls.write(options, {
       type: 'delete',
       target: this.#view.target(target),
@@ -155,13 +147,13 @@ export class Keyspace<In, Out> {
    */
   async increment(
     key: Key,
-    by: bigint = 1n,
+    by: number | bigint = 1,
     options: IncrementOptions = NO_OPTIONS,
   ): Promise<IncrementResult> {
     checkOptionNames('increment', options);
-    checkInt64('an increment', by);
-    const fenced = toFenceField(options);
-    const operation: Operation = { type: 'increment', key: this.#view.key(key), by, ...fenced };
+    const amount = checkAmount(by);
+    const fenced = toFenceField(options, this.#view);
+    const operation: Operation = { type: 'increment', key: this.#view.key(key), by: amount, ...fenced };
     const response = this.#calls
       .write(options, operation)
       .then((received) => writeResponseOf('increment', received));
@@ -251,7 +243,7 @@ export class Keyspace<In, Out> {
     const maxAttempts = checkInteger('maxAttempts', options.maxAttempts ?? MAX_ATTEMPTS, 1);
     const limits = this.#calls.deadline(options);
     // Validate `fence` before running the function, so that an invalid option fails at once.
-    const checked = toFenceField(options);
+    const checked = toFenceField(options, this.#view);
     const { fence } = options;
     const shown = fence === undefined ? {} : { fence };
     const encoded = this.withCodec(IDENTITY_CODEC);
@@ -306,13 +298,13 @@ export class Keyspace<In, Out> {
 /** The part of a put operation that its options determine. */
 type PutFields = Omit<Extract<Operation, { type: 'put' }>, 'type' | 'key' | 'value'>;
 
-function toPutFields(options: PutOptions): PutFields {
+function toPutFields(options: PutOptions, names: LockNames): PutFields {
   checkOptionNames('put', options);
   return {
     conditions: toConditions(options),
     returnPrevious: checkBoolean('returnPrevious', options.returnPrevious, false),
     ...toLeaseField(options),
     ...sequentialOptionOf(options),
-    ...toFenceField(options),
+    ...toFenceField(options, names),
   };
 }

@@ -6,7 +6,7 @@
  * 3. If a key has changed, the function runs again after a backoff, until the attempts or the time are used up.
  */
 import { QuorateError } from '../../wire/errors.ts';
-import { checkNoUnknownFields, checkInt64, toLeaseField, checkArray } from '../arguments/checked-options.ts';
+import { checkNoUnknownFields, checkAmount, toLeaseField, checkArray } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { keyText } from '../arguments/keys.ts';
 import type { Key } from '../arguments/keys.ts';
@@ -144,12 +144,12 @@ export class Transaction<In = Value, Out = Uint8Array> {
   }
 
   /** Adds to a counter without reading it, so that concurrent increments do not conflict. */
-  increment(key: Key, by: bigint = 1n): void {
+  increment(key: Key, by: number | bigint = 1): void {
     const earlier = this.#writes.get(this.#view.name(key));
     if (earlier !== undefined && earlier.type !== 'increment') throw setAndIncrementError(key);
     this.#bufferWrite(key, {
       type: 'increment',
-      by: checkInt64('by', checkInt64('by', by) + (earlier?.by ?? 0n)),
+      by: checkAmount(checkAmount(by) + (earlier?.by ?? 0n)),
     });
   }
 

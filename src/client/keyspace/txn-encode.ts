@@ -18,6 +18,7 @@ import {
   toConditions,
   toRevisionFilter,
   checkBoolean,
+  checkAmount,
   checkInt64,
   toLeaseField,
   checkArray,
@@ -99,27 +100,27 @@ function toStep<In>(step: TxnStep<In>, view: KeyspaceView<In, unknown>): WireSte
       type: 'put',
       key: view.key(step.put),
       value,
-      ...toPutDeleteOptionFields(step),
+      ...toPutDeleteOptionFields(step, view),
       ...toLeaseField(step),
       ...sequentialOptionOf(step),
     };
   }
   if ('delete' in step)
-    return { type: 'delete', target: view.target(step.delete), ...toPutDeleteOptionFields(step) };
+    return { type: 'delete', target: view.target(step.delete), ...toPutDeleteOptionFields(step, view) };
   if ('increment' in step) {
-    const by = checkInt64('by', step.by ?? 1n);
-    return { type: 'increment', key: view.key(step.increment), by, ...toFenceField(step) };
+    const by = checkAmount(step.by ?? 1);
+    return { type: 'increment', key: view.key(step.increment), by, ...toFenceField(step, view) };
   }
   return 'txn' in step ? toTxn(step.txn, view) : toReadStep(step, view);
 }
 
-function toPutDeleteOptionFields(step: Parameters<typeof toConditions>[0]): {
+function toPutDeleteOptionFields(step: Parameters<typeof toConditions>[0], view: KeyspaceView<never, unknown>): {
   readonly conditions: ReturnType<typeof toConditions>;
   readonly returnPrevious: boolean;
   readonly fence?: Fence;
 } {
   const returnPrevious = checkBoolean('returnPrevious', step.returnPrevious, false);
-  return { conditions: toConditions(step), returnPrevious, ...toFenceField(step) };
+  return { conditions: toConditions(step), returnPrevious, ...toFenceField(step, view) };
 }
 
 function toReadStep(

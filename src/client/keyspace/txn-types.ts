@@ -85,8 +85,8 @@ export interface DeleteStep extends KeyConditions, FenceOptions {
 
 export interface IncrementStep extends FenceOptions {
   readonly increment: Key;
-  /** @default 1n */
-  readonly by?: bigint | undefined;
+  /** @default 1 */
+  readonly by?: number | bigint | undefined;
 }
 
 interface HistoricalStep {

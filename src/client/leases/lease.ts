@@ -2,6 +2,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import { MAX_TIMEOUT_MS } from '../arguments/checked-options.ts';
 import { RENEWALS_PER_TTL } from '../engine/rules/timeouts-and-limits.ts';
 import type { CallOptions } from '../arguments/options.ts';
+import { printAs } from '../arguments/print.ts';
 import type { ClockReading } from '../requests/platform.ts';
 
 /** The client functions that a `Lease` needs. */
@@ -43,6 +44,12 @@ export class Lease implements AsyncDisposable {
   #failure: QuorateError | null = null;
   #isRenewing = false;
   #ended = false;
+  /** Internal: converts the reason of `lost`, so that it names the lock that this lease keeps. */
+  explainLoss: (reason: QuorateError) => QuorateError = (reason) => reason;
+
+  static {
+    printAs(this, ({ id, ttlMs, remainingMs }) => ({ id, ttlMs, remainingMs: Math.round(remainingMs) }));
+  }
 
   /** Internal: programs call `db.lease` instead. */
   constructor({ id, ttlMs, sentAt }: LeaseGrantInfo, context: LeaseContext) {
@@ -107,7 +114,7 @@ export class Lease implements AsyncDisposable {
   abandon(reason: QuorateError): void {
     if (this.#ended) return;
     this.#stopRenewing();
-    this.#lost.abort(reason);
+    this.#lost.abort(this.explainLoss(reason));
   }
 
   /** Returns the lease for `JSON.stringify`, with the id as a decimal string because JSON has no bigints. */

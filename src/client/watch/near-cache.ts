@@ -7,6 +7,7 @@ import type { WatchStatus } from '../engine/watch-tracker.ts';
 import { compareKeys } from '../arguments/keys.ts';
 import type { Key } from '../arguments/keys.ts';
 import type { CallOptions } from '../arguments/options.ts';
+import { printAs } from '../arguments/print.ts';
 import type { Range } from '../arguments/ranges.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import { CacheAgeTracker, NEVER } from './cache-age.ts';
@@ -52,6 +53,10 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   #cancelPause: () => void = () => {};
   /** The error that closed the cache; null while the cache is open. */
   #end: QuorateError | null = null;
+
+  static {
+    printAs(this, (self) => ({ range: self.#range, size: self.#entries?.size, revision: self.revision, ageMs: Math.round(self.ageMs), closed: self.#end !== null }));
+  }
 
   /** Internal: programs call `db.cache` instead. */
   constructor(calls: RequestSender, view: KeyspaceView<never, Out>, range: Range, options: CacheOptions) {

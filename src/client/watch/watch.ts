@@ -8,6 +8,7 @@ import type { WatchUpdate } from '../engine/state/open-watch.ts';
 import type { WatchStatus } from '../engine/watch-tracker.ts';
 import type { Key } from '../arguments/keys.ts';
 import type { RecordPage } from '../requests/read-queries-and-pages.ts';
+import { printAs } from '../arguments/print.ts';
 import type { Range } from '../arguments/ranges.ts';
 import { fetchPages } from '../requests/scan.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
@@ -58,6 +59,10 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
   #stream: WatchStream | null = null;
   #revision = 0;
   #release: () => void = () => {};
+
+  static {
+    printAs(this, (self) => ({ ...self.status(), closed: self.#closed.signal.aborted }));
+  }
 
   /** Internal: programs call `db.watch` instead. */
   constructor(

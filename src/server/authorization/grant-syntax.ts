@@ -12,7 +12,7 @@
 import { isUtf8 } from 'node:buffer';
 import { type Grant, type KeyGrant, targetOf } from '../../kv/access/rules.ts';
 import { keyToLatin1, prefixTextRange, type TextRange } from '../../kv/tables/key-text.ts';
-import { type WaitQueueKind, waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
+import { WAIT_QUEUE_KINDS, type WaitQueueKind, waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import { formatKeyRange, parseKeyRange, parsePattern } from '../config/key-patterns.ts';
 
 /** The syntax of a right. `argument` describes its argument for error messages, and is null if it takes no argument. */
@@ -20,13 +20,6 @@ type RightSyntax =
   | { readonly argument: null; readonly grants: readonly Grant[] }
   | { readonly argument: string; readonly grants: (text: string) => readonly Grant[] | null };
 
-const WAIT_QUEUE_KINDS = [
-  'lock',
-  'election',
-  'semaphore',
-  'barrier',
-  'queue',
-] as const satisfies WaitQueueKind[];
 const KEYS = 'a key such as config/db, or a prefix such as config/*';
 
 export const RIGHTS: ReadonlyMap<string, RightSyntax> = new Map<string, RightSyntax>([

@@ -2,7 +2,9 @@
 import type { AccessRight } from '../../kv/access/required-rights.ts';
 import { codeOfDenial, type Denial } from '../../kv/access/rights.ts';
 import { type Sender, userNameOf } from '../../kv/contract/principal.ts';
+import { keyAfter, type TextRange } from '../../kv/tables/key-text.ts';
 import type { ErrorCode, ErrorDetails } from '../../wire/errors.ts';
+import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { formatKeyRange } from '../config/key-patterns.ts';
 
 export interface RequestRejection {
@@ -38,9 +40,16 @@ export function describeDenial({ principal }: Sender, denial: Denial | null): Re
 
 /** Names the missing right as it is written in the rules. */
 function describeRight(needed: AccessRight): string {
-  return 'keys' in needed
-    ? `${needed.right} ${formatKeyRange(needed.keys)}`
-    : RIGHT_DESCRIPTIONS[needed.right];
+  if (!('keys' in needed)) return RIGHT_DESCRIPTIONS[needed.right];
+  return describeWaitQueueRight(needed.keys) ?? `${needed.right} ${formatKeyRange(needed.keys)}`;
+}
+
+/** Names the right to a lock, election, semaphore, barrier or queue. Returns null unless all `keys` belong to one. */
+function describeWaitQueueRight({ start, end }: TextRange): string | null {
+  const found = parseWaitQueue(start);
+  if (found === null || end === null || !end.startsWith(start.slice(0, start.indexOf('#')))) return null;
+  const name = formatKeyRange({ start: found.name, end: keyAfter(found.name) });
+  return `use ${found.kind} "${name}" (right: ${found.kind} ${name})`;
 }
 
 const RIGHT_DESCRIPTIONS = {

@@ -13,18 +13,38 @@ import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../errors.ts';
 import { encoder } from '../bytes/text-coders.ts';
 
-export type WaitQueueKind = 'lock' | 'election' | 'semaphore' | 'barrier' | 'queue';
+export const WAIT_QUEUE_KINDS = ['lock', 'election', 'semaphore', 'barrier', 'queue'] as const;
+export type WaitQueueKind = (typeof WAIT_QUEUE_KINDS)[number];
 
 const LONE_SURROGATE = /\p{Surrogate}/u;
 const SEQUENTIAL_SUFFIX_DIGITS = 16;
 
 /** Returns the key prefix of the wait queue of the named lock, election, semaphore, barrier or queue. */
 export function waitQueuePrefix(kind: WaitQueueKind, name: string): Bytes {
-  if (typeof name !== 'string' || name === '' || LONE_SURROGATE.test(name)) {
-    throw new QuorateError('INVALID_ARGUMENT', `the name of a ${kind} must be a non-empty string`);
-  }
-  const escaped = name.replaceAll('%', '%25').replaceAll('#', '%23');
+  const escaped = checkWaitQueueName(kind, name).replaceAll('%', '%25').replaceAll('#', '%23');
   return encoder.encode(`~${kind}/${escaped}#`);
+}
+
+/** Returns `namespace` followed by `name`. Throws unless `name` is non-empty text and `namespace` is text. */
+export function checkWaitQueueName(kind: WaitQueueKind, name: string, namespace = ''): string {
+  if (typeof name !== 'string' || name === '' || LONE_SURROGATE.test(name)) {
+    throw new QuorateError('INVALID_ARGUMENT', `the name of the ${kind} must be a non-empty string`);
+  }
+  if (!LONE_SURROGATE.test(namespace)) return namespace + name;
+  throw new QuorateError('INVALID_ARGUMENT', `${kind} "${name}" needs a namespace whose prefix is UTF-8`);
+}
+
+/** Returns the kind and the name of the wait queue that a key or prefix belongs to; null for any other key. */
+export function parseWaitQueue(key: string): { readonly kind: WaitQueueKind; readonly name: string } | null {
+  const [, word, escaped = ''] = /^~(\w+)\/([^#]+)#/u.exec(key) ?? [];
+  const kind = WAIT_QUEUE_KINDS.find((each) => each === word);
+  return kind === undefined ? null : { kind, name: escaped.replaceAll('%23', '#').replaceAll('%25', '%') };
+}
+
+/** Returns the words for a key in messages: `lock "nightly"` for a key of that lock, and else the key in quotes. */
+export function describeWaitQueue(key: string): string {
+  const found = parseWaitQueue(key);
+  return found === null ? `"${key}"` : `${found.kind} "${found.name}"`;
 }
 
 /**

@@ -226,7 +226,7 @@ test.each<[string, (db: Db) => unknown]>([
     'timeoutMs is a number above 0, at most 2147483647, not "5000"',
     (db) => untyped(db, 'get', 'a', { timeoutMs: '5000' }),
   ],
-  ['an increment is a bigint of 64 bits, such as 1n, not 5', (db) => untyped(db, 'increment', 'a', 5)],
+  ['an increment is a safe integer or a bigint of 64 bits, not 0.5', (db) => db.increment('a', 0.5)],
   ['permits must be an integer >= 1, not 5n', (db) => untyped(db, 'semaphore', 'a', 5n)],
   ['a range is { prefix } or { start, end }; prefix or start is missing', (db) => untyped(db, 'delete', {})],
   [

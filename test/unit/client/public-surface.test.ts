@@ -70,10 +70,10 @@ test('a range is a prefix, or a start with or without an end', () => {
   expectTypeOf<[{ end: string }]>().not.toExtend<Takes<'delete'>>();
 });
 
-test('counters are bigints', () => {
+test('counters are bigints, and increments are bigints or numbers', () => {
   expectTypeOf<[string, bigint]>().toExtend<Takes<'increment'>>();
   expectTypeOf<[string]>().toExtend<Takes<'increment'>>();
-  expectTypeOf<[string, number]>().not.toExtend<Takes<'increment'>>();
+  expectTypeOf<[string, number]>().toExtend<Takes<'increment'>>();
   expectTypeOf<Awaited<ReturnType<Db['increment']>>['value']>().toEqualTypeOf<bigint>();
 });
 

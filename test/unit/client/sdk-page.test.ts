@@ -2,14 +2,15 @@ import { expect, test } from 'vitest';
 
 import { Db } from '../../../src/client/db.ts';
 import { Keyspace } from '../../../src/client/keyspace/keyspace.ts';
+import { Namespace } from '../../../src/client/namespace.ts';
 import { readText } from '../../tidy/repository.ts';
 
 /** The members of a `Db` that are not methods. */
 const FIELDS = ['fences', 'leases', 'sessions'] as const satisfies readonly (keyof Db)[];
 
 test('docs/sdk.md has one heading for each method of the SDK', () => {
-  const methods = [Db.prototype, Keyspace.prototype].flatMap((each) => Object.getOwnPropertyNames(each));
-  const expected = ['connect', ...FIELDS, ...methods.filter((name) => name !== 'constructor')];
+  const methods = [Db.prototype, Namespace.prototype, Keyspace.prototype].flatMap((each) => Object.getOwnPropertyNames(each));
+  const expected = ['connect', ...FIELDS, ...new Set(methods.filter((name) => name !== 'constructor'))];
   const headings = [...readText('docs/sdk.md').matchAll(/^## (.+)$/gmu)].map(([, name = '']) => name);
   expect(headings.toSorted()).toEqual(expected.toSorted());
 });

@@ -23,10 +23,10 @@ test('an overload error that arrives late does not extend the waiting time of th
   const options = { seeds: ['a:1'], discover: false, clusterId: null, clientName: 'test' };
   const driver = new EngineDriver(platform, { ...options, retry: true, sessions: true });
   const patience = new WaitDeadline(new RequestSender(driver, 5_000), '~lock/jobs#', { timeoutMs: 300 });
-  const rejected = patience.retryIfOverloaded(async () => {
+  const rejected = patience.retry(async () => {
     now = 250;
     throw new QuorateError('OVERLOADED', 'busy', { details: { retryAfterMs: 100 } });
   });
-  await expect(rejected).rejects.toMatchObject({ code: 'TIMEOUT' });
+  await expect(rejected).rejects.toMatchObject({ code: 'OVERLOADED' });
   expect(now).toBe(300);
 });

@@ -1,0 +1,75 @@
+/** Implements `lock`, `tryLock` and `withLock`. */
+import { QuorateError } from '../../wire/errors.ts';
+import { checkFunction, checkOptionNames } from '../arguments/checked-options.ts';
+import {
+  type AcquireAttempt,
+  acquireWithLease,
+  type CoordinationContext,
+  LockHandle,
+  type LockOptions,
+} from './lock-handle.ts';
+import { enqueueAndWaitUntilFirst, sequentialKeyText, waitQueuePrefixText } from './wait-queue.ts';
+
+export async function lock(
+  context: CoordinationContext,
+  name: string,
+  options: LockOptions,
+): Promise<LockHandle> {
+  const waitQueue = waitQueuePrefixText('lock', name);
+  return await acquireWithLease(context, waitQueue, options, async (attempt) => {
+    const token = await enqueueAndWaitUntilFirst(context, waitQueue, attempt.who, attempt);
+    return toHandle(context, waitQueue, token, attempt);
+  });
+}
+
+/** Joins the wait queue only if it is empty, so a failed try neither passes nor delays a waiting program. */
+export async function tryLock(
+  context: CoordinationContext,
+  name: string,
+  options: LockOptions,
+): Promise<LockHandle | undefined> {
+  checkOptionNames('hold', options);
+  const waitQueue = waitQueuePrefixText('lock', name);
+  const limited = { ...options, ...context.calls.limits(options) };
+  return await acquireWithLease(context, waitQueue, limited, async (attempt) => {
+    const { lease, deadline, who } = attempt;
+    const take = {
+      when: [{ prefix: waitQueue, version: 0 }],
+      do: [{ put: waitQueue, value: who, sequential: true, lease }],
+    } as const;
+    const { succeeded, revision } = await deadline.retry((limits) => context.store.txn(take, limits));
+    lease.lost.throwIfAborted();
+    if (succeeded) return toHandle(context, waitQueue, revision, attempt);
+    await context.calls.waitAtMost(lease.end(), deadline.forCleanup().limits());
+    return undefined;
+  });
+}
+
+export async function withLock<Result>(
+  context: CoordinationContext,
+  name: string,
+  work: (lock: LockHandle) => Result | Promise<Result>,
+  options: LockOptions,
+): Promise<Result> {
+  checkFunction('the second argument of withLock', work);
+  const held = await lock(context, name, options);
+  try {
+    const result = await work(held);
+    if (!held.lost.aborted) return result;
+    const cause: unknown = held.lost.reason;
+    const why = QuorateError.is(cause) ? cause.message : String(cause);
+    throw new QuorateError('LOCK_LOST', `the function has ended without its lock: ${why}`, { cause });
+  } finally {
+    await held.release();
+  }
+}
+
+function toHandle(
+  context: CoordinationContext,
+  waitQueue: string,
+  token: number,
+  { lease }: AcquireAttempt,
+): LockHandle {
+  const sequentialKey = sequentialKeyText(waitQueue, token);
+  return new LockHandle(context, { waitQueue, token, sequentialKey, lease });
+}

@@ -1,0 +1,136 @@
+import { checkCodec, type Codec } from './arguments/codec.ts';
+import type { Key } from './arguments/keys.ts';
+import type { KeyspaceView } from './arguments/keyspace-view.ts';
+import type { CallOptions, GrantOptions, LockToken } from './arguments/options.ts';
+import { printAs } from './arguments/print.ts';
+import { Barrier, Gate } from './coordination/barrier.ts';
+import { Election } from './coordination/election.ts';
+import { Fences, type VerifyResult } from './coordination/fences.ts';
+import type { CoordinationContext, LockHandle, LockOptions } from './coordination/lock-handle.ts';
+import { lockStatus, type LockStatus } from './coordination/lock-status.ts';
+import { lock, tryLock, withLock } from './coordination/lock.ts';
+import { Queue } from './coordination/queue.ts';
+import { Semaphore } from './coordination/semaphore.ts';
+import { Keyspace } from './keyspace/keyspace.ts';
+import type { Lease } from './leases/lease.ts';
+import type { Leases } from './leases/leases.ts';
+
+const NO_OPTIONS = {};
+
+/**
+ * The keys, locks, elections, semaphores, barriers and queues whose names begin with a prefix. A client is the namespace
+ * with the empty prefix. `In` is the type of the values that writes accept, and `Out` is the type of `entry.value`.
+ */
+export class Namespace<In, Out> extends Keyspace<In, Out> {
+  readonly #context: CoordinationContext;
+  readonly #view: KeyspaceView<In, Out>;
+  /** Grants, renews, inspects and revokes leases by id. A lease has no name, so all namespaces share these. */
+  readonly leases: Leases;
+  /** Manages fenced key prefixes, under which every write must carry the current fencing token of a lock. */
+  readonly fences: Fences;
+
+  static {
+    printAs(this, (self) => ({ prefix: self.#view.prefixText }));
+  }
+
+  /** Internal: programs call `connect`, `namespace` or `withCodec` instead. */
+  constructor(context: CoordinationContext, view: KeyspaceView<In, Out>) {
+    super(context.calls, view);
+    this.#context = context;
+    this.#view = view;
+    this.leases = context.leases;
+    this.fences = new Fences(context.calls, view);
+  }
+
+  /**
+   * Returns a view that prepends `prefix` to every key and name: in `db.namespace('app/')`, the key `a` is stored as
+   * `app/a`, and the lock `a` is the lock `app/a`. Ranges are limited to the namespace, so `{ prefix: '' }` selects all
+   * its keys. Namespaces can be nested, and keep the codec.
+   */
+  namespace(prefix: Key): Namespace<In, Out> {
+    return new Namespace(this.#context, this.#view.withPrefix(prefix));
+  }
+
+  /**
+   * Returns a view of the same namespace in which the values of keys, queues and elections pass through a codec:
+   * `db.withCodec(json<Settings>())`.
+   */
+  override withCodec<NewIn, NewOut>(codec: Codec<NewIn, NewOut>): Namespace<NewIn, NewOut> {
+    return new Namespace(this.#context, this.#view.withCodec(checkCodec(codec)));
+  }
+
+  /**
+   * Grants a lease that the SDK renews until it is revoked. When the lease expires or is revoked, the keys attached to
+   * it are deleted.
+   */
+  async lease(options: GrantOptions): Promise<Lease> {
+    return await this.leases.grantRenewed(options);
+  }
+
+  /**
+   * Waits for a lock and returns its handle. Waiting programs get the lock in the order in which they asked. The lock is
+   * held until `release` is called, or until `ttlMs` after the holder has crashed:
+   *
+   *   await using lock = await db.lock('jobs/nightly');
+   *   await db.put('jobs/nightly/state', 'done', { fence: lock });
+   */
+  async lock(name: string, options: LockOptions = NO_OPTIONS): Promise<LockHandle> {
+    return await lock(this.#context, this.#view.fullName('lock', name), options);
+  }
+
+  /**
+   * Takes a lock if it is free, and returns undefined if it is held. The call waits only for the cluster's answer, so
+   * `timeoutMs` has the default of the connection.
+   */
+  async tryLock(name: string, options: LockOptions = NO_OPTIONS): Promise<LockHandle | undefined> {
+    return await tryLock(this.#context, this.#view.fullName('lock', name), options);
+  }
+
+  /**
+   * Waits for a lock, runs `work`, and releases the lock. Returns what `work` returns, and rejects with what it throws.
+   * Rejects with LOCK_LOST if the lock was lost before `work` returned. `timeoutMs` and `signal` end only the wait.
+   */
+  async withLock<Result>(
+    name: string,
+    work: (lock: LockHandle) => Result | Promise<Result>,
+    options: LockOptions = NO_OPTIONS,
+  ): Promise<Result> {
+    return await withLock(this.#context, this.#view.fullName('lock', name), work, options);
+  }
+
+  /** Returns the holder of a lock and the programs that wait for it. */
+  async lockStatus(name: string, options: CallOptions = NO_OPTIONS): Promise<LockStatus> {
+    return await lockStatus(this.#context, this.#view.fullName('lock', name), options);
+  }
+
+  /** Returns a handle for the leader election with this name. Sends no request. */
+  election(name: string): Election<In, Out> {
+    return new Election(this.#context, this.#view.fullName('election', name), this.#view.codec);
+  }
+
+  /** Returns a lock that up to `permits` programs can hold at once. All programs must pass the same `permits`. */
+  semaphore(name: string, permits: number): Semaphore {
+    return new Semaphore(this.#context, this.#view.fullName('semaphore', name), permits);
+  }
+
+  /**
+   * With `parties`, returns a barrier at which that many programs wait for each other. Without `parties`, returns a
+   * gate at which programs wait while any program holds it closed.
+   */
+  barrier(name: string): Gate;
+  barrier(name: string, parties: number): Barrier;
+  barrier(name: string, parties?: number): Gate | Barrier {
+    const full = this.#view.fullName('barrier', name);
+    return parties === undefined ? new Gate(this.#context, full) : new Barrier(this.#context, full, parties);
+  }
+
+  /** Returns a work queue that gives each item to one worker at a time. If a worker dies, another gets its item. */
+  queue(name: string): Queue {
+    return new Queue(this.#context, this.#view.fullName('queue', name));
+  }
+
+  /** Checks whether a fencing token still belongs to the lock's holder. Use it to protect resources outside Quorate. */
+  async verify(grant: LockToken, options: CallOptions = NO_OPTIONS): Promise<VerifyResult> {
+    return await this.fences.verify(grant, options);
+  }
+}
