@@ -23,7 +23,7 @@ export async function connectWithPlatform(
 }
 
 /** Checks that the URL is a string, since JavaScript callers can pass any value. */
-function checkUrl(url: string): string {
+export function checkUrl(url: unknown): string {
   if (typeof url === 'string') return url;
   const message = `the URL must be a string such as "${DEFAULT_ENDPOINTS}", not ${describeValue(url)}`;
   throw new QuorateError('INVALID_ARGUMENT', message);

@@ -1,6 +1,7 @@
 import type { QuorateError } from '../wire/errors.ts';
 import { RequestSender } from './requests/request-sender.ts';
-import { checkOptionNames, checkInteger } from './arguments/checked-options.ts';
+import type { ServiceChange } from './requests/service-listeners.ts';
+import { checkFunction, checkOptionNames, checkInteger } from './arguments/checked-options.ts';
 import { IDENTITY_CODEC } from './arguments/codec.ts';
 import { printAs } from './arguments/print.ts';
 import { LockKeyMonitor } from './coordination/lock-key-monitor.ts';
@@ -17,14 +18,16 @@ import type { Value } from './arguments/values.ts';
 import { KeyspaceView } from './arguments/keyspace-view.ts';
 
 /** The cluster as the nodes last described it, and this client's connections to it. */
-export type ClientStatus = EngineStatus;
+export interface ClientStatus extends EngineStatus {
+  /** Whether a node that knows a leader answers this client. */
+  readonly available: boolean;
+}
 
 const NO_OPTIONS = {};
 
 /**
  * A client of a cluster, created by `connect`. Calls may run concurrently, and calls made in the same event-loop turn
- * are batched into one frame. Every failure is reported by rejecting a promise with a QuorateError. The client emits no
- * events.
+ * are batched into one frame. Every failure is reported by rejecting a promise with a QuorateError.
  */
 export class Db extends Namespace<Value, Uint8Array> implements AsyncDisposable {
   readonly #calls: RequestSender;
@@ -33,9 +36,9 @@ export class Db extends Namespace<Value, Uint8Array> implements AsyncDisposable 
 
   static {
     printAs(this, (db) => {
-      const { clusterId, leader, endpoints } = db.status();
+      const { available, clusterId, leader, endpoints } = db.status();
       const states = Object.fromEntries(endpoints.map(({ address, state }) => [address, state]));
-      return { clusterId, leader, endpoints: db.#calls.driver.isClosed ? 'closed' : states };
+      return { available, clusterId, leader, endpoints: db.#calls.driver.isClosed ? 'closed' : states };
     });
   }
 
@@ -76,7 +79,17 @@ export class Db extends Namespace<Value, Uint8Array> implements AsyncDisposable 
 
   /** Returns what this client knows about the cluster. Sends no request. */
   status(): ClientStatus {
-    return this.#calls.driver.status();
+    const { driver } = this.#calls;
+    return { available: driver.hasService, ...driver.status() };
+  }
+
+  /**
+   * Calls `listener` when this client loses service, and when it regains it. It has service while a node that knows a
+   * leader answers. If it has none now, the listener is told at once. The returned function removes the listener.
+   */
+  onServiceChange(listener: (change: ServiceChange) => void): () => void {
+    checkFunction('the listener', listener);
+    return this.#calls.driver.onServiceChange(listener);
   }
 
   /**

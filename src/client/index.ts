@@ -12,8 +12,9 @@ import { MAX_SERVER_FRAME_BYTES } from '../wire/defaults.ts';
 import type { ErrorCode } from '../wire/errors.ts';
 import { isBytes } from '../wire/bytes/is-bytes.ts';
 import { errorFromTlsFailure } from '../wire/tls-failures.ts';
-import { connectWithPlatform } from './connect.ts';
+import { checkUrl, connectWithPlatform } from './connect.ts';
 import type { Db } from './db.ts';
+import { connectionFromEnvironment } from './environment.ts';
 import { lookup } from './dns-lookup.ts';
 import type { ConnectOptions, TlsOptions } from './arguments/options.ts';
 import { offeredSubprotocols, createBasePlatform } from './requests/platform.ts';
@@ -27,11 +28,25 @@ export * from './exports.ts';
  * when all addresses have answered or failed, and at most 250 ms after the first response. Rejects with WRONG_CLUSTER
  * if they lead to two clusters, and with UNAVAILABLE if no node answers within `timeoutMs`. Rejects with
  * UNAUTHENTICATED, WRONG_CLUSTER or PROTOCOL_MISMATCH as soon as all nodes have refused.
+ *
+ * Without a URL, the addresses come from QUORATE_ENDPOINTS, and the credentials from QUORATE_TLS, QUORATE_ACCESS_TOKEN and
+ * QUORATE_USER, as for the command line.
  */
-export async function connect(url: string, options: ConnectOptions = {}): Promise<Db> {
+export function connect(url?: string, options?: ConnectOptions): Promise<Db>;
+export function connect(options: ConnectOptions): Promise<Db>;
+export async function connect(first?: string | ConnectOptions, second?: ConnectOptions): Promise<Db> {
+  const hasOnlyOptions = second === undefined && isOptions(first);
+  const given = hasOnlyOptions ? first : second === undefined ? {} : second;
+  const [url, options] =
+    hasOnlyOptions || first === undefined ? connectionFromEnvironment(process.env, given) : [checkUrl(first), given];
   // Read the certificate folder now, so that a wrong path is reported before any connection is attempted.
   if (typeof options.tls === 'string') readTlsFolder(options.tls);
   return await connectWithPlatform(node, url, options);
+}
+
+/** Whether the value is a plain object, also from another realm. A list or a `URL` is not. */
+function isOptions(value: unknown): value is ConnectOptions {
+  return Object.prototype.toString.call(value) === '[object Object]';
 }
 
 /** `ws` passes these options on to `net.connect`, although its types do not list them. */

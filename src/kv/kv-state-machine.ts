@@ -31,6 +31,7 @@ import type {
   TxnStep,
 } from './contract/operation-and-query-types.ts';
 import { executeEntryRequests } from './operations/execute-operations.ts';
+import { runKeyHistoryQuery } from './records/key-history.ts';
 import { isFenceQuery, isLeaseQuery, isSessionQuery } from './contract/query-kinds.ts';
 import type { PageLimits, CommittedRequest } from './contract/request.ts';
 import { SESSION_LIMITS, type SessionLimits } from './sessions/session-table.ts';
@@ -235,6 +236,7 @@ class KvStateMachine implements StateMachine {
     if (isFenceQuery(query)) return runFenceQuery(this.#state, query, limits);
     if (isSessionQuery(query)) return runSessionQuery(this.#state, query, limits, clusterTimeMs);
     const view = this.#state.readView();
+    if (query.type === 'keyHistory') return runKeyHistoryQuery(view, query, limits);
     return query.type === 'txn' ? runReadTxn(view, query) : runRead(view, query, limits);
   }
 

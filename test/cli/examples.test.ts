@@ -42,7 +42,9 @@ async function worksOneAtATime(cluster: Cluster): Promise<void> {
   const [, next] = await second.prints(/leading with token \d+\ncount (\d+)\n/u);
   expect(Number(next)).toBeGreaterThan(Number(last));
   first.signal('SIGCONT');
-  expect(await first.ended).toMatchObject({ code: 1, err: expect.stringContaining('FENCED') });
+  await first.prints(/standing by again\n/u);
+  second.signal('SIGKILL');
+  await first.prints(/standing by again\nleading with token \d+\ncount \d+\n/u);
 }
 
 async function greetsEverybodyOnce(cluster: Cluster, db: Database): Promise<void> {

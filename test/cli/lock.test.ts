@@ -86,6 +86,17 @@ test('without the lock in time nothing runs, and a command that cannot be starte
   });
 });
 
+test('QUORATE_TIMEOUT does not end the wait for a lock', { tags: ['long'] }, async () => {
+  await withCluster(async (db, at) => {
+    const lock = await db.lock('jobs');
+    const line = ['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS)];
+    const ended = quorate(line, { env: { QUORATE_TIMEOUT: '1ms' } });
+    await Promise.race([ended, standing(db, '~lock/jobs#', 2)]);
+    await lock.release();
+    expect(await ended).toMatchObject({ code: 0, err: '' });
+  });
+});
+
 test('the output shows which process has the lock and which ones wait for it', async () => {
   await withCluster(async (db, at) => {
     const show = async (format: string) => await quorate(['lock-status', 'jobs', '-o', format, ...at]);

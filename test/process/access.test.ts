@@ -69,7 +69,12 @@ test('rights apply to all users, also after a change and on open connections', a
   await (await app.lock('nightly')).release();
   expect(await codeOf(app.put('shared/x', '2'))).toBe('PERMISSION_DENIED');
   expect(await codeOf(app.get('other/x'))).toBe('PERMISSION_DENIED');
-  expect(await codeOf(app.lock('hourly', { timeoutMs: 20_000 }))).toBe('PERMISSION_DENIED');
+  await expect(app.lock('hourly')).rejects.toMatchObject({
+    code: 'PERMISSION_DENIED',
+    message: expect.stringMatching(/ to use lock "hourly" \(right: lock hourly\)$/u),
+  });
+  expect((await app.history('app/x')).versions).toHaveLength(1);
+  expect(await codeOf(app.history('other/x'))).toBe('PERMISSION_DENIED');
   expect(await codeOf(stranger.get('app/x'))).toBe('PERMISSION_DENIED');
 
   // A user who may write no key gets no lease and no session. The error of a write still names the key.

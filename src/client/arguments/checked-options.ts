@@ -54,6 +54,7 @@ const OPTION_NAMES = {
   increment: new Set<string>([...CALL_OPTIONS, 'fence']),
   grant: new Set<string>([...CALL_OPTIONS, 'ttlMs', 'id']),
   delete: new Set<string>([...CALL_OPTIONS, ...DELETE_OPTIONS]),
+  history: new Set<string>([...CALL_OPTIONS, 'limit', 'maxRevision']),
   hold: new Set<string>([...CALL_OPTIONS, 'ttlMs', 'who']),
   campaign: new Set<string>([...CALL_OPTIONS, 'ttlMs']),
   watch: new Set<string>([...CALL_OPTIONS, 'from', 'filter', 'previous', 'progress']),

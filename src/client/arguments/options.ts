@@ -169,7 +169,10 @@ export interface DeleteOptions extends CallOptions, KeyConditions, FenceOptions 
   readonly returnPrevious?: boolean | undefined;
 }
 
-/** Options of `transact`. `timeoutMs` covers all attempts together. `fence` is checked for every write. */
+/**
+ * Options of `transact`. `timeoutMs` covers all attempts together. Without it, the connection's timeout starts again
+ * whenever a call that this one waits for commits. `fence` is checked for every write.
+ */
 export interface TransactOptions extends CallOptions, FenceOptions {
   /**
    * Maximum number of times that `transact` runs the function. If every run conflicts with other writes, the call
@@ -254,7 +257,8 @@ export interface ConnectOptions {
   readonly password?: string | undefined;
 
   /**
-   * The timeout of `connect`, and the default timeout of all later calls, in milliseconds.
+   * The timeout of `connect`, and the default timeout of later calls, in milliseconds. It does not apply to calls that
+   * wait for other programs, such as `lock`.
    *
    * @default 5_000
    */

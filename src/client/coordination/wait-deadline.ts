@@ -113,12 +113,12 @@ export class WaitDeadline {
     if (pauseMs >= leftMs || driver.now() >= this.#until) throw error;
   }
 
-  /** Revokes a lease, even through an outage. Afterwards the lease and its keys are certainly gone. */
+  /** Revokes a lease, even through an outage. Afterwards its keys are gone, unless the client may no longer revoke it. */
   async revoke(lease: Lease): Promise<void> {
     try {
       await this.repeat((limits) => lease.revoke(limits));
     } catch (error) {
-      if (!QuorateError.is(error) || error.code !== 'LEASE_NOT_FOUND') throw error;
+      if (!QuorateError.is(error) || !['LEASE_NOT_FOUND', 'PERMISSION_DENIED'].includes(error.code)) throw error;
     }
   }
 

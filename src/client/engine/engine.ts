@@ -243,6 +243,25 @@ export class Engine {
     return null;
   }
 
+  /**
+   * Whether a node that knows a leader answers. The result is `unknown` while the client makes its first connections,
+   * just after this process was paused, and after the program has closed the client.
+   */
+  service(now: Millis): 'available' | 'lost' | 'unknown' {
+    if (this.#phase !== 'running') return this.failure === null ? 'unknown' : 'lost';
+    const { links, endpoints, isSettled } = this.#connections;
+    const isLed = links.some((link) => !link.leaving && !link.isSuspect(now) && link.view.leader !== null);
+    if (isLed && this.#connections.leader() !== null) return 'available';
+    const isStarting = !isSettled && [...endpoints].some(({ isPendingSeed }) => isPendingSeed);
+    return isStarting || now < this.#graceUntil ? 'unknown' : 'lost';
+  }
+
+  /** Returns the error that says why the client has no service. */
+  outageError(now: Millis): QuorateError {
+    const cause = this.failure ?? this.#connections.conflict() ?? this.#unreachableError(now);
+    return cause ?? failures.noLeaderError(this.#connections.links);
+  }
+
   status(): EngineStatus {
     const { clusterId, term, members } = this.#connections.view;
     const endpoints = [...this.#connections.endpoints].map(toEndpointStatus);

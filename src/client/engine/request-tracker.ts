@@ -324,6 +324,7 @@ export class RequestTracker {
     request.skipsBudget = false;
     const leftMs = request.deadline - now;
     link.add(request, now);
+    request.node = link.nodeId;
     if (this.#retry)
       this.#open.setTimer(request, Math.max(now + resendAfterMs(leftMs), link.arrivesBy(request)));
     this.waiting.order.sent(request);
@@ -375,17 +376,18 @@ export class RequestTracker {
       this.#staleRetries.markMaybeApplied(request);
     if (request.attempts > 1) this.#budget.refund();
     settleSequenceAndTagError(request, null, this.sessions);
-    this.#deliverResult(request, { id: request.id, receiver: request.receiver, ok: true, response });
+    this.#deliverResult(request, { id: request.id, receiver: request.receiver, node: request.node, ok: true, response });
   }
 
   #fail(request: PendingRequest, error: QuorateError): void {
     const known = failures.withUnknownIfMaybeApplied(request, error);
     if (!this.#remove(request)) return;
     if (known.outcome === 'unknown') this.#staleRetries.markMaybeApplied(request);
-    const { id, receiver } = request;
+    const { id, receiver, node } = request;
     this.#deliverResult(request, {
       id,
       receiver,
+      node,
       ok: false,
       error: settleSequenceAndTagError(request, known, this.sessions) ?? known,
     });

@@ -48,6 +48,8 @@ import {
   writeResponseOf,
 } from '../requests/responses.ts';
 import { countKeysInRange, iterateScanEntries, type ScanPlan } from '../requests/scan.ts';
+import { type HistoryOptions, type KeyHistory, readHistory } from './history.ts';
+import { Turn } from './transaction-turns.ts';
 import { transact, type Transaction } from './transact.ts';
 import { type AnyTxn, toTxn } from './txn-encode.ts';
 import { copySteps, txnResult } from './txn-results.ts';
@@ -124,6 +126,11 @@ export class Keyspace<In, Out> {
     checkOptionNames('read', options);
     if (checkArray('keys', keys).length === 0) return [];
     return this.#entriesOfResponse(await this.#get(() => this.#encodeKeys(keys), options));
+  }
+
+  /** Returns the puts and deletions of a key that the store has not compacted, newest first. */
+  async history(key: Key, options: HistoryOptions = NO_OPTIONS): Promise<KeyHistory<Out>> {
+    return await readHistory(this.#calls, this.#view, key, options);
   }
 
   /** Deletes a key, or atomically deletes all keys in a range. */
@@ -232,7 +239,7 @@ export class Keyspace<In, Out> {
   /**
    * Runs `body` as an optimistic transaction and returns its result. The writes of `body` are committed atomically if
    * no key that it read has changed. Otherwise `body` runs again, so it should have no other side effects. If `body`
-   * throws, nothing is written.
+   * throws, nothing is written. Calls of this client that conflict with each other take turns.
    */
   async transact<Result>(
     body: (tx: Transaction<In, Out>) => Result | Promise<Result>,
@@ -241,7 +248,12 @@ export class Keyspace<In, Out> {
     checkOptionNames('transact', options);
     if (typeof body !== 'function') throw new QuorateError('INVALID_ARGUMENT', 'transact needs a function');
     const maxAttempts = checkInteger('maxAttempts', options.maxAttempts ?? MAX_ATTEMPTS, 1);
-    const limits = this.#calls.deadline(options);
+    let deadline = this.#calls.deadline(options);
+    const limits = (): TimeoutAndSignal => deadline();
+    // The default timeout detects a cluster that does not answer, so it starts again while earlier calls commit.
+    const turn = new Turn(this.#calls, () => {
+      if (options.timeoutMs === undefined) deadline = this.#calls.deadline(options);
+    });
     // Validate `fence` before running the function, so that an invalid option fails at once.
     const checked = toFenceField(options, this.#view);
     const { fence } = options;
@@ -249,6 +261,8 @@ export class Keyspace<In, Out> {
     const encoded = this.withCodec(IDENTITY_CODEC);
     return await transact(body, maxAttempts, {
       view: this.#view,
+      turn,
+      limits,
       read: async (keys, atRevision) => {
         const response = asReadResponse(
           await this.#get(() => this.#encodeKeys(keys), { ...limits(), atRevision }),

@@ -3,10 +3,13 @@
  *
  * 1. The function runs. All its reads see one revision, and its writes are buffered in the client.
  * 2. The writes are sent as one transaction, on the condition that no key that was read has changed.
- * 3. If a key has changed, the function runs again after a backoff, until the attempts or the time are used up.
+ * 3. If a key has changed, the function runs again, until the attempts or the time are used up. It first waits for the
+ *    conflicting calls of this client (transaction-turns.ts), or else for a backoff.
  */
 import { QuorateError } from '../../wire/errors.ts';
 import { checkNoUnknownFields, checkAmount, toLeaseField, checkArray } from '../arguments/checked-options.ts';
+import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
+import type { AttemptKeys, Turn } from './transaction-turns.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { keyText } from '../arguments/keys.ts';
 import type { Key } from '../arguments/keys.ts';
@@ -26,6 +29,9 @@ type ReadAtRevision<Out> = (
 /** The operations that `transact` needs from the client. All of them share the deadline of the call. */
 export interface TransactContext<In, Out> {
   readonly view: KeyspaceView<In, Out>;
+  readonly turn: Turn;
+  /** Returns the remaining time and the signal of the call. Throws TIMEOUT after its deadline. */
+  readonly limits: () => TimeoutAndSignal;
   readonly read: ReadAtRevision<Out>;
   /** Sends the transaction. Returns false if a comparison did not hold and nothing was written. */
   readonly commit: (txn: BufferedTxn) => Promise<boolean>;
@@ -51,32 +57,54 @@ export async function transact<In, Out, Result>(
   maxAttempts: number,
   requests: TransactContext<In, Out>,
 ): Promise<Result> {
-  for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
-    const done = await runAttempt(body, requests);
-    if (done !== null) return done.result;
-    if (attempt < maxAttempts) await requests.pause(attempt * BACKOFF_BASE_MS);
+  const { turn, limits, commit, pause } = requests;
+  try {
+    for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
+      const isLast = attempt === maxAttempts;
+      const run = await turn.run(attempt, () => runBody(body, requests));
+      if (run !== null) {
+        const { result, txn, keys } = run;
+        if (txn === null) return result;
+        // A commit now would make the call that has the turn conflict. A call that has read nothing needs no second run.
+        const yields = !isLast && keys.reads.size > 0 && turn.mustWait(keys);
+        if (!yields && (await commit(txn))) {
+          turn.reportCommit();
+          return result;
+        }
+        if (isLast) break;
+        const waits = turn.mustWait(keys);
+        await turn.take(keys, limits);
+        if (waits) continue;
+      }
+      if (!isLast) await pause(attempt * BACKOFF_BASE_MS);
+    }
+  } finally {
+    turn.end();
   }
   const message = `the transaction conflicted with other writes ${maxAttempts} times`;
   throw new QuorateError('CONFLICT', message);
 }
 
-/** Runs `body` once and commits its writes. Returns null if a conflict or a compaction requires another run. */
-async function runAttempt<In, Out, Result>(
+interface FinishedRun<Result> {
+  readonly result: Result;
+  /** What to commit; null if the function has only read. */
+  readonly txn: BufferedTxn | null;
+  readonly keys: AttemptKeys;
+}
+
+/** Runs `body` once. Returns null if a compaction requires another run. */
+async function runBody<In, Out, Result>(
   body: TransactionBody<In, Out, Result>,
-  { view, read, commit }: TransactContext<In, Out>,
-): Promise<{ readonly result: Result } | null> {
+  { view, read }: TransactContext<In, Out>,
+): Promise<FinishedRun<Result> | null> {
   const tx = new Transaction(view, read);
-  let result: Result;
   try {
-    result = await body(tx);
+    return { result: await body(tx), txn: tx.end(), keys: tx.keys };
   } catch (error) {
+    tx.end();
     if (tx.isCompacted) return null;
     throw error;
-  } finally {
-    tx.end();
   }
-  const txn = tx.end();
-  return txn === null || (await commit(txn)) ? { result } : null;
 }
 
 type BufferedWrite =
@@ -207,6 +235,13 @@ export class Transaction<In = Value, Out = Uint8Array> {
    */
   get isCompacted(): boolean {
     return this.#isCompacted;
+  }
+
+  /** Internal: the keys that the function has read and written. */
+  get keys(): AttemptKeys {
+    const { prefixText } = this.#view;
+    const stored = (names: Iterable<string>): ReadonlySet<string> => new Set(Array.from(names, (name) => prefixText + name));
+    return { reads: stored(this.#read.keys()), writes: stored(this.#writes.keys()) };
   }
 
   /**

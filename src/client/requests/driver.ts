@@ -21,7 +21,10 @@ import {
   type Platform,
   type ClientCredentials,
   type ClientSocket,
+  type TracedCall,
 } from './platform.ts';
+import { type ServiceChange, ServiceListeners } from './service-listeners.ts';
+import { throwIfRefused } from './responses.ts';
 
 /** The longest delay that `setTimeout` accepts, in milliseconds. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
@@ -51,6 +54,7 @@ export class EngineDriver {
   readonly #sockets = new Map<ConnectionId, ClientSocket>();
   readonly #streams = new Map<WatchId, (news: WatchUpdate) => void>();
   readonly #aborts = new AbortListeners();
+  readonly #serviceListeners: ServiceListeners;
   /** Called, perhaps several times, after the client has closed itself because of `failure`. */
   onFailure: (failure: QuorateError) => void = () => {};
   #flushPlanned = false;
@@ -67,6 +71,7 @@ export class EngineDriver {
     this.#platform = platform;
     this.#credentials = credentials;
     this.#engine = new Engine(options, platform.random);
+    this.#serviceListeners = new ServiceListeners(platform);
   }
 
   get isClosed(): boolean {
@@ -101,6 +106,17 @@ export class EngineDriver {
     return this.#engine.status();
   }
 
+  get hasService(): boolean {
+    return this.#engine.service(this.now()) === 'available';
+  }
+
+  /** Calls `listener` when the client loses or regains service. The returned function removes the listener. */
+  onServiceChange(listener: (change: ServiceChange) => void): () => void {
+    const remove = this.#serviceListeners.add(listener);
+    this.#scheduleFlush();
+    return remove;
+  }
+
   /**
    * Returns a promise rejected with OVERLOADED if the client's queue is too full for another request; otherwise null.
    * All calls that are refused in one event-loop turn share the promise, because creating an error for each is slow.
@@ -127,12 +143,16 @@ export class EngineDriver {
 
   start(work: RequestPayload, limits: TimeoutAndSignal): CancellableCall {
     const { trace } = this.#platform;
-    const call = this.#begin(work, limits);
-    if (trace?.isOn() !== true) return call;
-    return { ...call, response: trace.run({ operation: operationNameOf(work) }, () => call.response) };
+    if (trace?.isOn() !== true) return this.#begin(work, limits, null);
+    const traced: TracedCall = { operation: operationNameOf(work), node: undefined };
+    const call = this.#begin(work, limits, traced);
+    // A refusal by the state machine, such as CONFLICT, arrives as a response. The trace must show it as an error.
+    const reported = trace.run(traced, () => call.response.then(throwIfRefused));
+    const response = (): Promise<ResponseMessage> => call.response;
+    return { ...call, response: reported.then(response, response) };
   }
 
-  #begin(work: RequestPayload, { timeoutMs, signal }: TimeoutAndSignal): CancellableCall {
+  #begin(work: RequestPayload, { timeoutMs, signal }: TimeoutAndSignal, traced: TracedCall | null): CancellableCall {
     if (signal?.aborted === true)
       return { response: Promise.reject(alreadyAbortedError(signal)), cancel: () => {} };
     let id = 0;
@@ -143,12 +163,14 @@ export class EngineDriver {
     const response = new Promise<ResponseMessage>((resolve, reject) => {
       const release = this.onAbort(signal, cancel);
       id = this.#engine.submit(work, timeoutMs, this.#platform.now(), {
-        resolve: (value) => {
+        resolve: (value, node) => {
           release();
+          if (traced !== null) traced.node = node;
           resolve(value);
         },
-        reject: (error) => {
+        reject: (error, node) => {
           release();
+          if (traced !== null) traced.node = node;
           reject(error);
         },
       });
@@ -242,6 +264,7 @@ export class EngineDriver {
     this.#setWakeTimer(wakeAt);
     if (warning !== null) this.#platform.warn?.(warning);
     if (this.#engine.failure !== null) this.onFailure(this.#engine.failure);
+    this.#serviceListeners.update(this.#engine);
     // Settle the callers' promises only after the I/O above, because callers may react by starting new requests.
     this.#deliverResults(output);
   }

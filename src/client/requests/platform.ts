@@ -36,9 +36,14 @@ export interface CallTrace {
   readonly run: <T>(call: TracedCall, begin: () => Promise<T>) => Promise<T>;
 }
 
+/** The message on the tracing channel `quorate.call`. All events of one request get the same object. */
 export interface TracedCall {
   /** The name of the operation, such as `put` or `scan`. */
   readonly operation: string;
+  /** Set when the request ends: the id of the node to which it was last sent. Undefined if it was never sent. */
+  node: string | undefined;
+  /** Set when the request fails. */
+  readonly error?: QuorateError;
 }
 
 /** How a connection is encrypted, and how it logs in. */

@@ -66,6 +66,13 @@ export function writeResponseOf<T extends OperationResponse['type']>(
   throw unexpectedResponse(type);
 }
 
+/** Throws if the response says that the state machine has refused the write or read. */
+export function throwIfRefused(message: ResponseMessage): void {
+  if (message.type === 'connected') return;
+  const answer = message.type === 'writeResponse' ? message.response : message.result;
+  if (answer.type === 'failure') throw errorFromFailure(answer.failure);
+}
+
 function isWriteResponseOfType<T extends OperationResponse['type']>(
   type: T,
   response: OperationResponse,

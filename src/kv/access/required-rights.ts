@@ -46,6 +46,8 @@ export function requiredRightsForQuery(query: AnyQuery): readonly AccessRight[] 
     case 'historical':
     case 'txn':
       return touchedKeysOf(query).map(rightForTouchedKeys);
+    case 'keyHistory':
+      return [readRight(toLatin1Range({ start: query.key, end: null }))];
     case 'fenceVerify':
       return [readRight(rangeOfPrefix(query.waitQueue))];
     case 'fenceList':

@@ -1,4 +1,4 @@
-/** The queries about leases, fences and sessions, and their results. */
+/** The queries about leases, fences, sessions and the history of a key, and their results. */
 import type { Bytes, Fence, Revision } from '../../ops/records.ts';
 import type { Principal } from './principal.ts';
 
@@ -91,4 +91,26 @@ export interface SessionInfo {
   /** Number of responses that the session stores because the client has not acknowledged them yet. */
   readonly responseCount: number;
   readonly responseBytes: number;
+}
+
+/**
+ * Lists the revisions at which to read `key` in order to get each of its versions, newest first. `maxRevision` leaves out
+ * later versions, unless it is 0. Returns at most `limit` revisions, or a full page if `limit` is 0.
+ */
+export interface KeyHistoryQuery {
+  readonly type: 'keyHistory';
+  readonly key: Bytes;
+  readonly maxRevision: Revision;
+  readonly limit: number;
+}
+
+export interface KeyHistoryResult {
+  readonly type: 'keyHistory';
+  /**
+   * The revisions that put or deleted the key. For a put that is older than `compactRevision` and can still be read, the
+   * list has the oldest readable revision instead.
+   */
+  readonly revisions: readonly Revision[];
+  readonly more: boolean;
+  readonly compactRevision: Revision;
 }

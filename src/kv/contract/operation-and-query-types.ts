@@ -7,6 +7,8 @@ import type { Read, ReadResult } from '../../ops/reads.ts';
 import type {
   FenceQuery,
   FenceResult,
+  KeyHistoryQuery,
+  KeyHistoryResult,
   LeaseQuery,
   LeaseResult,
   SessionQuery,
@@ -24,8 +26,8 @@ export type Query = Read | ReadTxn;
 /** Every query that a node answers. */
 export type AnyQuery = Query | MetadataQuery;
 export type AnyQueryResult = QueryResult | MetadataResult;
-/** Queries about leases, fences and sessions. */
-export type MetadataQuery = LeaseQuery | FenceQuery | SessionQuery;
-export type MetadataResult = LeaseResult | FenceResult | SessionResult;
+/** Queries about leases, fences, sessions and the history of a key. Their results contain no record. */
+export type MetadataQuery = LeaseQuery | FenceQuery | SessionQuery | KeyHistoryQuery;
+export type MetadataResult = LeaseResult | FenceResult | SessionResult | KeyHistoryResult;
 
 export type QueryResult = ReadResult | TxnResponse | { readonly type: 'failure'; readonly failure: Failure };

@@ -8,9 +8,9 @@ import type {
   SessionResult,
 } from './metadata-queries.ts';
 
-/** Whether the result is about records, not about leases, fences or sessions. */
+/** Whether the result contains records, and is not about leases, fences, sessions or the history of a key. */
 export function isRecordQueryResult(result: AnyQueryResult): result is QueryResult {
-  return !isLeaseResult(result) && !isFenceResult(result) && !isSessionResult(result);
+  return !isLeaseResult(result) && !isFenceResult(result) && !isSessionResult(result) && result.type !== 'keyHistory';
 }
 
 export function isLeaseQuery(query: AnyQuery): query is LeaseQuery {

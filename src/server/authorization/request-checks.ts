@@ -137,6 +137,7 @@ function invalidArgument(message: string): RequestRejection {
 /** Returns why a query is refused, or null if it is valid. Its rights are checked when it is executed. */
 export function checkQuery(query: AnyQuery, limits: NodeLimits): RequestRejection | null {
   if (isLeaseQuery(query) || isSessionQuery(query) || query.type === 'fenceList') return null;
+  if (query.type === 'keyHistory') return checkKey(query.key, limits);
   if (query.type === 'fenceVerify') return checkKey(query.waitQueue, limits);
   if (query.type === 'historical') return checkQuery(query.read, limits);
   if (query.type === 'txn') return checkTxnSize(query, limits.maxTxnOps) ?? checkReadTxn(query, limits);

@@ -11,6 +11,7 @@ import type { ServerMessage } from '../../wire/messages/client-protocol.ts';
 
 /** The estimated encoded size of a message or record without keys and values: its framing, ids and numbers. */
 const OVERHEAD_BYTES = 64;
+const REVISION_BYTES = 9;
 
 export function messageBytes(message: ServerMessage): number {
   if (message.type === 'events') return OVERHEAD_BYTES + message.events.length;
@@ -36,6 +37,8 @@ function metadataResultBytes(result: MetadataResult): number {
         (bytes, { prefix, waitQueue }) => bytes + prefix.length + waitQueue.length,
         OVERHEAD_BYTES + metadataRowsBytes(result.fences),
       );
+    case 'keyHistory':
+      return OVERHEAD_BYTES + result.revisions.length * REVISION_BYTES;
     case 'fenceVerify':
       return OVERHEAD_BYTES;
   }

@@ -266,6 +266,8 @@ function queryBytes(query: AnyQuery): number {
   switch (query.type) {
     case 'sessionList':
       return ITEM_BYTES;
+    case 'keyHistory':
+      return ITEM_BYTES + query.key.length;
     case 'fenceVerify':
       return ITEM_BYTES + query.waitQueue.length;
     case 'fenceList':

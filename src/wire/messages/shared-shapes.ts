@@ -172,6 +172,7 @@ const nonTxnQuery = unionByTypeShape<Exclude<AnyQuery, ReadTxn>>({
   fenceVerify: { tag: 7, fields: { waitQueue: bytes, token: count } },
   fenceList: { tag: 8, fields: { after: nullable(bytes) } },
   sessionList: { tag: 9, fields: { after: nullable(int64), limit: count } },
+  keyHistory: { tag: 10, fields: { key: bytes, maxRevision: count, limit: count } },
 });
 
 /**
@@ -349,4 +350,5 @@ export const queryResult: Shape<AnyQueryResult> = unionByTypeShape<AnyQueryResul
   fenceVerify: { tag: 8, fields: { holds: bool, current: nullable(count) } },
   fenceList: { tag: 9, fields: { fences: list(ownedFence), more: bool } },
   sessionList: { tag: 10, fields: { sessions: list(sessionInfo), more: bool } },
+  keyHistory: { tag: 11, fields: { revisions: list(count), more: bool, compactRevision: count } },
 });

@@ -68,6 +68,7 @@ const anyQuery: fc.Arbitrary<AnyQuery> = fc.oneof(
     read: fc.oneof(anyGet, anyScan),
     filter: fc.option(anyFilter, { nil: undefined }),
   }),
+  fc.record({ type: fc.constant('keyHistory'), key: anyKey, maxRevision: revision, limit: revision }),
   fc.record({ type: fc.constant('fenceVerify'), waitQueue: anyWaitQueue, token: revision }),
   fc.record({ type: fc.constant('leaseInspect'), id: fc.constantFrom(...LEASES), after: fc.constant(null) }),
   fc.record({ type: fc.constantFrom('leaseList', 'sessionList'), after: fc.constant(null), limit: revision }),

@@ -21,10 +21,9 @@ test('an invalid address is refused at once, although others are valid', async (
 });
 
 test.each([
-  [undefined, 'undefined'],
   [null, 'null'],
   [['a:7400'], 'a list'],
-  [{ timeoutMs: 5 }, 'an object'],
+  [new URL('quorate://a:7400'), 'an object'],
 ])('connect refuses %o as a URL, and the error shows a valid example', async (given, shown) => {
   const connected: unknown = Reflect.apply(connect, undefined, [given]);
   await expect(connected).rejects.toMatchObject({

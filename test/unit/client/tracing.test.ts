@@ -15,13 +15,26 @@ import { StoreNode } from './store-node.ts';
 /** The part of `@opentelemetry/api` that the example uses. It records into a global array. */
 const API = `
 const spans = (globalThis.quorateSpans = []);
-const startSpan = (name) => ({
-  recordException: ({ code }) => spans.push(name + ' failed: ' + code),
-  end: () => spans.push(name),
-});
+const startSpan = (name, { attributes }) => {
+  const span = { name, ...attributes };
+  return {
+    setAttribute: (key, value) => (span[key] = value),
+    setStatus: ({ code }) => (span.status = code),
+    recordException: ({ code }) => (span.exception = code),
+    end: () => spans.push(span),
+  };
+};
+export const SpanKind = { CLIENT: 'client' };
+export const SpanStatusCode = { ERROR: 'error' };
 export const trace = { getTracer: () => ({ startSpan }) };`;
 
-test('the example of docs/sdk.md creates a span for each call and an exception for each failure', async () => {
+function span(operation: string, node: string | undefined, error?: string): object {
+  const failure = error === undefined ? {} : { 'error.type': error, exception: error, status: 'error' };
+  const attributes = { 'db.system.name': 'quorate', 'db.operation.name': operation, 'quorate.node': node };
+  return { name: `quorate ${operation}`, ...attributes, ...failure };
+}
+
+test('the example of docs/sdk.md creates a span with operation, node and error for each request', async () => {
   const folder = await mkdtemp(path.join(tmpdir(), 'quorate-tracing-'));
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
@@ -36,9 +49,16 @@ test('the example of docs/sdk.md creates a span for each call and an exception f
   await db.put('key', 'value');
   await db.get('key', { signal: new AbortController().signal });
   await expect(db.get('key', { signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'ABORTED' });
+  await expect(db.put('key', 'value', { ifAbsent: true })).rejects.toMatchObject({ code: 'CONFLICT' });
+  await db.get('key', { atRevision: 2 });
   await rm(folder, { recursive: true });
-  const all = ['quorate put', 'quorate get', 'quorate get failed: ABORTED', 'quorate get'];
-  expect(Reflect.get(globalThis, 'quorateSpans')).toEqual(all);
+  expect(Reflect.get(globalThis, 'quorateSpans')).toEqual([
+    span('put', 'n1'),
+    span('get', 'n1'),
+    span('get', undefined, 'ABORTED'),
+    span('put', 'n1', 'CONFLICT'),
+    span('get', 'n1'),
+  ]);
 });
 
 test('a node publishes answered and refused requests on its diagnostics channel only while there is a subscriber', () => {

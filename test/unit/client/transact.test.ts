@@ -1,3 +1,5 @@
+import { setTimeout } from 'node:timers/promises';
+
 import { expect, test } from 'vitest';
 
 import { connect, type Db, type Transaction } from '../../../src/client/index.ts';
@@ -41,13 +43,63 @@ async function count(tx: Transaction): Promise<void> {
   tx.put('n', String(Number(entry?.text() ?? 0) + 1));
 }
 
-test('many concurrent changes of one key all succeed', async () => {
+test('fifty concurrent changes of one key all succeed at their second attempt, also through namespaces', async () => {
   await withStore(async (db) => {
-    // Each attempt loses against all faster ones. On a busy machine forty rounds took almost the default timeout of
-    // 5 s.
-    const patient = { timeoutMs: 60_000 };
-    await Promise.all(Array.from({ length: 40 }, () => db.transact(count, patient)));
-    expect((await db.get('n'))?.text()).toBe('40');
+    const views = [db.namespace('a/b/'), db.namespace('a/').namespace('b/')];
+    await Promise.all(views.flatMap((view) => Array.from({ length: 25 }, () => view.transact(count, { maxAttempts: 2 }))));
+    expect((await db.get('a/b/n'))?.text()).toBe('50');
+  });
+});
+
+test('the default timeout does not end a call while the calls before it commit', { tags: ['long'] }, async () => {
+  await using store = await StoreNode.start();
+  await using db = await connect(store.node.url, { timeoutMs: 1_500 });
+  const slow = async (tx: Transaction): Promise<void> => {
+    await Promise.all([count(tx), setTimeout(50)]);
+  };
+  await Promise.all(Array.from({ length: 50 }, () => db.transact(slow)));
+  expect((await db.get('n'))?.text()).toBe('50');
+});
+
+test('a call that has the turn holds up neither the calls nested in it nor calls on other keys', async () => {
+  await withStore(async (db, store) => {
+    let runs = 0;
+    const outer = db.transact(async (tx) => {
+      runs += 1;
+      if (runs === 2) {
+        await Promise.all([db.transact(count), db.transact(count), db.transact(count)]);
+        await db.transact(async (other) => other.put('m', (await other.get('shared'))?.text() ?? ''));
+      }
+      await Promise.all([tx.get('shared'), count(tx)]);
+      if (runs === 1) store.put('n', '10');
+    });
+    await outer;
+    expect([runs, (await db.get('n'))?.text()]).toEqual([2, '14']);
+  });
+});
+
+test('a call that waits for its turn ends with its signal, and the others go on', async () => {
+  await withStore(async (db) => {
+    const stop = new AbortController();
+    let runs = 0;
+    const aborting = async (tx: Transaction): Promise<void> => {
+      await count(tx);
+      if ((runs += 1) === 2) stop.abort();
+    };
+    const calls = [db.transact(count), db.transact(aborting), db.transact(count, { signal: stop.signal }), db.transact(count)];
+    const [, , aborted] = await Promise.allSettled(calls);
+    expect(aborted).toMatchObject({ reason: { code: 'ABORTED', outcome: 'not-applied' } });
+    expect((await db.get('n'))?.text()).toBe('3');
+  });
+});
+
+test('an increment takes a number in every place, and an object as a value points to json()', async () => {
+  await withStore(async (db) => {
+    await db.txn({ do: [{ increment: 'n', by: 2 }] });
+    await db.transact((tx) => tx.increment('n', 3));
+    expect((await db.increment('n', -1)).value).toBe(4n);
+    await expect(db.increment('n', 2 ** 53)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
+    await expect(db.put('a', JSON.parse('{}'))).rejects.toThrow('db.withCodec(json())');
   });
 });
 

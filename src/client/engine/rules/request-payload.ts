@@ -28,8 +28,9 @@ export type RequestPayload =
 /** Returns the name of the request's operation or query, for monitoring. */
 export function operationNameOf(payload: RequestPayload): string {
   if (payload.kind === 'connect') return 'connect';
-  if (payload.kind === 'read') return payload.query.type;
-  return nameOfOperation(payload.operation);
+  if (payload.kind !== 'read') return nameOfOperation(payload.operation);
+  const query = payload.query.type === 'historical' ? payload.query.read : payload.query;
+  return query.type === 'scan' && query.countOnly ? 'count' : query.type;
 }
 
 /** An upper bound of a message's size in bytes, not counting its operation or keys. */
@@ -45,6 +46,7 @@ export function payloadSizeUpperBound(payload: RequestPayload): number {
 
 function bytesOfQuery(query: AnyQuery): number {
   if (query.type === 'leaseInspect' || query.type === 'leaseList' || query.type === 'sessionList') return 0;
+  if (query.type === 'keyHistory') return query.key.length;
   if (query.type === 'fenceVerify') return query.waitQueue.length;
   if (query.type === 'fenceList') return query.after?.length ?? 0;
   if (query.type === 'txn') return encodeOperation(query).length;

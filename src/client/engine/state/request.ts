@@ -38,8 +38,8 @@ export type ResponseMessage = NodeResponse | { readonly type: 'connected' };
  * in the request's `RequestResult`.
  */
 export interface PromiseCallbacks {
-  resolve(response: ResponseMessage): void;
-  reject(error: QuorateError): void;
+  resolve(response: ResponseMessage, node: string | undefined): void;
+  reject(error: QuorateError, node: string | undefined): void;
 }
 
 /** The receiver of a request's result: the caller's promise, or a callback if the engine itself made the request. */
@@ -60,6 +60,8 @@ export interface PendingRequest {
   phase: RequestPhase;
   /** How many times the request was sent. */
   attempts: number;
+  /** The id of the node to which the request was last sent. */
+  node: string | undefined;
   /** The highest revision that the client had seen when it first sent the request (rollback-detector.ts). */
   seenBefore: Revision;
   /** The connection on which the last attempt failed. The next attempt uses it only if all others are full. */
@@ -126,6 +128,7 @@ export function newRequest(
     deadline: now + timeoutMs,
     phase: QUEUED,
     attempts: 0,
+    node: undefined,
     seenBefore: 0,
     avoid: null,
     skipsBudget: false,
@@ -144,7 +147,7 @@ export function newRequest(
   };
 }
 
-export type RequestResult = { readonly id: RequestId; readonly receiver: ResultReceiver } & (
+export type RequestResult = { readonly id: RequestId; readonly receiver: ResultReceiver; readonly node?: string | undefined } & (
   | { readonly ok: true; readonly response: ResponseMessage }
   | { readonly ok: false; readonly error: QuorateError }
 );
@@ -156,8 +159,8 @@ export type RequestResult = { readonly id: RequestId; readonly receiver: ResultR
 export function settleCallerPromise(settlement: RequestResult): void {
   const { receiver } = settlement;
   if (receiver === null || typeof receiver === 'function') return;
-  if (settlement.ok) receiver.resolve(settlement.response);
-  else receiver.reject(settlement.error);
+  if (settlement.ok) receiver.resolve(settlement.response, settlement.node);
+  else receiver.reject(settlement.error, settlement.node);
 }
 
 /** Returns the key that the request writes; null unless it writes a single key. The result is cached in the request. */

@@ -1,0 +1,47 @@
+/** Reads the address and the credentials of a cluster from the variables that the command line also reads. */
+import { QuorateError } from '../wire/errors.ts';
+import { DEFAULT_ENDPOINTS, parseEndpoints } from '../wire/names/endpoints.ts';
+import { checkOptionNames } from './arguments/checked-options.ts';
+import type { ConnectOptions } from './arguments/options.ts';
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/**
+ * Returns the arguments for a `connect` without a URL. An option replaces its variable, and an empty variable counts as
+ * unset. A `connect` with a URL reads no variable, so that the secrets of one cluster are never sent to another.
+ */
+export function connectionFromEnvironment(
+  env: Environment,
+  options: ConnectOptions,
+): readonly [url: string, options: ConnectOptions] {
+  checkOptionNames('connect', options);
+  const hasLogin = (options.accessToken ?? options.user ?? options.password) !== undefined;
+  const tls = options.tls ?? variable(env, 'QUORATE_TLS');
+  return [endpointsOf(env), { ...options, tls, ...(hasLogin ? {} : loginOf(env)) }];
+}
+
+function endpointsOf(env: Environment): string {
+  const url = variable(env, 'QUORATE_ENDPOINTS') ?? DEFAULT_ENDPOINTS;
+  try {
+    parseEndpoints(url);
+    return url;
+  } catch (error) {
+    if (!QuorateError.is(error)) throw error;
+    throw new QuorateError(error.code, `QUORATE_ENDPOINTS: ${error.message}`, { details: error.details });
+  }
+}
+
+/** The messages leave out the values, because they are secrets. */
+function loginOf(env: Environment): ConnectOptions {
+  const [accessToken, login] = [variable(env, 'QUORATE_ACCESS_TOKEN'), variable(env, 'QUORATE_USER')];
+  if (login === undefined) return { accessToken };
+  if (accessToken !== undefined)
+    throw new QuorateError('INVALID_ARGUMENT', 'set either QUORATE_ACCESS_TOKEN or QUORATE_USER, not both');
+  const colon = login.indexOf(':');
+  if (colon === -1) throw new QuorateError('INVALID_ARGUMENT', 'QUORATE_USER takes NAME:PASSWORD');
+  return { user: login.slice(0, colon), password: login.slice(colon + 1) };
+}
+
+function variable(env: Environment, name: string): string | undefined {
+  return env[name] === '' ? undefined : env[name];
+}

@@ -1,0 +1,164 @@
+/**
+ * Lets the `transact` calls of one client take turns once they have conflicted. Without turns, n calls on one key need up
+ * to n attempts each. Turns only save attempts: the comparisons of each commit keep the transactions correct.
+ *
+ * A call waits only for a call whose keys overlap: one of them writes a key that the other reads. The function of the
+ * call that has the turn may itself await a nested call, and the client cannot see that. So whom it blocks changes:
+ *
+ *   the function has run for     blocks                             reason
+ *   a few milliseconds           all calls                          new calls must not starve this one
+ *   longer                       calls that began before this run   a later call may be nested in it
+ *   MAX_RUN_MS                   no call                            it may hang, or await an earlier call
+ */
+import { alreadyAbortedError } from '../engine/state/request-errors.ts';
+import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
+import type { RequestSender } from '../requests/request-sender.ts';
+
+/** The keys that an attempt has read and written, with the prefix of their namespace. */
+export interface AttemptKeys {
+  readonly reads: ReadonlySet<string>;
+  readonly writes: ReadonlySet<string>;
+}
+
+/** How long a function blocks all calls, times the number of its attempt. A nested call is delayed by this much. */
+const EXCLUSIVE_MS = 10;
+const MAX_RUN_MS = 1_000;
+
+/** The turns of one client. */
+interface TurnTable {
+  /** The calls that have a turn, by the keys that they read and by the keys that they write. */
+  readonly readers: Map<string, Set<Turn>>;
+  readonly writers: Map<string, Set<Turn>>;
+  /** A counter that orders the starts of calls, waits and runs. */
+  clock: number;
+}
+
+type TurnState =
+  | { readonly is: 'none' }
+  | {
+      readonly is: 'waiting';
+      readonly keys: AttemptKeys;
+      readonly since: number;
+      readonly grant: () => void;
+    }
+  | { readonly is: 'held'; readonly keys: AttemptKeys; readonly since: number };
+
+const TABLES = new WeakMap<RequestSender, TurnTable>();
+
+/** The turn of one `transact` call. */
+export class Turn {
+  readonly #calls: RequestSender;
+  readonly #table: TurnTable;
+  readonly #startedAt: number;
+  readonly #onProgress: () => void;
+  #state: TurnState = { is: 'none' };
+  /** While this call has the turn, it blocks the calls that started before this time of the table's clock. */
+  #blocksBefore = Infinity;
+  #blocked: Turn[] = [];
+
+  /** `onProgress` is called when a call that has waited longer commits while this one waits for it. */
+  constructor(calls: RequestSender, onProgress: () => void) {
+    this.#calls = calls;
+    this.#onProgress = onProgress;
+    this.#table = TABLES.get(calls) ?? { readers: new Map(), writers: new Map(), clock: 0 };
+    TABLES.set(calls, this.#table);
+    this.#startedAt = this.#table.clock++;
+  }
+
+  /** Whether another call has the turn for these keys. */
+  mustWait(keys: AttemptKeys): boolean {
+    return this.#state.is === 'none' && this.#blockerOf(keys) !== null;
+  }
+
+  /** Waits for the turn, or keeps it for other keys. `limits` throws at the deadline. */
+  async take(keys: AttemptKeys, limits: () => TimeoutAndSignal): Promise<void> {
+    if (this.#state.is === 'held') return this.#hold(keys, this.#state.since);
+    const granted = new Promise<void>((grant) => {
+      this.#state = { is: 'waiting', keys, since: this.#table.clock++, grant };
+    });
+    this.#advance();
+    while (this.#state.is === 'waiting') {
+      const left = limits();
+      if (left.signal?.aborted === true) throw alreadyAbortedError(left.signal);
+      await this.#calls.waitAtMost(granted, left);
+    }
+  }
+
+  /** Runs the function of the transaction. `attempt` counts from 1. */
+  async run<T>(attempt: number, body: () => T | Promise<T>): Promise<T> {
+    if (this.#state.is !== 'held') return await body();
+    const { driver } = this.#calls;
+    const beganAt = this.#table.clock++;
+    const timers = [
+      driver.schedule(Math.min(attempt * EXCLUSIVE_MS, MAX_RUN_MS / 2), () => this.#blockOnlyBefore(beganAt)),
+      driver.schedule(MAX_RUN_MS, () => this.#blockOnlyBefore(0)),
+    ];
+    try {
+      return await body();
+    } finally {
+      for (const cancel of timers) cancel();
+      this.#blocksBefore = Infinity;
+    }
+  }
+
+  /** Tells the waiting calls that this one has committed. */
+  reportCommit(): void {
+    const own = this.#state;
+    if (own.is !== 'held') return;
+    for (const turn of this.#blocked)
+      if (turn.#state.is === 'waiting' && turn.#state.since > own.since) turn.#onProgress();
+  }
+
+  /** Gives up the turn, or the wait for it. */
+  end(): void {
+    this.#unlist();
+    this.#state = { is: 'none' };
+    this.#blockOnlyBefore(0);
+  }
+
+  #blockOnlyBefore(time: number): void {
+    this.#blocksBefore = time;
+    const blocked = this.#blocked;
+    this.#blocked = [];
+    for (const turn of blocked) turn.#advance();
+  }
+
+  /** Gives a waiting call the turn, or adds it to the list of a call that blocks it. */
+  #advance(): void {
+    const state = this.#state;
+    if (state.is !== 'waiting') return;
+    const blocker = this.#blockerOf(state.keys);
+    if (blocker !== null) return void blocker.#blocked.push(this);
+    this.#hold(state.keys, state.since);
+    state.grant();
+  }
+
+  #blockerOf({ reads, writes }: AttemptKeys): Turn | null {
+    return this.#blockerIn(this.#table.readers, writes) ?? this.#blockerIn(this.#table.writers, reads);
+  }
+
+  #blockerIn(holders: TurnTable['readers'], keys: ReadonlySet<string>): Turn | null {
+    for (const key of keys)
+      for (const turn of holders.get(key) ?? []) if (this.#startedAt < turn.#blocksBefore) return turn;
+    return null;
+  }
+
+  #hold(keys: AttemptKeys, since: number): void {
+    this.#unlist();
+    this.#state = { is: 'held', keys, since };
+    for (const [holders, key] of this.#rowsOf(keys)) holders.set(key, (holders.get(key) ?? new Set<Turn>()).add(this));
+  }
+
+  #unlist(): void {
+    if (this.#state.is !== 'held') return;
+    for (const [holders, key] of this.#rowsOf(this.#state.keys)) {
+      holders.get(key)?.delete(this);
+      if (holders.get(key)?.size === 0) holders.delete(key);
+    }
+  }
+
+  *#rowsOf({ reads, writes }: AttemptKeys): Generator<readonly [TurnTable['readers'], string]> {
+    for (const key of reads) yield [this.#table.readers, key];
+    for (const key of writes) yield [this.#table.writers, key];
+  }
+}

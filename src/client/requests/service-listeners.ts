@@ -1,0 +1,56 @@
+/** Tells a program when its client loses and regains service. */
+import type { QuorateError } from '../../wire/errors.ts';
+import type { Engine } from '../engine/engine.ts';
+import type { Platform } from './platform.ts';
+
+export type ServiceChange =
+  /** No node answers, or those that answer know no leader. `error` says which. */
+  | { readonly available: false; readonly error: QuorateError }
+  /** `outageMs` is the time since the listener was told of the loss. */
+  | { readonly available: true; readonly error?: undefined; readonly outageMs: number };
+
+interface Subscription {
+  readonly listener: (change: ServiceChange) => void;
+  /** When the listener was told of a loss; null while it assumes that the client has service. */
+  lostAt: number | null;
+}
+
+export class ServiceListeners {
+  readonly #platform: Platform;
+  readonly #subscriptions = new Set<Subscription>();
+
+  constructor(platform: Platform) {
+    this.#platform = platform;
+  }
+
+  /** Adds a listener. The returned function removes it. */
+  add(listener: Subscription['listener']): () => void {
+    const subscription = { listener, lostAt: null };
+    this.#subscriptions.add(subscription);
+    return () => void this.#subscriptions.delete(subscription);
+  }
+
+  /** Calls the listeners whose last report no longer holds. */
+  update(engine: Engine): void {
+    if (this.#subscriptions.size === 0) return;
+    const now = this.#platform.now();
+    const service = engine.service(now);
+    for (const subscription of this.#subscriptions) {
+      const { lostAt } = subscription;
+      if (service === 'lost' && lostAt === null) {
+        subscription.lostAt = now;
+        this.#report(subscription, { available: false, error: engine.outageError(now) });
+      } else if (service === 'available' && lostAt !== null) {
+        subscription.lostAt = null;
+        this.#report(subscription, { available: true, outageMs: Math.round(now - lostAt) });
+      }
+    }
+  }
+
+  /** Calls the listener in a task of its own, so that an exception in it cannot interrupt the driver. */
+  #report(subscription: Subscription, change: ServiceChange): void {
+    this.#platform.endOfTurn(() => {
+      if (this.#subscriptions.has(subscription)) subscription.listener(change);
+    });
+  }
+}
