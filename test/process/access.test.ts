@@ -71,7 +71,7 @@ test('rights apply to all users, also after a change and on open connections', a
   expect(await codeOf(app.get('other/x'))).toBe('PERMISSION_DENIED');
   await expect(app.lock('hourly')).rejects.toMatchObject({
     code: 'PERMISSION_DENIED',
-    message: expect.stringMatching(/ to use lock "hourly" \(right: lock hourly\)$/u),
+    message: expect.stringMatching(/^lock "hourly": .+ to use the lock \(right: lock hourly\)$/u),
   });
   expect((await app.history('app/x')).versions).toHaveLength(1);
   expect(await codeOf(app.history('other/x'))).toBe('PERMISSION_DENIED');

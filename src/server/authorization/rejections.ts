@@ -49,7 +49,7 @@ function describeWaitQueueRight({ start, end }: TextRange): string | null {
   const found = parseWaitQueue(start);
   if (found === null || end === null || !end.startsWith(start.slice(0, start.indexOf('#')))) return null;
   const name = formatKeyRange({ start: found.name, end: keyAfter(found.name) });
-  return `use ${found.kind} "${name}" (right: ${found.kind} ${name})`;
+  return `use the ${found.kind} (right: ${found.kind} ${name})`;
 }
 
 const RIGHT_DESCRIPTIONS = {
