@@ -23,6 +23,8 @@ import { readTlsFolder } from './tls-folder.ts';
 
 export * from './exports.ts';
 
+/** Connects to the nodes of QUORATE_ENDPOINTS. */
+export function connect(options: ConnectOptions): Promise<Db>;
 /**
  * Connects to a cluster: `await connect('quorate://a:7400,b:7400,c:7400')`. A `quorates://` URL enables TLS. Resolves
  * when all addresses have answered or failed, and at most 250 ms after the first response. Rejects with WRONG_CLUSTER
@@ -33,7 +35,6 @@ export * from './exports.ts';
  * QUORATE_USER, as for the command line.
  */
 export function connect(url?: string, options?: ConnectOptions): Promise<Db>;
-export function connect(options: ConnectOptions): Promise<Db>;
 export async function connect(first?: string | ConnectOptions, second?: ConnectOptions): Promise<Db> {
   const hasOnlyOptions = second === undefined && isOptions(first);
   const given = hasOnlyOptions ? first : second === undefined ? {} : second;
