@@ -39,7 +39,9 @@ export async function connect(first?: string | ConnectOptions, second?: ConnectO
   const hasOnlyOptions = second === undefined && isOptions(first);
   const given = hasOnlyOptions ? first : second === undefined ? {} : second;
   const [url, options] =
-    hasOnlyOptions || first === undefined ? connectionFromEnvironment(process.env, given) : [checkUrl(first), given];
+    hasOnlyOptions || first === undefined
+      ? connectionFromEnvironment(process.env, given)
+      : [checkUrl(first), given];
   // Read the certificate folder now, so that a wrong path is reported before any connection is attempted.
   if (typeof options.tls === 'string') readTlsFolder(options.tls);
   return await connectWithPlatform(node, url, options);

@@ -51,7 +51,11 @@ export function addLockAndElectCommands(parent: Command, io: Io, setExitCode: (c
         ),
       )
       .addOption(
-        flagWithoutEnv('--timeout <TIME>', 'how long to wait for the lock; default: no limit. QUORATE_TIMEOUT does not apply', parseDuration),
+        flagWithoutEnv(
+          '--timeout <TIME>',
+          'how long to wait for the lock; default: no limit. QUORATE_TIMEOUT does not apply',
+          parseDuration,
+        ),
       )
       .action(async (name: string, line: readonly string[], _flags: object, self: Command) => {
         const { runUnderLock } = await import('./run-under-lock.ts');

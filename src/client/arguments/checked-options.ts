@@ -340,7 +340,8 @@ export function checkAmount(by: number | bigint): bigint {
 }
 
 export function checkFunction(name: string, value: unknown): void {
-  if (typeof value !== 'function') throw invalidArgument(`${name} is a function, not ${describeValue(value)}`);
+  if (typeof value !== 'function')
+    throw invalidArgument(`${name} is a function, not ${describeValue(value)}`);
 }
 
 function invalidArgument(message: string): QuorateError {

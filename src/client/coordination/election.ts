@@ -61,7 +61,12 @@ export class Election<In = Value, Out = Uint8Array> {
     const bytes = new Uint8Array(WHOLE_STORE.withCodec(this.#codec).value(value));
     return await acquireWithLease(this.#context, waitQueue, options, async (attempt) => {
       const token = await enqueueAndWaitUntilFirst(this.#context, waitQueue, bytes, attempt);
-      const held = { waitQueue, token, sequentialKey: sequentialKeyText(waitQueue, token), lease: attempt.lease };
+      const held = {
+        waitQueue,
+        token,
+        sequentialKey: sequentialKeyText(waitQueue, token),
+        lease: attempt.lease,
+      };
       return new Leadership(this.#context, held, this.#values);
     });
   }
@@ -98,7 +103,8 @@ export class Election<In = Value, Out = Uint8Array> {
       }
     } catch (error) {
       const code = QuorateError.is(error) ? error.code : null;
-      const isStopped = code === 'CLOSED' ? !wasClosed : code === 'ABORTED' && options.signal?.aborted === true;
+      const isStopped =
+        code === 'CLOSED' ? !wasClosed : code === 'ABORTED' && options.signal?.aborted === true;
       if (!isStopped) throw error;
     }
   }
@@ -135,7 +141,11 @@ export class Election<In = Value, Out = Uint8Array> {
    * Whether `error` shows that the leadership has ended before `lost` could report it. FENCED alone does not, because
    * the write may have lacked the token of another lock.
    */
-  async #isFencedOut(error: unknown, { token }: LockHandle, signal: AbortSignal | undefined): Promise<boolean> {
+  async #isFencedOut(
+    error: unknown,
+    { token }: LockHandle,
+    signal: AbortSignal | undefined,
+  ): Promise<boolean> {
     if (!QuorateError.is(error) || error.code !== 'FENCED') return false;
     const { store, calls } = this.#context;
     const key = sequentialKeyText(this.#waitQueue, token);

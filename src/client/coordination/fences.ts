@@ -78,7 +78,10 @@ export class Fences {
   /** Checks whether the fencing token in `grant` belongs to the lock's current holder. Implements `db.verify`. */
   async verify(grant: LockToken, options: CallOptions = NO_OPTIONS): Promise<VerifyResult> {
     checkOptionNames('call', options);
-    const response = await this.#calls.read(options, () => ({ type: 'fenceVerify', ...toFence(grant, this.#view) }));
+    const response = await this.#calls.read(options, () => ({
+      type: 'fenceVerify',
+      ...toFence(grant, this.#view),
+    }));
     const { holds, current } = readResponseOf('fenceVerify', response).result;
     return { holds, current: current ?? undefined };
   }

@@ -47,9 +47,7 @@ export class Semaphore {
       const permit = { put: this.#held, value: attempt.who, sequential: true, lease: attempt.lease } as const;
       const leave = { delete: sequentialKeyText(this.#next, token), fence: first };
       const take = { do: [permit, leave] } as const;
-      const { revision } = await attempt.deadline.retry((limits) =>
-        this.#context.store.txn(take, limits),
-      );
+      const { revision } = await attempt.deadline.retry((limits) => this.#context.store.txn(take, limits));
       const key = sequentialKeyText(this.#held, revision);
       return new LockHandle(this.#context, {
         waitQueue: key,

@@ -51,7 +51,9 @@ const NOT_IN_TIME: Readonly<Record<WaitQueueKind, string>> = {
 export function isTransient(error: unknown): error is QuorateError {
   if (!QuorateError.is(error)) return false;
   const { code, retryable } = error;
-  return code === 'SESSION_EXPIRED' || code === 'SESSION_NOT_OWNED' || (retryable && code !== 'TOO_MANY_LEASES');
+  return (
+    code === 'SESSION_EXPIRED' || code === 'SESSION_NOT_OWNED' || (retryable && code !== 'TOO_MANY_LEASES')
+  );
 }
 
 export class WaitDeadline {
@@ -118,7 +120,8 @@ export class WaitDeadline {
     try {
       await this.repeat((limits) => lease.revoke(limits));
     } catch (error) {
-      if (!QuorateError.is(error) || !['LEASE_NOT_FOUND', 'PERMISSION_DENIED'].includes(error.code)) throw error;
+      if (!QuorateError.is(error) || !['LEASE_NOT_FOUND', 'PERMISSION_DENIED'].includes(error.code))
+        throw error;
     }
   }
 

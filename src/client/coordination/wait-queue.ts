@@ -42,7 +42,8 @@ export async function enqueueAndWaitUntilFirst(
   let [, last] = taken.results;
   for (;;) {
     const [own, before] = last.entries;
-    if (own?.key !== mine) throw new QuorateError('LEASE_NOT_FOUND', 'the place among the waiting programs is gone');
+    if (own?.key !== mine)
+      throw new QuorateError('LEASE_NOT_FOUND', 'the place among the waiting programs is gone');
     lease.lost.throwIfAborted();
     if (before === undefined) return token;
     await deadline.waitForChange({ in: before.key, from: revision + 1, filter: 'deletes' }, lease.lost);

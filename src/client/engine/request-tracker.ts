@@ -376,7 +376,13 @@ export class RequestTracker {
       this.#staleRetries.markMaybeApplied(request);
     if (request.attempts > 1) this.#budget.refund();
     settleSequenceAndTagError(request, null, this.sessions);
-    this.#deliverResult(request, { id: request.id, receiver: request.receiver, node: request.node, ok: true, response });
+    this.#deliverResult(request, {
+      id: request.id,
+      receiver: request.receiver,
+      node: request.node,
+      ok: true,
+      response,
+    });
   }
 
   #fail(request: PendingRequest, error: QuorateError): void {

@@ -55,7 +55,8 @@ export async function readHistory<Out>(
   checkOptionNames('history', options);
   const limit = checkInteger('limit', options.limit ?? DEFAULT_LIMIT, 1);
   // In the query, 0 stands for the current revision.
-  let maxRevision = options.maxRevision === undefined ? 0 : checkInteger('maxRevision', options.maxRevision, 1);
+  let maxRevision =
+    options.maxRevision === undefined ? 0 : checkInteger('maxRevision', options.maxRevision, 1);
   const stored = view.key(key);
   const limits = calls.deadline(options);
   const versions: KeyVersion<Out>[] = [];
@@ -65,7 +66,9 @@ export async function readHistory<Out>(
     const { result } = readResponseOf('keyHistory', await calls.read(limits(), () => query));
     const left = limits();
     try {
-      versions.push(...(await Promise.all(result.revisions.map((at) => readVersion(calls, view, stored, at, left)))));
+      versions.push(
+        ...(await Promise.all(result.revisions.map((at) => readVersion(calls, view, stored, at, left)))),
+      );
     } catch (error) {
       // A compaction came between the two requests, so the node must list the revisions again.
       if (QuorateError.is(error) && error.code === 'COMPACTED') continue;
@@ -87,5 +90,7 @@ async function readVersion<Out>(
 ): Promise<KeyVersion<Out>> {
   const response = await calls.read(limits, () => queryAtRevision(revision, { type: 'get', keys: [key] }));
   const entry = view.entryOrNone(recordsOf(response)[0]);
-  return entry === undefined ? { type: 'delete', revision, entry } : { type: 'put', revision: entry.modRevision, entry };
+  return entry === undefined
+    ? { type: 'delete', revision, entry }
+    : { type: 'put', revision: entry.modRevision, entry };
 }

@@ -240,7 +240,8 @@ export class Transaction<In = Value, Out = Uint8Array> {
   /** Internal: the keys that the function has read and written. */
   get keys(): AttemptKeys {
     const { prefixText } = this.#view;
-    const stored = (names: Iterable<string>): ReadonlySet<string> => new Set(Array.from(names, (name) => prefixText + name));
+    const stored = (names: Iterable<string>): ReadonlySet<string> =>
+      new Set(Array.from(names, (name) => prefixText + name));
     return { reads: stored(this.#read.keys()), writes: stored(this.#writes.keys()) };
   }
 

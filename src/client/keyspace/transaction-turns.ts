@@ -146,7 +146,8 @@ export class Turn {
   #hold(keys: AttemptKeys, since: number): void {
     this.#unlist();
     this.#state = { is: 'held', keys, since };
-    for (const [holders, key] of this.#rowsOf(keys)) holders.set(key, (holders.get(key) ?? new Set<Turn>()).add(this));
+    for (const [holders, key] of this.#rowsOf(keys))
+      holders.set(key, (holders.get(key) ?? new Set<Turn>()).add(this));
   }
 
   #unlist(): void {

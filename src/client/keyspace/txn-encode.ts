@@ -114,7 +114,10 @@ function toStep<In>(step: TxnStep<In>, view: KeyspaceView<In, unknown>): WireSte
   return 'txn' in step ? toTxn(step.txn, view) : toReadStep(step, view);
 }
 
-function toPutDeleteOptionFields(step: Parameters<typeof toConditions>[0], view: KeyspaceView<never, unknown>): {
+function toPutDeleteOptionFields(
+  step: Parameters<typeof toConditions>[0],
+  view: KeyspaceView<never, unknown>,
+): {
   readonly conditions: ReturnType<typeof toConditions>;
   readonly returnPrevious: boolean;
   readonly fence?: Fence;

@@ -152,7 +152,11 @@ export class EngineDriver {
     return { ...call, response: reported.then(response, response) };
   }
 
-  #begin(work: RequestPayload, { timeoutMs, signal }: TimeoutAndSignal, traced: TracedCall | null): CancellableCall {
+  #begin(
+    work: RequestPayload,
+    { timeoutMs, signal }: TimeoutAndSignal,
+    traced: TracedCall | null,
+  ): CancellableCall {
     if (signal?.aborted === true)
       return { response: Promise.reject(alreadyAbortedError(signal)), cancel: () => {} };
     let id = 0;

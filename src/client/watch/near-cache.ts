@@ -55,7 +55,13 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   #end: QuorateError | null = null;
 
   static {
-    printAs(this, (self) => ({ range: self.#range, size: self.#entries?.size, revision: self.revision, ageMs: Math.round(self.ageMs), closed: self.#end !== null }));
+    printAs(this, (self) => ({
+      range: self.#range,
+      size: self.#entries?.size,
+      revision: self.revision,
+      ageMs: Math.round(self.ageMs),
+      closed: self.#end !== null,
+    }));
   }
 
   /** Internal: programs call `db.cache` instead. */

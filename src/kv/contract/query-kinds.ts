@@ -10,7 +10,12 @@ import type {
 
 /** Whether the result contains records, and is not about leases, fences, sessions or the history of a key. */
 export function isRecordQueryResult(result: AnyQueryResult): result is QueryResult {
-  return !isLeaseResult(result) && !isFenceResult(result) && !isSessionResult(result) && result.type !== 'keyHistory';
+  return (
+    !isLeaseResult(result) &&
+    !isFenceResult(result) &&
+    !isSessionResult(result) &&
+    result.type !== 'keyHistory'
+  );
 }
 
 export function isLeaseQuery(query: AnyQuery): query is LeaseQuery {

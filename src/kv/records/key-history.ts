@@ -4,7 +4,11 @@ import type { PageLimits } from '../contract/request.ts';
 import { keyToLatin1 } from '../tables/key-text.ts';
 import type { ReadView } from './historical-reads.ts';
 
-export function runKeyHistoryQuery(view: ReadView, query: KeyHistoryQuery, limits: PageLimits): KeyHistoryResult {
+export function runKeyHistoryQuery(
+  view: ReadView,
+  query: KeyHistoryQuery,
+  limits: PageLimits,
+): KeyHistoryResult {
   const max = query.limit === 0 ? limits.maxPageRecords : Math.min(query.limit, limits.maxPageRecords);
   const { compactRevision } = view.history;
   const revisions: Revision[] = [];

@@ -115,6 +115,7 @@ test('status returns the last known state of the cluster without a request', asy
   await using node = await ScriptedNode.start();
   await using db = await connect(node.url);
   expect(db.status()).toEqual({
+    available: true,
     conflict: null,
     clusterId: 'cluster-1',
     term: 1,
@@ -180,7 +181,7 @@ const MISTAKES: readonly (readonly [string, string, (db: Db) => unknown])[] = [
   ['a range of nothing', 'INVALID_ARGUMENT', (db) => untyped(db, 'delete', {})],
   ['prefix and start', 'INVALID_ARGUMENT', (db) => untyped(db, 'delete', { prefix: 'a', start: 'b' })],
   ['an increment beyond 64 bits', 'INVALID_ARGUMENT', (db) => db.increment('a', 2n ** 63n)],
-  ['an increment by a number', 'INVALID_ARGUMENT', (db) => untyped(db, 'increment', 'a', 1)],
+  ['an increment by a string', 'INVALID_ARGUMENT', (db) => untyped(db, 'increment', 'a', '1')],
   ['a lease with the id 0', 'INVALID_ARGUMENT', (db) => db.leases.grant({ ttlMs: 1_000, id: 0n })],
   ['a put with the lease 0', 'INVALID_ARGUMENT', (db) => db.put('a', 'x', { lease: 0n })],
   ['an unknown level', 'INVALID_ARGUMENT', (db) => untyped(db, 'get', 'a', { level: 'fast' })],

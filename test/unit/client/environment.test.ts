@@ -24,7 +24,10 @@ test('connect reads the address and the credentials from the environment only if
 
 test('an option replaces its variable, and an empty variable counts as unset', () => {
   const env = { QUORATE_ENDPOINTS: '', QUORATE_TLS: 'certs', QUORATE_USER: 'ann:a:b' };
-  expect(connectionFromEnvironment(env, {})).toEqual([DEFAULT_ENDPOINTS, { tls: 'certs', user: 'ann', password: 'a:b' }]);
+  expect(connectionFromEnvironment(env, {})).toEqual([
+    DEFAULT_ENDPOINTS,
+    { tls: 'certs', user: 'ann', password: 'a:b' },
+  ]);
   expect(connectionFromEnvironment(env, { accessToken: 't' })[1]).toEqual({ tls: 'certs', accessToken: 't' });
 });
 

@@ -9,7 +9,9 @@ import { readText } from '../../tidy/repository.ts';
 const FIELDS = ['fences', 'leases', 'sessions'] as const satisfies readonly (keyof Db)[];
 
 test('docs/sdk.md has one heading for each method of the SDK', () => {
-  const methods = [Db.prototype, Namespace.prototype, Keyspace.prototype].flatMap((each) => Object.getOwnPropertyNames(each));
+  const methods = [Db.prototype, Namespace.prototype, Keyspace.prototype].flatMap((each) =>
+    Object.getOwnPropertyNames(each),
+  );
   const expected = ['connect', ...FIELDS, ...new Set(methods.filter((name) => name !== 'constructor'))];
   const headings = [...readText('docs/sdk.md').matchAll(/^## (.+)$/gmu)].map(([, name = '']) => name);
   expect(headings.toSorted()).toEqual(expected.toSorted());

@@ -46,12 +46,16 @@ async function count(tx: Transaction): Promise<void> {
 test('fifty concurrent changes of one key all succeed at their second attempt, also through namespaces', async () => {
   await withStore(async (db) => {
     const views = [db.namespace('a/b/'), db.namespace('a/').namespace('b/')];
-    await Promise.all(views.flatMap((view) => Array.from({ length: 25 }, () => view.transact(count, { maxAttempts: 2 }))));
+    await Promise.all(
+      views.flatMap((view) => Array.from({ length: 25 }, () => view.transact(count, { maxAttempts: 2 }))),
+    );
     expect((await db.get('a/b/n'))?.text()).toBe('50');
   });
 });
 
-test('the default timeout does not end a call while the calls before it commit', { tags: ['long'] }, async () => {
+test('the default timeout does not end a call while the calls before it commit', {
+  tags: ['long'],
+}, async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url, { timeoutMs: 1_500 });
   const slow = async (tx: Transaction): Promise<void> => {
@@ -83,10 +87,15 @@ test('a call that waits for its turn ends with its signal, and the others go on'
     const stop = new AbortController();
     let runs = 0;
     const aborting = async (tx: Transaction): Promise<void> => {
-      await count(tx);
       if ((runs += 1) === 2) stop.abort();
+      tx.put('n', String(Number((await tx.get('n'))?.text() ?? 0) + 1));
     };
-    const calls = [db.transact(count), db.transact(aborting), db.transact(count, { signal: stop.signal }), db.transact(count)];
+    const calls = [
+      db.transact(count),
+      db.transact(aborting),
+      db.transact(count, { signal: stop.signal }),
+      db.transact(count),
+    ];
     const [, , aborted] = await Promise.allSettled(calls);
     expect(aborted).toMatchObject({ reason: { code: 'ABORTED', outcome: 'not-applied' } });
     expect((await db.get('n'))?.text()).toBe('3');

@@ -147,7 +147,11 @@ export function newRequest(
   };
 }
 
-export type RequestResult = { readonly id: RequestId; readonly receiver: ResultReceiver; readonly node?: string | undefined } & (
+export type RequestResult = {
+  readonly id: RequestId;
+  readonly receiver: ResultReceiver;
+  readonly node?: string | undefined;
+} & (
   | { readonly ok: true; readonly response: ResponseMessage }
   | { readonly ok: false; readonly error: QuorateError }
 );
