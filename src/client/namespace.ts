@@ -30,7 +30,7 @@ export class Namespace<In, Out> extends Keyspace<In, Out> {
   readonly fences: Fences;
 
   static {
-    printAs(this, (self) => ({ prefix: self.#view.prefixText }));
+    printAs(this, (it) => ({ prefix: it.#view.prefixText }));
   }
 
   /** Internal: programs call `connect`, `namespace` or `withCodec` instead. */

@@ -11,7 +11,7 @@ const DEPTH = 4;
  */
 export function printAs<T extends object>(
   type: { readonly prototype: T },
-  fields: (self: T) => object,
+  fields: (instance: T) => object,
 ): void {
   Object.defineProperty(type.prototype, Symbol.for('nodejs.util.inspect.custom'), {
     value(this: T, _depth: number, options: object, inspect?: Inspect): unknown {

@@ -22,7 +22,7 @@ export class Gate {
   readonly #waitQueue: string;
 
   static {
-    printAs(this, (self) => ({ name: parseWaitQueue(self.#waitQueue)?.name }));
+    printAs(this, (it) => ({ name: parseWaitQueue(it.#waitQueue)?.name }));
   }
 
   /** Internal: programs call `db.barrier(name)` instead. */
@@ -78,7 +78,7 @@ export class Barrier {
   readonly #parties: number;
 
   static {
-    printAs(this, (self) => ({ name: parseWaitQueue(self.#waitQueue)?.name, parties: self.#parties }));
+    printAs(this, (it) => ({ name: parseWaitQueue(it.#waitQueue)?.name, parties: it.#parties }));
   }
 
   /** Internal: programs call `db.barrier(name, parties)` instead. */

@@ -39,7 +39,7 @@ export class Election<In = Value, Out = Uint8Array> {
   readonly #values: Keyspace<In, Out>;
 
   static {
-    printAs(this, (self) => ({ name: parseWaitQueue(self.#waitQueue)?.name }));
+    printAs(this, (it) => ({ name: parseWaitQueue(it.#waitQueue)?.name }));
   }
 
   /** Internal: programs call `db.election` instead. */

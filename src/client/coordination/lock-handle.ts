@@ -67,10 +67,10 @@ export class LockHandle implements AsyncDisposable {
   #released: Promise<void> | null = null;
 
   static {
-    printAs(this, (self) => {
-      const { kind = 'lock', name = self.waitQueue } = parseWaitQueue(self.waitQueue) ?? {};
-      const state = self.lost.aborted ? 'lost' : self.#released === null ? 'held' : 'released';
-      return { [kind]: name, token: self.token, state, remainingMs: Math.round(self.remainingMs) };
+    printAs(this, (it) => {
+      const { kind = 'lock', name = it.waitQueue } = parseWaitQueue(it.waitQueue) ?? {};
+      const state = it.lost.aborted ? 'lost' : it.#released === null ? 'held' : 'released';
+      return { [kind]: name, token: it.token, state, remainingMs: Math.round(it.remainingMs) };
     });
   }
 

@@ -26,7 +26,7 @@ export class Semaphore {
   readonly #next: string;
 
   static {
-    printAs(this, (self) => ({ name: parseWaitQueue(self.#waitQueue)?.name, permits: self.#permits }));
+    printAs(this, (it) => ({ name: parseWaitQueue(it.#waitQueue)?.name, permits: it.#permits }));
   }
 
   /** Internal: programs call `db.semaphore` instead. */

@@ -55,12 +55,12 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   #end: QuorateError | null = null;
 
   static {
-    printAs(this, (self) => ({
-      range: self.#range,
-      size: self.#entries?.size,
-      revision: self.revision,
-      ageMs: Math.round(self.ageMs),
-      closed: self.#end !== null,
+    printAs(this, (it) => ({
+      range: it.#range,
+      size: it.#entries?.size,
+      revision: it.revision,
+      ageMs: Math.round(it.ageMs),
+      closed: it.#end !== null,
     }));
   }
 

@@ -61,7 +61,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
   #release: () => void = () => {};
 
   static {
-    printAs(this, (self) => ({ ...self.status(), closed: self.#closed.signal.aborted }));
+    printAs(this, (it) => ({ ...it.status(), closed: it.#closed.signal.aborted }));
   }
 
   /** Internal: programs call `db.watch` instead. */

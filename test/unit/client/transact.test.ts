@@ -58,10 +58,9 @@ test('the default timeout does not end a call while the calls before it commit',
 }, async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url, { timeoutMs: 1_500 });
-  const slow = async (tx: Transaction): Promise<void> => {
-    await Promise.all([count(tx), setTimeout(50)]);
-  };
-  await Promise.all(Array.from({ length: 50 }, () => db.transact(slow)));
+  await Promise.all(
+    Array.from({ length: 50 }, () => db.transact((tx) => Promise.all([count(tx), setTimeout(50)]))),
+  );
   expect((await db.get('n'))?.text()).toBe('50');
 });
 

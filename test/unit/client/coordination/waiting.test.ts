@@ -197,9 +197,12 @@ test('a namespace puts its prefix before every name, and keeps its codec in eith
   });
 });
 
+function printed(value: unknown): string {
+  return inspect(value, { breakLength: Infinity });
+}
+
 test('console.log shows values, names and states, also inside other objects', async () => {
   await withStore(async (db) => {
-    const printed = (value: unknown): string => inspect(value, { breakLength: Infinity });
     await db.put('a', 'red');
     const entry = "Entry { key: 'a', value: 'red', createRevision: 2, modRevision: 2, version: 1 }";
     expect(printed({ events: [{ entry: await db.get('a') }] })).toContain(entry);
